@@ -1,7 +1,8 @@
 # Installs a release of Kubernetes beside others: $kubernetes/1.35.2 with bin/ and cni/. Part of other
 # scripts. Q_KUBERNETES: the release; Q_SOURCE, Q_FROM: its source: `repository` and a URL, `archive`
 # and a URL, `directory` and the sha256 of an uploaded archive, `preinstalled` and a directory in the
-# machine's image. Q_SUM: the sha256 of an archive; empty: the manifest has none.
+# machine's image. Q_SUM: the fingerprint of a repository's key, or the sha256 of an archive; empty: the
+# manifest has none for its archive.
 
 release=$kubernetes/$Q_KUBERNETES
 uploaded_archive=$kubernetes/carried.tar
@@ -46,6 +47,53 @@ from_archive() {
     rm -f "$release.tar" "$release.sha256"
 }
 
+# primary_key FILE: prints where the key packet is in a binary OpenPGP key: the length of its header and its
+# own (RFC 4880, 4.2). Fails unless only signatures, names and subkeys follow it, because package tools
+# trust every key in a file.
+primary_key() {
+    od -An -v -tu1 "$1" | awk '
+        { for (i = 1; i <= NF; i++) byte[all++] = $i + 0 }
+        END {
+            for (at = 0; at < all; at += head + size) {
+                first = byte[at]; next1 = byte[at + 1]; next2 = byte[at + 2]
+                tag = first >= 192 ? first - 192 : int((first - 128) / 4)
+                if (first < 128) exit 1
+                else if (first >= 192 ? next1 < 192 : first % 4 == 0) { head = 2; size = next1 }
+                else if (first < 192 && first % 4 == 1) { head = 3; size = next1 * 256 + next2 }
+                else if (first >= 192 && next1 < 224) { head = 3; size = (next1 - 192) * 256 + next2 + 192 }
+                else exit 1
+                if (at == 0 && tag == 6) key = head " " size
+                else if (at == 0 || tag !~ /^(2|13|14|17)$/) exit 1
+            }
+            if (!all || at != all) exit 1
+            print key
+        }'
+}
+
+# fetch_key URL: writes the repository's key to $work/key.asc, if it has the expected fingerprint. Machines
+# may have no gpg.
+fetch_key() {
+    download "$1" "$work/key.text" ||
+        fail 65 "there are no packages of Kubernetes ${Q_KUBERNETES%.*} at $Q_FROM"
+    tr -d '\r' <"$work/key.text" | grep -E '^[A-Za-z0-9+/]+=*$' | base64 -d >"$work/key" &&
+        packet=$(primary_key "$work/key") || fail 1 "$1 is not exactly one OpenPGP key"
+    size=${packet#* }
+    # RFC 4880, 12.2.
+    found=$({
+        printf "\\231\\$(printf %o $((size / 256)))\\$(printf %o $((size % 256)))"
+        tail -c "+$((${packet% *} + 1))" "$work/key" | head -c "$size"
+    } | sha1sum | cut -d ' ' -f 1 | tr a-f A-F)
+    [ "$found" = "$Q_SUM" ] || fail 65 "the key at $1 has the fingerprint $found, not $Q_SUM: if its" \
+        "owner has announced that key, set \`kubernetes.packages.repository.fingerprint\`"
+    # Only the bytes that were checked, and their CRC.
+    {
+        printf '%s\n\n' '-----BEGIN PGP PUBLIC KEY BLOCK-----'
+        base64 -w 64 <"$work/key"
+        grep -Eo '^=[A-Za-z0-9+/]{4}' "$work/key.text" | head -n 1
+        echo '-----END PGP PUBLIC KEY BLOCK-----'
+    } >"$work/key.asc"
+}
+
 # Unpacks the packages instead of installing them. The old kubelet has to stay until the API servers
 # are upgraded, and neither an upgrade of the machine nor a reboot may change that.
 from_repository() {
@@ -53,8 +101,7 @@ from_repository() {
     work=$release.new/packages
     mkdir -p "$work/lists/partial" "$work/root"
     if has apt-get; then
-        download "$from/deb/Release.key" "$work/key.asc" ||
-            fail 65 "there are no packages of Kubernetes ${Q_KUBERNETES%.*} at $Q_FROM"
+        fetch_key "$from/deb/Release.key"
         echo "deb [signed-by=$work/key.asc] $from/deb/ /" >"$work/sources.list"
         # Separate from the configuration of the machine's own package tool.
         cat >"$work/apt.conf" <<END
@@ -73,13 +120,14 @@ END
         unset APT_CONFIG
         for file in "$work"/*.deb; do dpkg-deb --extract "$file" "$work/root"; done
     elif has dnf; then
+        fetch_key "$from/rpm/repodata/repomd.xml.key"
         cat >"$work/kubernetes.repo" <<END
 [quorate-kubernetes]
 name=Kubernetes
 baseurl=$from/rpm/
 gpgcheck=1
 repo_gpgcheck=1
-gpgkey=$from/rpm/repodata/repomd.xml.key
+gpgkey=file://$work/key.asc
 END
         has cpio || install_packages cpio
         dnf -q download --help >/dev/null 2>&1 || install_packages dnf-plugins-core

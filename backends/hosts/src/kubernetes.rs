@@ -8,7 +8,7 @@ use crate::scripts::{
     ISCSI, KUBERNETES, MARK_PREPARED, PACKAGES, PODS, PREPARE_MACHINE, RELEASE, RUNTIME,
 };
 use crate::{JobRunner, MachineJob, PREPARE_LIMIT, job, packages, upload};
-use quorate_engine::manifest::{PackageArchive, Packages};
+use quorate_engine::manifest::{PackageArchive, PackageRepository, Packages};
 use quorate_engine::resource::PodBridge;
 use quorate_engine::seam::{ApiError, ErrorClass};
 use std::path::Path;
@@ -16,11 +16,14 @@ use std::path::Path;
 /// The package repository of the project, with a folder for each minor version: `v1.35/deb/`,
 /// `v1.35/rpm/`.
 const REPOSITORY: &str = "https://pkgs.k8s.io/core:/stable:";
+/// The fingerprint of the key that signs it. The key comes from the same server as the packages, so
+/// without this its signature would prove no more than TLS does.
+const FINGERPRINT: &str = "DE15B14486CD377B9E876E1A234654DA9A296436";
 
 /// Where the packages of Kubernetes come from.
 pub(crate) enum PackageSource {
-    /// The URL of a package repository.
-    Repository(String),
+    /// A package repository.
+    Repository(PackageRepository),
     /// A tar archive.
     Archive(PackageArchive),
     /// A directory on this computer, as archives with all files and without those for control
@@ -36,7 +39,8 @@ pub(crate) enum PackageSource {
 impl PackageSource {
     pub(crate) fn from_manifest(packages: Option<&Packages>) -> Self {
         match packages {
-            None => Self::Repository(REPOSITORY.to_owned()),
+            None => Self::Repository(PackageRepository::default()),
+            Some(Packages::Repository(repository)) => Self::Repository(repository.clone()),
             Some(Packages::Archive(archive)) => Self::Archive(archive.clone()),
             Some(Packages::Directory(path)) => Self::Directory {
                 all: Box::new(packages::PackageTar::release(Path::new(path))),
@@ -49,20 +53,27 @@ impl PackageSource {
     /// The arguments `Q_SOURCE` and `Q_FROM` of the scripts.
     async fn script_arguments(&self, plane: bool) -> Result<(&'static str, String), ApiError> {
         Ok(match self {
-            Self::Repository(address) => ("repository", address.clone()),
+            Self::Repository(repository) => {
+                let url = repository.url.as_deref().unwrap_or(REPOSITORY);
+                ("repository", url.trim_end_matches('/').to_owned())
+            }
             Self::Archive(archive) => ("archive", archive.url().to_owned()),
             Self::Directory { .. } => ("directory", self.packages(plane).digest().await?),
             Self::Preinstalled(path) => ("preinstalled", path.clone()),
         })
     }
 
-    /// The SHA-256 that the manifest gives for an archive, as `Q_SUM` of the scripts.
+    /// `Q_SUM` of the scripts: the SHA-256 that the manifest gives for an archive, or the fingerprint
+    /// of a repository's key.
     fn checksum(&self) -> String {
-        let given = match self {
-            Self::Archive(archive) => archive.sha256(),
-            Self::Repository(_) | Self::Directory { .. } | Self::Preinstalled(_) => None,
-        };
-        given.unwrap_or_default().to_owned()
+        match self {
+            Self::Archive(archive) => archive.sha256().unwrap_or_default().to_owned(),
+            Self::Repository(repository) => {
+                let fingerprint = repository.fingerprint.as_deref();
+                fingerprint.unwrap_or(FINGERPRINT).to_ascii_uppercase()
+            }
+            Self::Directory { .. } | Self::Preinstalled(_) => String::new(),
+        }
     }
 
     /// The archive to upload to a machine.

@@ -120,7 +120,8 @@ impl<R: JobRunner> MachineAdapter<R> {
     pub fn with_runner(runner: R, settings: MachineSettings) -> Self {
         let distribution = match &settings.packages {
             Some(Packages::Directory(path)) => packages::PackageTar::distribution(Path::new(path)),
-            Some(Packages::Archive(_) | Packages::Preinstalled(_)) | None => None,
+            Some(Packages::Archive(_) | Packages::Preinstalled(_) | Packages::Repository(_))
+            | None => None,
         };
         Self {
             distribution,

@@ -14,6 +14,7 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
         return without_kubernetes(view, found);
     };
     archive_checksum(view, found);
+    repository_fingerprint(view, found);
     let path = view.spec_path("kubernetes").field("version");
     let Some((major, minor, _)) = version_parts(version) else {
         found.push(
@@ -85,6 +86,28 @@ fn archive_checksum(view: ManifestView<'_>, found: &mut Vec<Finding>) {
     }
 }
 
+/// The fingerprint of the key of a package repository.
+fn repository_fingerprint(view: ManifestView<'_>, found: &mut Vec<Finding>) {
+    let kubernetes = view.spec.kubernetes.as_ref();
+    let Some(Packages::Repository(repository)) = kubernetes.and_then(|k| k.packages.as_ref())
+    else {
+        return;
+    };
+    let wrong = |text: &&str| text.len() != 40 || !text.bytes().all(|b| b.is_ascii_hexdigit());
+    if let Some(fingerprint) = repository.fingerprint.as_deref().filter(wrong) {
+        let path = view.spec_path("kubernetes").field("packages");
+        found.push(
+            Finding::error(
+                "checksum-malformed",
+                &path.field("repository").field("fingerprint"),
+                format!("`{fingerprint}` is not the fingerprint of an OpenPGP key"),
+            )
+            .why("no key could have it, so no machine would accept the packages")
+            .fix("write the 40 digits that `gpg --show-keys` prints, without spaces"),
+        );
+    }
+}
+
 /// Parts of a manifest that need Kubernetes.
 fn without_kubernetes(view: ManifestView<'_>, found: &mut Vec<Finding>) {
     let spec = view.spec;
@@ -143,8 +166,10 @@ pub(crate) mod tests {
     pub(crate) fn cases() -> Vec<RuleCase> {
         let path = "/spec/kubernetes/version";
         let archive = json!({"archive": {"url": "https://example.com/k.tar", "sha256": "AB12"}});
+        let key_id = json!({"repository": {"fingerprint": "234654DA9A296436"}});
         vec![
             case("checksum-malformed", "/spec/kubernetes/packages", archive).with_error(),
+            case("checksum-malformed", "/spec/kubernetes/packages", key_id).with_error(),
             case("kubernetes-version-form", path, json!("1.35")),
             case("needs-kubernetes", "/spec/kubernetes", Value::Null)
                 .with("roles-without-kubernetes")

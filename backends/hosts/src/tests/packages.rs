@@ -3,7 +3,7 @@
 use super::scripted_runner::hosts_with;
 use super::*;
 use crate::packages::files::tests::archive;
-use quorate_engine::manifest::{PackageArchive, PinnedArchive};
+use quorate_engine::manifest::{PackageArchive, PackageRepository, PinnedArchive};
 
 #[tokio::test]
 async fn call_uploads_kubernetes_packages_on_request() {
@@ -100,8 +100,24 @@ async fn call_sends_the_package_source() {
         sha256: "ab12".to_owned(),
     });
     let beside = PackageArchive::Address(url.clone());
+    let project = "https://pkgs.k8s.io/core:/stable:";
+    let key = "DE15B14486CD377B9E876E1A234654DA9A296436";
+    let repository = |url: Option<&str>, fingerprint: Option<&str>| {
+        Some(Packages::Repository(PackageRepository {
+            url: url.map(str::to_owned),
+            fingerprint: fingerprint.map(str::to_owned),
+        }))
+    };
+    let mirror = repository(Some("https://example.com/k/"), None);
     for (packages, source, from, sum) in [
-        (None, "repository", "https://pkgs.k8s.io/core:/stable:", ""),
+        (None, "repository", project, key),
+        (mirror, "repository", "https://example.com/k", key),
+        (
+            repository(None, Some("ab12")),
+            "repository",
+            project,
+            "AB12",
+        ),
         (Some(Packages::Archive(beside)), "archive", &*url, ""),
         (Some(Packages::Archive(pinned)), "archive", &*url, "ab12"),
         (

@@ -8,3 +8,4 @@ mod maintenance;
 mod marks;
 mod packages;
 mod release;
+mod repository_key;

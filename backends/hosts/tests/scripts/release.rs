@@ -12,6 +12,7 @@ const SCRIPT: &str = concat!(
     include_str!("../../scripts/common.sh"),
     // Nothing of this machine's own.
     "\nopt=$SANDBOX/opt\nkubernetes=$opt/kubernetes\n",
+    "run_package_tool() { \"$@\"; }\n",
     include_str!("../../scripts/kubernetes_release.sh"),
     "\ninstall_release\n",
 );
@@ -21,7 +22,7 @@ fn get(sandbox: &Path, source: &str, from: &str) -> Output {
     get_pinned(sandbox, source, from, "")
 }
 
-fn get_pinned(sandbox: &Path, source: &str, from: &str, sum: &str) -> Output {
+pub(super) fn get_pinned(sandbox: &Path, source: &str, from: &str, sum: &str) -> Output {
     let path = std::env::var("PATH").expect("there is a PATH");
     Command::new("sh")
         .args(["-c", SCRIPT])
@@ -33,7 +34,7 @@ fn get_pinned(sandbox: &Path, source: &str, from: &str, sum: &str) -> Output {
         .expect("there is a shell")
 }
 
-fn program(path: &Path, text: &str) {
+pub(super) fn program(path: &Path, text: &str) {
     write_program(path, &format!("#!/bin/sh\n{text}"));
 }
 

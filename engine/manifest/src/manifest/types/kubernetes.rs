@@ -126,6 +126,21 @@ pub enum Packages {
     /// A directory with the same content on the machines themselves: their image brought it along. What
     /// containerd has already need not be in it again.
     Preinstalled(String),
+    /// A mirror of the Kubernetes project's package repository, or that repository with another key.
+    Repository(PackageRepository),
+}
+
+/// A signed repository with packages of Kubernetes.
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+pub struct PackageRepository {
+    /// The address below which `v1.35/deb/` and `v1.35/rpm/` are; by default that of the project.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub url: Option<String>,
+    /// The fingerprint of its OpenPGP key, as `gpg --show-keys` prints it; by default that of the
+    /// project's key. Machines refuse any other key.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub fingerprint: Option<String>,
 }
 
 /// A tar archive with packages: its address alone, or with its checksum.
