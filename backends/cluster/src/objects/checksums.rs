@@ -1,13 +1,15 @@
-//! Checksums of other projects' manifests, as they were when Quorate was tested with them. They are
+//! Checksums of other projects' manifests, as they were when their releases were chosen. They are
 //! applied with all rights, and a tag can be moved.
-//!
-//! Flannel's file is made at its release and is in no repository, so it has none here.
 
 use quorate_engine::seam::{ApiError, ErrorClass};
 use sha2::{Digest, Sha256};
 
 /// Ends of addresses at `raw.githubusercontent.com`, and the SHA-256 of the files.
-const KNOWN: [(&str, &str); 11] = [
+const KNOWN: [(&str, &str); 12] = [
+    (
+        "/flannel-io/flannel/v0.28.9/Documentation/kustomization/kube-flannel/kube-flannel.yml",
+        "3d581f290b1be41301511374d66feaac86ba60747f6bb907de982520ba040096",
+    ),
     (
         "/projectcalico/calico/v3.31.7/manifests/calico.yaml",
         "d6d8a489a4ed8e5b8efd8b339047b496ca657b55ee2e3618e791507b0a853e8d",
@@ -67,7 +69,7 @@ pub(super) fn verify(url: &str, bytes: &[u8], instead: &str) -> Result<(), ApiEr
     match checksum(url) {
         Some(known) if known != found => {
             let message = format!(
-                "{url} has changed since Quorate was tested with it: its SHA-256 is {found}, not \
+                "{url} has changed since this Quorate was released: its SHA-256 is {found}, not \
                  {known}. If you trust what is there now, name a file with it in {instead}"
             );
             Err(ApiError::new(ErrorClass::Invalid, message))
@@ -85,7 +87,8 @@ mod tests {
 
     #[test]
     fn each_default_release_has_checksums() {
-        let mut urls = vec![cni::release(CniName::Calico).unwrap().to_owned()];
+        let plugins = [CniName::Flannel, CniName::Calico];
+        let mut urls = Vec::from(plugins.map(|name| cni::release(name).unwrap().to_owned()));
         for minor in 20..50 {
             urls.extend(longhorn::release(release(StorageEngine::Longhorn, minor).0));
             urls.extend(rook::release(release(StorageEngine::RookCeph, minor).0));

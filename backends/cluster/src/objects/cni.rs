@@ -15,13 +15,13 @@ pub(super) const CILIUM: &str = "cilium-config";
 /// Cilium's setting for the pod range in the mode `cluster-pool`.
 pub(super) const CILIUM_POOL: &str = "cluster-pool-ipv4-cidr";
 
-/// The URL of a release that is tested with Quorate.
+/// The URL of the release that Quorate installs by default.
 pub(super) fn release(name: CniName) -> Option<&'static str> {
     match name {
-        CniName::Flannel => {
-            // Since 0.27.4 Flannel makes its interface again when the mesh's was made again.
-            Some("https://github.com/flannel-io/flannel/releases/download/v0.28.9/kube-flannel.yml")
-        }
+        // Since 0.27.4 Flannel makes its interface again when the mesh's was made again.
+        CniName::Flannel => Some(
+            "https://raw.githubusercontent.com/flannel-io/flannel/v0.28.9/Documentation/kustomization/kube-flannel/kube-flannel.yml",
+        ),
         CniName::Calico => Some(
             "https://raw.githubusercontent.com/projectcalico/calico/v3.31.7/manifests/calico.yaml",
         ),
@@ -40,6 +40,19 @@ fn pod_mtu(manifest: &Manifest, kubernetes: &Kubernetes) -> u16 {
 fn kubernetes(manifest: &Manifest) -> &Kubernetes {
     let kubernetes = manifest.spec.kubernetes.as_ref();
     kubernetes.expect("a cluster with a network plugin has Kubernetes")
+}
+
+/// Adds the label that Flannel's kustomization adds to the source of a release. Clusters have it in the
+/// selector of their DaemonSet, and Kubernetes refuses to change a selector.
+pub(super) fn label_flannel(objects: &mut [Value]) {
+    let label = |labels: &mut Value| labels["k8s-app"] = json!("flannel");
+    for object in objects {
+        label(&mut object["metadata"]["labels"]);
+        if object["kind"] == "DaemonSet" {
+            label(&mut object["spec"]["selector"]["matchLabels"]);
+            label(&mut object["spec"]["template"]["metadata"]["labels"]);
+        }
+    }
 }
 
 /// Sets up Flannel with VXLAN over the mesh.

@@ -30,7 +30,10 @@ pub(super) async fn network(manifest: &Manifest) -> Result<Vec<Value>, ApiError>
             return Err(ApiError::new(ErrorClass::Invalid, message));
         }
     };
-    let objects = manifest_text::parse_objects(&text)?;
+    let mut objects = manifest_text::parse_objects(&text)?;
+    if settings.name == CniName::Flannel && settings.manifest.is_none() {
+        cni::label_flannel(&mut objects);
+    }
     match settings.name {
         // A file of the user gets only the settings that depend on the mesh.
         CniName::Flannel => cni::flannel(objects, manifest),

@@ -29,7 +29,9 @@ apiVersion: apps/v1
 kind: DaemonSet
 metadata: {name: kube-flannel-ds, namespace: kube-flannel}
 spec:
+  selector: {matchLabels: {app: flannel}}
   template:
+    metadata: {labels: {app: flannel}}
     spec:
       containers:
       - name: kube-flannel
@@ -117,12 +119,23 @@ fn flannel_uses_the_mesh_interface_and_mtu() {
     assert_eq!(error.class, ErrorClass::Invalid);
 }
 
+#[test]
+fn flannel_keeps_the_selector_of_its_published_release() {
+    let mut objects = manifest_text::parse_objects(FLANNEL).unwrap();
+    cni::label_flannel(&mut objects);
+    let published = json!({"app": "flannel", "k8s-app": "flannel"});
+    let daemons = &objects[1]["spec"];
+    assert_eq!(daemons["selector"]["matchLabels"], published);
+    assert_eq!(daemons["template"]["metadata"]["labels"], published);
+    assert_eq!(objects[0].get("spec"), None);
+}
+
 /// An agent without WireGuard in the kernel makes the mesh's interface anew whenever it starts, and
 /// Flannel's goes with it. Flannel follows since 0.27.4 (flannel-io/flannel#2247).
 #[test]
 fn flannel_returns_with_the_mesh_interface() {
     let url = cni::release(CniName::Flannel).unwrap();
-    let tag = url.split('/').rev().nth(1).unwrap();
+    let tag = url.split('/').find(|part| part.starts_with('v')).unwrap();
     let version = releases::version_numbers(tag).unwrap();
     assert!(version[..] >= [0, 27, 4][..], "{tag}");
 }
