@@ -3,6 +3,7 @@
 use crate::cluster_api::ClusterApi;
 use crate::http::{KubeApiRequest, tls_config};
 use crate::observer::{ClusterObserver, ObservedMember};
+use quorate_engine::manifest::Workload;
 use quorate_engine::resource::ResourceId;
 use quorate_hosts::{JobRunner, MachineAdapter, MachineJob, SshRunner, SshTunnel};
 use std::collections::BTreeMap;
@@ -13,6 +14,9 @@ use tokio::sync::Mutex;
 
 /// How long a member may take to answer.
 const ANSWER_TIMEOUT: Duration = Duration::from_millis(400);
+
+/// The largest status of a member, in bytes. A real one has some hundred.
+const STATUS_MAX: usize = 64 << 10;
 
 /// After this many requests without an answer the tunnel is renewed. A busy machine misses one, and a new
 /// tunnel takes longer than an election.
@@ -109,7 +113,18 @@ impl<R: JobRunner + 'static> SshObserver<R> {
 async fn status(client: &reqwest::Client) -> Option<serde_json::Value> {
     let sent = client.post("https://127.0.0.1:2379/v3/maintenance/status");
     let answer = sent.body("{}").send().await.ok()?;
-    let body = answer.error_for_status().ok()?.bytes().await.ok()?;
+    read_status(answer).await
+}
+
+async fn read_status(answer: reqwest::Response) -> Option<serde_json::Value> {
+    let mut answer = answer.error_for_status().ok()?;
+    let mut body = Vec::new();
+    while let Some(part) = answer.chunk().await.ok()? {
+        body.extend(part);
+        if body.len() > STATUS_MAX {
+            return None;
+        }
+    }
     serde_json::from_slice(&body).ok()
 }
 
@@ -145,6 +160,10 @@ impl<R: JobRunner + 'static> ClusterObserver for SshObserver<R> {
         })
     }
 
+    async fn missing_pods(&self, workload: &Workload) -> Option<u32> {
+        crate::workloads::missing_pods(&self.api, workload).await
+    }
+
     async fn nodes(&self) -> Option<BTreeMap<String, bool>> {
         let ask = KubeApiRequest {
             method: "GET",
@@ -162,5 +181,34 @@ impl<R: JobRunner + 'static> ClusterObserver for SshObserver<R> {
             Some((name, ready["status"] == "True"))
         };
         Some(value["items"].as_array()?.iter().filter_map(node).collect())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
+    use tokio::net::TcpListener;
+
+    /// Reads a status that a server has padded with this many spaces.
+    async fn padded_status(spaces: usize) -> Option<serde_json::Value> {
+        drop(rustls::crypto::ring::default_provider().install_default());
+        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let url = format!("http://{}/", listener.local_addr().unwrap());
+        tokio::spawn(async move {
+            let (mut stream, _) = listener.accept().await.unwrap();
+            assert!(stream.read(&mut [0; 4096]).await.unwrap() > 0, "a request");
+            let answer = format!("HTTP/1.1 200 OK\r\n\r\n{{}}{}", " ".repeat(spaces));
+            // The other side may have had enough.
+            drop(stream.write_all(answer.as_bytes()).await);
+        });
+        let client = reqwest::Client::builder().no_proxy().build().unwrap();
+        read_status(client.get(url).send().await.unwrap()).await
+    }
+
+    #[tokio::test]
+    async fn status_is_read_up_to_its_limit() {
+        assert!(padded_status(STATUS_MAX - 2).await.is_some());
+        assert_eq!(padded_status(STATUS_MAX).await, None);
     }
 }
