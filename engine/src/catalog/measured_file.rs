@@ -3,12 +3,14 @@
 //! Turns text into rows and reports all mistakes at once. Reads no file and measures nothing.
 
 mod fields;
+mod header;
 mod row;
 
 use super::place_pair;
 use crate::manifest::Distance;
 use crate::time::Span;
 use fields::{fields, quoted};
+use header::Header;
 use row::row;
 use std::collections::BTreeMap;
 use std::fmt;
@@ -69,31 +71,14 @@ pub fn read_distances(text: &str) -> Result<Vec<Distance>, Vec<BadRow>> {
     let (mut rows, mut bad) = (Vec::new(), Vec::new());
     let mut known = BTreeMap::new();
     let mut lines = (1..).zip(text.lines().map(|line| line.trim_end_matches('\r')));
-    let header = lines.next().map_or("", |(_, line)| line);
-    let header = header.trim_start_matches('\u{feff}');
-    let columns: Vec<&str> = COLUMNS.split(',').collect();
-    // Spreadsheets write semicolons where the comma is the decimal mark.
-    let mut separators = [',', ';', '\t'].into_iter();
-    let fits = |mark: &char| {
-        let names = fields(header, *mark);
-        let mut pairs = names.iter().zip(&columns);
-        names.len() == columns.len()
-            && pairs.all(|(name, column)| name.eq_ignore_ascii_case(column))
-    };
-    let Some(separator) = separators.find(fits) else {
-        bad.push(BadRow {
-            line: 1,
-            what: "the first line does not name the columns".to_owned(),
-            fix: format!("write {COLUMNS}"),
-        });
-        return Err(bad);
-    };
+    let header = Header::read(&mut lines)?;
+    let separator = header.separator;
     for (line, text) in lines {
         let fields = fields(text, separator);
         if fields.iter().all(|field| field.is_empty()) {
             continue;
         }
-        match row(&fields, separator) {
+        match row(&header.in_usual_order(fields), separator) {
             Ok(row) => match known.insert(place_pair(&row), line) {
                 None => rows.push(row),
                 Some(before) => bad.push(BadRow {
@@ -160,8 +145,44 @@ mod tests {
         let quoted = quoted.replace('\n', "\"\n\"");
         let emptied = file(&[GOOD, ",,,,,,,,,"]).replace('\n', ",\n");
         let windows = german.replace('\n', "\r\n");
-        for text in [tabs, windows, german, title_case, quoted, emptied] {
+        let reversed = [COLUMNS, GOOD].map(|line| line.rsplit(',').collect::<Vec<_>>().join(","));
+        let for_excel = format!("sep=;\n{german}");
+        let words = file(&[GOOD]).replace("a_provider", "A Provider");
+        let others = [reversed.join("\n"), for_excel, words];
+        let all = [tabs, windows, german, title_case, quoted, emptied];
+        for text in all.into_iter().chain(others) {
             assert_eq!(read_distances(&text), Ok(expected.clone()), "{text}");
+        }
+    }
+
+    #[test]
+    fn read_distances_says_what_is_wrong_with_a_header() {
+        let good = file(&[GOOD]);
+        for (text, said) in [
+            (
+                good.replace(",date", ""),
+                "line 1: there is no column `date`",
+            ),
+            (
+                format!("sep=,\n{}", good.replace("evidence", "evidence,Remarks")),
+                "line 2: the column `remarks` is unknown",
+            ),
+            (
+                good.replace("evidence", "evidence,date"),
+                "line 1: a column is there twice",
+            ),
+            (
+                good.replace('\n', "\r"),
+                "line 1: lines end as on old Macintosh computers",
+            ),
+            (
+                format!("Round trips\n{good}"),
+                "line 1: the first line does not name the columns",
+            ),
+        ] {
+            let bad = read_distances(&text).unwrap_err();
+            let bad: Vec<String> = bad.iter().map(ToString::to_string).collect();
+            assert_eq!(bad, [said]);
         }
     }
 

@@ -1,0 +1,75 @@
+//! The names of the columns, in any order and as spreadsheets write them.
+
+use super::fields::fields;
+use super::{BadRow, COLUMNS};
+
+/// What the header says about all other lines.
+pub(super) struct Header {
+    /// What stands between fields.
+    pub(super) separator: char,
+    /// For each of [`COLUMNS`], its place in a line.
+    places: Vec<usize>,
+}
+
+impl Header {
+    /// Takes the header from numbered lines.
+    pub(super) fn read<'a>(
+        lines: impl Iterator<Item = (usize, &'a str)>,
+    ) -> Result<Self, Vec<BadRow>> {
+        // A line `sep=;` names the separator for Excel.
+        let mut lines = lines.map(|(line, text)| (line, text.trim_start_matches('\u{feff}')));
+        let header = lines.find(|(_, text)| !text.starts_with("sep="));
+        let (line, text) = header.unwrap_or((1, ""));
+        let bad = |what: String, fix: String| Err(vec![BadRow { line, what, fix }]);
+        if text.contains('\r') {
+            let what = "lines end as on old Macintosh computers";
+            return bad(what.to_owned(), "save it as `CSV UTF-8`".to_owned());
+        }
+        // Spreadsheets write semicolons where the comma is the decimal mark.
+        let readings = ['\t', ';', ','].map(|separator| (separator, names(text, separator)));
+        let best = readings
+            .into_iter()
+            .max_by_key(|(_, names)| names.iter().filter(|name| is_column(name)).count());
+        let (separator, names) = best.expect("there are three");
+        if let Some(what) = mistake(&names) {
+            return bad(what, format!("write {COLUMNS}"));
+        }
+        let place = |column: &str| names.iter().position(|name| name == column);
+        let places = COLUMNS.split(',').filter_map(place).collect();
+        Ok(Self { separator, places })
+    }
+
+    /// The fields of a line in the order of [`COLUMNS`]; as they are if their number is wrong.
+    pub(super) fn in_usual_order(&self, fields: Vec<String>) -> Vec<String> {
+        if fields.len() != self.places.len() {
+            return fields;
+        }
+        self.places.iter().map(|at| fields[*at].clone()).collect()
+    }
+}
+
+/// `A Provider` is `a_provider`.
+fn names(text: &str, separator: char) -> Vec<String> {
+    let names = fields(text, separator).into_iter();
+    let names = names.map(|name| name.to_lowercase().replace(' ', "_"));
+    names.collect()
+}
+
+fn is_column(name: &str) -> bool {
+    COLUMNS.split(',').any(|column| column == name)
+}
+
+fn mistake(names: &[String]) -> Option<String> {
+    if !names.iter().any(|name| is_column(name)) {
+        return Some("the first line does not name the columns".to_owned());
+    }
+    let is_missing = |column: &&str| names.iter().all(|name| name != column);
+    if let Some(column) = COLUMNS.split(',').find(is_missing) {
+        return Some(format!("there is no column `{column}`"));
+    }
+    if let Some(name) = names.iter().find(|name| !is_column(name)) {
+        return Some(format!("the column `{name}` is unknown"));
+    }
+    let twice = names.len() > COLUMNS.split(',').count();
+    twice.then(|| "a column is there twice".to_owned())
+}
