@@ -178,11 +178,16 @@ pub(super) fn unique_names<T>(
     }
 }
 
-/// Whether a text is an IPv4 address or a host name. A text of numbers must be an address.
+/// Whether a text is an IPv4 address or a host name. A text of numbers must be an address, and
+/// a range like `10.0.0.11-13` is none.
 fn is_host(text: &str) -> bool {
     let numeric = |part: &str| part.bytes().all(|b| b.is_ascii_digit());
     if text.split('.').all(numeric) {
         return text.parse::<Ipv4Addr>().is_ok();
+    }
+    let first = text.split('-').next().unwrap_or_default();
+    if first.parse::<Ipv4Addr>().is_ok() && text.split(['.', '-']).all(numeric) {
+        return false;
     }
     let inner = |c: char| c.is_ascii_alphanumeric() || c == '-' || c == '_';
     let part = |part: &str| !part.is_empty() && part.len() <= LABEL_MAX && part.chars().all(inner);
@@ -202,7 +207,7 @@ fn hosts(view: ManifestView<'_>, found: &mut Vec<Finding>) {
                 );
                 found.push(
                     Finding::error("bad-host-address", &path.field("address"), message)
-                        .fix("write it like `203.0.113.11` or `rack-1.example.com`"),
+                        .fix("write one host, like `203.0.113.11` or `rack-1.example.com`"),
                 );
             }
             if !seen.insert((host.address.as_str(), host.ssh_port)) {
@@ -262,6 +267,9 @@ pub(crate) mod tests {
             RuleCase::clean("/spec/nodePools/3/hosts/0/number", json!(3)),
             case("bad-host-address", address, json!("203.0.113.300")),
             case("bad-host-address", address, json!("rack 1")),
+            case("bad-host-address", address, json!("10.0.0.11-13")),
+            case("bad-host-address", address, json!("10.0.0.11-10.0.0.13")),
+            RuleCase::clean(address, json!("10.0.0.11-a.example.com")),
             case("bad-host-address", address, json!("")),
         ]
     }

@@ -98,9 +98,11 @@ impl<'s> SchemaValidator<'s> {
             return self.error("unknown-word", place, message, fix);
         }
         let takes = |kind: &str| all.iter().any(|plain| accepts(plain.schema, kind));
+        // Quotes do not give a number the unit that it lacks.
+        let has_form = all.iter().any(|it| it.schema.keyword("examples").is_some());
         let fix = match json_type(node) {
             "null" => format!("write {expected}, or remove the field"),
-            "integer" | "number" | "boolean" if takes("string") => {
+            "integer" | "number" | "boolean" if takes("string") && !has_form => {
                 format!("put it in quotes: \"{}\"", text.trim())
             }
             "string" if (takes("integer") || takes("number")) && is_number(text) => {

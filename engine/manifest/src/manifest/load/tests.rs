@@ -100,6 +100,12 @@ fn load_explains_each_mistake() {
              \"1.35\"",
         ),
         (
+            "spec:",
+            "spec:\n  resilience: {availability: 99.9}",
+            "6:30 spec.resilience.availability: `99.9` is a number; expected a value like `99.95%` \
+             -> write a value like `99.95%`",
+        ),
+        (
             "htz\n      type: hetzner",
             "htz\n      type: hetzer",
             "10:13 spec.providers[0].type: `hetzer` is not `hetzner`, `aws`,",
