@@ -35,5 +35,6 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
         arguments::validate(name, arguments, &path, found);
         volumes::validate(volumes, &path.field("extraVolumes"), found);
     }
+    arguments::dns_domain(kubernetes, &path, found);
     api_server::validate(kubernetes, &path.field("apiServer"), found);
 }

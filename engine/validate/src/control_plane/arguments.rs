@@ -1,7 +1,7 @@
 //! Arguments of the components: those that other parts of the cluster set, and how they are written.
 
 use quorate_engine::diagnostic::{Finding, Path};
-use quorate_engine::manifest::ExtraArgs;
+use quorate_engine::manifest::{ExtraArgs, Kubernetes};
 
 /// Arguments that follow from other parts of the manifest: component, argument, and what to set.
 const OWNED: [(&str, &str, &str); 9] = [
@@ -51,6 +51,23 @@ const OWNED: [(&str, &str, &str); 9] = [
         "kubeadm has made these credentials",
     ),
 ];
+
+/// kubeadm's default, which every cluster is initialised with.
+const DNS_DOMAIN: &str = "cluster.local";
+
+/// Kubelets have to give pods the DNS domain that the cluster has.
+pub(super) fn dns_domain(kubernetes: &Kubernetes, path: &Path, found: &mut Vec<Finding>) {
+    let domain = kubernetes.kubelet.get("clusterDomain");
+    if domain.is_some_and(|domain| domain != DNS_DOMAIN) {
+        let path = path.field("kubelet").field("clusterDomain");
+        let message = format!("the DNS domain of the cluster is `{DNS_DOMAIN}`, and stays so");
+        found.push(
+            Finding::error("argument-owned", &path, message)
+                .why("pods would look for services in a domain that CoreDNS does not answer")
+                .fix("remove it"),
+        );
+    }
+}
 
 /// The place of an argument.
 pub(super) fn argument_path(arguments: &ExtraArgs, at: usize, name: &str, path: &Path) -> Path {

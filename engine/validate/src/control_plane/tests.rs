@@ -4,6 +4,7 @@ use crate::rule_cases::{RuleCase, assert_codes, case};
 use serde_json::{Value, json};
 
 const SERVER: &str = "/spec/kubernetes/apiServer";
+const KUBELET: &str = "/spec/kubernetes/kubelet";
 
 fn oidc(issuer: &str, ca: &str) -> Value {
     json!({"oidc": {"issuerUrl": issuer, "clientId": "shop", "ca": ca}})
@@ -27,6 +28,13 @@ pub(crate) fn cases() -> Vec<RuleCase> {
             "/spec/kubernetes/controllerManager",
             arguments(json!([{"name": "cluster-cidr", "value": "10.0.0.0/8"}])),
         ),
+        case(
+            "argument-owned",
+            KUBELET,
+            json!({"clusterDomain": "shop.local"}),
+        )
+        .with_error(),
+        RuleCase::clean(KUBELET, json!({"clusterDomain": "cluster.local"})),
         case("argument-twice", SERVER, both).with_error(),
         case(
             "anonymous-auth-off",
