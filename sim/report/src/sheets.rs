@@ -86,6 +86,8 @@ fn raw(cell: &TableCell) -> String {
     match cell.value.filter(|value| value.is_finite()) {
         // The sum turns a negative zero into zero.
         Some(value) => (value + 0.0).to_string(),
+        // A dash only keeps the eye in its row.
+        None if cell.text == "-" => String::new(),
         None => guarded(&cell.text),
     }
 }
@@ -133,11 +135,12 @@ mod tests {
             ("disks", price(41.6, "EUR")),
             ("traffic", price(-0.0, "USD")),
             ("rack", TableCell::unknown("unknown")),
+            ("zones", TableCell::text("-")),
         ] {
             table.push(vec![TableCell::text(item), price, TableCell::text("2026")]);
         }
         let expected = "item,price,date,price: unit\r\ndisks,41.6,2026,EUR\r\n\
-                        traffic,0,2026,USD\r\nrack,unknown,2026,\r\n";
+                        traffic,0,2026,USD\r\nrack,unknown,2026,\r\nzones,,2026,\r\n";
         assert_eq!(sheet(&table), expected);
     }
 
