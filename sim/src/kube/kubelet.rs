@@ -7,7 +7,7 @@ use super::{ApiCaller, KubeEnv, KubeEvent, KubeNote, SimKube};
 use quorate_engine::time::{Span, Time};
 use std::sync::Arc;
 
-/// The processor time of a renewal: one small request to the API.
+/// The processor time of a renewal: one small request to the API. An estimate, not measured.
 const RENEWAL: Span = Span::from_ms(2);
 
 /// kubelet gives up a renewal after this time (`NodeStatusUpdateFrequency`, which its heartbeat

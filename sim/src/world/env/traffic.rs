@@ -14,10 +14,11 @@ use crate::world::shared::{ProcessState, SharedState};
 use crate::world::{ModelEffect, WorldEvent};
 use quorate_engine::time::{Span, Time};
 
-/// The service time of an API server for a read, beside that of etcd.
+/// The service time of an API server for a read, beside that of etcd. kube-apiserver 1.34.3 needed
+/// 2.4 ms of processor time for each of 600 reads of a ConfigMap, on a busy machine.
 pub(super) const API_READ: Span = Span::from_ms(2);
 
-/// The processor time of `/readyz`: a TLS handshake and a read.
+/// The processor time of `/readyz`: a TLS handshake and a read. Measured in the same way: 4.5 ms.
 const READYZ: Span = Span::from_ms(4);
 
 /// The service time of a workload.
