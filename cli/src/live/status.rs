@@ -117,7 +117,9 @@ fn rows(desired: &Desired, seen: &Observation) -> Vec<StatusRow> {
         let kind = resource.spec.kind();
         kind.at_provider() || kind.on_machine().is_some()
     });
-    let mut rows: Vec<StatusRow> = wanted.map(|resource| row(resource, seen)).collect();
+    let mut rows: Vec<StatusRow> = wanted
+        .map(|resource| row(resource, desired, seen))
+        .collect();
     let surplus = listed
         .values()
         .filter(|thing| desired.get(&thing.id).is_none());
@@ -132,12 +134,14 @@ fn rows(desired: &Desired, seen: &Observation) -> Vec<StatusRow> {
     rows
 }
 
-fn row(resource: &Resource, seen: &Observation) -> StatusRow {
+fn row(resource: &Resource, desired: &Desired, seen: &Observation) -> StatusRow {
     let kind = resource.spec.kind();
     let (text, drift) = if kind.at_provider() {
         at_provider(resource, seen)
     } else {
-        (on_machine(resource, seen), Vec::new())
+        let machine = desired.get(&resource.id.machine());
+        let provider = machine.map_or(&resource.provider, |machine| &machine.provider);
+        (on_machine(resource, provider, seen), Vec::new())
     };
     StatusRow {
         resource: resource.id.clone(),
@@ -185,9 +189,14 @@ fn at_provider(resource: &Resource, seen: &Observation) -> (String, Vec<Drift>) 
     }
 }
 
-fn on_machine(resource: &Resource, seen: &Observation) -> String {
+/// `provider` is that of the resource's machine.
+fn on_machine(resource: &Resource, provider: &str, seen: &Observation) -> String {
     let machine = resource.id.machine();
+    let view = seen.provider_view(provider, &machine);
     match seen.machines.get(&machine) {
+        None if matches!(view, Some(ProviderView::Unreachable(_))) => {
+            format!("unknown: the API of {provider} does not answer")
+        }
         None => "unknown: its machine does not exist".to_owned(),
         Some(Err(fault)) => format!("unknown: its machine does not answer: {fault}"),
         Some(Ok(_)) => match seen.installed(&machine, resource.spec.kind()) {
@@ -239,6 +248,26 @@ fn text(cluster: &str, rows: &[StatusRow], tables: &str, preview: &Preview, plan
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_silent_provider_does_not_mean_that_machines_are_gone() {
+        use quorate_engine::seam::{ApiError, ErrorClass};
+        let spec = serde_json::json!({"kind": "host", "kubernetes": ""});
+        let host = Resource {
+            id: ResourceId::new("shop/w/1/host"),
+            provider: "htz".to_owned(),
+            spec: serde_json::from_value(spec).unwrap(),
+        };
+        let silent = Err(ApiError::new(ErrorClass::Retryable, "503"));
+        for (answer, expected) in [
+            (silent, "unknown: the API of htz does not answer"),
+            (Ok(Vec::new()), "unknown: its machine does not exist"),
+        ] {
+            let mut seen = Observation::default();
+            seen.providers.insert("htz".to_owned(), answer);
+            assert_eq!(on_machine(&host, "htz", &seen), expected);
+        }
+    }
 
     #[test]
     fn json_keeps_the_released_words() {
