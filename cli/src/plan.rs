@@ -154,7 +154,7 @@ fn planned(args: &Args) -> Result<ShownPlan, Exit> {
     })
 }
 
-/// Pools whose new machines lack their disks, because no adapter can create disks yet. Simulated
+/// Pools whose new machines lack their disks, because the adapter of their provider creates none. Simulated
 /// providers need none.
 fn unsupported_disks(manifest: &Manifest, source: PlanSource, plan: &Plan) -> Vec<String> {
     let made = |pool: &NodePool| {
@@ -164,8 +164,13 @@ fn unsupported_disks(manifest: &Manifest, source: PlanSource, plan: &Plan) -> Ve
             machine && step.resource.as_str().split('/').nth(1) == Some(&pool.name)
         })
     };
+    let adds_disks = |pool: &NodePool| {
+        let mut providers = manifest.spec.providers.iter();
+        providers.any(|provider| provider.name == pool.provider && provider.kind.adds_disks())
+    };
     let pools = manifest.spec.node_pools.iter();
     pools
+        .filter(|pool| !adds_disks(pool))
         .filter(|pool| source == PlanSource::World && !pool.disks.is_empty() && made(pool))
         .map(|pool| pool.name.clone())
         .collect()

@@ -141,6 +141,9 @@ pub struct VendorFaultPlace {
     /// A region; at Hetzner a location.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub region: Option<String>,
+    /// A zone, at AWS, Azure and Google Cloud.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub zone: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
     /// A machine type.
     pub machine_type: Option<String>,

@@ -35,6 +35,8 @@ pub struct SimulatedMachine {
     pub nat: bool,
     /// Its private networks.
     pub private: Vec<PrivateAddress>,
+    /// The GiB of its additional disks that are deleted with it. A host need not make them.
+    pub disks_gib: Vec<u64>,
     /// The user data for cloud-init.
     pub user_data: String,
 }
@@ -46,6 +48,7 @@ impl SimulatedMachine {
         thing: FakeCloudObject,
         public: &Value,
         network: (&str, &Value),
+        disks_gib: Vec<u64>,
     ) -> Self {
         let range = network.1.as_str().and_then(|range| range.parse().ok());
         let private = thing.private.first().zip(range);
@@ -59,6 +62,7 @@ impl SimulatedMachine {
             public: public.as_str().and_then(|address| address.parse().ok()),
             nat: true,
             private: private.into_iter().collect(),
+            disks_gib,
             name: thing.name,
             user_data: thing.user_data.unwrap_or_default(),
         }

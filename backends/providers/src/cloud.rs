@@ -17,6 +17,7 @@
 
 mod account_check;
 mod api_object;
+mod choices;
 mod collections;
 mod create;
 mod date;
@@ -41,7 +42,7 @@ pub use create::ends_creation;
 pub use date::is_past;
 pub use firewall_rule::{FirewallRule, without_closed};
 pub use machine_view::{ImageOffer, MachineTypeOffer, MachineView};
-pub use offered_zones::{OfferedZones, has_planned_zone, open_zone};
+pub use offered_zones::{OfferedZones, has_planned_zone};
 pub use orders::{DesiredObject, LabelMap, MachineOrder};
 pub use quota_need::QuotaNeed;
 pub use vendor::VendorApi;
@@ -49,7 +50,9 @@ pub use vendor::VendorApi;
 use crate::http::{ApiClient, ApiTimeouts, unless_missing};
 use crate::labels::OwnershipLabels;
 use crate::{BoxFuture, Owner, PreflightProblem, ProviderAdapter, ProviderInstance, Secret};
+use choices::SoldOutChoices;
 use machine_reads::MachineReads;
+use offered_zones::number_in_pool;
 use quorate_engine::exec::AdapterLimits;
 use quorate_engine::resource::{Kind, Resource};
 use quorate_engine::seam::{ApiError, Call, CallResult, ErrorClass, Verb};
@@ -72,6 +75,7 @@ pub struct CloudAdapter<V> {
     vendor: V,
     reads: MachineReads,
     zones: OfferedZones,
+    sold_out: SoldOutChoices,
 }
 
 impl<V> fmt::Debug for CloudAdapter<V> {
@@ -110,6 +114,7 @@ impl<V: VendorApi> CloudAdapter<V> {
             vendor,
             reads: MachineReads::default(),
             zones: OfferedZones::default(),
+            sold_out: SoldOutChoices::default(),
         })
     }
 

@@ -1,5 +1,5 @@
-//! The cloud-init configuration for a machine's first boot: who may log in, and the host key of the
-//! machine.
+//! The cloud-init configuration for a machine's first boot: who may log in, the host key of the
+//! machine, and its disk for Longhorn.
 //!
 //! Everything else is done over ssh afterwards. The text is JSON, which is valid YAML and needs no
 //! quoting of our own. Knows no provider.
@@ -8,9 +8,17 @@ use crate::Secret;
 use crate::host_key::HostKey;
 use serde_json::{Value, json};
 
-/// The user data of a machine. It contains the private half of the host key.
+const LONGHORN_DISK: &str = include_str!("first_boot/longhorn_disk.sh");
+
+/// The user data of a machine. It contains the private half of the host key. `longhorn_bytes` is the size of
+/// an additional disk that is to hold Longhorn's volumes.
 #[must_use]
-pub fn user_data(user: &str, authorized_keys: &[String], key: &HostKey) -> Secret {
+pub fn user_data(
+    user: &str,
+    authorized_keys: &[String],
+    key: &HostKey,
+    longhorn_bytes: Option<u64>,
+) -> Secret {
     let mut account = json!({
         "name": user,
         "ssh_authorized_keys": authorized_keys,
@@ -20,7 +28,7 @@ pub fn user_data(user: &str, authorized_keys: &[String], key: &HostKey) -> Secre
         account["sudo"] = json!("ALL=(ALL) NOPASSWD:ALL");
         account["shell"] = json!("/bin/bash");
     }
-    let config = json!({
+    let mut config = json!({
         "users": [account],
         "disable_root": user != "root",
         "ssh_pwauth": false,
@@ -33,6 +41,11 @@ pub fn user_data(user: &str, authorized_keys: &[String], key: &HostKey) -> Secre
             "ed25519_public": key.public,
         },
     });
+    if let Some(bytes) = longhorn_bytes {
+        let (name, bytes) = ("longhorn_disk", bytes.to_string());
+        let (folder, fstab) = ("/var/lib/longhorn", "/etc/fstab");
+        config["runcmd"] = json!([["sh", "-c", LONGHORN_DISK, name, bytes, folder, fstab]]);
+    }
     Secret::new(format!("#cloud-config\n{config}\n"))
 }
 
@@ -71,7 +84,7 @@ mod tests {
         let key = HostKey::generate();
         let authorized = ["ssh-ed25519 AAAA it's \"me\"".to_owned()];
         for (user, root, sudo) in [("root", true, false), ("admin", false, true)] {
-            let text = user_data(user, &authorized, &key);
+            let text = user_data(user, &authorized, &key, None);
             let (head, config) = text.reveal().split_once('\n').unwrap();
             assert_eq!(head, "#cloud-config");
             let config: Value = serde_json::from_str(config).unwrap();
@@ -90,5 +103,35 @@ mod tests {
             };
             assert_eq!(FirstBoot::read(text.reveal()), Some(read));
         }
+    }
+
+    #[test]
+    fn the_first_boot_formats_only_an_empty_disk_of_the_right_size() {
+        let text = user_data("root", &[], &HostKey::generate(), Some(2048));
+        let config: Value =
+            serde_json::from_str(text.reveal().split_once('\n').unwrap().1).unwrap();
+        let command: Vec<String> = serde_json::from_value(config["runcmd"][0].clone()).unwrap();
+        assert_eq!(command[5..], ["/var/lib/longhorn", "/etc/fstab"]);
+        // Functions stand in for the programs that read and change disks.
+        let disks = "lsblk() { printf '%s\\n' 'system disk 2048' 'small disk 1024' 'cd rom 2048' \
+            'new disk 2048' 'second disk 2048'; }\n\
+            wipefs() { [ \"$2\" != system ] || echo gpt; }\n";
+        let folder = tempfile::tempdir().unwrap();
+        for name in ["mkfs.ext4", "mount"] {
+            let program = format!("#!/bin/sh\necho {name} \"$@\"\n");
+            quorate_testing::write_program(&folder.path().join(name), &program);
+        }
+        let output = std::process::Command::new("/bin/sh")
+            .args(["-c", &format!("{disks}{}", command[2])])
+            .args([&command[3], &command[4], "volumes", "fstab"])
+            .env("PATH", format!("{}:/usr/bin:/bin", folder.path().display()))
+            .current_dir(folder.path())
+            .output();
+        assert_eq!(
+            String::from_utf8(output.unwrap().stdout).unwrap(),
+            "mkfs.ext4 -q -m 0 -L longhorn new\nmount new volumes\n"
+        );
+        let fstab = std::fs::read_to_string(folder.path().join("fstab")).unwrap();
+        assert_eq!(fstab, "LABEL=longhorn volumes ext4 defaults,nofail 0 2\n");
     }
 }

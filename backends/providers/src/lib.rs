@@ -26,6 +26,7 @@ mod open;
 #[cfg(test)]
 mod openapi;
 pub mod openstack;
+mod pool_options;
 mod requirements;
 mod secret;
 mod ssh_address;
@@ -34,6 +35,7 @@ pub mod xml;
 pub use environment::UserEnvironment;
 pub use libvirt::{ContainerHost, ContainerInterface, ContainerOrder, LibvirtAdapter};
 pub use open::{credentials, endpoint, open};
+pub use pool_options::PoolOptions;
 pub use requirements::{ProviderRequirements, ProviderSupport};
 pub use secret::Secret;
 pub use ssh_address::SshAddress;
@@ -42,7 +44,7 @@ use quorate_engine::exec::AdapterLimits;
 use quorate_engine::manifest;
 use quorate_engine::resource::Resource;
 use quorate_engine::seam::{Call, CallResult};
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::future::Future;
 use std::pin::Pin;
 use std::sync::Arc;
@@ -75,6 +77,8 @@ pub struct ProviderInstance {
     /// The regions in which the cluster may have machines, by this and earlier manifests. Empty if none
     /// is known.
     pub regions: BTreeSet<String>,
+    /// How new machines are made, by the name of their pool.
+    pub pools: BTreeMap<String, PoolOptions>,
     /// A token or key, if the provider needs one.
     pub secret: Option<Secret>,
     /// The user for logins to machines.
@@ -84,7 +88,7 @@ pub struct ProviderInstance {
 }
 
 impl ProviderInstance {
-    /// An instance of a cluster, without regions and login keys.
+    /// An instance of a cluster, without regions, pools and login keys.
     #[must_use]
     pub fn new(
         cluster: &str,
@@ -100,6 +104,7 @@ impl ProviderInstance {
             },
             provider,
             regions: BTreeSet::new(),
+            pools: BTreeMap::new(),
             secret,
             ssh_user: "root".to_owned(),
             ssh_keys: Vec::new(),

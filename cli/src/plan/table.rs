@@ -64,9 +64,9 @@ pub(super) fn table(planned: &ShownPlan, full: bool, width: Width) -> String {
     if !planned.diskless.is_empty() {
         let _ = writeln!(
             out,
-            "\nThis version cannot add `disks` to machines. These node pools get none: {}\n  \
-             Longhorn stores volumes on the machine's system disk; Ceph needs your own hosts \
-             (type static) with an empty disk",
+            "\nThis version cannot add `disks` at the providers of these node pools: {}\n  \
+             Longhorn stores volumes on the machine's system disk; Ceph needs workers with an \
+             empty disk at AWS, Azure, Google Cloud or OpenStack, or your own hosts (type static)",
             plain(&planned.diskless.join(", "))
         );
     }

@@ -115,7 +115,9 @@ impl<'a> PoolPlace<'a> {
         let Self { pool, provider, .. } = self;
         let id = machine_id(self.manifest, pool, number);
         let spread = || self.zones.zone(number).map(str::to_owned);
+        // Which of several zones has room is known only when the machine is made.
         let zone = pool.zone.clone().or_else(spread);
+        let zone = zone.filter(|_| pool.zones.is_empty());
         Ok(Node {
             mesh_address: addresses.address(&id)?,
             id,

@@ -101,6 +101,7 @@ pub const CODES: &[&str] = &[
     "spot-control-plane",
     "spot-load-balancer",
     "hosts-outside-static",
+    "zone-twice",
     "region-missing",
     "machine-type-missing",
     "image-missing",

@@ -2,7 +2,7 @@
 //!
 //! A type that is not in the catalogue may still exist, so it gives a warning and never an error.
 
-use super::view::{ManifestView, suggest_name};
+use super::view::{ManifestView, suggest_name, with_paths};
 use quorate_engine::catalog;
 use quorate_engine::diagnostic::{Finding, Path};
 use quorate_engine::manifest::{NodePool, ProviderKind, Role};
@@ -14,6 +14,9 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
         };
         if let Some(name) = &pool.machine_type {
             named(&path.field("machineType"), pool, kind, name, found);
+        }
+        for (path, name) in with_paths(path.field("machineTypes"), &pool.machine_types) {
+            named(&path, pool, kind, name, found);
         }
         capacity(view, &path, pool, kind, found);
     }

@@ -120,6 +120,13 @@ fn machine_pool(path: &Path, pool: &NodePool, found: &mut Vec<Finding>) {
                 .fix("use `count`, or move the hosts to a provider of type static"),
         );
     }
+    if pool.zone.is_some() && !pool.zones.is_empty() {
+        let message = format!("`{}` has both `zone` and `zones`", pool.name);
+        found.push(
+            Finding::error("zone-twice", &path.field("zones"), message)
+                .fix("keep `zone` for one zone, or `zones` for several"),
+        );
+    }
     let parts = [
         ("region-missing", "region", pool.region.is_some()),
         (
@@ -155,6 +162,8 @@ fn static_pool(path: &Path, pool: &NodePool, found: &mut Vec<Finding>) {
     }
     let idle = [
         ("machineType", pool.machine_type.is_some()),
+        ("machineTypes", !pool.machine_types.is_empty()),
+        ("zones", !pool.zones.is_empty()),
         ("image", pool.image.is_some()),
         ("spot", pool.spot),
     ];

@@ -2,7 +2,7 @@
 //!
 //! A name that is not in the catalogue may still exist, so it gives a warning and never an error.
 
-use super::view::{ManifestView, join_with_and, suggest_name};
+use super::view::{ManifestView, join_with_and, suggest_name, with_paths};
 use quorate_engine::catalog;
 use quorate_engine::diagnostic::{Finding, Path};
 use quorate_engine::manifest::{NodePool, ProviderKind};
@@ -90,14 +90,16 @@ fn known(path: &Path, pool: &NodePool, kind: ProviderKind, name: &str, found: &m
             );
         }
         Some(region) => {
-            if let Some(zone) = &pool.zone
-                && !region.zones.is_empty()
-                && !region.zones.contains(&zone.as_str())
-            {
+            let named = pool.zone.iter().map(|zone| (path.field("zone"), zone));
+            let named = named.chain(with_paths(path.field("zones"), &pool.zones));
+            let unknown = named.filter(|(_, zone)| {
+                !region.zones.is_empty() && !region.zones.contains(&zone.as_str())
+            });
+            for (path, zone) in unknown {
                 let message = format!("`{zone}` is not a known zone of `{name}`");
                 let zones = region.zones.iter().copied();
                 found.push(
-                    Finding::warning("unknown-zone", &path.field("zone"), message)
+                    Finding::warning("unknown-zone", &path, message)
                         .why("creating machines there may fail")
                         .fix(suggest_name(
                             zone,
@@ -122,6 +124,11 @@ pub(crate) mod tests {
                 "unknown-zone",
                 "/spec/nodePools/1/zone",
                 json!("eu-central-1f"),
+            ),
+            case(
+                "unknown-zone",
+                "/spec/nodePools/1/zones",
+                json!(["eu-central-1a", "eu-central-1f"]),
             ),
             case(
                 "region-spelled-twice",

@@ -121,8 +121,8 @@ fn disks(view: ManifestView<'_>, storage: &Storage, found: &mut Vec<Finding>) {
             Finding::warning("ceph-without-disks", &view.spec_path("storage"), message)
                 .why("Ceph uses empty disks only, never the boot disk of a machine")
                 .fix(
-                    "use hosts of your own with an empty disk each (type static), or `engine: \
-                     longhorn`, which needs none",
+                    "give workers `disks`, use hosts of your own with an empty disk each (type \
+                     static), or `engine: longhorn`, which needs none",
                 ),
         );
     }

@@ -127,6 +127,7 @@ impl<'a> ManifestView<'a> {
             return BTreeMap::from([(zone.as_str(), nodes)]);
         }
         let region = self.kind(pool).zip(pool.region.as_deref());
+        let region = region.filter(|_| pool.zones.is_empty());
         let spread = region.map(|(kind, region)| {
             let machine_type = pool.machine_type.as_deref();
             ZoneSpread::of(kind, region, machine_type).counts(nodes)

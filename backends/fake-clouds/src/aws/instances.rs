@@ -39,16 +39,24 @@ impl FakeAws {
             return Ok(reservation(found.shown()));
         }
         let body = self.new_instance(region, form)?;
-        self.check_stock(context, region, form)?;
+        let zone = body["placement"]["availabilityZone"].as_str();
+        let zone = zone.unwrap_or_default().to_owned();
+        let target = VendorFaultTarget {
+            region,
+            zone: &zone,
+            machine_type: form.get("InstanceType").unwrap_or_default(),
+            ..context.target()
+        };
+        self.check_stock(context, target)?;
         let tags = form.tags("TagSpecification.1.");
         let name = tags.get("Name").cloned().unwrap_or_default();
         self.account.count("instance", &name);
         let lag = self.account.lag(context, "instance", &name, "listed");
-        let target = target(context, region, form);
         let (lasts, good) = self.account.build_time(context, target, "instance", &name);
         let mut instance = Ec2Object::new(INSTANCE, region, context.now + lag, body);
         instance.set_state("pending");
         instance.tags = tags;
+        instance.disks_gib = additional_disks(form);
         instance.user_data = form.get("UserData").map(str::to_owned);
         instance.body["launchTime"] = json!(self.account.calendar.timestamp(context.now));
         instance.next = Some((
@@ -150,13 +158,11 @@ impl FakeAws {
     fn check_stock(
         &self,
         context: &mut VendorContext<'_>,
-        region: &str,
-        form: &Form,
+        target: VendorFaultTarget<'_>,
     ) -> Ec2Result<()> {
         let have = super::catalog::REGIONS.iter();
         let have = have.map(|region| self.store.all(region, INSTANCE).count());
         let have = have.sum::<usize>() as u32;
-        let target = target(context, region, form);
         match self.account.shortage(context, target, have) {
             None => Ok(()),
             Some(MachineShortage::Quota) => {
@@ -215,16 +221,13 @@ impl FakeAws {
     }
 }
 
-fn target<'a>(
-    context: &VendorContext<'a>,
-    region: &'a str,
-    form: &'a Form,
-) -> VendorFaultTarget<'a> {
-    VendorFaultTarget {
-        region,
-        machine_type: form.get("InstanceType").unwrap_or_default(),
-        ..context.target()
-    }
+/// The sizes of the volumes after the first that go with the instance.
+fn additional_disks(form: &Form) -> Vec<u64> {
+    let field = |number: u32, name: &str| form.get(&format!("BlockDeviceMapping.{number}.{name}"));
+    let all = (2..).take_while(|number| field(*number, "DeviceName").is_some());
+    let all = all.filter(|number| field(*number, "Ebs.DeleteOnTermination") == Some("true"));
+    all.filter_map(|number| field(number, "Ebs.VolumeSize")?.parse().ok())
+        .collect()
 }
 
 fn reservation(instance: Value) -> Value {

@@ -45,6 +45,8 @@ pub(super) struct Ec2Object {
     /// The state that an instance has next, and when.
     pub(super) next: Option<(Time, &'static str)>,
     pub(super) user_data: Option<String>,
+    /// The additional volumes of an instance that are deleted with it.
+    pub(super) disks_gib: Vec<u64>,
     /// The address that an instance has while it runs.
     public: Option<Ipv4Addr>,
 }
@@ -60,6 +62,7 @@ impl Ec2Object {
             body,
             next: None,
             user_data: None,
+            disks_gib: Vec::new(),
             public: None,
         }
     }
@@ -303,7 +306,12 @@ impl Ec2Store {
             let vpc = it.body["vpcId"].as_str().unwrap_or_default();
             let range = self.objects.get(vpc).map(|vpc| &vpc.body["cidrBlock"]);
             let network = (vpc, range.unwrap_or(&Value::Null));
-            SimulatedMachine::behind_nat(thing(it), &json!(it.public), network)
+            SimulatedMachine::behind_nat(
+                thing(it),
+                &json!(it.public),
+                network,
+                it.disks_gib.clone(),
+            )
         });
         machines.collect()
     }

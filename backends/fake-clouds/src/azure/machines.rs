@@ -55,8 +55,10 @@ impl FakeAzure {
         let user_data = self.check_machine(&body)?;
         let size = catalog::size(&body["properties"]["hardwareProfile"]["vmSize"]);
         let region = catalog::location(&body["location"]);
+        let zone = body["zones"][0].as_str().unwrap_or_default().to_owned();
         let target = VendorFaultTarget {
             region: region.unwrap_or_default(),
+            zone: &zone,
             machine_type: size.ok_or_else(|| AzureRefusal::invalid("vmSize"))?,
             ..context.target()
         };
@@ -188,8 +190,7 @@ impl FakeAzure {
         target: VendorFaultTarget<'_>,
         body: &Value,
     ) -> AzureResult<()> {
-        let zone = body["zones"][0].as_str().unwrap_or_default();
-        if !catalog::is_open(target.machine_type, target.region, zone) {
+        if !catalog::is_open(target.machine_type, target.region, target.zone) {
             let message = "The requested size is not available in this zone for this subscription.";
             return Err(AzureRefusal::of(409, "SkuNotAvailable", message));
         }

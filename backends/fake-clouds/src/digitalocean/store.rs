@@ -121,6 +121,7 @@ impl DigitalOceanStore {
             name: droplet.name.clone(),
             public: Some(droplet.public),
             nat: false,
+            disks_gib: Vec::new(),
             private: vec![PrivateAddress {
                 network: droplet.vpc.to_string(),
                 range: self.vpcs[&droplet.vpc].block,

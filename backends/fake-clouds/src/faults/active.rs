@@ -15,6 +15,7 @@ pub(crate) struct VendorFaultTarget<'a> {
     pub(crate) path: &'a str,
     /// Empty if the request is not about a machine in a region.
     pub(crate) region: &'a str,
+    pub(crate) zone: &'a str,
     pub(crate) machine_type: &'a str,
 }
 
@@ -44,6 +45,7 @@ impl VendorFaultCase {
         });
         path && is(&self.fault.requests.method, target.method)
             && is(&self.fault.place.region, target.region)
+            && is(&self.fault.place.zone, target.zone)
             && is(&self.fault.place.machine_type, target.machine_type)
     }
 }
@@ -193,6 +195,7 @@ impl VendorFaults {
         self.cases.iter().any(|case| {
             let place = VendorFaultTarget {
                 region,
+                zone: "",
                 machine_type,
                 method: case.fault.requests.method.as_deref().unwrap_or_default(),
                 path: case.fault.requests.path.as_deref().unwrap_or_default(),

@@ -58,6 +58,7 @@ impl FakeGoogle {
         let region = zone.rsplit_once('-').map_or(zone, |(region, _)| region);
         let target = VendorFaultTarget {
             region,
+            zone,
             machine_type,
             ..context.target()
         };

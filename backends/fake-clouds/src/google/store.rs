@@ -111,7 +111,11 @@ impl GoogleStore {
             let range = self.objects.get(&subnet).map(|it| &it.body["ipCidrRange"]);
             let network = (subnet.as_str(), range.unwrap_or(&Value::Null));
             let public = &interface["accessConfigs"][0]["natIP"];
-            SimulatedMachine::behind_nat(thing(it), public, network)
+            let disks = it.body["disks"].as_array().into_iter().flatten().skip(1);
+            let disks = disks.filter(|disk| disk["autoDelete"] == true);
+            let sizes = disks.filter_map(|disk| disk["initializeParams"]["diskSizeGb"].as_str());
+            let sizes = sizes.filter_map(|size| size.parse().ok()).collect();
+            SimulatedMachine::behind_nat(thing(it), public, network, sizes)
         });
         machines.collect()
     }

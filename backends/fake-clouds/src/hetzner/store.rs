@@ -176,6 +176,7 @@ impl HetznerStore {
                     HetznerAddress::V6(_) => None,
                 }),
             nat: false,
+            disks_gib: Vec::new(),
             private: server.nets.iter().map(|net| self.private(net)).collect(),
             user_data: server.user_data.clone().unwrap_or_default(),
         });

@@ -15,7 +15,7 @@ use serde_json::{Value, json};
 use std::collections::BTreeMap;
 
 /// What Nova's schema allows in a request, as far as the model reads it.
-const PROPERTIES: [&str; 12] = [
+const PROPERTIES: [&str; 13] = [
     "name",
     "flavorRef",
     "imageRef",
@@ -24,6 +24,7 @@ const PROPERTIES: [&str; 12] = [
     "key_name",
     "availability_zone",
     "networks",
+    "block_device_mapping_v2",
     "config_drive",
     "security_groups",
     "min_count",
@@ -70,6 +71,14 @@ fn user_data(given: Option<&str>) -> OpenStackResult<Option<String>> {
         Some(text) => Ok(Some(text)),
         None => refused(400, "Invalid input for field/attribute user_data."),
     }
+}
+
+/// The sizes of the new volumes that go with a server.
+fn volumes(mapping: &Value) -> Vec<u64> {
+    let all = mapping.as_array().into_iter().flatten();
+    let all =
+        all.filter(|it| it["destination_type"] == "volume" && it["delete_on_termination"] == true);
+    all.filter_map(|it| it["volume_size"].as_u64()).collect()
 }
 
 impl FakeOpenStack {
@@ -169,6 +178,7 @@ impl FakeOpenStack {
             user_data: user_data(text("user_data"))?,
             key_name: given["key_name"].clone(),
             zone: json!(zone),
+            disks_gib: volumes(&given["block_device_mapping_v2"]),
             ports: self.interfaces(&given["networks"])?,
             own_ports: Vec::new(),
             state: OpenStackServerState::Active,

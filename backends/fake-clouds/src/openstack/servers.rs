@@ -33,6 +33,7 @@ pub(super) struct OpenStackServer {
     pub(super) user_data: Option<String>,
     pub(super) key_name: Value,
     pub(super) zone: Value,
+    pub(super) disks_gib: Vec<u64>,
     /// The UUIDs of its ports.
     pub(super) ports: Vec<Value>,
     /// Those that Nova has created, and deletes with the server.

@@ -129,6 +129,7 @@ impl OpenStackStore {
             public: None,
             nat: true,
             private: Vec::new(),
+            disks_gib: server.disks_gib.clone(),
             user_data: server.user_data.clone().unwrap_or_default(),
         };
         let ports = server.ports.iter();

@@ -116,20 +116,32 @@ pub(super) async fn body(
         let name = format!("NetworkInterface.1.SecurityGroupId.{}", at + 1);
         all = all.with(name, id);
     }
-    if let Some(device) = image["rootDeviceName"].as_str() {
+    for (number, (device, gib)) in (1..).zip(disks(image, order)?) {
+        let name = |field: &str| format!("BlockDeviceMapping.{number}.{field}");
         all = all
-            .with("BlockDeviceMapping.1.DeviceName", device)
-            .with(
-                "BlockDeviceMapping.1.Ebs.VolumeSize",
-                disk_gib(image, device),
-            )
-            .with("BlockDeviceMapping.1.Ebs.VolumeType", "gp3")
-            .with("BlockDeviceMapping.1.Ebs.DeleteOnTermination", true);
+            .with(name("DeviceName"), device)
+            .with(name("Ebs.VolumeSize"), gib)
+            .with(name("Ebs.VolumeType"), "gp3")
+            .with(name("Ebs.DeleteOnTermination"), true);
     }
     if order.spot {
         all = all.with("InstanceMarketOptions.MarketType", "spot");
     }
     Ok(json!({"region": region, "token": token, "parameters": all.to_json()}))
+}
+
+/// The root disk and the additional ones: the name of each device, and its GiB.
+fn disks(image: &Value, order: &MachineOrder<'_>) -> Result<Vec<(String, u64)>, ApiError> {
+    let names: Vec<String> = ('f'..='z').map(|it| format!("/dev/sd{it}")).collect();
+    if order.disks_gib.len() > names.len() {
+        let (id, most) = (&order.machine.resource.id, names.len());
+        let detail = format!("{id}: a machine at AWS can have at most {most} `disks`");
+        return Err(ApiError::new(ErrorClass::Invalid, detail));
+    }
+    let root = image["rootDeviceName"].as_str();
+    let root = root.map(|device| (device.to_owned(), disk_gib(image, device)));
+    let further = names.into_iter().zip(order.disks_gib.iter().copied());
+    Ok(root.into_iter().chain(further).collect())
 }
 
 /// No disk may be smaller than its image.

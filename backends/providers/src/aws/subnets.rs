@@ -6,7 +6,7 @@ use super::listing::join_all;
 use super::network::NetworkOrder;
 use super::query::Parameters;
 use crate::BoxFuture;
-use crate::cloud::{LabelMap, MachineOrder, open_zone};
+use crate::cloud::{LabelMap, MachineOrder};
 use ipnet::Ipv4Net;
 use quorate_engine::manifest::ProviderKind;
 use quorate_engine::seam::{ApiError, ErrorClass};
@@ -106,7 +106,7 @@ impl AwsApi {
         let keeps = offered.is_empty() && order.zone != region || offered.contains(order.zone);
         let zone = match keeps {
             true => order.zone.to_owned(),
-            false => open_zone(ProviderKind::Aws, order.machine.resource, &zones),
+            false => order.open_zone(ProviderKind::Aws, &zones),
         };
         let free = |subnet: &&Value| {
             let count = subnet["availableIpAddressCount"].as_str();

@@ -1,4 +1,4 @@
-//! The body of a request that creates a machine, with an interface, a public address and a disk that come
+//! The body of a request that creates a machine, with an interface, a public address and disks that come
 //! and go with it.
 
 use super::arm::group_of;
@@ -6,7 +6,7 @@ use super::images::image_reference;
 use super::networks::SUBNET;
 use super::rules::{ensure_role_group, role_group};
 use super::{AzureAdapter, tags};
-use crate::cloud::{MachineOrder, open_zone};
+use crate::cloud::MachineOrder;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use quorate_engine::manifest::ProviderKind;
@@ -47,10 +47,6 @@ pub(super) async fn body(
         ensure_role_group(cloud, group, order.region, &order.extra_labels).await?;
     }
     let groups: Vec<_> = groups.iter().map(|group| json!({ "id": group })).collect();
-    let disk = match has_fast_disks(order.machine_type) {
-        true => "Premium_LRS",
-        false => "StandardSSD_LRS",
-    };
     let group = group_of(&order.network.id);
     let mut body = json!({
         "id": format!("{group}/providers/microsoft.compute/virtualmachines/{name}"),
@@ -58,14 +54,7 @@ pub(super) async fn body(
         "tags": tags,
         "properties": {
             "hardwareProfile": {"vmSize": order.machine_type},
-            "storageProfile": {
-                "imageReference": image,
-                "osDisk": {
-                    "createOption": "FromImage",
-                    "deleteOption": "Delete",
-                    "managedDisk": {"storageAccountType": disk},
-                },
-            },
+            "storageProfile": storage(order, &image),
             "osProfile": {
                 "computerName": name,
                 "adminUsername": API_USER,
@@ -91,10 +80,31 @@ pub(super) async fn body(
     if order.zone != order.region {
         let offered = cloud.offered_zones().get(order.region, order.machine_type);
         let offered = offered.unwrap_or_default();
-        let zone = open_zone(ProviderKind::Azure, order.machine.resource, &offered);
-        body["zones"] = json!([zone]);
+        body["zones"] = json!([order.open_zone(ProviderKind::Azure, &offered)]);
     }
     Ok(body)
+}
+
+/// The disks of a new machine. Azure's GB are GiB.
+fn storage(order: &MachineOrder<'_>, image: &Value) -> Value {
+    let class = match has_fast_disks(order.machine_type) {
+        true => "Premium_LRS",
+        false => "StandardSSD_LRS",
+    };
+    let disk = |from: &str| {
+        json!({"createOption": from, "deleteOption": "Delete",
+            "managedDisk": {"storageAccountType": class}})
+    };
+    let mut profile = json!({"imageReference": image, "osDisk": disk("FromImage")});
+    let further = order.disks_gib.iter().enumerate().map(|(lun, gib)| {
+        let mut disk = disk("Empty");
+        (disk["lun"], disk["diskSizeGB"]) = (json!(lun), json!(gib));
+        disk
+    });
+    if !order.disks_gib.is_empty() {
+        profile["dataDisks"] = further.collect();
+    }
+    profile
 }
 
 /// The interface of a new machine, with its public address.

@@ -69,6 +69,14 @@ fn adapter(endpoint: String) -> AzureAdapter {
     let provider = serde_json::from_value(json!({"name": "azr", "type": "azure"})).unwrap();
     let secret = Secret::new(secret.to_string());
     let instance = ProviderInstance {
+        pools: [(
+            "cp".to_owned(),
+            crate::PoolOptions {
+                disks_gib: vec![20],
+                ..Default::default()
+            },
+        )]
+        .into(),
         ssh_keys: vec![KEY_LINE.to_owned()],
         ..ProviderInstance::new("shop", 1, provider, Some(secret))
     };

@@ -49,7 +49,12 @@ impl<V: VendorApi> AccountInventory<V> {
         self.machine_type(machine_type)?.architecture.clone()
     }
 
-    pub(super) fn problems_of(&self, resource: &Resource) -> Vec<PreflightProblem> {
+    /// `further` are the types that a machine may have beside that of its spec.
+    pub(super) fn problems_of(
+        &self,
+        resource: &Resource,
+        further: &[String],
+    ) -> Vec<PreflightProblem> {
         let (id, kind) = (&resource.id, resource.spec.kind());
         let vendor = V::DIALECT.vendor;
         if let ResourceSpec::RecordSet { .. } = resource.spec {
@@ -81,8 +86,10 @@ impl<V: VendorApi> AccountInventory<V> {
                 existing,
                 ..
             } if !self.has(resource) => {
-                let unknown = self.region_problem(region);
-                found.extend(unknown.or_else(|| self.type_problem(machine_type, region)));
+                match self.region_problem(region) {
+                    Some(unknown) => found.push(unknown),
+                    None => found.extend(self.type_problems(machine_type, further, region)),
+                }
                 let no_spot = *spot && !V::SPOT;
                 if no_spot || existing.is_some() {
                     let what = if no_spot {
@@ -163,6 +170,23 @@ impl<V: VendorApi> AccountInventory<V> {
         };
         let fix = "give the provider another `networkCidr`, within 10.0.0.0/8";
         Some(problem(format!("{id}: {cidr} {why}"), fix))
+    }
+
+    /// Every type has to exist, and one has to be available.
+    fn type_problems(
+        &self,
+        first: &str,
+        further: &[String],
+        region: &str,
+    ) -> Vec<PreflightProblem> {
+        let types = std::iter::once(first).chain(further.iter().map(String::as_str));
+        let each: Vec<_> = types
+            .map(|name| (name, self.type_problem(name, region)))
+            .collect();
+        let available = each.iter().any(|(_, problem)| problem.is_none());
+        let each = each.into_iter();
+        let serious = each.filter(|(name, _)| !available || self.machine_type(name).is_none());
+        serious.filter_map(|(_, problem)| problem).collect()
     }
 
     /// Whether the region offers the machine type.

@@ -98,9 +98,13 @@ impl<V: VendorApi> CloudAdapter<V> {
                 let shows = V::machine(object).ok_or_else(unread)?;
                 observed.state = shows.state;
                 (observed.address, observed.private) = (shows.public, shows.private);
+                // Another type that the manifest allows is no drift.
+                let pool = self.pool_of(&labels.id);
+                let further =
+                    |name: &String| pool.is_some_and(|it| it.machine_types.contains(name));
                 let fields = [
                     ("region", shows.region),
-                    ("machine_type", shows.machine_type),
+                    ("machine_type", shows.machine_type.filter(|it| !further(it))),
                     ("image", shows.image),
                 ];
                 let fields = fields.into_iter();

@@ -3,11 +3,13 @@
 //! A resource that exists is looked up first. If a name is taken, the existing resource is read
 //! before it counts as foreign.
 
+use super::choices::MachineChoice;
 use super::{
     ApiCollection, ApiObject, CloudAdapter, DesiredObject, FirewallRule, MachineOrder,
     ObjectFilter, VendorApi, collection_of, invalid,
 };
-use crate::first_boot;
+use crate::PoolOptions;
+use crate::first_boot::user_data;
 use crate::host_key::HostKey;
 use crate::labels::{self, FIREWALL, HOST_KEY};
 use quorate_engine::resource::{Kind, ResourceId, ResourceSpec};
@@ -18,7 +20,10 @@ impl<V: VendorApi> CloudAdapter<V> {
     pub(super) async fn create(&self, call: &Call) -> CallResult {
         let resource = call.resource.as_ref().expect("a creation has a spec");
         let kind = resource.spec.kind();
-        if !V::UNIQUE_NAMES
+        // A name may be unique only within a zone.
+        let has_zones = kind == Kind::Machine
+            && (self.pool_of(&resource.id)).is_some_and(|pool| !pool.zones.is_empty());
+        if (!V::UNIQUE_NAMES || has_zones)
             && let Some(answer) = self.existing(call, kind).await?
         {
             return Ok(answer);
@@ -43,17 +48,33 @@ impl<V: VendorApi> CloudAdapter<V> {
                 self.put_role_firewalls(call, resource).await?;
                 self.create_once(call, kind, &body).await
             }
-            ResourceSpec::Machine { .. } => {
-                let body = self.machine_body(call, wanted).await?;
-                match self.create_once(call, kind, &body).await {
-                    Err(error) if names_a_missing_key(&error) => Err(ApiError {
-                        class: ErrorClass::Busy,
-                        ..error
-                    }),
-                    outcome => outcome,
+            ResourceSpec::Machine { .. } => self.create_machine(call, wanted).await,
+            other => panic!("a cloud cannot create a {}", other.kind()),
+        }
+    }
+
+    /// Asks for one type and zone after the other, as long as they are sold out.
+    async fn create_machine(&self, call: &Call, wanted: DesiredObject<'_>) -> CallResult {
+        let (id, choices) = (&call.target, self.choices(wanted.resource));
+        let mut at = self.sold_out.count(id).min(choices.len() - 1);
+        loop {
+            let body = self.machine_body(call, wanted, choices[at]).await?;
+            let outcome = self.create_once(call, Kind::Machine, &body).await;
+            at += 1;
+            match outcome {
+                Err(error) if error.class == ErrorClass::Capacity && at < choices.len() => {
+                    self.sold_out.note(id, at);
+                }
+                Err(error) if names_a_missing_key(&error) => {
+                    let class = ErrorClass::Busy;
+                    return Err(ApiError { class, ..error });
+                }
+                Err(error) if !ends_creation(&error) => return Err(error),
+                outcome => {
+                    self.sold_out.forget(id);
+                    return outcome;
                 }
             }
-            other => panic!("a cloud cannot create a {}", other.kind()),
         }
     }
 
@@ -125,16 +146,16 @@ impl<V: VendorApi> CloudAdapter<V> {
         &self,
         call: &Call,
         wanted: DesiredObject<'_>,
+        MachineChoice { machine_type, zone }: MachineChoice<'_>,
     ) -> Result<Value, ApiError> {
         let resource = wanted.resource;
         let ResourceSpec::Machine {
             region,
-            zone,
-            machine_type,
             image,
             spot,
             roles,
             existing,
+            ..
         } = &resource.spec
         else {
             panic!("{} is a machine", resource.id);
@@ -167,6 +188,8 @@ impl<V: VendorApi> CloudAdapter<V> {
         for role in roles {
             label_map.insert(labels::role_label(*role).to_owned(), "yes".to_owned());
         }
+        let (pool, instance) = (self.pool_of(&resource.id), &self.instance);
+        let longhorn = pool.and_then(PoolOptions::longhorn_bytes);
         let order = MachineOrder {
             machine: DesiredObject {
                 labels: &label_map,
@@ -177,15 +200,12 @@ impl<V: VendorApi> CloudAdapter<V> {
             machine_type,
             image,
             spot: *spot,
+            disks_gib: pool.map_or(&[], |pool| &pool.disks_gib),
             network: in_network,
             firewall: behind,
             keys: self.ensure_ssh_keys(&extra_labels).await?,
             extra_labels,
-            user_data: first_boot::user_data(
-                &self.instance.ssh_user,
-                &self.instance.ssh_keys,
-                &key,
-            ),
+            user_data: user_data(&instance.ssh_user, &instance.ssh_keys, &key, longhorn),
         };
         V::machine_body(self, &order).await
     }

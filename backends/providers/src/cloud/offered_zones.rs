@@ -31,7 +31,7 @@ fn place(machine: &Resource) -> [&str; 3] {
     }
 }
 
-fn number_in_pool(machine: &Resource) -> u32 {
+pub(super) fn number_in_pool(machine: &Resource) -> u32 {
     let number = machine.id.as_str().rsplit('/').next();
     number.and_then(|number| number.parse().ok()).unwrap_or(1)
 }
@@ -47,7 +47,7 @@ pub fn has_planned_zone(kind: ProviderKind, machine: &Resource) -> bool {
 /// The zone for a new machine: that of its spec, or one of those that are `open` to it. The spec's, too, if
 /// none is.
 #[must_use]
-pub fn open_zone(kind: ProviderKind, machine: &Resource, open: &BTreeSet<String>) -> String {
+pub(super) fn open_zone(kind: ProviderKind, machine: &Resource, open: &BTreeSet<String>) -> String {
     let [_, zone, _] = place(machine);
     if open.contains(zone) || !has_planned_zone(kind, machine) {
         return zone.to_owned();

@@ -1,11 +1,12 @@
 //! What a vendor gets to create: an object with its name and labels, and for a machine all that it refers to.
 
 use super::ApiObject;
+use super::offered_zones::open_zone;
 use crate::Secret;
 use crate::labels::role_firewall;
-use quorate_engine::manifest::Role;
+use quorate_engine::manifest::{ProviderKind, Role};
 use quorate_engine::resource::{Resource, ResourceId, ResourceSpec};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// Labels by name.
 pub type LabelMap = BTreeMap<String, String>;
@@ -36,6 +37,8 @@ pub struct MachineOrder<'a> {
     pub image: &'a str,
     /// The vendor may take it back at any time.
     pub spot: bool,
+    /// The sizes of its additional disks, in GiB. They are deleted with it.
+    pub disks_gib: &'a [u64],
     /// Its private network.
     pub network: ApiObject,
     /// Its firewall.
@@ -49,6 +52,20 @@ pub struct MachineOrder<'a> {
 }
 
 impl MachineOrder<'_> {
+    /// Whether its zone is one of a list in the manifest, and not that of its spec.
+    pub(crate) fn has_listed_zone(&self) -> bool {
+        let spec = &self.machine.resource.spec;
+        matches!(spec, ResourceSpec::Machine { zone, .. } if zone != self.zone)
+    }
+
+    /// Its zone; or one of those that are `open` to it, if only the plan has chosen the zone.
+    pub(crate) fn open_zone(&self, kind: ProviderKind, open: &BTreeSet<String>) -> String {
+        match self.has_listed_zone() {
+            true => self.zone.to_owned(),
+            false => open_zone(kind, self.machine.resource, open),
+        }
+    }
+
     /// The firewalls for the machine's roles beside that of its region, whether or not they exist.
     pub(crate) fn role_firewalls(&self) -> Vec<ResourceId> {
         let spec = &self.machine.resource.spec;

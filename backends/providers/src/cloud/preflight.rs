@@ -55,15 +55,28 @@ impl<V: VendorApi> CloudAdapter<V> {
             ResourceSpec::Machine { region, .. } => regions.contains(region),
             _ => false,
         });
-        let account = self.read_account(regions, &machines).await?;
+        let all_types = self.with_further_types(&machines);
+        let account = self.read_account(regions, &all_types).await?;
         machines.retain(|machine| !account.has(machine));
         let mut found = account.crowded_regions(wanted);
-        let mistakes = wanted.iter().map(|resource| account.problems_of(resource));
-        found.extend(mistakes.flatten());
+        for resource in wanted {
+            let pool = self.pool_of(&resource.id);
+            let further = pool.map_or(&[][..], |pool| &pool.machine_types);
+            found.extend(account.problems_of(resource, further));
+        }
+        let useless = machines.iter().flat_map(|it| self.useless_zones(it));
+        found.extend(useless.map(|zone| {
+            let what = format!("zone {zone}: it offers none of the machine types of its pool");
+            problem(
+                what,
+                "remove it from `zones`, or add a type to `machineTypes`",
+            )
+        }));
         let kind = self.instance.provider.kind;
         found.extend(self.offered_zones().problems(kind, &machines));
         found.extend(V::quota_problems(self, &machines).await?);
-        found.extend(self.image_problems(&account, &machines).await?);
+        let all_types = self.with_further_types(&machines);
+        found.extend(self.image_problems(&account, &all_types).await?);
         // Machines of a pool have the same ones.
         let found = found.into_iter().map(|it| (it.what, it.fix));
         let found: BTreeMap<_, _> = found.collect();

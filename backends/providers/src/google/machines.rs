@@ -72,6 +72,17 @@ fn disk_type(machine_type: &str) -> &'static str {
     }
 }
 
+/// The boot disk and the additional ones. Google's GB are GiB.
+fn disks(order: &MachineOrder<'_>, zone: &str) -> Vec<Value> {
+    let kind = format!("zones/{zone}/diskTypes/{}", disk_type(order.machine_type));
+    let disk = |size: &str| json!({"autoDelete": true, "initializeParams": {"diskSizeGb": size, "diskType": kind}});
+    let mut boot = disk(BOOT_DISK_GB);
+    boot["boot"] = json!(true);
+    boot["initializeParams"]["sourceImage"] = json!(image_path(order.image));
+    let further = order.disks_gib.iter().map(|gib| disk(&gib.to_string()));
+    std::iter::once(boot).chain(further).collect()
+}
+
 /// What [`create_machine`] reads.
 pub(super) async fn machine_body(
     cloud: &GoogleAdapter,
@@ -96,15 +107,7 @@ pub(super) async fn machine_body(
         "labels": machine_labels(given),
         "tags": {"items": roles.map(role_tag).collect::<Vec<_>>()},
         "machineType": format!("zones/{zone}/machineTypes/{}", order.machine_type),
-        "disks": [{
-            "boot": true,
-            "autoDelete": true,
-            "initializeParams": {
-                "sourceImage": image_path(order.image),
-                "diskSizeGb": BOOT_DISK_GB,
-                "diskType": format!("zones/{zone}/diskTypes/{}", disk_type(order.machine_type)),
-            },
-        }],
+        "disks": disks(order, &zone),
         "networkInterfaces": [{
             "subnetwork": format!("regions/{}/subnetworks/{subnet}", order.region),
             "accessConfigs": [{"name": "External NAT", "type": "ONE_TO_ONE_NAT"}],

@@ -102,6 +102,14 @@ fn instance(secret: &Value) -> ProviderInstance {
     let provider = serde_json::from_value(json!({"name": "gcp", "type": "gcp"})).unwrap();
     let secret = Secret::new(secret.to_string());
     ProviderInstance {
+        pools: [(
+            "lb".to_owned(),
+            crate::PoolOptions {
+                disks_gib: vec![20],
+                ..Default::default()
+            },
+        )]
+        .into(),
         ssh_keys: vec![KEY_LINE.to_owned()],
         ..ProviderInstance::new("shop", 1, provider, Some(secret))
     }

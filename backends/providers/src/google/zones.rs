@@ -3,7 +3,7 @@
 use super::GoogleAdapter;
 use super::names::last_part;
 use super::requests::read;
-use crate::cloud::{MachineOrder, has_planned_zone, open_zone};
+use crate::cloud::{MachineOrder, has_planned_zone};
 use quorate_engine::manifest::ProviderKind;
 use quorate_engine::seam::{ApiError, ErrorClass};
 use serde_json::Value;
@@ -44,7 +44,7 @@ pub(super) async fn zone_of(
     order: &MachineOrder<'_>,
 ) -> Result<String, ApiError> {
     let (machine, region) = (order.machine.resource, order.region);
-    if !has_planned_zone(ProviderKind::Gcp, machine) {
+    if order.has_listed_zone() || !has_planned_zone(ProviderKind::Gcp, machine) {
         return Ok(order.zone.to_owned());
     }
     let mut open = match cloud.offered_zones().get(region, order.machine_type) {
@@ -62,5 +62,5 @@ pub(super) async fn zone_of(
             return Err(ApiError::new(ErrorClass::Invalid, detail));
         }
     }
-    Ok(open_zone(ProviderKind::Gcp, machine, &open))
+    Ok(order.open_zone(ProviderKind::Gcp, &open))
 }

@@ -115,6 +115,9 @@ pub(super) async fn body(
     if order.zone != order.region {
         server["availability_zone"] = json!(order.zone);
     }
+    if !order.disks_gib.is_empty() {
+        server["block_device_mapping_v2"] = disks(&image["id"], order.disks_gib);
+    }
     if let Some(key) = &cloud.vendor().ssh_key {
         let name = key_pair_name(cloud.owner(), order.region, hash_name(key));
         server["key_name"] = json!(name);
@@ -125,6 +128,17 @@ pub(super) async fn body(
         "groups": groups(cloud, order).await?,
         "part": part_description(cloud.owner(), order.region),
     }))
+}
+
+/// The flavor's own disk with the image, and empty volumes, which Nova creates and deletes in Cinder.
+fn disks(image: &Value, sizes_gib: &[u64]) -> Value {
+    let root = json!({"source_type": "image", "uuid": image, "destination_type": "local",
+        "boot_index": 0, "delete_on_termination": true});
+    let further = sizes_gib.iter().map(|gib| {
+        json!({"source_type": "blank", "destination_type": "volume", "volume_size": gib,
+            "boot_index": -1, "delete_on_termination": true})
+    });
+    std::iter::once(root).chain(further).collect()
 }
 
 /// The security groups of the region and of the machine's roles.

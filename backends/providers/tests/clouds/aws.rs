@@ -32,6 +32,22 @@ fn secret(token: &str) -> String {
 
 fixture::conformance!(FIXTURE);
 
+#[tokio::test]
+async fn a_sold_out_type_gives_way() {
+    FIXTURE.a_sold_out_type_gives_way_to("t3.large").await;
+}
+
+#[tokio::test]
+async fn a_sold_out_zone_gives_way() {
+    let zones = ["eu-central-1b", "eu-central-1c"];
+    FIXTURE.a_sold_out_zone_gives_way(zones).await;
+}
+
+#[tokio::test]
+async fn machines_get_the_disks_of_their_pool() {
+    FIXTURE.machines_get_the_disks_of_their_pool().await;
+}
+
 /// Twelve machines at once share placement groups, and are spread over the zones.
 #[tokio::test(flavor = "multi_thread")]
 async fn machines_made_at_once_share_their_groups() {

@@ -31,6 +31,24 @@ const FIXTURE: VendorFixture<AzureApi> = VendorFixture {
 
 fixture::conformance!(FIXTURE);
 
+#[tokio::test]
+async fn a_sold_out_type_gives_way() {
+    FIXTURE
+        .a_sold_out_type_gives_way_to("Standard_D2s_v5")
+        .await;
+}
+
+#[tokio::test]
+async fn a_sold_out_zone_gives_way() {
+    let zones = ["2", "3"];
+    FIXTURE.a_sold_out_zone_gives_way(zones).await;
+}
+
+#[tokio::test]
+async fn machines_get_the_disks_of_their_pool() {
+    FIXTURE.machines_get_the_disks_of_their_pool().await;
+}
+
 fn secret(token: &str) -> String {
     let subscription = SUBSCRIPTION.rsplit('/').next();
     let credentials = json!({"tenantId": "tenant", "clientId": "client", "clientSecret": token,

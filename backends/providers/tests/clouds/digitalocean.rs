@@ -28,6 +28,11 @@ const FIXTURE: VendorFixture<DigitalOceanApi> = VendorFixture {
 
 fixture::conformance!(FIXTURE);
 
+#[tokio::test]
+async fn a_sold_out_type_gives_way() {
+    FIXTURE.a_sold_out_type_gives_way_to("s-4vcpu-8gb").await;
+}
+
 /// A change that somebody makes through the vendor's API.
 async fn change_by_hand(cloud: &FakeCloud, method: Method, path: &str, body: &Value) {
     let url = format!("{}/v2{path}", cloud.endpoint());

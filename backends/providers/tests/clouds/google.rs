@@ -25,6 +25,22 @@ const FIXTURE: VendorFixture<GoogleApi> = VendorFixture {
 fixture::conformance!(FIXTURE);
 
 #[tokio::test]
+async fn a_sold_out_type_gives_way() {
+    FIXTURE.a_sold_out_type_gives_way_to("e2-standard-4").await;
+}
+
+#[tokio::test]
+async fn a_sold_out_zone_gives_way() {
+    let zones = ["europe-west3-b", "europe-west3-c"];
+    FIXTURE.a_sold_out_zone_gives_way(zones).await;
+}
+
+#[tokio::test]
+async fn machines_get_the_disks_of_their_pool() {
+    FIXTURE.machines_get_the_disks_of_their_pool().await;
+}
+
+#[tokio::test]
 async fn preflight_counts_new_machines() {
     FIXTURE.preflight_counts_new_machines().await;
 }

@@ -26,6 +26,11 @@ const FIXTURE: VendorFixture<HetznerApi> = VendorFixture {
 
 fixture::conformance!(FIXTURE);
 
+#[tokio::test]
+async fn a_sold_out_type_gives_way() {
+    FIXTURE.a_sold_out_type_gives_way_to("cx33").await;
+}
+
 /// Twelve machines at once find or create the same key and placement groups.
 #[tokio::test(flavor = "multi_thread")]
 async fn machines_made_at_once_share_one_key_and_their_groups() {

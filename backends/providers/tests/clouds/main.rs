@@ -11,5 +11,6 @@ mod fixture;
 mod google;
 mod hetzner;
 mod openstack;
+mod pools;
 mod preflight;
 mod retrying;

@@ -33,6 +33,16 @@ const FIXTURE: VendorFixture<OpenStackApi> = VendorFixture {
 fixture::conformance!(FIXTURE);
 
 #[tokio::test]
+async fn a_sold_out_type_gives_way() {
+    FIXTURE.a_sold_out_type_gives_way_to("m1.tiny").await;
+}
+
+#[tokio::test]
+async fn machines_get_the_disks_of_their_pool() {
+    FIXTURE.machines_get_the_disks_of_their_pool().await;
+}
+
+#[tokio::test]
 async fn preflight_counts_new_machines() {
     FIXTURE.preflight_counts_new_machines().await;
 }

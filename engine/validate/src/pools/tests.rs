@@ -48,7 +48,11 @@ pub(crate) fn cases() -> Vec<RuleCase> {
         .with("provider-network-too-small")
         .with("provider-network-full"),
     ];
-    sizes.into_iter().chain(role_cases()).collect()
+    let zone = "eu-central-1a";
+    let zones = case("zone-twice", "/spec/nodePools/1/zones", json!([zone]))
+        .and_set("/spec/nodePools/1/zone", json!(zone));
+    let all = sizes.into_iter().chain([zones]);
+    all.chain(role_cases()).collect()
 }
 
 fn role_cases() -> Vec<RuleCase> {

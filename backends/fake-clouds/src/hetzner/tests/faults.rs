@@ -26,6 +26,7 @@ fn quota_and_stock_out_refuse_only_servers() {
     let sold_out = VendorFault {
         place: VendorFaultPlace {
             region: Some("fsn1".to_owned()),
+            zone: None,
             machine_type: Some("cx23".to_owned()),
         },
         ..VendorFault::new(VendorFaultVerb::StockOut)

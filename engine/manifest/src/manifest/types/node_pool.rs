@@ -21,9 +21,17 @@ pub struct NodePool {
     /// The zone in the region; by default nodes are spread over its zones in turn.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub zone: Option<String>,
+    /// In place of `zone`: nodes take turns in these zones, and a new machine is made in the next one if
+    /// its own is sold out. Plans and reports do not know the zone of such a node.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub zones: Vec<String>,
     /// The provider's machine type; required except for static hosts.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub machine_type: Option<String>,
+    /// Further types, in their order, for a new machine if `machineType` is sold out. Plans, reports and
+    /// simulations count with `machineType`.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub machine_types: Vec<String>,
     /// The provider's image; required except for static hosts.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub image: Option<String>,
@@ -51,7 +59,8 @@ pub struct NodePool {
     /// Machines that the provider may take back at any time.
     #[serde(default)]
     pub spot: bool,
-    /// Additional disks: `quorate report` counts their price, and no provider is asked for them yet.
+    /// Additional disks of new machines, at AWS, Azure, Google Cloud and OpenStack. Longhorn gets the first
+    /// one; the others stay empty.
     #[serde(default)]
     pub disks: Vec<Disk>,
     /// What a node can hold, where the machine type is not known to Quorate.

@@ -134,6 +134,12 @@ impl ProviderKind {
         Self::Builtin,
     ];
 
+    /// Whether new machines there get the `disks` of their pool.
+    #[must_use]
+    pub fn adds_disks(self) -> bool {
+        matches!(self, Self::Aws | Self::Gcp | Self::Azure | Self::Openstack)
+    }
+
     /// Whether machines can be had there.
     #[must_use]
     pub fn has_machines(self) -> bool {

@@ -1,0 +1,121 @@
+//! What a pool says beside the specs of its machines: further types and zones, and disks.
+
+use crate::fixture::{self, VendorFixture, call, fault};
+use quorate_engine::drift::drift;
+use quorate_engine::seam::{ErrorClass, Reply, Verb};
+use quorate_engine::time::Span;
+use quorate_fake_clouds::{FakeCloud, VendorFaultId, VendorFaultVerb};
+use quorate_providers::cloud::{CloudAdapter, VendorApi};
+use quorate_providers::{PoolOptions, ProviderAdapter};
+
+fn owned(names: &[&str]) -> Vec<String> {
+    names.iter().map(|name| (*name).to_owned()).collect()
+}
+
+fn sell_out(cloud: &FakeCloud, machine_type: Option<&str>, zone: Option<&str>) -> VendorFaultId {
+    let mut sold_out = fault(VendorFaultVerb::StockOut);
+    sold_out.place.machine_type = machine_type.map(str::to_owned);
+    sold_out.place.zone = zone.map(str::to_owned);
+    cloud.begin(sold_out)
+}
+
+impl<V: VendorApi> VendorFixture<V> {
+    /// A cloud with a network and a firewall, and an adapter whose pool `w` has these options.
+    async fn with_pool(&self, options: PoolOptions) -> (FakeCloud, CloudAdapter<V>) {
+        let cloud = fixture::cloud(self.fast(40)).await;
+        let ours = self.adapter_for_pool(&cloud, options);
+        for wanted in [self.network(), self.firewall(&[])] {
+            ours.call(&call(Verb::Create, &wanted)).await.unwrap();
+            cloud.skip(Span::from_secs(600));
+        }
+        (cloud, ours)
+    }
+
+    pub(crate) async fn a_sold_out_type_gives_way_to(&self, further: &str) {
+        let types = |names: &[&str]| PoolOptions {
+            machine_types: owned(names),
+            ..PoolOptions::default()
+        };
+        let (cloud, ours) = self.with_pool(types(&[further])).await;
+        let machine = [self.machine("shop/w/1")];
+        let first = sell_out(&cloud, Some(self.machine_type), None);
+        assert_eq!(ours.preflight(&machine).await, []);
+        let mistyped = self.adapter_for_pool(&cloud, types(&[further, "cx999"]));
+        let problems = mistyped.preflight(&machine).await;
+        assert!(problems[0].what.contains("cx999"), "{problems:?}");
+
+        let second = sell_out(&cloud, Some(further), None);
+        let create = call(Verb::Create, &machine[0]);
+        let refused = ours.call(&create).await.unwrap_err();
+        assert_eq!(refused.class, ErrorClass::Capacity, "{refused}");
+        cloud.end(second);
+        cloud.skip(Span::from_secs(600));
+        ours.call(&create).await.unwrap();
+        assert_eq!(cloud.hits(first), 2, "each attempt begins with the first");
+        cloud.skip(Span::from_secs(600));
+        assert_eq!(cloud.machines().len(), 1);
+        let drift_at = async |adapter: &CloudAdapter<V>| -> Vec<String> {
+            let shown = adapter.call(&call(Verb::Await, &machine[0])).await;
+            let Ok(Reply::Exists(shown)) = shown else {
+                panic!("{shown:?}");
+            };
+            let found = drift(&machine[0].spec, &shown).into_iter();
+            found.map(|it| it.seen).collect()
+        };
+        assert_eq!(drift_at(&ours).await, Vec::<String>::new());
+        assert_eq!(drift_at(&self.adapter(&cloud, 1)).await, [further]);
+    }
+
+    pub(crate) async fn a_sold_out_zone_gives_way(&self, zones: [&str; 2]) {
+        let options = PoolOptions {
+            zones: owned(&zones),
+            ..PoolOptions::default()
+        };
+        let (cloud, ours) = self.with_pool(options.clone()).await;
+        let machine = [self.machine("shop/w/1")];
+        assert_eq!(ours.preflight(&machine).await, []);
+        let mistyped = PoolOptions {
+            zones: owned(&[zones[0], "9"]),
+            ..PoolOptions::default()
+        };
+        let mistyped = self.adapter_for_pool(&cloud, mistyped);
+        let problems = mistyped.preflight(&machine).await;
+        assert!(problems[0].what.starts_with("zone 9:"), "{problems:?}");
+
+        let [first, second] = zones.map(|zone| sell_out(&cloud, None, Some(zone)));
+        let create = call(Verb::Create, &machine[0]);
+        let refused = ours.call(&create).await.unwrap_err();
+        assert_eq!(refused.class, ErrorClass::Capacity, "no third zone is used");
+        cloud.end(second);
+        cloud.skip(Span::from_secs(600));
+        ours.call(&create).await.unwrap();
+        assert_eq!(cloud.hits(first), 2);
+        // Another process repeats the call, when the first zone has room again.
+        cloud.end(first);
+        cloud.skip(Span::from_secs(600));
+        let later = self.adapter_for_pool(&cloud, options);
+        later.call(&create).await.unwrap();
+        assert_eq!(cloud.machines().len(), 1);
+    }
+
+    pub(crate) async fn machines_get_the_disks_of_their_pool(&self) {
+        let options = PoolOptions {
+            disks_gib: vec![200, 10],
+            longhorn: true,
+            ..PoolOptions::default()
+        };
+        let (cloud, ours) = self.with_pool(options).await;
+        for id in ["shop/w/1", "shop/x/1"] {
+            let create = call(Verb::Create, &self.machine(id));
+            ours.call(&create).await.unwrap();
+        }
+        let mut machines = cloud.machines();
+        machines.sort_by(|one, other| one.name.cmp(&other.name));
+        let made = machines.into_iter().map(|machine| {
+            let mounts = machine.user_data.contains("\"214748364800\"");
+            (machine.disks_gib, mounts)
+        });
+        let expected = [(vec![200, 10], true), (Vec::new(), false)];
+        assert_eq!(made.collect::<Vec<_>>(), expected);
+    }
+}
