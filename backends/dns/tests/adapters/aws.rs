@@ -167,6 +167,19 @@ async fn route53_passes_provider_conformance() {
     assert!(zone.sets.lock().unwrap().is_empty());
 }
 
+/// `ci/contract/moto_aws.py` starts moto and makes the zone.
+#[tokio::test]
+#[ignore = "needs moto: run `ci/cloud-contract moto`"]
+async fn route53_works_with_moto() {
+    let Ok(endpoint) = std::env::var("QUORATE_MOTO") else {
+        eprintln!("SKIPPED: needs moto, which `ci/cloud-contract moto` starts");
+        return;
+    };
+    let (ours, other) = (adapter(&endpoint, 1), adapter(&endpoint, 2));
+    let broken = conform(&ours, sample(&other, vec![KEY.to_owned()])).await;
+    assert_eq!(broken, Vec::<String>::new());
+}
+
 #[tokio::test]
 async fn route53_keeps_records_that_somebody_has_changed() {
     let zone = SimulatedZone::default();

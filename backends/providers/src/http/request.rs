@@ -119,7 +119,9 @@ impl ApiBody<'_> {
 fn encoded(pairs: &[(String, String)]) -> String {
     let mut url = Url::parse("http://form").expect("a constant");
     url.query_pairs_mut().extend_pairs(pairs);
-    url.query().unwrap_or_default().to_owned()
+    // As RFC 3986 and the vendors' own clients: some servers encode a form again to check its signature.
+    let form = url.query().unwrap_or_default();
+    form.replace('*', "%2A").replace("%7E", "~")
 }
 
 /// Names and values that own their text.

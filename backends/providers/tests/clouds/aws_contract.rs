@@ -3,11 +3,11 @@
 
 use crate::aws::FIXTURE;
 use crate::fixture::{self, call};
+use quorate_engine::drift::drift;
 use quorate_engine::manifest::Role;
 use quorate_engine::resource::{OpenPort, Resource, ResourceSpec, RolePorts};
-use quorate_engine::seam::{ErrorClass, Verb};
+use quorate_engine::seam::{ErrorClass, MachineState, Reply, Verb};
 use quorate_engine::time::Span;
-use quorate_fake_clouds::FakeCloud;
 use quorate_providers::aws::AwsAdapter;
 use quorate_providers::xml::XmlElement;
 use quorate_providers::{ProviderAdapter, Secret};
@@ -191,18 +191,18 @@ fn query_name(name: &str, member: &Value) -> String {
     format!("{}{}", own[..1].to_ascii_uppercase(), &own[1..])
 }
 
-fn adapter(endpoint: String) -> AwsAdapter {
-    let secret = Secret::new((FIXTURE.secret)(fixture::TOKEN));
-    let instance = FIXTURE.instance(1, Some(secret));
+fn adapter(endpoint: String, key: String) -> AwsAdapter {
+    let mut instance = FIXTURE.instance(1, Some(Secret::new(key)));
+    instance.regions.insert(FIXTURE.region.to_owned());
+    instance.pools.entry("lb".to_owned()).or_default().disks_gib = vec![20];
     AwsAdapter::new(instance, Some(endpoint)).unwrap()
 }
 
-/// Sends all kinds of requests.
-async fn use_everything(cloud: &FakeCloud, ours: &AwsAdapter) {
+/// Sends all kinds of requests. `parameter` names an image, and `wait` lets the cloud end its work.
+async fn use_everything(ours: &AwsAdapter, parameter: &str, wait: impl Fn()) {
     let (network, firewall) = (FIXTURE.network(), FIXTURE.firewall(&[443]));
     let mut machine = Resource::clone(&FIXTURE.machine("shop/lb/1"));
     if let ResourceSpec::Machine { image, spot, .. } = &mut machine.spec {
-        let parameter = "debian/release/12/latest/amd64";
         *image = format!("resolve:ssm:/aws/service/{parameter}");
         *spot = true;
     }
@@ -211,7 +211,16 @@ async fn use_everything(cloud: &FakeCloud, ours: &AwsAdapter) {
     assert_eq!(ours.preflight(&wanted).await, []);
     for resource in &wanted {
         ours.call(&call(Verb::Create, resource)).await.unwrap();
-        cloud.skip(Span::from_secs(600));
+        wait();
+    }
+    let Ok(Reply::List(listed)) = ours.call(&call(Verb::List, &wanted[0])).await else {
+        panic!("a list is answered by a list");
+    };
+    assert_eq!(listed.len(), wanted.len(), "{listed:?}");
+    for (shown, wanted) in listed.iter().zip(&wanted) {
+        assert_eq!(shown.fingerprint, wanted.spec.fingerprint(), "{shown:?}");
+        assert_eq!(shown.state, MachineState::Running, "{shown:?}");
+        assert_eq!(drift(&wanted.spec, shown), []);
     }
     let mut with_roles = Resource::clone(&wanted[1]);
     if let ResourceSpec::Firewall {
@@ -237,9 +246,21 @@ async fn use_everything(cloud: &FakeCloud, ours: &AwsAdapter) {
     ours.owners().await.unwrap();
     for resource in wanted.iter().rev() {
         ours.call(&call(Verb::Delete, resource)).await.unwrap();
-        cloud.skip(Span::from_secs(600));
+        wait();
     }
-    assert_eq!(cloud.things(), []);
+}
+
+/// `ci/contract/moto_aws.py` starts moto, and reads afterwards what was made and what is left.
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs moto: run `ci/cloud-contract moto`"]
+async fn ec2_works_with_moto() {
+    let given = ["QUORATE_MOTO", "QUORATE_MOTO_KEY"].map(std::env::var);
+    let [Ok(endpoint), Ok(key)] = given else {
+        eprintln!("SKIPPED: needs moto, which `ci/cloud-contract moto` starts");
+        return;
+    };
+    let parameter = "ami-amazon-linux-latest/amzn2-ami-hvm-x86_64-gp2";
+    use_everything(&adapter(endpoint, key), parameter, || ()).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -254,7 +275,13 @@ async fn ec2_requests_and_answers_match_the_service_description() {
     let description = Description(serde_json::from_slice(&unpacked.stdout).unwrap());
     let cloud = fixture::cloud(FIXTURE.fast(31)).await;
     let (address, conversations) = record(cloud.address()).await;
-    use_everything(&cloud, &adapter(format!("http://{address}"))).await;
+    let ours = adapter(
+        format!("http://{address}"),
+        (FIXTURE.secret)(fixture::TOKEN),
+    );
+    let wait = || cloud.skip(Span::from_secs(600));
+    use_everything(&ours, "debian/release/12/latest/amd64", wait).await;
+    assert_eq!(cloud.things(), []);
     let mut actions = BTreeSet::new();
     for conversation in conversations.lock().unwrap().iter() {
         let conversation = conversation.lock().unwrap();
