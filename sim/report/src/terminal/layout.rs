@@ -1,5 +1,5 @@
-//! How a table fits a width: in columns, with wrapped words where it is narrow, and as a list of rows
-//! where columns do not fit.
+//! How a table fits a width. Cells wrap between words. If that is not enough, the last columns move to
+//! a line below each row; if not even the first few columns fit, each row becomes a block.
 
 use super::cell_text;
 use super::wrap::{longest_word, wrapped};
@@ -10,6 +10,12 @@ use unicode_width::UnicodeWidthStr;
 
 /// Between two columns.
 const GAP: usize = 2;
+
+/// With fewer columns than this, blocks are easier to read.
+const FEWEST_COLUMNS: usize = 3;
+
+/// The indentation of the cells below a row.
+const BELOW: usize = 4;
 
 /// How wide a text may be.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -45,10 +51,22 @@ pub(super) fn written(table: &PageTable, width: Width, indent: usize) -> String 
     let room = width
         .columns()
         .map(|columns| columns.saturating_sub(indent));
-    match fitted(table, &rows, room) {
-        Some(widths) => in_columns(table, &rows, &widths, indent),
-        None => in_blocks(&rows, room.unwrap_or_default(), indent),
+    let widths = fitted(table, &rows, room);
+    let room = room.unwrap_or_default();
+    match widths.or_else(|| first_columns(&rows, room)) {
+        Some(widths) => in_columns(table, &rows, &widths, room, indent),
+        None => in_blocks(&rows, room, indent),
     }
+}
+
+/// Widths of as many of the first columns as fit without wrapping. None: they are too few.
+fn first_columns(rows: &TextRows, room: usize) -> Option<Vec<usize>> {
+    let widest = |column: usize| rows.iter().map(|row| row[column].width()).max();
+    let mut widths: Vec<usize> = (0..rows[0].len()).filter_map(widest).collect();
+    while line_width(&widths) > room {
+        widths.pop();
+    }
+    (widths.len() >= FEWEST_COLUMNS).then_some(widths)
 }
 
 /// Widths of the columns: as wide as needed; where that is too much the widest give way, down to
@@ -87,7 +105,14 @@ fn line_width(widths: &[usize]) -> usize {
     widths.iter().sum::<usize>() + gaps
 }
 
-fn in_columns(table: &PageTable, rows: &TextRows, widths: &[usize], indent: usize) -> String {
+/// The columns that have a width, and the other cells below each row.
+fn in_columns(
+    table: &PageTable,
+    rows: &TextRows,
+    widths: &[usize],
+    room: usize,
+    indent: usize,
+) -> String {
     let mut out = String::new();
     for (at, row) in rows.iter().enumerate() {
         let cells = row.iter().zip(widths);
@@ -108,9 +133,34 @@ fn in_columns(table: &PageTable, rows: &TextRows, widths: &[usize], indent: usiz
         if at == 0 {
             let rules: Vec<String> = widths.iter().map(|width| "─".repeat(*width)).collect();
             let _ = writeln!(out, "{:indent$}{}", "", rules.join(&" ".repeat(GAP)));
+            continue;
+        }
+        let others = rows[0].iter().zip(row).skip(widths.len());
+        for line in with_headings(others, room.saturating_sub(BELOW)) {
+            let _ = writeln!(out, "{:indent$}{:BELOW$}{line}", "", "");
         }
     }
     out
+}
+
+/// Cells as `heading: text`, without the empty ones. A cell is wrapped only if it needs a line alone.
+fn with_headings<'a>(
+    cells: impl Iterator<Item = (&'a String, &'a String)>,
+    room: usize,
+) -> Vec<String> {
+    const BETWEEN: &str = " · ";
+    let mut lines: Vec<String> = Vec::new();
+    for (heading, text) in cells.filter(|(_, text)| !text.is_empty()) {
+        let cell = format!("{heading}: {text}");
+        match lines.last_mut() {
+            Some(line) if line.width() + BETWEEN.width() + cell.width() <= room => {
+                line.push_str(BETWEEN);
+                line.push_str(&cell);
+            }
+            Some(_) | None => lines.extend(wrapped(&cell, room)),
+        }
+    }
+    lines
 }
 
 /// Each row as a block: the first cell, and below it a line for each other cell with its heading.
@@ -180,6 +230,27 @@ mod tests {
         }
         let one = written(&table, Width::Unlimited, 0);
         assert_eq!(one.lines().count(), 3, "heading, rule, row");
+    }
+
+    #[test]
+    fn last_columns_move_below_their_row() {
+        let head = ["#", "action", "resource", "reason", "undo", "takes"];
+        let rows = [
+            ["1", "create", "shop/a/1", "absent", "costly", "3s"],
+            ["2", "init", "shop/a/1/etcd", "", "irreversible", "25s"],
+        ];
+        let table = PageTable::of_words(head, rows.map(|row| row.map(str::to_owned)));
+        let expected = "\
+#  action  resource
+─  ──────  ─────────────
+1  create  shop/a/1
+    reason: absent
+    undo: costly · takes: 3s
+2  init    shop/a/1/etcd
+    undo: irreversible
+    takes: 25s
+";
+        assert_eq!(written(&table, Width::Columns(30), 0), expected);
     }
 
     #[test]
