@@ -102,9 +102,11 @@ impl SshRunner {
         let keys = AcceptedKeys::of(&*self.pins, machine, destination);
         let made = SshConnection::open(machine, destination, &keys, self.timeouts).await;
         let ms = begun.elapsed().as_millis() as u64;
-        tracing::debug!(%machine, %destination, connected = made.is_ok(), ms, "ssh login");
-        let connection =
-            made.map_err(|failure| error::connect_error(machine, destination, &failure, &keys))?;
+        let made =
+            made.map_err(|failure| error::connect_error(machine, destination, &failure, &keys));
+        let error = made.as_ref().err().map(|error| error.detail.as_str());
+        tracing::debug!(%machine, %destination, connected = made.is_ok(), ms, error, "ssh login");
+        let connection = made?;
         if let Some(key) = connection.new_host_key() {
             self.pins.put(machine, key).map_err(|why| {
                 let message =

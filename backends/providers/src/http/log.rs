@@ -70,15 +70,17 @@ impl<'a> RequestLog<'a> {
     pub(super) fn body(&self, of: &str, body: &Value) {
         if enabled!(Level::TRACE) {
             let (request, body) = (self.request.as_str(), without_secrets(self.client, body));
-            trace!(request, of, body, "body");
+            trace!(request, of, %body, "body");
         }
     }
 }
 
+/// The body as JSON that is safe to print: serde_json does not escape all control characters.
 fn without_secrets(client: &ApiClient, body: &Value) -> String {
     let mut body = body.clone();
     hide_fields(&mut body);
-    client.redact(&body.to_string())
+    let text = client.redact(&body.to_string());
+    text.replace(char::is_control, "\u{fffd}")
 }
 
 fn is_secret(name: &str) -> bool {
@@ -123,5 +125,12 @@ mod tests {
         assert!(!shown.contains("hunter"), "{shown}");
         let echo = without_secrets(&client, &json!({ "echo": SECRET }));
         assert_eq!(echo, r#"{"echo":"(token)"}"#);
+    }
+
+    #[test]
+    fn without_secrets_leaves_no_control_character() {
+        let client = client_at("http://127.0.0.1:1");
+        let shown = without_secrets(&client, &json!("\u{1b}[2J\n\u{9b}2J"));
+        assert_eq!(shown, "\"\\u001b[2J\\n\u{fffd}2J\"");
     }
 }
