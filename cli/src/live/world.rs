@@ -271,10 +271,26 @@ fn problem(error: &StoreError) -> PreflightProblem {
 /// Prints each problem with its fix.
 pub(crate) fn print_problems(problems: &[PreflightProblem]) {
     for problem in problems {
-        terminal::eprint(&format!(
-            "error: {}\n  fix: {}\n",
-            plain(&problem.what),
-            plain(&problem.fix)
-        ));
+        terminal::eprint(&problem_text(problem));
+    }
+}
+
+/// A provider's refusal can already end with the fix, which is then printed only once.
+fn problem_text(PreflightProblem { what, fix }: &PreflightProblem) -> String {
+    let what = what.strip_suffix(&format!("; {fix}")).unwrap_or(what);
+    format!("error: {}\n  fix: {}\n", plain(what), plain(fix))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn problem_text_has_the_fix_once() {
+        for what in ["htz answers 401", "htz answers 401; make a token"] {
+            let (what, fix) = (what.to_owned(), "make a token".to_owned());
+            let text = problem_text(&PreflightProblem { what, fix });
+            assert_eq!(text, "error: htz answers 401\n  fix: make a token\n");
+        }
     }
 }
