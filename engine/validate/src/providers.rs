@@ -58,19 +58,38 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
     }
 }
 
+/// What happens if a provider names no credentials. None: it needs none.
+fn without_credentials(kind: ProviderKind) -> Option<&'static str> {
+    use ProviderKind as Kind;
+    match kind {
+        Kind::Hetzner
+        | Kind::Aws
+        | Kind::Gcp
+        | Kind::Azure
+        | Kind::Digitalocean
+        | Kind::Openstack
+        | Kind::Cloudflare => Some(
+            "a simulation needs none; other commands use those of the vendor's own tools, which \
+             may belong to another account",
+        ),
+        Kind::Oci | Kind::Exoscale | Kind::Ovh | Kind::Cloudrift | Kind::Verda => {
+            Some("a simulation needs none, but nothing can be created there")
+        }
+        Kind::Rfc2136 => {
+            Some("without a key, updates are not signed, and most servers refuse them")
+        }
+        Kind::Libvirt | Kind::Static | Kind::Builtin => None,
+    }
+}
+
 fn credentials(path: &Path, provider: &Provider, found: &mut Vec<Finding>) {
-    let needed = match provider.kind {
-        ProviderKind::Hetzner | ProviderKind::Aws | ProviderKind::Gcp | ProviderKind::Azure => true,
-        ProviderKind::Digitalocean | ProviderKind::Openstack | ProviderKind::Oci => true,
-        ProviderKind::Exoscale | ProviderKind::Ovh | ProviderKind::Cloudrift => true,
-        ProviderKind::Verda | ProviderKind::Cloudflare | ProviderKind::Rfc2136 => true,
-        ProviderKind::Libvirt | ProviderKind::Static | ProviderKind::Builtin => false,
-    };
-    if needed && provider.credentials.is_none() {
-        let message = format!("`{}` has no credentials", provider.name);
+    if let Some(why) = without_credentials(provider.kind)
+        && provider.credentials.is_none()
+    {
+        let message = format!("`{}` names no credentials", provider.name);
         found.push(
             Finding::warning("credentials-missing", path, message)
-                .why("a simulation needs none, but nothing can be created there")
+                .why(why)
                 .fix("say where to find them: `credentials: { env: NAME }`, `file` or `secret`"),
         );
     }
