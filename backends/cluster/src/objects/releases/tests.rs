@@ -67,7 +67,7 @@ const CLASS: &str = "/apis/storage.k8s.io/v1/storageclasses/longhorn-own";
 const MANAGER: &str = "/apis/apps/v1/namespaces/longhorn-system/daemonsets/longhorn-manager";
 const MARK: &str = "/api/v1/namespaces/kube-system/configmaps/quorate-storage";
 
-/// A cluster with all kinds of storage resources, and the call that changes it; none without etcd.
+/// A cluster with all kinds of storage resources, and the call that changes it; none without openssl.
 async fn cluster() -> Option<(FakeApi, ClusterAccess<FakeRunner>, Call)> {
     if !TestPki::is_available() {
         return None;
@@ -121,6 +121,7 @@ fn pool(engine: StorageEngine, text: &str, copies: u32) -> (tempfile::NamedTempF
 }
 
 #[tokio::test]
+#[ignore = "needs openssl"]
 async fn storage_mark_has_the_release_and_classes_exist_for_each_provider() {
     let Some((api, access, update)) = cluster().await else {
         return;
@@ -146,6 +147,7 @@ async fn storage_mark_has_the_release_and_classes_exist_for_each_provider() {
 }
 
 #[tokio::test]
+#[ignore = "needs openssl"]
 async fn storage_refuses_an_older_release() {
     let Some((api, access, update)) = cluster().await else {
         return;
@@ -175,6 +177,7 @@ async fn storage_refuses_an_older_release() {
 }
 
 #[tokio::test]
+#[ignore = "needs openssl"]
 async fn rook_keeps_the_replica_count() {
     let Some((api, access, update)) = cluster().await else {
         return;
