@@ -17,17 +17,17 @@ pub(crate) enum ScenarioWorld {
 
 #[derive(Debug, Args)]
 pub(crate) struct ChaosArgs {
-    /// Scenarios, or manifests to play the standard suite of; `-` reads the standard input
+    /// Scenarios, or manifests whose standard suite is run; `-` reads the standard input
     #[arg(required = true, value_name = "FILE")]
     pub(crate) files: Vec<PathBuf>,
-    /// Play only this failure of a manifest's suite: its name in the replay command or in `--write`
+    /// Run only this failure of a manifest's suite, named as in the printed `quorate replay` command
     #[arg(long = "failure", value_name = "NAME")]
     pub(crate) failures: Vec<String>,
-    /// For each failure that does not hold, find the cheapest change of the manifest after which it does
+    /// For each failure that the cluster does not survive, find the cheapest change that helps
     #[cfg(feature = "reports")]
     #[arg(long, conflicts_with_all = ["write", "swarm", "shard", "merge", "kubernetes", "shards"])]
     pub(crate) advice: bool,
-    /// Save the suite as scenario files in DIR, to change them, and run nothing
+    /// Only write the suite to DIR, as scenario files that you can edit
     #[arg(
         long,
         value_name = "DIR",
@@ -75,7 +75,7 @@ pub(crate) struct ChaosArgs {
         conflicts_with_all = ["write", "merge", "kubernetes", "shards"]
     )]
     pub(crate) base: Option<PathBuf>,
-    /// Write what does not hold as SARIF, at the lines that cause it; `-` writes to the standard output
+    /// Write failed expectations as SARIF, with the lines that cause them; `-` writes to the standard output
     #[arg(long, value_name = "FILE")]
     pub(crate) sarif: Option<PathBuf>,
     /// Do not show progress

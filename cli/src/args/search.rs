@@ -6,17 +6,17 @@ use std::path::PathBuf;
 
 // An option that requires another one is ignored beside what that one excludes, unless it excludes the same.
 
-/// What a search does not have.
+/// Options that a search does not accept.
 const NOT_IN_SEARCHES: [&str; 5] = ["failures", "write", "seeds", "seed", "world"];
 
-/// What a job for Kubernetes decides itself, or does not do.
+/// Options that a Kubernetes Job sets itself, or does not support.
 const NOT_IN_JOBS: [&str; 11] = [
     "write", "corpus", "shrink", "jobs", "json", "junit", "html", "md", "sarif", "merge", "shard",
 ];
 
 #[derive(Debug, Args)]
 pub(crate) struct SearchArgs {
-    /// Search for failures of a manifest by N runs with random faults, changes and variations of it
+    /// Search for failures in N runs, each with random faults and a random variation of the manifest
     #[arg(
         long,
         value_name = "N",
@@ -24,11 +24,11 @@ pub(crate) struct SearchArgs {
         conflicts_with_all = NOT_IN_SEARCHES
     )]
     pub(crate) swarm: Option<u64>,
-    /// Keep the seeds of a search that reach something new in DIR, and vary those that are there
+    /// Store the seeds that reach a new state in DIR, and start from those of earlier searches
     #[arg(long, value_name = "DIR", requires = "swarm", conflicts_with_all = NOT_IN_SEARCHES)]
     pub(crate) corpus: Option<PathBuf>,
-    /// Cut failing runs down to what they need, and write them to DIR as scenarios [default:
-    /// quorate-failures]; a search always does
+    /// Shrink failing runs to small scenarios, and write these to DIR; `--swarm` always does this
+    /// [default: quorate-failures]
     #[arg(
         long,
         value_name = "DIR",
@@ -40,15 +40,15 @@ pub(crate) struct SearchArgs {
     pub(crate) shrink: Option<PathBuf>,
 }
 
-/// Where failures are written that were cut down.
+/// The default folder for shrunk failures.
 pub(crate) const SHRUNK_FOLDER: &str = "quorate-failures";
 
 #[derive(Debug, Args)]
 pub(crate) struct ShardArgs {
-    /// Make one part of the runs on this machine: `3/10` is the third of ten
+    /// Run only one shard of all runs: `3/10` is the third of ten
     #[arg(long, value_name = "I/N", requires = "json", conflicts_with = "write")]
     pub(crate) shard: Option<CampaignShard>,
-    /// Join the JSON reports of all shards: FILE is one of them
+    /// Merge the JSON reports of all shards, which are given as FILE...
     #[arg(
         long,
         conflicts_with_all = [
@@ -56,7 +56,7 @@ pub(crate) struct ShardArgs {
         ]
     )]
     pub(crate) merge: bool,
-    /// Print a job for Kubernetes that makes these runs in shards with IMAGE, and run nothing
+    /// Only print a Kubernetes Job that runs the shards with this container image
     #[arg(long, value_name = "IMAGE", conflicts_with_all = NOT_IN_JOBS)]
     pub(crate) kubernetes: Option<String>,
     /// The number of shards of that job
