@@ -1,17 +1,23 @@
-# Ten years of a cluster that `quorate run` keeps, played in about a minute.
+# Ten years of a cluster under `quorate run`.
 #
-# Kubernetes gets every minor release; in the third year nobody finds the time, and four follow within a month.
-# Every four weeks all machines need a reboot for security updates, and get it on Saturday night. Each year a
-# cloud is lost for two hours, and machines with their disks for good. The orchestrator dies in the middle of
-# upgrades and reboots. Certificates end after a year and their authorities after ten, so both are replaced on the
-# way. Quiet time is skipped, and counts for no share. Releases that do not exist yet behave like the newest one that
-# Quorate knows.
+# - Kubernetes gets every minor release. The third year has no upgrade, and then four follow within a month. Releases
+#   that do not exist yet behave like the newest one that Quorate knows.
+# - Every four weeks all machines need a reboot for security updates, and get it on Saturday night.
+# - Each year one cloud is down for two hours, and four machines are lost with their disks.
+# - After a change of prices, the machines at one cloud are replaced by cheaper types.
+# - The orchestrator crashes during upgrades and reboots, and another one takes over its state.
+# - Certificates expire after a year and their authorities after ten, so both are replaced in time.
+#
+# Quiet time is skipped, and does not count for availability.
 apiVersion: quorate.dev/v1
 kind: Scenario
 name: ten-years
-title: A cluster lives for ten years without an outage of its own making
+title: A cluster runs for ten years, and Quorate causes no outage
 manifest: manifests/maintained.yaml
 seeds: 2
+
+# With a state in a bucket, the next orchestrator works at most 30 s after a crash. It has only the journal.
+orchestrator: { restart: 30s }
 
 clients:
   - name: shoppers
@@ -31,6 +37,7 @@ phases:
     changes:
       - { at: 15d, upgrade: 1.36.0 }
       - { at: 135d, upgrade: 1.37.0 }
+      - { at: 200d, apply: manifests/maintained-to.yaml }
       - { at: 255d, upgrade: 1.38.0 }
       - { at: 375d, upgrade: 1.39.0 }
       - { at: 495d, upgrade: 1.40.0 }
@@ -77,5 +84,6 @@ expect:
   - { measure: availability, of: kubectl, atLeast: 99.5% }
   - { measure: lost-writes, atMost: 0 }
   - { measure: crashes, atLeast: 60 }
-  # Forty machines are lost for good. Nothing else is made anew.
-  - { measure: replaced, atMost: 40 }
+  # Forty machines are lost, and three get another type. No other machine is replaced.
+  - { measure: replaced, atLeast: 43 }
+  - { measure: replaced, atMost: 43 }

@@ -47,6 +47,7 @@ const EXAMPLES: &[Example] = examples![
     "manifests/busy-pods.yaml",
     "manifests/claudie-shop.yaml",
     "manifests/five-members.yaml",
+    "manifests/maintained-to.yaml",
     "manifests/maintained.yaml",
     "manifests/migrate-to.yaml",
     "manifests/three-clouds.yaml",
