@@ -1,11 +1,11 @@
-# The shop grows beyond its own rack, bursts into AWS, and comes back.
+# The shop needs more than its own rack has, so a pool at AWS grows and shrinks again.
 #
-# Forty pods of half a core do not fit: pods wait, the pool grows until they do. When the rush is
-# over, idle nodes are drained and let go one by one, down to the pool's minimum.
+# Forty pods of half a core do not fit, so the pool grows until no pod waits. When the load is over, idle
+# nodes are drained and deleted one by one, down to the pool's minimum.
 apiVersion: quorate.dev/v1
 kind: Scenario
 name: burst
-title: A rush bursts from on-premises into a cloud and back, without an interruption
+title: A pool at a cloud grows for a peak of load and shrinks again, without an interruption
 manifest: manifests/three-clouds.yaml
 seeds: 50
 

@@ -1,11 +1,11 @@
 # A provider's API is down for eight hours while its machines run well (AWS, 2025-10-20).
 #
-# "I cannot ask" is not "it is gone": nothing healthy is replaced, nobody outside notices, and the
-# orchestrator says what it holds back and why.
+# A provider that does not answer has not lost its machines. So no healthy machine is replaced, clients notice
+# nothing, and the orchestrator says which resources it leaves alone and why.
 apiVersion: quorate.dev/v1
 kind: Scenario
 name: control-plane-only
-title: A provider's API outage replaces nothing and hurts nobody
+title: An outage of a provider's API replaces no machine, and clients do not notice it
 manifest: manifests/three-clouds.yaml
 seeds: 50
 

@@ -1,12 +1,11 @@
-# The orchestrator dies at an entry of its journal while it builds a cluster from nothing: each
-# seed at another entry, before or after it is durable.
+# The orchestrator crashes while it builds a new cluster.
 #
-# It starts again from the journal alone, looks, adopts what it finds, and goes on. With as many
-# seeds as the journal has entries twice over, every point of an apply has been hit.
+# Each seed crashes at another entry of the journal, before or after it is durable. The orchestrator restarts from
+# the journal alone, observes what exists, and continues. Two seeds for each entry cover every point of an apply.
 apiVersion: quorate.dev/v1
 kind: Scenario
 name: crash-every-entry
-title: An orchestrator that dies anywhere in an apply leaves no orphan and no duplicate
+title: An orchestrator that crashes anywhere in an apply leaves no orphan and no duplicate
 manifest: manifests/three-clouds.yaml
 seeds: 400
 start: empty

@@ -1,11 +1,11 @@
-# The DNS provider is gone for half an hour: no queries, no changes.
+# The DNS provider is down for half an hour: it answers no queries and accepts no changes.
 #
-# Resolvers answer from their caches for one TTL, and a few for longer; after that, names do not
-# resolve, although every entry point works. Nothing in the cluster needs DNS to stay up.
+# Resolvers answer from their caches for one TTL, and a few for longer. After that, names do not
+# resolve, although every load balancer works. The cluster itself needs no DNS.
 apiVersion: quorate.dev/v1
 kind: Scenario
 name: dns-outage
-title: Without its DNS provider the cluster lives, and clients lose its name
+title: Without its DNS provider the cluster keeps working, but clients cannot resolve its name
 manifest: manifests/three-clouds.yaml
 seeds: 50
 
@@ -27,5 +27,5 @@ phases:
 expect:
   - { measure: leaderless, atMost: 0s } # the cluster itself does not notice
   - { measure: replaced, atMost: 0 }
-  - { measure: availability, of: shoppers, in: DNS is gone, atMost: 60% } # one provider of names is a single point
+  - { measure: availability, of: shoppers, in: DNS is gone, atMost: 60% } # there is only one DNS provider
   - { measure: availability, of: shoppers, in: DNS is back, atLeast: 99% }

@@ -1,12 +1,12 @@
-# Two of three control planes are destroyed with their disks, and with them etcd's quorum.
+# Two of three control planes are destroyed with their disks, so etcd loses its quorum.
 #
-# Nothing heals that by itself: the orchestrator makes the machines again and cannot let them join. A
-# person restores the newest snapshot on the control plane that is left. The price is every write since
-# then, so `etcd.snapshots.every` in the manifest is a decision about data.
+# The orchestrator cannot repair that: it creates the machines again, but they cannot join. A person
+# restores the newest snapshot on the control plane that is left. All writes since that snapshot are
+# lost, so `etcd.snapshots.every` in the manifest decides how much data you can lose.
 apiVersion: quorate.dev/v1
 kind: Scenario
 name: etcd-restore
-title: A lost quorum is restored from a snapshot, and costs the writes since then
+title: A lost quorum is restored from a snapshot, and the writes since then are lost
 manifest: manifests/three-clouds.yaml
 seeds: 50
 
@@ -34,7 +34,7 @@ phases:
     for: 10m
 
 expect:
-  # All since the first client, a minute and a half before the first phase.
+  # All writes: the first client starts a minute and a half before the first phase.
   - { measure: lost-writes, atLeast: 3000, atMost: 4000 }
   - { measure: leaderless, in: restored, atMost: 3m }
   - { measure: converged, in: restored, atMost: 15m }

@@ -1,13 +1,13 @@
-# A year after its installation nobody has renewed a cluster's certificates.
+# A cluster's certificates expire, because they were not renewed for a year.
 #
 # An API server refuses a kubelet at its next request: the node is NotReady after a minute, and its
-# pods move five minutes later. Members of etcd notice nothing, because their connections last. A
-# member that restarts finds no peer, and the second one takes the quorum with it. Renewed
-# certificates bring it back.
+# pods move five minutes later. Members of etcd notice nothing, because their connections stay open. A
+# member that restarts cannot connect to the others, and after the restart of a second one the quorum is
+# lost. Renewed certificates restore it.
 apiVersion: quorate.dev/v1
 kind: Scenario
 name: expired-certificates
-title: Expired certificates of etcd hurt at the second restart
+title: With expired certificates, etcd loses its quorum when the second member restarts
 manifest: manifests/three-clouds.yaml
 seeds: 50
 

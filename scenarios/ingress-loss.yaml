@@ -1,13 +1,13 @@
-# One of three entry points is destroyed, under clients of four operating systems.
+# One of three load balancers is destroyed, while clients with four operating systems use them.
 #
 # Clients without a connect time-out of their own wait as long as their system does before they
-# try the next address: iOS 11 s, Windows 21 s, Android a minute, Linux more than two. DNS drops the
+# try the next address: iOS 11 s, Windows 21 s, Android a minute, Linux more than two. DNS withdraws the
 # dead address after three failed checks; resolvers forget it one TTL later, and a few keep it
 # longer. The orchestrator replaces the machine as soon as its provider says that it is gone.
 apiVersion: quorate.dev/v1
 kind: Scenario
 name: ingress-loss
-title: A dead entry point hurts by operating system until DNS and caches forget it
+title: A dead load balancer delays clients until DNS and its caches forget the address
 manifest: manifests/three-clouds.yaml
 seeds: 50
 
@@ -28,7 +28,7 @@ phases:
 expect:
   - { measure: availability, of: linux, atLeast: 97% }
   - { measure: availability, of: android, atLeast: 97% }
-  - { measure: availability, of: browser, atLeast: 97% } # both families of a dead machine are dead
+  - { measure: availability, of: browser, atLeast: 97% } # its IPv4 and IPv6 addresses fail together
   - { measure: availability, of: windows, atLeast: 99% }
   - { measure: availability, of: ios, atLeast: 99% }
   - { measure: availability, of: app, atLeast: 99.9% }

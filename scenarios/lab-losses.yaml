@@ -1,14 +1,14 @@
-# What a cluster loses in ten minutes of bad luck, short enough to be done to a real one:
-# `quorate drill` runs this file on the lab's cluster and sets its times beside the simulator's.
+# Ten minutes of failures, short enough for a real cluster.
 #
-# Each fault comes five times, so that there is a median; between two that touch each other all is well
-# again.
-# Clients have the patience of the lab's own: half a second for an address, a second and a half for
-# a request; and no resolver between them and the name servers.
+# `quorate drill` runs this file on the lab's cluster, and shows the measured times beside the predicted ones.
+# Each fault is injected five times, so that there is a median. The cluster recovers between two faults that
+# affect each other.
+# Clients have the time-outs of those in the lab: half a second for an address, a second and a half for
+# a request. They ask the name servers directly, without a resolver.
 apiVersion: quorate.dev/v1
 kind: Scenario
 name: lab-losses
-title: A lost leader, provider, balancer, name server or process hurts for seconds
+title: The loss of a leader, provider, load balancer, name server or process fails requests for seconds only
 manifest: manifests/three-switches.yaml
 seeds: 20
 
@@ -42,8 +42,8 @@ phases:
     for: 80s
     faults:
       - { do: net.partition, between: [{ role: control-plane, pick: leader }, { role: control-plane }], symmetric: false, at: 2s, for: 8s, every: 16s }
-  # Clients do not notice kubelets that hang, and are over an etcd's death in seconds: others need no
-  # phases of their own.
+  # Clients do not notice kubelets that hang, and recover from a killed etcd in seconds. So these faults
+  # need no phases of their own.
   - name: names are silent, a balancer's process dies, and every kubelet hangs
     for: 68s
     faults:

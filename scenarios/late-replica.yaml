@@ -1,8 +1,8 @@
 # The coast with the database's primary is cut off for 43 seconds, as at GitHub in October 2018.
 #
 # After 20 seconds the replica on the other coast takes over, without the writes of the last half second.
-# The old primary has these and lacks all later ones, so it cannot follow: it gets its four terabytes
-# again, over a path that carries one window every 60 ms. Users notice a minute, the repair takes a day.
+# The old primary has these writes and lacks all later ones, so it has to copy its four terabytes again, over
+# a path that carries one TCP window every 60 ms. Users notice it for a minute, and the repair takes a day.
 apiVersion: quorate.dev/v1
 kind: Scenario
 name: late-replica

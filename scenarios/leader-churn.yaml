@@ -1,11 +1,11 @@
-# The machine whose etcd member leads loses power every minute, and starts again at once.
+# The machine with etcd's leader loses power every minute, and starts again at once.
 #
-# Each time the other two elect a new leader within seconds; the API's load balancers find the dead
-# backend meanwhile. No machine is replaced: each comes back before patience runs out.
+# Each time the other two members elect a new leader within seconds, and the API's load balancers detect the
+# dead backend. No machine is replaced, because each returns before the orchestrator's `patience` is over.
 apiVersion: quorate.dev/v1
 kind: Scenario
 name: leader-churn
-title: An etcd leader lost every minute costs seconds, never a write
+title: When etcd loses its leader every minute, elections take seconds and no write is lost
 manifest: manifests/three-clouds.yaml
 seeds: 100
 

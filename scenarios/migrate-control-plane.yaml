@@ -1,12 +1,12 @@
-# The control plane moves out of Google into Azure, one member at a time, under traffic.
+# A control plane moves from Google to Azure while clients send requests.
 #
-# The new member joins as a learner, is promoted, and serves; then the load balancers forget the
-# old one, it hands over leadership if it has it, leaves etcd, and its machine goes last. At no
-# step fewer than two of three voters are there.
+# The new member joins as a learner and is promoted, and its API server starts. Then the load balancers stop
+# using the old one. It hands over leadership if it is the leader, and leaves etcd. Its machine is deleted
+# last. At least two of three voters work at every step.
 apiVersion: quorate.dev/v1
 kind: Scenario
 name: migrate-control-plane
-title: A control plane moves between providers with no failed write beyond the elections
+title: A control plane moves to another provider, and writes fail only during elections
 manifest: manifests/three-clouds.yaml
 seeds: 100
 

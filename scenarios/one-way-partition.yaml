@@ -1,9 +1,9 @@
-# The etcd leader can send and not hear (Cloudflare, 2020-11-02: a switch that failed in part).
+# etcd's leader can send packets but receives none (Cloudflare, 2020-11-02: a switch that failed in part).
 #
-# Nothing commits, as no answer comes back. Its heartbeats do not last: a TCP connection without
-# acknowledgements repeats its oldest segment after 0.2 s and sends nothing new, so its followers elect
-# another. CheckQuorum makes it step down within two election time-outs, and PreVote keeps it from
-# disturbing its successor when it cannot win.
+# Nothing commits, because no answer comes back. Its heartbeats stop soon: a TCP connection without
+# acknowledgements repeats its oldest segment after 0.2 s and sends nothing new. So its followers elect
+# another leader. CheckQuorum makes the old one step down within two election time-outs, and PreVote keeps
+# it from starting elections that it cannot win.
 apiVersion: quorate.dev/v1
 kind: Scenario
 name: one-way-partition

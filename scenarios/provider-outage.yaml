@@ -1,8 +1,8 @@
-# Each provider is lost in turn, whole, for ten minutes, and comes back.
+# Each provider in turn is lost completely for ten minutes, and comes back.
 #
-# Two of three etcd members remain each time, two of three entry points, and workers somewhere
-# else. What hurts: connections to the dead entry point until DNS drops it, requests that land on
-# a dead worker until its node is NotReady, and one election if the lost member led.
+# Each time two of three etcd members remain, two of three load balancers, and the workers at other
+# providers. Some requests fail: those to the dead load balancer until DNS withdraws it, those to a dead
+# worker until its node is NotReady, and writes during one election if the lost member was the leader.
 apiVersion: quorate.dev/v1
 kind: Scenario
 name: provider-outage
@@ -41,5 +41,5 @@ expect:
   - { measure: availability, of: shoppers, atLeast: 98% }
   - { measure: availability, of: kubectl, atLeast: 99.5% }
   - { measure: lost-writes, atMost: 0 }
-  - { measure: replaced, atMost: 0 } # an outage heals; nothing is made anew because of it
+  - { measure: replaced, atMost: 0 } # the outage ends, so no machine is replaced
   - { measure: converged, atMost: 2m }

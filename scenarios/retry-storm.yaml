@@ -1,12 +1,12 @@
-# Fourteen of twenty pods are away for five minutes, and the other six get all requests.
+# Fourteen of twenty pods are down for five minutes, and the other six get all requests.
 #
-# Their queues grow until every client gives up before its turn comes, so nearly nobody is served. Once
-# all pods are back, those without a queue serve the readers, who ask once. Shoppers try three times:
-# that is more than all pods can answer, so the overload lasts although its cause is gone.
+# Their queues grow until clients give up before they are served, so nearly all requests fail. When all
+# pods are back, those without a queue serve the readers, who do not retry. Shoppers try three times:
+# that is more than all pods can answer, so the overload continues although its cause is gone.
 apiVersion: quorate.dev/v1
 kind: Scenario
 name: retry-storm
-title: An overload outlasts its cause where clients try again
+title: If clients retry, an overload continues after its cause is gone
 manifest: manifests/busy-pods.yaml
 seeds: 20
 

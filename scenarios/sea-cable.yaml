@@ -1,7 +1,7 @@
 # A cable across the Atlantic is cut, and packets take a longer way.
 #
-# The cluster is in Europe and notices nothing. Clients in Virginia feel every round trip three times:
-# for the connection, for TLS and for the request. Those in Frankfurt stay as fast as before.
+# The cluster is in Europe and notices nothing. Clients in Virginia wait for three longer round trips: for
+# the connection, for TLS and for the request. Those in Frankfurt are served as fast as before.
 apiVersion: quorate.dev/v1
 kind: Scenario
 name: sea-cable

@@ -1,13 +1,13 @@
-# The leader's disk becomes slow, then hardly answers; later all control planes compute slowly
+# The leader's disk becomes slow and then almost stops; later all control planes compute slowly
 # (Roblox, 2021-10-28: leaders of a raft cluster that were slow to write).
 #
-# A synced write that takes twenty times as long delays every write to the API, and nothing else. At
-# two thousand times no heartbeat leaves for seconds, so the others elect another leader. The
-# machine goes on as a follower, and load balancers prefer the API servers beside faster members.
+# A synced write that takes twenty times as long delays every write to the API, and nothing else. If it
+# takes two thousand times as long, the leader sends no heartbeat for seconds, so the others elect another.
+# The machine continues as a follower, and load balancers prefer the API servers beside faster members.
 apiVersion: quorate.dev/v1
 kind: Scenario
 name: slow-machines
-title: A slow disk delays writes, and a disk that hardly answers costs one election
+title: A slow disk delays writes, and a disk that almost stops causes one election
 manifest: manifests/three-clouds.yaml
 seeds: 50
 

@@ -1,12 +1,12 @@
-# A cluster is built while the APIs throttle, err, lose replies and run into quota.
+# A cluster is built while the providers' APIs throttle, fail, lose replies and enforce a quota.
 #
-# Everything that can be built is: other branches and other providers go on. Once the quota is
-# raised, the next look finds what is missing. Nothing exists twice, although every tenth reply
-# of Hetzner's API is lost after the work was done or not.
+# The orchestrator builds everything that does not depend on a failed step. When the quota is raised, the
+# next observation finds what is missing. Nothing exists twice, although Hetzner's API loses every tenth
+# reply, whether or not it has carried out the request.
 apiVersion: quorate.dev/v1
 kind: Scenario
 name: throttled-scale-out
-title: Throttles, lost replies and quota delay a build and never duplicate or leak
+title: Throttles, lost replies and a quota delay a build, but cause no duplicate and no orphan
 manifest: manifests/three-clouds.yaml
 seeds: 100
 start: empty

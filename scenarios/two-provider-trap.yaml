@@ -1,11 +1,11 @@
-# Three etcd members over two providers: it looks redundant, and survives no more than one provider.
+# Three etcd members at two providers look redundant, but are no safer than at one provider.
 #
-# The checker warns before anything is built (two-providers-give-one); the run proves it right: with
-# the provider of two members gone, one of three is no quorum.
+# `quorate check` reports this before anything is built (two-providers-give-one), and the run confirms it:
+# when the provider with two members is lost, the one member that is left is no quorum.
 apiVersion: quorate.dev/v1
 kind: Scenario
 name: two-provider-trap
-title: Two providers survive no more than one, as the checker says
+title: Two providers are no safer than one, as `quorate check` says
 manifest: manifests/two-providers.yaml
 seeds: 50
 

@@ -1,11 +1,11 @@
 # Two of three providers are lost together: one etcd member of three remains, and that is no quorum.
 #
-# The design says so, and the run agrees: no write for as long as it lasts. What is proven is the
-# way back: once the providers return, a leader within seconds, and nothing was lost.
+# No write succeeds during the outage, as expected for this design. The scenario tests the recovery: when
+# the providers return, etcd has a leader within seconds, and no write is lost.
 apiVersion: quorate.dev/v1
 kind: Scenario
 name: two-providers-lost
-title: Two providers lost is unavailable by design, and recovers by itself
+title: Without two of its three providers the API is down, and it recovers when they return
 manifest: manifests/three-clouds.yaml
 seeds: 100
 

@@ -1,8 +1,8 @@
-# Kubernetes goes from 1.35 to 1.36 under traffic, across three clouds.
+# Kubernetes is upgraded from 1.35 to 1.36 across three clouds while clients send requests.
 #
-# One control plane after the other: its pods move away, leadership leaves it, its member and its API
-# server restart, and the next one waits until all members are healthy again. Then the workers, each
-# drained first. The orchestrator dies in the middle of it, and goes on.
+# Control planes are upgraded one by one: pods move away, the member hands over leadership, and member and API
+# server restart. The next one waits until all members are healthy again. Then the workers follow, each
+# drained first. The orchestrator crashes during the upgrade, and continues.
 apiVersion: quorate.dev/v1
 kind: Scenario
 name: upgrade

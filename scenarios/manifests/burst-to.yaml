@@ -85,7 +85,7 @@ spec:
       labels: { tier: burst }
       disks: [{ size: 200Gi }]
 
-    # Entry points: one in each cloud, small, as they only forward.
+    # Load balancers: one in each cloud, small, because they only forward.
     - name: lb-htz
       provider: htz
       region: fsn1

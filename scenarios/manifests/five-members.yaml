@@ -1,6 +1,6 @@
-# Five members as 2 + 2 + 1: the loss of any provider leaves a majority, though with no slack.
+# Five members as 2 + 2 + 1: the loss of any provider leaves a quorum, but no failure tolerance.
 #
-# After losing htz or aws three of five remain, which is exactly a quorum: one node more, and
+# After losing htz or aws three of five remain, which is exactly a quorum: if one more node fails,
 # writes stop. With providers at 99.9 % and nodes at 99 % that is 38 minutes a year without
 # quorum, where 1 + 1 + 1 has 189 (exact enumeration over independent failures).
 apiVersion: quorate.dev/v1
@@ -86,7 +86,7 @@ spec:
       labels: { tier: burst }
       disks: [{ size: 200Gi }]
 
-    # Entry points: one in each cloud, small, as they only forward.
+    # Load balancers: one in each cloud, small, because they only forward.
     - name: lb-htz
       provider: htz
       region: fsn1

@@ -1,7 +1,7 @@
 # A small shop on three clouds, with a window for reboots on Saturdays.
 #
-# One control plane, one worker and one entry point in each cloud: any machine can be away for a while, and any
-# cloud can be lost.
+# Each cloud has one control plane, one worker and one load balancer. So any machine can be down for a while, and
+# any cloud can be lost.
 apiVersion: quorate.dev/v1
 kind: Cluster
 metadata:

@@ -1,7 +1,7 @@
-# Where three-clouds.yaml goes when the control plane leaves gcp for azure.
+# three-clouds.yaml after a control plane has moved from gcp to azure.
 #
-# Only the pool control-gcp is gone and control-az is new (both stand in Frankfurt); all else is
-# as it was, entry points in gcp included. One member joins before another leaves.
+# The pool control-az replaces control-gcp (both are in Frankfurt). Everything else is the same,
+# including the load balancers in gcp. The new member joins before the old one leaves.
 apiVersion: quorate.dev/v1
 kind: Cluster
 metadata:
@@ -89,7 +89,7 @@ spec:
       labels: { tier: burst }
       disks: [{ size: 200Gi }]
 
-    # Entry points: one in each cloud, small, as they only forward.
+    # Load balancers: one in each cloud, small, because they only forward.
     - name: lb-htz
       provider: htz
       region: fsn1

@@ -1,7 +1,7 @@
-# The two-provider trap: it looks redundant, and the loss of htz stops every write.
+# A design with two providers: it looks redundant, but the loss of htz stops every write.
 #
-# However many members there are, one of two places holds at least half of them; what remains
-# without that place is never a majority. A checker has to say so before the money is spent.
+# With two providers, one of them always holds at least half of the members, so the others are no
+# quorum. `quorate check` reports this before anything is created.
 apiVersion: quorate.dev/v1
 kind: Cluster
 metadata:
@@ -73,7 +73,7 @@ spec:
       labels: { tier: burst }
       disks: [{ size: 200Gi }]
 
-    # Entry points: one in each cloud, small, as they only forward.
+    # Load balancers: one in each cloud, small, because they only forward.
     - name: lb-htz
       provider: htz
       region: fsn1

@@ -1,5 +1,5 @@
-# Where scenarios/upgrade.yaml ends: three-clouds.yaml, one minor version of Kubernetes later. All
-# else is the same.
+# three-clouds.yaml with the next minor version of Kubernetes, for scenarios/upgrade.yaml.
+# Everything else is the same.
 apiVersion: quorate.dev/v1
 kind: Cluster
 metadata:
@@ -83,7 +83,7 @@ spec:
       labels: { tier: burst }
       disks: [{ size: 200Gi }]
 
-    # Entry points: one in each cloud, small, as they only forward.
+    # Load balancers: one in each cloud, small, because they only forward.
     - name: lb-htz
       provider: htz
       region: fsn1
