@@ -284,6 +284,9 @@ pub struct FaultCost {
     pub not_ready: Vec<Span>,
     /// From its end until a node is Ready again, for each such node.
     pub ready: Vec<Span>,
+    /// From the fault until a pod is ready in place of one that it took, for each such pod, with
+    /// the name of its workload.
+    pub replacement_pods: Vec<(String, Span)>,
     /// From its end until all members of etcd are healthy again.
     pub members_healthy: Option<Span>,
     /// Its effect on each population of clients.

@@ -61,6 +61,7 @@ impl DrillRecord {
             quorum: self.observations.quorum,
             elections: self.observations.elections,
             readiness: self.observations.readiness,
+            pods_missing: self.observations.pods_missing,
             writable: self.observations.writable,
             ..self.evidence
         };
@@ -165,7 +166,12 @@ impl DrillRecord {
             | ScenarioMeasure::Crashes
             | ScenarioMeasure::FailedCalls => "a drill runs no orchestrator",
             ScenarioMeasure::Diagnosed => "`quorate check` says it",
-            ScenarioMeasure::PodsMissing => "a drill does not observe workloads",
+            ScenarioMeasure::PodsMissing => {
+                let of = expected.of.as_ref()?;
+                let is_known = self.observations.pods_missing.contains_key(of);
+                return (!is_known)
+                    .then(|| format!("the cluster has no Deployment or StatefulSet {of}"));
+            }
         };
         Some(reason.to_owned())
     }

@@ -19,3 +19,4 @@ pub mod plan;
 pub mod run;
 pub mod targets;
 pub mod undo_list;
+mod workloads;

@@ -1,11 +1,11 @@
-//! The leader of etcd and the readiness of nodes, observed from outside during a drill.
+//! The leader of etcd and the readiness of nodes and pods, observed from outside during a drill.
 //!
 //! A member leads as soon as a quorum, itself included, says so. A member that a fault has silenced does
 //! not lead from that instant on, even if others still follow it.
 
 use crate::clients::DrillClock;
 use crate::targets::DrillTargets;
-use quorate_engine::manifest::Role;
+use quorate_engine::manifest::{Role, Workload};
 use quorate_engine::quorum::quorum;
 use quorate_engine::resource::ResourceId;
 use quorate_engine::time::{Span, Time};
@@ -18,7 +18,7 @@ use tokio::task::JoinSet;
 /// Between two requests to a member: the error of the instant of an election.
 const MEMBER_INTERVAL: Duration = Duration::from_millis(50);
 
-/// Between two requests for nodes, whose conditions are seconds late anyway.
+/// Between two requests for nodes or pods, whose conditions are seconds late anyway.
 const NODE_INTERVAL: Duration = Duration::from_millis(500);
 
 /// Older answers of a member do not count.
@@ -42,6 +42,9 @@ pub trait ClusterObserver: Send + Sync + 'static {
 
     /// Which nodes are Ready, if the API answers.
     fn nodes(&self) -> impl Future<Output = Option<BTreeMap<String, bool>>> + Send;
+
+    /// How many pods of a workload are not ready, if the API answers and has the workload.
+    fn missing_pods(&self, workload: &Workload) -> impl Future<Output = Option<u32>> + Send;
 }
 
 /// What was observed, in order of time.
@@ -57,6 +60,8 @@ pub struct DrillObservations {
     pub readiness: Vec<(Time, String, bool)>,
     /// Whether a write could succeed: the API answers from here, and a quorum follows a leader.
     pub writable: Vec<(Time, bool)>,
+    /// How many pods were not ready, by workload.
+    pub pods_missing: BTreeMap<String, Vec<(Time, u32)>>,
     members: BTreeMap<ResourceId, LastAnswer>,
     ready: BTreeMap<String, bool>,
     silenced: Vec<ResourceId>,
@@ -139,6 +144,14 @@ impl DrillObservations {
         }
     }
 
+    /// The API answered with the number of a workload's pods that are not ready.
+    pub fn pods_answered(&mut self, at: Time, workload: &str, missing: u32) {
+        let known = self.pods_missing.entry(workload.to_owned()).or_default();
+        if known.last().map(|(_, count)| *count) != Some(missing) {
+            known.push((at, missing));
+        }
+    }
+
     /// The API answered a request through its entry points, or did not.
     pub fn api_answered(&mut self, at: Time, answered: bool) {
         let leader = self.leader.last();
@@ -204,7 +217,25 @@ impl SharedObservations {
     }
 }
 
-/// Observes until it is dropped.
+/// Observes the pods of workloads until it is dropped.
+pub async fn observe_pods(
+    observer: &impl ClusterObserver,
+    workloads: &[Workload],
+    clock: DrillClock,
+    observations: &SharedObservations,
+) {
+    loop {
+        for workload in workloads {
+            if let Some(missing) = observer.missing_pods(workload).await {
+                let mut observations = observations.lock();
+                observations.pods_answered(clock.now(), &workload.name, missing);
+            }
+        }
+        tokio::time::sleep(NODE_INTERVAL).await;
+    }
+}
+
+/// Observes etcd and nodes until it is dropped.
 pub async fn observe<E: ClusterObserver>(
     observer: &Arc<E>,
     targets: &Arc<DrillTargets>,

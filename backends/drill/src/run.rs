@@ -11,9 +11,10 @@ use crate::clients::{
 };
 use crate::evidence::{DrillOutcome, DrillRecord};
 use crate::injector::{FaultInjector, SharedUndoList};
-use crate::observer::{ClusterObserver, SharedObservations, observe};
+use crate::observer::{ClusterObserver, SharedObservations, observe, observe_pods};
 use crate::targets::DrillTargets;
 use faults::DrillPlayer;
+use quorate_engine::manifest::Workload;
 use quorate_engine::time::{Span, Time};
 use quorate_sim::run::{ScenarioTimeline, unsteady};
 use quorate_sim::scenario::Scenario;
@@ -27,9 +28,11 @@ pub struct DrillRun<H, E, A> {
     pub scenario: Scenario,
     /// The machines of the cluster.
     pub targets: Arc<DrillTargets>,
+    /// The workloads of its manifest.
+    pub workloads: Vec<Workload>,
     /// Injects and undoes faults.
     pub injector: Arc<H>,
-    /// Observes etcd and nodes.
+    /// Observes etcd, nodes and pods.
     pub observer: Arc<E>,
     /// Sends requests.
     pub sender: Arc<A>,
@@ -79,11 +82,15 @@ impl<H: FaultInjector, E: ClusterObserver, A: RequestSender> DrillRun<H, E, A> {
             &log,
             &stop,
         );
+        let observed = async {
+            tokio::join!(
+                observe(&self.observer, &self.targets, clock, &observations),
+                observe_pods(&*self.observer, &self.workloads, clock, &observations),
+            )
+        };
         tokio::select! {
             _ = async { tokio::join!(played, requests) } => {}
-            () = observe(&self.observer, &self.targets, clock, &observations) => {
-                unreachable!("the observer runs until it is dropped")
-            }
+            _ = observed => unreachable!("the observer runs until it is dropped"),
         }
         let refusals = self.sender.refusals().into_iter();
         let refusals = refusals.map(|(at, text)| (clock.at(at), text)).collect();

@@ -197,6 +197,9 @@ fn times_of_fault(cost: &FaultCost) -> Vec<(u8, String, u64)> {
                 .map(|span| (rank, what.to_owned(), span.as_ms())),
         );
     }
+    for (workload, span) in &cost.replacement_pods {
+        times.push((3, format!("replacement pod of {workload}"), span.as_ms()));
+    }
     for felt in &cost.clients {
         let first = felt.first_success.map(|span| span.as_ms());
         times.extend(first.map(|ms| (1, format!("{}: first answer", felt.of), ms)));
@@ -241,6 +244,7 @@ mod tests {
             election: election.map(Span::from_ms),
             not_ready: Vec::new(),
             ready: Vec::new(),
+            replacement_pods: Vec::new(),
             members_healthy: None,
             clients: vec![ClientImpact {
                 of: "kubectl".to_owned(),

@@ -26,6 +26,14 @@ pub(super) fn fault_costs(scenario: &Scenario, evidence: &RunEvidence) -> Vec<Fa
             false => Default::default(),
         };
         let (from, to) = (injected.from, injected.to);
+        let replaced = |(workload, missing): (&String, &Vec<(Time, u32)>)| {
+            let spans = replacement_pods(missing, from, to).into_iter();
+            spans
+                .map(|span| (workload.clone(), span))
+                .collect::<Vec<_>>()
+        };
+        let workloads = evidence.pods_missing.iter();
+        let workloads = workloads.filter(|_| reaches_nodes(injected));
         FaultCost {
             phase: injected.phase,
             fault: injected.fault,
@@ -33,6 +41,7 @@ pub(super) fn fault_costs(scenario: &Scenario, evidence: &RunEvidence) -> Vec<Fa
             election: election(&evidence.leader, from, to.min(until)),
             not_ready,
             ready,
+            replacement_pods: workloads.flat_map(replaced).collect(),
             members_healthy: members_healthy_after(&evidence.quorum, from, to, until),
             clients: evidence
                 .clients
@@ -101,6 +110,21 @@ fn node_readiness(
     (lost, back)
 }
 
+/// From a fault until each pod that a workload loses is ready again, while the fault lasts: later
+/// on, it may be the old pod that returns.
+fn replacement_pods(missing: &[(Time, u32)], from: Time, to: Time) -> Vec<Span> {
+    let begin = missing.partition_point(|(at, _)| *at < from);
+    let mut before = missing[..begin].last().map_or(0, |(_, count)| *count);
+    let (mut lost, mut spans) = (0, Vec::new());
+    for (at, count) in missing[begin..].iter().take_while(|(at, _)| *at < to) {
+        let replaced = before.saturating_sub(*count).min(lost);
+        spans.extend((0..replaced).map(|_| at.since(from)));
+        lost = lost + count.saturating_sub(before) - replaced;
+        before = *count;
+    }
+    spans
+}
+
 fn client_impact(clients: &ClientEvidence, injected: &InjectedFault, until: Time) -> ClientImpact {
     let requests = &clients.requests;
     let (from, over) = (injected.from, injected.to.min(until));
@@ -166,6 +190,19 @@ mod tests {
             "the next fault came before"
         );
         assert_eq!(whole(13_000, 14_000, 60_000), None, "no member was stopped");
+    }
+
+    #[test]
+    fn replacement_pods_are_those_that_get_ready_while_the_fault_lasts() {
+        let missing = [(0, 2), (5, 1), (50, 4), (70, 2), (71, 1), (90, 0)];
+        let missing = missing.map(|(s, count)| (at(s * 1_000), count));
+        let seconds = |from: u64, to: u64| {
+            let spans = replacement_pods(&missing, at(from * 1_000), at(to * 1_000));
+            Vec::from_iter(spans.iter().map(|span| span.as_ms() / 1_000))
+        };
+        assert_eq!(seconds(1, 100), [69, 69, 70], "two were missing before");
+        assert_eq!(seconds(10, 71), [60, 60], "the fault ended");
+        assert_eq!(seconds(60, 100), [0; 0], "another fault took them");
     }
 
     #[test]

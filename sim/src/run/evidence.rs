@@ -109,8 +109,8 @@ pub struct RunEvidence {
     pub changes: Vec<Time>,
     /// Codes of findings about the manifest.
     pub findings: Vec<&'static str>,
-    /// Whether a workload has fewer ready pods than it should have, by workload.
-    pub pods_missing: BTreeMap<String, Vec<(Time, bool)>>,
+    /// How many of the pods that a workload should have are not ready, by workload.
+    pub pods_missing: BTreeMap<String, Vec<(Time, u32)>>,
     /// What happened to databases, by workload.
     pub databases: BTreeMap<String, DatabaseHistory>,
     /// States of `sometimes` assertions that were reached.

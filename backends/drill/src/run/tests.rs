@@ -75,6 +75,13 @@ impl ClusterObserver for FakeDrillCluster {
         Some(ObservedMember { id, leader, term })
     }
 
+    /// `web` has a pod on the first leader, and another one a second after its loss.
+    async fn missing_pods(&self, workload: &Workload) -> Option<u32> {
+        let stopped = *self.leader_stopped.lock().unwrap();
+        let missing = stopped.is_some_and(|at| now() - at < Duration::from_secs(1));
+        (workload.name == "web").then_some(missing.into())
+    }
+
     async fn nodes(&self) -> Option<BTreeMap<String, bool>> {
         let off = self.off.lock().unwrap();
         if off.iter().any(|name| name.starts_with("q-lb-")) {
@@ -103,9 +110,11 @@ fn scenario(faults: &str) -> Scenario {
 async fn played(scenario: Scenario) -> (DrillOutcome, Arc<FakeDrillCluster>) {
     let dir = tempfile::tempdir().unwrap();
     let cluster = Arc::new(FakeDrillCluster::default());
+    let workloads = r#"[{"name":"web"},{"name":"absent"}]"#;
     let drill = DrillRun {
         scenario,
         targets: Arc::new(targets()),
+        workloads: serde_json::from_str(workloads).unwrap(),
         injector: Arc::clone(&cluster),
         observer: Arc::clone(&cluster),
         sender: Arc::new(FakeSender {
@@ -167,6 +176,23 @@ async fn drill_measures_a_power_cut_of_the_leader() {
         assert_eq!(verdict(run, name), expected, "{name}");
     }
     assert_eq!(run.verdict, Verdict::FailSlo);
+}
+
+#[tokio::test(start_paused = true)]
+async fn drill_measures_the_replacement_of_a_pod() {
+    let mut scenario =
+        scenario(r#"{"do":"node.kill","where":{"pick":"leader"},"at":"200ms","for":"2s"}"#);
+    let expect = r#"[{"measure":"pods-missing","of":"web","atMost":"400ms"},
+        {"measure":"pods-missing","of":"absent","atMost":"1s"}]"#;
+    scenario.expect = serde_json::from_str(expect).unwrap();
+    let run = played(scenario).await.0.run;
+    let [(workload, after)] = run.series.costs[0].replacement_pods.as_slice() else {
+        panic!("{:?}", run.series.costs);
+    };
+    assert_eq!(workload, "web");
+    assert!((1_000..=1_500).contains(&after.as_ms()), "{after}");
+    assert_eq!(verdict(&run, "web"), Verdict::FailSlo);
+    assert_eq!(verdict(&run, "absent"), Verdict::Skipped);
 }
 
 #[tokio::test(start_paused = true)]

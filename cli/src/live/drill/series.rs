@@ -105,6 +105,7 @@ pub(super) async fn run_all(
         let drill = DrillRun {
             scenario: scenario.clone(),
             targets: Arc::clone(&ready.targets),
+            workloads: ready.manifest.spec.workloads.clone(),
             injector: Arc::clone(&ready.injector),
             observer: Arc::clone(&observer),
             sender: Arc::clone(&api),

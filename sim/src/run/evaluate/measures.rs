@@ -148,7 +148,7 @@ fn pods_missing(
     let mut longest = Span::ZERO;
     let mut since: Option<Time> = None;
     for (at, missing) in states.iter().filter(|(at, _)| *at <= to) {
-        match (missing, since) {
+        match (*missing > 0, since) {
             (true, None) => since = Some(*at),
             (false, Some(begin)) => {
                 longest = longest.max(at.max(&from).since(begin.max(from)));

@@ -121,10 +121,11 @@ impl ModelRun<'_> {
         self.workloads.iter().filter_map(history).collect()
     }
 
-    fn pods_missing(&self) -> BTreeMap<String, Vec<(Time, bool)>> {
+    fn pods_missing(&self) -> BTreeMap<String, Vec<(Time, u32)>> {
         let missing = |(name, id): (&String, &WorkloadId)| {
             let counts = self.world.kube().series(*id).iter();
-            let states = counts.map(|(at, counts)| (*at, counts.ready < counts.desired));
+            let states =
+                counts.map(|(at, counts)| (*at, counts.desired.saturating_sub(counts.ready)));
             (name.clone(), states.collect())
         };
         self.workloads.iter().map(missing).collect()
