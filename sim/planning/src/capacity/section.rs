@@ -182,10 +182,14 @@ fn more_pods_table(capacity: &Capacity, rows: &[&Headroom]) -> PageTable {
     let mut table = PageTable::new("headroom", caption, columns);
     for row in rows {
         let mut cells = vec![TableCell::text(name(row))];
-        cells.extend(row.more.iter().map(|more| match more {
-            Some(0) => TableCell::figure(0.0, "none").toned(Tone::Warn),
-            Some(pods) => TableCell::figure(*pods as f64, pods.to_string()),
-            None => TableCell::text("any number: it requests nothing"),
+        cells.extend(row.more.iter().map(|more| {
+            match more {
+                Some(0) => TableCell::figure(0.0, "none")
+                    .toned(Tone::Warn)
+                    .in_unit("pods"),
+                Some(pods) => TableCell::figure(*pods as f64, pods.to_string()).in_unit("pods"),
+                None => TableCell::text("any number: it requests nothing"),
+            }
         }));
         table.push(cells);
     }

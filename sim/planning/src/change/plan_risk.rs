@@ -31,7 +31,9 @@ pub(super) fn plan_risk(plan: &Plan, designs: &[&Design; 2], rates: &[Vec<f64>])
     let mut restarts = Vec::<(Span, &ResourceId)>::new();
     let mut walked = PlanRisk {
         steps: Vec::new(),
-        least_failure_tolerance: None,
+        // A plan without steps leaves etcd as it is.
+        least_failure_tolerance: (whole && plan.steps.is_empty())
+            .then(|| failure_tolerance(&voters, &serving(&voters, &restarts))),
         bare_minutes: 0.0,
         risk: 0.0,
     };

@@ -179,6 +179,7 @@ fn another_machine_type_replaces_the_machine() {
     assert!(change.double_running > 0.0, "both machines run for a while");
     let same = forecast(&with_worker("cx33"), &with_worker("cx33"));
     assert!(same.steps.is_empty(), "{:#?}", same.steps);
+    assert_eq!(same.least_failure_tolerance, Some(0), "it has one member");
 }
 
 /// The cells of a row of the change's first table: text, value, unit, lower bound.
