@@ -6,14 +6,15 @@
 
 use super::view::{ManifestView, domain_name, error_or_warning, with_paths};
 use quorate_engine::diagnostic::{Finding, Path};
-use quorate_engine::manifest::{Domain, Resources, Role, Workload};
+use quorate_engine::manifest::{Domain, NodeTimers, Resources, Role, Workload};
 use quorate_engine::text::count_text;
+use quorate_engine::units::Duration;
 use std::collections::BTreeMap;
 
 pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
-    if view.spec.kubernetes.is_none() {
+    let Some(kubernetes) = &view.spec.kubernetes else {
         return; // refused as a whole
-    }
+    };
     for (path, workload) in with_paths(view.spec_path("workloads"), &view.spec.workloads) {
         let size = workload.data.map_or(1, |data| data.size.0);
         super::pools::require_positive(
@@ -32,7 +33,7 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
             rate,
             found,
         );
-        traffic_capacity(&path, workload, found);
+        traffic_capacity(&path, workload, &view.spec.workloads, found);
         let path = path.field("replicas");
         if workload.replicas == 0 {
             found.push(
@@ -41,12 +42,14 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
             );
         } else if workload.replicas == 1 && view.must_survive(Domain::Node) {
             let message = format!("`{}` has a single pod", workload.name);
+            let timers = NodeTimers::of(kubernetes);
+            let (grace, toleration) = (Duration(timers.grace), Duration(timers.toleration));
             found.push(
                 Finding::warning("workload-single-pod", &path, message)
-                    .why(
-                        "when its node is lost, Kubernetes waits 40 s for the node and 300 s more \
-                         before it starts the pod elsewhere",
-                    )
+                    .why(format!(
+                        "when its node is lost, Kubernetes waits {grace} for the node and \
+                         {toleration} more before it starts the pod elsewhere"
+                    ))
                     .fix("set replicas to 2 or more"),
             );
         }
@@ -59,9 +62,9 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
     total_capacity(view, found);
 }
 
-/// Whether all pods together answer all requests.
-fn traffic_capacity(path: &Path, workload: &Workload, found: &mut Vec<Finding>) {
-    let Some(traffic) = &workload.traffic else {
+/// Whether all pods together answer all requests, those of other workloads included.
+fn traffic_capacity(path: &Path, workload: &Workload, all: &[Workload], found: &mut Vec<Finding>) {
+    let Some(traffic) = workload.limited_traffic(all) else {
         return;
     };
     let path = path.field("traffic").field("perPod");
@@ -207,6 +210,13 @@ pub(crate) mod tests {
             case("zero", &web("traffic/perPod"), json!("0/s")),
             case("traffic-exceeds-pods", &web("traffic/perPod"), json!("6/s")),
             RuleCase::clean(&web("traffic/perPod"), json!("7/s")),
+            // `orders` passes its 5 requests on.
+            case("traffic-exceeds-pods", &web("traffic/perPod"), json!("7/s"))
+                .and_set("/spec/workloads/1/needs", json!(["web"]))
+                .and_set(
+                    "/spec/workloads/1/traffic",
+                    json!({"rate": "5/s", "through": "web/https"}),
+                ),
             case("workers-in-one-place", "/spec/nodePools/4", Value::Null)
                 .and_set("/spec/nodePools/4", Value::Null)
                 .and_set("/spec/storage/spread", json!("node"))

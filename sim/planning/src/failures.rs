@@ -22,6 +22,7 @@ pub use evaluate::{failure_table, failure_table_for_search};
 use crate::design::{DomainKind, FailureDomain};
 use crate::recovery::LossRecovery;
 use impact::{EntryPointImpact, ImpactLevel, RemainingQuorum};
+use quorate_engine::manifest::Replication;
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -118,7 +119,13 @@ pub struct WorkloadImpact {
     /// Its clients reach it through their entry point.
     #[serde(rename = "entered")]
     pub reachable: bool,
-    /// The impact, including that on its entry point.
+    /// What it needs for an answer and is down: workloads, `api`, `etcd`.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub lacks: Vec<String>,
+    /// Its replication, if it is a database and a pod is lost: that one may have been the primary.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub failover: Option<Replication>,
+    /// The impact, including that on its entry point and on what it needs.
     #[serde(rename = "fate")]
     pub level: ImpactLevel,
 }
@@ -148,6 +155,12 @@ impl ClusterImpact {
     pub fn has_quorum(&self) -> bool {
         self.etcd
             .is_some_and(|etcd| etcd.level() != ImpactLevel::Down)
+    }
+
+    /// The databases that may have lost their primary, by name.
+    pub fn failovers(&self) -> impl Iterator<Item = (&str, Replication)> {
+        let workloads = self.workloads.iter();
+        workloads.filter_map(|served| Some((served.workload.as_str(), served.failover?)))
     }
 
     /// The worst impact on any part.

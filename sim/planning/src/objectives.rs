@@ -126,7 +126,9 @@ fn data_loss_result(asked: &str, limit: f64, rows: &[&LossRow]) -> ObjectiveResu
         let volumes = row.impact.volumes.iter().any(|kept| kept.gone > 0);
         let etcd = row.recovery.etcd_data;
         let beyond = |data: LostEtcdData| data.writes.is_none_or(|writes| writes.p99 > limit);
-        volumes || etcd.is_some_and(beyond)
+        let mut failovers = row.impact.failovers();
+        let late = failovers.any(|(_, replication)| replication.lag.0.0 as f64 / 1e9 > limit);
+        volumes || late || etcd.is_some_and(beyond)
     });
     let lossy: Vec<String> = lossy
         .map(|row| crate::failures::loss_name(&row.of))

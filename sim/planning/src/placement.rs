@@ -25,7 +25,7 @@ use rounds::SchedulingRounds;
 pub use volumes::{PlacedVolume, VolumeCopies, VolumeRebuild, VolumeState};
 
 use crate::design::{Design, LostParts};
-use quorate_engine::manifest::{Kubernetes, Role};
+use quorate_engine::manifest::Role;
 use quorate_engine::topology::MeshFull;
 use quorate_sim::kube::{KubeSettings, NodeScore};
 use schemars::JsonSchema;
@@ -109,7 +109,7 @@ pub fn at_maximum(design: &Design) -> Result<Design, MeshFull> {
 /// identified by their labels, whatever their provider.
 #[must_use]
 pub fn held_back(design: &Design, lost: &LostParts) -> BTreeSet<usize> {
-    let settings = KubeSettings::of_minor(kubernetes_minor(design));
+    let settings = KubeSettings::of(&design.manifest);
     let mut zones = BTreeMap::<(&str, &str), (Vec<usize>, usize)>::new();
     for (at, node) in design.nodes().iter().enumerate() {
         if node.has_role(Role::ControlPlane) || node.has_role(Role::Worker) {
@@ -131,12 +131,6 @@ pub fn held_back(design: &Design, lost: &LostParts) -> BTreeSet<usize> {
     };
     let held = zones.values().filter(slow);
     held.flat_map(|(gone, _)| gone).copied().collect()
-}
-
-/// The minor version: 35 for Kubernetes 1.35.2; 0 without Kubernetes.
-pub(crate) fn kubernetes_minor(design: &Design) -> u32 {
-    let kubernetes = design.manifest.spec.kubernetes.as_ref();
-    kubernetes.and_then(Kubernetes::minor).unwrap_or(0)
 }
 
 impl PodPlacement {

@@ -54,6 +54,16 @@ impl RecoveryTimes {
             p99: at(0.99)?,
         })
     }
+
+    /// The distribution if nothing takes less than this time.
+    fn at_least(self, least: Span) -> Self {
+        let least = least.0 as f64 / 1e9;
+        Self {
+            p50: self.p50.max(least),
+            p90: self.p90.max(least),
+            p99: self.p99.max(least),
+        }
+    }
 }
 
 /// Times after a loss. None: it does not happen, or never ends without help.
@@ -74,7 +84,8 @@ pub struct LossRecovery {
     /// Until names inside the cluster are answered; 0 where each node has its own pod of CoreDNS.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub cluster_dns: Option<RecoveryTimes>,
-    /// Until every workload has as many ready pods as it needs; 0 where enough are left.
+    /// Until every workload has as many ready pods as it needs, and every database a primary; 0 where
+    /// enough are left.
     pub workloads: Option<RecoveryTimes>,
     /// Until all pods with a new node are ready.
     pub pods: Option<RecoveryTimes>,
@@ -107,6 +118,8 @@ pub struct PodLosses {
     pub displaced: Vec<DisplacedPod>,
     /// Workloads with too few pods.
     pub interrupted: Vec<InterruptedWorkload>,
+    /// The longest time until a replica of a database takes over; none: no database lost a pod.
+    pub failover: Option<Span>,
     /// CoreDNS, if it has too few pods. None: it does not come back, or there is none.
     pub cluster_dns: Option<Vec<InterruptedWorkload>>,
 }
@@ -138,7 +151,8 @@ pub fn recovery(
         clean: client_access::ingress_recovery(design, lost, gone, seed, name),
         names: client_access::name_recovery(design, lost, seed, name),
         cluster_dns: losses.cluster_dns.as_deref().and_then(until_ready),
-        workloads: until_ready(&losses.interrupted),
+        workloads: until_ready(&losses.interrupted)
+            .map(|times| times.at_least(losses.failover.unwrap_or(Span::ZERO))),
         pods: pods::pod_recovery(design, lost, gone, &losses.displaced, seed, name),
         etcd_data: data::lost_etcd_data(design, lost, name, seed),
     }

@@ -4,9 +4,12 @@
 //! are measured. Clients use every entry point and workload. The orchestrator repairs nothing
 //! meanwhile, because the failure table counts without it, too.
 
+mod answers;
+
 use crate::design::{DomainKind, FailureDomain};
 use crate::failures::LossRow;
 use crate::failures::impact::ImpactLevel;
+use answers::expected_answers;
 use quorate_engine::manifest::{LbKind, Manifest, Workload};
 use quorate_report::count_text;
 use quorate_sim::outcome::{RunOutcome, Verdict};
@@ -125,14 +128,6 @@ impl LossComparison<'_> {
         held.value
     }
 
-    /// Whether so many pods of a workload answer all its requests.
-    fn is_answered(&self, workload: &str, pods: u32) -> bool {
-        let mut workloads = self.manifest.spec.workloads.iter();
-        let workload = workloads.find(|known| known.name == workload);
-        let traffic = workload.and_then(|workload| workload.traffic.as_ref());
-        traffic.is_some_and(|traffic| traffic.is_answered_by(pods))
-    }
-
     fn compare(&mut self, row: &LossRow) {
         let impact = &row.impact;
         if let Some(writes) = self.measured_value(ScenarioMeasure::Availability, API) {
@@ -140,20 +135,12 @@ impl LossComparison<'_> {
             let serves = level.is_some_and(|level| level != ImpactLevel::Down);
             self.compare_claim("API writes", serves, writes > 980_000, &share_text(writes));
         }
-        for served in &impact.workloads {
+        for (at, served) in impact.workloads.iter().enumerate() {
             let name = &served.workload;
             if let Some(requests) =
                 self.measured_value(ScenarioMeasure::Availability, &population_of(name))
             {
-                // With fewer pods than it needs it may still answer all requests.
-                let serves = served.level != ImpactLevel::Down
-                    || served.reachable && self.is_answered(name, served.placed);
-                // Without writes to etcd Kubernetes does not notice dead pods: their requests fail,
-                // and the share of living pods remains.
-                let enough = match impact.has_quorum() {
-                    true => 500_000,
-                    false => 500_000 / u64::from(served.replicas.max(1)),
-                };
+                let (serves, enough) = expected_answers(&self.manifest.spec.workloads, impact, at);
                 let pods = count_text(served.placed as usize, "pod");
                 let detail = format!("{}, {pods}", share_text(requests));
                 self.compare_claim(
@@ -255,9 +242,9 @@ fn clients(manifest: &Manifest) -> Vec<Value> {
         };
         if !workloads[at + 1..].iter().any(through) {
             // A few requests are enough where pods answer any number.
-            let rate = match traffic.per_pod {
-                Some(_) => traffic.rate.to_string(),
-                None => "3/s".to_owned(),
+            let rate = match workload.reaches_limit(workloads) {
+                true => traffic.rate.to_string(),
+                false => "3/s".to_owned(),
             };
             clients.push(
                 json!({"name": population_of(&workload.name), "through": traffic.through, "rate": rate,

@@ -2,12 +2,13 @@
 //!
 //! Must not know how the loops use them.
 
+use quorate_engine::manifest::{Manifest, NodeTimers};
 use quorate_engine::time::Span;
 
 /// The settings of the control loops. [`KubeSettings::of_minor`] has the defaults of a version.
 #[derive(Debug, Clone, PartialEq)]
 pub struct KubeSettings {
-    /// Time between renewals of a kubelet's lease: a quarter of `nodeLeaseDurationSeconds` = 40.
+    /// Time between renewals of a kubelet's lease: [`NodeTimers::lease`].
     pub lease: Span,
     /// Jitter of that, in thousandths of it: client-go's lease controller adds up to 4 %.
     pub lease_jitter_permille: u64,
@@ -16,8 +17,7 @@ pub struct KubeSettings {
     pub join: Span,
     /// `--node-monitor-period` of kube-controller-manager.
     pub monitor: Span,
-    /// `--node-monitor-grace-period`: 40 s up to Kubernetes 1.31, 50 s from 1.32
-    /// (kubernetes/kubernetes#126287).
+    /// Until a silent node is not ready: [`NodeTimers::grace`].
     pub grace: Span,
     /// Time between two NoExecute taints in a zone: `--node-eviction-rate` 0.1/s.
     pub eviction: Span,
@@ -77,22 +77,33 @@ pub struct KubeSettings {
 }
 
 impl KubeSettings {
+    /// Those of a manifest's cluster. Without Kubernetes no model uses them.
+    #[must_use]
+    pub fn of(manifest: &Manifest) -> Self {
+        let timers = manifest.spec.kubernetes.as_ref().map(NodeTimers::of);
+        timers.map_or_else(|| Self::of_minor(35), Self::with_timers)
+    }
+
     /// The defaults of Kubernetes 1.`minor`.
     #[must_use]
     pub fn of_minor(minor: u32) -> Self {
+        Self::with_timers(NodeTimers::of_minor(minor))
+    }
+
+    fn with_timers(timers: NodeTimers) -> Self {
         let secs = Span::from_secs;
         Self {
-            lease: secs(10),
+            lease: timers.lease,
             lease_jitter_permille: 40,
             join: secs(7),
             monitor: secs(5),
-            grace: secs(if minor >= 32 { 50 } else { 40 }),
+            grace: timers.grace,
             eviction: secs(10),
             secondary_eviction: secs(100),
             large_zone: 50,
             unhealthy_percent: 55,
             unhealthy_min: 3,
-            toleration: secs(300),
+            toleration: timers.toleration,
             leader_lease: secs(15),
             leader_renew: secs(10),
             leader_retry: secs(2),

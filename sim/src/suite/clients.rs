@@ -1,6 +1,6 @@
 //! Clients of the workloads, and of the Kubernetes API.
 
-use quorate_engine::manifest::{LbKind, Manifest, Workload};
+use quorate_engine::manifest::{LbKind, Manifest, Traffic, Workload};
 use quorate_engine::units::Rate;
 use serde_json::{Value, json};
 
@@ -15,11 +15,26 @@ const CONNECT_TIMEOUT: &str = "3s";
 
 /// Users of each workload with traffic, and a client that writes through the API.
 pub(crate) fn clients(manifest: &Manifest) -> Vec<Value> {
+    clients_with(manifest, |_| false)
+}
+
+/// The same, but with all requests where they reach pods that answer a limited number: a few would
+/// not show that too few pods are left.
+pub(super) fn clients_with_load(manifest: &Manifest) -> Vec<Value> {
+    let all = &manifest.spec.workloads;
+    clients_with(manifest, |workload| workload.reaches_limit(all))
+}
+
+fn clients_with(manifest: &Manifest, sends_all: impl Fn(&Workload) -> bool) -> Vec<Value> {
     let used = used_workloads(&manifest.spec.workloads);
     let most = (MOST * 1_000 / used.len().max(1) as u64).max(LEAST * 1_000);
     let mut clients: Vec<Value> = Vec::new();
-    for (name, rate, through) in used {
-        let rate = Rate(rate.0.clamp(LEAST * 1_000, most)).to_string();
+    for (workload, Traffic { rate, through, .. }) in used {
+        let rate = match sends_all(workload) {
+            true => rate.0.max(LEAST * 1_000),
+            false => rate.0.clamp(LEAST * 1_000, most),
+        };
+        let (name, rate) = (&workload.name, Rate(rate).to_string());
         clients.push(json!({
             "name": format!("{name} users"), "through": through, "rate": rate,
             "connectTimeout": CONNECT_TIMEOUT,
@@ -42,16 +57,36 @@ pub(crate) fn clients(manifest: &Manifest) -> Vec<Value> {
     clients
 }
 
-/// Workloads with traffic: their names, rates and roles. The simulated world has one workload behind a
-/// role, the last one.
-fn used_workloads(workloads: &[Workload]) -> Vec<(&str, Rate, &str)> {
-    let mut used: Vec<(&str, Rate, &str)> = Vec::new();
+/// Workloads with their traffic. The simulated world has one workload behind a role, the last one.
+fn used_workloads(workloads: &[Workload]) -> Vec<(&Workload, &Traffic)> {
+    let mut used: Vec<(&Workload, &Traffic)> = Vec::new();
     for workload in workloads {
         let Some(traffic) = &workload.traffic else {
             continue;
         };
-        used.retain(|(_, _, through)| *through != traffic.through);
-        used.push((&workload.name, traffic.rate, &traffic.through));
+        used.retain(|(_, other)| other.through != traffic.through);
+        used.push((workload, traffic));
     }
     used
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn users_send_all_requests_that_reach_pods_with_a_limit() {
+        let text = include_str!("../../../scenarios/manifests/busy-pods.yaml");
+        let loaded = quorate_engine::manifest::load(text.as_bytes(), None);
+        let mut manifest = loaded.manifest.unwrap();
+        let rates = |manifest: &Manifest| {
+            let clients = clients_with_load(manifest);
+            [0, 1].map(|at| clients[at]["rate"].clone())
+        };
+        assert_eq!(rates(&manifest), ["40/s", "40/s"]);
+        manifest.spec.workloads[1].traffic.as_mut().unwrap().per_pod = None;
+        assert_eq!(rates(&manifest), ["40/s", "10/s"]);
+        manifest.spec.workloads[1].needs = vec!["shop".to_owned()];
+        assert_eq!(rates(&manifest), ["40/s", "40/s"]);
+    }
 }

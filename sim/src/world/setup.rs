@@ -14,7 +14,7 @@ use quorate_engine::catalog::normal_name;
 use quorate_engine::engine::etcd_version;
 use quorate_engine::engine::{Mode, Task};
 use quorate_engine::exec::{QuorumRules, RunLimits};
-use quorate_engine::manifest::{Kubernetes, Manifest, NodePool, ProviderKind};
+use quorate_engine::manifest::{Manifest, NodePool, ProviderKind};
 use quorate_engine::quorum::Policy;
 use quorate_engine::random::Seed;
 use quorate_engine::resource::{Resource, ResourceSpec};
@@ -50,9 +50,6 @@ impl SimWorld {
     #[must_use]
     pub fn new(settings: &WorldSettings) -> Self {
         let WorldSettings { manifest, seed, .. } = settings;
-        let kubernetes = manifest.spec.kubernetes.as_ref();
-        // Without Kubernetes no model uses it.
-        let minor = kubernetes.and_then(Kubernetes::minor).unwrap_or(35);
         let mut world = Self {
             shared: SharedState::new(
                 *seed,
@@ -61,7 +58,7 @@ impl SimWorld {
             ),
             cloud: SimCloud::new(*seed, []),
             etcd: None,
-            kube: SimKube::new(KubeSettings::of_minor(minor), *seed),
+            kube: SimKube::new(KubeSettings::of(manifest), *seed),
             serving: crate::serving::SimServing::default(),
             databases: super::databases::WorldDatabases::default(),
             traffic: SimTraffic::new(*seed),

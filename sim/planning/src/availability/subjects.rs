@@ -3,6 +3,7 @@
 //! Event n is the n-th domain of the design. A node is down when it fails or a domain around it
 //! fails. Knows no probabilities; domains that never fail by themselves are left out.
 
+use super::needs::with_needs;
 use crate::design::{Design, DomainKind};
 use crate::placement::{SchedulerInput, pods_per_node};
 use crate::reliability::{FailureEventId, FailureFormula};
@@ -176,7 +177,7 @@ impl<'a> DesignFormulas<'a> {
             cpu: sum.cpu.max(w.requests.cpu),
             memory: sum.memory.max(w.requests.memory),
         });
-        let needed: u32 = all.iter().map(Workload::needed_pods).sum();
+        let needed: u32 = all.iter().map(|one| one.needed_pods(all)).sum();
         let mut places = self.places(largest, needed);
         let mut pods = needed;
         let nodes = self.design.nodes();
@@ -184,7 +185,7 @@ impl<'a> DesignFormulas<'a> {
         let mut note =
             unknown.then(|| "a node of unknown size counts as 2 cores and 4 GiB".to_owned());
         if places.iter().map(|place| place.1).sum::<u32>() < needed {
-            pods = workload.needed_pods();
+            pods = workload.needed_pods(all);
             places = self.places(workload.requests, pods);
             note = Some("counted without the pods of other workloads".to_owned());
         }
@@ -304,7 +305,9 @@ pub(super) fn subjects(
             |down| plain(SubjectKind::Workload, &workload.name, down),
         )
     });
+    let quorum = parts.no_quorum();
     let runs: Vec<SubjectFormula> = runs.collect();
+    let runs = with_needs(&spec.workloads, &runs, quorum.as_ref());
     let stores = spec.workloads.iter().filter_map(|workload| {
         let own = given(volumes, &workload.name);
         let own = own.map(|down| plain(SubjectKind::Volume, &workload.name, down));
@@ -312,7 +315,6 @@ pub(super) fn subjects(
     });
     let stores: Vec<SubjectFormula> = stores.collect();
     let mut all = Vec::new();
-    let quorum = parts.no_quorum();
     all.extend(quorum.map(|down| plain(SubjectKind::Quorum, "etcd quorum", down)));
     let api = parts.api();
     all.extend(api.map(|down| plain(SubjectKind::Api, "Kubernetes API", down)));

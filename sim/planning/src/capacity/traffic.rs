@@ -24,7 +24,7 @@ pub struct TrafficShortfall {
 pub(super) fn shortfalls(design: &Design, placement: &PodPlacement) -> Vec<TrafficShortfall> {
     let workloads = design.manifest.spec.workloads.iter().enumerate();
     let short = workloads.filter_map(|(at, workload)| {
-        let traffic = workload.traffic.as_ref()?;
+        let traffic = workload.limited_traffic(&design.manifest.spec.workloads)?;
         let pods = placement.pods[at].iter().flatten().count() as u32;
         let answered = traffic.capacity(pods)?;
         (answered < traffic.rate).then(|| TrafficShortfall {

@@ -5,6 +5,7 @@ use super::impact::{self, ImpactLevel};
 use super::{ClusterImpact, VolumeImpact, WorkloadImpact};
 use crate::design::{Design, LostParts};
 use crate::placement::{PodPlacement, VolumeState};
+use quorate_engine::manifest::{Workload, WorkloadNeed};
 
 /// The impact of a loss, over all orders in which pods may be placed again.
 pub(super) fn cluster_impact(
@@ -16,8 +17,8 @@ pub(super) fn cluster_impact(
     let ingress = impact::ingress_impact(design, lost);
     let reacts =
         impact::remaining_quorum(design, lost).is_none_or(|etcd| etcd.level() != ImpactLevel::Down);
-    let workloads = design.manifest.spec.workloads.iter().enumerate();
-    let workloads = workloads.map(|(at, workload)| {
+    let all = &design.manifest.spec.workloads;
+    let workloads = all.iter().enumerate().map(|(at, workload)| {
         let (placed, placed_at_best, moved) = match reacts {
             true => {
                 let ways = || afters.iter().map(|after| pods_after(before, after, at));
@@ -37,19 +38,24 @@ pub(super) fn cluster_impact(
         let entry = ingress
             .iter()
             .find(|entry| Some(entry.name.as_str()) == through);
+        let needs = workload.needed_pods(all);
+        let replication = workload.data.and_then(|data| data.replication);
+        let mut nodes = before.pods[at].iter().flatten();
         let own = match placed {
-            placed if placed < workload.needed_pods() => ImpactLevel::Down,
+            placed if placed < needs => ImpactLevel::Down,
             placed if placed < workload.replicas => ImpactLevel::Degraded,
             _ => ImpactLevel::Unaffected,
         };
         WorkloadImpact {
             workload: workload.name.clone(),
             replicas: workload.replicas,
-            needs: workload.needed_pods(),
+            needs,
             placed,
             placed_at_best,
             moved,
             reachable: entry.is_none_or(|entry| entry.level != ImpactLevel::Down),
+            lacks: Vec::new(),
+            failover: replication.filter(|_| nodes.any(|node| !lost.leaves(*node))),
             level: entry.map_or(own, |entry| own.max(entry.level)),
         }
     });
@@ -57,10 +63,36 @@ pub(super) fn cluster_impact(
         etcd: impact::remaining_quorum(design, lost),
         api: impact::api_impact(design, lost),
         cluster_dns: cluster_dns_impact(design, lost),
-        workloads: workloads.collect(),
+        workloads: with_needs(all, workloads.collect(), reacts),
         volumes: volumes(design, lost, before),
         ingress,
     }
+}
+
+/// Takes down the workloads that lack something that they call. Pods reach each other and the API
+/// without an entry point.
+fn with_needs(
+    all: &[Workload],
+    mut impacts: Vec<WorkloadImpact>,
+    has_quorum: bool,
+) -> Vec<WorkloadImpact> {
+    for (at, workload) in all.iter().enumerate() {
+        let lacking = |need: WorkloadNeed<'_>| match need {
+            WorkloadNeed::Api => (!has_quorum).then(|| "api".to_owned()),
+            WorkloadNeed::Etcd => (!has_quorum).then(|| "etcd".to_owned()),
+            WorkloadNeed::Workload(name) => {
+                let called = impacts.iter().find(|served| served.workload == name)?;
+                (called.placed < called.needs).then(|| name.to_owned())
+            }
+        };
+        let needs = workload.all_needs(all).into_iter();
+        let lacks: Vec<String> = needs.filter_map(lacking).collect();
+        if !lacks.is_empty() {
+            impacts[at].level = ImpactLevel::Down;
+            impacts[at].lacks = lacks;
+        }
+    }
+    impacts
 }
 
 /// The pods of a workload that run, and how many of them had to move. Pods on nodes from which
@@ -81,7 +113,7 @@ fn pods_after(before: &PodPlacement, after: &PodPlacement, workload: usize) -> (
 
 fn volumes(design: &Design, lost: &LostParts, placement: &PodPlacement) -> Vec<VolumeImpact> {
     let states = placement.volumes_after(design, lost);
-    let of = |(at, workload): (usize, &quorate_engine::manifest::Workload)| {
+    let of = |(at, workload): (usize, &Workload)| {
         workload.data?;
         let of: Vec<&VolumeState> = states.iter().filter(|state| state.workload == at).collect();
         let fewest = of.iter().map(|state| state.left).min()?;

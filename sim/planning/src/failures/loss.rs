@@ -92,6 +92,7 @@ impl<'a> LossAnalysis<'a> {
         };
         let pods = PodLosses {
             interrupted: self.interrupted(lost, after, impact, &displaced),
+            failover: impact.failovers().map(|(_, it)| it.failover.0).max(),
             displaced: match self.scope {
                 TableScope::Whole => displaced.concat(),
                 TableScope::Objectives | TableScope::Impacts => Vec::new(),
@@ -118,7 +119,10 @@ impl<'a> LossAnalysis<'a> {
         for (at, served) in impact.workloads.iter().enumerate() {
             let left = self.placement.pods_left(after, lost, at);
             let missing = served.needs.saturating_sub(left) as usize;
-            if missing > 0 {
+            if !served.lacks.is_empty() {
+                let pods = Vec::new();
+                interrupted.push(InterruptedWorkload { missing: 1, pods });
+            } else if missing > 0 {
                 // In the worst case it may get too few pods, and then it does not recover.
                 let pods = match served.placed < served.needs {
                     true => Vec::new(),

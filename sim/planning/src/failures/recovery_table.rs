@@ -4,6 +4,7 @@ use super::impact::EntryPointImpact;
 use super::{LossRow, loss_name};
 use crate::design::DomainKind;
 use crate::recovery::{LostEtcdData, RecoveryTimes, RestoreSource};
+use quorate_engine::manifest::Replication;
 use quorate_report::{PageTable, TableCell, TableColumn, Tone, count_text};
 
 /// A row for each loss.
@@ -98,7 +99,7 @@ fn etcd_lost(LostEtcdData { from, writes }: LostEtcdData) -> String {
 }
 
 /// Replicated volumes lose nothing while a replica is left, and a quorum has all acknowledged
-/// writes.
+/// writes. The last writes of a database are lost with its failover, even if the machine comes back.
 fn data_loss_cell(row: &LossRow) -> TableCell {
     let gone: Vec<String> = row
         .impact
@@ -114,12 +115,17 @@ fn data_loss_cell(row: &LossRow) -> TableCell {
     if let Some(etcd) = row.recovery.etcd_data {
         all.push(etcd_lost(etcd));
     }
-    if all.is_empty() {
-        return TableCell::text("nothing").toned(Tone::Good);
-    }
     let back = match row.of[0].kind {
         DomainKind::Node => "if the machine never comes back",
         _ => "if it never comes back",
     };
-    TableCell::text(format!("{}, {back}", all.join(", "))).toned(Tone::Bad)
+    let for_good = (!all.is_empty()).then(|| format!("{}, {back}", all.join(", ")));
+    let late = row.impact.failovers().filter(|(_, it)| it.lag.0.0 > 0);
+    let late = late.map(|(name, Replication { lag, .. })| {
+        format!("{name}'s writes of the last {lag}, if its primary was there")
+    });
+    match late.chain(for_good).collect::<Vec<String>>() {
+        lost if lost.is_empty() => TableCell::text("nothing").toned(Tone::Good),
+        lost => TableCell::text(lost.join("; ")).toned(Tone::Bad),
+    }
 }

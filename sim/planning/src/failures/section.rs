@@ -132,7 +132,9 @@ fn impact_table(id: &'static str, caption: &str, rows: &[LossRow]) -> PageTable 
                     ),
                     slack => format!("{} of {}, tolerates {slack} more", etcd.left, etcd.members),
                 };
-                TableCell::figure(etcd.failure_tolerance() as f64, text).toned(etcd.level().into())
+                let cell = TableCell::figure(etcd.failure_tolerance() as f64, text);
+                cell.toned(etcd.level().into())
+                    .in_unit("members that may fail")
             }
         };
         let acts = match row.actions.is_empty() {
@@ -208,8 +210,12 @@ fn workloads(workloads: &[WorkloadImpact]) -> TableCell {
             best if best > served.placed => format!(" to {best}"),
             _ => String::new(),
         };
+        let lacks = match served.lacks.as_slice() {
+            [] => String::new(),
+            lacks => format!(", without {}", lacks.join(" and ")),
+        };
         format!(
-            "{} {}{rng} of {}{moved}",
+            "{} {}{rng} of {}{moved}{lacks}",
             served.workload, served.placed, served.replicas
         )
     });

@@ -77,7 +77,10 @@ fn recovering_parts(row: &LossRow) -> Vec<RecoveringPart> {
         parts.push(part("no request fails at an ingress", recovery.clean));
     }
     if !impact.workloads.is_empty() {
-        let until = "every workload has the pods that it needs";
+        let until = match impact.failovers().next() {
+            Some(_) => "every workload has the pods that it needs, and every database a primary",
+            None => "every workload has the pods that it needs",
+        };
         parts.push(part(until, recovery.workloads));
     }
     if impact.cluster_dns.is_some() {

@@ -3,7 +3,7 @@
 use super::{DisplacedPod, InterruptedWorkload, LOSSES, RecoveryTimes};
 use crate::design::{Design, LostParts};
 use crate::failures::impact::{ImpactLevel, remaining_quorum};
-use crate::placement::{held_back, kubernetes_minor};
+use crate::placement::held_back;
 use quorate_engine::manifest::Role;
 use quorate_engine::random::Seed;
 use quorate_engine::time::Span;
@@ -27,7 +27,7 @@ pub(super) fn detection_times(
     if workers == 0 || quorum.level() == ImpactLevel::Down {
         return None;
     }
-    let times = settings(design);
+    let times = KubeSettings::of(&design.manifest);
     let mut rng = seed.stream(name, "leases of nodes");
     let samples = (0..LOSSES).map(|_| {
         // The controller for nodes may be lost as well: another one takes over when its lease has
@@ -62,7 +62,7 @@ pub(super) fn pod_recovery(
     name: &str,
 ) -> Option<RecoveryTimes> {
     let gone = gone.filter(|_| !displaced.is_empty())?;
-    let times = settings(design);
+    let times = KubeSettings::of(&design.manifest);
     let waits = eviction_delays(design, lost, &times);
     let mut rng = seed.stream(name, "pods start");
     // Of pods that start at the same time only the slowest counts, so one exponential is enough for
@@ -104,7 +104,7 @@ pub(super) fn workload_recovery(
     }
     let recovers = |workload: &InterruptedWorkload| workload.missing <= workload.pods.len();
     let gone = gone.filter(|_| interrupted.iter().all(recovers))?;
-    let times = settings(design);
+    let times = KubeSettings::of(&design.manifest);
     let waits = eviction_delays(design, lost, &times);
     let mut rng = seed.stream(name, "workloads recover");
     let samples = gone.iter().map(|gone| {
@@ -168,8 +168,4 @@ fn eviction_delays(
         waits.extend(evicted.map(|(turn, at)| (*at, pace.times(turn as u64))));
     }
     waits
-}
-
-fn settings(design: &Design) -> KubeSettings {
-    KubeSettings::of_minor(kubernetes_minor(design))
 }

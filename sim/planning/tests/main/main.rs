@@ -8,6 +8,7 @@ mod distances;
 mod entry_points;
 mod fatal_losses;
 mod lost_data;
+mod needs;
 mod objectives;
 mod prices;
 mod random_manifest;

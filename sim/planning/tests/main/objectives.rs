@@ -80,6 +80,19 @@ fn recovery_waits_for_the_pods_that_a_workload_needs() {
     assert!(one_is_enough.met, "{one_is_enough:?}");
 }
 
+#[test]
+fn recovery_follows_the_timers_that_a_manifest_sets() {
+    let kubernetes = json!({
+        "version": "1.35.2",
+        "apiServer": {"extraArgs": {"default-unreachable-toleration-seconds": "30"}},
+        "controllerManager": {"extraArgs": {"node-monitor-grace-period": "20s"}}});
+    let workload = json!({"name": "orders", "requests": {"cpu": "100m", "memory": "128Mi"}});
+    let parts = json!({"kubernetes": kubernetes, "workloads": [workload]});
+    // Up to 26 s until Kubernetes gives up the node, 30 s of toleration, and the pod's start.
+    let takes = (recovery(parts, "10s").shortfall + 1.0) * 10.0;
+    assert!((55.0..85.0).contains(&takes), "{takes} s");
+}
+
 /// The objective to survive the loss of any two domains of a kind, with so many control planes at one
 /// provider.
 fn two_losses(control_planes: u32, kind: &str) -> ObjectiveResult {

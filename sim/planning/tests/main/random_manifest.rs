@@ -62,10 +62,11 @@ pub(super) fn random_manifest(number: u64) -> Manifest {
         .map(|pool| pool["name"].as_str().expect("it has a name").to_owned())
         .collect();
     let names = ["web", "orders", "search"];
-    let workloads: Vec<Value> = names[..1 + rng.below(3) as usize]
+    let mut workloads: Vec<Value> = names[..1 + rng.below(3) as usize]
         .iter()
         .map(|name| workload(name, &mut rng, used))
         .collect();
+    add_needs(&mut workloads, number);
     // The simulated world has one workload behind a role, so each workload has its own role.
     let entries: Vec<Value> = workloads
         .iter()
@@ -89,6 +90,20 @@ pub(super) fn random_manifest(number: u64) -> Manifest {
             "dns": [dns("api", "api"), dns("www", "web")], "workloads": workloads}
     });
     judged(number, manifest)
+}
+
+/// Some workloads call the next one, or the API, or etcd.
+fn add_needs(workloads: &mut [Value], number: u64) {
+    let mut rng = Seed(number).stream("manifest", "needs");
+    for at in 0..workloads.len() {
+        let need = match (rng.below(6), workloads.get(at + 1)) {
+            (0, _) => json!("api"),
+            (1, _) => json!("etcd"),
+            (2 | 3, Some(next)) => next["name"].clone(),
+            _ => continue,
+        };
+        workloads[at]["needs"] = json!([need]);
+    }
 }
 
 /// Random manifests may miss objectives, but are valid.

@@ -1,6 +1,7 @@
 //! What a workload calls for each answer.
 
-use super::Workload;
+use super::{Traffic, Workload};
+use crate::units::Rate;
 
 /// An entry of `needs`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -29,5 +30,98 @@ impl Workload {
     /// What it calls for each answer, in this order.
     pub fn needs(&self) -> impl Iterator<Item = WorkloadNeed<'_>> {
         self.needs.iter().map(|name| WorkloadNeed::of(name))
+    }
+
+    /// Everything without which it gives no answer: what it calls, what those call, and so on. `all`
+    /// are the workloads of its cluster.
+    #[must_use]
+    pub fn all_needs<'a>(&'a self, all: &'a [Self]) -> Vec<WorkloadNeed<'a>> {
+        let mut found = Vec::new();
+        let mut callers = vec![self];
+        while let Some(caller) = callers.pop() {
+            for need in caller.needs() {
+                if !found.contains(&need) {
+                    found.push(need);
+                    callers.extend(all.iter().find(|other| other.is(need)));
+                }
+            }
+        }
+        found
+    }
+
+    /// Whether this is the workload that is needed.
+    #[must_use]
+    pub fn is(&self, need: WorkloadNeed<'_>) -> bool {
+        need == WorkloadNeed::Workload(&self.name)
+    }
+
+    /// Whether its requests reach pods that answer a limited number: its own, or those that it needs.
+    #[must_use]
+    pub fn reaches_limit(&self, all: &[Self]) -> bool {
+        let needs = self.all_needs(all);
+        let called = |other: &&Self| needs.iter().any(|need| other.is(*need));
+        let mut reached = all.iter().filter(called).chain([self]);
+        reached.any(|one| one.traffic.as_ref().is_some_and(|it| it.per_pod.is_some()))
+    }
+
+    /// Its traffic with the calls of other workloads added to the rate; none if its pods answer any
+    /// number of requests.
+    #[must_use]
+    pub fn limited_traffic(&self, all: &[Self]) -> Option<Traffic> {
+        let traffic = self.traffic.as_ref().filter(|it| it.per_pod.is_some())?;
+        let own = |workload: &Self| workload.traffic.as_ref().map_or(0, |it| it.rate.0);
+        let mut rates: Vec<u64> = all.iter().map(own).collect();
+        let rate_of = |called: &Self, rates: &[u64]| {
+            let calls = all.iter().zip(rates).flat_map(|(caller, rate)| {
+                let calls = caller.needs().filter(|need| called.is(*need));
+                calls.map(move |_| *rate)
+            });
+            calls.fold(own(called), u64::saturating_add)
+        };
+        // Each round follows the calls one step further, and no way is longer than all workloads.
+        for _ in all {
+            let next: Vec<u64> = all.iter().map(|one| rate_of(one, &rates)).collect();
+            if next == rates {
+                break;
+            }
+            rates = next;
+        }
+        Some(Traffic {
+            rate: Rate(rate_of(self, &rates)),
+            ..traffic.clone()
+        })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use serde_json::json;
+
+    /// `web` calls `orders`, and also `cart`, which calls `orders` again.
+    fn shop() -> Vec<Workload> {
+        let traffic = |rate: &str| json!({"rate": rate, "through": "web/https", "perPod": "50/s"});
+        let workloads = json!([
+            {"name": "orders", "replicas": 9, "needs": ["etcd"], "traffic": traffic("5/s")},
+            {"name": "cart", "needs": ["orders"]},
+            {"name": "web", "replicas": 9, "needs": ["cart", "orders"], "traffic": traffic("100/s")},
+        ]);
+        serde_json::from_value(workloads).unwrap()
+    }
+
+    #[test]
+    fn needs_of_needs_are_needed_once() {
+        let all = shop();
+        let names = ["cart", "orders", "etcd"];
+        assert_eq!(all[2].all_needs(&all), names.map(WorkloadNeed::of));
+        assert_eq!(all[0].all_needs(&all), [WorkloadNeed::Etcd]);
+    }
+
+    #[test]
+    fn calls_of_other_workloads_are_load() {
+        let all = shop();
+        let rate = |at: usize| all[at].limited_traffic(&all).map(|it| it.rate.0 / 1_000);
+        assert_eq!([0, 1, 2].map(rate), [Some(205), None, Some(100)]);
+        assert_eq!([0, 1, 2].map(|at| all[at].needed_pods(&all)), [5, 1, 2]);
     }
 }

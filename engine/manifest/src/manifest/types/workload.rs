@@ -100,10 +100,11 @@ impl Workload {
     }
 
     /// How many pods it needs to do its work: what its author says in `minAvailable`, else one; and
-    /// so many that they answer all requests.
+    /// so many that they answer all requests, also those of the other workloads in `all`.
     #[must_use]
-    pub fn needed_pods(&self) -> u32 {
-        let answering = self.traffic.as_ref().map_or(1, Traffic::needed_pods);
+    pub fn needed_pods(&self, all: &[Self]) -> u32 {
+        let traffic = self.limited_traffic(all);
+        let answering = traffic.map_or(1, |traffic| traffic.needed_pods());
         let asked = self.min_available.unwrap_or(1).max(answering);
         asked.clamp(1, self.replicas.max(1))
     }

@@ -1,0 +1,95 @@
+//! How long Kubernetes waits for a lost node, by its version and the manifest's settings.
+//!
+//! Messages, reports and the simulated world all take these times from here.
+
+use super::{ExtraArgs, Kubernetes};
+use crate::time::Span;
+use crate::units::Duration;
+
+/// The times from the loss of a node to the eviction of its pods.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct NodeTimers {
+    /// Between two renewals of a kubelet's lease: a quarter of `nodeLeaseDurationSeconds`.
+    pub lease: Span,
+    /// Until a silent node is not ready: the controller manager's `--node-monitor-grace-period`.
+    pub grace: Span,
+    /// From then on until its pods are evicted: the API server's
+    /// `--default-unreachable-toleration-seconds`.
+    pub toleration: Span,
+}
+
+impl NodeTimers {
+    /// The defaults of Kubernetes 1.`minor`. The grace period became longer with 1.32
+    /// (kubernetes/kubernetes#126287).
+    #[must_use]
+    pub fn of_minor(minor: u32) -> Self {
+        Self {
+            lease: Span::from_secs(10),
+            grace: Span::from_secs(if minor >= 32 { 50 } else { 40 }),
+            toleration: Span::from_secs(300),
+        }
+    }
+
+    /// Those of a cluster. With a value that is no time a component does not start, and keeps its
+    /// old settings; here it has the default.
+    #[must_use]
+    pub fn of(kubernetes: &Kubernetes) -> Self {
+        let usual = Self::of_minor(kubernetes.minor().unwrap_or(u32::MAX));
+        let lease = kubernetes.kubelet.get("nodeLeaseDurationSeconds");
+        let lease = lease.and_then(|seconds| time(&format!("{seconds}s")));
+        let lease = lease.filter(|lease| *lease >= Span::from_secs(1));
+        let manager = &kubernetes.controller_manager.extra_args;
+        let grace = argument(manager, "node-monitor-grace-period").and_then(time);
+        let server = &kubernetes.api_server.extra_args;
+        let toleration = argument(server, "default-unreachable-toleration-seconds");
+        let toleration = toleration.and_then(|seconds| time(&format!("{seconds}s")));
+        Self {
+            lease: lease.map_or(usual.lease, |lease| Span(lease.0 / 4)),
+            grace: grace.unwrap_or(usual.grace),
+            toleration: toleration.unwrap_or(usual.toleration),
+        }
+    }
+}
+
+/// Longer times are as good as never, and sums of them must fit into a time.
+const LONGEST: Span = Span::from_secs(365 * 86_400);
+
+fn time(text: &str) -> Option<Span> {
+    let Duration(span) = text.parse().ok()?;
+    Some(span.min(LONGEST))
+}
+
+/// Of an argument that is given twice, the last value counts.
+fn argument<'a>(arguments: &'a ExtraArgs, wanted: &str) -> Option<&'a str> {
+    let mut pairs = arguments.pairs().into_iter();
+    let (_, value) = pairs.rfind(|(name, _)| *name == wanted)?;
+    Some(value)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use serde_json::{Value, json};
+
+    fn seconds(kubernetes: Value) -> [u64; 3] {
+        let timers = NodeTimers::of(&serde_json::from_value(kubernetes).unwrap());
+        [timers.lease, timers.grace, timers.toleration].map(|span| span.0 / 1_000_000_000)
+    }
+
+    #[test]
+    fn timers_follow_version_and_settings() {
+        assert_eq!(seconds(json!({"version": "1.31.0"})), [10, 40, 300]);
+        assert_eq!(seconds(json!({"version": "1.35.2"})), [10, 50, 300]);
+        let grace = |value: &str| json!({"name": "node-monitor-grace-period", "value": value});
+        let tuned = json!({
+            "version": "1.35.2", "kubelet": {"nodeLeaseDurationSeconds": 16},
+            "apiServer": {"extraArgs": {"default-unreachable-toleration-seconds": "60"}},
+            "controllerManager": {"extraArgs": [grace("9s"), grace("1m30s")]}});
+        assert_eq!(seconds(tuned), [4, 90, 60]);
+        let unusable = json!({
+            "version": "1.35.2", "kubelet": {"nodeLeaseDurationSeconds": 0},
+            "apiServer": {"extraArgs": {"default-unreachable-toleration-seconds": "soon"}},
+            "controllerManager": {"extraArgs": [grace("20")]}});
+        assert_eq!(seconds(unusable), [10, 50, 300]);
+    }
+}

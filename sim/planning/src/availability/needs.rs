@@ -1,0 +1,29 @@
+//! A workload is also down while something is that it calls for each answer.
+
+use super::subjects::SubjectFormula;
+use crate::reliability::FailureFormula;
+use quorate_engine::manifest::{Workload, WorkloadNeed};
+
+/// The subjects of all workloads, from the formulas that say when each has too few pods of its own.
+pub(super) fn with_needs(
+    all: &[Workload],
+    own: &[SubjectFormula],
+    no_quorum: Option<&FailureFormula>,
+) -> Vec<SubjectFormula> {
+    let down = |need: WorkloadNeed<'_>| match need {
+        WorkloadNeed::Api | WorkloadNeed::Etcd => no_quorum.cloned(),
+        WorkloadNeed::Workload(name) => {
+            let called = own.iter().find(|subject| subject.name == name)?;
+            Some(called.down.clone())
+        }
+    };
+    let subjects = all.iter().zip(own).map(|(workload, subject)| {
+        let mut subject = subject.clone();
+        if !workload.needs.is_empty() {
+            let needs = workload.all_needs(all).into_iter().filter_map(down);
+            subject.down = FailureFormula::Any(needs.chain([subject.down]).collect());
+        }
+        subject
+    });
+    subjects.collect()
+}
