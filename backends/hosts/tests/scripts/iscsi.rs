@@ -44,7 +44,7 @@ fn run_script(sandbox: &Path, programs: &[&str], script: &str) -> Output {
     }
     let path = std::env::var("PATH").expect("there is a PATH");
     Command::new("sh")
-        .args(["-c", script])
+        .args(["-c", &script.replace("/var/lib/dpkg", "$SANDBOX/dpkg")])
         .env("PATH", format!("{}:{path}", bin.display()))
         .env("SANDBOX", sandbox)
         .output()

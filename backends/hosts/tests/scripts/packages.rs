@@ -24,7 +24,8 @@ esac
 fn install(sandbox: &Path, wanted: &str, uploaded: &str) -> Output {
     let path = std::env::var("PATH").expect("there is a PATH");
     Command::new("sh")
-        .args(["-c", SCRIPT])
+        // An installation that runs on this machine meanwhile would count as an interrupted one.
+        .args(["-c", &SCRIPT.replace("/var/lib/dpkg", "$SANDBOX/dpkg")])
         .envs([("WANTED", wanted), ("Q_UPLOADED", uploaded)])
         .env("PATH", format!("{}/bin:{path}", sandbox.display()))
         .env("SANDBOX", sandbox)
