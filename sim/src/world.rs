@@ -22,6 +22,7 @@ mod event_number;
 mod events;
 mod faults;
 mod figures;
+mod invariants;
 mod load_balancers;
 mod machine_faults;
 mod mesh;

@@ -258,7 +258,9 @@ impl SimWorld {
             ResourceSpec::StoragePool { .. } => self.storage = Some(resource.spec.fingerprint()),
             ResourceSpec::ControlPlane { version, .. } => {
                 let endpoint = self.shared.find(&machine).expect("it runs");
-                if self.version_on(&machine) != *version {
+                let before = self.version_on(&machine);
+                if before != *version {
+                    self.check_upgrade(endpoint, &before, version);
                     self.issue_certificates(endpoint); // an upgrade renews them
                 }
                 self.cloud.mark_installed(&machine, Arc::clone(resource));

@@ -235,6 +235,7 @@ impl SimWorld {
         let Some((call, deadline)) = self.driver.open.get(&id).cloned() else {
             return;
         };
+        self.check_call(&call);
         match call.adapter {
             AdapterId::Provider(_) | AdapterId::Machines => {
                 self.with_cloud(|cloud, env| cloud.call(env, id, call, deadline));

@@ -4,6 +4,7 @@
 //! timeline instead of a panic.
 
 use super::SimWorld;
+use super::invariants::InvariantMemory;
 use super::shared::SharedState;
 use crate::etcd::SimEtcd;
 use crate::outcome::{TimelineNote, TimelineTrack};
@@ -21,13 +22,14 @@ use std::net::Ipv4Addr;
 pub enum Invariant {
     /// Raft has one leader in each term, equal committed prefixes, and loses no acknowledged write.
     Raft,
-    /// No change of membership leaves fewer than a quorum healthy.
+    /// Members change one at a time, and no change or restart leaves fewer than a quorum healthy.
     Guard,
-    /// Everything that exists at providers is desired, and exists once.
+    /// Everything that exists at providers is desired, exists once, and is known to the journal.
     Owned,
     /// In a converged world all machines have tunnels to each other.
     Mesh,
-    /// Every plan passes the independent check, and the plan for a converged world is empty.
+    /// Every plan passes the independent check and keeps room for pods, and the plan for a converged world
+    /// is empty.
     Plan,
     /// The engine does not use up its budget of events without converging.
     Progress,
@@ -62,6 +64,7 @@ pub struct WorldMonitor {
     /// When the orchestrator found nothing left to do.
     converged: Vec<Time>,
     pub(super) reached: BTreeSet<Sometimes>,
+    pub(super) memory: InvariantMemory,
 }
 
 impl WorldMonitor {
@@ -226,6 +229,7 @@ impl WorldMonitor {
 impl SimWorld {
     /// Measures etcd's leader and healthy voters, and records changes.
     pub(super) fn observe_etcd(&mut self) {
+        self.check_members();
         let Some(etcd) = &self.etcd else { return };
         let now = self.shared.now();
         let voters = etcd.config().voters;

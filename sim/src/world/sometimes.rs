@@ -75,11 +75,11 @@ impl SimWorld {
     }
 }
 
-fn pool_of(machine: &ResourceId) -> Option<&str> {
+pub(super) fn pool_of(machine: &ResourceId) -> Option<&str> {
     machine.as_str().split('/').nth(1)
 }
 
-fn is_membership(verb: Verb) -> bool {
+pub(super) fn is_membership(verb: Verb) -> bool {
     matches!(
         verb,
         Verb::AddLearner | Verb::Promote | Verb::MoveLeader | Verb::RemoveMember

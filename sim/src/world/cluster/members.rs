@@ -6,9 +6,7 @@ use crate::etcd::{
     ConfigChange, MemberId, MembershipError as EtcdRefusal, MembershipRequest,
     MembershipResult as EtcdOutcome, MembershipView, SimEtcd,
 };
-use crate::world::monitor::Invariant;
 use quorate_engine::engine::etcd_version;
-use quorate_engine::quorum;
 use quorate_engine::resource::ResourceId;
 use quorate_engine::seam::{ErrorClass, Reply, Verb};
 use std::sync::Arc;
@@ -124,7 +122,9 @@ impl SimWorld {
         if let Some(job) = self.cluster_calls.open.get_mut(&number) {
             job.stage = ClusterCallStage::Decide;
         }
-        self.check_quorum_guard(request);
+        if let MembershipRequest::Change(change) = request {
+            self.check_member_change(change);
+        }
         self.snapshot_before(request);
         let version = etcd_version(&self.manifest);
         let rules = EngineRules {
@@ -142,34 +142,6 @@ impl SimWorld {
                 .map_or_else(|| ResourceId::new(""), |h| h.id.clone())
         };
         self.shared.members.iter().map(machine).collect()
-    }
-
-    /// Checks the quorum guard against the true state: the orchestrator must not request a change
-    /// that leaves fewer running voters than a quorum, if there was a quorum before.
-    fn check_quorum_guard(&mut self, request: MembershipRequest) {
-        let MembershipRequest::Change(change) = request else {
-            return;
-        };
-        let Some(etcd) = &self.etcd else { return };
-        let config = etcd.config();
-        let running = |members: crate::etcd::MemberSet| {
-            members.filter(|m| etcd.status(*m).healthy).count() as u32
-        };
-        let after = match change {
-            ConfigChange::Remove(member) => config.voters.without(member),
-            ConfigChange::Promote(member) | ConfigChange::AddVoter(member) => {
-                config.voters.with(member)
-            }
-            ConfigChange::AddLearner(_) => config.voters,
-        };
-        let (had, has) = (running(config.voters), running(after));
-        let held = had >= quorum::quorum(config.voters.len() as u32);
-        let holds = has >= quorum::quorum(after.len() as u32);
-        if held && !holds {
-            let text = format!("{change:?} leaves {has} of {} voters healthy", after.len());
-            self.monitor
-                .add_violation(Invariant::Guard, self.shared.now(), text);
-        }
     }
 
     pub(in crate::world) fn etcd_answered(&mut self, number: u64, outcome: EtcdOutcome) {

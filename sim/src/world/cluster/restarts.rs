@@ -88,6 +88,7 @@ impl SimWorld {
         let state = self.shared.machine(endpoint).expect("it runs");
         let (member, boot) = (state.member, state.boot);
         if let Some(member) = member.filter(|_| renews) {
+            self.check_restart(member);
             self.with_etcd(|etcd, env| etcd.stop(env, member));
         }
         let back = self.shared.now() + takes;

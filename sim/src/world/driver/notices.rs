@@ -18,11 +18,14 @@ impl SimWorld {
                         .note(TimelineTrack::Engine, "converged: nothing to do");
                 }
                 self.check_owned();
+                self.check_pool_sizes();
+                self.check_journal();
                 self.check_mesh();
             }
             Notice::Planned { steps: 0, held } if held.is_empty() => {}
             Notice::Planned { steps, held } => {
                 self.driver.converged_at = None;
+                self.count_workers();
                 self.on_plan(*steps, held);
             }
             Notice::Started { .. } => {}

@@ -1,0 +1,33 @@
+//! Invariants of what the orchestrator does, checked against the true state of the world.
+//!
+//! Must not influence the world, and shares no rule with the planner, its check or the quorum guard.
+
+mod members;
+mod nodes;
+#[cfg(test)]
+mod tests;
+
+use super::SimWorld;
+use super::monitor::Invariant;
+use crate::etcd::MemberId;
+use quorate_engine::resource::ResourceId;
+use quorate_engine::time::Time;
+use std::collections::{BTreeMap, BTreeSet};
+
+/// What the invariants have to remember.
+#[derive(Debug, Clone, Default)]
+pub(super) struct InvariantMemory {
+    /// Voters whose process does not run, and since when.
+    down: BTreeMap<MemberId, Time>,
+    /// The workers when the plan began, with those that have joined and without those that it has removed.
+    workers: BTreeSet<ResourceId>,
+    /// So many of them have to stay.
+    fewest_workers: usize,
+}
+
+impl SimWorld {
+    fn violate(&mut self, invariant: Invariant, text: String) {
+        self.monitor
+            .add_violation(invariant, self.shared.now(), text);
+    }
+}

@@ -1,0 +1,102 @@
+//! Invariants of changes and restarts of etcd's members.
+
+use crate::etcd::{ConfigChange, MemberId, MemberSet};
+use crate::world::SimWorld;
+use crate::world::monitor::Invariant;
+use crate::world::sometimes::is_membership;
+use quorate_engine::quorum::quorum;
+use quorate_engine::time::Span;
+
+/// What has been so for this long, the orchestrator has to know: a connection times out after 5 s, and a view
+/// of the cluster is used for 5 s.
+const NOTICED: Span = Span::from_secs(15);
+
+impl SimWorld {
+    /// Notes which voters do not run, and checks that there is one learner at most.
+    pub(in crate::world) fn check_members(&mut self) {
+        let Some(etcd) = &self.etcd else { return };
+        let (config, now) = (etcd.config(), self.shared.now());
+        let is_down = |member: &MemberId| {
+            let status = etcd.status(*member);
+            !status.running || status.paused
+        };
+        let known = std::mem::take(&mut self.monitor.memory.down);
+        let since = |member| (member, known.get(&member).copied().unwrap_or(now));
+        self.monitor.memory.down = config.voters.filter(is_down).map(since).collect();
+        if config.learners.len() > 1 {
+            let text = format!("etcd has {} learners", config.learners.len());
+            self.violate(Invariant::Guard, text);
+        }
+    }
+
+    /// The number of voters, and of those that the orchestrator may believe to run.
+    fn voters_as_known(&self) -> (u32, u32) {
+        let voters = self.etcd.as_ref().map(|etcd| etcd.config().voters.len());
+        let voters = voters.unwrap_or_default() as u32;
+        let down = self.monitor.memory.down.values();
+        let down = down.filter(|since| self.shared.now().since(**since) >= NOTICED);
+        (voters, voters.saturating_sub(down.count() as u32))
+    }
+
+    /// The orchestrator restarts a member: the others have to keep a quorum. Fewer than three cannot.
+    pub(in crate::world) fn check_restart(&mut self, member: MemberId) {
+        let (voters, running) = self.voters_as_known();
+        let etcd = self.etcd.as_ref().expect("it has a member");
+        let counts = etcd.config().voters.contains(member) && etcd.status(member).healthy;
+        if counts && voters >= 3 && running == quorum(voters) {
+            let text = format!("{member} is restarted while {running} of {voters} voters run");
+            self.violate(Invariant::Guard, text);
+        }
+    }
+
+    /// The orchestrator requests a change of the membership.
+    pub(in crate::world) fn check_member_change(&mut self, change: ConfigChange) {
+        self.check_quorum_after(change);
+        let (voters, running) = self.voters_as_known();
+        let calls = self.driver.open_calls();
+        let at_once = calls.filter(|call| is_membership(call.verb)).count();
+        let wrong = match change {
+            _ if at_once > 1 => "is requested during another change".to_owned(),
+            // A new member that does not start must not cost the quorum.
+            ConfigChange::AddLearner(_) if voters > 1 && running < quorum(voters + 1) => {
+                format!("is requested while {running} of {voters} voters run")
+            }
+            ConfigChange::Remove(member) if self.is_known_to_lead(member) => {
+                "removes the leader".to_owned()
+            }
+            _ => return,
+        };
+        self.violate(Invariant::Guard, format!("{change:?} {wrong}"));
+    }
+
+    fn is_known_to_lead(&self, member: MemberId) -> bool {
+        let leads = self.etcd.as_ref().and_then(|etcd| etcd.leader()) == Some(member);
+        let last = self.monitor.leader().last();
+        leads
+            && last.is_some_and(|(since, leader)| {
+                leader.is_some() && self.shared.now().since(*since) >= NOTICED
+            })
+    }
+
+    /// No change leaves fewer healthy voters than a quorum, if there was a quorum before.
+    fn check_quorum_after(&mut self, change: ConfigChange) {
+        let Some(etcd) = &self.etcd else { return };
+        let config = etcd.config();
+        let running =
+            |members: MemberSet| members.filter(|m| etcd.status(*m).healthy).count() as u32;
+        let after = match change {
+            ConfigChange::Remove(member) => config.voters.without(member),
+            ConfigChange::Promote(member) | ConfigChange::AddVoter(member) => {
+                config.voters.with(member)
+            }
+            ConfigChange::AddLearner(_) => config.voters,
+        };
+        let (had, has) = (running(config.voters), running(after));
+        let held = had >= quorum(config.voters.len() as u32);
+        let holds = has >= quorum(after.len() as u32);
+        if held && !holds {
+            let text = format!("{change:?} leaves {has} of {} voters healthy", after.len());
+            self.violate(Invariant::Guard, text);
+        }
+    }
+}

@@ -1,0 +1,129 @@
+//! Invariants of upgrades, of replaced workers, and of a world in which nothing is left to do.
+
+use crate::world::SimWorld;
+use crate::world::monitor::Invariant;
+use crate::world::shared::label;
+use crate::world::sometimes::pool_of;
+use quorate_engine::manifest::{Role, major_minor};
+use quorate_engine::resource::{Kind, ResourceId};
+use quorate_engine::seam::{Call, Verb};
+use std::collections::BTreeSet;
+
+impl SimWorld {
+    /// The orchestrator begins a plan: it keeps as many workers as there are, or as the manifest asks for.
+    pub(in crate::world) fn count_workers(&mut self) {
+        let workers: BTreeSet<_> = self.workers().cloned().collect();
+        let pools = self.manifest.spec.node_pools.iter();
+        let pools = pools.filter(|pool| pool.roles == [Role::Worker]);
+        let wanted: u64 = pools.map(|pool| pool.node_range().0).sum();
+        self.monitor.memory.fewest_workers = workers.len().min(wanted as usize);
+        self.monitor.memory.workers = workers;
+    }
+
+    fn workers(&self) -> impl Iterator<Item = &ResourceId> {
+        self.shared.by_machine.keys().filter(|machine| {
+            let has = |kind| {
+                self.cloud
+                    .installed(machine)
+                    .any(|it| it.spec.kind() == kind)
+            };
+            has(Kind::Worker) && !has(Kind::EtcdMember)
+        })
+    }
+
+    /// The orchestrator makes a call.
+    pub(in crate::world) fn check_call(&mut self, call: &Call) {
+        match (call.verb, call.kind) {
+            (Verb::Drain, Kind::Worker) => self.check_drain(&call.target.machine()),
+            (Verb::Delete, Kind::Machine) => self.check_deletion(&call.target),
+            _ => {}
+        }
+    }
+
+    /// Pods move only when the new nodes of their pool have joined.
+    pub(super) fn check_drain(&mut self, machine: &ResourceId) {
+        let joining = self.driver.open_calls().find(|call| {
+            (call.verb, call.kind) == (Verb::Create, Kind::Worker)
+                && pool_of(&call.target) == pool_of(machine)
+        });
+        if let Some(joining) = joining.map(|call| label(&call.target.machine())) {
+            let text = format!("{} is drained while {joining} joins", label(machine));
+            self.violate(Invariant::Plan, text);
+        }
+    }
+
+    /// A worker that is no longer wanted goes only when the one in its place has joined.
+    pub(super) fn check_deletion(&mut self, machine: &ResourceId) {
+        let engine = self.driver.engine.as_ref();
+        let is_wanted = engine.is_none_or(|engine| engine.expected().contains(machine));
+        let is_destroyed = engine.is_some_and(|engine| engine.expected().is_empty());
+        if is_wanted || is_destroyed || !self.monitor.memory.workers.contains(machine) {
+            return;
+        }
+        let joined = self
+            .workers()
+            .filter(|worker| engine.is_some_and(|engine| engine.expected().contains(*worker)));
+        let joined: Vec<ResourceId> = joined.cloned().collect();
+        let memory = &mut self.monitor.memory;
+        memory.workers.extend(joined);
+        memory.workers.remove(machine);
+        if memory.workers.len() < memory.fewest_workers {
+            let text = format!(
+                "{} is deleted before another worker is ready",
+                label(machine)
+            );
+            self.violate(Invariant::Plan, text);
+        }
+    }
+
+    /// Kubernetes requires a drain before a kubelet goes to another minor version.
+    pub(in crate::world) fn check_upgrade(&mut self, endpoint: u16, from: &str, to: &str) {
+        let is_minor = major_minor(from).is_some_and(|from| Some(from) != major_minor(to));
+        let mut nodes = self.kube.views().into_iter();
+        if is_minor && nodes.any(|node| node.machine == endpoint && node.schedulable) {
+            let text = format!(
+                "{} goes to {to} without a drain",
+                self.shared.label(endpoint)
+            );
+            self.violate(Invariant::Plan, text);
+        }
+    }
+
+    /// With nothing left to do, no pool has more machines than the manifest allows.
+    pub(in crate::world) fn check_pool_sizes(&mut self) {
+        let Some(engine) = &self.driver.engine else {
+            return;
+        };
+        let mut wrong = Vec::new();
+        for pool in &self.manifest.spec.node_pools {
+            let machines = engine.expected().iter();
+            let machines = machines.filter(|id| pool_of(id) == Some(pool.name.as_str()));
+            let machines = machines.filter(|id| self.cloud.machine(id).is_some());
+            let (has, most) = (machines.count() as u64, pool.node_range().1);
+            if has > most {
+                wrong.push(format!("{} has {has} machines, not {most}", pool.name));
+            }
+        }
+        for text in wrong {
+            self.violate(Invariant::Owned, text);
+        }
+    }
+
+    /// With nothing left to do, the journal knows of all that was created: else the next creation of the
+    /// same resource would have a used idempotency key.
+    pub(in crate::world) fn check_journal(&mut self) {
+        let Some(engine) = &self.driver.engine else {
+            return;
+        };
+        let exists = |id: &ResourceId| {
+            let machine = id.machine();
+            self.cloud.installed(&machine).any(|it| it.id == *id)
+                || self.cloud.owned().any(|owned| owned.seen.id == *id)
+        };
+        let mut in_doubt = engine.journal_state().in_flight.iter();
+        if let Some((id, _)) = in_doubt.find(|(id, verb)| **verb == Verb::Create && exists(id)) {
+            let text = format!("{id} exists, and the journal does not know");
+            self.violate(Invariant::Owned, text);
+        }
+    }
+}

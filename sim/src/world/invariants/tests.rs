@@ -1,0 +1,112 @@
+//! Each invariant is violated by what it forbids, and not by the nearest thing that it allows.
+
+use crate::etcd::{ConfigChange, MemberId};
+use crate::world::SimWorld;
+use crate::world::mesh::tests::{built, new_world};
+use quorate_engine::engine::Mode;
+use quorate_engine::manifest::{Manifest, NodePool};
+use quorate_engine::resource::{Kind, ResourceId};
+use quorate_engine::seam::Verb;
+use quorate_engine::time::Span;
+use std::sync::Arc;
+
+/// What a check finds in a copy of the world.
+fn found(world: &SimWorld, check: impl FnOnce(&mut SimWorld)) -> String {
+    let mut world = world.clone();
+    check(&mut world);
+    let violations = world.monitor().violations().iter();
+    violations.map(|one| one.text.as_str()).collect()
+}
+
+fn wait(world: &mut SimWorld, seconds: u64) {
+    world.run(world.now() + Span::from_secs(seconds));
+}
+
+fn wait_for(world: &mut SimWorld, holds: impl Fn(&SimWorld) -> bool) {
+    world.run_until(world.now() + Span::from_secs(1_800), &holds);
+    assert!(holds(world));
+}
+
+/// The manifest with another pool `workers-htz`.
+fn with_workers(world: &SimWorld, change: impl FnOnce(&mut NodePool)) -> Arc<Manifest> {
+    let mut manifest = Manifest::clone(&world.manifest);
+    let mut pools = manifest.spec.node_pools.iter_mut();
+    change(pools.find(|pool| pool.name == "workers-htz").unwrap());
+    Arc::new(manifest)
+}
+
+#[test]
+fn member_that_is_down_forbids_restarts_and_learners_once_it_can_be_known() {
+    let mut world = built();
+    let etcd = world.etcd.as_ref().unwrap();
+    let leader = etcd.leader().unwrap();
+    let others: Vec<MemberId> = etcd.config().voters.without(leader).collect();
+    let change = |world: &SimWorld, change| found(world, |it| it.check_member_change(change));
+    let restart = |world: &SimWorld| found(world, |it| it.check_restart(others[1]));
+    let learner = ConfigChange::AddLearner(MemberId(9));
+    wait(&mut world, 20);
+    assert_eq!(change(&world, ConfigChange::Remove(others[0])), "");
+    assert!(change(&world, ConfigChange::Remove(leader)).ends_with("removes the leader"));
+
+    world.with_etcd(|etcd, env| etcd.crash(env, others[0]));
+    wait(&mut world, 5);
+    assert_eq!(restart(&world) + &change(&world, learner), "");
+    wait(&mut world, 15);
+    assert!(restart(&world).ends_with("is restarted while 2 of 3 voters run"));
+    assert!(change(&world, learner).ends_with("is requested while 2 of 3 voters run"));
+}
+
+#[test]
+fn only_another_minor_version_needs_a_drain() {
+    let world = built();
+    let machine = ResourceId::new("shop/control-htz/1");
+    let endpoint = world.shared.find(&machine).unwrap();
+    let upgrade = |to| found(&world, |it| it.check_upgrade(endpoint, "1.35.2", to));
+    assert_eq!(upgrade("1.35.3"), "");
+    assert_eq!(
+        upgrade("1.36.0"),
+        "control-htz/1 goes to 1.36.0 without a drain"
+    );
+}
+
+#[test]
+fn converged_pool_has_no_more_machines_than_the_manifest_allows() {
+    let mut world = built();
+    assert_eq!(found(&world, SimWorld::check_pool_sizes), "");
+    world.manifest = with_workers(&world, |pool| pool.count = Some(1));
+    let wrong = found(&world, SimWorld::check_pool_sizes);
+    assert_eq!(wrong, "workers-htz has 2 machines, not 1");
+}
+
+#[test]
+fn old_workers_wait_for_those_in_their_place() {
+    let mut world = built();
+    let old = ResourceId::new("shop/workers-htz/1");
+    let new = ResourceId::new("shop/new/1");
+    world.set_manifest(&with_workers(&world, |pool| pool.name = "new".to_owned()));
+    let calls = |verb: Verb, kind: Kind| {
+        move |world: &SimWorld| {
+            let mut calls = world.driver.open_calls();
+            calls.any(|call| (call.verb, call.kind) == (verb, kind))
+        }
+    };
+    wait_for(&mut world, calls(Verb::Create, Kind::Worker));
+    let wrong = found(&world, |it| it.check_deletion(&old));
+    assert_eq!(
+        wrong,
+        "workers-htz/1 is deleted before another worker is ready"
+    );
+    assert!(found(&world, |it| it.check_drain(&new)).starts_with("new/1 is drained while new/"));
+    assert_eq!(found(&world, |it| it.check_drain(&old)), "");
+    wait_for(&mut world, |world| world.converged_at().is_some());
+    assert_eq!(found(&world, |_| ()), "");
+}
+
+#[test]
+fn resource_whose_creation_is_in_doubt_is_unknown_to_the_journal() {
+    let mut world = new_world(1, Mode::Apply);
+    world.start_orchestrator();
+    wait_for(&mut world, |world| world.cloud.owned().next().is_some());
+    let wrong = found(&world, SimWorld::check_journal);
+    assert!(wrong.ends_with("exists, and the journal does not know"));
+}
