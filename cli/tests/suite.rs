@@ -101,3 +101,27 @@ fn failures_are_chosen_by_name() {
     let scenario = ["chaos", "scenarios/upgrade.yaml", "--failure", "upgrade"];
     assert_eq!(quorate(&scenario).status.code(), Some(3));
 }
+
+#[test]
+fn names_at_two_providers_survive_the_loss_of_each() {
+    let root = Path::new(env!("CARGO_MANIFEST_DIR")).parent().unwrap();
+    let text = std::fs::read_to_string(root.join(CLUSTER)).unwrap();
+    let both = "\n  dns:
+    - { provider: htz, zone: example.com, hostname: api.shop, loadBalancer: api }
+    - { provider: htz, zone: example.com, hostname: shop, loadBalancer: web }\n";
+    let folder = tempfile::tempdir().unwrap();
+    let file = folder.path().join("both.yaml");
+    std::fs::write(&file, text.replace("\n  dns:\n", both)).unwrap();
+    let losses = ["--failure", "names-cf", "--failure", "names-htz"];
+    let output = quorate(
+        &[
+            &["chaos", file.to_str().unwrap(), "--seeds", "2"],
+            &losses[..],
+        ]
+        .concat(),
+    );
+    assert!(
+        out(&output).ends_with("2 failures: 2 hold.\n"),
+        "{output:?}"
+    );
+}

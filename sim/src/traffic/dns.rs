@@ -7,6 +7,7 @@
 mod addresses;
 mod health;
 mod planes;
+mod shared_names;
 mod successors;
 
 pub use addresses::{AddressList, MAX_ADDRESSES};
@@ -106,6 +107,8 @@ pub(crate) struct SimDns {
     planes: BTreeMap<u16, DnsPlanes>,
     /// By record set: the one that takes its place, and since when.
     successors: BTreeMap<u16, (u16, Time)>,
+    /// The record sets of each name that several providers answer for.
+    shared_names: Vec<Vec<u16>>,
 }
 
 impl SimDns {
@@ -115,6 +118,7 @@ impl SimDns {
             records: Vec::new(),
             planes: BTreeMap::new(),
             successors: BTreeMap::new(),
+            shared_names: Vec::new(),
         }
     }
 

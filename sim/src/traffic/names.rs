@@ -48,6 +48,11 @@ impl SimTraffic {
         self.front_end.dns.replace(env, old, new);
     }
 
+    /// Each group has the record sets of one name at several providers: resolvers ask any of them.
+    pub fn share_names(&mut self, groups: Vec<Vec<u16>>) {
+        self.front_end.dns.share_names(groups);
+    }
+
     /// The addresses that name servers answer with now.
     #[must_use]
     pub fn published(&self, record: u16) -> Vec<u16> {

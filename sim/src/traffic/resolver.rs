@@ -167,14 +167,17 @@ impl ResolverGroups {
         } else {
             tries.into()
         };
-        if tries < settings.attempts && dns.is_next_server_down(record, resolver.wrapping_add(turn))
-        {
+        let (record, server) = dns.asked_at(record, resolver.wrapping_add(turn));
+        let servers = PathEnd::DnsProvider(dns.provider(record));
+        let is_silent = || !dns.answers(record) || dns.is_frozen(record);
+        let asks_next =
+            dns.is_next_server_down(record, server) || (dns.is_shared(record) && is_silent());
+        if tries < settings.attempts && asks_next {
             front_end.turn = turn.wrapping_add(1);
             return LookupResult::Retry(settings.query_timeout);
         }
-        let servers = PathEnd::DnsProvider(dns.provider(record));
         let path = env.round_trip(PathEnd::Client(settings.site), servers);
-        let reached = path.filter(|_| dns.answers(record) && !dns.is_frozen(record));
+        let reached = path.filter(|_| !is_silent());
         if let Some(trip) = reached {
             let (answer, ttl) = dns.published(record);
             let mut kept = ttl.max(settings.ttl_floor);
