@@ -9,7 +9,7 @@ use crate::exit::Exit;
 use crate::scenario_world::RunnableScenario;
 use quorate_planning::advice::{SingleChange, single_changes};
 use quorate_sim::outcome::Verdict;
-use quorate_sim::report::{ChaosCampaign, plain};
+use quorate_sim::report::{ChaosCampaign, FailureImpact, ScenarioRuns, plain};
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
 
@@ -25,8 +25,7 @@ pub(crate) fn advice(
     let mut out = String::new();
     for (scenario, runs) in scenarios.iter().zip(&campaign.suites) {
         bar.inc(1);
-        let worst = runs.runs.iter().map(|run| run.verdict).max();
-        let Some(manifest) = scenario.cluster.as_ref().filter(|_| is_failed(worst)) else {
+        let Some(manifest) = scenario.cluster.as_ref().filter(|_| needs_advice(runs)) else {
             continue;
         };
         bar.set_message(plain(&scenario.title));
@@ -49,11 +48,15 @@ pub(crate) fn advice(
     Ok(out)
 }
 
-fn is_failed(worst: Option<Verdict>) -> bool {
-    matches!(
-        worst,
-        Some(Verdict::FailSlo | Verdict::FailLiveness | Verdict::FailSafety)
-    )
+/// Whether the failure does not hold, asked or not. Runs that prove nothing are no reason for a change.
+fn needs_advice(runs: &ScenarioRuns) -> bool {
+    match runs.runs.iter().map(|run| run.verdict).max() {
+        Some(Verdict::FailSlo | Verdict::FailLiveness | Verdict::FailSafety) => true,
+        Some(worst) if worst.is_acceptable() => {
+            FailureImpact::of(runs).is_some_and(|impact| !impact.holds)
+        }
+        Some(_) | None => false,
+    }
 }
 
 fn describe(out: &mut String, change: &SingleChange) {

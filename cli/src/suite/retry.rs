@@ -27,11 +27,12 @@ pub(crate) fn holds_with(
         let runner = &ready;
         let runs = run_all(&[ScenarioSeeds { runner, seeds }], jobs, &without_notes);
         let mut runs = runs.iter().flatten();
-        runs.all(|run| run.verdict.is_acceptable())
+        runs.all(|run| same.demand.is_met_by(run))
     };
+    let demand = runs.demand?;
     let seeds = |failed: bool| {
         let runs = runs.runs.iter();
-        let runs = runs.filter(move |run| run.verdict.is_acceptable() != failed);
+        let runs = runs.filter(move |run| demand.is_met_by(run) != failed);
         runs.map(|run| run.seed).collect::<Vec<u64>>()
     };
     let failed = seeds(true);

@@ -39,21 +39,28 @@ pub struct HitClients {
     pub failed: u64,
 }
 
+impl FailureDemand {
+    /// Whether the failure holds in this run.
+    #[must_use]
+    pub fn is_met_by(self, run: &RunOutcome) -> bool {
+        // The objectives of failures that are not asked are no expectations of their scenario. Reports have
+        // milliseconds.
+        let mut recoveries = run.recoveries.iter().map(|one| one.recovery.as_ms());
+        let is_in_time = self.asked || recoveries.all(|recovery| recovery <= self.within.as_ms());
+        run.verdict.is_acceptable() && is_in_time
+    }
+}
+
 impl FailureImpact {
     /// None for a scenario that is not part of a standard suite, and without runs.
     #[must_use]
     pub fn of(suite: &ScenarioRuns) -> Option<Self> {
-        let FailureDemand { asked, within } = suite.demand?;
+        let demand = suite.demand?;
         let verdict = suite.runs.iter().map(|run| run.verdict).max()?;
-        let recoveries = suite.runs.iter().flat_map(|run| &run.recoveries);
-        // The objectives of the others are no expectations of their scenario. Reports have milliseconds.
-        let within_ms = within.as_ms();
-        let mut recoveries = recoveries.map(|one| one.recovery.as_ms());
-        let is_in_time = asked || recoveries.all(|recovery| recovery <= within_ms);
         Some(Self {
-            asked,
-            within_ms,
-            holds: verdict.is_acceptable() && is_in_time,
+            asked: demand.asked,
+            within_ms: demand.within.as_ms(),
+            holds: suite.runs.iter().all(|run| demand.is_met_by(run)),
             hardest_hit: hardest_hit(&suite.runs),
             verdict,
         })
