@@ -9,10 +9,11 @@ use nix::sys::socket::{MsgFlags, MultiHeaders, SockaddrIn, SockaddrIn6, Sockaddr
 use rustix::net::{MMsgHdr, SendAncillaryBuffer, SendFlags, SocketAddrAny, sendmmsg};
 use std::cell::RefCell;
 use std::io::{self, IoSlice, IoSliceMut};
-use std::net::SocketAddr;
+use std::net::{SocketAddr, UdpSocket};
 use std::os::fd::{AsRawFd as _, RawFd};
 use tokio::io::Interest;
-use tokio::net::{TcpListener, TcpStream, UdpSocket};
+use tokio::io::unix::AsyncFd;
+use tokio::net::{TcpListener, TcpStream};
 
 /// The network of this machine.
 #[derive(Debug, Clone, Copy, Default)]
@@ -32,7 +33,11 @@ impl NetworkStack for KernelNetwork {
         let ipv6 = at.is_ipv6();
         let batched = |socket| KernelUdpSocket { socket, ipv6 };
         let udp = udp.into_iter();
-        let udp = udp.map(|socket| UdpSocket::from_std(socket).map(batched));
+        #[expect(
+            deprecated,
+            reason = "unsound only with a type that does not own its descriptor"
+        )]
+        let udp = udp.map(|socket| AsyncFd::with_interest(socket, Interest::READABLE).map(batched));
         Ok((TcpListener::from_std(tcp)?, udp.collect::<io::Result<_>>()?))
     }
 
@@ -44,18 +49,19 @@ impl NetworkStack for KernelNetwork {
 /// A UDP socket of this machine. One system call receives or sends a batch of datagrams.
 #[derive(Debug)]
 pub struct KernelUdpSocket {
-    socket: UdpSocket,
+    /// Nothing waits for room to send. If the runtime asked for that, each answer would wake it.
+    socket: AsyncFd<UdpSocket>,
     ipv6: bool,
 }
 
 impl DatagramSocket for KernelUdpSocket {
     async fn readable(&self) -> io::Result<()> {
-        self.socket.readable().await
+        self.socket.readable().await.map(drop)
     }
 
     fn try_receive(&self, into: &mut ReceivedDatagrams) -> io::Result<usize> {
         let socket = self.socket.as_raw_fd();
-        self.socket.try_io(Interest::READABLE, || {
+        self.socket.try_io(Interest::READABLE, |_| {
             if self.ipv6 {
                 IPV6.with_borrow_mut(|headers| receive(socket, headers, into))
             } else {
@@ -67,8 +73,7 @@ impl DatagramSocket for KernelUdpSocket {
     fn try_send(&self, datagrams: &OutgoingDatagrams) {
         let mut done = 0;
         while done < datagrams.ends.len() {
-            let call = || send(&self.socket, datagrams, done);
-            match self.socket.try_io(Interest::WRITABLE, call) {
+            match send(self.socket.get_ref(), datagrams, done) {
                 Ok(sent) => done += sent,
                 Err(error) if error.kind() == io::ErrorKind::WouldBlock => return,
                 // Only the first has failed, for example because no route leads to its receiver.
@@ -141,7 +146,7 @@ impl StreamListener for TcpListener {
 fn bind_sockets(
     listen: SocketAddr,
     workers: usize,
-) -> io::Result<(std::net::TcpListener, Vec<std::net::UdpSocket>)> {
+) -> io::Result<(std::net::TcpListener, Vec<UdpSocket>)> {
     use socket2::{Domain, Socket, Type};
     let domain = Domain::for_address(listen);
     let open = |kind: Type, address: SocketAddr| {
