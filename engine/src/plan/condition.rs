@@ -7,6 +7,7 @@
 use super::index::{ObservationIndex, unreachable_provider};
 use crate::call::MachineState;
 use crate::graph::Desired;
+use crate::manifest::Role;
 use crate::observation::{Observation, ProviderView};
 use crate::quorum::FailureTolerance;
 use crate::resource::ResourceId;
@@ -41,7 +42,9 @@ pub(super) fn conditions(
             let condition = condition(node, (observed, index), &outages);
             let condition = match condition {
                 MachineCondition::Lost(_) | MachineCondition::Missing => {
-                    reason_to_keep_member(observed, &node.id).map_or(condition, |reason| {
+                    let reason = reason_to_keep_member(observed, &node.id);
+                    let reason = reason.or_else(|| reason_to_keep_data(node, observed, index));
+                    reason.map_or(condition, |reason| {
                         MachineCondition::Held(reason.to_owned())
                     })
                 }
@@ -67,6 +70,21 @@ fn reason_to_keep_member(observed: &Observation, machine: &ResourceId) -> Option
     }
     let has_quorum = FailureTolerance::of(members).spare_voters() >= 0;
     (!has_quorum).then_some("etcd has no quorum to remove its member")
+}
+
+/// Why the machine of a lost control plane is not deleted while the cluster does not answer: it may run again,
+/// and be the member that the quorum lacks.
+fn reason_to_keep_data(
+    node: &Node,
+    observed: &Observation,
+    index: &ObservationIndex<'_>,
+) -> Option<&'static str> {
+    let is_silent = observed.history.initialised && observed.cluster().is_none();
+    let may_have_data = node.has_role(Role::ControlPlane)
+        && observed.history.prepared.contains(&node.id)
+        && index.is_listed(&node.id);
+    (is_silent && may_have_data)
+        .then_some("the cluster does not answer, and may need the data of etcd on it")
 }
 
 fn condition(

@@ -130,3 +130,49 @@ fn plan_keeps_links_while_a_machine_cannot_be_removed() {
     );
     assert!(stays.held.iter().any(|held| held.resource == stray.id));
 }
+
+#[test]
+fn silent_control_plane_keeps_its_data_while_the_cluster_does_not_answer() {
+    let manifest = three_clouds();
+    let mut observed = built(&manifest);
+    let error = crate::call::ApiError::new(crate::call::ErrorClass::Retryable, "no answer");
+    let silent = ["shop/control-gcp/1", "shop/lb-htz/1"].map(ResourceId::new);
+    for machine in &silent {
+        observed
+            .machines
+            .insert(machine.clone(), Err(error.clone()));
+        observed.history.lost.insert(machine.clone());
+    }
+    observed.history.initialised = true;
+    observed.cluster = Some(Err(error));
+    let plan = plan(&desired(&manifest), &observed);
+    let deletes = |machine: &ResourceId| titles(&plan).contains(&format!("delete {machine}"));
+    assert_eq!(silent.each_ref().map(deletes), [false, true]);
+    assert!(plan.held.iter().any(|held| held.resource == silent[0]));
+}
+
+#[test]
+fn member_of_a_machine_that_was_created_again_is_replaced() {
+    let manifest = three_clouds();
+    let mut observed = built(&manifest);
+    let new = ResourceId::new("shop/control-gcp/1");
+    let cluster = observed.cluster.as_mut().unwrap().as_mut().unwrap();
+    for member in &mut cluster.members {
+        member.healthy = member.machine != new;
+        member.leader = member.machine.as_str() == "shop/control-htz/1";
+    }
+    let changes = |observed: &Observation| {
+        let mut titles = titles(&plan(&desired(&manifest), observed));
+        titles.retain(|title| title.ends_with("/etcd"));
+        titles
+    };
+    assert_eq!(changes(&observed), [""; 0], "with its data it may return");
+    let report = observed.machines.get_mut(&new).unwrap().as_mut().unwrap();
+    let installed = &mut report.installed;
+    installed.retain(|(kind, _)| !matches!(kind, Kind::EtcdMember | Kind::ControlPlane));
+    let verbs = ["remove-member", "add-learner", "promote"];
+    assert_eq!(
+        changes(&observed),
+        verbs.map(|verb| format!("{verb} {new}/etcd"))
+    );
+}

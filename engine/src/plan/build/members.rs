@@ -40,6 +40,9 @@ impl PlanBuilder<'_> {
             let why = match self.conditions.get(machine) {
                 Some(MachineCondition::Lost(reason)) => format!("its machine is lost: {reason}"),
                 Some(MachineCondition::Missing) => "its machine does not exist".to_owned(),
+                Some(MachineCondition::Fine) if self.has_lost_its_data(member) => {
+                    "its machine was replaced".to_owned()
+                }
                 None if member.learner => "not in the manifest, and has no vote".to_owned(),
                 // One that led is removed like a healthy one, after the next election.
                 None if !member.healthy && !member.leader && !self.observed.answers(machine) => {
@@ -54,6 +57,14 @@ impl PlanBuilder<'_> {
             };
             self.remove_member(machine, &why);
         }
+    }
+
+    /// Whether a voter's machine answers and has nothing of a control plane: it was created again while the
+    /// cluster did not answer, so the member could not be removed first.
+    fn has_lost_its_data(&self, member: &MemberView) -> bool {
+        let lacks = |kind| self.observed.installed(&member.machine, kind).is_none();
+        let is_dead_voter = member.started && !member.learner && !member.healthy && !member.leader;
+        is_dead_voter && lacks(Kind::EtcdMember) && lacks(Kind::ControlPlane)
     }
 
     fn remove_member(&mut self, machine: &ResourceId, why: &str) -> StepRef {
