@@ -85,15 +85,10 @@ impl SearchedManifest {
         world.expect("the mesh had room for the first one")
     }
 
-    /// The manifest of a world, by the path that its scenarios give.
-    fn manifests(&self, world: &SwarmWorld) -> BTreeMap<String, Manifest> {
-        BTreeMap::from([(self.file.clone(), world.manifest().clone())])
-    }
-
     /// Makes one run in a world of its own.
     pub(crate) fn run(&self, seed: &SwarmSeed) -> RunOutcome {
         let world = self.world(seed.world);
-        let prepared = PreparedScenario::new(world.scenario(seed), &self.manifests(&world));
+        let prepared = PreparedScenario::new(world.scenario(seed), &world.manifests());
         caught::run(SWARM, seed.world, || prepared.run(seed.world))
     }
 
@@ -107,7 +102,7 @@ impl SearchedManifest {
     ) -> Vec<RunOutcome> {
         let mut block = SwarmBlock::new(number, corpus);
         let world = self.world(block.world());
-        let manifests = self.manifests(&world);
+        let manifests = world.manifests();
         let mut started: Option<StartedWorld> = None;
         let mut runs = Vec::new();
         for _ in 0..RUNS_PER_BLOCK.min(last - number * RUNS_PER_BLOCK) {
@@ -195,7 +190,7 @@ impl SearchedManifest {
         let shrunk = shrink_all(args, &runs, |run| {
             let seed = seed_of(run);
             let world = self.world(seed.world);
-            let manifests = self.manifests(&world);
+            let manifests = world.manifests();
             Some(FailingRun::new(
                 &world.scenario(&seed),
                 manifests,

@@ -4,11 +4,15 @@
 //! failure domain that the cluster can do without, and clients have to be served. At last everything works,
 //! and the cluster has to become as desired.
 //!
+//! In half of the worlds the cluster is in the middle of an operation in every run, such as an upgrade or a
+//! move to new machines, and faults aim at what that needs.
+//!
 //! All of it is a function of the manifest and a [`SwarmSeed`]. Knows no world, thread or file.
 
 mod block;
 mod corpus;
 mod faults;
+mod operations;
 mod plan;
 mod rest;
 mod seed;
@@ -27,10 +31,14 @@ use quorate_engine::manifest::{Domain, Manifest};
 use quorate_engine::random::Seed;
 use quorate_engine::topology::{MeshFull, Topology, TopologyInputs};
 use serde_json::Value;
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 /// One world in so many is empty: its cluster is built under faults.
 const EMPTY_WORLDS: u64 = 6;
+
+/// Worlds that change have the numbers above this one, which no search reaches by counting.
+const CHANGING_WORLDS: u64 = 1_000_000_000;
 
 /// The cluster of a block of runs, before its faults. Equal numbers give equal worlds.
 #[derive(Debug, Clone)]
@@ -44,6 +52,13 @@ pub struct SwarmWorld {
     survives: Option<Domain>,
     /// The cluster exists when the first phase begins.
     is_built: bool,
+    /// Manifests that its runs may apply, by name.
+    next: BTreeMap<String, Manifest>,
+}
+
+/// Whether every run of the world with this number has an operation.
+fn is_changing(world: u64) -> bool {
+    world > CHANGING_WORLDS
 }
 
 impl SwarmWorld {
@@ -58,7 +73,8 @@ impl SwarmWorld {
         let topology = Topology::resolve(&varied, &inputs).or_else(|_| own())?;
         let mut rng = Seed(number).stream("world", "swarm-start");
         let has_cluster = manifest.spec.kubernetes.is_some();
-        let is_built = rng.below(EMPTY_WORLDS) > 0 || !has_cluster;
+        let changes = is_changing(number);
+        let is_built = rng.below(EMPTY_WORLDS) > 0 || !has_cluster || changes;
         Ok(Self {
             number,
             path: path.to_owned(),
@@ -67,6 +83,10 @@ impl SwarmWorld {
                 false => Vec::new(),
             },
             survives: rest::survived_domain(&topology.manifest),
+            next: match changes {
+                true => operations::next_manifests(&topology.manifest, number),
+                false => BTreeMap::new(),
+            },
             topology,
             is_built,
         })
@@ -76,6 +96,14 @@ impl SwarmWorld {
     #[must_use]
     pub fn manifest(&self) -> &Manifest {
         &self.topology.manifest
+    }
+
+    /// All manifests that its scenarios name.
+    #[must_use]
+    pub fn manifests(&self) -> BTreeMap<String, Manifest> {
+        let mut all = self.next.clone();
+        all.insert(self.path.clone(), self.manifest().clone());
+        all
     }
 
     /// The scenario of a run in this world. To be run with the number of the world as its seed.

@@ -3,7 +3,7 @@
 //!
 //! So blocks can run on any number of threads and machines, and give the same runs.
 
-use super::{SwarmCorpus, SwarmSeed};
+use super::{CHANGING_WORLDS, SwarmCorpus, SwarmSeed};
 use crate::sometimes::Sometimes;
 use quorate_engine::random::Seed;
 use std::collections::BTreeSet;
@@ -50,7 +50,12 @@ impl SwarmBlock {
     #[must_use]
     pub fn world(&self) -> u64 {
         let parent = self.parent.as_ref();
-        parent.map_or(self.number + 1, |parent| parent.world)
+        // In pairs, because every other block may vary an earlier search.
+        let own = match self.number % 4 < 2 {
+            true => self.number + 1,
+            false => self.number + 1 + CHANGING_WORLDS,
+        };
+        parent.map_or(own, |parent| parent.world)
     }
 
     /// The next run: its number in the whole search, counted from 1, and its seed.

@@ -1,7 +1,7 @@
 //! Random faults. A run has only some kinds of them: all kinds at once would hide what each of them does
 //! (Groce et al., "Swarm Testing", ISSTA 2012).
 
-use super::SwarmWorld;
+use super::{SwarmWorld, is_changing};
 use crate::scenario::Fault;
 use quorate_engine::manifest::{ProviderKind, Role};
 use quorate_engine::random::SeededRng;
@@ -20,6 +20,17 @@ const KINDS: [FaultKind; 7] = [
     provider_api,
     names,
     orchestrator,
+    lost_machine,
+];
+
+/// The kinds in worlds that change.
+const KINDS_IN_OPERATIONS: [FaultKind; 7] = [
+    control_plane,
+    network,
+    provider_api,
+    slowness,
+    orchestrator,
+    repeated,
     lost_machine,
 ];
 
@@ -65,13 +76,17 @@ pub(super) struct FaultDraws<'a> {
 impl<'a> FaultDraws<'a> {
     pub(super) fn new(world: &'a SwarmWorld, mut rng: SeededRng, within: Span) -> Self {
         let mut kinds: Vec<FaultKind> = Vec::new();
-        for kind in KINDS {
+        let all = match is_changing(world.number) {
+            true => KINDS_IN_OPERATIONS,
+            false => KINDS,
+        };
+        for kind in all {
             if rng.chance(0.5) {
                 kinds.push(kind);
             }
         }
         if kinds.is_empty() {
-            kinds.extend(KINDS);
+            kinds.extend(all);
         }
         Self {
             world,
@@ -87,7 +102,9 @@ impl<'a> FaultDraws<'a> {
         let mut fault = self.kinds[drawn](self)?;
         fault["optional"] = json!(true);
         let verb = fault["do"].as_str().unwrap_or_default();
-        if !WITHOUT_END.contains(&verb) {
+        // Some outlast the deadline of a step, and end with their phase.
+        let stays = is_changing(self.world.number) && self.rng.chance(0.3);
+        if !WITHOUT_END.contains(&verb) && !stays {
             fault["for"] = json!(self.duration());
         }
         fault["at"] = json!(self.time());
@@ -127,6 +144,15 @@ impl<'a> FaultDraws<'a> {
         Percent((1 + self.rng.below(8)) * 100_000)
     }
 
+    /// A provider that makes machines.
+    fn cloud(&mut self) -> Option<Value> {
+        let providers = self.world.topology.manifest.spec.providers.iter();
+        let makes =
+            providers.filter(|one| one.kind.has_machines() && one.kind != ProviderKind::Static);
+        let names: Vec<&str> = makes.map(|provider| provider.name.as_str()).collect();
+        Some(json!({"provider": self.pick(&names)?}))
+    }
+
     /// A machine by its name, or whichever leads etcd.
     fn target(&mut self, role: Option<Role>) -> Option<Value> {
         let nodes = self.world.topology.nodes.iter();
@@ -142,6 +168,46 @@ impl<'a> FaultDraws<'a> {
 fn machine(draws: &mut FaultDraws<'_>) -> Option<Value> {
     let verb = draws.pick(&["node.kill", "node.kill", "node.pause", "node.reboot"])?;
     Some(json!({"do": verb, "where": draws.target(None)?}))
+}
+
+/// Any control plane, also one that the operation adds.
+fn control_plane(draws: &mut FaultDraws<'_>) -> Option<Value> {
+    let target = json!({"role": "control-plane", "pick": draws.pick(&["one", "one", "leader"])?});
+    Some(
+        match draws.pick(&["node.kill", "node.pause", "process.pause"])? {
+            "process.pause" => json!({"do": "process.pause", "process": "etcd", "where": target}),
+            verb => json!({"do": verb, "where": target}),
+        },
+    )
+}
+
+/// Answers come late: those of members to each other, of a disk, or of a provider.
+fn slowness(draws: &mut FaultDraws<'_>) -> Option<Value> {
+    let members = json!({"role": "control-plane"});
+    let add = |ms: u64| Duration(Span::from_ms(ms));
+    Some(match draws.below(3) {
+        0 => json!({"do": "net.delay", "where": members, "add": add(100 << draws.below(3))}),
+        1 => {
+            let target = draws.target(Some(Role::ControlPlane))?;
+            json!({"do": "disk.slow", "where": target, "factor": 20 << draws.below(6)})
+        }
+        _ => {
+            let add = add(5_000 << draws.below(7));
+            json!({"do": "provider.api-slow", "where": draws.cloud()?, "add": add})
+        }
+    })
+}
+
+/// A crash that comes again and again hits moments that a single one would miss.
+fn repeated(draws: &mut FaultDraws<'_>) -> Option<Value> {
+    let leader = json!({"role": "control-plane", "pick": "leader"});
+    let mut fault = match draws.rng.chance(0.6) {
+        true => json!({"do": "orchestrator.crash"}),
+        false => json!({"do": "process.kill", "process": "etcd", "where": leader}),
+    };
+    fault["every"] = json!(draws.pick(&["20s", "60s"])?);
+    fault["poisson"] = json!(true);
+    Some(fault)
 }
 
 fn process(draws: &mut FaultDraws<'_>) -> Option<Value> {
@@ -174,11 +240,7 @@ fn network(draws: &mut FaultDraws<'_>) -> Option<Value> {
 
 /// Faults of an API that makes machines.
 fn provider_api(draws: &mut FaultDraws<'_>) -> Option<Value> {
-    let providers = draws.world.topology.manifest.spec.providers.iter();
-    let makes = providers
-        .filter(|provider| provider.kind.has_machines() && provider.kind != ProviderKind::Static);
-    let names: Vec<&str> = makes.map(|provider| provider.name.as_str()).collect();
-    let target = json!({"provider": draws.pick(&names)?});
+    let target = draws.cloud()?;
     Some(match draws.below(6) {
         0 => json!({"do": "provider.outage", "where": target, "planes": ["control"]}),
         1 => json!({"do": "provider.api-throttle", "where": target, "rate": "20/m"}),

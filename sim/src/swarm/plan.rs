@@ -1,8 +1,9 @@
 //! The faults and changes of one run, and their variations.
 
-use super::SwarmWorld;
 use super::faults::FaultDraws;
-use super::rest::broken_rest;
+use super::operations::operation;
+use super::rest::{broken_member, broken_rest};
+use super::{SwarmWorld, is_changing};
 use crate::run::validate;
 use crate::scenario::{Fault, FaultCondition, Scenario, ScenarioChange, retain_places};
 use crate::suite::next_patch;
@@ -28,11 +29,16 @@ const REPAIR: &str = "2h";
 /// The most faults of a run, without those of the broken rest.
 const MOST_FAULTS: u64 = 7;
 
+/// Faults begin within this time of an operation: most are over by then.
+const OPERATION: Span = Span::from_secs(180);
+
 /// What happens in one run.
 #[derive(Debug, Clone, PartialEq)]
 pub(super) struct SwarmPlan {
     /// How long anything may fail.
     lasts: Span,
+    /// Faults begin within this time.
+    within: Span,
     faults: Vec<Fault>,
     changes: Vec<ScenarioChange>,
 }
@@ -40,6 +46,9 @@ pub(super) struct SwarmPlan {
 impl SwarmPlan {
     pub(super) fn draw(world: &SwarmWorld, seed: u64) -> Self {
         let mut rng = Seed(seed).stream_of(world.number, "swarm-plan");
+        if is_changing(world.number) {
+            return Self::draw_operation(world, rng);
+        }
         let lasts = Span::from_secs(60 * (6 + rng.below(7)));
         let has_rest = world.is_built && rng.chance(0.75);
         let mut faults = match has_rest {
@@ -52,15 +61,32 @@ impl SwarmPlan {
         faults.extend((0..count).filter_map(|_| draws.fault()));
         Self {
             lasts,
+            within: lasts,
             faults,
             changes,
+        }
+    }
+
+    fn draw_operation(world: &SwarmWorld, mut rng: SeededRng) -> Self {
+        let lasts = Span::from_secs(60 * (5 + rng.below(11)));
+        let change = operation(world, &mut rng);
+        let members_stay = change.as_ref().is_none_or(|change| change.apply.is_none());
+        let broken = broken_member(world, members_stay, &mut rng).filter(|_| rng.chance(0.4));
+        let count = 1 + rng.below(MOST_FAULTS / 2 + 1);
+        let mut draws = FaultDraws::new(world, rng, OPERATION);
+        let others = (0..count).filter_map(|_| draws.fault());
+        Self {
+            lasts,
+            within: OPERATION,
+            faults: broken.into_iter().chain(others).collect(),
+            changes: change.into_iter().collect(),
         }
     }
 
     /// Changes a part of it.
     pub(super) fn vary(&mut self, world: &SwarmWorld, seed: u64) {
         let rng = Seed(seed).stream_of(world.number, "swarm-variation");
-        let mut draws = FaultDraws::new(world, rng, self.lasts);
+        let mut draws = FaultDraws::new(world, rng, self.within);
         for _ in 0..=draws.rng.below(3) {
             self.vary_once(&mut draws);
         }
@@ -96,6 +122,12 @@ impl SwarmPlan {
             phases.push(json!({"name": "core healed", "for": RECOVERY, "until": "served"}));
         }
         phases.push(json!({"name": HEALED, "for": REPAIR, "until": "converged"}));
+        let mut orchestrator = json!({"patience": PATIENCE});
+        if is_changing(world.number) && world.number.is_multiple_of(2) {
+            // It sees what lasts only a moment, and is back before providers list what it has made.
+            orchestrator["interval"] = json!("10s");
+            orchestrator["restart"] = json!("1s");
+        }
         let scenario = json!({
             "apiVersion": "quorate.dev/v1",
             "kind": "Scenario",
@@ -106,7 +138,7 @@ impl SwarmPlan {
             "firstSeed": world.number,
             "start": if world.is_built { "built" } else { "empty" },
             "clients": world.clients,
-            "orchestrator": {"patience": PATIENCE},
+            "orchestrator": orchestrator,
             "phases": phases,
             "expect": expectations(world),
         });

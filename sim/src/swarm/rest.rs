@@ -63,6 +63,35 @@ pub(super) fn broken_rest(world: &SwarmWorld, rng: &mut SeededRng) -> Vec<Fault>
     vec![serde_json::from_value(fault).expect("a valid fault")]
 }
 
+/// In an operation: a control plane is lost for good, or etcd's leader does not hear the others until the
+/// cluster is healed. The second only where `members_stay`: a member that is removed meanwhile could be needed.
+pub(super) fn broken_member(
+    world: &SwarmWorld,
+    members_stay: bool,
+    rng: &mut SeededRng,
+) -> Option<Fault> {
+    let mut members = world.topology.with_role(Role::ControlPlane).peekable();
+    members.peek().and(world.survives)?;
+    if !members.all(|node| node.existing.is_none() && leaves_a_core(world, node, Domain::Node)) {
+        return None;
+    }
+    let one = |pick: &str| json!({"role": "control-plane", "pick": pick});
+    let mut fault = match rng.below(3) {
+        0 if members_stay => {
+            let between = [one("leader"), one("all")];
+            json!({"do": "net.partition", "between": between, "symmetric": false})
+        }
+        0 | 1 => json!({"do": "node.destroy", "where": one("leader")}),
+        _ => json!({"do": "node.destroy", "where": one("one")}),
+    };
+    fault["at"] = json!(Duration(Span::from_secs(
+        rng.below(BROKEN_WITHIN.as_secs())
+    )));
+    fault["lastsUntil"] = json!(super::plan::HEALED);
+    fault["optional"] = json!(true);
+    Some(serde_json::from_value(fault).expect("a valid fault"))
+}
+
 /// Whether a quorum, half of each load balancer and some worker are left without the domain of a node.
 fn leaves_a_core(world: &SwarmWorld, node: &Node, size: Domain) -> bool {
     let lost = node.domain(size);

@@ -77,3 +77,37 @@ fn members_are_lost_for_good_only_in_a_minority() {
         }
     }
 }
+
+#[test]
+fn every_run_of_a_changing_world_has_one_operation() {
+    let mut operations = BTreeSet::new();
+    for text in MANIFESTS {
+        for number in 1..=4 {
+            let world = world(text, CHANGING_WORLDS + number);
+            for faults in 1..=12 {
+                let scenario = world.scenario(&seed(&world, faults).varied_by(7));
+                let found = validate(&scenario, world.manifest());
+                assert!(found.is_empty(), "{number}.{faults}: {found:#?}");
+                let [change] = scenario.phases[0].changes.as_slice() else {
+                    panic!("{number}.{faults}: {scenario:#?}");
+                };
+                assert!(
+                    change
+                        .apply
+                        .iter()
+                        .all(|name| world.next.contains_key(name))
+                );
+                operations.extend(change.apply.clone().or(change.upgrade.clone()));
+            }
+        }
+    }
+    for wanted in [
+        "1.35.3",
+        "1.36.1",
+        "another number of control planes",
+        "control-htz-2 in the place of control-htz",
+        "workers-htz-2 in the place of workers-htz",
+    ] {
+        assert!(operations.contains(wanted), "{wanted}: {operations:#?}");
+    }
+}

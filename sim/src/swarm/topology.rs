@@ -1,7 +1,9 @@
 //! Small variations of a manifest: a defect may need five members, another release or more nodes at once.
 
+use super::is_changing;
 use crate::run::can_be_simulated;
 use quorate_engine::manifest::{Manifest, NodePool, Role, major_minor};
+use quorate_engine::quorum::EtcdVersion;
 use quorate_engine::random::{Seed, SeededRng, shuffle};
 
 /// Changes a manifest, or leaves it as it is where the change does not fit.
@@ -16,6 +18,14 @@ const VARIATIONS: [Variation; 6] = [
     extra_nodes_in_upgrades,
 ];
 
+/// What decides how an operation goes. A world that changes has each of them or not.
+const FOR_OPERATIONS: [Variation; 4] = [
+    other_quorum,
+    newest_etcd,
+    nodes_upgraded_together,
+    extra_nodes_in_upgrades,
+];
+
 /// Minor releases of Kubernetes that a cluster may be behind: they bring etcd 3.5 and 3.6.
 const RELEASES_BEHIND: u64 = 4;
 
@@ -23,11 +33,23 @@ const RELEASES_BEHIND: u64 = 4;
 pub(super) fn varied(manifest: &Manifest, world: u64) -> Manifest {
     let mut rng = Seed(world).stream("manifest", "swarm-topology");
     let mut varied = manifest.clone();
-    for _ in 0..rng.below(3) {
+    let mut vary = |variation: Variation, rng: &mut SeededRng| {
         let mut next = varied.clone();
-        VARIATIONS[rng.below(VARIATIONS.len() as u64) as usize](&mut next, &mut rng);
+        variation(&mut next, rng);
         if can_be_simulated(&next) {
             varied = next;
+        }
+    };
+    if is_changing(world) {
+        for variation in FOR_OPERATIONS {
+            if rng.chance(0.4) {
+                vary(variation, &mut rng);
+            }
+        }
+    } else {
+        for _ in 0..rng.below(3) {
+            let drawn = rng.below(VARIATIONS.len() as u64) as usize;
+            vary(VARIATIONS[drawn], &mut rng);
         }
     }
     varied
@@ -40,13 +62,13 @@ fn sizeable(manifest: &mut Manifest, role: Role) -> Vec<&mut u32> {
     pools.filter_map(|pool| pool.count.as_mut()).collect()
 }
 
-fn pick<'a, T>(mut from: Vec<&'a mut T>, rng: &mut SeededRng) -> Option<&'a mut T> {
+pub(super) fn pick<'a, T>(mut from: Vec<&'a mut T>, rng: &mut SeededRng) -> Option<&'a mut T> {
     let at = rng.below(from.len() as u64) as usize;
     (at < from.len()).then(|| from.swap_remove(at))
 }
 
 /// Two control planes more, or two less if there are five.
-fn other_quorum(manifest: &mut Manifest, rng: &mut SeededRng) {
+pub(super) fn other_quorum(manifest: &mut Manifest, rng: &mut SeededRng) {
     let is_member = |pool: &&NodePool| pool.roles.contains(&Role::ControlPlane);
     let pools = manifest.spec.node_pools.iter().filter(is_member);
     let members: u64 = pools.map(|pool| pool.node_range().0).sum();
@@ -84,6 +106,13 @@ fn earlier_release(manifest: &mut Manifest, rng: &mut SeededRng) {
     let behind = 1 + rng.below(RELEASES_BEHIND) as u32;
     if let Some((major, minor)) = major_minor(&kubernetes.version) {
         kubernetes.version = format!("{major}.{}.1", minor.saturating_sub(behind));
+    }
+}
+
+/// It has other rules for new members.
+fn newest_etcd(manifest: &mut Manifest, _: &mut SeededRng) {
+    if let Some(kubernetes) = &mut manifest.spec.kubernetes {
+        kubernetes.etcd.version = Some(EtcdVersion::NEWEST.to_string());
     }
 }
 

@@ -3,7 +3,7 @@
 use quorate_engine::manifest;
 use quorate_sim::run::PreparedScenario;
 use quorate_sim::swarm::{SwarmBlock, SwarmCorpus, SwarmWorld};
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 const THREE_CLOUDS: &str = include_str!("../../../scenarios/manifests/three-clouds.yaml");
@@ -20,7 +20,7 @@ fn cluster_on_three_clouds_recovers_from_random_faults() {
     for number in 0..BLOCKS {
         let mut block = SwarmBlock::new(number, &SwarmCorpus::default());
         let world = SwarmWorld::new(&cluster, "m", block.world()).expect("the mesh has room");
-        let manifests = BTreeMap::from([("m".to_owned(), world.manifest().clone())]);
+        let manifests = world.manifests();
         let mut started = None;
         for _ in 0..RUNS {
             let (_, seed) = block.next_run();
