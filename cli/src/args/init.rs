@@ -3,14 +3,18 @@
 use clap::{Args, ValueEnum};
 use std::path::PathBuf;
 
-// Where a starter manifest gets machines: the types that `quorate apply` can build on. These have no
-// doc comments, because clap would then print the long form of the help.
+// Where a starter manifest gets machines: the types that `quorate apply` can build on, except OpenStack,
+// where each installation has its own names. These have no doc comments, because clap would then print the
+// long form of the help.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 pub(crate) enum StarterProvider {
     Hetzner,
     Digitalocean,
     Libvirt,
     Static,
+    Aws,
+    Gcp,
+    Azure,
 }
 
 // The size of each machine.
@@ -47,7 +51,7 @@ pub(crate) struct InitArgs {
     /// Number of workers that are created
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..=100))]
     pub(crate) workers: Option<u32>,
-    /// Size of the machines: 2 processors and 4 GiB, 4 and 8, or 8 and 16
+    /// Size of the machines: at least 2 processors and 4 GiB, 4 and 8, or 8 and 16
     #[arg(long, value_enum)]
     pub(crate) size: Option<StarterSize>,
 }

@@ -7,6 +7,9 @@ use quorate_engine::catalog;
 use quorate_engine::manifest::ProviderKind;
 use std::str::FromStr;
 
+const AWS_IMAGE: &str = "resolve:ssm:/aws/service/canonical/ubuntu/server/24.04/stable/current/amd64/hvm/ebs-gp3/ami-id";
+const AZURE_IMAGE: &str = "Canonical:ubuntu-24_04-lts:server:latest";
+
 /// Asks a question, and returns the answer; none without a terminal.
 pub(super) type Ask<'a> = dyn FnMut(&str) -> Option<String> + 'a;
 
@@ -87,7 +90,7 @@ fn providers(args: &InitArgs, ask: &mut Ask<'_>) -> Result<Vec<StarterProvider>,
     if !args.hosts.is_empty() {
         return Ok(vec![StarterProvider::Static]);
     }
-    let question = "Providers (hetzner, digitalocean, libvirt, static), with spaces between them: ";
+    let question = "Providers (hetzner, digitalocean, aws, gcp, azure, libvirt, static), with spaces between them: ";
     let answer = ask(question).unwrap_or_default();
     let words = answer.split_whitespace();
     let providers: Vec<StarterProvider> = words.map(value).collect::<Result<_, _>>()?;
@@ -108,6 +111,9 @@ fn cloud<'a>(
         StarterProvider::Static => return Ok(None),
         StarterProvider::Hetzner => (ProviderKind::Hetzner, "fsn1", "ubuntu-24.04"),
         StarterProvider::Digitalocean => (ProviderKind::Digitalocean, "fra1", "ubuntu-24-04-x64"),
+        StarterProvider::Aws => (ProviderKind::Aws, "eu-central-1", AWS_IMAGE),
+        StarterProvider::Gcp => (ProviderKind::Gcp, "europe-west3", "ubuntu-2404-lts-amd64"),
+        StarterProvider::Azure => (ProviderKind::Azure, "germanywestcentral", AZURE_IMAGE),
         StarterProvider::Libvirt => {
             let question = "Cloud image for virtual machines, a volume or a file: ";
             let image = args.image.clone().or_else(|| ask(question));
@@ -221,7 +227,7 @@ mod tests {
     fn missing_and_wrong_choices_are_reported() {
         for (flags, answers, expected) in [
             ("", &[][..], "--provider hetzner"),
-            ("", &["azure"], "`azure` is none of: hetzner"),
+            ("", &["oci"], "`oci` is none of: hetzner"),
             ("--provider libvirt", &[], "--image IMAGE"),
             ("--provider static", &[], "--host ADDRESS"),
             ("--provider hetzner --provider hetzner", &[], "once"),

@@ -37,16 +37,22 @@ impl StarterCloud {
         match self.kind {
             StarterProvider::Hetzner => "hetzner",
             StarterProvider::Digitalocean => "digitalocean",
+            StarterProvider::Aws => "aws",
+            StarterProvider::Gcp => "gcp",
+            StarterProvider::Azure => "azure",
             StarterProvider::Libvirt => "libvirt",
             StarterProvider::Static => "static",
         }
     }
 
-    /// What else the provider needs: its token, or where it is.
+    /// What else the provider needs: its credentials, or where it is.
     fn access(&self) -> &'static str {
         match self.kind {
             StarterProvider::Hetzner => "credentials: { env: HCLOUD_TOKEN }",
             StarterProvider::Digitalocean => "credentials: { env: DIGITALOCEAN_TOKEN }",
+            StarterProvider::Aws => "credentials: { file: ~/.aws/credentials }",
+            StarterProvider::Gcp => "credentials: { file: ~/.config/gcloud/quorate.json }",
+            StarterProvider::Azure => "credentials: { file: ~/.azure/quorate.json }",
             StarterProvider::Libvirt | StarterProvider::Static => "endpoint: \"qemu:///system\"",
         }
     }
@@ -57,6 +63,11 @@ impl StarterCloud {
             (StarterProvider::Hetzner, "ash" | "hil" | "sin") => ["cpx21", "cpx31", "cpx41"],
             (StarterProvider::Hetzner, _) => ["cx23", "cx33", "cx43"],
             (StarterProvider::Digitalocean, _) => ["s-2vcpu-4gb", "s-4vcpu-8gb", "s-8vcpu-16gb"],
+            (StarterProvider::Aws, _) => ["c6i.large", "c6i.xlarge", "c6i.2xlarge"],
+            (StarterProvider::Gcp, _) => ["e2-standard-2", "e2-standard-4", "e2-standard-8"],
+            (StarterProvider::Azure, _) => {
+                ["Standard_D2s_v5", "Standard_D4s_v5", "Standard_D8s_v5"]
+            }
             (StarterProvider::Libvirt | StarterProvider::Static, _) => {
                 ["2x4GiB", "4x8GiB", "8x16GiB"]
             }
@@ -251,6 +262,26 @@ mod tests {
                     size: StarterSize::Small,
                 });
             }
+        }
+    }
+
+    #[test]
+    fn starter_manifest_at_the_large_clouds_survives_a_provider() {
+        for size in [StarterSize::Small, StarterSize::Medium, StarterSize::Large] {
+            let cluster = StarterCluster {
+                name: "shop".to_owned(),
+                clouds: vec![
+                    cloud(StarterProvider::Aws, "eu-central-1"),
+                    cloud(StarterProvider::Gcp, "europe-west3"),
+                    cloud(StarterProvider::Azure, "germanywestcentral"),
+                ],
+                hosts: Vec::new(),
+                control_planes: 3,
+                workers: 2,
+                size,
+            };
+            assert!(cluster.text().contains("survive: provider"));
+            assert_eq!(problems(&cluster), ["load-balancer-without-name"]);
         }
     }
 
