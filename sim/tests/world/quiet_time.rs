@@ -9,7 +9,7 @@ use quorate_engine::units::Duration;
 use quorate_engine::{document, manifest};
 use quorate_sim::outcome::{TimelineTrack, Verdict};
 use quorate_sim::run::PreparedScenario;
-use quorate_sim::scenario::{Scenario, ScenarioMeasure};
+use quorate_sim::scenario::{ExpectedAmount, Scenario};
 use quorate_sim::world::SimWorld;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -30,7 +30,8 @@ fn first_weeks(weeks: u64) -> PreparedScenario {
         phase.changes.retain(|change| change.at < end);
     }
     let expectations = &mut scenario.expect;
-    expectations.retain(|expected| expected.measure != ScenarioMeasure::Crashes);
+    // The least numbers of crashes and of replaced machines are those of all ten years.
+    expectations.retain(|expected| !matches!(expected.at_least, Some(ExpectedAmount::Count(_))));
     let cluster = manifest::load(MAINTAINED.as_bytes(), None).manifest;
     let cluster = cluster.expect("the manifest is valid");
     let manifests = BTreeMap::from([(scenario.manifest.clone(), cluster)]);
