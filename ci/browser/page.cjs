@@ -112,7 +112,8 @@ async function withoutScript(browser) {
 
 async function paper(browser) {
   const page = await open(browser, "paper", { width: 1280, height: 900, scheme: "dark" });
-  await page.pdf({ path: path.join(home, "page.pdf"), preferCSSPageSize: true, printBackground: false });
+  // On a busy machine a long page needs more than the default of 30 s.
+  await page.pdf({ path: path.join(home, "page.pdf"), preferCSSPageSize: true, printBackground: false, timeout: 0 });
   await page.close();
 }
 
