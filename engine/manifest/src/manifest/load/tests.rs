@@ -100,12 +100,6 @@ fn load_explains_each_mistake() {
              \"1.35\"",
         ),
         (
-            "spec:",
-            "spec:\n  resilience: {availability: 99.9}",
-            "6:30 spec.resilience.availability: `99.9` is a number; expected a value like `99.95%` \
-             -> write a value like `99.95%`",
-        ),
-        (
             "htz\n      type: hetzner",
             "htz\n      type: hetzer",
             "10:13 spec.providers[0].type: `hetzer` is not `hetzner`, `aws`,",
@@ -153,6 +147,15 @@ fn load_explains_each_mistake() {
         assert_eq!(found.len(), 1, "{found:#?}");
         assert!(found[0].starts_with(expected), "{}\n{expected}", found[0]);
     }
+}
+
+#[test]
+fn load_asks_for_the_unit_of_a_percentage() {
+    let found = changed("spec:", "spec:\n  resilience: {availability: 99.9}");
+    let expected = "6:30 spec.resilience.availability: `99.9` is a number; expected a value like \
+                    `99.95%` -> write a value like `99.95%`";
+    assert_eq!(found.len(), 1, "{found:#?}");
+    assert!(found[0].starts_with(expected), "{}", found[0]);
 }
 
 #[test]
