@@ -10,7 +10,10 @@ mod node_counts;
 mod one_more;
 mod processors;
 mod regions;
+mod second_names;
 mod settings;
+
+pub(super) use second_names::second_names;
 
 use super::PatchOperation;
 use super::changed_part::ChangedPart;

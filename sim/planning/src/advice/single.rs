@@ -1,6 +1,6 @@
 //! Single changes of a manifest, the cheapest first, for a caller that tries them by its own measure.
 
-use super::moves::possible_changes;
+use super::moves::{possible_changes, second_names};
 use super::search::DesignSearch;
 use super::{DesignFigures, PatchOperation};
 use crate::data::{Currency, PlanningData};
@@ -33,7 +33,9 @@ pub fn single_changes(
         return Vec::new();
     };
     let mut changes = Vec::new();
-    for step in possible_changes(manifest, data) {
+    // No objective is about the loss of a DNS provider, so the search of a report leaves these out.
+    let steps = possible_changes(manifest, data).into_iter();
+    for step in steps.chain(second_names(manifest)) {
         let Some(tried) = search.try_change(&start, step) else {
             continue;
         };
@@ -57,6 +59,22 @@ mod tests {
     use quorate_engine::manifest::load;
 
     const TWO: &str = include_str!("../../../../scenarios/manifests/two-providers.yaml");
+    const THREE: &str = include_str!("../../../../scenarios/manifests/three-clouds.yaml");
+
+    #[test]
+    fn single_changes_put_all_names_at_a_second_provider() {
+        let manifest = Arc::new(load(THREE.as_bytes(), None).manifest.expect("a manifest"));
+        let before = &manifest.spec.dns;
+        let changes = single_changes(&manifest, &PlanningData::built_in(), 1);
+        let mut all = changes.iter().map(|change| &change.manifest.spec.dns);
+        let names = all.find(|names| names.len() > before.len());
+        let (kept, added) = names.expect("a second provider").split_at(before.len());
+        assert_eq!((kept, added.len()), (&before[..], before.len()));
+        for (old, new) in before.iter().zip(added) {
+            assert_ne!(old.provider, new.provider);
+            assert_eq!((&old.zone, &old.hostname), (&new.zone, &new.hostname));
+        }
+    }
 
     #[test]
     fn single_changes_are_valid_and_the_cheapest_comes_first() {
