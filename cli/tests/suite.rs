@@ -43,8 +43,8 @@ fn chaos_lists_the_failures_of_a_manifest_in_one_table() {
     };
     // No objective is about the loss of all names, and it hurts most.
     assert!(row("names at cf lost") < row("load balancer lb-gcp lost"));
-    assert!(table.contains("! no, not asked"), "{table}");
-    assert!(table.ends_with("2 failures: 1 holds, 1 does not and need not.\n"));
+    assert!(table.contains("! no, not required"), "{table}");
+    assert!(table.ends_with("2 failures: 1 holds, 1 does not hold but is not required to.\n"));
     let report: Value = serde_json::from_slice(&output.stdout).unwrap();
     for (at, holds) in [(0, false), (1, true)] {
         let failure = &report["summary"]["scenarios"][at]["failure"];

@@ -39,7 +39,8 @@ pub fn section(
         match now.month.more_than(&before.month) {
             None => "What the change costs is not known: something new has no price.".to_owned(),
             Some(-0.005..0.005) => "A month costs what it did before.".to_owned(),
-            Some(more) => format!("A month costs {more:+.2} {}.", options.currency),
+            Some(less @ ..0.0) => format!("A month costs {:.2} {} less.", -less, options.currency),
+            Some(more) => format!("A month costs {more:.2} {} more.", options.currency),
         }
     });
     let mut columns = vec![TableColumn::words("figure")];
@@ -154,6 +155,9 @@ mod tests {
         let lost = row("failure tolerance after the loss of a provider");
         assert_eq!(lost, ["✗ -1", "! 0"]);
         assert_ne!(row("a month")[0], row("a month")[1]);
+        let back = section(0, Some(&three), &two, &data).unwrap();
+        assert!(changed.lead.ends_with(" EUR more."), "{}", changed.lead);
+        assert_eq!(back.lead, changed.lead.replace("more", "less"));
         let same = section(0, Some(&two), &two, &data).unwrap();
         assert_eq!(same.lead, "A month costs what it did before.");
         let alone = section(0, None, &two, &data).unwrap();

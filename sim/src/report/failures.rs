@@ -29,7 +29,7 @@ pub(super) fn suite_results(campaign: &ChaosCampaign) -> Vec<SuiteResult<'_>> {
 }
 
 impl SuiteResult<'_> {
-    /// `29 failures: 26 hold, 2 do not, 1 does not and need not`.
+    /// `29 failures: 26 hold, 2 do not, 1 does not hold but is not required to`.
     pub(super) fn text(&self) -> String {
         let hold = self.rows.iter().filter(|(_, impact)| impact.holds).count();
         let failed = self.rows.iter();
@@ -39,7 +39,11 @@ impl SuiteResult<'_> {
         let counts = [
             (hold, "holds", "hold"),
             (failed, "does not", "do not"),
-            (unasked, "does not and need not", "do not and need not"),
+            (
+                unasked,
+                "does not hold but is not required to",
+                "do not hold but are not required to",
+            ),
         ];
         let counts = counts.into_iter().filter(|(count, ..)| *count > 0);
         let texts = counts.map(|(count, one, many)| match count {
@@ -133,7 +137,7 @@ fn holds_cell(impact: &FailureImpact) -> TableCell {
         }
         (_, true) => TableCell::text("yes").toned(Tone::Good),
         (verdict, false) if verdict.is_acceptable() => {
-            TableCell::text("no, not asked").toned(Tone::Warn)
+            TableCell::text("no, not required").toned(Tone::Warn)
         }
         (_, false) => TableCell::text("no").toned(Tone::Bad),
     }

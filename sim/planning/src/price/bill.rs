@@ -115,12 +115,11 @@ impl MonthlyBill<'_> {
         if price.is_none() {
             let column = if pool.spot { "spot_price" } else { "price" };
             let word = word(&kind);
-            let region = region.unwrap_or("");
+            let region = region.map_or_else(String::new, |region| format!(" region {region},"));
             self.unknown(
                 format!("machines of {what}"),
                 format!(
-                    "`{column}` in `machines.csv` with provider {word}, region {region}, \
-                         machine_type {name}"
+                    "`{column}` in `machines.csv` with provider {word},{region} machine_type {name}"
                 ),
             );
         }
