@@ -25,7 +25,7 @@ fn next_page(body: &Value) -> Option<QueryPairs> {
 
 /// A client with timeouts that no busy machine reaches.
 pub(super) fn client_at(endpoint: &str) -> ApiClient {
-    client_with(endpoint, Duration::from_secs(60))
+    client_with(endpoint, Duration::from_secs(54), Duration::from_secs(60))
 }
 
 /// Lets the client's time pass after each of two requests has arrived.
@@ -40,9 +40,10 @@ async fn let_two_time_out(fake: &FakeHttpServer) {
     }
 }
 
-/// A client for a server that never hears a request, however long it waits.
+/// A client for a server that never hears a request, however long it waits. If a busy machine let both of
+/// its timeouts pass at once, nobody could say that the request never left.
 fn impatient_client_at(endpoint: &str) -> ApiClient {
-    client_with(endpoint, Duration::from_millis(1_500))
+    client_with(endpoint, Duration::from_secs(1), Duration::from_secs(600))
 }
 
 pub(super) const DIALECT: ApiDialect = ApiDialect {
@@ -55,8 +56,7 @@ pub(super) const DIALECT: ApiDialect = ApiDialect {
     reset: RateLimitReset::BucketFull,
 };
 
-fn client_with(endpoint: &str, whole: Duration) -> ApiClient {
-    let connect = whole.mul_f64(0.9);
+fn client_with(endpoint: &str, connect: Duration, whole: Duration) -> ApiClient {
     let timeouts = ApiTimeouts {
         connect,
         whole,
