@@ -134,6 +134,7 @@ def route53(endpoint, _, run):
     before = api.list_resource_record_sets(HostedZoneId=zone)["ResourceRecordSets"]
     run()
     assert api.list_resource_record_sets(HostedZoneId=zone)["ResourceRecordSets"] == before
+    assert api.list_health_checks()["HealthChecks"] == []
 
 
 def main():

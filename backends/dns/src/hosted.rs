@@ -16,6 +16,7 @@ mod google;
 mod hetzner;
 mod machines_and_names;
 mod preflight;
+mod provider_checks;
 mod search;
 mod single_records;
 mod text;
@@ -33,13 +34,13 @@ pub use hetzner::HetznerDns;
 pub use machines_and_names::MachinesAndNames;
 pub use text::{quoted, unquoted};
 
-use crate::check::HealthCheck;
+use crate::check::{CheckTarget, HealthCheck};
 use crate::config::parse_fqdn;
 use hickory_proto::rr::Name;
 use quorate_engine::manifest::ProviderKind;
 use quorate_engine::seam::{ApiError, ErrorClass};
 use quorate_providers::{PreflightProblem, ProviderAdapter, ProviderInstance, UserEnvironment};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 /// A zone at a provider.
@@ -63,8 +64,18 @@ pub struct HostedRecordSet {
     /// One value for each record. That of a TXT record is its whole text, without quotes; it may have
     /// more than 255 characters, which the API then gets in parts: see [`quoted`].
     pub values: Vec<String>,
-    /// The ids of the single records, in the same order, where the provider has any.
+    /// The ids of the single records, in the same order, where the provider has any. At a provider with health
+    /// checks: the ids of these.
     pub ids: Vec<String>,
+}
+
+/// A health check that a provider makes.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct HostedCheck {
+    /// The provider's id of it.
+    pub id: String,
+    /// The text that it was created with.
+    pub reference: String,
 }
 
 /// The API of one provider. Its errors have the class that [`quorate_providers::http::ApiClient`] gives
@@ -129,6 +140,33 @@ pub trait HostedZoneApi: Send + Sync + 'static {
         new: &HostedRecordSet,
     ) -> impl Future<Output = Result<(), ApiError>> + Send;
 
+    /// Whether the provider checks addresses itself, if their records name a health check.
+    const HAS_CHECKS: bool = false;
+
+    /// All health checks of the account.
+    fn health_checks(&self) -> impl Future<Output = Result<Vec<HostedCheck>, ApiError>> + Send {
+        async { Ok(Vec::new()) }
+    }
+
+    /// Creates a health check with a reference that no other one ever had, and returns its id.
+    fn create_health_check(
+        &self,
+        _reference: &str,
+        target: &CheckTarget,
+    ) -> impl Future<Output = Result<String, ApiError>> + Send {
+        let text = format!(
+            "{target}: quorate sets no health checks at {}",
+            Self::PROVIDER
+        );
+        async move { Err(ApiError::new(ErrorClass::Invalid, text)) }
+    }
+
+    /// Deletes a health check. A missing one is an error of class not found.
+    fn delete_health_check(&self, id: &str) -> impl Future<Output = Result<(), ApiError>> + Send {
+        let text = format!("{} has no health check {id}", Self::PROVIDER);
+        async move { Err(ApiError::new(ErrorClass::NotFound, text)) }
+    }
+
     /// Deletes a record set, as it was read. A missing one is an error of class not found.
     fn delete(
         &self,
@@ -144,8 +182,10 @@ pub struct ClusterZones {
     current: Vec<Name>,
     /// Those of earlier manifests. The provider may no longer have them.
     former: Vec<Name>,
-    /// The health checks of names, which `quorate run` makes.
+    /// The health checks of names.
     checks: BTreeMap<Name, HealthCheck>,
+    /// Names whose checks the provider makes. `quorate run` makes the others.
+    checked_by_provider: BTreeSet<Name>,
     /// Zones that are created if the provider does not have them.
     new: Vec<Name>,
     /// Says where zones are delegated.
@@ -196,8 +236,17 @@ impl ClusterZones {
         self
     }
 
+    /// With names whose health checks the provider makes.
+    #[must_use]
+    pub fn with_provider_checks(mut self, names: impl Iterator<Item = String>) -> Self {
+        self.checked_by_provider = names.filter_map(|name| parse_fqdn(&name)).collect();
+        self
+    }
+
+    /// The health check of a name, if `quorate run` makes it.
     fn check(&self, name: &Name) -> Option<&HealthCheck> {
-        self.checks.get(name)
+        let check = self.checks.get(name);
+        check.filter(|_| !self.checked_by_provider.contains(name))
     }
 
     fn all(&self) -> impl Iterator<Item = &Name> {

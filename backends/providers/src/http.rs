@@ -219,7 +219,8 @@ impl ApiClient {
         query: &[(&str, &str)],
         field: &str,
     ) -> Result<Vec<T>, ApiError> {
-        let (mut all, mut query) = (Vec::new(), owned(query));
+        let first = owned(query);
+        let (mut all, mut query) = (Vec::new(), first.clone());
         let mut sent = BTreeSet::from([query.clone()]);
         loop {
             let mut page = self.read(path, &query).await?;
@@ -237,6 +238,8 @@ impl ApiClient {
                 );
             }
             let Some(next) = next else { return Ok(all) };
+            // What led to this page may have no part in the way to the next one.
+            query.clone_from(&first);
             query.retain(|(name, _)| next.iter().all(|(new, _)| new != name));
             query.extend(next);
             if sent.len() >= PAGES_MAX || !sent.insert(query.clone()) {

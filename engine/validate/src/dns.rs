@@ -115,6 +115,7 @@ fn health_check(view: ManifestView<'_>, path: &Path, dns: &Dns, found: &mut Vec<
         );
         return;
     }
+    found.extend(super::provider_checks::finding(view, path, dns));
     if !checks {
         let message = format!(
             "the health check of `{}` has no effect: `{}` does not check addresses",

@@ -25,6 +25,7 @@ mod needs;
 mod pools;
 mod ports;
 mod preferences;
+mod provider_checks;
 mod providers;
 mod quorum;
 mod references;

@@ -140,8 +140,14 @@ impl<A: HostedZoneApi> HostedAdapter<A> {
     /// whether all was done.
     async fn write(&self, found: &FoundName, wanted: &WantedRecordSet) -> Result<(), ApiError> {
         let left_out = found.ours.as_ref().map(|ours| self.left_out(ours));
-        let new = address_set(wanted, &left_out.unwrap_or_default());
+        let ids = self.create_checks(wanted).await?;
+        let left_out = left_out.filter(|_| ids.is_empty()).unwrap_or_default();
+        let new = HostedRecordSet {
+            ids,
+            ..address_set(wanted, &left_out)
+        };
         self.put(&found.zone, found.set("A"), &new).await?;
+        self.delete_checks(&wanted.name, &new.ids).await?;
         if let Some(others) = found.set("AAAA") {
             self.remove(&found.zone, others).await?;
         }
@@ -159,8 +165,9 @@ impl<A: HostedZoneApi> HostedAdapter<A> {
         old: Option<&HostedRecordSet>,
         new: &HostedRecordSet,
     ) -> Result<(), ApiError> {
+        let checks = |set: &HostedRecordSet| BTreeSet::from_iter(set.ids.clone());
         match old {
-            Some(old) if same(old, new) => Ok(()),
+            Some(old) if same(old, new) && (!A::HAS_CHECKS || checks(old) == checks(new)) => Ok(()),
             Some(old) => self.api.replace(zone, old, new).await,
             None => self.api.create(zone, new).await,
         }
@@ -174,10 +181,16 @@ impl<A: HostedZoneApi> HostedAdapter<A> {
     async fn delete(&self, call: &Call) -> CallResult {
         let found = self.find(&call.target, call.resource.as_deref()).await?;
         if let Some(found) = found {
-            let sets = [found.set("A"), found.set("AAAA"), found.mark.as_ref()];
-            let sets: Vec<_> = sets.into_iter().flatten().collect();
+            let sets: Vec<_> = ["A", "AAAA"]
+                .iter()
+                .filter_map(|kind| found.set(kind))
+                .collect();
             for set in sets {
                 self.remove(&found.zone, set).await?;
+            }
+            if let Some((ours, mark)) = found.ours.as_ref().zip(found.mark.as_ref()) {
+                self.delete_checks(&ours.name, &[]).await?;
+                self.remove(&found.zone, mark).await?;
             }
         }
         Ok(Reply::Done)

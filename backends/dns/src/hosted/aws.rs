@@ -1,11 +1,15 @@
 //! Names at Route 53, over its API of 2013-04-01.
 //!
-//! A request changes all of its records or none, so a record set is replaced in one. Record sets with a
-//! routing policy, and aliases of AWS's own resources, are only read: their names are taken.
+//! A request changes all of its records or none, so a record set is replaced in one. Record sets of others
+//! with a routing policy, and aliases of AWS's own resources, are only read: their names are taken.
+
+mod health_checks;
+mod records;
 
 use super::{
-    HostedAccess, HostedRecordSet, HostedZone, HostedZoneApi, hosted_adapter, quoted, unquoted,
+    HostedAccess, HostedCheck, HostedRecordSet, HostedZone, HostedZoneApi, hosted_adapter,
 };
+use crate::check::CheckTarget;
 use quorate_engine::seam::{ApiError, ErrorClass};
 use quorate_engine::time::Span;
 use quorate_providers::aws::{self, AwsSignature};
@@ -15,6 +19,7 @@ use quorate_providers::http::{
 };
 use quorate_providers::xml::{XmlElement, element};
 use quorate_providers::{PreflightProblem, ProviderInstance};
+use records::{plain_name, read_all, record_sets};
 use reqwest::Method;
 use serde_json::Value;
 use std::sync::Arc;
@@ -48,7 +53,12 @@ const DIALECT: ApiDialect = ApiDialect {
     token_fix: "give an access key that may list and change the zone's records, in \
         AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY or by the provider's `credentials`",
     answers: AnswerFormat::Xml {
-        items: &["HostedZone", "ResourceRecordSet", "ResourceRecord"],
+        items: &[
+            "HostedZone",
+            "ResourceRecordSet",
+            "ResourceRecord",
+            "HealthCheck",
+        ],
     },
     refusal,
     meaning,
@@ -77,6 +87,8 @@ fn meaning(refusal: &ApiRefusal) -> Option<RefusalMeaning> {
     let class = match refusal.code.as_str() {
         "Throttling" | "ThrottlingException" => return Some(RefusalMeaning::Throttled),
         "PriorRequestNotComplete" => ErrorClass::Busy,
+        "TooManyHealthChecks" => ErrorClass::Quota,
+        "NoSuchHealthCheck" => ErrorClass::NotFound,
         "InvalidChangeBatch" if says("already exists") => ErrorClass::Exists,
         "InvalidChangeBatch" if says("not found") => ErrorClass::NotFound,
         // Somebody has changed it since it was read.
@@ -87,7 +99,7 @@ fn meaning(refusal: &ApiRefusal) -> Option<RefusalMeaning> {
     Some(RefusalMeaning::Class(class))
 }
 
-/// A page names the first record set of the next one.
+/// A page names the first record set or health check of the next one.
 fn next_page(body: &Value) -> Option<QueryPairs> {
     if body["IsTruncated"] != "true" {
         return None;
@@ -96,6 +108,7 @@ fn next_page(body: &Value) -> Option<QueryPairs> {
         ("name", "NextRecordName"),
         ("type", "NextRecordType"),
         ("identifier", "NextRecordIdentifier"),
+        ("marker", "NextMarker"),
     ];
     let pairs = fields.iter().filter_map(|(parameter, field)| {
         let value = body[field].as_str()?;
@@ -135,11 +148,13 @@ impl Route53 {
     async fn change(
         &self,
         zone: &HostedZone,
-        changes: &[(&str, &HostedRecordSet)],
+        deleted: Vec<XmlElement>,
+        created: Vec<XmlElement>,
     ) -> Result<(), ApiError> {
-        let changes = changes.iter().map(|(action, set)| {
-            let action = element("Action").with_text(action);
-            element("Change").with_children([action, record_set(set)])
+        let deleted = deleted.into_iter().map(|set| ("DELETE", set));
+        let changes = deleted.chain(created.into_iter().map(|set| ("CREATE", set)));
+        let changes = changes.map(|(action, set)| {
+            element("Change").with_children([element("Action").with_text(action), set])
         });
         let batch =
             element("ChangeBatch").with_children([element("Changes").with_children(changes)]);
@@ -159,54 +174,6 @@ impl Route53 {
 
 fn records_of(zone: &HostedZone) -> String {
     format!("/2013-04-01/hostedzone/{}/rrset", zone.id)
-}
-
-fn record_set(set: &HostedRecordSet) -> XmlElement {
-    let records = set.values.iter().map(|value| {
-        let value = match set.kind.as_str() {
-            "TXT" => quoted(value),
-            _ => value.clone(),
-        };
-        element("ResourceRecord").with_children([element("Value").with_text(value)])
-    });
-    element("ResourceRecordSet").with_children([
-        element("Name").with_text(&set.name),
-        element("Type").with_text(&set.kind),
-        element("TTL").with_text(set.ttl_s),
-        element("ResourceRecords").with_children(records),
-    ])
-}
-
-/// `None` if a required field is missing.
-fn read(body: &Value) -> Option<HostedRecordSet> {
-    let kind = body["Type"].as_str()?.to_owned();
-    let records = body["ResourceRecords"].as_array().into_iter().flatten();
-    let values = records.filter_map(|record| record["Value"].as_str());
-    let values = values.map(|value| match kind.as_str() {
-        "TXT" => unquoted(value),
-        _ => value.to_owned(),
-    });
-    Some(HostedRecordSet {
-        name: plain_name(body["Name"].as_str()?),
-        ttl_s: body["TTL"]
-            .as_str()
-            .and_then(|ttl| ttl.parse().ok())
-            .unwrap_or(0),
-        values: values.collect(),
-        ids: Vec::new(),
-        kind,
-    })
-}
-
-/// In lower case, without a last dot. Route 53 writes an asterisk as `\052`.
-fn plain_name(name: &str) -> String {
-    let name = name.trim_end_matches('.').replace("\\052", "*");
-    name.to_ascii_lowercase()
-}
-
-fn unreadable() -> ApiError {
-    let detail = "Route 53: a record set has missing fields";
-    ApiError::new(ErrorClass::Invalid, detail)
 }
 
 impl HostedZoneApi for Route53 {
@@ -238,9 +205,9 @@ impl HostedZoneApi for Route53 {
         let found: Vec<Value> = match name {
             None => self.api.list(&path, &[], "ResourceRecordSets").await?,
             Some(name) => {
-                // A name has at most one record set of each type, unless it has a routing policy: then
-                // the first ones say enough.
-                let query = [("name", name), ("maxitems", "20")];
+                // More than a name of ours has, with one record set for each address. Of others the first
+                // ones say enough.
+                let query = [("name", name), ("maxitems", "100")];
                 let mut answer = self.api.get(&path, &query).await?;
                 match answer["ResourceRecordSets"].take() {
                     Value::Array(found) => found,
@@ -248,12 +215,11 @@ impl HostedZoneApi for Route53 {
                 }
             }
         };
-        let sets = found.iter().map(|body| read(body).ok_or_else(unreadable));
-        sets.collect()
+        read_all(&found)
     }
 
     async fn create(&self, zone: &HostedZone, set: &HostedRecordSet) -> Result<(), ApiError> {
-        self.change(zone, &[("CREATE", set)]).await
+        self.change(zone, Vec::new(), record_sets(set)).await
     }
 
     async fn replace(
@@ -263,11 +229,65 @@ impl HostedZoneApi for Route53 {
         new: &HostedRecordSet,
     ) -> Result<(), ApiError> {
         // Fails if somebody has changed it since it was read.
-        self.change(zone, &[("DELETE", old), ("CREATE", new)]).await
+        let (old, new) = (record_sets(old), record_sets(new));
+        let without = |sets: &[XmlElement], others: &[XmlElement]| {
+            sets.iter()
+                .filter(|set| !others.contains(set))
+                .cloned()
+                .collect()
+        };
+        self.change(zone, without(&old, &new), without(&new, &old))
+            .await
     }
 
     async fn delete(&self, zone: &HostedZone, set: &HostedRecordSet) -> Result<(), ApiError> {
-        self.change(zone, &[("DELETE", set)]).await
+        self.change(zone, record_sets(set), Vec::new()).await
+    }
+
+    const HAS_CHECKS: bool = true;
+
+    async fn health_checks(&self) -> Result<Vec<HostedCheck>, ApiError> {
+        let found: Vec<Value> = self
+            .api
+            .list(health_checks::PATH, &[], "HealthChecks")
+            .await?;
+        let read = |body: &Value| {
+            Some(HostedCheck {
+                id: body["Id"].as_str()?.to_owned(),
+                reference: body["CallerReference"].as_str()?.to_owned(),
+            })
+        };
+        Ok(found.iter().filter_map(read).collect())
+    }
+
+    async fn create_health_check(
+        &self,
+        reference: &str,
+        target: &CheckTarget,
+    ) -> Result<String, ApiError> {
+        let document = health_checks::creation(reference, target).write();
+        let request = ApiRequest {
+            body: ApiBody::Xml(&document),
+            action: Some("CreateHealthCheck"),
+            ..ApiRequest::change(Method::POST, health_checks::PATH)
+        };
+        let answer = self.api.send(request).await?.body;
+        let id = answer["HealthCheck"]["Id"].as_str().map(str::to_owned);
+        id.ok_or_else(|| {
+            ApiError::new(
+                ErrorClass::Unknown,
+                "Route 53: a new health check has no id",
+            )
+        })
+    }
+
+    async fn delete_health_check(&self, id: &str) -> Result<(), ApiError> {
+        let path = format!("{}/{id}", health_checks::PATH);
+        let request = ApiRequest {
+            action: Some("DeleteHealthCheck"),
+            ..ApiRequest::change(Method::DELETE, &path)
+        };
+        self.api.send(request).await.map(drop)
     }
 }
 
@@ -275,18 +295,6 @@ impl HostedZoneApi for Route53 {
 mod tests {
     use super::*;
     use serde_json::json;
-
-    #[test]
-    fn read_takes_names_and_texts_as_they_are_meant() {
-        let record = json!({"Value": "\"a=b\" \"c\""});
-        let body = json!({"Name": "\\052.Example.com.", "Type": "TXT", "TTL": "60",
-            "ResourceRecords": [record]});
-        let set = read(&body).unwrap();
-        assert_eq!((set.name.as_str(), set.ttl_s), ("*.example.com", 60));
-        assert_eq!(set.values, ["a=bc"]);
-        let alias = json!({"Name": "a.", "Type": "A", "AliasTarget": {"DNSName": "b."}});
-        assert_eq!(read(&alias).unwrap().values, Vec::<String>::new());
-    }
 
     #[test]
     fn a_refused_batch_has_the_class_of_its_message() {

@@ -46,6 +46,9 @@ impl<A: HostedZoneApi> HostedAdapter<A> {
                 Err(missing_zone::<A>(&origin))
             };
         };
+        if self.zones.checked_by_provider.contains(&name) {
+            self.api.health_checks().await?;
+        }
         let found = self.look(zone, &origin, &name).await?;
         let foreign = found.ours.is_none() && (found.mark.is_some() || found.has_others());
         if foreign { Err(taken(&name)) } else { Ok(()) }

@@ -158,8 +158,13 @@ fn open_adapter(
             let names = manifest.spec.dns.iter();
             let new = names.filter(|dns| dns.provider == site.owner.provider && dns.create_zone);
             let new: Vec<_> = new.map(|dns| dns.zone.clone()).collect();
+            let by_provider = manifest.spec.dns.iter().filter(|dns| {
+                let asked = dns.health_check.is_some_and(|check| check.by_provider);
+                asked && dns.provider == site.owner.provider
+            });
             let zones = ClusterZones::new(&zones, &former)?
                 .with_checks(checks)
+                .with_provider_checks(by_provider.flat_map(|dns| dns.full_names()))
                 .with_new(&new)
                 .with_resolver(hosted::system_resolver());
             hosted::open(site, user, zones)

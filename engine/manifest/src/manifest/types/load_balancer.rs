@@ -162,6 +162,9 @@ pub struct DnsCheck {
     pub threshold: u8,
     /// How long a check may take.
     pub timeout: Duration,
+    /// The provider checks, also while `quorate run` does not run, and bills each address: possible at `aws`.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub by_provider: bool,
 }
 
 impl Default for DnsCheck {
@@ -171,6 +174,7 @@ impl Default for DnsCheck {
             interval: secs(10),
             threshold: 3,
             timeout: secs(2),
+            by_provider: false,
         }
     }
 }

@@ -1,0 +1,40 @@
+//! The request for a health check of Route 53.
+
+use super::NAMESPACE;
+use crate::check::{CheckProtocol, CheckTarget};
+use quorate_providers::xml::{XmlElement, element};
+
+pub(super) const PATH: &str = "/2013-04-01/healthcheck";
+
+/// Route 53 takes only the status codes 2xx and 3xx as healthy. An ingress may answer 404 and be so: then all its
+/// addresses would count as dead, and none would leave the answer. So the check only connects to it.
+pub(super) fn creation(reference: &str, target: &CheckTarget) -> XmlElement {
+    let check = &target.check;
+    let kind = match check.protocol {
+        _ if check.accepts_status(404) => "TCP",
+        CheckProtocol::Tcp => "TCP",
+        CheckProtocol::Http => "HTTP",
+        CheckProtocol::Https => "HTTPS",
+    };
+    let request = [
+        ("ResourcePath", &check.path),
+        ("FullyQualifiedDomainName", &check.host),
+    ];
+    let request = request.into_iter().filter(|_| kind != "TCP");
+    let config = element("HealthCheckConfig")
+        .with_children([
+            element("IPAddress").with_text(target.address),
+            element("Port").with_text(check.port),
+            element("Type").with_text(kind),
+        ])
+        .with_children(
+            request.filter_map(|(name, text)| Some(element(name).with_text(text.as_ref()?))),
+        )
+        .with_children([
+            element("RequestInterval").with_text(check.interval.0.as_secs()),
+            element("FailureThreshold").with_text(check.threshold),
+        ]);
+    element("CreateHealthCheckRequest")
+        .with_attribute("xmlns", NAMESPACE)
+        .with_children([element("CallerReference").with_text(reference), config])
+}

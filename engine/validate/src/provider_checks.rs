@@ -1,0 +1,51 @@
+//! Health checks of names that the DNS provider makes itself: where they exist, and their limits.
+
+use super::view::ManifestView;
+use quorate_engine::diagnostic::{Finding, Path};
+use quorate_engine::manifest::{Dns, ProviderKind};
+use quorate_engine::time::Span;
+
+/// Route 53's `RequestInterval`.
+const INTERVALS: [Span; 2] = [Span::from_secs(10), Span::from_secs(30)];
+
+/// The largest `FailureThreshold` of Route 53.
+const MOST_FAILURES: u8 = 10;
+
+/// Why the provider cannot make the health check of these names.
+pub(super) fn finding(view: ManifestView<'_>, path: &Path, dns: &Dns) -> Option<Finding> {
+    let check = dns.health_check.filter(|check| check.by_provider)?;
+    let (message, fix) = if view.provider(&dns.provider)?.kind != ProviderKind::Aws {
+        (
+            format!("Quorate can set no health checks at `{}`", dns.provider),
+            "remove `byProvider`, or host the zone at a provider of type `aws`",
+        )
+    } else if !INTERVALS.contains(&check.interval.0) || check.threshold > MOST_FAILURES {
+        (
+            "Route 53 has no health check with this interval and threshold".to_owned(),
+            "choose an `interval` of 10s or 30s, and a `threshold` up to 10",
+        )
+    } else {
+        return None;
+    };
+    Some(Finding::error("dns-check-invalid", &path.field("healthCheck"), message).fix(fix))
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::rule_cases::{assert_codes, case};
+    use serde_json::json;
+
+    #[test]
+    fn provider_checks_need_route_53_and_its_timing() {
+        let checked = |interval: &str| json!({"byProvider": true, "interval": interval});
+        let (check, provider) = ("/spec/dns/1/healthCheck", "/spec/dns/1/provider");
+        let at_aws = || case("dns-shares-fate", provider, json!("aws"));
+        assert_codes(vec![
+            case("dns-check-invalid", check, checked("10s")),
+            at_aws().and_set(check, checked("30s")),
+            case("dns-check-invalid", check, checked("5s"))
+                .and_set(provider, json!("aws"))
+                .with("dns-shares-fate"),
+        ]);
+    }
+}
