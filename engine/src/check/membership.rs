@@ -42,11 +42,12 @@ impl PlanCheck<'_> {
             }
             if let Some(change) = &step.change {
                 match allow_change(change, &view, version, policy) {
-                    // An unhealthy voter may have recovered by then: the executor asks again, and
+                    // An unhealthy member may have recovered by then: the executor asks again, and
                     // waits.
                     Ok(_)
                     | Err(
                         MembershipRefusal::VoterAway { .. }
+                        | MembershipRefusal::LearnerAway { .. }
                         | MembershipRefusal::JoinerUncovered { .. },
                     ) => {}
                     Err(refusal) => self.report(at, refusal.to_string()),
@@ -82,7 +83,7 @@ pub(super) fn apply_change(change: &MemberChange, view: &mut Vec<MemberView>) {
         MemberChange::Promote(machine) => {
             view.iter_mut()
                 .filter(|m| m.machine == *machine)
-                .for_each(|m| m.learner = false);
+                .for_each(|m| (m.learner, m.healthy) = (false, true));
         }
         MemberChange::MoveLeader(machine) => {
             let led = view

@@ -16,6 +16,7 @@ mod records;
 mod removals;
 mod settings;
 mod successors;
+mod surplus_members;
 mod upgrade;
 
 pub(crate) use upgrade::{same_version, upgrade_refusal};
@@ -42,6 +43,7 @@ pub fn plan(desired: &Desired, observed: &Observation) -> Plan {
     // again only after its member is removed.
     build.networks();
     build.remove_dead_members();
+    build.find_needed_members();
     build.machines();
     build.links();
 
@@ -83,6 +85,8 @@ struct PlanBuilder<'a> {
     successors: BTreeMap<ResourceId, ResourceId>,
     /// Static hosts that are in the manifest under another number.
     renumbered: BTreeSet<&'a ResourceId>,
+    /// Machines that are no longer desired, but whose members of etcd stay for now, with the reason.
+    needed_members: BTreeMap<&'a ResourceId, &'static str>,
     /// Why Kubernetes may not go to the desired version. Then nothing of it is installed or
     /// updated.
     version_refusal: Option<String>,
@@ -103,6 +107,7 @@ impl<'a> PlanBuilder<'a> {
             conditions: conditions(desired, observed, &index),
             successors: BTreeMap::new(),
             renumbered: renumbered.collect(),
+            needed_members: BTreeMap::new(),
             index,
             version_refusal: version_refusal
                 .and_then(|(settings, cluster)| upgrade_refusal(cluster, &settings.version)),

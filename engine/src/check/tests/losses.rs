@@ -175,4 +175,16 @@ fn member_of_a_machine_that_was_created_again_is_replaced() {
         changes(&observed),
         verbs.map(|verb| format!("{verb} {new}/etcd"))
     );
+    let mut learning = observed.clone();
+    let cluster = learning.cluster.as_mut().unwrap().as_mut().unwrap();
+    for member in &mut cluster.members {
+        member.learner = member.machine == new;
+    }
+    assert_eq!(changes(&learning), changes(&observed), "so is a learner");
+    // Without a quorum nothing is installed on it, so the next plan still knows.
+    let cluster = observed.cluster.as_mut().unwrap().as_mut().unwrap();
+    for member in &mut cluster.members {
+        member.healthy = member.leader;
+    }
+    assert_eq!(titles(&plan(&desired(&manifest), &observed)), [""; 0]);
 }

@@ -1,10 +1,8 @@
-//! etcd's membership: dead members are removed first, new ones are added one at a time, surplus
-//! ones are removed last.
+//! etcd's membership: dead members are removed first, and new ones are added one at a time.
 //!
 //! Removing dead members first is never worse. With 2 of 3 voters healthy the guard allows nothing
 //! else. With 4 of 5 healthy both orders tolerate one failure, but etcd up to 3.5.29 refuses to add
-//! a member until the dead one is removed. A healthy member is removed only after its successor has
-//! joined.
+//! a member until the dead one is removed.
 
 use super::PlanBuilder;
 use crate::call::{ErrorClass, MemberView, Verb};
@@ -16,7 +14,7 @@ use crate::timing::EtcdTiming;
 use std::sync::Arc;
 
 /// Why members neither join nor leave.
-const NO_QUORUM: &str = "etcd has no quorum to change its members";
+pub(super) const NO_QUORUM: &str = "etcd has no quorum to change its members";
 
 /// What the rule for control planes leaves for later ones.
 #[derive(Default)]
@@ -28,7 +26,7 @@ pub(super) struct ControlPlaneSteps {
     pub(super) last_update: Option<StepRef>,
 }
 
-impl PlanBuilder<'_> {
+impl<'a> PlanBuilder<'a> {
     /// Removes members whose machine is lost or does not exist, and learners that are not desired:
     /// etcd accepts only one learner at a time.
     pub(super) fn remove_dead_members(&mut self) {
@@ -40,7 +38,9 @@ impl PlanBuilder<'_> {
             let why = match self.conditions.get(machine) {
                 Some(MachineCondition::Lost(reason)) => format!("its machine is lost: {reason}"),
                 Some(MachineCondition::Missing) => "its machine does not exist".to_owned(),
-                Some(MachineCondition::Fine) if self.has_lost_its_data(member) => {
+                Some(MachineCondition::Fine)
+                    if self.has_lost_its_data(member) && !member.leader =>
+                {
                     "its machine was replaced".to_owned()
                 }
                 None if member.learner => "not in the manifest, and has no vote".to_owned(),
@@ -59,15 +59,15 @@ impl PlanBuilder<'_> {
         }
     }
 
-    /// Whether a voter's machine answers and has nothing of a control plane: it was created again while the
+    /// Whether a member's machine answers and has nothing of a control plane: it was created again while the
     /// cluster did not answer, so the member could not be removed first.
     fn has_lost_its_data(&self, member: &MemberView) -> bool {
         let lacks = |kind| self.observed.installed(&member.machine, kind).is_none();
-        let is_dead_voter = member.started && !member.learner && !member.healthy && !member.leader;
-        is_dead_voter && lacks(Kind::EtcdMember) && lacks(Kind::ControlPlane)
+        let is_dead = member.started && !member.healthy;
+        is_dead && lacks(Kind::EtcdMember) && lacks(Kind::ControlPlane)
     }
 
-    fn remove_member(&mut self, machine: &ResourceId, why: &str) -> StepRef {
+    pub(super) fn remove_member(&mut self, machine: &ResourceId, why: &str) -> StepRef {
         let target = (&machine.child("etcd"), Kind::EtcdMember, "");
         let remove = self
             .draft
@@ -134,9 +134,7 @@ impl PlanBuilder<'_> {
             return steps;
         }
         let members = self.cluster().map_or(&[][..], |view| &view.members);
-        let stuck = members
-            .iter()
-            .find(|member| member.learner && self.is_held(&member.machine));
+        let stuck = self.stuck_learner();
         let member_of = |id: &ResourceId| members.iter().find(|member| member.machine == *id);
         // A learner of an earlier run comes first, because etcd accepts only one. Then existing
         // members are updated, before new ones join with the new version.
@@ -169,7 +167,13 @@ impl PlanBuilder<'_> {
         steps
     }
 
-    fn is_held(&self, machine: &ResourceId) -> bool {
+    /// A learner whose machine is left alone. No other member can join beside it.
+    pub(super) fn stuck_learner(&self) -> Option<&'a MemberView> {
+        let mut members = self.cluster()?.members.iter();
+        members.find(|member| member.learner && self.is_held(&member.machine))
+    }
+
+    pub(super) fn is_held(&self, machine: &ResourceId) -> bool {
         matches!(self.condition(machine), MachineCondition::Held(_))
     }
 
@@ -190,6 +194,13 @@ impl PlanBuilder<'_> {
         let member = member.filter(|_| removed.is_none());
         let started = member.is_some_and(|member| member.started);
         let voter = member.is_some_and(|member| !member.learner);
+        if member.is_some_and(|member| self.has_lost_its_data(member)) {
+            // With an API server it would look like a control plane whose member may return.
+            return self.draft.hold(
+                &id,
+                "its machine was replaced, and its old member cannot be removed yet",
+            );
+        }
         if voter && started {
             return self.update_control_plane(machine, steps);
         }
@@ -218,37 +229,5 @@ impl PlanBuilder<'_> {
         }
         let api_server = self.install(&machine.child("control-plane"), last);
         steps.joined.extend(api_server);
-    }
-
-    /// Removes healthy members that are no longer desired, once new ones have joined and traffic
-    /// avoids them. Leadership moves away first.
-    pub(super) fn remove_surplus_members(&mut self, joined: &[StepRef], rerouted: &[StepRef]) {
-        let Some(cluster) = self.cluster() else {
-            return;
-        };
-        for member in &cluster.members {
-            let machine = &member.machine;
-            let wanted = self.desired.get(&machine.child("etcd")).is_some();
-            let removed = Milestone::MemberRemoved(machine.clone());
-            if wanted || self.draft.step_reaching(&removed).is_some() {
-                continue;
-            }
-            if !self.has_quorum() {
-                self.draft.hold(&machine.child("etcd"), NO_QUORUM);
-                continue;
-            }
-            let target = (&machine.child("etcd"), Kind::EtcdMember, "");
-            let why = "its member will be removed";
-            let move_leader = self.draft.step_without_spec(Verb::MoveLeader, target, why);
-            for step in joined {
-                self.draft.after(move_leader, *step);
-            }
-            for step in rerouted {
-                self.draft.after_end(move_leader, *step);
-            }
-            self.draft.serialise(move_leader);
-            let remove = self.remove_member(machine, "not in the manifest");
-            self.draft.after(remove, move_leader);
-        }
     }
 }

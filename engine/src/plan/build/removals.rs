@@ -76,7 +76,8 @@ impl PlanBuilder<'_> {
         } else if reset && !self.observed.answers(machine) {
             Some("to be reset once it answers; if it never will, `quorate forget` lets it go")
         } else {
-            let kept = self.cluster_keeps(machine);
+            let needed = self.needed_members.get(machine).copied();
+            let kept = self.cluster_keeps(machine).or(needed);
             kept.or_else(|| self.names_keep(machine)).or_else(|| {
                 let waits = "it stays until the machine that takes its place can be prepared";
                 self.lacks_successor(machine).then_some(waits)

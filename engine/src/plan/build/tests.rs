@@ -15,6 +15,7 @@ mod cluster_dns;
 mod drains;
 mod filters;
 mod settings;
+mod surplus_members;
 
 const THREE_CLOUDS: &str = include_str!("../../../../scenarios/manifests/three-clouds.yaml");
 

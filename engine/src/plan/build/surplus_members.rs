@@ -1,0 +1,106 @@
+//! Members of etcd that are no longer desired: they are removed last, after their successors have joined, and
+//! only as long as the others keep a quorum.
+
+use super::PlanBuilder;
+use super::members::NO_QUORUM;
+use crate::call::{MemberView, Verb};
+use crate::manifest::Role;
+use crate::plan::draft::{Milestone, StepRef};
+use crate::quorum::quorum;
+use crate::resource::{Kind, ResourceId};
+
+impl<'a> PlanBuilder<'a> {
+    /// Members that this plan does not remove as dead.
+    fn living_members(&self) -> impl Iterator<Item = &'a MemberView> {
+        let members = self.cluster().map_or(&[][..], |view| &view.members);
+        members.iter().filter(|member| {
+            let removed = Milestone::MemberRemoved(member.machine.clone());
+            self.draft.step_reaching(&removed).is_none()
+        })
+    }
+
+    /// Those of them that are not desired, the unhealthy ones first: without these the others have more to spare.
+    fn surplus_members(&self) -> Vec<&'a MemberView> {
+        let is_surplus =
+            |member: &&MemberView| self.desired.get(&member.machine.child("etcd")).is_none();
+        let mut surplus: Vec<_> = self.living_members().filter(is_surplus).collect();
+        surplus.sort_by_key(|member| member.healthy);
+        surplus
+    }
+
+    /// The number of desired members that are no voters after this plan.
+    fn missing_members(&self, voters: &[&MemberView]) -> usize {
+        let adds = self.stuck_learner().is_none() && self.version_refusal.is_none();
+        let is_learner = |id: &ResourceId| {
+            self.living_members()
+                .any(|it| it.learner && it.machine == *id)
+        };
+        let desired = self
+            .desired
+            .topology
+            .with_role(Role::ControlPlane)
+            .map(|node| &node.id);
+        let new = desired.filter(|id| voters.iter().all(|voter| voter.machine != **id));
+        new.filter(|id| self.is_held(id) || !(adds || is_learner(id)))
+            .count()
+    }
+
+    /// Finds the healthy surplus members that have to stay: one for each new member that cannot join now, and
+    /// those without which too few would be healthy. For that, new members do not count: etcd may accept none
+    /// while a voter is away.
+    pub(super) fn find_needed_members(&mut self) {
+        let voters: Vec<_> = self
+            .living_members()
+            .filter(|member| !member.learner)
+            .collect();
+        let mut surplus = self.surplus_members();
+        surplus.retain(|member| !member.learner);
+        let mut left = voters.len() as u32;
+        let mut unhealthy = voters.iter().filter(|member| !member.healthy).count() as u32;
+        let replaced = surplus.len().saturating_sub(self.missing_members(&voters));
+        for (at, member) in surplus.into_iter().enumerate() {
+            let why = if !member.healthy {
+                unhealthy -= 1;
+                None
+            } else if at >= replaced {
+                Some("to be removed once the member in its place can join etcd")
+            } else {
+                let breaks = unhealthy > 0 && left - 1 - unhealthy < quorum(left - 1);
+                breaks.then_some(
+                    "to be removed once the other members of etcd have a quorum without it",
+                )
+            };
+            match why {
+                Some(why) => self.needed_members.extend([(&member.machine, why)]),
+                None => left -= 1,
+            }
+        }
+    }
+
+    /// Removes surplus members once new ones have joined and traffic avoids them. Leadership moves away first.
+    pub(super) fn remove_surplus_members(&mut self, joined: &[StepRef], rerouted: &[StepRef]) {
+        for member in self.surplus_members() {
+            let (machine, id) = (&member.machine, member.machine.child("etcd"));
+            if !self.has_quorum() {
+                self.draft.hold(&id, NO_QUORUM);
+                continue;
+            }
+            if let Some(why) = self.needed_members.get(machine) {
+                self.draft.hold(&id, *why);
+                continue;
+            }
+            let target = (&id, Kind::EtcdMember, "");
+            let why = "its member will be removed";
+            let move_leader = self.draft.step_without_spec(Verb::MoveLeader, target, why);
+            for step in joined {
+                self.draft.after(move_leader, *step);
+            }
+            for step in rerouted {
+                self.draft.after_end(move_leader, *step);
+            }
+            self.draft.serialise(move_leader);
+            let remove = self.remove_member(machine, "not in the manifest");
+            self.draft.after(remove, move_leader);
+        }
+    }
+}

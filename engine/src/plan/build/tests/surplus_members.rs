@@ -1,0 +1,74 @@
+//! Members of etcd that are no longer desired, while others are not healthy or cannot join.
+
+use super::{built, planned, small_manifest, titles};
+use crate::call::{ApiError, ErrorClass};
+
+/// The members that a plan from five to three removes, in order. Their machines answer, and `cp/3` leads.
+fn removed(unhealthy: &[&str]) -> Vec<String> {
+    let members = |count| small_manifest(&[("cp", "a", count, &["control-plane"])]);
+    let mut observed = built(&members(5));
+    let cluster = observed.cluster.as_mut().unwrap().as_mut().unwrap();
+    for member in &mut cluster.members {
+        let name = member.machine.as_str().trim_start_matches("shop/");
+        (member.healthy, member.leader) = (!unhealthy.contains(&name), name == "cp/3");
+    }
+    let titles = titles(&planned(&members(3), &observed));
+    let removed = titles.iter().filter_map(|title| {
+        let machine = title
+            .strip_prefix("remove-member ")?
+            .strip_suffix("/etcd")?;
+        Some(machine.to_owned())
+    });
+    let removed: Vec<String> = removed.collect();
+    for machine in ["shop/cp/4", "shop/cp/5"].map(str::to_owned) {
+        let is_deleted = titles.contains(&format!("delete {machine}"));
+        assert_eq!(is_deleted, removed.contains(&machine), "{titles:#?}");
+    }
+    removed
+}
+
+#[test]
+fn surplus_members_stay_while_the_quorum_needs_them() {
+    assert_eq!(removed(&["cp/1"]), ["shop/cp/4", "shop/cp/5"]);
+    assert_eq!(removed(&["cp/1", "cp/2"]), Vec::<String>::new());
+}
+
+#[test]
+fn unhealthy_surplus_member_goes_before_a_healthy_one() {
+    assert_eq!(removed(&["cp/1", "cp/5"]), ["shop/cp/5", "shop/cp/4"]);
+}
+
+#[test]
+fn old_member_stays_while_the_one_in_its_place_cannot_be_made() {
+    let control = |pool, provider, count| (pool, provider, count, &["control-plane"][..]);
+    let old = small_manifest(&[control("cp", "a", 1), control("old", "a", 2)]);
+    let new = small_manifest(&[
+        control("cp", "a", 1),
+        control("new", "a", 1),
+        control("far", "b", 1),
+    ]);
+    let mut observed = built(&old);
+    let error = ApiError::new(ErrorClass::Retryable, "503");
+    observed.providers.insert("b".to_owned(), Err(error));
+    let mut changes = titles(&planned(&new, &observed));
+    changes.retain(|title| title.starts_with("promote") || title.starts_with("remove-member"));
+    assert_eq!(
+        changes,
+        ["promote shop/new/1/etcd", "remove-member shop/old/1/etcd"]
+    );
+}
+
+#[test]
+fn learner_that_lags_is_promoted_once_it_has_caught_up() {
+    let manifest = small_manifest(&[("cp", "a", 3, &["control-plane"])]);
+    let mut observed = built(&manifest);
+    let cluster = observed.cluster.as_mut().unwrap().as_mut().unwrap();
+    let new = cluster
+        .members
+        .iter_mut()
+        .find(|member| !member.leader)
+        .unwrap();
+    (new.learner, new.healthy) = (true, false);
+    let promotion = format!("promote {}/etcd", new.machine);
+    assert_eq!(titles(&planned(&manifest, &observed)), [promotion]);
+}
