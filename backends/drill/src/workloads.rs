@@ -21,9 +21,9 @@ pub(crate) async fn missing_pods(api: &ClusterApi, workload: &Workload) -> Optio
 
 /// The objects of all namespaces that have the kind and the name which `quorate objects` prints.
 fn path(workload: &Workload) -> String {
-    let kind = match workload.data {
-        Some(_) => "statefulsets",
-        None => "deployments",
+    let kind = match workload.is_stateful() {
+        true => "statefulsets",
+        false => "deployments",
     };
     let name = &workload.name;
     format!("/apis/apps/v1/{kind}?fieldSelector=metadata.name%3D{name}")

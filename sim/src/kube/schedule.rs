@@ -4,7 +4,7 @@
 //! the least violation of the workload's spread constraint, the preferred provider, few pods of the
 //! workload at the provider (only without a preference), few in the place that the constraint
 //! counts, few on the node, much free capacity. So a preferred provider is filled first, as far as
-//! the constraint allows. Of equal nodes the first by name wins; Kubernetes picks one at random.
+//! the constraints allow. Of equal nodes the first by name wins; Kubernetes picks one at random.
 //! Running pods are never moved: after an outage they stay on their new nodes.
 
 use super::node::NodeState;
@@ -48,12 +48,19 @@ impl SimKube {
         for node in self.nodes.iter().flatten() {
             on_provider[usize::from(node.provider)] += node.placed[at];
         }
-        let spreading = self.spreading(workload);
+        let [spreading, providers] = [spec.spread, spec.one_elsewhere]
+            .map(|rule| rule.map(|rule| self.spreading(workload, rule)));
         let waits = spec.waits_for_spread();
         let score = |machine: u16, node: &NodeState| {
             let fits =
                 node.free_cpu >= spec.requests.cpu.0 && node.free_memory >= spec.requests.memory.0;
             if !fits || !node.is_schedulable() {
+                return None;
+            }
+            if providers
+                .as_ref()
+                .is_some_and(|providers| providers.at(machine, node).1 > 0)
+            {
                 return None;
             }
             let (in_place, excess) = match &spreading {

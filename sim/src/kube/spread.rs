@@ -35,10 +35,9 @@ impl SpreadPlaces {
 }
 
 impl SimKube {
-    /// The pods by place of a workload with a spread constraint.
-    pub(super) fn spreading(&self, workload: WorkloadId) -> Option<SpreadPlaces> {
+    /// The pods of a workload in the places of one of its spread constraints.
+    pub(super) fn spreading(&self, workload: WorkloadId, rule: Spread) -> SpreadPlaces {
         let at = usize::from(workload.0);
-        let rule = self.workloads[at].spec.spread?;
         let mut places = BTreeMap::new();
         for (machine, node) in self.nodes.iter().enumerate() {
             if let Some(node) = node.as_ref().filter(|node| node.is_schedulable()) {
@@ -47,20 +46,20 @@ impl SimKube {
             }
         }
         let fewest = places.values().copied().min().unwrap_or(0);
-        Some(SpreadPlaces {
+        SpreadPlaces {
             rule,
             places,
             fewest,
-        })
+        }
     }
 
-    /// Whether a pending pod waits only because of the spread constraint: it may run once a place
+    /// Whether a pending pod waits only because of a spread constraint: it may run once a place
     /// no longer counts.
     pub(super) fn waits_for_spread(&self) -> bool {
         let waits = |id: &PodId| {
             let workload = self.pods[id].workload;
             let spec = &self.workloads[usize::from(workload.0)].spec;
-            spec.waits_for_spread()
+            spec.waits_for_spread() || spec.one_elsewhere.is_some()
         };
         self.pending.iter().any(waits)
     }

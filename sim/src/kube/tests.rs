@@ -94,6 +94,7 @@ fn spec(name: &str, replicas: u32) -> WorkloadSpec {
         data: false,
         prefer: None,
         spread: None,
+        one_elsewhere: None,
         min_available: None,
         toleration: None,
     }

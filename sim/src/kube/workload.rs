@@ -26,6 +26,8 @@ pub struct WorkloadSpec {
     pub prefer: Option<String>,
     /// A topology spread constraint, beyond the scheduler's own preference.
     pub spread: Option<Spread>,
+    /// A second constraint, which keeps a pod away from the preferred provider. Pods wait rather than break it.
+    pub one_elsewhere: Option<Spread>,
     /// The least number of pods that a drain leaves; `None`: all but one.
     pub min_available: Option<u32>,
     /// How long its pods tolerate a NoExecute taint; `None` for the cluster's default.
@@ -57,6 +59,7 @@ impl From<&Workload> for WorkloadSpec {
             data: workload.data.is_some(),
             prefer: workload.prefer.as_ref().map(|p| p.provider.clone()),
             spread: workload.spread,
+            one_elsewhere: workload.one_elsewhere(),
             min_available: workload.min_available,
             toleration: None,
         }

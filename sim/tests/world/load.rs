@@ -79,8 +79,9 @@ fn answers_fail_without_what_they_need() {
 
 #[test]
 fn lost_primary_costs_its_last_writes_and_a_copy() {
-    let replicated =
-        "data: { size: 100Gi, writes: 100/s, replication: { lag: 200ms, failover: 20s } }";
+    // Both copies are at one provider.
+    let replicated = "spread: { across: provider, maxSkew: 2 }
+      data: { size: 100Gi, writes: 100/s, replication: { lag: 200ms, failover: 20s } }";
     let phases = "{name: lost, for: 15m, faults: [
         {do: node.kill, where: {name: workers-htz/1}, at: 1m, for: 60s}]}";
     let expect = [

@@ -54,7 +54,14 @@ pub fn affinity(manifest: &Manifest, workload: &Workload) -> Value {
     let spreads = [workload.spread, usual_spread(manifest, workload)];
     let constraints = spreads.into_iter().flatten();
     let constraints: Vec<_> = constraints
-        .map(|spread| constraint(manifest, spread, &selector(workload), is_stateful(workload)))
+        .map(|spread| {
+            constraint(
+                manifest,
+                spread,
+                &selector(workload),
+                workload.is_stateful(),
+            )
+        })
         .collect();
     if !constraints.is_empty() {
         fields["topologySpreadConstraints"] = json!(constraints);
@@ -114,11 +121,6 @@ pub(super) fn constraint(
         fields["matchLabelKeys"] = json!(["pod-template-hash"]);
     }
     fields
-}
-
-/// Whether a workload is a StatefulSet, and not a Deployment.
-pub(super) fn is_stateful(workload: &Workload) -> bool {
-    workload.data.is_some()
 }
 
 /// The label that has the place of a node at this level.

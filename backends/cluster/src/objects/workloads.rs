@@ -3,7 +3,7 @@
 //! They have only the fields that follow from the manifest, so that server-side apply can merge
 //! them into the workloads that the user deploys.
 
-use super::placement::{NAME, affinity, disruption_budget, is_stateful};
+use super::placement::{NAME, affinity, disruption_budget};
 use super::releases::default_release;
 use super::{longhorn, rook};
 use quorate_engine::manifest::{Manifest, StorageEngine, Workload};
@@ -22,7 +22,7 @@ pub fn workloads(manifest: &Manifest) -> Vec<Value> {
 }
 
 fn part(manifest: &Manifest, workload: &Workload) -> Value {
-    let kind = if is_stateful(workload) {
+    let kind = if workload.is_stateful() {
         "StatefulSet"
     } else {
         "Deployment"

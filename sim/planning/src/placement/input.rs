@@ -2,7 +2,9 @@
 //! requests.
 
 use crate::design::Design;
-use quorate_engine::manifest::{Domain, Resources, Role, Spread, Storage, WhenUnsatisfiable};
+use quorate_engine::manifest::{
+    Domain, Resources, Role, Spread, Storage, WhenUnsatisfiable, Workload,
+};
 use quorate_sim::kube::NodeSpec;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -45,13 +47,20 @@ pub(crate) struct WorkloadRequest {
     /// The preferred provider; the inner value is none if no node is there.
     pub(crate) prefer: Option<Option<usize>>,
     pub(crate) spread: Option<Spread>,
+    /// The strict spread that keeps a pod away from the preferred provider.
+    pub(crate) one_elsewhere: Option<Spread>,
     /// The size of each pod's volume, in bytes.
     pub(crate) data: Option<u64>,
 }
 
 impl WorkloadRequest {
-    /// The spread, if pods wait rather than break it.
+    /// A spread for which pods wait rather than break it; of two, the workload's own.
     pub(crate) fn strict_spread(&self) -> Option<Spread> {
+        self.own_strict_spread().or(self.one_elsewhere)
+    }
+
+    /// The spread of the manifest, if pods wait rather than break it.
+    pub(crate) fn own_strict_spread(&self) -> Option<Spread> {
         self.spread
             .filter(|spread| match spread.when_unsatisfiable {
                 WhenUnsatisfiable::DoNotSchedule => true,
@@ -128,11 +137,16 @@ impl SchedulerInput {
         }
         let known = |name: &String| providers.0.get(name).copied();
         let workloads = design.manifest.spec.workloads.iter().zip(pods);
-        let asks = workloads.map(|(workload, pods)| WorkloadRequest {
+        let workloads = workloads.map(|(workload, pods)| Workload {
             replicas: u32::try_from(*pods).unwrap_or(u32::MAX),
+            ..workload.clone()
+        });
+        let asks = workloads.map(|workload| WorkloadRequest {
+            replicas: workload.replicas,
             pod: (workload.requests.cpu.0, workload.requests.memory.0),
             prefer: workload.prefer.as_ref().map(|p| known(&p.provider)),
             spread: workload.spread,
+            one_elsewhere: workload.one_elsewhere(),
             data: workload.data.map(|data| data.size.0),
         });
         let asks = asks.collect();

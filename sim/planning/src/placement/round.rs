@@ -6,7 +6,7 @@
 //! first of its heap.
 
 use super::FreeRoom;
-use super::input::{NodeGroup, SchedulerInput, WorkloadRequest};
+use super::input::{NodeGroup, SchedulerInput, SchedulerNode, WorkloadRequest};
 use quorate_engine::manifest::{Domain, Spread};
 use quorate_sim::kube::{NodeScore, excess};
 use std::cmp::Reverse;
@@ -26,6 +26,7 @@ pub(crate) struct SchedulingRound<'a> {
     waiting: Vec<BinaryHeap<NodeEntry>>,
     on_provider: Vec<u32>,
     spreading: Option<SpreadCounts>,
+    one_elsewhere: Option<SpreadCounts>,
 }
 
 /// The workload's pods in each place of its spread.
@@ -64,7 +65,15 @@ impl SpreadCounts {
         self.fewest = fewest;
     }
 
-    fn add(&mut self, place: usize) {
+    /// The pods in the place of a node, and by how much one more would exceed the skew.
+    fn at(&self, node: &SchedulerNode) -> (u32, u32) {
+        let here = self.in_place[node.labels[self.rule.across as usize]];
+        let here = here.expect("its node takes pods");
+        (here, excess(here, self.fewest, self.rule.max_skew))
+    }
+
+    fn add(&mut self, node: &SchedulerNode) {
+        let place = node.labels[self.rule.across as usize];
         let pods = self.in_place[place].as_mut().expect("its node takes pods");
         *pods += 1;
         if *pods == self.fewest + 1 {
@@ -99,6 +108,7 @@ impl<'a> SchedulingRound<'a> {
                 );
             }
         }
+        let counts = |rule| SpreadCounts::of(rule, site, room, placed);
         Self {
             site,
             ask,
@@ -107,9 +117,8 @@ impl<'a> SchedulingRound<'a> {
             group_of: &groups.of,
             waiting: waiting.into_iter().map(BinaryHeap::from).collect(),
             on_provider,
-            spreading: ask
-                .spread
-                .map(|rule| SpreadCounts::of(rule, site, room, placed)),
+            spreading: ask.spread.map(counts),
+            one_elsewhere: ask.one_elsewhere.map(counts),
         }
     }
 
@@ -132,9 +141,8 @@ impl<'a> SchedulingRound<'a> {
         );
         room.placed[self.workload][node] += 1;
         self.on_provider[self.site.nodes[node].provider] += 1;
-        if let Some(spreading) = &mut self.spreading {
-            let scale = spreading.rule.across as usize;
-            spreading.add(self.site.nodes[node].labels[scale]);
+        for counts in self.spreading.iter_mut().chain(&mut self.one_elsewhere) {
+            counts.add(&self.site.nodes[node]);
         }
         self.offer(room, node);
         Some(node)
@@ -175,16 +183,13 @@ impl<'a> SchedulingRound<'a> {
 
     fn score(&self, waiting: &NodeEntry, group: NodeGroup) -> Option<(NodeScore, usize)> {
         let Reverse((on_node, free, node)) = *waiting;
-        let (in_place, excess) = match &self.spreading {
-            Some(spreading) => {
-                let place = self.site.nodes[node].labels[spreading.rule.across as usize];
-                let here = spreading.in_place[place].expect("its node takes pods");
-                let most = spreading.rule.max_skew;
-                (here, excess(here, spreading.fewest, most))
-            }
-            None => (0, 0),
+        let at = |counts: &Option<SpreadCounts>| {
+            let counts = counts.as_ref();
+            counts.map_or((0, 0), |counts| counts.at(&self.site.nodes[node]))
         };
-        if excess > 0 && self.ask.strict_spread().is_some() {
+        let (in_place, excess) = at(&self.spreading);
+        let waits = excess > 0 && self.ask.own_strict_spread().is_some();
+        if waits || at(&self.one_elsewhere).1 > 0 {
             return None;
         }
         let score = NodeScore {

@@ -51,7 +51,7 @@ impl<'a> SchedulingRounds<'a> {
         self.full.fill(false);
         for (round, ask) in self.rounds.iter_mut().zip(&self.site.requests) {
             // The lost nodes change the places of its spread.
-            if ask.spread.is_some() {
+            if ask.spread.or(ask.one_elsewhere).is_some() {
                 *round = None;
             }
         }

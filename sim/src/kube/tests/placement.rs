@@ -255,3 +255,19 @@ fn drain_leaves_min_available_pods() {
         assert_eq!(fixture.env.drained[0].2, DrainOutcome::Done);
     }
 }
+
+#[test]
+fn one_pod_stays_away_from_the_preferred_provider() {
+    let by_node = spread_over(Domain::Node, 2, WhenUnsatisfiable::DoNotSchedule);
+    for own in [None, by_node] {
+        let mut fixture = fixture(1, &[("home", 2), ("cloud", 2)]);
+        let web = fixture.deploy(WorkloadSpec {
+            prefer: Some("home".to_owned()),
+            spread: own,
+            one_elsewhere: spread_over(Domain::Provider, 2, WhenUnsatisfiable::DoNotSchedule),
+            ..spec("web", 3)
+        });
+        let nodes: Vec<u16> = spread(&fixture, web).into_keys().collect();
+        assert_eq!(nodes, [3, 4, 5], "{own:?}");
+    }
+}

@@ -109,6 +109,12 @@ impl Workload {
         asked.clamp(1, self.replicas.max(1))
     }
 
+    /// Whether it is a StatefulSet, and not a Deployment.
+    #[must_use]
+    pub fn is_stateful(&self) -> bool {
+        self.data.is_some()
+    }
+
     /// The rule that keeps one pod away from the preferred provider, whose loss would otherwise stop
     /// all of them. None if `spread` is about providers: then that is what its author wants.
     #[must_use]

@@ -12,6 +12,7 @@ fn with_data(replicas: u32) -> Value {
     json!([{
         "name": "orders", "replicas": replicas, "requests": {"cpu": 1},
         "prefer": {"provider": "a"}, "data": {"size": "100"},
+        "spread": {"across": "provider", "maxSkew": replicas},
     }])
 }
 
