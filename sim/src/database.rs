@@ -4,12 +4,18 @@
 //! lock a primary is demoted at once). If it loses the lock for long enough, a replica takes over, and
 //! the writes that no replica has yet are lost. The old primary still has them and cannot follow the new
 //! one: it gets all data again, as GitHub's did after 43 s without a connection (post-incident analysis of
-//! 2018-10-21; the repair took a day). A replica that was away fetches what it missed. Must not know pods,
-//! machines or networks.
+//! 2018-10-21; the repair took a day). A replica that was away fetches what it missed.
+//!
+//! A primary that is shut down in order, as in a drain, first sends all its writes to a replica (PostgreSQL,
+//! "Streaming Replication Protocol") and then releases the lock. This switchover loses nothing. Must not know
+//! pods, machines or networks.
 
 use quorate_engine::manifest::DataSet;
 use quorate_engine::time::{Span, Time};
 use quorate_engine::units::Rate;
+
+/// How long a pod may take to end: Kubernetes' default of `terminationGracePeriodSeconds`.
+const GRACE_PERIOD: Span = Span::from_secs(30);
 
 /// The settings of a database.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -95,6 +101,8 @@ pub struct SimDatabase {
     primary: Option<usize>,
     /// Since when the primary is without its lock.
     lost_since: Option<Time>,
+    /// The primary was shut down in order: the replica that takes over, and when it has all writes.
+    switchover: Option<(usize, Time)>,
     history: DatabaseHistory,
 }
 
@@ -107,6 +115,7 @@ impl SimDatabase {
             copies: Vec::new(),
             primary: None,
             lost_since: None,
+            switchover: None,
             history: DatabaseHistory::default(),
         }
     }
@@ -127,6 +136,24 @@ impl SimDatabase {
     #[must_use]
     pub fn history(&self) -> &DatabaseHistory {
         &self.history
+    }
+
+    /// The primary, which was just observed, is told to end. The replica that has all its writes first takes over
+    /// then. If none has them within the grace period, the end counts as a loss of the primary.
+    pub fn shut_down_primary(&mut self, now: Time) {
+        let replicas = self
+            .copies
+            .iter()
+            .enumerate()
+            .filter(|(at, _)| Some(*at) != self.primary);
+        let whole = replicas.filter_map(|(at, copy)| Some((copy.whole_by(now)?, at)));
+        let first = whole
+            .min()
+            .filter(|(whole, _)| *whole <= now + GRACE_PERIOD);
+        if let Some((whole, next)) = first.filter(|_| self.serves()) {
+            self.lost_since = Some(now);
+            self.switchover = Some((next, whole + self.settings.lag));
+        }
     }
 
     /// To be called at short intervals. `connected` tells for each copy whether it runs and could hold the
@@ -168,6 +195,20 @@ impl SimDatabase {
         is_connected: impl Fn(usize) -> bool,
     ) -> Option<DatabaseFailover> {
         let old = self.primary?;
+        if let Some((next, at)) = self.switchover {
+            if now < at {
+                return None;
+            }
+            self.switchover = None;
+            if is_connected(next) {
+                self.copies[next] = copy(MissingData::Nothing);
+                (self.primary, self.lost_since) = (Some(next), None);
+                return Some(DatabaseFailover {
+                    to: next,
+                    lost: Some(0),
+                });
+            }
+        }
         if is_connected(old) {
             self.lost_since = None;
             return None;
@@ -194,11 +235,11 @@ impl SimDatabase {
     }
 
     fn note_whole(&mut self, now: Time, wanted: usize) {
-        let at = |copy: &DatabaseCopy| match copy.missing {
-            MissingData::Nothing => Some(now),
-            MissingData::Since(_) | MissingData::Everything => copy.whole_at,
-        };
-        let mut times: Vec<Time> = self.copies.iter().filter_map(at).collect();
+        let mut times: Vec<Time> = self
+            .copies
+            .iter()
+            .filter_map(|copy| copy.whole_by(now))
+            .collect();
         times.sort_unstable();
         let last = wanted.checked_sub(1).and_then(|last| times.get(last));
         let whole_by = last.copied().filter(|_| self.lost_since.is_none());
@@ -218,6 +259,14 @@ fn copy(missing: MissingData) -> DatabaseCopy {
 }
 
 impl DatabaseCopy {
+    /// When it lacks nothing; `None` while it fetches nothing.
+    fn whole_by(&self, now: Time) -> Option<Time> {
+        match self.missing {
+            MissingData::Nothing => Some(now),
+            MissingData::Since(_) | MissingData::Everything => self.whole_at,
+        }
+    }
+
     /// A replica follows the primary if it is connected; `source`: the primary is, too.
     fn follow(
         &mut self,

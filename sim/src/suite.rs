@@ -86,6 +86,7 @@ pub fn suite(manifest: &Arc<Manifest>, path: &str) -> Result<Vec<SuiteFailure>, 
     let seeds = (RUNS / failures.len().max(1)).clamp(SEEDS.0, SEEDS.1);
     let parts = ScenarioParts {
         manifest: path,
+        workloads: &manifest.spec.workloads,
         clients: clients::clients_with_load(manifest),
         objectives,
         seeds,

@@ -100,3 +100,30 @@ fn nothing_takes_over_while_no_whole_copy_is_connected() {
     assert!(play(&mut database, 10..100, WITHOUT_FIRST).is_empty());
     assert_eq!((database.primary(), database.serves()), (Some(0), false));
 }
+
+#[test]
+fn primary_that_is_shut_down_hands_over_without_a_loss() {
+    let switchover = DatabaseFailover {
+        to: 1,
+        lost: Some(0),
+    };
+    // In the second case the replicas have just returned, and need 4 s for what they have missed.
+    for (before, takes_over) in [(ALL, 10_001), ([true, false, false], 10_005)] {
+        let mut database = database(200);
+        play(&mut database, 0..10_000, before);
+        play(&mut database, 10_000..10_001, ALL);
+        database.shut_down_primary(at(10_000));
+        assert!(!database.serves());
+        let found = play(&mut database, 10_001..10_060, WITHOUT_FIRST);
+        assert_eq!(found, [(takes_over, switchover)]);
+        assert!(database.serves());
+    }
+}
+
+#[test]
+fn primary_without_a_replica_serves_until_it_ends() {
+    let mut database = database(200);
+    play(&mut database, 0..10, [true, false, false]);
+    database.shut_down_primary(at(9));
+    assert!(database.serves());
+}

@@ -16,6 +16,8 @@ pub struct RunningContainer {
     /// The number of the pod's volume, if the workload has data: a new pod takes over the volume of a
     /// deleted one.
     pub volume: Option<u32>,
+    /// Its kubelet has told it to end.
+    pub stopping: bool,
 }
 
 impl SimKube {
@@ -28,6 +30,7 @@ impl SimKube {
             machine,
             start: pod.starts,
             volume: pod.slot,
+            stopping: pod.stopping,
         })
     }
 

@@ -34,9 +34,9 @@ fn clients_with(manifest: &Manifest, sends_all: impl Fn(&Workload) -> bool) -> V
             true => rate.0.max(LEAST * 1_000),
             false => rate.0.clamp(LEAST * 1_000, most),
         };
-        let (name, rate) = (&workload.name, Rate(rate).to_string());
+        let rate = Rate(rate).to_string();
         clients.push(json!({
-            "name": format!("{name} users"), "through": through, "rate": rate,
+            "name": users_of(workload), "through": through, "rate": rate,
             "connectTimeout": CONNECT_TIMEOUT,
         }));
     }
@@ -55,6 +55,11 @@ fn clients_with(manifest: &Manifest, sends_all: impl Fn(&Workload) -> bool) -> V
         })
     }));
     clients
+}
+
+/// The name of a workload's clients.
+pub(super) fn users_of(workload: &Workload) -> String {
+    format!("{} users", workload.name)
 }
 
 /// Workloads with their traffic. The simulated world has one workload behind a role, the last one.

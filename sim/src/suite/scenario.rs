@@ -1,9 +1,11 @@
 //! From a failure to the scenario that plays it.
 
+use super::clients::users_of;
 use super::objectives::Objectives;
 use super::{FailureDemand, SuiteFailure};
+use quorate_engine::manifest::Workload;
 use quorate_engine::time::Span;
-use quorate_engine::units::Duration;
+use quorate_engine::units::{Duration, Percent};
 use serde_json::{Map, Value, json};
 
 /// Clients may notice a failure so late: the shortest time to watch them.
@@ -19,6 +21,10 @@ const SHOWN_END: Span = Span::from_secs(30);
 
 /// Everything may take so long until the cluster is as desired again.
 const REPAIR: &str = "30m";
+
+/// The share of a database's requests that succeed in an upgrade. Each switchover takes a second or two of a run
+/// of some minutes, whatever the design; a failover takes much longer.
+const WITH_SWITCHOVERS: Percent = Percent(950_000);
 
 /// A failure, before it becomes a scenario.
 #[derive(Debug, Clone)]
@@ -48,6 +54,7 @@ pub(super) enum FailureCourse {
 /// What all scenarios of a suite have in common.
 pub(super) struct ScenarioParts<'a> {
     pub(super) manifest: &'a str,
+    pub(super) workloads: &'a [Workload],
     pub(super) clients: Vec<Value>,
     pub(super) objectives: Objectives,
     pub(super) seeds: usize,
@@ -106,7 +113,23 @@ impl ScenarioParts<'_> {
 
     fn expectations(&self, failure: &Failure) -> Vec<Value> {
         let rto = Duration(self.objectives.rto).to_string();
-        let share = self.objectives.availability.to_string();
+        let drains = failure
+            .changes
+            .iter()
+            .any(|change| change.get("upgrade").is_some());
+        let switches_over =
+            |one: &Workload| drains && one.data.is_some_and(|data| data.replication.is_some());
+        let share = |of: &Value| {
+            let mut own = self.workloads.iter().filter(|one| *of == users_of(one));
+            match own.any(|one| one.reaches(self.workloads, switches_over)) {
+                true => self
+                    .objectives
+                    .availability
+                    .min(WITH_SWITCHOVERS)
+                    .to_string(),
+                false => self.objectives.availability.to_string(),
+            }
+        };
         let names = self.clients.iter().map(|clients| &clients["name"]);
         let mut expected: Vec<Value> = match failure.course {
             FailureCourse::Survived | FailureCourse::Repaired => {
@@ -114,7 +137,7 @@ impl ScenarioParts<'_> {
             }
             FailureCourse::Shown => Vec::new(),
             FailureCourse::Unnoticed => names
-                .map(|of| json!({"measure": "availability", "of": of, "atLeast": share}))
+                .map(|of| json!({"measure": "availability", "of": of, "atLeast": share(of)}))
                 .collect(),
         };
         // Without clients etcd's leader shows whether the cluster works.
@@ -122,6 +145,10 @@ impl ScenarioParts<'_> {
             expected.push(json!({"measure": "leaderless", "atMost": rto}));
         }
         expected.push(json!({"measure": "lost-writes", "atMost": 0}));
+        let databases = self.workloads.iter().filter(|one| switches_over(one));
+        expected.extend(
+            databases.map(|one| json!({"measure": "lost-writes", "of": one.name, "atMost": 0})),
+        );
         expected
     }
 }

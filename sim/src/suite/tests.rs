@@ -128,3 +128,35 @@ fn text_is_written_as_people_write_scenarios() {
       - { measure: lost-writes, atMost: 0 }
     "#);
 }
+
+#[test]
+fn upgrade_may_interrupt_users_of_a_database_and_loses_none_of_its_writes() {
+    let failures = suite_of(cluster(include_str!(
+        "../../../scenarios/manifests/two-coasts.yaml"
+    )));
+    let expected = |name: &str| -> Vec<String> {
+        let failure = failures
+            .iter()
+            .find(|one| one.scenario.name == name)
+            .unwrap();
+        failure
+            .scenario
+            .expect
+            .iter()
+            .map(crate::run::expectation_name)
+            .collect()
+    };
+    assert_eq!(
+        expected("upgrade"),
+        [
+            "availability of web users >= 95%",
+            "availability of kubectl >= 99%",
+            "acknowledged writes lost <= 0",
+            "acknowledged writes lost by mysql <= 0",
+        ]
+    );
+    assert_eq!(
+        expected("api-down-east")[0],
+        "availability of web users >= 99%"
+    );
+}

@@ -110,6 +110,9 @@ impl SimWorld {
         let primary = primary.and_then(|primary| copies.get(&(primary as u32)));
         if let Some(pod) = primary {
             database.primary_pod = Some((pod.machine, pod.pod));
+            if pod.stopping {
+                database.model.shut_down_primary(now);
+            }
         }
         if let (Some(failover), Some(pod)) = (failover, primary) {
             let lost = match failover.lost {

@@ -58,10 +58,17 @@ impl Workload {
     /// Whether its requests reach pods that answer a limited number: its own, or those that it needs.
     #[must_use]
     pub fn reaches_limit(&self, all: &[Self]) -> bool {
+        self.reaches(all, |one| {
+            one.traffic.as_ref().is_some_and(|it| it.per_pod.is_some())
+        })
+    }
+
+    /// Whether its requests reach such a workload: itself, or one that it needs.
+    #[must_use]
+    pub fn reaches(&self, all: &[Self], is_such: impl Fn(&Self) -> bool) -> bool {
         let needs = self.all_needs(all);
         let called = |other: &&Self| needs.iter().any(|need| other.is(*need));
-        let mut reached = all.iter().filter(called).chain([self]);
-        reached.any(|one| one.traffic.as_ref().is_some_and(|it| it.per_pod.is_some()))
+        all.iter().filter(called).chain([self]).any(is_such)
     }
 
     /// Its traffic with the calls of other workloads added to the rate; none if its pods answer any
