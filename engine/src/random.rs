@@ -25,6 +25,7 @@ const GOLDEN: u64 = 0x9E37_79B9_7F4A_7C15;
 
 /// The finalizer of SplitMix64: a bijection in which every input bit affects every output bit.
 #[must_use]
+#[inline]
 pub const fn mix(mut x: u64) -> u64 {
     x = (x ^ (x >> 30)).wrapping_mul(0xBF58_476D_1CE4_E5B9);
     x = (x ^ (x >> 27)).wrapping_mul(0x94D0_49BB_1331_11EB);
@@ -64,33 +65,39 @@ impl Seed {
 
 impl SeededRng {
     /// The next 64 random bits.
+    #[inline]
     pub fn bits(&mut self) -> u64 {
         self.counter = self.counter.wrapping_add(1);
         mix(self.key.wrapping_add(self.counter.wrapping_mul(GOLDEN)))
     }
 
     /// Uniform in `[0, 1)`, 53 bits.
+    #[inline]
     pub fn unit(&mut self) -> f64 {
         (self.bits() >> 11) as f64 * (1.0 / (1u64 << 53) as f64)
     }
 
     /// True with probability `p`. It uses up a number even if `p` is 0, so that streams stay
     /// aligned.
+    #[inline]
     pub fn chance(&mut self, p: f64) -> bool {
         self.unit() < p
     }
 
     /// Uniform in `[0, n)`; 0 if `n` is 0. The bias of multiply-shift is below n/2^64.
+    #[inline]
     pub fn below(&mut self, n: u64) -> u64 {
         ((u128::from(self.bits()) * u128::from(n)) >> 64) as u64
     }
 
     /// Uniform in `[low, high]`.
+    #[inline]
     pub fn between(&mut self, low: Span, high: Span) -> Span {
         Span(low.0 + self.below(high.0.saturating_sub(low.0).saturating_add(1)))
     }
 
     /// Exponential with this mean.
+    #[inline]
     pub fn exponential(&mut self, mean: Span) -> Span {
         Span((-libm::log(1.0 - self.unit()) * mean.0 as f64) as u64)
     }

@@ -123,6 +123,13 @@ impl<E> SimQueue<E> {
     /// If the time has passed, which is a bug of the simulator.
     #[inline]
     pub fn at(&mut self, at: Time, event: E) {
+        // Only this part is inlined, so that the caller writes the event straight into its slot.
+        *self.reserve(at) = Some(event);
+    }
+
+    /// The place for the event at a time.
+    #[inline(never)]
+    fn reserve(&mut self, at: Time) -> &mut Option<E> {
         assert!(
             at >= self.now,
             "an event at {at} was scheduled at {}",
@@ -131,10 +138,11 @@ impl<E> SimQueue<E> {
         if self.levels == 0 {
             self.floor = self.now.0;
         }
-        let slot = self.occupy(at.0, event);
+        let slot = self.occupy(at.0);
         self.append(slot, at.0);
         self.scheduled += 1;
         self.waiting += 1;
+        &mut self.slots[slot as usize].event
     }
 
     /// The time of the next event.
@@ -284,26 +292,25 @@ impl<E> SimQueue<E> {
     }
 
     #[inline]
-    fn occupy(&mut self, at: u64, event: E) -> u32 {
+    fn occupy(&mut self, at: u64) -> u32 {
         let slot = self.free;
         if slot == NONE {
-            return self.grow(at, event);
+            return self.grow(at);
         }
         let place = &mut self.slots[slot as usize];
         self.free = place.next;
         place.at = at;
-        place.event = Some(event);
         slot
     }
 
     #[cold]
-    fn grow(&mut self, at: u64, event: E) -> u32 {
+    fn grow(&mut self, at: u64) -> u32 {
         let slot = u32::try_from(self.slots.len()).expect("fewer than 2^32 events wait");
         assert_ne!(slot, NONE, "fewer than 2^32 - 1 events wait");
         self.slots.push(QueueSlot {
             at,
             next: NONE,
-            event: Some(event),
+            event: None,
         });
         slot
     }

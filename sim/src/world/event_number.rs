@@ -8,6 +8,7 @@ use crate::traffic::{RequestId, TrafficEvent};
 use quorate_engine::random::mix;
 
 /// A number for the hash chain: the kind of an event and what it concerns.
+#[inline]
 pub(super) fn event_number(event: &WorldEvent) -> u64 {
     match event {
         WorldEvent::Etcd(_, event) => etcd_number(*event),
