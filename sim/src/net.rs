@@ -12,7 +12,7 @@ mod paths;
 pub use faults::{LinkEffect, NetFaultId};
 pub use flow::FlowLimits;
 
-use faults::{CombinedEffect, FaultyLinks, NetFaults};
+use faults::{FaultyLinks, NetFaults};
 use paths::PathLengths;
 use quorate_engine::catalog::Distances;
 use quorate_engine::manifest::ProviderKind;
@@ -65,6 +65,13 @@ struct EndpointLinks {
     to: Vec<u32>,
 }
 
+/// A link in one direction.
+#[derive(Debug, Clone)]
+struct NetLink {
+    path: paths::PathLength,
+    draws: SeededRng,
+}
+
 /// The network. Two endpoints have a link once a packet was sent: most pairs of a large cluster
 /// never have one.
 #[derive(Debug, Clone)]
@@ -73,8 +80,7 @@ pub struct SimNet {
     paths: PathLengths,
     endpoints: Vec<NetEndpoint>,
     links_of: Vec<EndpointLinks>,
-    /// The random draws of each link in one direction.
-    links: Vec<SeededRng>,
+    links: Vec<NetLink>,
     faults: NetFaults,
     /// Cuts that ended, while handshakes of the mesh may still be under way after them.
     reopened: Vec<FaultyLinks>,
@@ -118,8 +124,19 @@ impl SimNet {
         self.paths.stretch_permille()
     }
 
-    /// Adds an endpoint. Faults that are on do not hit it.
+    /// Adds an endpoint that is on no side of the faults that are on.
     pub fn add(&mut self, endpoint: NetEndpoint) -> u16 {
+        self.add_under_faults(endpoint, |_| [false; 2])
+    }
+
+    /// Adds an endpoint. `sides` tells for each fault that is on whether the endpoint is among those that its
+    /// links lead from, and to.
+    pub fn add_under_faults(
+        &mut self,
+        endpoint: NetEndpoint,
+        sides: impl Fn(NetFaultId) -> [bool; 2],
+    ) -> u16 {
+        self.faults.add_endpoint(sides);
         self.links_of.push(EndpointLinks {
             place: self.paths.place_of(&endpoint),
             name: hash_name(&endpoint.name),
@@ -148,15 +165,19 @@ impl SimNet {
     #[inline]
     pub fn packet_delay(&mut self, now: Time, from: u16, to: u16) -> Option<Span> {
         let (from, to) = (usize::from(from), usize::from(to));
-        let mut effect = CombinedEffect::default();
         if self.is_disturbed(now) {
-            if !self.passes(now, from, to) {
-                return None;
-            }
-            effect = self.faults.on(from, to);
+            return self.disturbed_delay(now, from, to);
         }
-        let path = self.path(from, to);
-        let link = self.link(from, to);
+        let NetLink { path, draws } = self.link(from, to);
+        Some(path.delay + Span(draws.below(path.jitter.0 + 1)))
+    }
+
+    fn disturbed_delay(&mut self, now: Time, from: usize, to: usize) -> Option<Span> {
+        if !self.passes(now, from, to) {
+            return None;
+        }
+        let effect = self.faults.on(from, to);
+        let NetLink { path, draws: link } = self.link(from, to);
         let jitter = link.below((path.jitter + effect.jitter).0 + 1);
         let mut delay = path.delay + effect.add + Span(jitter);
         if effect.loss_permille > 0 {
@@ -176,6 +197,7 @@ impl SimNet {
     /// back: after its retransmission timeout it only repeats its oldest segment (RFC 6298, 5.4;
     /// RFC 5681, 3.1: the window is one segment then).
     #[must_use]
+    #[inline]
     pub fn is_stalled(&self, now: Time, from: u16, to: u16) -> bool {
         let (from, to) = (usize::from(to), usize::from(from));
         if self.faults.is_empty() || !self.faults.cut(from, to) {
@@ -274,9 +296,8 @@ impl SimNet {
             .between(self.links_of[from].place, self.links_of[to].place)
     }
 
-    /// The random draws of a link.
     #[inline]
-    fn link(&mut self, from: usize, to: usize) -> &mut SeededRng {
+    fn link(&mut self, from: usize, to: usize) -> &mut NetLink {
         let known = self.links_of[from].to.get(to).copied();
         let index = known.filter(|index| *index != NO_LINK);
         let index = index.unwrap_or_else(|| self.new_link(from, to));
@@ -287,7 +308,10 @@ impl SimNet {
     fn new_link(&mut self, from: usize, to: usize) -> u32 {
         let key = mix(self.links_of[from].name).wrapping_add(self.links_of[to].name);
         let index = self.links.len() as u32;
-        self.links.push(self.seed.stream_of(key, "link"));
+        self.links.push(NetLink {
+            path: self.path(from, to),
+            draws: self.seed.stream_of(key, "link"),
+        });
         let links = &mut self.links_of[from].to;
         if links.len() <= to {
             links.resize(to + 1, NO_LINK);

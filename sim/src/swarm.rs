@@ -4,17 +4,20 @@
 //! failure domain that the cluster can do without, and clients have to be served. At last everything works,
 //! and the cluster has to become as desired.
 //!
-//! In half of the worlds the cluster is in the middle of an operation in every run, such as an upgrade or a
-//! move to new machines, and faults aim at what that needs.
+//! In a third of the worlds the cluster is in the middle of an operation in every run, such as an upgrade or a
+//! move to new machines, and faults aim at what that needs. In another third few faults come together, at one
+//! moment of an operation.
 //!
 //! All of it is a function of the manifest and a [`SwarmSeed`]. Knows no world, thread or file.
 
 mod block;
 mod corpus;
 mod faults;
+mod moments;
 mod operations;
 mod plan;
 mod rest;
+mod routines;
 mod seed;
 #[cfg(test)]
 mod tests;
@@ -40,6 +43,9 @@ const EMPTY_WORLDS: u64 = 6;
 /// Worlds that change have the numbers above this one, which no search reaches by counting.
 const CHANGING_WORLDS: u64 = 1_000_000_000;
 
+/// Of these, the worlds whose faults come at one moment have the numbers above this one.
+const MOMENT_WORLDS: u64 = 2_000_000_000;
+
 /// The cluster of a block of runs, before its faults. Equal numbers give equal worlds.
 #[derive(Debug, Clone)]
 pub struct SwarmWorld {
@@ -61,6 +67,11 @@ fn is_changing(world: u64) -> bool {
     world > CHANGING_WORLDS
 }
 
+/// Whether the faults of a run come at one moment in the world with this number.
+fn has_moments(world: u64) -> bool {
+    world > MOMENT_WORLDS
+}
+
 impl SwarmWorld {
     /// The world with this number, of a valid manifest. Its scenarios name the manifest by `path`.
     ///
@@ -75,6 +86,13 @@ impl SwarmWorld {
         let has_cluster = manifest.spec.kubernetes.is_some();
         let changes = is_changing(number);
         let is_built = rng.below(EMPTY_WORLDS) > 0 || !has_cluster || changes;
+        let mut next = BTreeMap::new();
+        if changes {
+            next = operations::next_manifests(&topology.manifest, number);
+        }
+        if has_moments(number) {
+            next.extend(routines::next_manifests(&topology.manifest));
+        }
         Ok(Self {
             number,
             path: path.to_owned(),
@@ -83,10 +101,7 @@ impl SwarmWorld {
                 false => Vec::new(),
             },
             survives: rest::survived_domain(&topology.manifest),
-            next: match changes {
-                true => operations::next_manifests(&topology.manifest, number),
-                false => BTreeMap::new(),
-            },
+            next,
             topology,
             is_built,
         })

@@ -48,6 +48,14 @@ impl SimCloud {
         }
     }
 
+    /// Whether a resource exists at a provider, and is not being deleted.
+    #[must_use]
+    pub fn has(&self, provider: &str, id: &ResourceId) -> bool {
+        let mut accounts = self.accounts.iter();
+        let account = accounts.position(|open| open.account.name == provider);
+        account.is_some_and(|account| self.resources.living(account, id).is_some())
+    }
+
     /// Resources that exist but are not expected: unknown ids, and duplicates of known ones.
     #[must_use]
     pub fn orphans(&self, expected: &BTreeSet<ResourceId>) -> Vec<OwnedResource<'_>> {

@@ -38,7 +38,7 @@ pub(super) struct CombinedEffect {
     pub(super) loss_permille: u32,
 }
 
-/// The links that a fault hits, as they were when it began.
+/// The links that a fault hits.
 #[derive(Debug, Clone)]
 pub(super) struct FaultyLinks {
     /// By endpoint: whether it is at the begin of a link, and at its end.
@@ -65,7 +65,7 @@ impl FaultyLinks {
     #[inline]
     pub(super) fn contains(&self, from: usize, to: usize) -> bool {
         let (Some(a), Some(b)) = (self.sides.get(from), self.sides.get(to)) else {
-            return false; // one of them is newer than the fault
+            return false; // one of them is newer than the end of the fault
         };
         from != to && self.hits(*a, *b)
     }
@@ -172,6 +172,14 @@ impl NetFaults {
             self.cut_since = None;
         }
         (now.since(since) >= REJECT_AFTER).then(|| self.all[fault].links.clone())
+    }
+
+    /// A new endpoint is on these sides of each fault that is on.
+    pub(super) fn add_endpoint(&mut self, sides: impl Fn(NetFaultId) -> [bool; 2]) {
+        for fault in &self.on {
+            let known = &mut self.all[*fault].links.sides;
+            known.push(sides(NetFaultId(*fault as u32)));
+        }
     }
 
     fn note_cut(&mut self, at: Time, fault: usize, begins: bool) {

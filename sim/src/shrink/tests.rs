@@ -177,3 +177,24 @@ fn kind_ignores_bounds_and_other_failures() {
     let both = FailureKind::all(&[failed.clone(), failed]);
     assert_eq!(both, [(kind, 1)]);
 }
+
+#[test]
+fn applied_manifest_differs_from_a_smaller_cluster_as_it_did_before() {
+    let mut run = failing_run();
+    let with_three = |manifest: &Manifest| {
+        let mut more = manifest.clone();
+        let pools = more.spec.node_pools.iter_mut();
+        pools
+            .filter(|pool| pool.name == "workers-htz")
+            .for_each(|pool| pool.count = Some(3));
+        more
+    };
+    run.manifests
+        .insert("more.yaml".to_owned(), with_three(run.manifest()));
+    let smaller = topology::with_less(&run, &kind("safety", Verdict::FailSafety));
+    assert!(smaller.len() > 10);
+    for less in &smaller {
+        assert_ne!(less.manifest(), run.manifest());
+        assert_eq!(less.manifests["more.yaml"], with_three(less.manifest()));
+    }
+}

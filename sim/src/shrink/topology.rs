@@ -4,7 +4,7 @@
 //! there every role keeps as many nodes as it takes to lose one.
 
 use super::{FailingRun, FailureKind};
-use quorate_engine::manifest::{Cluster, Manifest, NodePool, Role};
+use quorate_engine::manifest::{Cluster, NodePool, Role};
 use std::collections::BTreeSet;
 
 /// The run with a smaller cluster, in each way that is left.
@@ -15,12 +15,9 @@ pub(super) fn with_less(run: &FailingRun, kind: &FailureKind) -> Vec<FailingRun>
         if kind.is_safety() || can_lose_one(spec, &next) {
             remove_unused(&mut next);
             let mut run = run.clone();
-            let manifest = Manifest {
-                spec: next,
-                ..run.manifest().clone()
-            };
-            run.manifests
-                .insert(run.scenario.manifest.clone(), manifest);
+            for manifest in run.manifests.values_mut() {
+                reduce_alike(&mut manifest.spec, spec, &next);
+            }
             smaller.push(run);
         }
     };
@@ -50,6 +47,46 @@ pub(super) fn with_less(run: &FailingRun, kind: &FailureKind) -> Vec<FailingRun>
         }
     }
     smaller
+}
+
+/// Takes from any manifest of a run what was taken from the first one. Otherwise a change that applies it would
+/// add all that again.
+fn reduce_alike(other: &mut Cluster, before: &Cluster, after: &Cluster) {
+    follow(
+        &mut other.node_pools,
+        [&before.node_pools, &after.node_pools],
+        |it| it.name.clone(),
+    );
+    follow(
+        &mut other.workloads,
+        [&before.workloads, &after.workloads],
+        |it| it.name.clone(),
+    );
+    follow(
+        &mut other.load_balancers,
+        [&before.load_balancers, &after.load_balancers],
+        |it| it.name.clone(),
+    );
+    follow(&mut other.dns, [&before.dns, &after.dns], |it| {
+        format!("{} {}", it.provider, it.full_name())
+    });
+    if other.storage == before.storage {
+        other.storage.clone_from(&after.storage);
+    }
+    remove_unused(other);
+}
+
+/// What is gone from one list goes from another. What has changed does so there, unless it differs already.
+fn follow<T: Clone + PartialEq>(
+    other: &mut Vec<T>,
+    [before, after]: [&[T]; 2],
+    name: impl Fn(&T) -> String,
+) {
+    let same = |list: &[T], item: &T| list.iter().find(|it| name(it) == name(item)).cloned();
+    other.retain(|item| same(before, item).is_none() || same(after, item).is_some());
+    for item in other.iter_mut().filter(|item| before.contains(item)) {
+        *item = same(after, item).expect("it was kept");
+    }
 }
 
 /// The cluster without one element of a list.

@@ -12,12 +12,15 @@ use quorate_engine::random::{Seed, SeededRng};
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 
+/// The name of the manifest with more or fewer members of etcd.
+const OTHER_QUORUM: &str = "another number of control planes";
+
 /// The manifests that runs of a world may apply. Their names stand in timelines.
 pub(super) fn next_manifests(manifest: &Manifest, world: u64) -> BTreeMap<String, Manifest> {
     let mut rng = Seed(world).stream("manifest", "swarm-operations");
     let mut other = manifest.clone();
     other_quorum(&mut other, &mut rng);
-    let mut next = vec![("another number of control planes".to_owned(), other)];
+    let mut next = vec![(OTHER_QUORUM.to_owned(), other)];
     for role in [Role::ControlPlane, Role::Worker, Role::LoadBalancer] {
         next.extend(with_new_pool(manifest, role, &mut rng));
     }
@@ -59,7 +62,7 @@ pub(super) fn operation(world: &SwarmWorld, rng: &mut SeededRng) -> Option<Scena
 }
 
 /// The next patch release and the next minor release of Kubernetes, where the manifest is valid with them.
-fn next_versions(manifest: &Manifest) -> impl Iterator<Item = String> {
+pub(super) fn next_versions(manifest: &Manifest) -> impl Iterator<Item = String> {
     let kubernetes = manifest.spec.kubernetes.as_ref();
     let minor = kubernetes.and_then(|kubernetes| major_minor(&kubernetes.version));
     let minor = minor.map(|(major, minor)| format!("{major}.{}.1", minor + 1));

@@ -3,7 +3,8 @@
 use super::faults::FaultDraws;
 use super::operations::operation;
 use super::rest::{broken_member, broken_rest};
-use super::{SwarmWorld, is_changing};
+use super::routines::routine;
+use super::{SwarmWorld, has_moments, is_changing, moments};
 use crate::run::validate;
 use crate::scenario::{Fault, FaultCondition, Scenario, ScenarioChange, retain_places};
 use crate::suite::next_patch;
@@ -46,6 +47,9 @@ pub(super) struct SwarmPlan {
 impl SwarmPlan {
     pub(super) fn draw(world: &SwarmWorld, seed: u64) -> Self {
         let mut rng = Seed(seed).stream_of(world.number, "swarm-plan");
+        if has_moments(world.number) {
+            return Self::draw_moment(world, rng);
+        }
         if is_changing(world.number) {
             return Self::draw_operation(world, rng);
         }
@@ -83,9 +87,27 @@ impl SwarmPlan {
         }
     }
 
+    fn draw_moment(world: &SwarmWorld, mut rng: SeededRng) -> Self {
+        let lasts = Span::from_secs(60 * (6 + rng.below(5)));
+        let routine = routine(world, &mut rng);
+        let change =
+            |change: &Value| serde_json::from_value(change.clone()).expect("a valid change");
+        Self {
+            lasts: lasts + routine.waits.unwrap_or_default(),
+            within: OPERATION,
+            faults: moments::faults(world, &routine, OPERATION, rng),
+            changes: routine.changes.iter().map(change).collect(),
+        }
+    }
+
     /// Changes a part of it.
     pub(super) fn vary(&mut self, world: &SwarmWorld, seed: u64) {
         let rng = Seed(seed).stream_of(world.number, "swarm-variation");
+        if has_moments(world.number) {
+            // Faults at different moments could take a majority of the members for good.
+            *self = Self::draw_moment(world, rng);
+            return;
+        }
         let mut draws = FaultDraws::new(world, rng, self.within);
         for _ in 0..=draws.rng.below(3) {
             self.vary_once(&mut draws);
@@ -123,7 +145,9 @@ impl SwarmPlan {
         }
         phases.push(json!({"name": HEALED, "for": REPAIR, "until": "converged"}));
         let mut orchestrator = json!({"patience": PATIENCE});
-        if is_changing(world.number) && world.number.is_multiple_of(2) {
+        if has_moments(world.number)
+            || (is_changing(world.number) && world.number.is_multiple_of(2))
+        {
             // It sees what lasts only a moment, and is back before providers list what it has made.
             orchestrator["interval"] = json!("10s");
             orchestrator["restart"] = json!("1s");

@@ -70,9 +70,7 @@ pub(super) fn broken_member(
     members_stay: bool,
     rng: &mut SeededRng,
 ) -> Option<Fault> {
-    let mut members = world.topology.with_role(Role::ControlPlane).peekable();
-    members.peek().and(world.survives)?;
-    if !members.all(|node| node.existing.is_none() && leaves_a_core(world, node, Domain::Node)) {
+    if !can_lose_a_member(world) {
         return None;
     }
     let one = |pick: &str| json!({"role": "control-plane", "pick": pick});
@@ -90,6 +88,13 @@ pub(super) fn broken_member(
     fault["lastsUntil"] = json!(super::plan::HEALED);
     fault["optional"] = json!(true);
     Some(serde_json::from_value(fault).expect("a valid fault"))
+}
+
+/// Whether the cluster has control planes, and can do without any one of them until it is replaced.
+pub(super) fn can_lose_a_member(world: &SwarmWorld) -> bool {
+    let mut members = world.topology.with_role(Role::ControlPlane).peekable();
+    members.peek().and(world.survives).is_some()
+        && members.all(|node| node.existing.is_none() && leaves_a_core(world, node, Domain::Node))
 }
 
 /// Whether a quorum, half of each load balancer and some worker are left without the domain of a node.

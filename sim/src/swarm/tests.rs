@@ -111,3 +111,42 @@ fn every_run_of_a_changing_world_has_one_operation() {
         assert!(operations.contains(wanted), "{wanted}: {operations:#?}");
     }
 }
+
+#[test]
+fn faults_of_a_moment_come_together_in_operations_of_all_kinds() {
+    let mut operations = BTreeSet::new();
+    for text in MANIFESTS {
+        for number in 1..=3 {
+            let world = world(text, MOMENT_WORLDS + number);
+            for faults in 1..=40 {
+                let scenario = world.scenario(&seed(&world, faults));
+                let found = validate(&scenario, world.manifest());
+                assert!(found.is_empty(), "{number}.{faults}: {found:#?}");
+                let phase = &scenario.phases[0];
+                let is_routine = |verb| {
+                    matches!(
+                        verb,
+                        FaultVerb::RebootRequired | FaultVerb::CertificateExpire
+                    )
+                };
+                let once = phase.faults.iter().filter(|fault| fault.every.is_none());
+                let once: Vec<_> = once.filter(|fault| !is_routine(fault.verb)).collect();
+                for pair in once.windows(2) {
+                    assert_eq!(pair[0].when, pair[1].when, "{number}.{faults}");
+                    let [one, other] = [0, 1].map(|at| pair[at].at.0.as_secs());
+                    assert!(one.abs_diff(other) < 120, "{number}.{faults}");
+                }
+                operations.extend(phase.changes.iter().filter_map(|it| it.apply.clone()));
+            }
+        }
+    }
+    for wanted in [
+        "a maintenance window that is open",
+        "a list without its first host",
+        "new certificate authorities",
+        "another number of control planes",
+        "the old manifest again",
+    ] {
+        assert!(operations.contains(wanted), "{wanted}: {operations:#?}");
+    }
+}

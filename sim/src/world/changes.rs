@@ -8,7 +8,7 @@ use crate::kube::NodeSpec;
 use crate::net::EndpointPlace;
 use crate::outcome::TimelineTrack;
 use crate::traffic::{DnsProbe, RecordSettings};
-use quorate_engine::manifest::{ProviderKind, Resources, Role};
+use quorate_engine::manifest::{LbKind, ProviderKind, Resources, Role};
 use quorate_engine::resource::{Kind, Resource, ResourceId, ResourceSpec};
 use quorate_engine::time::Span;
 use quorate_engine::topology::static_host;
@@ -67,9 +67,10 @@ impl SimWorld {
         self.paths_changed();
     }
 
-    fn new_machine(&mut self, machine: &ResourceId) -> u16 {
+    pub(super) fn new_machine(&mut self, machine: &ResourceId) -> u16 {
         let (place, nat) = self.place_of(machine);
-        self.shared.add_machine(machine, place, nat)
+        let sides = self.sides_of_new_machine(machine, &place);
+        self.shared.add_machine(machine, place, nat, &sides)
     }
 
     /// The place of a machine, and whether it is behind NAT.
@@ -171,6 +172,9 @@ impl SimWorld {
             ResourceSpec::LoadBalancer { .. } => self.configure_load_balancer(endpoint, resource),
             ResourceSpec::Worker { place, .. } => {
                 let node = self.node_spec(machine, place.taints.clone(), false);
+                if !self.has_role(machine, Role::ControlPlane) {
+                    self.note_worker(machine);
+                }
                 self.with_kube(|kube, env| kube.add_node(env, endpoint, &node));
                 if self
                     .shared
@@ -299,14 +303,19 @@ impl SimWorld {
     }
 
     /// The health check of a record set: whether the load balancer has a live backend of its first
-    /// role.
+    /// role. A provider's own check of an ingress only connects.
     fn probe_of(&mut self, record: &ResourceId) -> DnsProbe {
         let spec = &self.manifest.spec;
         let name = record.as_str().rsplit('/').next().unwrap_or_default();
         let leads = |dns: &&manifest::Dns| dns.full_names().any(|known| known == name);
-        let load_balancer = spec.dns.iter().find(leads).map(|dns| &dns.load_balancer);
-        let lb =
-            load_balancer.and_then(|name| spec.load_balancers.iter().find(|lb| lb.name == *name));
+        let lb = spec.dns.iter().find(leads).and_then(|dns| {
+            let lb = spec
+                .load_balancers
+                .iter()
+                .find(|lb| lb.name == dns.load_balancer)?;
+            let by_provider = dns.health_check.is_some_and(|check| check.by_provider);
+            (!by_provider || lb.roles.iter().any(|role| role.kind == LbKind::Api)).then_some(lb)
+        });
         let role = lb.and_then(|lb| Some(format!("{}/{}", lb.name, lb.roles.first()?.name)));
         role.map_or(DnsProbe::Handshake, |role| DnsProbe::LiveBackend {
             role: self.role_number(&role),

@@ -7,9 +7,11 @@ mod machines;
 mod name_servers;
 mod network;
 mod provider;
+mod sides;
 mod targets;
 
 pub(super) use name_servers::{DnsOutage, StoppedNameServers};
+pub(super) use sides::FaultSides;
 
 use super::SimWorld;
 use super::machine_faults::MachineFault;
@@ -116,6 +118,7 @@ impl SimWorld {
         }
         for id in applied.net_faults {
             let now = self.shared.now();
+            self.shared.net_fault_sides.remove(&id);
             let usable = self.shared.net.end_fault(now, id);
             if usable > now {
                 self.shared

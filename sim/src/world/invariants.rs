@@ -4,6 +4,7 @@
 
 mod members;
 mod nodes;
+mod resources;
 #[cfg(test)]
 mod tests;
 
@@ -23,6 +24,10 @@ pub(super) struct InvariantMemory {
     workers: BTreeSet<ResourceId>,
     /// So many of them have to stay.
     fewest_workers: usize,
+    /// All machines that have ever joined as workers.
+    former_workers: BTreeSet<ResourceId>,
+    /// The addresses of the manifest's static hosts when the plan began.
+    hosts: BTreeSet<String>,
 }
 
 impl SimWorld {

@@ -85,7 +85,6 @@ impl SimWorld {
         world.open_accounts(manifest);
         world.with_traffic(|traffic, env| traffic.set_polling(env, false));
         world.add_static_hosts();
-        world.deliver_outbox();
         world
     }
 
@@ -110,10 +109,13 @@ impl SimWorld {
         }
     }
 
-    /// Adds the manifest's static hosts.
-    fn add_static_hosts(&mut self) {
+    /// Adds those of the manifest's static hosts that the world does not have yet.
+    pub(super) fn add_static_hosts(&mut self) {
         let manifest = Arc::clone(&self.manifest);
         for (id, pool, static_host) in static_hosts(&manifest) {
+            if self.cloud.machine(&id).is_some() {
+                continue;
+            }
             let resource = Resource {
                 id,
                 provider: pool.provider.clone(),
@@ -129,6 +131,7 @@ impl SimWorld {
             };
             self.with_cloud(|cloud, env| cloud.place_existing(env, &Arc::new(resource)));
         }
+        self.deliver_outbox();
     }
 
     /// Sets a measured round trip between the machines of two providers.

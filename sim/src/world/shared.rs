@@ -7,13 +7,14 @@ use super::authorities::{AUTHORITY_LIFE, NodeAuthorities};
 use super::calendar::Calendar;
 use super::certificates::{CERTIFICATE_LIFE, SimCertificates};
 use super::cluster::SimMaintenance;
+use super::faults::FaultSides;
 use super::machine_faults::MachineFaults;
 use super::mesh::MeshEnd;
 use super::processes::Processes;
 use super::{ModelEffect, WorldEvent};
 use crate::etcd::MemberId;
 use crate::kernel::{HashChain, SimQueue};
-use crate::net::{EndpointPlace, NetEndpoint, SimNet};
+use crate::net::{EndpointPlace, NetEndpoint, NetFaultId, SimNet};
 use crate::outcome::{TimelineNote, TimelineTrack};
 use crate::scenario::FaultProcess;
 use quorate_engine::catalog::{Distances, csv_line};
@@ -93,6 +94,8 @@ pub(crate) struct SharedState {
     pub(crate) dns_providers: Vec<u16>,
     pub(crate) outbox: VecDeque<ModelEffect>,
     pub(crate) notes: Vec<TimelineNote>,
+    /// The sides of each fault of the network that is on, for machines that are created meanwhile.
+    pub(super) net_fault_sides: BTreeMap<NetFaultId, FaultSides>,
     /// The endpoint of each etcd member, by number.
     pub(crate) members: Vec<u16>,
     /// The number of clusters before this one: their events are void.
@@ -139,6 +142,7 @@ impl SharedState {
             dns_providers: Vec::new(),
             outbox: VecDeque::new(),
             notes: Vec::new(),
+            net_fault_sides: BTreeMap::new(),
             members: Vec::new(),
             former_clusters: 0,
             certificate_life: CERTIFICATE_LIFE,
@@ -168,6 +172,7 @@ impl SharedState {
         self.fsync_median
     }
 
+    #[inline]
     pub(crate) fn after(&mut self, delay: Span, event: WorldEvent) {
         self.queue.after(delay, event);
     }
@@ -203,20 +208,23 @@ impl SharedState {
         number
     }
 
-    /// Adds a machine, which replaces an earlier one with the same id.
+    /// Adds a machine, which replaces an earlier one with the same id. `sides`: those that it has in faults of
+    /// the network.
     pub(crate) fn add_machine(
         &mut self,
         machine: &ResourceId,
         place: EndpointPlace,
         behind_nat: bool,
+        sides: &BTreeMap<NetFaultId, [bool; 2]>,
     ) -> u16 {
-        let number = self.net.add(NetEndpoint {
+        let endpoint = NetEndpoint {
             name: format!("{machine}#{}", self.machines.len()),
             place: Some(place.clone()),
             distance: Span::ZERO,
             meshed: true,
             behind_nat,
-        });
+        };
+        let number = self.net.add_under_faults(endpoint, |fault| sides[&fault]);
         self.machines.push(Some(SimMachine {
             id: machine.clone(),
             label: label(machine),

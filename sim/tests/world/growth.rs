@@ -41,3 +41,32 @@ fn worker_that_has_not_joined_yet_costs_no_request() {
     let cluster = loaded.manifest.expect("the manifest is sound");
     passing_runs(SCENARIO, [("cluster", cluster)], 4);
 }
+
+#[test]
+fn hosts_that_a_change_adds_join_the_cluster() {
+    let with_rack = CLUSTER.replace(
+        "  nodePools:\n",
+        "    - { name: rack, type: static, credentials: { file: ~/k } }
+  nodePools:
+    - { name: own, provider: rack, hosts: [{ address: 203.0.113.9 }], roles: [worker] }
+",
+    );
+    let load = |text: &str| {
+        manifest::load(text.as_bytes(), None)
+            .manifest
+            .expect("it is sound")
+    };
+    let scenario = "
+apiVersion: quorate.dev/v1
+kind: Scenario
+name: rack
+manifest: cluster
+phases: [{ name: grow, for: 15m, until: converged, changes: [{ apply: more }] }]
+expect: [{ measure: machines, of: own, atLeast: 1 }]
+";
+    passing_runs(
+        scenario,
+        [("cluster", load(CLUSTER)), ("more", load(&with_rack))],
+        1,
+    );
+}

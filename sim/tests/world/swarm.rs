@@ -2,14 +2,14 @@
 
 use quorate_engine::manifest;
 use quorate_sim::run::PreparedScenario;
-use quorate_sim::swarm::{SwarmBlock, SwarmCorpus, SwarmWorld};
+use quorate_sim::swarm::{SwarmBlock, SwarmCorpus, SwarmSeed, SwarmWorld};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
 const THREE_CLOUDS: &str = include_str!("../../../scenarios/manifests/three-clouds.yaml");
 
 /// Blocks of the search, and the runs of each that are made here.
-const BLOCKS: u64 = 4;
+const BLOCKS: u64 = 6;
 const RUNS: u64 = 4;
 
 #[test]
@@ -38,4 +38,59 @@ fn cluster_on_three_clouds_recovers_from_random_faults() {
         }
     }
     assert!(reached.len() > 3, "{reached:?}");
+}
+
+#[test]
+fn runs_that_once_failed_hold() {
+    let loaded = manifest::load(THREE_CLOUDS.as_bytes(), None);
+    let cluster = Arc::new(loaded.manifest.expect("the manifest is valid"));
+    for (seed, what) in [
+        (
+            "1000000021.324.327",
+            "a worker is lost while others are replaced",
+        ),
+        (
+            "1000000087.1380.1385",
+            "a control plane is made again without a quorum",
+        ),
+        (
+            "1000000489.7814.7821",
+            "a learner is added after its request has timed out",
+        ),
+        (
+            "2000000317.5057.5069",
+            "the machine of a learner is made again before it starts",
+        ),
+    ] {
+        let seed: SwarmSeed = seed.parse().expect("a seed");
+        let world = SwarmWorld::new(&cluster, "m", seed.world).expect("the mesh has room");
+        let run = PreparedScenario::new(world.scenario(&seed), &world.manifests()).run(seed.world);
+        assert!(
+            run.verdict.is_acceptable(),
+            "{what}: {:#?}",
+            run.expectations
+        );
+    }
+}
+
+#[test]
+fn new_authorities_are_due_while_faults_may_come() {
+    let loaded = manifest::load(THREE_CLOUDS.as_bytes(), None);
+    let cluster = Arc::new(loaded.manifest.expect("the manifest is valid"));
+    let number = 2_000_000_005;
+    let world = SwarmWorld::new(&cluster, "m", number).expect("the mesh has room");
+    let mut scenarios =
+        (1..200).map(|at| world.scenario(&format!("{number}.{at}").parse().unwrap()));
+    let found = scenarios.find(|scenario| {
+        let changes = scenario.phases[0].changes.as_slice();
+        matches!(changes, [one] if one.apply.as_deref() == Some("new certificate authorities"))
+    });
+    let scenario = found.expect("some run replaces them");
+    let lasts = scenario.phases[0].duration.0;
+    let run = PreparedScenario::new(scenario, &world.manifests()).run(number);
+    let first = run
+        .notes
+        .iter()
+        .find(|note| note.text.contains("-authorities"));
+    assert!(first.is_some_and(|note| note.at.0 < lasts.0), "{first:?}");
 }

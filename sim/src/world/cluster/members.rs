@@ -20,6 +20,12 @@ impl SimWorld {
         else {
             return self.refuse(number, ErrorClass::Retryable, "no ssh");
         };
+        // A member that never started has no data, so a new machine with the same id takes it over.
+        let started = self.etcd.as_ref().map(SimEtcd::started);
+        let is_new = |member: &MemberId| started.is_some_and(|all| !all.contains(*member));
+        if let Some(member) = self.member_of(machine).filter(is_new) {
+            self.shared.place_member(member, endpoint);
+        }
         if let Some(member) = self.member_on(endpoint) {
             return self.enter_stage(number, ClusterCallStage::Start(member), JOIN);
         }
@@ -27,7 +33,9 @@ impl SimWorld {
             let why = format!("no tunnel to {voter} yet");
             return self.refuse(number, ErrorClass::Busy, &why);
         }
-        let Some(member) = self.etcd.as_mut().and_then(SimEtcd::provision) else {
+        // An earlier request may still take effect. etcd accepts no second member with the same address.
+        let earlier = self.shared.member_at(endpoint).filter(is_new);
+        let Some(member) = earlier.or_else(|| self.etcd.as_mut()?.provision()) else {
             return self.refuse(number, ErrorClass::Invalid, "this run has no member left");
         };
         self.shared.place_member(member, endpoint);

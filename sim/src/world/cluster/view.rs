@@ -43,11 +43,10 @@ impl SimWorld {
         let machines = self.machines_by_member();
         let member = |m: MemberId| {
             let learner = view.config.learners.contains(m);
-            // A learner counts once it answers a health check: it is connected, and knows its
-            // leader.
+            // As on real machines, a member counts if it is connected and knows the leader.
             let near = match learner {
                 true => etcd.linked(at, m, now) && etcd.status(m).healthy,
-                false => view.connected.contains(m),
+                false => view.connected.contains(m) && etcd.status(m).leader == leader,
             };
             MemberView {
                 machine: machines[m.index()].clone(),
@@ -112,5 +111,37 @@ impl SimWorld {
             }
         }
         nodes.into_values().collect()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::scenario::FaultProcess;
+    use crate::world::SimWorld;
+    use crate::world::mesh::tests::built;
+    use quorate_engine::time::Span;
+
+    #[test]
+    fn voter_is_healthy_only_while_it_knows_the_leader() {
+        let mut world = built();
+        world.run(world.now() + Span::from_secs(20));
+        let leader = |world: &SimWorld| world.etcd.as_ref().and_then(|etcd| etcd.leader());
+        let old = leader(&world).expect("all run");
+        assert!(world.kill_process(world.shared.machine_of(old), FaultProcess::Etcd));
+        let until = world.now() + Span::from_secs(10);
+        world.run_until(until, |world| leader(world).is_some_and(|new| new != old));
+        let via = world
+            .shared
+            .machine_of(leader(&world).expect("another one leads"));
+        let healthy = |world: &SimWorld| {
+            world
+                .member_views(via)
+                .iter()
+                .filter(|it| it.healthy)
+                .count()
+        };
+        assert_eq!(healthy(&world), 1, "the other one has only voted");
+        world.run(world.now() + Span::from_ms(200));
+        assert_eq!(healthy(&world), 2);
     }
 }

@@ -19,6 +19,7 @@ impl SimWorld {
                 }
                 self.check_owned();
                 self.check_pool_sizes();
+                self.check_former_hosts();
                 self.check_journal();
                 self.check_mesh();
             }
@@ -26,6 +27,7 @@ impl SimWorld {
             Notice::Planned { steps, held } => {
                 self.driver.converged_at = None;
                 self.count_workers();
+                self.note_wanted_hosts();
                 self.on_plan(*steps, held);
             }
             Notice::Started { .. } => {}

@@ -60,6 +60,7 @@ impl SimWorld {
         self.shared.take_settings(manifest);
         self.manifest = Arc::clone(manifest);
         self.replace_old_names();
+        self.add_static_hosts();
         self.driver.task.manifest = Arc::clone(manifest);
         self.driver.converged_at = None;
         if let Some(engine) = &mut self.driver.engine {

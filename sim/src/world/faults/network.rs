@@ -1,6 +1,6 @@
 //! Faults of the network between machines: partitions, delays and losses.
 
-use super::AppliedFault;
+use super::{AppliedFault, FaultSides};
 use crate::net::{LinkEffect, NetEndpoint};
 use crate::scenario::{Fault, FaultVerb};
 use crate::world::SimWorld;
@@ -56,6 +56,9 @@ impl SimWorld {
         let now = self.shared.now();
         let net = &mut self.shared.net;
         let (id, count) = net.inject_fault(now, effect, unheard, deaf, symmetric);
+        let mut sides = fault.between.iter().chain(&fault.target).cloned();
+        let sides = FaultSides::Between(sides.next()?, fault.between.get(1).cloned());
+        self.shared.net_fault_sides.insert(id, sides);
         if count == 0 {
             return None;
         }

@@ -1,6 +1,6 @@
 //! Faults of providers: outages of their API and of their machines' network, and limits of the API.
 
-use super::{AppliedFault, DnsOutage};
+use super::{AppliedFault, DnsOutage, FaultSides};
 use crate::cloud::{ApiOutage, CloudFault, FaultScope};
 use crate::net::{LinkEffect, NetEndpoint};
 use crate::scenario::{Fault, FaultTarget, FaultVerb};
@@ -48,6 +48,13 @@ impl SimWorld {
             let net = &mut self.shared.net;
             let (id, _) = net.inject_fault(now, LinkEffect::Cut, inside, |_| true, true);
             applied.net_faults.push(id);
+            let sides = FaultSides::Outage(FaultTarget {
+                provider: Some(provider.clone()),
+                region: target.region.clone(),
+                zone: target.zone.clone(),
+                ..FaultTarget::default()
+            });
+            self.shared.net_fault_sides.insert(id, sides);
         }
         if let Some(provider) = names {
             let outage = DnsOutage {

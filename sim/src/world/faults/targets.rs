@@ -1,7 +1,9 @@
 //! The machines that a fault hits. How one is picked is the same in every world: `scenario::target`.
 
+use crate::net::EndpointPlace;
 use crate::scenario::{FaultProcess, FaultTarget, TargetCandidate};
 use crate::world::SimWorld;
+use crate::world::shared::label;
 use quorate_engine::manifest::Role;
 use quorate_engine::random::SeededRng;
 use quorate_engine::resource::{ResourceId, ResourceSpec};
@@ -44,16 +46,26 @@ impl SimWorld {
         let Some(machine) = self.shared.machine(endpoint).filter(|one| one.alive) else {
             return false;
         };
-        let name = machine.id.as_str().split('/').nth(1).unwrap_or_default();
+        self.is_described_by(target, &machine.id, &machine.place)
+    }
+
+    /// Whether a machine matches every field of a target.
+    pub(super) fn is_described_by(
+        &self,
+        target: &FaultTarget,
+        machine: &ResourceId,
+        place: &EndpointPlace,
+    ) -> bool {
+        let name = machine.as_str().split('/').nth(1).unwrap_or_default();
         let mut pools = self.manifest.spec.node_pools.iter();
         let none = BTreeMap::new();
         target.matches(&TargetCandidate {
-            provider: &machine.place.provider,
-            region: &machine.place.region,
-            zone: &machine.place.zone,
+            provider: &place.provider,
+            region: &place.region,
+            zone: &place.zone,
             pool: name,
-            name: &machine.label,
-            roles: self.roles(&machine.id),
+            name: &label(machine),
+            roles: self.roles(machine),
             labels: pools.find(|p| p.name == name).map_or(&none, |p| &p.labels),
         })
     }

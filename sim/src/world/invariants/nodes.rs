@@ -6,7 +6,7 @@ use crate::world::shared::label;
 use crate::world::sometimes::pool_of;
 use quorate_engine::manifest::{Role, major_minor};
 use quorate_engine::resource::{Kind, ResourceId};
-use quorate_engine::seam::{Call, Verb};
+use quorate_engine::seam::{AdapterId, Call, Verb};
 use std::collections::BTreeSet;
 
 impl SimWorld {
@@ -18,6 +18,11 @@ impl SimWorld {
         let wanted: u64 = pools.map(|pool| pool.node_range().0).sum();
         self.monitor.memory.fewest_workers = workers.len().min(wanted as usize);
         self.monitor.memory.workers = workers;
+    }
+
+    /// A worker has joined.
+    pub(in crate::world) fn note_worker(&mut self, machine: &ResourceId) {
+        self.monitor.memory.former_workers.insert(machine.clone());
     }
 
     fn workers(&self) -> impl Iterator<Item = &ResourceId> {
@@ -36,6 +41,12 @@ impl SimWorld {
         match (call.verb, call.kind) {
             (Verb::Drain, Kind::Worker) => self.check_drain(&call.target.machine()),
             (Verb::Delete, Kind::Machine) => self.check_deletion(&call.target),
+            (Verb::Delete, Kind::Host) => self.check_reset(&call.target.machine()),
+            (Verb::Create, _) => {
+                if let AdapterId::Provider(provider) = &call.adapter {
+                    self.check_creation(provider, &call.target);
+                }
+            }
             _ => {}
         }
     }
@@ -64,10 +75,17 @@ impl SimWorld {
             .workers()
             .filter(|worker| engine.is_some_and(|engine| engine.expected().contains(*worker)));
         let joined: Vec<ResourceId> = joined.cloned().collect();
+        // No old worker has to stay for one that was lost and is created again.
+        let former = self.monitor.memory.former_workers.iter();
+        let wanted =
+            former.filter(|id| engine.is_some_and(|engine| engine.expected().contains(*id)));
+        let lost = wanted
+            .filter(|id| !joined.contains(id) && !self.monitor.memory.workers.contains(*id))
+            .count();
         let memory = &mut self.monitor.memory;
         memory.workers.extend(joined);
         memory.workers.remove(machine);
-        if memory.workers.len() < memory.fewest_workers {
+        if memory.workers.len() + lost < memory.fewest_workers {
             let text = format!(
                 "{} is deleted before another worker is ready",
                 label(machine)

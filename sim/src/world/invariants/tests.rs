@@ -110,3 +110,32 @@ fn resource_whose_creation_is_in_doubt_is_unknown_to_the_journal() {
     let wrong = found(&world, SimWorld::check_journal);
     assert!(wrong.ends_with("exists, and the journal does not know"));
 }
+
+#[test]
+fn only_what_does_not_exist_is_created() {
+    let world = built();
+    let create = |at, id| found(&world, |it| it.check_creation(at, &ResourceId::new(id)));
+    let wrong = create("htz", "shop/workers-htz/1");
+    assert_eq!(wrong, "shop/workers-htz/1 exists, and is created again");
+    assert_eq!(
+        create("htz", "shop/workers-htz/3") + &create("aws", "shop/workers-htz/1"),
+        ""
+    );
+}
+
+#[test]
+fn host_is_reset_when_it_leaves_the_manifest_and_not_before() {
+    let mut world = built();
+    let host = ResourceId::new("shop/rack/2");
+    let wrong = found(&world, |it| it.check_reset(&host));
+    assert_eq!(wrong, "rack/2 is reset, and is in the manifest");
+    let mut manifest = Manifest::clone(&world.manifest);
+    let mut pools = manifest.spec.node_pools.iter_mut();
+    pools.find(|pool| pool.name == "rack").unwrap().hosts.pop();
+    world.set_manifest(&Arc::new(manifest));
+    wait_for(&mut world, SimWorld::is_changing);
+    let wrong = found(&world, SimWorld::check_former_hosts);
+    assert_eq!(wrong, "rack/2 has left the manifest, and was not reset");
+    wait_for(&mut world, |world| world.converged_at().is_some());
+    assert_eq!(found(&world, |_| ()), "");
+}

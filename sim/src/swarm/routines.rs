@@ -1,0 +1,118 @@
+//! Operations of a cluster that has run for a while: reboots, new certificates, hosts that leave, and a
+//! mistake in the manifest. Some of them are taken back half-way.
+
+use super::SwarmWorld;
+use super::operations::next_versions;
+use crate::run::can_be_simulated;
+use quorate_engine::manifest::{Manifest, Role};
+use quorate_engine::random::SeededRng;
+use quorate_engine::time::Span;
+use quorate_engine::units::{Date, Duration};
+use serde_json::{Value, json};
+use std::collections::BTreeMap;
+
+const OLD: &str = "the old manifest again";
+const OPEN_WINDOW: &str = "a maintenance window that is open";
+const CLOSED_WINDOW: &str = "a maintenance window that is closed";
+const NEW_AUTHORITIES: &str = "new certificate authorities";
+const LAST_HOST_LEAVES: &str = "a list without its last host";
+/// The others get the numbers of those before them, so the orchestrator has to refuse it.
+const FIRST_HOST_LEAVES: &str = "a list without its first host";
+
+/// Authorities are replaced from this time on, if they were issued ten minutes before it. A cluster is
+/// initialised in its first five minutes.
+const AUTHORITIES_DUE: Date = Date(15 * 60);
+
+/// So long after the beginning of a run they may not be due yet.
+const UNTIL_DUE: Span = Span::from_secs(8 * 60);
+
+/// An operation with the faults that ask for it, as they stand in a scenario.
+#[derive(Debug, Default)]
+pub(super) struct Routine {
+    pub(super) changes: Vec<Value>,
+    pub(super) faults: Vec<Value>,
+    /// It has other control planes than the cluster.
+    pub(super) changes_members: bool,
+    /// It may begin only after this time.
+    pub(super) waits: Option<Span>,
+}
+
+/// The manifests that runs may apply. Their names stand in timelines.
+pub(super) fn next_manifests(manifest: &Manifest) -> BTreeMap<String, Manifest> {
+    let mut next = BTreeMap::from([(OLD.to_owned(), manifest.clone())]);
+    let mut add = |name: &str, change: &dyn Fn(&mut Manifest)| {
+        let mut changed = manifest.clone();
+        change(&mut changed);
+        if changed != *manifest && can_be_simulated(&changed) {
+            next.insert(name.to_owned(), changed);
+        }
+    };
+    // Simulated time begins on a Thursday at midnight.
+    for (name, day) in [(OPEN_WINDOW, "thu"), (CLOSED_WINDOW, "sat")] {
+        let window = json!({"window": {"days": [day], "start": "00:00", "duration": "12h"}});
+        let window = serde_json::from_value(window).expect("a valid window");
+        add(name, &|next| next.spec.maintenance.clone_from(&window));
+    }
+    add(NEW_AUTHORITIES, &|next| {
+        if let Some(kubernetes) = &mut next.spec.kubernetes {
+            kubernetes.ca_issued_after = Some(AUTHORITIES_DUE);
+        }
+    });
+    for (name, is_first) in [(FIRST_HOST_LEAVES, true), (LAST_HOST_LEAVES, false)] {
+        add(name, &|next| {
+            let mut pools = next.spec.node_pools.iter_mut();
+            let pool = pools.find(|pool| pool.hosts.len() > 1 && pool.roles == [Role::Worker]);
+            if let Some(hosts) = pool.map(|pool| &mut pool.hosts) {
+                hosts.remove(if is_first { 0 } else { hosts.len() - 1 });
+            }
+        });
+    }
+    next
+}
+
+/// One operation of any kind, or none. Changes of etcd's members can go wrong in most ways, so they are
+/// drawn most often.
+pub(super) fn routine(world: &SwarmWorld, rng: &mut SeededRng) -> Routine {
+    let next = world.next.iter().filter(|(name, _)| *name != OLD);
+    let mut all: Vec<Routine> = next
+        .map(|(name, next)| applied(world, name, next, rng))
+        .collect();
+    all.extend(next_versions(world.manifest()).map(|version| Routine {
+        changes: vec![json!({"upgrade": version})],
+        ..Routine::default()
+    }));
+    let members = json!({"role": "control-plane"});
+    all.push(Routine {
+        faults: vec![
+            json!({"do": "certificate.expire", "process": "kube-apiserver", "where": members}),
+        ],
+        ..Routine::default()
+    });
+    all.push(Routine::default());
+    if rng.chance(0.4) && all.iter().any(|one| one.changes_members) {
+        all.retain(|one| one.changes_members);
+    }
+    all.swap_remove(rng.below(all.len() as u64) as usize)
+}
+
+fn applied(world: &SwarmWorld, name: &str, next: &Manifest, rng: &mut SeededRng) -> Routine {
+    let mut changes = vec![json!({"apply": name})];
+    if name == FIRST_HOST_LEAVES || rng.chance(0.2) {
+        let at = Duration(Span::from_secs(20 + rng.below(200)));
+        changes.push(json!({"at": at, "apply": OLD}));
+    }
+    let asks = [OPEN_WINDOW, CLOSED_WINDOW].contains(&name);
+    let reboots =
+        asks.then(|| json!({"do": "node.reboot-required", "where": {"pick": "majority"}}));
+    let members = |manifest: &Manifest| -> Vec<_> {
+        let pools = manifest.spec.node_pools.iter();
+        let pools = pools.filter(|pool| pool.roles.contains(&Role::ControlPlane));
+        pools.cloned().collect()
+    };
+    Routine {
+        changes,
+        faults: reboots.into_iter().collect(),
+        changes_members: members(next) != members(world.manifest()),
+        waits: (name == NEW_AUTHORITIES).then_some(UNTIL_DUE),
+    }
+}

@@ -1,0 +1,65 @@
+//! Invariants of what the orchestrator creates at providers, and of the user's own hosts.
+
+use crate::world::SimWorld;
+use crate::world::monitor::Invariant;
+use crate::world::shared::label;
+use quorate_engine::resource::{ResourceId, ResourceSpec};
+use quorate_engine::topology::static_hosts;
+
+impl SimWorld {
+    /// The orchestrator begins a plan: these static hosts are wanted.
+    pub(in crate::world) fn note_wanted_hosts(&mut self) {
+        let hosts = static_hosts(&self.manifest);
+        self.monitor.memory.hosts = hosts.map(|(_, _, host)| host.address.clone()).collect();
+    }
+
+    /// The address of a machine, if it is a static host.
+    fn host_address(&self, machine: &ResourceId) -> Option<&String> {
+        match &self.cloud.machine(machine)?.resource.spec {
+            ResourceSpec::Machine { existing, .. } => existing.as_ref(),
+            _ => None,
+        }
+    }
+
+    /// After a lost answer the orchestrator asks first. Some providers would make a second machine.
+    pub(super) fn check_creation(&mut self, provider: &str, id: &ResourceId) {
+        if self.cloud.has(provider, id) {
+            self.violate(
+                Invariant::Owned,
+                format!("{id} exists, and is created again"),
+            );
+        }
+    }
+
+    /// A host that the manifest lists is not reset, whatever its number.
+    pub(super) fn check_reset(&mut self, machine: &ResourceId) {
+        let engine = self.driver.engine.as_ref();
+        let is_destroyed = engine.is_some_and(|engine| engine.expected().is_empty());
+        let wanted = &self.monitor.memory.hosts;
+        if !is_destroyed
+            && self
+                .host_address(machine)
+                .is_some_and(|at| wanted.contains(at))
+        {
+            let text = format!("{} is reset, and is in the manifest", label(machine));
+            self.violate(Invariant::Plan, text);
+        }
+    }
+
+    /// With nothing left to do, nothing of ours is on a host that has left the manifest.
+    pub(in crate::world) fn check_former_hosts(&mut self) {
+        let Some(engine) = &self.driver.engine else {
+            return;
+        };
+        let mut machines = self.shared.by_machine.keys();
+        let left = machines.find(|id| {
+            !engine.expected().contains(*id)
+                && self.host_address(id).is_some()
+                && self.cloud.installed(id).next().is_some()
+        });
+        if let Some(left) = left.map(label) {
+            let text = format!("{left} has left the manifest, and was not reset");
+            self.violate(Invariant::Owned, text);
+        }
+    }
+}
