@@ -12,7 +12,7 @@ spec:
     packages: { @PACKAGES@ }
     upgrade: { maxSurge: 1 }
     # Round trips are below a millisecond: a lost leader may be missed sooner than by etcd's own 1 s.
-    etcd: { heartbeat: 80ms, election: 800ms }
+    etcd: { heartbeat: 60ms, election: 600ms }
     cni: { @CNI@ }
     serviceCidr: 10.96.0.0/16
     @ENCRYPTED@apiServer: { encryption: {} }
