@@ -84,6 +84,8 @@ pub(crate) struct SimDriver {
     durable_at: Time,
     pub(super) ending: Option<EngineExit>,
     pub(super) converged_at: Option<Time>,
+    /// The last plan leaves some resources alone.
+    pub(super) holds_some: bool,
     pub(super) crashes: u32,
     contract: Contract,
     /// Events that one engine may need without converging; tests set less.
@@ -103,6 +105,7 @@ impl SimDriver {
             durable_at: Time::ZERO,
             ending: None,
             converged_at: None,
+            holds_some: false,
             crashes: 0,
             contract: Contract::default(),
             event_budget: EVENT_BUDGET,
@@ -219,6 +222,7 @@ impl SimWorld {
         let crash = self.driver.crash.filter(|point| point.entry == number);
         if crash.is_none_or(|point| point.durable) {
             self.monitor.note_journal_entry(self.shared.now(), &entry);
+            self.check_mesh_after(&entry);
             self.driver.journal.push(entry);
             self.driver.durable_at = self.shared.now() + FSYNC;
         }

@@ -5,6 +5,7 @@
 use super::SimWorld;
 use super::monitor::Invariant;
 use super::shared::{SharedState, SimMachine};
+use quorate_engine::journal::JournalEntry;
 use quorate_engine::mesh::{MeshKey, PeerTable};
 use quorate_engine::resource::ResourceId;
 use std::collections::BTreeSet;
@@ -53,7 +54,22 @@ impl SimWorld {
         };
     }
 
-    /// Checks that all running, reachable machines have tunnels to each other, whenever the
+    /// A plan that leaves nothing alone needs no second one for its tunnels: nodes could not join until then.
+    pub(super) fn check_mesh_after(&mut self, entry: &JournalEntry) {
+        let is_done = matches!(
+            entry,
+            JournalEntry::RunEnded {
+                failed: 0,
+                skipped: 0,
+                ..
+            }
+        );
+        if is_done && !self.driver.holds_some {
+            self.check_mesh();
+        }
+    }
+
+    /// Checks that all running, reachable machines have tunnels to each other. They have to whenever the
     /// orchestrator finds nothing left to do.
     pub(super) fn check_mesh(&mut self) {
         let Some(engine) = &self.driver.engine else {

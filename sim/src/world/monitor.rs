@@ -26,7 +26,7 @@ pub enum Invariant {
     Guard,
     /// Everything that exists at providers is desired, exists once, and is known to the journal.
     Owned,
-    /// In a converged world all machines have tunnels to each other.
+    /// After a complete plan, and in a converged world, all machines have tunnels to each other.
     Mesh,
     /// Every plan passes the independent check and keeps room for pods, and the plan for a converged world
     /// is empty.

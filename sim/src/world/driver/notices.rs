@@ -26,6 +26,7 @@ impl SimWorld {
             Notice::Planned { steps: 0, held } if held.is_empty() => {}
             Notice::Planned { steps, held } => {
                 self.driver.converged_at = None;
+                self.driver.holds_some = !held.is_empty();
                 self.count_workers();
                 self.note_wanted_hosts();
                 self.on_plan(*steps, held);

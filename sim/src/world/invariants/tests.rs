@@ -4,6 +4,7 @@ use crate::etcd::{ConfigChange, MemberId};
 use crate::world::SimWorld;
 use crate::world::mesh::tests::{built, new_world};
 use quorate_engine::engine::Mode;
+use quorate_engine::journal::JournalEntry;
 use quorate_engine::manifest::{Manifest, NodePool};
 use quorate_engine::resource::{Kind, ResourceId};
 use quorate_engine::seam::Verb;
@@ -138,4 +139,26 @@ fn host_is_reset_when_it_leaves_the_manifest_and_not_before() {
     assert_eq!(wrong, "rack/2 has left the manifest, and was not reset");
     wait_for(&mut world, |world| world.converged_at().is_some());
     assert_eq!(found(&world, |_| ()), "");
+}
+
+#[test]
+fn only_a_complete_plan_has_to_leave_all_tunnels() {
+    let mut world = built();
+    let endpoint = world.shared.find(&ResourceId::new("shop/rack/1")).unwrap();
+    world.shared.machine_mut(endpoint).mesh = Default::default();
+    let after = |world: &SimWorld, failed| {
+        let (run, done, skipped) = (9, 1, 0);
+        found(world, |it| {
+            it.check_mesh_after(&JournalEntry::RunEnded {
+                run,
+                done,
+                failed,
+                skipped,
+            })
+        })
+    };
+    assert!(after(&world, 0).contains("and rack/1 have no tunnel"));
+    assert_eq!(after(&world, 1), "");
+    world.driver.holds_some = true;
+    assert_eq!(after(&world, 0), "");
 }
