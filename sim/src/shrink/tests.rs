@@ -198,3 +198,14 @@ fn applied_manifest_differs_from_a_smaller_cluster_as_it_did_before() {
         assert_eq!(less.manifests["more.yaml"], with_three(less.manifest()));
     }
 }
+
+#[test]
+fn load_balancers_keep_their_names_unless_safety_fails() {
+    let has_unnamed = |verdict| {
+        let smaller = topology::with_less(&failing_run(), &kind("any", verdict));
+        let mut specs = smaller.iter().map(|run| &run.manifest().spec);
+        specs.any(|spec| spec.dns.len() < spec.load_balancers.len())
+    };
+    assert!(has_unnamed(Verdict::FailSafety));
+    assert!(!has_unnamed(Verdict::FailLiveness));
+}

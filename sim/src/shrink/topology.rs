@@ -1,7 +1,7 @@
 //! The fewest nodes and workloads.
 //!
 //! A failure of clients or of a repair is no smaller in a cluster that could not survive the fault by design:
-//! there every role keeps as many nodes as it takes to lose one.
+//! there every role keeps as many nodes as it takes to lose one, and every load balancer a name.
 
 use super::{FailingRun, FailureKind};
 use quorate_engine::manifest::{Cluster, NodePool, Role};
@@ -12,7 +12,7 @@ pub(super) fn with_less(run: &FailingRun, kind: &FailureKind) -> Vec<FailingRun>
     let spec = &run.manifest().spec;
     let mut smaller = Vec::new();
     let mut add = |mut next: Cluster| {
-        if kind.is_safety() || can_lose_one(spec, &next) {
+        if kind.is_safety() || (can_lose_one(spec, &next) && keeps_names(spec, &next)) {
             remove_unused(&mut next);
             let mut run = run.clone();
             for manifest in run.manifests.values_mut() {
@@ -135,6 +135,14 @@ fn can_lose_one(before: &Cluster, after: &Cluster) -> bool {
     ];
     let mut roles = roles.into_iter();
     roles.all(|(role, needed)| nodes(after, role) >= needed.min(nodes(before, role)))
+}
+
+/// Whether each load balancer that had a name still has one: without it, clients know only one address.
+fn keeps_names(before: &Cluster, after: &Cluster) -> bool {
+    let has_name =
+        |spec: &Cluster, name: &str| spec.dns.iter().any(|dns| dns.load_balancer == name);
+    let mut balancers = after.load_balancers.iter();
+    balancers.all(|balancer| has_name(after, &balancer.name) || !has_name(before, &balancer.name))
 }
 
 /// Removes what refers to something that is gone, and providers that nothing needs.
