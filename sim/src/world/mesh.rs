@@ -5,6 +5,7 @@
 use super::SimWorld;
 use super::monitor::Invariant;
 use super::shared::{SharedState, SimMachine};
+use quorate_engine::engine::Mode;
 use quorate_engine::journal::JournalEntry;
 use quorate_engine::mesh::{MeshKey, PeerTable};
 use quorate_engine::resource::ResourceId;
@@ -64,7 +65,7 @@ impl SimWorld {
                 ..
             }
         );
-        if is_done && !self.driver.holds_some {
+        if is_done && !self.driver.holds_some && self.driver.task.mode != Mode::Destroy {
             self.check_mesh();
         }
     }
@@ -118,7 +119,6 @@ impl SimWorld {
 pub(super) mod tests {
     use super::*;
     use crate::world::WorldSettings;
-    use quorate_engine::engine::Mode;
     use quorate_engine::manifest;
     use quorate_engine::random::Seed;
     use quorate_engine::time::{Span, Time};
