@@ -65,7 +65,7 @@ impl<A: HostedZoneApi> HostedAdapter<A> {
     /// Deletes the checks of a name, except for these.
     pub(super) async fn delete_checks(&self, name: &Name, kept: &[String]) -> Result<(), ApiError> {
         let checks = match self.checks_of(name).await {
-            // An account that may not list checks has created none.
+            // Names without such checks need no permission for them.
             Err(error) if error.class == ErrorClass::Auth && kept.is_empty() => return Ok(()),
             checks => checks?,
         };
