@@ -84,7 +84,7 @@ pub(crate) struct SimDriver {
     durable_at: Time,
     pub(super) ending: Option<EngineExit>,
     pub(super) converged_at: Option<Time>,
-    /// The last plan leaves some resources alone.
+    /// The last plan holds some resources.
     pub(super) holds_some: bool,
     pub(super) crashes: u32,
     contract: Contract,

@@ -25,7 +25,7 @@ pub(super) struct InvariantMemory {
     /// So many of them have to stay.
     fewest_workers: usize,
     /// All machines that have ever joined as workers.
-    former_workers: BTreeSet<ResourceId>,
+    ever_workers: BTreeSet<ResourceId>,
     /// The addresses of the manifest's static hosts when the plan began.
     hosts: BTreeSet<String>,
 }

@@ -55,7 +55,8 @@ impl SimWorld {
         };
     }
 
-    /// A plan that leaves nothing alone needs no second one for its tunnels: nodes could not join until then.
+    /// After a plan that holds nothing and has succeeded, all tunnels exist. Otherwise nodes could not join
+    /// before the next plan.
     pub(super) fn check_mesh_after(&mut self, entry: &JournalEntry) {
         let is_done = matches!(
             entry,

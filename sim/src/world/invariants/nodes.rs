@@ -22,7 +22,7 @@ impl SimWorld {
 
     /// A worker has joined.
     pub(in crate::world) fn note_worker(&mut self, machine: &ResourceId) {
-        self.monitor.memory.former_workers.insert(machine.clone());
+        self.monitor.memory.ever_workers.insert(machine.clone());
     }
 
     fn workers(&self) -> impl Iterator<Item = &ResourceId> {
@@ -76,9 +76,8 @@ impl SimWorld {
             .filter(|worker| engine.is_some_and(|engine| engine.expected().contains(*worker)));
         let joined: Vec<ResourceId> = joined.cloned().collect();
         // No old worker has to stay for one that was lost and is created again.
-        let former = self.monitor.memory.former_workers.iter();
-        let wanted =
-            former.filter(|id| engine.is_some_and(|engine| engine.expected().contains(*id)));
+        let ever = self.monitor.memory.ever_workers.iter();
+        let wanted = ever.filter(|id| engine.is_some_and(|engine| engine.expected().contains(*id)));
         let lost = wanted
             .filter(|id| !joined.contains(id) && !self.monitor.memory.workers.contains(*id))
             .count();

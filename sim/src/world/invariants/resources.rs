@@ -3,6 +3,7 @@
 use crate::world::SimWorld;
 use crate::world::monitor::Invariant;
 use crate::world::shared::label;
+use quorate_engine::engine::Mode;
 use quorate_engine::resource::{ResourceId, ResourceSpec};
 use quorate_engine::topology::static_hosts;
 
@@ -33,8 +34,7 @@ impl SimWorld {
 
     /// A host that the manifest lists is not reset, whatever its number.
     pub(super) fn check_reset(&mut self, machine: &ResourceId) {
-        let engine = self.driver.engine.as_ref();
-        let is_destroyed = engine.is_some_and(|engine| engine.expected().is_empty());
+        let is_destroyed = self.driver.task.mode == Mode::Destroy;
         let wanted = &self.monitor.memory.hosts;
         if !is_destroyed
             && self
