@@ -9,7 +9,7 @@ spec:
     version: v1.35.12
     cni: { name: bridge }
     serviceCidr: 10.96.0.0/16
-    # Round trips are below a millisecond.
+    # Round trips are below a millisecond. The lab itself has shorter times, and drills there predict with those.
     etcd: { heartbeat: 80ms, election: 800ms }
   providers:
     - { name: a, type: libvirt, endpoint: "lxc:///?roots=/var/lib/qlab/a&forward=open", networkCidr: 10.211.0.0/24 }
