@@ -243,6 +243,7 @@ impl<'a> KubeadmConfig<'a> {
         let mut arguments = vec![
             ("heartbeat-interval", live.heartbeat.to_owned()),
             ("election-timeout", live.election.to_owned()),
+            // The API proxy of the machine asks for the member's health there.
             ("listen-metrics-urls", "http://127.0.0.1:2381".to_owned()),
         ];
         if !etcd_version(self.manifest).pre_vote_default() {

@@ -20,16 +20,12 @@ const REMOTE_INTERVAL: Span = Span::from_secs(5);
 /// The same for their readiness, which a failed connection does not reveal.
 const REMOTE_READY_INTERVAL: Span = Span::from_secs(1);
 
-/// How a control plane asks the API server beside it. The answer only steers new connections, whose
-/// clients verify the server themselves; nothing secret is sent.
-///
-/// To verify it here, too, could lock a cluster out:
-/// - HAProxy does not start without its `ca-file`. `kubeadm reset` deletes that before an interrupted
-///   join is repeated, and the join needs this proxy.
-/// - A running HAProxy keeps the authority that it has read. While somebody replaces that, servers
-///   with new certificates would count as not ready. All clients would be led to those with old ones,
-///   and clients that know only the new authority refuse these.
-const OWN_CHECK: &str = "check-ssl verify none fall 2 rise 2";
+/// Where the member of etcd on a control plane says whether it can read. kubeadm's configuration
+/// has the same address.
+const ETCD_HEALTH: &str = "addr 127.0.0.1 port 2381";
+
+/// With a full database, all members still read and delete.
+const ETCD_HEALTH_PATH: &str = "/health?exclude=NOSPACE&serializable=false";
 
 /// The configuration of a node's proxy to the API servers. A server on the node itself is
 /// preferred: a kubelet must not be newer than its API server, and during an upgrade only that one
@@ -41,46 +37,70 @@ const OWN_CHECK: &str = "check-ssl verify none fall 2 rise 2";
 pub(crate) fn api_proxy(machine: &ResourceId, port: u16, servers: &[ProxyBackend]) -> String {
     let mut text = common_config("api-proxy", 4_000);
     let own = servers.iter().find(|backend| backend.machine == *machine);
-    let ailing = match own {
-        Some(own) => format!("srv_is_up(api-whole/{}),not", server_name(own)),
-        None => format!("nbsrv(api-whole) lt {}", servers.len()),
-    };
+    let in_order = own_first(machine, servers);
+    let others: Vec<_> = in_order.skip(own.iter().count()).cloned().collect();
     let front =
         format!("\nfrontend api:{port}\n    bind 127.0.0.1:{port}\n    default_backend api\n");
     text.push_str(&front);
-    for (name, back) in [
-        ("api", BackendKind::Alive),
-        ("api-whole", BackendKind::Ready),
-    ] {
-        writeln!(text, "\nbackend {name}").expect("text grows");
-        // Without this option only the first backup server would get connections.
-        text.push_str(own.map_or("", |_| "    option allbackups\n"));
-        text.push_str("    balance random\n");
-        backend_checks(&mut text, &BackendCheck::default(), back, false);
-        if back == BackendKind::Alive {
-            prefer_ready(&mut text, name, &ailing, servers);
-        }
-        for backend in own_first(machine, servers) {
-            let is_own = backend.machine == *machine;
-            let mut more = match (back, is_own) {
-                (BackendKind::Ready, true) => format!(" port {API_PORT} {OWN_CHECK}"),
-                (BackendKind::Ready, false) => {
-                    format!(" inter {}ms", REMOTE_READY_INTERVAL.as_ms())
-                }
-                (_, true) => String::new(),
-                (_, false) => format!(
-                    " inter {}ms observe layer4 error-limit 1 on-error fastinter",
-                    REMOTE_INTERVAL.as_ms()
-                ),
-            };
-            if own.is_some() && !is_own {
-                more.push_str(" backup");
-            }
-            server_line(&mut text, backend, API_PORT, &more);
-        }
+
+    text.push_str("\nbackend api\n");
+    // Without this option only the first backup server would get connections.
+    text.push_str(own.map_or("", |_| "    option allbackups\n"));
+    text.push_str("    balance random\n");
+    let check = BackendCheck::default();
+    backend_checks(&mut text, &check, BackendKind::Alive, false);
+    let ailing = match own {
+        Some(own) => format!("srv_is_up(own/{}),not", server_name(own)),
+        None => format!("nbsrv(api-whole) lt {}", servers.len()),
+    };
+    prefer_ready(&mut text, "api", &ailing, &others);
+    if let Some(own) = own {
+        server_line(&mut text, own, API_PORT, "");
     }
-    text.push_str(&own.map_or(String::new(), publish_readiness));
+    let remote = format!(
+        " inter {}ms observe layer4 error-limit 1 on-error fastinter{}",
+        REMOTE_INTERVAL.as_ms(),
+        own.map_or("", |_| " backup")
+    );
+    for backend in &others {
+        server_line(&mut text, backend, API_PORT, &remote);
+    }
+
+    text.push_str("\nbackend api-whole\n");
+    backend_checks(&mut text, &check, BackendKind::Ready, false);
+    let remote = format!(" inter {}ms", REMOTE_READY_INTERVAL.as_ms());
+    for backend in &others {
+        server_line(&mut text, backend, API_PORT, &remote);
+    }
+    if let Some(own) = own {
+        check_own_server(&mut text, own);
+        text.push_str(&publish_readiness(own));
+    }
     text
+}
+
+/// A backend without connections, in which a control plane asks its member of etcd and then its API
+/// server. The server alone is not enough: it waits 2 s for etcd, and meanwhile answers other checks
+/// with its last result.
+///
+/// The answer only steers new connections, whose clients verify the server themselves; nothing secret
+/// is sent. To verify it here, too, could lock a cluster out:
+/// - HAProxy does not start without its `ca-file`. `kubeadm reset` deletes that before an interrupted
+///   join is repeated, and the join needs this proxy.
+/// - A running HAProxy keeps the authority that it has read. While somebody replaces that, servers
+///   with new certificates would count as not ready. All clients would be led to those with old ones,
+///   and clients that know only the new authority refuse these.
+fn check_own_server(text: &mut String, own: &ProxyBackend) {
+    text.push_str("\nbackend own\n");
+    backend_checks(text, &BackendCheck::default(), BackendKind::Other, false);
+    text.push_str("    option httpchk\n");
+    let api = format!("port {API_PORT} ssl");
+    for (to, path) in [(ETCD_HEALTH, ETCD_HEALTH_PATH), (&api, READYZ_PATH)] {
+        writeln!(text, "    http-check connect {to}").expect("text grows");
+        writeln!(text, "    http-check send meth GET uri {path}").expect("text grows");
+        text.push_str("    http-check expect status 200\n");
+    }
+    server_line(text, own, API_PORT, " verify none");
 }
 
 /// Publishes whether this node's API server is ready. `transparent` lets HAProxy bind the mesh
@@ -94,7 +114,7 @@ frontend whole
     timeout http-request 5s
     bind {address}:{READINESS_PORT} transparent
     monitor-uri {READYZ_PATH}
-    monitor fail unless {{ srv_is_up(api-whole/{name}) }}
+    monitor fail unless {{ srv_is_up(own/{name}) }}
 "
     )
 }

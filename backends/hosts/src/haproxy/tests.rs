@@ -219,7 +219,7 @@ fn api_proxy_prefers_the_local_api_server() {
         section(&text, "frontend api:7443"),
         ["bind 127.0.0.1:7443", "default_backend api"]
     );
-    assert!(lines.contains(&"acl ailing srv_is_up(api-whole/shop-htz-cp-2),not"));
+    assert!(lines.contains(&"acl ailing srv_is_up(own/shop-htz-cp-2),not"));
 
     let elsewhere = api_proxy(&ResourceId::new("shop/w/1"), 7443, &servers);
     assert!(!elsewhere.contains("backup"));
@@ -242,17 +242,23 @@ fn api_proxy_checks_the_local_api_server_and_publishes_readiness() {
         }
     };
     others("backend api", " inter 5000ms observe layer4 ");
-    others("backend api-whole", " inter 1000ms ");
-    assert_eq!(text.matches("check-ssl").count(), 1, "{text}");
+    others("backend api-whole", " inter 1000ms");
+    assert_eq!(text.matches("10.88.0.2:6443").count(), 2, "{text}");
+    let own = section(&text, "backend own");
+    let connects: Vec<_> = own
+        .iter()
+        .filter_map(|line| line.strip_prefix("http-check connect "))
+        .collect();
+    assert_eq!(connects, ["addr 127.0.0.1 port 2381", "port 6443 ssl"]);
     let told = section(&text, "frontend whole");
     assert!(
         told.contains(&"bind 10.88.0.2:7444 transparent"),
         "{told:?}"
     );
-    assert!(told.contains(&"monitor fail unless { srv_is_up(api-whole/shop-htz-cp-2) }"));
+    assert!(told.contains(&"monitor fail unless { srv_is_up(own/shop-htz-cp-2) }"));
 
     let elsewhere = api_proxy(&ResourceId::new("shop/w/1"), 7443, &servers);
-    assert!(!elsewhere.contains("check-ssl") && !elsewhere.contains("monitor"));
+    assert!(!elsewhere.contains("backend own") && !elsewhere.contains("monitor"));
 }
 
 #[test]

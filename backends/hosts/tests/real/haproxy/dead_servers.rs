@@ -70,11 +70,14 @@ async fn load_balancer_leaves_a_dead_server() {
     ));
 }
 
-/// Makes an API server behave as without etcd: it accepts connections, but is not ready.
-const ETCD_DIES: &str = "cd /run
-    sed -i '/^frontend tls/a http-request return status 500 if { path /readyz } !{ query -m sub exclude=etcd }' \
-        server.cfg
-    haproxy -D -f server.cfg -p server.pid -sf $(cat server.pid) 2>/dev/null";
+/// Lets a frontend of a server answer with an error.
+fn fails(frontend: &str, path: &str) -> String {
+    format!(
+        "cd /run
+        sed -i '/^frontend {frontend}/a http-request return status 500 if {{ path {path} }}' server.cfg
+        haproxy -D -f server.cfg -p server.pid -sf $(cat server.pid) 2>/dev/null"
+    )
+}
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "needs root, sshd, WireGuard and haproxy"]
@@ -96,10 +99,11 @@ async fn load_balancer_avoids_api_servers_without_etcd() {
         output.trim().to_owned()
     };
     wait_until("both are ready", || answers() == "n2 n3");
-    nodes[1].by_hand(ETCD_DIES);
+    // For some seconds, an API server without etcd still says that it is ready.
+    nodes[1].by_hand(&fails("etcd", "/health"));
     wait_until("only n3 answers", || answers() == "n3");
     // During an election no server is ready, and all get connections.
-    nodes[2].by_hand(ETCD_DIES);
+    nodes[2].by_hand(&fails("tls", "/readyz"));
     wait_until("both answer", || answers() == "n2 n3");
 }
 

@@ -30,6 +30,9 @@ frontend tls
     bind :{API} ssl crt /run/pem
     http-request return status 404 if !{{ path /readyz }} !{{ path / }}
     http-request return status 200 content-type text/plain string {name}
+frontend etcd
+    bind 127.0.0.1:2381
+    http-request return status 200 if {{ path /health }}
 frontend plain
     bind :{PLAIN}
     bind :{STICKY}
