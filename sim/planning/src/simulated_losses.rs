@@ -139,8 +139,9 @@ impl LossComparison<'_> {
             let name = &served.workload;
             if let Some(requests) =
                 self.measured_value(ScenarioMeasure::Availability, &population_of(name))
+                && let Some((serves, enough)) =
+                    expected_answers(&self.manifest.spec.workloads, impact, at)
             {
-                let (serves, enough) = expected_answers(&self.manifest.spec.workloads, impact, at);
                 let pods = count_text(served.placed as usize, "pod");
                 let detail = format!("{}, {pods}", share_text(requests));
                 self.compare_claim(

@@ -1,5 +1,5 @@
-//! Effects of one model on the others: machines start and stop, components are installed, DNS
-//! records and leaders change.
+//! Effects of one model on the others: machines start and stop, components are installed,
+//! leaders change.
 
 use super::processes::TRY_AGAIN;
 use super::{SimWorld, WorldEvent};
@@ -7,10 +7,8 @@ use crate::cloud::CloudEffect;
 use crate::kube::NodeSpec;
 use crate::net::EndpointPlace;
 use crate::outcome::TimelineTrack;
-use crate::traffic::{DnsProbe, RecordSettings};
-use quorate_engine::manifest::{LbKind, ProviderKind, Resources, Role};
+use quorate_engine::manifest::{ProviderKind, Resources, Role};
 use quorate_engine::resource::{Kind, Resource, ResourceId, ResourceSpec};
-use quorate_engine::time::Span;
 use quorate_engine::topology::static_host;
 use quorate_engine::{catalog, manifest};
 use std::net::Ipv4Addr;
@@ -270,56 +268,6 @@ impl SimWorld {
             | Kind::StoragePool
             | Kind::ClusterDns => {}
         }
-    }
-
-    fn records(&mut self, resource: &Resource, addresses: &[(ResourceId, Ipv4Addr)]) {
-        let ResourceSpec::RecordSet { ttl_s, check, .. } = &resource.spec else {
-            panic!("{} is a record set", resource.id)
-        };
-        let endpoints: Vec<u16> = addresses
-            .iter()
-            .filter_map(|(machine, _)| self.shared.find(machine))
-            .collect();
-        let checks = self.manifest.spec.checks_addresses(&resource.provider);
-        let settings = RecordSettings {
-            provider: self.dns_provider(&resource.provider),
-            ttl: Span::from_secs(u64::from(*ttl_s)),
-            check: check.filter(|_| checks),
-            probe: self.probe_of(&resource.id),
-            publish_delay: Span::ZERO, // the provider's own delay is over
-            dual_stack: true,          // for clients that care; others use IPv4 alone
-        };
-        if let Some(record) = self.records.get(&resource.id).copied() {
-            self.with_traffic(|traffic, env| {
-                traffic.configure_record(env, record, settings);
-                traffic.set_record(env, record, &endpoints);
-            });
-            return;
-        }
-        let record =
-            self.with_traffic(|traffic, env| traffic.add_record(env, settings, &endpoints));
-        self.records.insert(resource.id.clone(), record);
-        self.replace_old_names();
-    }
-
-    /// The health check of a record set: whether the load balancer has a live backend of its first
-    /// role. A provider's own check of an ingress only connects.
-    fn probe_of(&mut self, record: &ResourceId) -> DnsProbe {
-        let spec = &self.manifest.spec;
-        let name = record.as_str().rsplit('/').next().unwrap_or_default();
-        let leads = |dns: &&manifest::Dns| dns.full_names().any(|known| known == name);
-        let lb = spec.dns.iter().find(leads).and_then(|dns| {
-            let lb = spec
-                .load_balancers
-                .iter()
-                .find(|lb| lb.name == dns.load_balancer)?;
-            let by_provider = dns.health_check.is_some_and(|check| check.by_provider);
-            (!by_provider || lb.roles.iter().any(|role| role.kind == LbKind::Api)).then_some(lb)
-        });
-        let role = lb.and_then(|lb| Some(format!("{}/{}", lb.name, lb.roles.first()?.name)));
-        role.map_or(DnsProbe::Handshake, |role| DnsProbe::LiveBackend {
-            role: self.role_number(&role),
-        })
     }
 
     /// The number of a load balancer's role; a new role gets the next one.

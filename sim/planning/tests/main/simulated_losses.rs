@@ -1,11 +1,15 @@
 //! Compares the failure table with the simulated world: failure domains of random manifests are lost,
 //! each in a scenario of its own.
 
-use crate::random_manifest::{drawn, numbers};
+use crate::random_manifest::{drawn, numbers, random_manifest};
 use crate::random_tables::{is_short, random_tables};
 use quorate_engine::manifest::Manifest;
-use quorate_planning::design::{DomainKind, FailureDomain};
+use quorate_engine::random::Seed;
+use quorate_planning::design::{Design, DomainKind, FailureDomain};
+use quorate_planning::failures::failure_table_for_search;
+use quorate_planning::recovery::Elections;
 use quorate_planning::simulated_losses::{IntactCluster, simulate_loss};
+use std::sync::Arc;
 
 const MANIFESTS: u64 = 30;
 
@@ -52,4 +56,20 @@ fn failure_table_equals_simulated_losses_of_random_manifests() {
     println!("{losses} losses, {claims} claims, {found} differences");
     assert!(claims > losses, "hardly anything was compared");
     assert!(differences.is_empty(), "{}", differences.join("\n"));
+}
+
+#[test]
+fn a_workload_that_has_a_pod_only_with_luck_may_answer() {
+    let design = Design::of(&Arc::new(random_manifest(1977))).expect("the mesh has room");
+    let table =
+        failure_table_for_search(&design, Seed(1), &mut Elections::default(), &mut |_, _| ());
+    let mut domains = design.domains.iter();
+    let lost = domains.find(|domain| domain.name == "aws/eu-central-1");
+    let lost = lost.expect("it has machines there");
+    let row = table.row_of(lost).expect("every domain has a row");
+    let search = &row.impact.workloads[2];
+    assert_eq!((search.placed, search.placed_at_best), (0, 1));
+    let manifest = with_few_heartbeats(&design.manifest);
+    let proof = simulate_loss(&manifest, lost, row, &mut IntactCluster::with_seed(1));
+    assert_eq!(proof.differences, Vec::<String>::new());
 }
