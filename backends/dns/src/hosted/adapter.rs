@@ -139,6 +139,7 @@ impl<A: HostedZoneApi> HostedAdapter<A> {
     /// Brings a name that is ours to what is wanted: the addresses first, so that the owner's record shows
     /// whether all was done.
     async fn write(&self, found: &FoundName, wanted: &WantedRecordSet) -> Result<(), ApiError> {
+        self.require_access_to_checks(found.set("A")).await?;
         let left_out = found.ours.as_ref().map(|ours| self.left_out(ours));
         let ids = self.create_checks(wanted).await?;
         let left_out = left_out.filter(|_| ids.is_empty()).unwrap_or_default();
@@ -181,6 +182,7 @@ impl<A: HostedZoneApi> HostedAdapter<A> {
     async fn delete(&self, call: &Call) -> CallResult {
         let found = self.find(&call.target, call.resource.as_deref()).await?;
         if let Some(found) = found {
+            self.require_access_to_checks(found.set("A")).await?;
             let sets: Vec<_> = ["A", "AAAA"]
                 .iter()
                 .filter_map(|kind| found.set(kind))

@@ -3,7 +3,7 @@
 //! The reference of a check says whose it is and what it checks. So a repeated call finds the checks of an
 //! interrupted one, and deletes those that no record names. Knows no provider.
 
-use super::{HostedAdapter, HostedCheck, HostedZoneApi};
+use super::{HostedAdapter, HostedCheck, HostedRecordSet, HostedZoneApi};
 use crate::adapter::{WantedRecordSet, invalid};
 use crate::check::CheckTarget;
 use hickory_proto::rr::Name;
@@ -60,6 +60,18 @@ impl<A: HostedZoneApi> HostedAdapter<A> {
             ids.push(id);
         }
         Ok(ids)
+    }
+
+    /// Fails if this record set has checks that the account may not list. They would stay, and be billed,
+    /// when no record shows any more that they exist.
+    pub(super) async fn require_access_to_checks(
+        &self,
+        set: Option<&HostedRecordSet>,
+    ) -> Result<(), ApiError> {
+        if A::HAS_CHECKS && set.is_some_and(|set| !set.ids.is_empty()) {
+            self.api.health_checks().await?;
+        }
+        Ok(())
     }
 
     /// Deletes the checks of a name, except for these.

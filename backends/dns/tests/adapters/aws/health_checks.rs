@@ -119,3 +119,18 @@ async fn only_checked_names_need_the_permission_for_checks() {
     let refused = ours.call(&call(Verb::Create, &checked(&plain), true)).await;
     assert_eq!(refused.unwrap_err().class, ErrorClass::Auth);
 }
+
+#[tokio::test]
+async fn a_name_stays_while_its_checks_cannot_be_deleted() {
+    let zone = SimulatedZone::default();
+    let ours = adapter(&zone.serve().await, 1);
+    let plain = record(WWW, ZONE, 60, &[1]);
+    let create = call(Verb::Create, &checked(&plain), true);
+    ours.call(&create).await.unwrap();
+    zone.forbids_checks.store(true, Ordering::Relaxed);
+    for verb in [Verb::Update, Verb::Delete] {
+        let refused = ours.call(&call(verb, &plain, true)).await;
+        assert_eq!(refused.unwrap_err().class, ErrorClass::Auth);
+        assert_eq!(checks(&zone), ["TCP 192.0.2.1:443"]);
+    }
+}
