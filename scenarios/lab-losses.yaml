@@ -49,7 +49,7 @@ phases:
     faults:
       - { do: process.pause, process: name-server, where: { provider: names }, at: 2s, for: 5s, every: 14s }
       - { do: process.kill, process: haproxy, where: { name: lb-b/1 }, at: 9s, every: 14s }
-      - { do: process.pause, process: kubelet, where: { pick: all }, at: 1s, for: 52s }
+      - { do: process.pause, process: kubelet, where: { pick: all }, at: 1s, for: 58s }
   - name: the leader's etcd dies, and later a balancer's machine
     for: 180s # a kubelet waits half a minute before it starts a member again that dies a second time
     faults:
