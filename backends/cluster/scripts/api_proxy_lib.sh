@@ -6,7 +6,7 @@ ask_proxy() {
     echo "$*" | timeout 5 socat -t 5 - "UNIX-CONNECT:$socket"
 }
 
-# set_local_server STATE: whether this machine's proxy uses the API server on the same machine
+# set_local_server STATE: whether proxies and load balancers use the API server on this machine
 # (`ready`) or not (`maint`). While its etcd restarts, that server lets all requests wait: also those
 # of the kubelet, which has to start etcd, and of kubeadm, which waits for the kubelet. Does nothing
 # if it is the only server.
@@ -21,8 +21,13 @@ set_local_server() {
     [ -n "$own" ] || return 0
     aside=$1
     ask_proxy "set server api/$own state $1" >/dev/null || return 0
+    # Load balancers and other nodes read this, and send no new clients that would wait.
+    ask_proxy "set server own/$own state $1" >/dev/null || true
+    [ "$1" = maint ] || return 0
     # Open connections would keep waiting.
-    [ "$1" != maint ] || ask_proxy "shutdown sessions server api/$own" >/dev/null || true
+    ask_proxy "shutdown sessions server api/$own" >/dev/null || true
+    # The others ask at least once a second.
+    sleep 1
 }
 
 # Whether the proxy uses it. The status is the 18th field (HAProxy's management guide, 9.1).

@@ -238,11 +238,15 @@ fn start_api_proxy(sandbox: &NodeSandbox) -> std::os::unix::net::UnixListener {
     std::os::unix::net::UnixListener::bind(socket).unwrap()
 }
 
-const ASIDE: [&str; 2] = [
+const ASIDE: [&str; 3] = [
     "proxy: set server api/qlab-cp-a-1 state maint",
+    "proxy: set server own/qlab-cp-a-1 state maint",
     "proxy: shutdown sessions server api/qlab-cp-a-1",
 ];
-const BACK: &str = "proxy: set server api/qlab-cp-a-1 state ready";
+const BACK: [&str; 2] = [
+    "proxy: set server api/qlab-cp-a-1 state ready",
+    "proxy: set server own/qlab-cp-a-1 state ready",
+];
 
 #[test]
 #[ignore = "needs root"]
@@ -260,7 +264,7 @@ fn upgrade_drains_the_local_api_server_from_the_proxy() {
         .run(control_plane_job(&sandbox, &names))
         .unwrap_err();
     let upgrade = "kubeadm upgrade apply -y v1.29.1 --kubeconfig";
-    let expected = [KEEP, ASIDE[0], ASIDE[1], upgrade, BACK];
+    let expected = [&[KEEP][..], &ASIDE, &[upgrade], &BACK].concat();
     assert_eq!(sandbox.calls(), expected, "also if it fails");
 
     // The interrupted upgrade had changed the configuration in the cluster already.
@@ -271,11 +275,11 @@ fn upgrade_drains_the_local_api_server_from_the_proxy() {
     sandbox.play("stuck", "");
     sandbox.run(control_plane_job(&sandbox, &names)).unwrap();
     let calls = sandbox.calls();
-    assert_eq!(calls[..5], expected);
+    assert_eq!(calls[..expected.len()], expected);
     let kubelet = calls
         .iter()
         .position(|call| call.contains("restart kubelet"));
-    assert!(kubelet.is_none_or(|at| at > 4), "{calls:?}");
+    assert!(kubelet.is_none_or(|at| at >= expected.len()), "{calls:?}");
 }
 
 #[test]
@@ -463,7 +467,7 @@ fn renewed_certificates_restart_every_static_pod_but_etcd_once() {
     let renew = |key| sandbox.run(sandbox.jobs().renew_certificates(IdempotencyKey(key)));
     renew(1).unwrap();
     let renewal = "kubeadm certs renew all --kubeconfig";
-    assert_eq!(sandbox.calls(), [renewal, ASIDE[0], ASIDE[1], BACK]);
+    assert_eq!(sandbox.calls(), [&[renewal][..], &ASIDE, &BACK].concat());
     assert_eq!(
         sandbox.read("etc/kubernetes/pki/apiserver.crt"),
         "renewed\n"
