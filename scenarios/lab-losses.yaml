@@ -34,15 +34,14 @@ phases:
     for: 170s
     faults:
       - { do: node.kill, where: { role: control-plane, pick: leader }, at: 2s, for: 8s, every: 34s }
-  # After longer cuts, TCP may still wait with a retransmission between two members when the next fault begins.
   - name: a provider is gone
     for: 70s
     faults:
-      - { do: provider.outage, where: { provider: b }, at: 2s, for: 4s, every: 14s }
+      - { do: provider.outage, where: { provider: b }, at: 2s, for: 8s, every: 14s }
   - name: the leader sends and does not hear
     for: 80s
     faults:
-      - { do: net.partition, between: [{ role: control-plane, pick: leader }, { role: control-plane }], symmetric: false, at: 2s, for: 4s, every: 16s }
+      - { do: net.partition, between: [{ role: control-plane, pick: leader }, { role: control-plane }], symmetric: false, at: 2s, for: 8s, every: 16s }
   # Clients do not notice kubelets that hang, and recover from a killed etcd in seconds. So these faults
   # need no phases of their own.
   - name: names are silent, a balancer's process dies, and every kubelet hangs
