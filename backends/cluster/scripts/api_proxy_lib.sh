@@ -26,7 +26,7 @@ set_local_server() {
     [ "$1" = maint ] || return 0
     # Open connections would keep waiting.
     ask_proxy "shutdown sessions server api/$own" >/dev/null || true
-    # The others ask at least once a second.
+    # By default, the others ask at least once a second.
     sleep 1
 }
 
