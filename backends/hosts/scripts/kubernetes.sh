@@ -43,6 +43,16 @@ if [ "$(systemctl is-enabled swap.target 2>/dev/null || true)" != masked ]; then
     : >"$var/swap.masked"
 fi
 
+# Members of etcd keep their connections through an outage, and TCP doubles its pause after each lost packet.
+# So a member would stay silent after an outage for up to as long again. Connections of pods are not affected.
+limit_retransmission_timeout() {
+    # Since Linux 6.15.
+    [ -e /proc/sys/net/ipv4/tcp_rto_max_ms ] || return 0
+    set_sysctl net.ipv4.tcp_rto_max_ms 1000
+    # The largest value: a connection is given up after four minutes. With the default, that would be 14 s now.
+    set_sysctl net.ipv4.tcp_retries2 255
+}
+
 for module in overlay br_netfilter; do
     modprobe -q "$module" 2>/dev/null || true
 done
@@ -54,6 +64,7 @@ grep -qw overlay /proc/filesystems || note "this kernel has no overlay file syst
 # These settings exist only with the module br_netfilter.
 set_sysctl net.bridge.bridge-nf-call-iptables 1
 set_sysctl net.bridge.bridge-nf-call-ip6tables 1
+limit_retransmission_timeout
 
 install_release
 configure_containerd

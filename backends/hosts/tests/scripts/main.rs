@@ -9,3 +9,4 @@ mod marks;
 mod packages;
 mod release;
 mod repository_key;
+mod retransmission;

@@ -1,0 +1,33 @@
+//! The limit of TCP's retransmission timeout in `scripts/kubernetes.sh`.
+
+use std::process::Command;
+
+const SCRIPT: &str = include_str!("../../scripts/kubernetes.sh");
+
+/// The settings that the script makes if the kernel has these in `net.ipv4`.
+fn settings(known: &[&str]) -> String {
+    let folder = tempfile::tempdir().unwrap();
+    for name in known {
+        std::fs::write(folder.path().join(name), "").unwrap();
+    }
+    let name = "limit_retransmission_timeout";
+    let function = &SCRIPT[SCRIPT.find(&format!("{name}() {{")).unwrap()..];
+    let function = &function[..function.find("\n}\n").unwrap()];
+    let function = function.replace("/proc/sys/net/ipv4", ".");
+    let text = format!("set -eu\nset_sysctl() {{ echo \"$1=$2\"; }}\n{function}\n}}\n{name}");
+    let mut shell = Command::new("sh");
+    let output = shell.args(["-c", &text]).current_dir(&folder).output();
+    let output = output.unwrap();
+    assert!(output.status.success(), "{output:?}");
+    String::from_utf8(output.stdout).unwrap()
+}
+
+/// With pauses of two minutes, 255 retries would keep a dead connection for eight hours.
+#[test]
+fn retries_are_raised_only_together_with_the_limit() {
+    assert_eq!(settings(&["tcp_retries2"]), "");
+    assert_eq!(
+        settings(&["tcp_retries2", "tcp_rto_max_ms"]),
+        "net.ipv4.tcp_rto_max_ms=1000\nnet.ipv4.tcp_retries2=255\n"
+    );
+}
