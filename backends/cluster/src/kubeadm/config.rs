@@ -38,6 +38,10 @@ const CERTIFICATE_KEY: &str = "@KEY@";
 /// and act on the second equal answer (`quorate-hosts`).
 const SHUTDOWN_DELAY: &str = "5s";
 
+/// The longest time in which it ends its watches after that. Without this argument they keep the server
+/// alive until the kubelet kills it, 30 s after SIGTERM.
+const WATCH_GRACE_PERIOD: &str = "15s";
+
 /// Values that may differ from the manifest, or that only the node knows.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct LocalValues<'a> {

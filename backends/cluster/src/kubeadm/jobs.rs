@@ -21,6 +21,7 @@ const RUN_IN_BACKGROUND: &str = include_str!("../../scripts/run_in_background.sh
 /// What scripts on a node begin with.
 const NODE_LIB: &str = concat!(
     include_str!("../../scripts/node_lib.sh"),
+    include_str!("../../scripts/static_pods_lib.sh"),
     include_str!("../../scripts/kubeadm_lib.sh"),
     include_str!("../../scripts/api_proxy_lib.sh"),
     include_str!("../../scripts/authorities_lib.sh"),

@@ -110,6 +110,11 @@ impl KubernetesRelease {
         self.minor >= 23
     }
 
+    /// Whether its API server can end watches when it shuts down (since 1.27).
+    pub(super) fn ends_watches(&self) -> bool {
+        self.minor >= 27
+    }
+
     /// Timeouts for slow connections, if the documents for `init` and `join` have them. Raises the
     /// limits for requests to the API (1 min) and to etcd (2 min, in which a learner has to catch
     /// up). The defaults for the kubelet and the components (4 min), for discovery and for the

@@ -44,6 +44,7 @@
     ],
     "extraArgs": {
       "shutdown-delay-duration": "5s",
+      "shutdown-watch-termination-grace-period": "15s",
       "profiling": "false",
       "service-account-extend-token-expiration": "false",
       "audit-policy-file": "/etc/kubernetes/quorate/audit-policy-36dab1312b16a383.yaml",

@@ -62,6 +62,10 @@
         "value": "5s"
       },
       {
+        "name": "shutdown-watch-termination-grace-period",
+        "value": "15s"
+      },
+      {
         "name": "profiling",
         "value": "false"
       },

@@ -29,6 +29,10 @@
         "value": "5s"
       },
       {
+        "name": "shutdown-watch-termination-grace-period",
+        "value": "15s"
+      },
+      {
         "name": "service-account-extend-token-expiration",
         "value": "false"
       },

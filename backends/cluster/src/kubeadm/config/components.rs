@@ -2,7 +2,7 @@
 //! volumes.
 
 use super::server_files::{KEY_FILE, SERVER_FILES, ServerFile};
-use super::{KubeadmConfig, SHUTDOWN_DELAY};
+use super::{KubeadmConfig, SHUTDOWN_DELAY, WATCH_GRACE_PERIOD};
 use quorate_engine::manifest::{CniName, EncryptionProvider, ExtraArgs, ExtraVolume, Oidc};
 use serde_json::{Map, Value, json};
 
@@ -35,6 +35,10 @@ impl KubeadmConfig<'_> {
             // After SIGTERM the server reports that it is not ready, and serves until load
             // balancers have noticed.
             ours.push(("shutdown-delay-duration", SHUTDOWN_DELAY.to_owned()));
+        }
+        if self.release.ends_watches() {
+            let grace = "shutdown-watch-termination-grace-period";
+            ours.push((grace, WATCH_GRACE_PERIOD.to_owned()));
         }
         if self.hardened {
             ours.push(("profiling", "false".to_owned()));

@@ -252,6 +252,12 @@ fn argument_names(text: &str) -> Vec<String> {
 }
 
 /// `quorate check` finds arguments that are set twice by this list.
+/// Arguments that every API server gets.
+const SHUTDOWN_ARGUMENTS: [&str; 2] = [
+    "shutdown-delay-duration",
+    "shutdown-watch-termination-grace-period",
+];
+
 #[test]
 fn fields_set_the_arguments_that_they_name() {
     let mut fields = all_fields();
@@ -265,7 +271,7 @@ fn fields_set_the_arguments_that_they_name() {
     let documents = KubeadmConfig::of(&manifest).unwrap();
     let [_, plain] = documents.both(|documents| documents.phase(FILLED_BY_NODE));
     let mut names = argument_names(&plain);
-    names.retain(|name| name != "shutdown-delay-duration");
+    names.retain(|name| !SHUTDOWN_ARGUMENTS.contains(&name.as_str()));
     names.sort_unstable();
     let mut expected = documents.settings().api_server.arguments_of_fields();
     expected.sort_unstable();
@@ -277,7 +283,7 @@ fn cluster_without_our_defaults_has_those_of_kubeadm() {
     let manifest = manifest("1.35.0");
     let documents = KubeadmConfig::of(&manifest).unwrap();
     let [ours, plain] = documents.both(|documents| documents.phase(FILLED_BY_NODE));
-    assert_eq!(argument_names(&plain), ["shutdown-delay-duration"]);
+    assert_eq!(argument_names(&plain), SHUTDOWN_ARGUMENTS);
     assert!(!plain.contains("profiling") && !plain.contains("extraVolumes"));
     assert!(argument_names(&ours).contains(&"audit-log-path".to_owned()));
     let quiet = manifest_with("1.35.0", json!({"apiServer": {"audit": {"level": "None"}}}));

@@ -159,6 +159,33 @@ fn component_that_does_not_start_gets_its_old_settings_back() {
     assert_eq!(api_server(&sandbox), before);
 }
 
+#[test]
+#[ignore = "needs root"]
+fn running_component_is_asked_before_the_kubelet_has_probed_it() {
+    let running = "False 2026-01-01T00:00:00Z";
+    // Before the new container runs, an answer would be one of the old container.
+    for (status, answers, ready) in [
+        (running, true, true),
+        (running, false, false),
+        ("False ", true, false),
+    ] {
+        let Some(mut sandbox) = initialised() else {
+            return;
+        };
+        set(
+            &mut sandbox,
+            json!({"apiServer": {"extraArgs": {"v": "2"}}}),
+        );
+        sandbox.play("pod-status", status);
+        if !answers {
+            sandbox.play("unhealthy", "");
+        }
+        let result = sandbox.run(impatient(update(&sandbox)));
+        assert_eq!(result.is_ok(), ready, "{status}, {answers}: {result:?}");
+        assert_eq!(api_server(&sandbox).contains("--v=2"), ready);
+    }
+}
+
 /// It may never start with the new settings, and without it nobody could correct them.
 #[test]
 #[ignore = "needs root"]
