@@ -15,8 +15,11 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 use tokio::task::JoinSet;
 
-/// Between two requests to a member: the error of the instant of an election.
+/// Between two requests to a member.
 const MEMBER_INTERVAL: Duration = Duration::from_millis(50);
+
+/// The same while there is no leader: an election is seen up to this much too late.
+const ELECTION_INTERVAL: Duration = Duration::from_millis(10);
 
 /// Between two requests for nodes or pods, whose conditions are seconds late anyway.
 const NODE_INTERVAL: Duration = Duration::from_millis(500);
@@ -253,10 +256,17 @@ pub async fn observe<E: ClusterObserver>(
         tasks.spawn(async move {
             loop {
                 let answer = observer.member(&machine).await;
-                observations
-                    .lock()
-                    .member_answered(clock.now(), &machine, answer, &targets);
-                tokio::time::sleep(MEMBER_INTERVAL).await;
+                let electing = {
+                    let mut observations = observations.lock();
+                    observations.member_answered(clock.now(), &machine, answer, &targets);
+                    answer.is_some() && observations.leader(&targets).is_none()
+                };
+                let pause = if electing {
+                    ELECTION_INTERVAL
+                } else {
+                    MEMBER_INTERVAL
+                };
+                tokio::time::sleep(pause).await;
             }
         });
     }

@@ -102,7 +102,7 @@ impl PredictionAgreement {
 pub const ENOUGH: usize = 5;
 
 /// Smaller differences are not measured: clients send five requests a second, and etcd is observed every
-/// 20 ms.
+/// 10 to 50 ms.
 pub const INSTANT_MS: u64 = 100;
 
 /// Every time that was predicted or measured, by fault, in the order of the scenario.
