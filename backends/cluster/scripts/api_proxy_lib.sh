@@ -54,6 +54,22 @@ kubelet_through_proxy() {
     systemctl restart kubelet
 }
 
+# bootstrap_through_proxy COMMAND...: runs a join whose kubelet asks for its certificate through this
+# machine's proxy. On a control plane, kubeadm would send it to the local API server, which starts later,
+# and the kubelet's retries would take up to 20 s more. kubeadm reloads systemd before it starts the kubelet.
+bootstrap_through_proxy() {
+    [ "$Q_ROLE" = control-plane ] || { "$@"; return; }
+    drop_in=/run/systemd/system/kubelet.service.d/20-quorate-join.conf
+    mkdir -p "${drop_in%/*}"
+    printf '[Service]\nExecStartPre=-/bin/sed -i "s|server: .*|server: %s|" %s\n' \
+        "$Q_LOCAL" "$kube/bootstrap-kubelet.conf" >"$drop_in"
+    joined=0
+    "$@" || joined=$?
+    rm "$drop_in"
+    systemctl daemon-reload
+    return $joined
+}
+
 # edit_configmap NAMESPACE NAME EXPRESSION: changes a ConfigMap with sed. $moved says whether it has changed.
 edit_configmap() {
     moved=

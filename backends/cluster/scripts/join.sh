@@ -15,7 +15,7 @@ none | half)
     fi
     echo join | write_file "$begun"
     printf '%s\n' "$Q_CONFIG" >"$tmp/join.yaml"
-    run_kubeadm join --config "$tmp/join.yaml" \
+    bootstrap_through_proxy run_kubeadm join --config "$tmp/join.yaml" \
         ${Q_IGNORE:+--ignore-preflight-errors="$Q_IGNORE"} || fail_kubeadm
     ;;
 up) finish_join ;;

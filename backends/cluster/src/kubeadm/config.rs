@@ -200,7 +200,11 @@ impl<'a> KubeadmConfig<'a> {
             discovery.insert("timeout".into(), json!(timeout));
         }
         join.insert("discovery".into(), discovery.into());
-        join.insert("nodeRegistration".into(), self.registration(place));
+        let registration = match credentials.certificate_key {
+            Some(_) => self.tainted_registration(place),
+            None => self.registration(place),
+        };
+        join.insert("nodeRegistration".into(), registration);
         if let Some(key) = &credentials.certificate_key {
             let control_plane = json!({
                 "localAPIEndpoint": endpoint(&place.address),

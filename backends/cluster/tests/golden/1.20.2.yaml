@@ -132,7 +132,8 @@
     ],
     "kubeletExtraArgs": {
       "node-ip": "10.88.0.2",
-      "node-labels": "quorate.dev/pool=cp,topology.kubernetes.io/region=fsn1"
+      "node-labels": "quorate.dev/pool=cp,topology.kubernetes.io/region=fsn1",
+      "register-with-taints": "node-role.kubernetes.io/control-plane=:NoSchedule"
     }
   },
   "controlPlane": {

@@ -196,6 +196,10 @@
       {
         "name": "node-labels",
         "value": "quorate.dev/pool=cp,topology.kubernetes.io/region=fsn1"
+      },
+      {
+        "name": "register-with-taints",
+        "value": "node-role.kubernetes.io/control-plane=:NoSchedule"
       }
     ]
   },

@@ -6,6 +6,22 @@ use serde_json::{Map, Value, json};
 
 impl KubeadmConfig<'_> {
     pub(super) fn registration(&self, place: &NodeRegistration<'_>) -> Value {
+        self.registration_with(place, None)
+    }
+
+    /// The same for a control plane that joins. Its node is ready before its member of etcd is, but
+    /// kubeadm sets its taints only after that. So the kubelet gets them, as that of a worker does.
+    pub(super) fn tainted_registration(&self, place: &NodeRegistration<'_>) -> Value {
+        let taints: Vec<_> = place.taints.iter().map(taint_argument).collect();
+        let argument = (!taints.is_empty()).then(|| ("register-with-taints", taints.join(",")));
+        self.registration_with(place, argument)
+    }
+
+    fn registration_with(
+        &self,
+        place: &NodeRegistration<'_>,
+        argument: Option<(&str, String)>,
+    ) -> Value {
         let labels = place.labels.iter().filter(|(key, _)| may_label_itself(key));
         let labels: Vec<_> = labels
             .map(|(key, value)| format!("{key}={value}"))
@@ -14,6 +30,7 @@ impl KubeadmConfig<'_> {
         if !labels.is_empty() {
             arguments.push(("node-labels", labels.join(",")));
         }
+        arguments.extend(argument);
         let taints: Vec<_> = place.taints.iter().map(taint).collect();
         json!({
             "name": place.name,
@@ -24,18 +41,25 @@ impl KubeadmConfig<'_> {
     }
 }
 
-fn taint(taint: &Taint) -> Value {
-    let effect = match taint.effect {
+fn effect(taint: &Taint) -> &'static str {
+    match taint.effect {
         TaintEffect::NoSchedule => "NoSchedule",
         TaintEffect::PreferNoSchedule => "PreferNoSchedule",
         TaintEffect::NoExecute => "NoExecute",
-    };
+    }
+}
+
+fn taint_argument(taint: &Taint) -> String {
+    format!("{}={}:{}", taint.key, taint.value, effect(taint))
+}
+
+fn taint(taint: &Taint) -> Value {
     let mut value = Map::new();
     value.insert("key".into(), json!(taint.key));
     if !taint.value.is_empty() {
         value.insert("value".into(), json!(taint.value));
     }
-    value.insert("effect".into(), json!(effect));
+    value.insert("effect".into(), json!(effect(taint)));
     value.into()
 }
 

@@ -309,6 +309,33 @@ fn join_resumes_from_every_state() {
 
 #[test]
 #[ignore = "needs root"]
+fn kubelet_of_a_joining_control_plane_uses_the_proxy_from_its_start() {
+    let Some(sandbox) = sandbox() else { return };
+    let join = |state| sandbox.run(sandbox.join(NodeRole::ControlPlane, state));
+    let drop_ins = || {
+        let folder = sandbox.path("run/systemd/system/kubelet.service.d");
+        folder.read_dir().unwrap().count()
+    };
+    sandbox.play("elsewhere", "");
+    sandbox.play("kept", "x: y\n");
+    sandbox.play("fail", "error execution phase etcd-join: refused");
+    let (code, said) = join(JoinState::NotBegun).unwrap_err();
+    assert!(code == 1 && said.contains("etcd-join"), "{code}: {said}");
+    assert_eq!(drop_ins(), 0);
+    sandbox.play("fail", "");
+    sandbox.calls();
+    join(JoinState::Interrupted).unwrap();
+    assert!(sandbox.read("etc/kubernetes/kubelet.conf").contains(LOCAL));
+    assert_eq!(
+        sandbox.calls()[1..],
+        ["kubeadm join", "systemctl daemon-reload"],
+        "the kubelet does not restart"
+    );
+    assert_eq!(drop_ins(), 0);
+}
+
+#[test]
+#[ignore = "needs root"]
 fn join_credentials_contain_token_hash_and_key() {
     let Some(sandbox) = sandbox() else { return };
     sandbox.run(sandbox.init()).unwrap();
