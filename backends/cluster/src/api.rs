@@ -15,6 +15,7 @@ mod tokens;
 
 pub(crate) use addons::is_ready;
 pub(crate) use error::api_error;
+pub(crate) use label::CONTROL_PLANE;
 pub(crate) use nodes::{FINGERPRINT, STORAGE_MARK};
 
 #[cfg(test)]

@@ -28,7 +28,7 @@ const ATTEMPTS: usize = 4;
 const OWNED: &str = "quorate.dev/labels";
 const WORKER: &str = "node-role.kubernetes.io/worker";
 /// kubeadm's taints of control planes; the second one until 1.24.
-const CONTROL_PLANE: &str = "node-role.kubernetes.io/control-plane";
+pub(crate) const CONTROL_PLANE: &str = "node-role.kubernetes.io/control-plane";
 const MASTER: &str = "node-role.kubernetes.io/master";
 /// Kubernetes' taint of cordoned nodes.
 const UNSCHEDULABLE: &str = "node.kubernetes.io/unschedulable";

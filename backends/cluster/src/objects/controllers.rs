@@ -1,23 +1,66 @@
 //! Controllers of network plugins and storage systems. The files of these projects keep pods on
 //! different nodes at most, which may all be at one provider.
 
-use super::placement::{EVENLY, constraint};
-use quorate_engine::manifest::Manifest;
+use super::placement::{EVENLY, constraint, has_minor};
+use crate::api::CONTROL_PLANE;
+use quorate_engine::manifest::{Manifest, NodePool, Role, Spread, WhenUnsatisfiable};
 use serde_json::{Value, json};
+use std::collections::BTreeSet;
+
+/// The minor release since which Kubernetes uses `minDomains`.
+const MIN_DOMAINS: u32 = 27;
+/// The label of the operating system, which is the same on all nodes.
+const OS: &str = "kubernetes.io/os";
 
 /// Spreads the pods of each Deployment over providers if possible, unless it has a rule of its own.
+///
+/// A network plugin is installed while nodes join, and an even spread counts only the providers that
+/// have nodes by then. So the last pod waits for a node at a second provider, if there will be one.
 pub(super) fn spread(manifest: &Manifest, objects: &mut [Value]) {
     for object in objects {
-        let replicas = object["spec"]["replicas"].as_u64();
-        if object["kind"] != "Deployment" || replicas.is_none_or(|count| count < 2) {
+        let replicas = object["spec"]["replicas"].as_u64().unwrap_or(1);
+        if object["kind"] != "Deployment" || replicas < 2 {
             continue;
         }
         let selector = object["spec"]["selector"].clone();
-        let constraints = &mut object["spec"]["template"]["spec"]["topologySpreadConstraints"];
-        if constraints.is_null() {
-            *constraints = json!([constraint(manifest, EVENLY, &selector, false)]);
+        let pod = &mut object["spec"]["template"]["spec"];
+        if !pod["topologySpreadConstraints"].is_null() {
+            continue;
         }
+        let mut constraints = vec![constraint(manifest, EVENLY, &selector, false)];
+        if has_minor(manifest, MIN_DOMAINS) && providers_for(manifest, pod) > 1 {
+            let one_elsewhere = Spread {
+                max_skew: u32::try_from(replicas - 1).unwrap_or(u32::MAX),
+                when_unsatisfiable: WhenUnsatisfiable::DoNotSchedule,
+                ..EVENLY
+            };
+            let mut rule = constraint(manifest, one_elsewhere, &selector, false);
+            rule["minDomains"] = json!(2);
+            constraints.push(rule);
+        }
+        pod["topologySpreadConstraints"] = json!(constraints);
     }
+}
+
+/// The number of providers that are sure to have a node for a pod. None if the pod chooses its nodes.
+fn providers_for(manifest: &Manifest, pod: &Value) -> usize {
+    let mut selected = pod["nodeSelector"].as_object().into_iter().flatten();
+    if !pod["affinity"]["nodeAffinity"].is_null() || selected.any(|(key, _)| key != OS) {
+        return 0;
+    }
+    let tolerations = pod["tolerations"].as_array().into_iter().flatten();
+    let on_control_planes = tolerations
+        .filter(|one| one["operator"] == "Exists")
+        .any(|one| one["key"].is_null() || one["key"] == CONTROL_PLANE);
+    let takes_it = |pool: &&NodePool| {
+        let has_role = |role| pool.roles.contains(&role);
+        (has_role(Role::Worker) || (has_role(Role::ControlPlane) && on_control_planes))
+            && pool.taints.is_empty()
+            && pool.node_range().0 > 0
+    };
+    let pools = manifest.spec.node_pools.iter().filter(takes_it);
+    let providers: BTreeSet<_> = pools.map(|pool| &pool.provider).collect();
+    providers.len()
 }
 
 #[cfg(test)]
@@ -49,5 +92,48 @@ mod tests {
         assert_eq!(rule["topologyKey"], "quorate.dev/provider");
         assert_eq!(rule["whenUnsatisfiable"], "ScheduleAnyway");
         assert_eq!(rule["labelSelector"], several["spec"]["selector"]);
+    }
+
+    /// The rule that makes a pod wait, for a Deployment of three such pods.
+    fn strict_rule(manifest: &Manifest, pod: &Value) -> Value {
+        let spec = json!({"replicas": 3, "template": {"spec": pod}});
+        let mut objects = [json!({"kind": "Deployment", "spec": spec})];
+        spread(manifest, &mut objects);
+        objects[0]["spec"]["template"]["spec"]["topologySpreadConstraints"][1].clone()
+    }
+
+    #[test]
+    fn last_pod_waits_for_a_second_provider_only_if_there_will_be_one() {
+        let anywhere = json!({
+            "nodeSelector": {OS: "linux"},
+            "tolerations": [{"key": CONTROL_PLANE, "operator": "Exists"}],
+        });
+        assert!(strict_rule(&manifest(), &anywhere).is_null());
+
+        // Control planes at one provider, and a worker at another.
+        let mut two = Manifest::clone(&manifest());
+        two.spec.node_pools[1].provider = "far".to_owned();
+        let rule = strict_rule(&two, &anywhere);
+        assert_eq!(rule["whenUnsatisfiable"], "DoNotSchedule");
+        assert_eq!(
+            (&rule["maxSkew"], &rule["minDomains"]),
+            (&json!(2), &json!(2))
+        );
+        assert_eq!(rule["nodeTaintsPolicy"], "Honor");
+
+        let mut choosy = anywhere.clone();
+        choosy["nodeSelector"]["disk"] = json!("ssd");
+        assert!(strict_rule(&two, &choosy).is_null());
+        assert!(strict_rule(&two, &json!({})).is_null(), "only on workers");
+        let changes: [fn(&mut Manifest); 3] = [
+            |manifest| manifest.spec.node_pools[1].hosts.clear(),
+            |manifest| manifest.spec.node_pools[1].roles = vec![Role::LoadBalancer],
+            |manifest| manifest.spec.kubernetes.as_mut().unwrap().version = "1.26.1".to_owned(),
+        ];
+        for (number, change) in changes.into_iter().enumerate() {
+            let mut changed = two.clone();
+            change(&mut changed);
+            assert!(strict_rule(&changed, &anywhere).is_null(), "{number}");
+        }
     }
 }

@@ -86,7 +86,7 @@ fn usual_spread(manifest: &Manifest, workload: &Workload) -> Option<Spread> {
 }
 
 /// Whether the cluster has this minor release of Kubernetes or a later one.
-fn has_minor(manifest: &Manifest, first: u32) -> bool {
+pub(super) fn has_minor(manifest: &Manifest, first: u32) -> bool {
     let kubernetes = manifest.spec.kubernetes.as_ref();
     let minor = kubernetes.and_then(Kubernetes::minor);
     minor.is_none_or(|minor| minor >= first)
