@@ -50,7 +50,15 @@ pub(super) fn connect_error(
             format!("cannot read the ssh key: {message}"),
         ),
     };
+    let message = one_line(&message);
     ApiError::new(class, format!("{machine} ({destination}): {message}"))
+}
+
+/// An error is printed as one line, in which a line break would show as a replacement character.
+fn one_line(text: &str) -> String {
+    let lines = text.split(['\n', '\t']).map(str::trim);
+    let lines: Vec<_> = lines.filter(|line| !line.is_empty()).collect();
+    lines.join(" ")
 }
 
 fn classify_ssh_log(machine: &ResourceId, log: &str, keys: &AcceptedKeys) -> (ErrorClass, String) {
@@ -157,7 +165,7 @@ pub(super) fn job_result(
             format!("on this computer: {message}"),
         ),
     };
-    let message = message.trim_end();
+    let message = one_line(&message);
     Err(ApiError::new(
         class,
         format!("{machine} ({destination}): {title}: {message}"),

@@ -152,6 +152,21 @@ fn job_result_classifies_exit_codes_and_messages() {
 }
 
 #[test]
+fn error_is_one_line() {
+    let said = "Reading package lists...\r\n\n\tE: no candidate\n".to_owned();
+    let output = JobOutput {
+        stdout: String::new(),
+        stderr: said.clone(),
+    };
+    for end in [JobEnd::Exited(100, output), JobEnd::Lost(said)] {
+        let machine = ResourceId::new("shop/w/1");
+        let error = job_result(&machine, &destination(), &job(true), end).unwrap_err();
+        let line = ": Reading package lists... E: no candidate";
+        assert!(error.detail.ends_with(line), "{error}");
+    }
+}
+
+#[test]
 fn lost_connection_is_unknown_only_for_changing_jobs() {
     let machine = ResourceId::new("shop/w/1");
     let class = |mutates, end| {
