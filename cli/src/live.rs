@@ -24,6 +24,7 @@ mod sim_serve;
 mod state;
 mod status;
 mod systemd_unit;
+mod unready_nodes;
 pub(crate) mod world;
 
 pub(crate) use replay_runs::replay_runs;

@@ -16,6 +16,7 @@ use crate::args::{self, ApplyArgs, DestroyArgs};
 use crate::exit::Exit;
 use crate::live::backup;
 use crate::live::runtime;
+use crate::live::unready_nodes;
 use crate::live::world::{self, LiveWorld};
 use crate::read_manifest::{read_manifest, read_manifest_of};
 use crate::terminal;
@@ -220,9 +221,13 @@ async fn run(
     let took = begun.elapsed();
     let views = mesh::check_mesh(world, wanted.mode, &ended, signals).await;
     let converged = matches!(&ended, Ok(ended) if ended.ending == EngineExit::Converged);
+    let seen = ended.as_ref().ok().filter(|_| converged);
+    let seen = seen.and_then(|ended| ended.engine.observation());
+    let unready = seen.map(unready_nodes::text).unwrap_or_default();
     let exit = summary::print_summary(wanted, ended, took, store.place(), &counts, &views);
     if !wanted.json {
         terminal::eprint(&mesh::warnings(&views, wanted.manifest.spec.mesh.port));
+        terminal::eprint(&unready);
     }
     if converged && wanted.mode == Mode::Apply {
         backup::after_apply(world, store).await;

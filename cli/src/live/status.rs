@@ -8,6 +8,7 @@ use crate::args::StatusArgs as Args;
 use crate::exit::Exit;
 use crate::live::observe;
 use crate::live::runtime;
+use crate::live::unready_nodes;
 use crate::read_manifest::read_manifest_of;
 use crate::terminal;
 use quorate_engine::drift::{Drift, drift};
@@ -98,6 +99,7 @@ pub(crate) fn run(args: &Args) -> Exit {
         if !views.is_empty() {
             tables.push_str(&mesh::text(&views));
         }
+        tables.push_str(&unready_nodes::text(seen));
         tables.push_str(&cluster_dns::text(seen));
         let plan = args.wanted.command("plan");
         terminal::print(&text(

@@ -1,0 +1,65 @@
+//! Names the nodes that Kubernetes reports as not ready. A plan may have no step for them: nodes of
+//! a new cluster wait for the pods of its network plugin.
+
+use quorate_engine::observation::Observation;
+use quorate_report::plain;
+
+/// More names would hide the message.
+const MOST_NAMES: usize = 10;
+
+/// A note about them; empty if there are none, or the cluster was not observed.
+pub(super) fn text(seen: &Observation) -> String {
+    let cluster = seen.cluster.as_ref().and_then(|view| view.as_ref().ok());
+    let nodes = cluster.iter().flat_map(|view| &view.nodes);
+    let unready = nodes.filter(|node| !node.ready);
+    let unready: Vec<&str> = unready.map(|node| node.machine.as_str()).collect();
+    if unready.is_empty() {
+        return String::new();
+    }
+    let (named, others) = unready.split_at(unready.len().min(MOST_NAMES));
+    let more = match others.len() {
+        0 => String::new(),
+        count => format!(" and {count} more"),
+    };
+    format!(
+        "Nodes that are not ready: {}{more}.\n  A new node is ready when its pod of the network \
+         plugin runs. `kubectl describe nodes` shows the reason.\n\n",
+        plain(&named.join(", "))
+    )
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use quorate_engine::resource::ResourceId;
+    use quorate_engine::seam::{ClusterView, NodeView};
+
+    #[test]
+    fn only_unready_nodes_are_named() {
+        let said = |unready: usize| {
+            let node = |number: usize| NodeView {
+                machine: ResourceId::new(format!("shop/w/{number}")),
+                ready: number > unready,
+                schedulable: true,
+                drained: false,
+                control_plane: false,
+                version: String::new(),
+                pods: 0,
+                load_permille: 0,
+                budgets: Vec::new(),
+            };
+            let view = ClusterView {
+                nodes: (1..=20).map(node).collect(),
+                ..ClusterView::default()
+            };
+            text(&Observation {
+                cluster: Some(Ok(view)),
+                ..Observation::default()
+            })
+        };
+        assert_eq!(text(&Observation::default()), "");
+        assert_eq!(said(0), "");
+        assert!(said(2).starts_with("Nodes that are not ready: shop/w/1, shop/w/2.\n"));
+        assert!(said(13).contains("shop/w/10 and 3 more.\n"));
+    }
+}
