@@ -1,7 +1,7 @@
 //! Adapts the manifests of network plugins to the mesh. The mesh's interface is the underlay for
 //! packets between nodes, so the MTU of pods is that of the mesh less the overhead of VXLAN.
 
-use quorate_engine::graph::mesh_mtu;
+use quorate_engine::graph::{API_PROXY_PORT, mesh_mtu};
 use quorate_engine::manifest::{CniName, Kubernetes, Manifest, Mtu};
 use quorate_engine::seam::{ApiError, ErrorClass};
 use serde_json::{Value, json};
@@ -110,7 +110,8 @@ pub(super) fn calico(mut objects: Vec<Value>, manifest: &Manifest) -> Result<Vec
     Ok(objects)
 }
 
-/// Sets MTU and pod range in the user's manifest of Cilium, and lets services prefer nodes.
+/// Sets MTU, pod range and the way to the API servers in the user's manifest of Cilium, and lets
+/// services prefer nodes.
 pub(super) fn cilium(mut objects: Vec<Value>, manifest: &Manifest) -> Result<Vec<Value>, ApiError> {
     let settings = kubernetes(manifest);
     let data = &mut find_object(&mut objects, "ConfigMap", CILIUM)?["data"];
@@ -123,7 +124,38 @@ pub(super) fn cilium(mut objects: Vec<Value>, manifest: &Manifest) -> Result<Vec
     if data["ipam"] == "cluster-pool" {
         data[CILIUM_POOL] = json!(settings.pod_cidr.to_string());
     }
+    objects.iter_mut().for_each(use_api_proxy);
     Ok(objects)
+}
+
+/// Lets pods in the node's own network reach the API servers through its proxy, unless they name
+/// another address.
+///
+/// Cilium's agent cannot use the service `kubernetes` once it has run on a node. It marks its
+/// connections, and its own rule then keeps kube-proxy from masquerading them. So they enter the mesh
+/// with the machine's public address, and are dropped.
+fn use_api_proxy(object: &mut Value) {
+    const HOST: &str = "KUBERNETES_SERVICE_HOST";
+    const PORT: &str = "KUBERNETES_SERVICE_PORT";
+    let pod = object.pointer_mut("/spec/template/spec");
+    let Some(pod) = pod.filter(|pod| pod["hostNetwork"] == true) else {
+        return;
+    };
+    for list in ["initContainers", "containers"] {
+        let containers = pod.get_mut(list).and_then(Value::as_array_mut);
+        let containers = containers.into_iter().flatten();
+        for container in containers.filter_map(Value::as_object_mut) {
+            let given = container.get("env").and_then(Value::as_array);
+            let mut variables = given.cloned().unwrap_or_default();
+            if variables.iter().any(|one| one["name"] == HOST) {
+                continue;
+            }
+            variables.retain(|one| one["name"] != PORT);
+            variables.push(json!({"name": HOST, "value": "127.0.0.1"}));
+            variables.push(json!({"name": PORT, "value": API_PROXY_PORT.to_string()}));
+            container.insert("env".to_owned(), variables.into());
+        }
+    }
 }
 
 /// Cilium's pod range, if Cilium assigns the addresses itself.

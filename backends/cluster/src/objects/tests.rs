@@ -187,6 +187,36 @@ fn cilium_uses_the_mesh_mtu_and_pod_cidr() {
     assert_eq!(error.class, ErrorClass::Invalid);
 }
 
+#[test]
+fn cilium_reaches_the_api_through_the_proxy_of_its_node() {
+    let adapted = |pod: Value| {
+        let mut objects = manifest_text::parse_objects(CILIUM).unwrap();
+        objects.push(json!({"kind": "DaemonSet", "spec": {"template": {"spec": pod}}}));
+        let objects = cni::cilium(objects, &manifest()).unwrap();
+        objects[1]["spec"]["template"]["spec"].clone()
+    };
+    let variable = |name: &str, value: &str| json!({"name": name, "value": value});
+    let host = |address| variable("KUBERNETES_SERVICE_HOST", address);
+    let port = variable("KUBERNETES_SERVICE_PORT", "7443");
+    let agent = adapted(json!({
+        "hostNetwork": true,
+        "initContainers": [{"name": "config"}],
+        "containers": [{"env": [variable("A", "b")]}],
+    }));
+    let expected = json!({
+        "hostNetwork": true,
+        "initContainers": [{"name": "config", "env": [host("127.0.0.1"), port]}],
+        "containers": [{"env": [variable("A", "b"), host("127.0.0.1"), port]}],
+    });
+    assert_eq!(agent, expected);
+    for same in [
+        json!({"containers": [{"name": "hubble-relay"}]}),
+        json!({"hostNetwork": true, "containers": [{"env": [host("api.example.com")]}]}),
+    ] {
+        assert_eq!(adapted(same.clone()), same);
+    }
+}
+
 #[tokio::test]
 #[ignore = "needs openssl"]
 async fn cilium_keeps_the_installed_address_pool() {
