@@ -11,6 +11,7 @@ mod network;
 mod nodes;
 mod reboot;
 mod returns;
+mod takes_pods;
 mod tokens;
 
 pub(crate) use addons::is_ready;

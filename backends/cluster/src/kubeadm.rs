@@ -26,6 +26,11 @@ use quorate_engine::manifest::{Manifest, Role};
 use quorate_engine::resource::{NodeMetadata, ResourceId, ResourceSpec};
 use quorate_engine::seam::{ApiError, Call, CallResult, ErrorClass, Reply, Verb};
 use quorate_hosts::JobRunner;
+use std::time::Duration;
+
+/// How long one call waits for the network plugin on a new worker. The engine repeats the call, and
+/// lets other workers join meanwhile.
+const PLUGIN_PATIENCE: Duration = Duration::from_secs(2);
 
 impl<R: JobRunner> ClusterAdapter<R> {
     /// Runs `kubeadm init`, which starts the first member of etcd and the first API server.
@@ -108,6 +113,11 @@ impl<R: JobRunner> ClusterAdapter<R> {
         }
         let job = jobs.worker();
         self.access.run(&machine, &call.addresses, job).await?;
+        if call.verb == Verb::Create {
+            self.access
+                .await_takes_pods(&call.addresses, &machine, PLUGIN_PATIENCE)
+                .await?;
+        }
         self.finish_node(call, &machine, workplace).await
     }
 

@@ -48,6 +48,14 @@ async fn read_network(client: &Client) -> Result<ClusterNetwork, ApiError> {
     Ok(network(text, &plugins))
 }
 
+/// Whether this plugin is installed. The bridge always is, because it is part of each machine.
+pub(super) async fn has_plugin(client: &Client, plugin: CniName) -> Result<bool, ApiError> {
+    match PLUGINS.iter().find(|(known, ..)| *known == plugin) {
+        Some((_, namespace, name)) => Ok(config_map(client, namespace, name).await?.is_some()),
+        None => Ok(true),
+    }
+}
+
 async fn config_map(
     client: &Client,
     namespace: &str,

@@ -1,0 +1,123 @@
+//! Waits until a new worker takes pods. Plans drain old nodes as soon as new ones have joined, and
+//! a network plugin may need a minute more on those.
+
+use super::network::has_plugin;
+use super::nodes::node_ready;
+use crate::access::{PublicAddresses, with_timeout};
+use crate::{ClusterAccess, names};
+use k8s_openapi::api::core::v1::Node;
+use kube::Api;
+use quorate_engine::resource::ResourceId;
+use quorate_engine::seam::{ApiError, ErrorClass};
+use quorate_hosts::JobRunner;
+use std::time::Duration;
+use tokio::time::Instant;
+
+/// The limit for one request.
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
+/// The time between two looks at the node.
+const INTERVAL: Duration = Duration::from_secs(1);
+/// Taints that keep pods away until the node's network works, and a little longer than it is not ready.
+const STARTING: [&str; 3] = [
+    "node.kubernetes.io/not-ready",
+    "node.kubernetes.io/network-unavailable",
+    "node.cilium.io/agent-not-ready",
+];
+
+impl<R: JobRunner> ClusterAccess<R> {
+    /// Waits until the scheduler can put pods on a machine's node. Does not wait in a new cluster
+    /// whose network plugin is not installed yet, because that may be a later step.
+    ///
+    /// # Errors
+    /// `Busy`: it cannot after `patience`. Others as for the API.
+    pub(crate) async fn await_takes_pods(
+        &self,
+        addresses: &PublicAddresses,
+        machine: &ResourceId,
+        patience: Duration,
+    ) -> Result<(), ApiError> {
+        let client = self.api(addresses).await?;
+        if let Some(kubernetes) = &self.manifest.spec.kubernetes
+            && !has_plugin(&client, kubernetes.cni.name).await?
+        {
+            return Ok(());
+        }
+        let nodes: Api<Node> = Api::all(client);
+        let name = names::node_name(machine);
+        let end = Instant::now() + patience;
+        loop {
+            let node = with_timeout(REQUEST_TIMEOUT, false, nodes.get_opt(&name)).await?;
+            let Some(reason) = obstacle(node.as_ref()) else {
+                return Ok(());
+            };
+            if Instant::now() >= end {
+                let message = format!(
+                    "the node {name} takes no pods yet, because {reason}: if that lasts, look at \
+                     the network plugin's pod on it"
+                );
+                return Err(ApiError::new(ErrorClass::Busy, message));
+            }
+            tokio::time::sleep(INTERVAL).await;
+        }
+    }
+}
+
+/// Why a node takes no pods yet.
+fn obstacle(node: Option<&Node>) -> Option<String> {
+    let Some(node) = node.filter(|node| node_ready(node) == Some(true)) else {
+        return Some("it is not ready".to_owned());
+    };
+    let mut taints = node.spec.iter().flat_map(|it| it.taints.iter().flatten());
+    let taint = taints.find(|taint| STARTING.contains(&taint.key.as_str()))?;
+    Some(format!("it has the taint {}", taint.key))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::fake::{TestPki, control_plane, manifest, serve_api};
+    use quorate_engine::manifest::{CniName, Manifest};
+    use serde_json::json;
+    use std::net::Ipv4Addr;
+
+    #[tokio::test]
+    #[ignore = "needs openssl"]
+    async fn new_worker_waits_for_the_installed_plugin() {
+        if !TestPki::is_available() {
+            return;
+        }
+        let mut manifest = Manifest::clone(&manifest());
+        manifest.spec.kubernetes.as_mut().unwrap().cni.name = CniName::Cilium;
+        let (api, access) = serve_api(manifest).await;
+        let addresses = [(control_plane(1), Ipv4Addr::new(192, 0, 2, 1))];
+        let (worker, path) = (ResourceId::new("shop/w/1"), "/api/v1/nodes/shop-w-1");
+        let wait = |seconds| {
+            let patience = Duration::from_secs(seconds);
+            access.await_takes_pods(&addresses, &worker, patience)
+        };
+        api.node("shop-w-1", "10.88.0.4", json!({}));
+        let set = |ready: &str, taint: &str| {
+            let mut node = api.get(path).unwrap();
+            node["status"]["conditions"] = json!([{"type": "Ready", "status": ready}]);
+            node["spec"]["taints"] = json!([{"key": taint, "effect": "NoSchedule"}]);
+            api.put(path, node);
+        };
+        set("False", "of-the-pool");
+        assert_eq!(wait(0).await, Ok(()), "the plugin is not installed");
+
+        let settings = "/api/v1/namespaces/kube-system/configmaps/cilium-config";
+        api.put(settings, json!({"metadata": {"name": "cilium-config"}}));
+        let error = wait(0).await.unwrap_err();
+        assert_eq!(error.class, ErrorClass::Busy);
+        assert!(error.detail.contains("it is not ready"), "{error}");
+        set("True", "node.cilium.io/agent-not-ready");
+        let error = wait(0).await.unwrap_err();
+        assert!(error.detail.contains("agent-not-ready"), "{error}");
+
+        let started = async {
+            tokio::time::sleep(INTERVAL / 2).await;
+            set("True", "of-the-pool");
+        };
+        assert_eq!(tokio::join!(wait(60), started).0, Ok(()));
+    }
+}
