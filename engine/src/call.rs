@@ -5,6 +5,7 @@
 mod authorities;
 mod budgets;
 mod certificates;
+mod data;
 mod views;
 
 pub use authorities::{AuthorityReport, AuthorityStage};
@@ -12,6 +13,7 @@ pub use budgets::{BlockingBudget, BudgetCause};
 pub use certificates::{
     CertificateAge, CertificateHash, CertificateReport, ClusterCa, InvalidCertificateHash,
 };
+pub use data::{CopyState, CopyView, DataView, StorageNodeView, VolumeSystem, VolumeView};
 pub use views::{
     ClusterDns, ClusterNetwork, ClusterView, MachineReport, MachineState, MaintenanceReport,
     MemberView, NodeView, ProviderResource,
@@ -105,7 +107,7 @@ pub enum Verb {
     Delete,
     /// Machine: read what is installed and running.
     Probe,
-    /// Cluster: read the members of etcd and the nodes, with their health.
+    /// Cluster: read the members of etcd, the nodes and the copies of data, with their health.
     #[serde(rename = "cluster")]
     Read,
     /// Cluster: run `kubeadm init` for the first control plane.
@@ -120,6 +122,13 @@ pub enum Verb {
     RemoveMember,
     /// Cluster: cordon a node and move its pods away.
     Drain,
+    /// Provider: switch a stopped machine on, with its disks. If it runs already, that is success.
+    Start,
+    /// Provider: reset a machine that runs, as its reset button would. Its disks stay.
+    Restart,
+    /// Cluster: tell the replicated storage to move all copies away from a machine, and to put no new
+    /// ones there. It does not wait for that.
+    Evacuate,
 }
 
 impl Verb {
@@ -146,6 +155,9 @@ impl fmt::Display for Verb {
             Self::MoveLeader => "move-leader",
             Self::RemoveMember => "remove-member",
             Self::Drain => "drain",
+            Self::Start => "start",
+            Self::Restart => "restart",
+            Self::Evacuate => "evacuate",
         })
     }
 }
@@ -243,7 +255,7 @@ pub enum ErrorClass {
     NotFound,
     /// Sent without an answer: it may be done or not. Check before repeating it.
     Unknown,
-    /// Refused by the quorum guard, or by etcd's own rule.
+    /// Refused by a guard, or by etcd's own rule.
     Refused,
 }
 

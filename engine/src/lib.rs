@@ -5,6 +5,7 @@ pub mod catalog;
 pub mod check;
 pub mod cluster_dns;
 pub mod contract;
+pub mod copies;
 pub mod drift;
 pub mod engine;
 pub mod exec;

@@ -36,6 +36,9 @@ pub struct History {
     pub prepared: BTreeSet<ResourceId>,
     /// Machines that have not answered for too long.
     pub lost: BTreeSet<ResourceId>,
+    /// Machines that have not answered for half of that time, and what was done about them.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub revivals: BTreeMap<ResourceId, Revival>,
     /// Resources that we have created and not removed since.
     #[serde(default)]
     #[serde(rename = "made")]
@@ -49,6 +52,18 @@ pub struct History {
     /// `kubeadm init` has certainly succeeded, and must never run again.
     #[serde(rename = "founded")]
     pub initialised: bool,
+}
+
+/// How far the attempt has come to bring a silent machine back with its disks.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Revival {
+    /// It is time to restart it.
+    Due,
+    /// It was started or restarted, and may still be booting.
+    Booting,
+    /// Its restart has not helped, or the provider does not allow one.
+    Failed,
 }
 
 /// Static hosts by the address that they had before. Hosts are numbered by their order in the

@@ -104,6 +104,25 @@ pub enum Notice {
         /// The time until then.
         after: Span,
     },
+    /// A step waits for data: for copies that move or are rebuilt, or for the storage to work.
+    Waiting {
+        /// Its title.
+        step: String,
+        /// Its index in the plan.
+        #[serde(skip)]
+        index: u32,
+        /// What it waits for, and how much is left.
+        reason: String,
+    },
+    /// A step has used up its time while data were moving. That is no failure: the next plan goes on
+    /// waiting, and repairs what has broken meanwhile.
+    Postponed {
+        /// Its title.
+        step: String,
+        /// Its index in the plan.
+        #[serde(skip)]
+        index: u32,
+    },
     /// A membership change goes against our policy, because the user forced it.
     Forced {
         /// Its title.

@@ -168,7 +168,12 @@ impl<R: JobRunner> ClusterAdapter<R> {
             Verb::RemoveMember => Box::pin(self.access.remove_member(call, &machine)).await,
             Verb::Drain => Box::pin(self.access.drain(call, &machine)).await,
             Verb::Delete => Box::pin(self.access.delete_node(call, &machine)).await,
-            Verb::List | Verb::Await | Verb::Probe => Err(unsupported_call(call)),
+            Verb::List
+            | Verb::Await
+            | Verb::Probe
+            | Verb::Start
+            | Verb::Restart
+            | Verb::Evacuate => Err(unsupported_call(call)),
         }
     }
 

@@ -154,7 +154,10 @@ impl Builtin {
             | Verb::Promote
             | Verb::MoveLeader
             | Verb::RemoveMember
-            | Verb::Drain => Err(unsupported_verb(call.verb)),
+            | Verb::Drain
+            | Verb::Start
+            | Verb::Restart
+            | Verb::Evacuate => Err(unsupported_verb(call.verb)),
         }
     }
 

@@ -188,7 +188,10 @@ impl Rfc2136 {
             | Verb::Promote
             | Verb::MoveLeader
             | Verb::RemoveMember
-            | Verb::Drain => Err(unsupported_verb(call.verb)),
+            | Verb::Drain
+            | Verb::Start
+            | Verb::Restart
+            | Verb::Evacuate => Err(unsupported_verb(call.verb)),
         }
     }
 }

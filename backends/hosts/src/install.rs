@@ -130,7 +130,8 @@ impl<R: JobRunner> MachineAdapter<R> {
             | Kind::Worker
             | Kind::RecordSet
             | Kind::StoragePool
-            | Kind::ClusterDns => return Err(unsupported_call(call)),
+            | Kind::ClusterDns
+            | Kind::StorageNode => return Err(unsupported_call(call)),
         };
         at.run(job).await?;
         Ok(Reply::Done)

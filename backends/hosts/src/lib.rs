@@ -186,7 +186,10 @@ impl<R: JobRunner> MachineAdapter<R> {
             | Verb::Promote
             | Verb::MoveLeader
             | Verb::RemoveMember
-            | Verb::Drain => Err(unsupported_call(call)),
+            | Verb::Drain
+            | Verb::Start
+            | Verb::Restart
+            | Verb::Evacuate => Err(unsupported_call(call)),
         }
     }
 

@@ -221,6 +221,8 @@ impl PlanProgress {
                 }
             }
             Notice::Forced { .. }
+            | Notice::Waiting { .. }
+            | Notice::Postponed { .. }
             | Notice::Planned { .. }
             | Notice::Converged
             | Notice::Scaled { .. }

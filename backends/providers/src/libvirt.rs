@@ -170,7 +170,10 @@ impl LibvirtAdapter {
                 | Verb::Promote
                 | Verb::MoveLeader
                 | Verb::RemoveMember
-                | Verb::Drain,
+                | Verb::Drain
+                | Verb::Start
+                | Verb::Restart
+                | Verb::Evacuate,
                 _,
             ) => {
                 let message = format!("libvirt cannot {} a {}", call.verb, call.kind);

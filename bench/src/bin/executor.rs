@@ -178,6 +178,7 @@ fn plan(nodes: u32) -> Arc<Plan> {
                 tolerance: None,
                 until: None,
                 budgets: Vec::new(),
+                data: None,
             });
         }
     }

@@ -23,6 +23,7 @@ pub(super) fn step(verb: Verb, id: &str, kind: Kind, after: &[u32], settled: &[u
         tolerance: None,
         until: None,
         budgets: Vec::new(),
+        data: None,
     }
 }
 
@@ -59,12 +60,11 @@ pub(super) fn planned() -> ShownPlan {
     let plan = Plan {
         steps,
         held,
-        closed: Vec::new(),
-        later: Vec::new(),
         tolerance: Some(FailureTolerance {
             voters: 3,
             healthy: 3,
         }),
+        ..Plan::default()
     };
     ShownPlan {
         timing: None,

@@ -78,6 +78,8 @@ pub(super) fn translate(
         resilience: Resilience::default(),
         distances: Vec::new(),
         maintenance: None,
+        volumes: Default::default(),
+        repair: Default::default(),
     };
     let manifest = Manifest {
         api_version: ApiVersion::V1,

@@ -1,6 +1,6 @@
 //! What providers, machines and the cluster answer about themselves.
 
-use super::{AuthorityReport, BlockingBudget, CertificateReport, ClusterCa};
+use super::{AuthorityReport, BlockingBudget, CertificateReport, ClusterCa, DataView};
 use crate::manifest::{CniName, Kubernetes};
 use crate::mesh::MeshKey;
 use crate::resource::{Kind, NodeSettings, ResourceId};
@@ -124,6 +124,9 @@ pub struct ClusterView {
     pub pending_pods: u32,
     /// Fingerprint of the installed replicated storage, if any.
     pub storage: Option<u64>,
+    /// Where its data are.
+    #[serde(default, skip_serializing_if = "DataView::is_empty")]
+    pub data: DataView,
     /// Its CoreDNS. None: it has none, or its release cannot have one on each node.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub dns: Option<ClusterDns>,

@@ -48,6 +48,7 @@ fn read_step(verb: Verb, adapter: AdapterId, resource: ResourceId, kind: Kind) -
         tolerance: None,
         until: None,
         budgets: Vec::new(),
+        data: None,
     }
 }
 
@@ -199,6 +200,7 @@ impl Engine {
             .filter(|(_, since)| now.since(**since) >= patience);
         observed.history = History {
             lost: lost.map(|(id, _)| id.clone()).collect(),
+            revivals: BTreeMap::new(),
             prepared,
             created: self.journal.created.clone(),
             peers: self.journal.peers.clone(),

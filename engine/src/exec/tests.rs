@@ -42,6 +42,7 @@ fn step(resource: ResourceId, verb: Verb, adapter: AdapterId, after: &[u32]) -> 
         tolerance: None,
         until: None,
         budgets: Vec::new(),
+        data: None,
     }
 }
 

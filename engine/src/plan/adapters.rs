@@ -24,9 +24,14 @@ pub(super) fn adapter_of(kind: Kind, verb: Verb, provider: &str) -> AdapterId {
             | Kind::Worker,
             _,
         ) => AdapterId::Machines,
-        (Kind::EtcdMember | Kind::ControlPlane | Kind::StoragePool | Kind::ClusterDns, _) => {
-            AdapterId::Cluster
-        }
+        (
+            Kind::EtcdMember
+            | Kind::ControlPlane
+            | Kind::StoragePool
+            | Kind::ClusterDns
+            | Kind::StorageNode,
+            _,
+        ) => AdapterId::Cluster,
     }
 }
 
@@ -46,6 +51,9 @@ pub(super) fn member_change(verb: Verb, id: &ResourceId) -> Option<MemberChange>
         | Verb::Probe
         | Verb::Read
         | Verb::Init
-        | Verb::Drain => None,
+        | Verb::Drain
+        | Verb::Start
+        | Verb::Restart
+        | Verb::Evacuate => None,
     }
 }

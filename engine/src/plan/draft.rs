@@ -138,6 +138,7 @@ impl PlanDraft {
             tolerance: None,
             until: (verb == Verb::Await).then_some(WaitCondition::Running),
             budgets: Vec::new(),
+            data: None,
         });
         if creates {
             self.register(Milestone::Present(id.clone()), index);
@@ -333,6 +334,7 @@ impl PlanDraft {
             closed: self.closed,
             later: self.later,
             tolerance,
+            ..Plan::default()
         }
     }
 }

@@ -34,6 +34,8 @@ pub fn expected_duration(verb: Verb, kind: Kind) -> Span {
         // A pod starts on every node.
         (Verb::Create | Verb::Update, Kind::ClusterDns) => 10,
         (Verb::Drain, _) => 60,
+        (Verb::Start | Verb::Restart, _) => 3,
+        (Verb::Evacuate, _) | (Verb::Create | Verb::Update, Kind::StorageNode) => 2,
         (Verb::Delete, Kind::Machine) => 10,
         (Verb::Delete, _) => 2,
     };
@@ -59,9 +61,13 @@ pub fn deadline(verb: Verb, kind: Kind) -> Span {
 pub fn reversibility(verb: Verb, kind: Kind) -> Reversibility {
     match (verb, kind) {
         (Verb::List | Verb::Await | Verb::Probe | Verb::Read, _) => Reversibility::ReadOnly,
-        (Verb::Delete, Kind::Machine | Kind::StoragePool) => Reversibility::Irreversible,
+        (Verb::Delete, Kind::Machine | Kind::StoragePool | Kind::StorageNode) => {
+            Reversibility::Irreversible
+        }
         (Verb::Init, _) => Reversibility::Irreversible,
-        (Verb::RemoveMember | Verb::Drain, _) => Reversibility::Costly,
+        (Verb::RemoveMember | Verb::Drain | Verb::Restart | Verb::Evacuate, _) => {
+            Reversibility::Costly
+        }
         (Verb::Create, Kind::Machine | Kind::Host | Kind::ControlPlane | Kind::Worker) => {
             Reversibility::Costly
         }

@@ -1,8 +1,10 @@
 //! A plan and its steps. Acyclic by construction: a step depends only on steps before it.
 
 use crate::call::{AdapterId, BlockingBudget, Verb};
+use crate::copies::{DataTolerance, Disruption};
+use crate::manifest::VolumeConsent;
 use crate::quorum::{FailureTolerance, MemberChange};
-use crate::random::mix;
+use crate::random::{hash_name, mix};
 use crate::resource::{Kind, Resource, ResourceId};
 use crate::time::Span;
 use serde::{Deserialize, Serialize};
@@ -26,6 +28,12 @@ pub struct Plan {
     /// etcd's failure tolerance before the first step; none without a cluster.
     #[serde(rename = "slack")]
     pub tolerance: Option<FailureTolerance>,
+    /// The failure tolerance of the data before the first step; none without replicated volumes.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub data_tolerance: Option<DataTolerance>,
+    /// The manifest's exceptions to the guard for copies.
+    #[serde(default, skip_serializing_if = "VolumeConsent::is_empty")]
+    pub consent: VolumeConsent,
 }
 
 /// A resource that differs from the desired state and is left alone on purpose.
@@ -74,6 +82,27 @@ pub struct Step {
     /// For a drain: disruption budgets that would hold it up now.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub budgets: Vec<BlockingBudget>,
+    /// What it does to the copies of data on its machine, if anything. Then the guard for copies is
+    /// asked first.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub data: Option<Box<DataEffect>>,
+}
+
+/// What a step does to the copies of data on its machine.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct DataEffect {
+    /// What the guard for copies is asked about.
+    pub disruption: Disruption,
+    /// The failure tolerance of the data after it, if its machine has copies.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub tolerance: Option<DataTolerance>,
+    /// The claims that lose their data, as the manifest allows. Only the step that deletes or resets
+    /// the machine has them.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub lost: Vec<String>,
+    /// The claims that take no writes for a while, as the manifest allows.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub interrupted: Vec<String>,
 }
 
 impl Step {
@@ -95,6 +124,8 @@ impl Step {
                 .fold(length, |hash, step| mix(hash ^ u64::from(*step)))
         };
         let hash = needs(needs(mix(hash ^ own), &self.after), &self.settled);
+        let lost = self.data.iter().flat_map(|data| &data.lost);
+        let hash = lost.fold(hash, |hash, claim| mix(hash ^ hash_name(claim)));
         mix(hash ^ self.until.map_or(0, WaitCondition::fingerprint))
     }
 }
@@ -138,6 +169,10 @@ pub enum WaitCondition {
     /// made before.
     #[serde(rename = "outdated")]
     MeshChanged,
+    /// All copies of data have moved away from the machine. The step reads the cluster.
+    Evacuated,
+    /// The replicated storage can make a volume. The step reads the cluster.
+    StorageUsable,
 }
 
 impl WaitCondition {
@@ -147,6 +182,8 @@ impl WaitCondition {
             Self::Running => 1,
             Self::Absent => 2,
             Self::MeshChanged => 3,
+            Self::Evacuated => 4,
+            Self::StorageUsable => 5,
             Self::Elapsed(span) => mix(span.0) | 1 << 63,
         }
     }
@@ -191,6 +228,7 @@ mod tests {
             tolerance: None,
             until: None,
             budgets: Vec::new(),
+            data: None,
         }
     }
 

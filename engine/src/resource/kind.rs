@@ -37,6 +37,9 @@ pub enum Kind {
     StoragePool,
     /// CoreDNS, which answers names inside the cluster. kubeadm installs it, so it has no spec.
     ClusterDns,
+    /// A machine as the replicated storage knows it. The storage finds machines itself, so it has no
+    /// spec. An update ends an evacuation, and a deletion makes the storage forget the machine.
+    StorageNode,
 }
 
 impl Kind {
@@ -66,7 +69,8 @@ impl Kind {
             | Self::Machine
             | Self::RecordSet
             | Self::StoragePool
-            | Self::ClusterDns => None,
+            | Self::ClusterDns
+            | Self::StorageNode => None,
         }
     }
 }
@@ -88,6 +92,7 @@ impl fmt::Display for Kind {
             Self::RecordSet => "record set",
             Self::StoragePool => "storage pool",
             Self::ClusterDns => "cluster DNS",
+            Self::StorageNode => "storage node",
         })
     }
 }

@@ -157,7 +157,10 @@ impl SimCloud {
             | Verb::Promote
             | Verb::MoveLeader
             | Verb::RemoveMember
-            | Verb::Drain => invalid(format!("a provider cannot {}", call.verb)),
+            | Verb::Drain
+            | Verb::Start
+            | Verb::Restart
+            | Verb::Evacuate => invalid(format!("a provider cannot {}", call.verb)),
         }
     }
 }

@@ -73,7 +73,8 @@ impl SimCloud {
             | Kind::LoadBalancer
             | Kind::ApiProxy
             | Kind::StoragePool
-            | Kind::ClusterDns => false,
+            | Kind::ClusterDns
+            | Kind::StorageNode => false,
         };
         if !can {
             return bad(format!("{} has no {kind} to give", call.adapter));

@@ -43,7 +43,8 @@ const fn install_time(kind: Kind) -> Option<LognormalTime> {
         | Kind::Machine
         | Kind::RecordSet
         | Kind::StoragePool
-        | Kind::ClusterDns => None,
+        | Kind::ClusterDns
+        | Kind::StorageNode => None,
     }
 }
 
@@ -62,7 +63,8 @@ const fn removal_time(kind: Kind) -> LognormalTime {
         | Kind::Machine
         | Kind::RecordSet
         | Kind::StoragePool
-        | Kind::ClusterDns => lognormal(1_500, 0.2),
+        | Kind::ClusterDns
+        | Kind::StorageNode => lognormal(1_500, 0.2),
     }
 }
 
@@ -81,7 +83,8 @@ const fn prerequisites(kind: Kind) -> &'static [Kind] {
         | Kind::Machine
         | Kind::RecordSet
         | Kind::StoragePool
-        | Kind::ClusterDns => &[],
+        | Kind::ClusterDns
+        | Kind::StorageNode => &[],
     }
 }
 
@@ -256,7 +259,10 @@ fn work_time(runtime: &MachineRuntime, call: &Call) -> Result<LognormalTime, Api
             | Verb::Promote
             | Verb::MoveLeader
             | Verb::RemoveMember
-            | Verb::Drain,
+            | Verb::Drain
+            | Verb::Start
+            | Verb::Restart
+            | Verb::Evacuate,
             _,
         ) => invalid(format!("a machine cannot {}", call.verb)),
     }

@@ -266,7 +266,8 @@ impl SimWorld {
             | Kind::ApiProxy
             | Kind::RecordSet
             | Kind::StoragePool
-            | Kind::ClusterDns => {}
+            | Kind::ClusterDns
+            | Kind::StorageNode => {}
         }
     }
 

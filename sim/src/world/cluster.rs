@@ -183,7 +183,13 @@ impl SimWorld {
                 self.restart_control_plane(call, takes);
                 self.enter_stage(number, ClusterCallStage::Finish, takes);
             }
-            Verb::List | Verb::Await | Verb::Probe | Verb::Init => {
+            Verb::List
+            | Verb::Await
+            | Verb::Probe
+            | Verb::Init
+            | Verb::Start
+            | Verb::Restart
+            | Verb::Evacuate => {
                 panic!("{} {} is not for the cluster", call.verb, call.target)
             }
         }
@@ -238,7 +244,10 @@ impl SimWorld {
             | Verb::Promote
             | Verb::MoveLeader
             | Verb::RemoveMember
-            | Verb::Drain => panic!("{} has no end of this kind", call.verb),
+            | Verb::Drain
+            | Verb::Start
+            | Verb::Restart
+            | Verb::Evacuate => panic!("{} has no end of this kind", call.verb),
         }
         self.reply(number, Ok(Reply::Done));
     }

@@ -84,6 +84,7 @@ impl<R: JobRunner> ClusterAccess<R> {
             nodes: kubernetes.nodes,
             pending_pods: kubernetes.pending_pods,
             storage: kubernetes.storage,
+            data: quorate_engine::call::DataView::default(),
             dns: kubernetes.dns,
             network: kubernetes.network,
             ca,

@@ -227,7 +227,10 @@ impl<A: HostedZoneApi> HostedAdapter<A> {
             | Verb::Promote
             | Verb::MoveLeader
             | Verb::RemoveMember
-            | Verb::Drain => Err(unsupported_verb(call.verb)),
+            | Verb::Drain
+            | Verb::Start
+            | Verb::Restart
+            | Verb::Evacuate => Err(unsupported_verb(call.verb)),
         }
     }
 }

@@ -97,6 +97,7 @@ fn waiting(until: WaitCondition) -> Step {
         tolerance: None,
         until: Some(until),
         budgets: Vec::new(),
+        data: None,
     }
 }
 

@@ -63,7 +63,8 @@ impl LibvirtMetadata {
             | Kind::ApiProxy
             | Kind::RecordSet
             | Kind::StoragePool
-            | Kind::ClusterDns => panic!("libvirt has no {}", self.labels.kind),
+            | Kind::ClusterDns
+            | Kind::StorageNode => panic!("libvirt has no {}", self.labels.kind),
         };
         let pair = |tag: &str, (name, value): (String, String)| {
             element(tag)

@@ -191,7 +191,8 @@ impl LibvirtAdapter {
                 | Kind::ApiProxy
                 | Kind::RecordSet
                 | Kind::StoragePool
-                | Kind::ClusterDns => Ok(()),
+                | Kind::ClusterDns
+                | Kind::StorageNode => Ok(()),
             };
             match found {
                 Ok(()) => {}

@@ -38,7 +38,10 @@ impl ChangeKind {
             | Verb::Read
             | Verb::Promote
             | Verb::MoveLeader
-            | Verb::Drain => None,
+            | Verb::Drain
+            | Verb::Start
+            | Verb::Restart
+            | Verb::Evacuate => None,
         }
     }
 }

@@ -165,6 +165,12 @@ impl ProgressBoard {
             } => {
                 self.print_line(now, &format!("{step} is retried in {after}: {error}"));
             }
+            Notice::Waiting { step, reason, .. } => {
+                self.print_line(now, &format!("{step} waits: {reason}"));
+            }
+            Notice::Postponed { step, .. } => {
+                self.print_line(now, &format!("{step} goes on after a new observation"));
+            }
             Notice::Forced { step, refusal } => {
                 self.print_line(
                     now,

@@ -15,6 +15,7 @@ mod network;
 mod node_pool;
 mod node_timers;
 mod provider;
+mod repair;
 mod ssh;
 mod workload;
 
@@ -31,6 +32,7 @@ pub use network::*;
 pub use node_pool::*;
 pub use node_timers::*;
 pub use provider::*;
+pub use repair::*;
 pub use ssh::*;
 pub use workload::*;
 
@@ -107,6 +109,12 @@ pub struct Cluster {
     /// Replicated storage.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub storage: Option<Storage>,
+    /// Data that Quorate may destroy or interrupt. Without it: none.
+    #[serde(default, skip_serializing_if = "VolumeConsent::is_empty")]
+    pub volumes: VolumeConsent,
+    /// How many broken machines are repaired at a time, and how many are an outage.
+    #[serde(default, skip_serializing_if = "Repair::is_default")]
+    pub repair: Repair,
     /// Reboots and security updates of machines. Without it, Quorate never reboots one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub maintenance: Option<Maintenance>,

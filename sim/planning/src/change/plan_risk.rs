@@ -235,6 +235,7 @@ mod tests {
             tolerance: None,
             until: None,
             budgets: Vec::new(),
+            data: None,
         }
     }
 

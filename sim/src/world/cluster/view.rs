@@ -25,6 +25,7 @@ impl SimWorld {
             nodes,
             pending_pods: self.pending_pods(),
             storage: self.storage,
+            data: quorate_engine::call::DataView::default(),
             dns,
             network: None,
             ca: None,

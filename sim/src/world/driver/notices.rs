@@ -58,6 +58,14 @@ impl SimWorld {
                     format!("FAILED {}: {error}", short_text(step)),
                 );
             }
+            Notice::Waiting { step, reason, .. } => {
+                // The amount that is left follows the semicolon, and changes with every answer.
+                let cause = reason.split(';').next().unwrap_or(reason);
+                let text = format!("{} waits: {cause}", short_text(step));
+                self.monitor
+                    .note_once(&mut self.shared, TimelineTrack::Engine, text);
+            }
+            Notice::Postponed { .. } => {}
             Notice::Forced { step, refusal } => {
                 let text = format!("FORCED {}: {refusal}", short_text(step));
                 self.shared.note(TimelineTrack::Engine, text);

@@ -85,6 +85,10 @@ impl NewsWatcher {
                 metrics.step("failed");
                 log(&format!("{step} FAILED: {error}"));
             }
+            Notice::Waiting { step, reason, .. } => log(&format!("{step} waits: {reason}")),
+            Notice::Postponed { step, .. } => {
+                log(&format!("{step} goes on after a new observation"));
+            }
             Notice::Forced { step, refusal } => log(&format!(
                 "{step} is FORCED although it was refused: {refusal}"
             )),

@@ -36,7 +36,13 @@ impl TestWorld {
                 }))
             }
             // Idempotent by nature.
-            Verb::Create | Verb::Update | Verb::Init | Verb::Drain => {
+            Verb::Create
+            | Verb::Update
+            | Verb::Init
+            | Verb::Drain
+            | Verb::Start
+            | Verb::Restart
+            | Verb::Evacuate => {
                 let copies = self.copies.entry(id.clone()).or_default();
                 if copies.is_empty() {
                     copies.push((call.key, self.now));

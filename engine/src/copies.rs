@@ -1,0 +1,241 @@
+//! The guard for copies of data: may this machine be drained, rebooted or destroyed now?
+//!
+//! One pure rule, [`Copies::allow`]. The planner and the check apply it to the states along a plan,
+//! and the executor to a new observation before each such step. It knows neither Longhorn nor Ceph,
+//! only volumes with copies ([`DataView`]), and does not know why a step exists.
+
+mod consent;
+mod refusal;
+mod rules;
+mod tolerance;
+
+#[cfg(test)]
+pub(crate) mod tests;
+
+pub use refusal::{CopyRefusal, describe_volume, list_names};
+pub use rules::Accepted;
+pub use tolerance::DataTolerance;
+
+use crate::call::{ClusterView, CopyState, DataView, MachineState, VolumeSystem, VolumeView};
+use crate::observation::Observation;
+use crate::resource::{Kind, ResourceId};
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
+
+/// What a step does to the copies on its machine.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Disruption {
+    /// They are out of service for a while: a drain or a reboot.
+    Interrupt,
+    /// They move to other machines, so that this one can go.
+    Evacuate,
+    /// They are gone for good: the machine is deleted or reset, or a step prepares that.
+    Destroy,
+    /// The replicated storage gives them up, because their machine no longer exists.
+    Forget,
+}
+
+/// How far the copies on a machine serve.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Service {
+    /// It works.
+    Up,
+    /// It works, but its pods are being evicted or were: a copy may stop at any moment.
+    Drained,
+    /// It does not work, and still has its disks.
+    Down,
+    /// It has no copies any more.
+    Emptied,
+}
+
+/// The copies of a cluster's data at one moment: as observed, or as steps of a plan will leave them.
+#[derive(Debug, Clone)]
+pub struct Copies<'a> {
+    data: &'a DataView,
+    /// The volumes with a copy on each machine, as indices.
+    volumes_on: BTreeMap<&'a ResourceId, Vec<usize>>,
+    /// Machines that are not [`Service::Up`].
+    impaired: BTreeMap<ResourceId, Service>,
+    /// For each volume: good copies that evacuations will have made, on machines that the storage chooses.
+    moved: Vec<u32>,
+}
+
+impl<'a> Copies<'a> {
+    /// The copies as the cluster shows them.
+    #[must_use]
+    pub fn of(cluster: &'a ClusterView) -> Self {
+        let data = &cluster.data;
+        let mut volumes_on: BTreeMap<_, Vec<_>> = BTreeMap::new();
+        for (index, volume) in data.volumes.iter().enumerate() {
+            for copy in &volume.copies {
+                volumes_on.entry(&copy.machine).or_default().push(index);
+            }
+        }
+        for node in &data.nodes {
+            volumes_on.entry(&node.machine).or_default();
+        }
+        let impaired = cluster.nodes.iter().filter_map(|node| {
+            let service = match (node.ready, node.drained) {
+                (true, false) => return None,
+                (true, true) => Service::Drained,
+                (false, _) => Service::Down,
+            };
+            Some((node.machine.clone(), service))
+        });
+        Self {
+            data,
+            volumes_on,
+            impaired: impaired.collect(),
+            moved: vec![0; data.volumes.len()],
+        }
+    }
+
+    /// The same with what providers add: they show a machine as stopped or gone long before Kubernetes
+    /// misses it. None if the cluster did not answer.
+    #[must_use]
+    pub fn observed(observed: &'a Observation) -> Option<Self> {
+        let mut copies = Self::of(observed.cluster()?);
+        if copies.volumes_on.is_empty() {
+            return Some(copies);
+        }
+        let machines = observed.listed().map(|(_, listed)| listed);
+        let states: BTreeMap<_, _> = machines
+            .filter(|listed| listed.kind == Kind::Machine)
+            .map(|listed| (&listed.id, listed.state))
+            .collect();
+        let all_listed = observed.providers.values().all(Result::is_ok);
+        for machine in copies.volumes_on.keys() {
+            let is_off = match states.get(machine) {
+                Some(state) => *state != MachineState::Running,
+                None => all_listed && observed.history.created.contains(*machine),
+            };
+            if is_off && !observed.answers(machine) {
+                copies.impaired.insert((*machine).clone(), Service::Down);
+            }
+        }
+        Some(copies)
+    }
+
+    /// What the cluster showed.
+    #[must_use]
+    pub fn data(&self) -> &'a DataView {
+        self.data
+    }
+
+    /// The volumes with a copy on a machine.
+    pub fn volumes_on(&self, machine: &ResourceId) -> impl Iterator<Item = &'a VolumeView> {
+        self.indexed_on(machine).map(|(_, volume)| volume)
+    }
+
+    /// Whether such a step on this machine has to take turns with those on other machines. Volumes on
+    /// one node do not depend on each other, so an interruption does not concern them. And a machine
+    /// that no longer exists takes nothing from the others.
+    #[must_use]
+    pub fn is_concerned(&self, machine: &ResourceId, disruption: Disruption) -> bool {
+        if disruption == Disruption::Forget {
+            return false;
+        }
+        let concerns = |volume: &VolumeView| {
+            disruption != Disruption::Interrupt || volume.system != VolumeSystem::Local
+        };
+        self.may_hide_copies(machine) || self.volumes_on(machine).any(concerns)
+    }
+
+    /// Notes that a step has done this to a machine.
+    pub fn disrupt(&mut self, machine: &ResourceId, disruption: Disruption) {
+        let service = match (disruption, self.service(machine)) {
+            (_, Service::Emptied) | (Disruption::Interrupt, Service::Down) => return,
+            (Disruption::Interrupt, Service::Up | Service::Drained) => Service::Drained,
+            (Disruption::Destroy | Disruption::Forget, _) => Service::Emptied,
+            (Disruption::Evacuate, _) => {
+                let movable = self.indexed_on(machine);
+                let movable = movable.filter(|(_, volume)| volume.system != VolumeSystem::Local);
+                let made: Vec<_> = movable
+                    .map(|(index, volume)| {
+                        let good = self.count(index, Some(machine), CopyState::Good);
+                        let source = self.has_source(index, machine);
+                        (
+                            index,
+                            volume.wanted.saturating_sub(good) * u32::from(source),
+                        )
+                    })
+                    .collect();
+                for (index, copies) in made {
+                    self.moved[index] += copies;
+                }
+                return;
+            }
+        };
+        self.impaired.insert(machine.clone(), service);
+    }
+
+    /// Notes that a drained machine is back at work.
+    pub fn resume(&mut self, machine: &ResourceId) {
+        if self.service(machine) == Service::Drained {
+            self.impaired.remove(machine);
+        }
+    }
+
+    /// Notes that nothing may rely on the copies of these machines, whatever the cluster showed.
+    pub fn distrust<'m>(&mut self, machines: impl IntoIterator<Item = &'m ResourceId>) {
+        for machine in machines {
+            self.impaired.insert(machine.clone(), Service::Down);
+        }
+    }
+
+    fn service(&self, machine: &ResourceId) -> Service {
+        self.impaired.get(machine).copied().unwrap_or(Service::Up)
+    }
+
+    /// Whether the storage could not be read, and may have anything on this machine.
+    fn may_hide_copies(&self, machine: &ResourceId) -> bool {
+        self.data.unread.is_some() && self.data.node(machine).is_some()
+    }
+
+    fn indexed_on(&self, machine: &ResourceId) -> impl Iterator<Item = (usize, &'a VolumeView)> {
+        let has_copies = self.service(machine) != Service::Emptied;
+        let indices = self.volumes_on.get(machine).filter(|_| has_copies);
+        let volumes = &self.data.volumes;
+        let indices = indices.into_iter().flatten();
+        indices.map(move |index| (*index, &volumes[*index]))
+    }
+
+    /// Whether the copy of a volume on this machine serves it now, or may.
+    fn serves(&self, volume: &VolumeView, machine: &ResourceId) -> bool {
+        let mut own = volume.copies.iter().filter(|copy| copy.machine == *machine);
+        own.any(|copy| match (self.service(machine), copy.state) {
+            (Service::Up, CopyState::Good | CopyState::Unknown)
+            | (Service::Drained, CopyState::Good) => true,
+            (_, CopyState::Rebuilding)
+            | (Service::Drained, CopyState::Unknown)
+            | (Service::Down | Service::Emptied, _) => false,
+        })
+    }
+
+    /// Whether the storage has a copy of a volume from which it can make others, for an evacuation of
+    /// this machine.
+    fn has_source(&self, index: usize, machine: &ResourceId) -> bool {
+        self.serves(&self.data.volumes[index], machine)
+            || self.count(index, Some(machine), CopyState::Good) > 0
+    }
+
+    /// The copies of a volume in this state on machines that work, without the one on `besides`.
+    ///
+    /// Drained machines count only for a step on another drained one. Otherwise two of them could
+    /// wait for each other for ever.
+    fn count(&self, index: usize, besides: Option<&ResourceId>, state: CopyState) -> u32 {
+        let drained_count = besides.is_some_and(|own| self.service(own) == Service::Drained);
+        let copies = self.data.volumes[index].copies.iter();
+        let counted = copies.filter(|copy| {
+            let works = match self.service(&copy.machine) {
+                Service::Up => true,
+                Service::Drained => drained_count,
+                Service::Down | Service::Emptied => false,
+            };
+            works && copy.state == state && Some(&copy.machine) != besides
+        });
+        let moved = self.moved[index] * u32::from(state == CopyState::Good);
+        counted.count() as u32 + moved
+    }
+}

@@ -1,0 +1,164 @@
+//! The rule for copies, and when an evacuation has ended.
+
+use super::consent::{names_machine, names_volume};
+use super::refusal::{CopyRefusal, describe_volume, list_names};
+use super::{Copies, Disruption};
+use crate::call::{CopyState, VolumeSystem, VolumeView};
+use crate::manifest::VolumeConsent;
+use crate::resource::ResourceId;
+use std::collections::BTreeSet;
+
+/// What a step costs, because the manifest allows it. Each entry is a claim, or a volume without one.
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+pub struct Accepted {
+    /// Their last copy is destroyed.
+    pub lost: BTreeSet<String>,
+    /// They take no writes for a while.
+    pub interrupted: BTreeSet<String>,
+}
+
+/// What a step would do to one volume, the worst first.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Harm {
+    LastCopy,
+    Unwritable { left: u32, needed: u32 },
+    Rebuilding,
+}
+
+impl Copies<'_> {
+    /// Whether the manifest lets a machine go with all that is on it. Then nothing has to be known
+    /// about its data.
+    #[must_use]
+    pub fn is_given_up(machine: &ResourceId, consent: &VolumeConsent) -> bool {
+        names_machine(&consent.may_lose, machine)
+    }
+
+    /// Whether a step may do this to a machine now.
+    ///
+    /// - No step destroys the last good copy of a volume. Without a good copy elsewhere, any copy may
+    ///   be the last one.
+    /// - No step takes a volume below the copies that it needs to stay writable.
+    /// - No step takes a second copy away while the first is rebuilt.
+    ///
+    /// # Errors
+    /// The worst harm to a volume that `consent` does not allow, with all volumes that it concerns.
+    pub fn allow(
+        &self,
+        machine: &ResourceId,
+        disruption: Disruption,
+        consent: &VolumeConsent,
+    ) -> Result<Accepted, CopyRefusal> {
+        let may_lose = Self::is_given_up(machine, consent);
+        let may_interrupt = may_lose || names_machine(&consent.may_interrupt, machine);
+        let mut accepted = Accepted::default();
+        if let Some(cause) = self.data.unread.as_ref()
+            && self.may_hide_copies(machine)
+        {
+            let interrupts = disruption == Disruption::Interrupt;
+            let is_out = self.impaired.contains_key(machine);
+            if !may_lose && !(interrupts && (may_interrupt || is_out)) {
+                return Err(CopyRefusal::Unread(cause.clone()));
+            }
+            if !interrupts {
+                let unknown = "whatever the storage has only there".to_owned();
+                accepted.lost.insert(unknown);
+            }
+        }
+        let mut refused: Vec<(Harm, &VolumeView)> = Vec::new();
+        for (index, volume) in self.indexed_on(machine) {
+            let Some(harm) = self.harm(index, machine, disruption) else {
+                continue;
+            };
+            let lose = may_lose || names_volume(&consent.may_lose, volume);
+            let interrupt = lose || may_interrupt || names_volume(&consent.may_interrupt, volume);
+            match harm {
+                Harm::LastCopy if lose => accepted.lost.extend(describe_volume(volume)),
+                Harm::Unwritable { .. } if interrupt => {
+                    accepted.interrupted.extend(describe_volume(volume));
+                }
+                Harm::Rebuilding if lose => {}
+                Harm::LastCopy | Harm::Unwritable { .. } | Harm::Rebuilding => {
+                    refused.push((harm, volume));
+                }
+            }
+        }
+        let Some(worst) = refused.iter().map(|(harm, _)| *harm).min() else {
+            return Ok(accepted);
+        };
+        let harmed = refused.iter().filter(|(harm, _)| *harm == worst);
+        let volumes = harmed.flat_map(|(_, volume)| describe_volume(volume));
+        let volumes = volumes.collect();
+        Err(match worst {
+            Harm::LastCopy => CopyRefusal::LastCopy(volumes),
+            Harm::Unwritable { left, needed } => CopyRefusal::Unwritable {
+                volumes,
+                left,
+                needed,
+            },
+            Harm::Rebuilding => CopyRefusal::Rebuilding(volumes),
+        })
+    }
+
+    fn harm(&self, index: usize, machine: &ResourceId, disruption: Disruption) -> Option<Harm> {
+        let volume = &self.data.volumes[index];
+        let good = self.count(index, Some(machine), CopyState::Good);
+        let coming = self.count(index, Some(machine), CopyState::Rebuilding);
+        let serves = self.serves(volume, machine);
+        let is_quorum = volume.system == VolumeSystem::CephMonitors;
+        let disruption = match (disruption, volume.system) {
+            // The storage makes new copies before it drops this one, if it has one to copy from.
+            (Disruption::Evacuate, VolumeSystem::Longhorn | VolumeSystem::Ceph) => {
+                return (!self.has_source(index, machine)).then_some(Harm::LastCopy);
+            }
+            // A provider can be wrong about a machine, and what the storage has forgotten is lost.
+            (Disruption::Forget, _) => {
+                let is_last = good == 0 && volume.system != VolumeSystem::Local;
+                return is_last.then_some(Harm::LastCopy);
+            }
+            // Nothing moves a local volume, and a monitor stops before its successor starts.
+            (Disruption::Evacuate, VolumeSystem::Local | VolumeSystem::CephMonitors) => {
+                Disruption::Destroy
+            }
+            (Disruption::Interrupt | Disruption::Destroy, _) => disruption,
+        };
+        let destroys = disruption == Disruption::Destroy;
+        // Monitors without a quorum cannot add another: each of them may be the one that it lacks.
+        let least = if is_quorum { volume.needed.max(1) } else { 1 };
+        if destroys && (good == 0 || (!serves && good < least)) {
+            return Some(Harm::LastCopy);
+        }
+        if !destroys && (!serves || volume.needed == 0) {
+            return None;
+        }
+        if serves && good + coming < volume.needed {
+            let (left, needed) = (good, volume.needed);
+            return Some(Harm::Unwritable { left, needed });
+        }
+        let is_short = (serves && good < volume.needed) || good + 1 < volume.wanted;
+        (is_short && coming > 0).then_some(Harm::Rebuilding)
+    }
+
+    /// Why an evacuated machine cannot go yet. None: each volume with a copy on it has all its copies
+    /// elsewhere, and the storage lets it go.
+    #[must_use]
+    pub fn evacuation_left(&self, machine: &ResourceId) -> Option<String> {
+        if let Some(cause) = self.data.unread.as_ref() {
+            return Some(CopyRefusal::Unread(cause.clone()).to_string());
+        }
+        let left = self.indexed_on(machine).filter(|(index, volume)| {
+            volume.system != VolumeSystem::Local
+                && self.has_source(*index, machine)
+                && self.count(*index, Some(machine), CopyState::Good) < volume.wanted
+        });
+        let left: BTreeSet<_> = left
+            .flat_map(|(_, volume)| describe_volume(volume))
+            .collect();
+        let copies =
+            (!left.is_empty()).then(|| format!("copies of {} have to move", list_names(&left)));
+        let in_use = self.data.node(machine).and_then(|node| node.in_use.clone());
+        match (copies, in_use) {
+            (Some(copies), Some(in_use)) => Some(format!("{copies}; {in_use}")),
+            (copies, in_use) => copies.or(in_use),
+        }
+    }
+}
