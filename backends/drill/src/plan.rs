@@ -83,6 +83,7 @@ pub fn plan(
         | FaultVerb::CpuSlow
         | FaultVerb::CertificateExpire
         | FaultVerb::PodsPartition
+        | FaultVerb::NodeStop
         | FaultVerb::RebootRequired => {
             Err("only the simulated world has it: `quorate chaos`".to_owned())
         }

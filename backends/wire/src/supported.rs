@@ -130,6 +130,7 @@ fn unsupported_fault(fault: &Fault) -> Option<(&'static str, &'static str)> {
         | FaultVerb::LostReply
         | FaultVerb::Quota
         | FaultVerb::StockOut
+        | FaultVerb::NodeStop
         | FaultVerb::RebootRequired
         | FaultVerb::OrchestratorCrash => "the wire has no orchestrator",
     };

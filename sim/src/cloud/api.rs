@@ -4,6 +4,7 @@
 //! know what a machine does once it runs.
 
 mod changes;
+mod power;
 mod rate_limit;
 mod records;
 
@@ -150,6 +151,7 @@ impl SimCloud {
             Verb::Create => self.create(env, account, call),
             Verb::Update => self.update(env, account, call),
             Verb::Delete => self.delete(env, account, call),
+            Verb::Start | Verb::Restart => self.switch_power(env, account, call),
             Verb::Probe
             | Verb::Read
             | Verb::Init
@@ -158,8 +160,6 @@ impl SimCloud {
             | Verb::MoveLeader
             | Verb::RemoveMember
             | Verb::Drain
-            | Verb::Start
-            | Verb::Restart
             | Verb::Evacuate => invalid(format!("a provider cannot {}", call.verb)),
         }
     }

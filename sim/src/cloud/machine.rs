@@ -182,6 +182,16 @@ impl SimCloud {
         self.report_up(env, serial);
     }
 
+    /// Resets a machine that runs or hangs. One that boots goes on with that, and one without power
+    /// stays off.
+    pub(super) fn reset(&mut self, env: &mut dyn CloudEnv, serial: usize) {
+        let power = self.runtime(serial).power;
+        if matches!(power, MachinePower::Up | MachinePower::Paused) {
+            self.cut_power(env, serial, true);
+            self.power_on(env, serial);
+        }
+    }
+
     fn cut_power(&mut self, env: &mut dyn CloudEnv, serial: usize, hard: bool) {
         let first = self.is_current(serial);
         let runtime = self.runtime(serial);

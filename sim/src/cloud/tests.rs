@@ -3,6 +3,7 @@
 mod faults;
 mod fuzz;
 mod machines;
+mod power;
 mod providers;
 
 use super::{CloudEffect, CloudEnv, CloudEvent, CloudNote, SimAccount, SimCloud};

@@ -126,6 +126,7 @@ impl Fault {
                 .is_some_and(|one| one.runs_on(Role::ControlPlane) || one.runs_on(Role::Worker)),
             FaultVerb::ProviderOutage
             | FaultVerb::NodeKill
+            | FaultVerb::NodeStop
             | FaultVerb::NodePause
             | FaultVerb::NodeReboot
             | FaultVerb::RebootRequired
@@ -167,10 +168,16 @@ pub enum FaultVerb {
     /// past its deadline may have had its effect.
     #[serde(rename = "provider.api-slow")]
     ApiSlow,
-    /// The machine's power is cut; it starts again at the end of the fault.
+    /// The machine's power is cut; it starts again at the end of the fault. Its provider shows it as
+    /// running, and no restart helps.
     #[serde(rename = "node.kill")]
     NodeKill,
-    /// The machine is paused, and resumed at the end of the fault.
+    /// The machine is shut down, and its provider shows it as stopped. It starts again at the end of the
+    /// fault, unless the orchestrator has started it.
+    #[serde(rename = "node.stop")]
+    NodeStop,
+    /// The machine is paused, as if it hung, and resumed at the end of the fault. A restart by the
+    /// orchestrator ends that earlier.
     #[serde(rename = "node.pause")]
     NodePause,
     /// The machine restarts.

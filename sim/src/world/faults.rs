@@ -64,6 +64,7 @@ impl SimWorld {
             | FaultVerb::Quota
             | FaultVerb::StockOut => self.begin_api_fault(fault),
             FaultVerb::NodeKill
+            | FaultVerb::NodeStop
             | FaultVerb::NodePause
             | FaultVerb::NodeReboot
             | FaultVerb::NodeDestroy => self.begin_machine_fault(fault, rng),

@@ -11,7 +11,8 @@ impl SimCloud {
         self.power_down(env, machine, true)
     }
 
-    /// Shuts the machine down in order, as the provider's API does and shows. False if it was off.
+    /// Shuts the machine down in order, as the provider's API does and shows. Nothing shows that of a
+    /// static host. False if it was off.
     pub fn stop(&mut self, env: &mut dyn CloudEnv, machine: &ResourceId) -> bool {
         self.power_down(env, machine, false)
     }
@@ -23,9 +24,10 @@ impl SimCloud {
         if self.runtime(serial).power == MachinePower::Off {
             return false;
         }
+        let is_shown = !hard && self.resources.all[serial].is_created();
         let life = &mut self.resources.all[serial].life;
         assert_eq!(*life, ResourceLife::Running, "only what runs has power");
-        if !hard {
+        if is_shown {
             *life = ResourceLife::Stopped;
         }
         self.cut_power(env, serial, hard);

@@ -86,6 +86,7 @@ impl ScenarioValidator<'_> {
                 "this fault needs a target in `where`, and a `factor`",
             ),
             FaultVerb::NodeKill
+            | FaultVerb::NodeStop
             | FaultVerb::NodePause
             | FaultVerb::NodeReboot
             | FaultVerb::RebootRequired

@@ -40,6 +40,7 @@ impl ScenarioValidator<'_> {
             }
             FaultVerb::NodeKill
             | FaultVerb::RebootRequired
+            | FaultVerb::NodeStop
             | FaultVerb::NodePause
             | FaultVerb::NodeReboot
             | FaultVerb::NodeDestroy

@@ -147,6 +147,9 @@ fn is_noted(step: &str) -> bool {
         Verb::MoveLeader,
         Verb::RemoveMember,
         Verb::Drain,
+        Verb::Start,
+        Verb::Restart,
+        Verb::Evacuate,
     ];
     let plain = [Verb::Create, Verb::Delete];
     let is = |verbs: &[Verb]| verbs.iter().any(|v| v.to_string() == verb);

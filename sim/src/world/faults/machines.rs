@@ -18,6 +18,7 @@ impl SimWorld {
         for machine in machines {
             let struck = self.with_cloud(|cloud, env| match fault.verb {
                 FaultVerb::NodeKill => cloud.kill(env, &machine),
+                FaultVerb::NodeStop => cloud.stop(env, &machine),
                 FaultVerb::NodePause => cloud.pause(env, &machine),
                 FaultVerb::NodeReboot => cloud.reboot(env, &machine),
                 _ => cloud.destroy(env, &machine),
@@ -27,13 +28,14 @@ impl SimWorld {
             }
             hit.push(shared::label(&machine));
             match fault.verb {
-                FaultVerb::NodeKill => applied.down.push(machine),
+                FaultVerb::NodeKill | FaultVerb::NodeStop => applied.down.push(machine),
                 FaultVerb::NodePause => applied.paused.push(machine),
                 _ => {}
             }
         }
         let what = match fault.verb {
             FaultVerb::NodeKill => "power cut",
+            FaultVerb::NodeStop => "stopped",
             FaultVerb::NodePause => "paused",
             FaultVerb::NodeReboot => "reboots",
             _ => "destroyed",
