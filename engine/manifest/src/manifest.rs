@@ -2,9 +2,11 @@
 //!
 //! Checks the form only. What makes a good cluster is the business of `quorate-validate`.
 
+mod disks;
 mod load;
 mod types;
 
+pub use disks::{DiskRoom, copies_fit};
 pub use load::{ForeignFormat, Loaded, TranslatedCluster, load, load_with};
 pub use types::*;
 

@@ -4,7 +4,7 @@ use crate::units::{Bytes, Duration, Rate};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-/// A data set on replicated storage.
+/// A data set. Each pod has a volume with it: in the replicated storage, or else on the disk of its node.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct DataSet {

@@ -79,6 +79,13 @@ impl NodePool {
         }
     }
 
+    /// Whether its nodes run pods that tolerate no taint.
+    #[must_use]
+    pub fn takes_pods(&self) -> bool {
+        let admits = |taint: &Taint| taint.effect == TaintEffect::PreferNoSchedule;
+        self.roles.contains(&Role::Worker) && self.taints.iter().all(admits)
+    }
+
     /// The hosts that exist already, each with its number in the pool.
     pub fn numbered_hosts(&self) -> impl Iterator<Item = (u32, &StaticHost)> {
         let placed = (1..).zip(&self.hosts);

@@ -18,10 +18,25 @@ pub struct Storage {
     #[serde(default)]
     pub spread: Domain,
     /// The file with the system's own manifest; by default that of a release which is known to work,
-    /// from its project. Rook's `crds.yaml`, `common.yaml` and `operator.yaml` go into one file.
-    /// Another path is another release: it is applied again.
+    /// from its project. Rook's `crds.yaml`, `common.yaml`, `csi-operator.yaml` (since 1.18) and
+    /// `operator.yaml` go into one file. Another path is another release: it is applied again.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub manifest: Option<String>,
+}
+
+/// The number of Ceph's monitors. Each is on a worker of its own, and a majority is needed.
+pub const CEPH_MONITORS: u32 = 3;
+
+impl Storage {
+    /// The copies that a volume needs to take writes. For Ceph that is a pool's default `min_size`
+    /// (<https://docs.ceph.com/en/reef/rados/configuration/pool-pg-config-ref/>).
+    #[must_use]
+    pub fn copies_to_write(&self) -> u32 {
+        match self.engine {
+            StorageEngine::Longhorn => 1,
+            StorageEngine::RookCeph => self.replicas.div_ceil(2).max(1),
+        }
+    }
 }
 
 fn default_replicas() -> u32 {
@@ -113,6 +128,12 @@ impl Workload {
     #[must_use]
     pub fn is_stateful(&self) -> bool {
         self.data.is_some()
+    }
+
+    /// Whether its pods copy the data among themselves, so that each of their volumes has all of them.
+    #[must_use]
+    pub fn is_database(&self) -> bool {
+        self.data.is_some_and(|data| data.replication.is_some())
     }
 
     /// The rule that keeps one pod away from the preferred provider, whose loss would otherwise stop

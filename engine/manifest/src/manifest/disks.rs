@@ -1,0 +1,170 @@
+//! Which workers keep copies of volumes, and how many bytes their disks have.
+//!
+//! Sizes are those of whole disks: what the system, images and the storage's own reserve take is not
+//! subtracted. So what is too large for them cannot fit, and what is smaller may still not fit.
+
+use super::{Cluster, NodePool, ProviderKind, StorageEngine};
+
+const GB: u64 = 1_000_000_000;
+const GIB: u64 = 1 << 30;
+
+/// Hetzner's disks in GB, as `hcloud server-type list` shows them.
+const HETZNER: &[(u64, &[&str])] = &[
+    (40, &["cx23", "cax11", "cpx11", "cpx12"]),
+    (80, &["cx33", "cax21", "cpx21", "cpx22", "ccx13"]),
+    (160, &["cx43", "cax31", "cpx31", "cpx32", "ccx23"]),
+    (240, &["cpx41", "ccx33"]),
+    (320, &["cx53", "cax41", "cpx42"]),
+    (360, &["cpx51", "ccx43"]),
+    (480, &["cpx52"]),
+    (600, &["ccx53"]),
+    (640, &["cpx62"]),
+    (960, &["ccx63"]),
+];
+
+/// The bytes that a node has for volumes.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum DiskRoom {
+    /// So many.
+    Exactly(u64),
+    /// So many, unless its image has a larger disk or somebody attaches another.
+    AtLeast(u64),
+    /// The manifest does not say, as for own servers.
+    Unknown,
+}
+
+impl DiskRoom {
+    /// The bytes to count with. None: everything counts as fitting.
+    #[must_use]
+    pub fn bytes(self) -> Option<u64> {
+        match self {
+            Self::Exactly(bytes) | Self::AtLeast(bytes) => Some(bytes),
+            Self::Unknown => None,
+        }
+    }
+
+    /// The bytes that it cannot exceed, if there is such a bound.
+    #[must_use]
+    pub fn at_most(self) -> Option<u64> {
+        match self {
+            Self::Exactly(bytes) => Some(bytes),
+            Self::AtLeast(_) | Self::Unknown => None,
+        }
+    }
+}
+
+/// Whether so many copies of so many bytes fit into places, given as the bytes of one and the number of
+/// such places. A place takes one copy of anything at most.
+pub fn copies_fit(data: u64, copies: u64, places: impl IntoIterator<Item = (u64, u64)>) -> bool {
+    let usable = |(room, count): (u64, u64)| u128::from(room.min(data)) * u128::from(count);
+    places.into_iter().map(usable).sum::<u128>() >= u128::from(data) * u128::from(copies)
+}
+
+impl Cluster {
+    /// Whether copies of volumes can be on the nodes of a pool. The storage's pods tolerate no taints,
+    /// and Ceph needs an empty disk; own servers are assumed to have one.
+    #[must_use]
+    pub fn stores_volumes(&self, pool: &NodePool) -> bool {
+        let has_disk = self.storage_engine() != Some(StorageEngine::RookCeph)
+            || self.provider_kind(pool) == Some(ProviderKind::Static)
+            || !self.added_disks(pool).is_empty();
+        pool.takes_pods() && has_disk
+    }
+
+    /// What one node of a pool has for volumes: Ceph takes all additional disks, Longhorn the first one
+    /// or else the boot disk. A local volume can be on any one disk.
+    #[must_use]
+    pub fn volume_room(&self, pool: &NodePool) -> DiskRoom {
+        let disks = self.added_disks(pool);
+        let boot = self.boot_disk(pool);
+        let Some(largest) = disks.iter().copied().max() else {
+            return match (self.storage_engine(), boot) {
+                (Some(StorageEngine::RookCeph), _) => DiskRoom::Unknown,
+                // Quorate does not make them there, so the user may.
+                (_, DiskRoom::Exactly(bytes)) if !pool.disks.is_empty() => DiskRoom::AtLeast(bytes),
+                _ => boot,
+            };
+        };
+        match self.storage_engine() {
+            Some(StorageEngine::RookCeph) => {
+                DiskRoom::Exactly(disks.into_iter().fold(0, u64::saturating_add))
+            }
+            Some(StorageEngine::Longhorn) => DiskRoom::Exactly(disks[0]),
+            None => DiskRoom::AtLeast(largest.max(boot.bytes().unwrap_or(0))),
+        }
+    }
+
+    fn storage_engine(&self) -> Option<StorageEngine> {
+        self.storage.as_ref().map(|storage| storage.engine)
+    }
+
+    fn provider_kind(&self, pool: &NodePool) -> Option<ProviderKind> {
+        let provider = self.providers.iter().find(|it| it.name == pool.provider);
+        provider.map(|provider| provider.kind)
+    }
+
+    /// The additional disks that machines get. Where they can only be planned, they get all.
+    fn added_disks(&self, pool: &NodePool) -> Vec<u64> {
+        let adds =
+            |kind: ProviderKind| kind.adds_disks() || !ProviderKind::WITH_ADAPTER.contains(&kind);
+        match self.provider_kind(pool).is_some_and(adds) {
+            true => pool.disks.iter().map(|disk| disk.size.0).collect(),
+            false => Vec::new(),
+        }
+    }
+
+    /// What Quorate orders at AWS and Google, what Azure's Linux images have, and what Hetzner's types
+    /// come with.
+    fn boot_disk(&self, pool: &NodePool) -> DiskRoom {
+        match (self.provider_kind(pool), &pool.machine_type) {
+            (Some(ProviderKind::Aws), _) => DiskRoom::AtLeast(40 * GIB),
+            (Some(ProviderKind::Azure), _) => DiskRoom::AtLeast(30 * GIB),
+            (Some(ProviderKind::Gcp), _) => DiskRoom::Exactly(50 * GIB),
+            (Some(ProviderKind::Hetzner), Some(name)) => {
+                let is_it = |known: &&str| known.eq_ignore_ascii_case(name);
+                let row = HETZNER.iter().find(|(_, types)| types.iter().any(is_it));
+                row.map_or(DiskRoom::Unknown, |(gb, _)| DiskRoom::Exactly(gb * GB))
+            }
+            _ => DiskRoom::Unknown,
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::DiskRoom::{AtLeast, Exactly, Unknown};
+    use super::*;
+    use serde_json::json;
+
+    #[test]
+    fn volumes_are_on_the_disks_that_the_storage_uses() {
+        let (longhorn, ceph) = (Some("longhorn"), Some("rook-ceph"));
+        let (none, two) = (&[][..], &["100Gi", "300Gi"][..]);
+        for (engine, kind, disks, stores, room) in [
+            (longhorn, "aws", two, true, Exactly(100 * GIB)),
+            (longhorn, "aws", none, true, AtLeast(40 * GIB)),
+            (longhorn, "hetzner", none, true, Exactly(80 * GB)),
+            (longhorn, "hetzner", two, true, AtLeast(80 * GB)),
+            (longhorn, "static", none, true, Unknown),
+            (ceph, "aws", two, true, Exactly(400 * GIB)),
+            (ceph, "oci", two, true, Exactly(400 * GIB)),
+            (ceph, "aws", none, false, Unknown),
+            (ceph, "hetzner", two, false, Unknown),
+            (ceph, "static", none, true, Unknown),
+            (None, "gcp", two, true, AtLeast(300 * GIB)),
+            (None, "gcp", none, true, Exactly(50 * GIB)),
+        ] {
+            let disks: Vec<_> = disks.iter().map(|size| json!({"size": size})).collect();
+            let cluster = json!({
+                "providers": [{"name": "p", "type": kind}],
+                "nodePools": [{"name": "w", "provider": "p", "machineType": "CX33",
+                               "roles": ["worker"], "disks": disks}],
+                "storage": engine.map(|engine| json!({"engine": engine})),
+            });
+            let cluster: Cluster = serde_json::from_value(cluster).unwrap();
+            let pool = &cluster.node_pools[0];
+            let found = (cluster.stores_volumes(pool), cluster.volume_room(pool));
+            assert_eq!(found, (stores, room), "{engine:?} at {kind}, {disks:?}");
+        }
+    }
+}
