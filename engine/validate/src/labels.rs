@@ -84,7 +84,8 @@ pub(crate) mod tests {
                 "bad-label",
                 "/spec/nodePools/3/taints",
                 json!([{"key": "UPPER.example/x", "effect": "NoSchedule"}]),
-            ),
+            )
+            .with("storage-on-tainted-workers"),
             case(
                 "taint-twice",
                 taints,
@@ -96,7 +97,8 @@ pub(crate) mod tests {
                 taints,
                 json!([{"key": "app", "value": "shop", "effect": "PreferNoSchedule"},
                        {"key": "app", "value": "shop", "effect": "NoExecute"}]),
-            ),
+            )
+            .and_set("/spec/storage/replicas", json!(2)),
         ]
     }
 

@@ -30,13 +30,16 @@ mod providers;
 mod quorum;
 mod references;
 mod regions;
+mod repair;
 mod replication;
 #[cfg(test)]
 mod rule_cases;
 mod spreads;
 mod storage;
+mod topology_labels;
 mod two_losses;
 mod view;
+mod volumes;
 mod workloads;
 
 use quorate_engine::diagnostic::Finding;
@@ -59,6 +62,8 @@ pub const CODES: &[&str] = &[
     // labels
     "bad-label",
     "taint-twice",
+    "label-refused-by-rook",
+    "label-stops-evictions",
     // references
     "unknown-load-balancer",
     "unknown-provider",
@@ -214,13 +219,28 @@ pub const CODES: &[&str] = &[
     "oidc-ca-form",
     "encryption-too-old",
     // storage
+    "database-not-spread",
     "data-without-storage",
     "rpo-needs-copies",
     "storage-replicas-exceed-domains",
     "storage-spread-too-narrow",
-    "storage-far-apart",
+    "storage-on-tainted-workers",
     "ceph-without-disks",
+    "ceph-too-few-workers",
+    "ceph-monitors-in-two-places",
     "storage-release-unsupported",
+    "storage-far-apart",
+    "storage-on-spot",
+    "volume-exceeds-disks",
+    "volumes-exceed-capacity",
+    // volumes
+    "volume-name-malformed",
+    "volume-of-unknown-pool",
+    "volumes-of-machine-given-up",
+    "volume-name-is-a-pool",
+    // repair
+    "repair-never-begins",
+    "repair-knows-no-outage",
     // maintenance
     "maintenance-window-length",
     "maintenance-day-twice",
@@ -258,6 +278,7 @@ pub fn validate(manifest: &Manifest) -> Vec<Finding> {
         names::validate,
         dns_names::validate,
         labels::validate,
+        topology_labels::validate,
         references::validate,
         providers::validate,
         regions::validate,
@@ -280,6 +301,8 @@ pub fn validate(manifest: &Manifest) -> Vec<Finding> {
         cluster_dns::validate,
         control_plane::validate,
         storage::validate,
+        volumes::validate,
+        repair::validate,
         maintenance::validate,
         workloads::validate,
     ];

@@ -1,9 +1,9 @@
 //! Workloads that prefer a provider: whether the one pod that has to be elsewhere fits there.
 
-use super::spreads::{place_capacities, takes_pods};
+use super::spreads::place_capacities;
 use super::view::{ManifestView, with_paths};
 use quorate_engine::diagnostic::Finding;
-use quorate_engine::manifest::{Domain, NodePool, Role, Workload};
+use quorate_engine::manifest::{Domain, NodePool, Workload};
 
 pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
     for (path, workload) in with_paths(view.spec_path("workloads"), &view.spec.workloads) {
@@ -30,7 +30,7 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
 /// Whether another provider has room for a pod. If none has workers, no rule keeps pods away.
 fn fits_elsewhere(view: ManifestView<'_>, workload: &Workload) -> bool {
     let preferred = workload.prefer.as_ref().map(|prefer| &prefer.provider);
-    let pools = view.pools_with_role(Role::Worker).filter(|p| takes_pods(p));
+    let pools = view.pools_taking_pods();
     let others: Vec<&NodePool> = pools.filter(|p| Some(&p.provider) != preferred).collect();
     let places = place_capacities(view, &others, workload.requests, Domain::Provider);
     let places = places.unwrap_or_default();

@@ -5,9 +5,7 @@
 
 use super::view::{ManifestView, domain_name, with_paths};
 use quorate_engine::diagnostic::{Finding, Path};
-use quorate_engine::manifest::{
-    Domain, NodePool, Resources, Role, Spread, TaintEffect, WhenUnsatisfiable, Workload,
-};
+use quorate_engine::manifest::{Domain, NodePool, Resources, Spread, WhenUnsatisfiable, Workload};
 use quorate_engine::text::count_text;
 use std::collections::BTreeMap;
 
@@ -96,10 +94,7 @@ fn topology_spread(
     found: &mut Vec<Finding>,
 ) {
     let what = domain_name(spread.across);
-    let pools: Vec<&NodePool> = view
-        .pools_with_role(Role::Worker)
-        .filter(|p| takes_pods(p))
-        .collect();
+    let pools: Vec<&NodePool> = view.pools_taking_pods().collect();
     let Some(places) = place_capacities(view, &pools, workload.requests, spread.across) else {
         return;
     };
@@ -198,13 +193,6 @@ fn place_label(place: &str) -> String {
     let mut parts = place.rsplit('/');
     let last = parts.find(|part| !part.is_empty());
     last.unwrap_or_default().to_owned()
-}
-
-pub(super) fn takes_pods(pool: &NodePool) -> bool {
-    pool.taints.iter().all(|taint| match taint.effect {
-        TaintEffect::NoSchedule | TaintEffect::NoExecute => false,
-        TaintEffect::PreferNoSchedule => true,
-    })
 }
 
 #[cfg(test)]

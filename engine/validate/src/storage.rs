@@ -1,11 +1,14 @@
 //! Replicated storage: enough places for its copies, spread as widely as the cluster must survive,
 //! and within the round trips that writes allow.
-//!
-//! Does not compare the size of data and disks.
 
-use super::view::{ManifestView, domain_name, error_or_warning};
+pub(crate) mod ceph;
+pub(crate) mod copies;
+pub(crate) mod sizes;
+pub(crate) mod workers;
+
+use super::view::{ManifestView, domain_name};
 use quorate_engine::diagnostic::Finding;
-use quorate_engine::manifest::{Domain, Kubernetes, ProviderKind, Role, Storage, StorageEngine};
+use quorate_engine::manifest::{Kubernetes, Role, Storage, StorageEngine, Workload};
 use quorate_engine::storage::release;
 use quorate_engine::time::Span;
 use quorate_engine::timing::longest_round_trip;
@@ -18,43 +21,27 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
     if view.spec.kubernetes.is_none() {
         return; // refused as a whole
     }
-    let path = view.spec_path("storage");
-    let with_data = || view.spec.workloads.iter().filter(|w| w.data.is_some());
-    let copies = view
-        .spec
-        .storage
-        .as_ref()
-        .map_or(1, |storage| storage.replicas);
-    if view.spec.storage.is_none()
-        && let Some(workload) = with_data().next()
-    {
-        let hard = view.must_survive(Domain::Node);
-        let message = format!(
-            "`{}` has data, and there is no replicated storage",
-            workload.name
-        );
-        found.push(
-            error_or_warning(hard, "data-without-storage", &path, message)
-                .why("its data would be on one node only, and lost with that node")
-                .fix("add `storage: { engine: longhorn, replicas: 3, spread: provider }`"),
-        );
-    } else if let Some(rpo) = view.spec.resilience.rpo
-        && copies == 1
-        && with_data().next().is_some()
-    {
-        let message = format!("one copy of the data cannot meet an RPO of {rpo}");
-        found.push(
-            Finding::error("rpo-needs-copies", &path.field("replicas"), message)
-                .why("only data that is written to several nodes at once survives the loss of one")
-                .fix("set replicas to 3, or at least 2"),
-        );
-    }
+    copies::validate(view, found);
     if let Some(storage) = &view.spec.storage {
         places(view, storage, found);
-        disks(view, storage, found);
+        workers::taints(view, storage, found);
+        ceph::validate(view, storage, found);
         tested_release(view, storage, found);
         distance(view, found);
     }
+    workers::spot(view, found);
+    sizes::validate(view, found);
+}
+
+/// Whether the volumes of a workload cannot work, or break an objective, with places for so many copies.
+fn is_too_few(view: ManifestView<'_>, storage: &Storage, workload: &Workload, places: u64) -> bool {
+    let resilience = &view.spec.resilience;
+    let needed = u64::from(storage.copies_to_write());
+    let stops = resilience.survive.is_some() && places <= needed;
+    let loses = resilience.rpo.is_some() && places <= 1;
+    // A database's other pods may have their copies elsewhere.
+    let alone = !workload.is_database() || storage.replicas > 1;
+    workload.is_stateful() && (places < needed || (alone && (stops || loses)))
 }
 
 fn places(view: ManifestView<'_>, storage: &Storage, found: &mut Vec<Finding>) {
@@ -97,33 +84,6 @@ fn places(view: ManifestView<'_>, storage: &Storage, found: &mut Vec<Finding>) {
             Finding::error("storage-spread-too-narrow", &path.field("spread"), message)
                 .why(format!("all copies of a volume may be in one {wanted}"))
                 .fix(format!("set `spread: {wanted}`")),
-        );
-    }
-}
-
-/// Static hosts are assumed to have a disk for Ceph, because the manifest does not describe them.
-fn disks(view: ManifestView<'_>, storage: &Storage, found: &mut Vec<Finding>) {
-    if storage.engine != StorageEngine::RookCeph {
-        return;
-    }
-    let workers = view.pools_with_role(Role::Worker);
-    let storing = workers
-        .filter(|pool| !pool.disks.is_empty() || view.kind(pool) == Some(ProviderKind::Static));
-    let places = view.place_count(storing, storage.spread);
-    if places < u64::from(storage.replicas) {
-        let message = format!(
-            "{} copies need as many {}s with workers that have an empty disk, and there are \
-             {places}",
-            storage.replicas,
-            domain_name(storage.spread)
-        );
-        found.push(
-            Finding::warning("ceph-without-disks", &view.spec_path("storage"), message)
-                .why("Ceph uses empty disks only, never the boot disk of a machine")
-                .fix(
-                    "give workers `disks`, use hosts of your own with an empty disk each (type \
-                     static), or `engine: longhorn`, which needs none",
-                ),
         );
     }
 }
@@ -172,26 +132,19 @@ fn distance(view: ManifestView<'_>, found: &mut Vec<Finding>) {
 #[cfg(test)]
 pub(crate) mod tests {
     use crate::rule_cases::{RuleCase, assert_codes, case};
-    use serde_json::{Value, json};
+    use serde_json::json;
 
     pub(crate) fn cases() -> Vec<RuleCase> {
         let (spread, replicas) = ("/spec/storage/spread", "/spec/storage/replicas");
         let engine = "/spec/storage/engine";
         vec![
-            case("data-without-storage", "/spec/storage", Value::Null).with_error(),
-            case("data-without-storage", "/spec/storage", Value::Null)
-                .and_set("/spec/resilience/survive", Value::Null)
-                .with_warning(),
-            case("rpo-needs-copies", replicas, json!(1)),
             case("zero", replicas, json!(0)),
             case("storage-replicas-exceed-domains", replicas, json!(4)),
             case("storage-spread-too-narrow", spread, json!("node")),
             case("storage-spread-too-narrow", spread, json!("region")),
-            case("ceph-without-disks", engine, json!("rook-ceph"))
-                .and_set("/spec/nodePools/5/disks", json!([]))
-                .with_warning(),
             case("storage-release-unsupported", engine, json!("rook-ceph"))
                 .and_set("/spec/kubernetes/version", json!("1.37.0"))
+                .and_set(replicas, json!(2))
                 .with_warning(),
             case(
                 "storage-far-apart",
@@ -210,6 +163,7 @@ pub(crate) mod tests {
     fn spread_over_nodes_survives_the_loss_of_a_node() {
         let one = RuleCase::clean("/spec/storage/spread", json!("node"))
             .and_set("/spec/resilience/survive", json!("node"))
+            .and_set("/spec/workloads/1/data/size", json!("50Gi"))
             .and_set("/spec/storage/replicas", json!(5));
         assert_codes(vec![one]);
     }

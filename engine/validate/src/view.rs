@@ -50,6 +50,16 @@ impl<'a> ManifestView<'a> {
         pools.filter(move |pool| pool.roles.contains(&role))
     }
 
+    pub(super) fn pools_taking_pods(self) -> impl Iterator<Item = &'a NodePool> {
+        self.spec.node_pools.iter().filter(|pool| pool.takes_pods())
+    }
+
+    /// The pools on whose nodes copies of volumes can be.
+    pub(super) fn pools_storing(self) -> impl Iterator<Item = &'a NodePool> {
+        let pools = self.spec.node_pools.iter();
+        pools.filter(move |pool| self.spec.stores_volumes(pool))
+    }
+
     /// Whether the loss of any one `domain` must be survived.
     pub(super) fn must_survive(self, domain: Domain) -> bool {
         self.spec.resilience.survive.is_some_and(|d| d >= domain)
@@ -106,10 +116,20 @@ impl<'a> ManifestView<'a> {
         pools: impl Iterator<Item = &'a NodePool>,
         domain: Domain,
     ) -> u64 {
+        self.place_count_with(pools, domain, |pool| pool.node_range().0)
+    }
+
+    /// The same for other sizes of the pools.
+    pub(super) fn place_count_with(
+        self,
+        pools: impl Iterator<Item = &'a NodePool>,
+        domain: Domain,
+        size: impl Fn(&NodePool) -> u64,
+    ) -> u64 {
         match domain {
-            Domain::Node => pools.map(|pool| pool.node_range().0).sum(),
+            Domain::Node => pools.map(size).sum(),
             Domain::Zone | Domain::Region | Domain::Provider => {
-                self.nodes_by_place(pools, domain).len() as u64
+                self.nodes_by_place_with(pools, domain, size).len() as u64
             }
         }
     }
@@ -122,7 +142,7 @@ impl<'a> ManifestView<'a> {
 
     /// How many of a pool's nodes are in each zone. Zones that are not known count as one without a
     /// name.
-    fn nodes_by_zone(self, pool: &'a NodePool, nodes: u64) -> BTreeMap<&'a str, u64> {
+    pub(super) fn nodes_by_zone(self, pool: &'a NodePool, nodes: u64) -> BTreeMap<&'a str, u64> {
         if let Some(zone) = &pool.zone {
             return BTreeMap::from([(zone.as_str(), nodes)]);
         }

@@ -1,0 +1,69 @@
+//! Limits of repair that call every failure an outage, or none.
+
+use super::view::ManifestView;
+use quorate_engine::diagnostic::Finding;
+use quorate_engine::manifest::Repair;
+
+pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
+    let repair = &view.spec.repair;
+    if repair.max_concurrent == 0 {
+        return;
+    }
+    let pools = view.spec.node_pools.iter().filter(|pool| !pool.spot);
+    let machines: u64 = pools.map(|pool| pool.node_range().0).sum();
+    let machines = usize::try_from(machines).unwrap_or(usize::MAX);
+    let path = view.spec_path("repair");
+    if machines > 0 && repair.is_outage(1, machines) {
+        let message = format!("one silent machine of {machines} already counts as an outage");
+        found.push(
+            Finding::warning("repair-never-begins", &path, message)
+                .why("in an outage no machine is restarted or replaced, so none ever is")
+                .fix("set maxUnhealthy to at least 1, or `maxConcurrent: 0` to switch repair off"),
+        );
+    } else if Repair::default().is_outage(machines, machines)
+        && !repair.is_outage(machines, machines)
+    {
+        let message = format!("it is no outage even if all {machines} machines are silent");
+        found.push(
+            Finding::warning("repair-knows-no-outage", &path, message)
+                .why("in a power cut or a partition, machines that would come back are replaced")
+                .fix(format!(
+                    "set maxUnhealthy below {machines}, and maxUnhealthyShare below 100%"
+                )),
+        );
+    }
+}
+
+#[cfg(test)]
+pub(crate) mod tests {
+    use crate::rule_cases::{RuleCase, assert_codes, case};
+    use serde_json::json;
+
+    // The shipped manifest has 11 machines.
+    const REPAIR: &str = "/spec/repair";
+
+    pub(crate) fn cases() -> Vec<RuleCase> {
+        let strict = json!({"maxUnhealthy": 0, "maxUnhealthyShare": "9%"});
+        let none = "repair-knows-no-outage";
+        vec![
+            case("repair-never-begins", REPAIR, strict).with_warning(),
+            case(none, REPAIR, json!({"maxUnhealthy": 11})).with_warning(),
+            case(none, REPAIR, json!({"maxUnhealthyShare": "100%"})),
+        ]
+    }
+
+    #[test]
+    fn repair_rules_report_their_codes() {
+        assert_codes(cases());
+    }
+
+    #[test]
+    fn limits_between_the_extremes_and_no_repair_are_accepted() {
+        let limits = [
+            json!({"maxUnhealthy": 0, "maxUnhealthyShare": "10%"}),
+            json!({"maxUnhealthy": 10}),
+            json!({"maxConcurrent": 0, "maxUnhealthy": 11}),
+        ];
+        assert_codes(limits.map(|it| RuleCase::clean(REPAIR, it)).into());
+    }
+}

@@ -1,0 +1,141 @@
+//! What only Ceph needs: empty disks, and a quorum of its monitors.
+
+use crate::view::{ManifestView, domain_name, error_or_warning, join_with_and};
+use quorate_engine::diagnostic::Finding;
+use quorate_engine::manifest::{CEPH_MONITORS, Domain, Storage, StorageEngine};
+
+pub(super) fn validate(view: ManifestView<'_>, storage: &Storage, found: &mut Vec<Finding>) {
+    if storage.engine != StorageEngine::RookCeph {
+        return;
+    }
+    disks(view, storage, found);
+    if has_workers_for_monitors(view, found) {
+        monitor_quorum(view, storage, found);
+    }
+}
+
+fn disks(view: ManifestView<'_>, storage: &Storage, found: &mut Vec<Finding>) {
+    let places = view.place_count(view.pools_storing(), storage.spread);
+    let with_pods = view.place_count(view.pools_taking_pods(), storage.spread);
+    if places < with_pods.min(storage.replicas.into()) {
+        let message = format!(
+            "{} copies need as many {}s with workers that have an empty disk, and there are \
+             {places}",
+            storage.replicas,
+            domain_name(storage.spread)
+        );
+        found.push(
+            Finding::warning("ceph-without-disks", &view.spec_path("storage"), message)
+                .why("Ceph uses empty disks only, never the boot disk of a machine")
+                .fix(
+                    "give workers `disks` at AWS, Azure, Google Cloud or OpenStack, use hosts of \
+                     your own with an empty disk each (type static), or `engine: longhorn`, which \
+                     needs none",
+                ),
+        );
+    }
+}
+
+/// A pool that grows may bring the workers that are missing at the start.
+fn has_workers_for_monitors(view: ManifestView<'_>, found: &mut Vec<Finding>) -> bool {
+    let ranges = view.pools_taking_pods().map(|pool| pool.node_range());
+    let (least, most) = ranges.fold((0, 0), |sum, pool| (sum.0 + pool.0, sum.1 + pool.1));
+    let monitors = u64::from(CEPH_MONITORS);
+    if least >= monitors {
+        return true;
+    }
+    let message = format!(
+        "Ceph's {monitors} monitors need as many workers without a taint, and there are {least}"
+    );
+    let path = view.spec_path("storage").field("engine");
+    found.push(
+        error_or_warning(most < monitors, "ceph-too-few-workers", &path, message)
+            .why("Rook puts each monitor on a node of its own, and makes no volume before all run")
+            .fix(format!(
+                "use at least {monitors} such workers, or `engine: longhorn`"
+            )),
+    );
+    false
+}
+
+/// Of three monitors in two places, one place has two. `workloads` reports workers in one place.
+fn monitor_quorum(view: ManifestView<'_>, storage: &Storage, found: &mut Vec<Finding>) {
+    let survive = view.spec.resilience.survive;
+    let domains = survive
+        .into_iter()
+        .chain([storage.spread, Domain::Provider]);
+    let mut places = domains.map(|it| (it, view.nodes_by_place(view.pools_taking_pods(), it)));
+    let Some((domain, places)) = places.find(|(_, places)| places.len() == 2) else {
+        return;
+    };
+    let what = domain_name(domain);
+    let names = join_with_and(places.keys().map(|name| name.trim_end_matches('/')));
+    let message = format!(
+        "Ceph's {CEPH_MONITORS} monitors are in two {what}s, {names}: the loss of one of them \
+         leaves no quorum"
+    );
+    let (hard, path) = (survive == Some(domain), view.spec_path("storage"));
+    found.push(
+        error_or_warning(hard, "ceph-monitors-in-two-places", &path, message)
+            .why("monitors run on workers, and without a majority of them every volume stops")
+            .fix(format!(
+                "add a worker in a third {what} (it needs no disk) and set `spread: {what}`, or \
+                 use `engine: longhorn`"
+            )),
+    );
+}
+
+#[cfg(test)]
+pub(crate) mod tests {
+    use crate::rule_cases::{RuleCase, assert_codes, case};
+    use serde_json::{Value, json};
+
+    const SURVIVE: &str = "/spec/resilience/survive";
+    const REPLICAS: &str = "/spec/storage/replicas";
+
+    /// Ceph with two copies. The rack and aws have disks for it, and htz has workers without any.
+    fn ceph(one: RuleCase) -> RuleCase {
+        let storage = json!({"engine": "rook-ceph", "replicas": 2, "spread": "provider"});
+        one.and_set("/spec/storage", storage)
+    }
+
+    /// Without the workers of htz.
+    fn two_providers(one: RuleCase) -> RuleCase {
+        ceph(one)
+            .and_set("/spec/nodePools/4", Value::Null)
+            .and_set("/spec/workloads/1/prefer", Value::Null)
+    }
+
+    /// With one host in the rack, and a worker at aws that may get others.
+    fn two_workers(most: u32) -> RuleCase {
+        two_providers(case("ceph-too-few-workers", SURVIVE, Value::Null))
+            .and_set("/spec/nodePools/3/hosts/1", Value::Null)
+            .and_set("/spec/nodePools/4/autoscale/max", json!(most))
+    }
+
+    pub(crate) fn cases() -> Vec<RuleCase> {
+        let (disks, monitors) = ("ceph-without-disks", "ceph-monitors-in-two-places");
+        vec![
+            ceph(case(disks, "/spec/nodePools/5/disks", json!([]))).with_warning(),
+            // Hetzner's machines do not get the `disks` of their pool.
+            case(disks, "/spec/storage/engine", json!("rook-ceph")),
+            two_workers(1).with_error(),
+            two_workers(2).with_warning(),
+            two_providers(case(monitors, SURVIVE, json!("provider"))).with_error(),
+            two_providers(case(monitors, SURVIVE, json!("node"))).with_warning(),
+            two_providers(case(monitors, SURVIVE, Value::Null))
+                .and_set("/spec/storage/spread", json!("node"))
+                .with_warning(),
+        ]
+    }
+
+    #[test]
+    fn ceph_rules_report_their_codes() {
+        assert_codes(cases());
+    }
+
+    #[test]
+    fn worker_without_a_disk_has_the_third_monitor() {
+        assert_codes(vec![ceph(RuleCase::clean(REPLICAS, json!(2)))]);
+    }
+}

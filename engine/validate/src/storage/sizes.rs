@@ -1,0 +1,164 @@
+//! Whether the volumes of workloads fit on the disks of workers, each alone and all together.
+//!
+//! Adds up sizes and places nothing: what is refused cannot fit, what is accepted may not fit.
+
+use super::is_too_few;
+use crate::view::{ManifestView, domain_name, error_or_warning, with_paths};
+use quorate_engine::diagnostic::{Finding, Path};
+use quorate_engine::manifest::{DiskRoom, Domain, NodePool, StorageEngine, Workload, copies_fit};
+use quorate_engine::units::Bytes;
+use std::collections::BTreeMap;
+
+const FIX: &str = "give workers larger `disks` (at AWS, Azure, Google Cloud and OpenStack), or a \
+                   machine type with a larger disk";
+
+pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
+    let before = found.len();
+    let storage = view.spec.storage.as_ref();
+    // Ceph divides a volume over all disks.
+    if storage.is_none_or(|storage| storage.engine == StorageEngine::Longhorn) {
+        for (path, workload) in with_paths(view.spec_path("workloads"), &view.spec.workloads) {
+            found.extend(one_volume(view, &path, workload));
+        }
+    }
+    if found.len() == before {
+        found.extend(all_volumes(view));
+    }
+}
+
+/// What keeps the copies of a volume apart, and for how many of them there are workers.
+fn copies(view: ManifestView<'_>) -> (Domain, u64) {
+    let storage = view.spec.storage.as_ref();
+    let (spread, copies) = storage.map_or((Domain::Node, 1), |it| (it.spread, it.replicas));
+    let places = view.place_count(view.pools_storing(), spread);
+    (spread, places.min(copies.into()))
+}
+
+fn one_volume(view: ManifestView<'_>, path: &Path, workload: &Workload) -> Option<Finding> {
+    let size = workload.data?.size;
+    let (spread, copies) = copies(view);
+    let places = |room: fn(DiskRoom) -> Option<u64>| {
+        let fits = |pool: &&NodePool| room(view.spec.volume_room(pool)).is_none_or(|n| n >= size.0);
+        view.place_count(view.pools_storing().filter(fits), spread)
+    };
+    let (name, fitting) = (&workload.name, places(DiskRoom::bytes));
+    let path = path.field("data").field("size");
+    let Some(storage) = &view.spec.storage else {
+        // The pods may get volumes of a storage that the manifest does not know.
+        let pods = u64::from(workload.replicas);
+        let workers = view.place_count(view.pools_storing(), spread);
+        let message = format!(
+            "each pod of `{name}` has a volume of {size}, and {fitting} of {workers} workers have \
+             a disk that large"
+        );
+        let finding = Finding::warning("volume-exceeds-disks", &path, message)
+            .why("without `storage` a volume is on one disk of its pod's node")
+            .fix(FIX);
+        return (fitting < pods.min(workers)).then_some(finding);
+    };
+    let hard = is_too_few(view, storage, workload, places(DiskRoom::at_most));
+    let message = format!(
+        "a volume of `{name}` has {size}, and workers with a disk that large are in {fitting} of \
+         the {copies} {}s that its copies need",
+        domain_name(spread)
+    );
+    let finding = error_or_warning(hard, "volume-exceeds-disks", &path, message)
+        .why("Longhorn puts each copy on one disk: the first of `disks`, or else the boot disk")
+        .fix(FIX);
+    (fitting < copies).then_some(finding)
+}
+
+fn all_volumes(view: ManifestView<'_>) -> Option<Finding> {
+    let workloads = view.spec.workloads.iter();
+    let sizes = workloads.filter_map(|it| Some(it.data?.size.0.saturating_mul(it.replicas.into())));
+    let data = sizes.fold(0, u64::saturating_add);
+    let (spread, copies) = copies(view);
+    let mut nodes = Vec::new();
+    let mut places = BTreeMap::<String, u64>::new();
+    for pool in view.pools_storing() {
+        let each = view.spec.volume_room(pool).bytes().unwrap_or(data);
+        if spread == Domain::Node {
+            nodes.push((each, pool.node_range().0));
+            continue;
+        }
+        for (place, count) in view.nodes_by_place([pool].into_iter(), spread) {
+            let room = places.entry(place).or_default();
+            *room = room.saturating_add(each.saturating_mul(count));
+        }
+    }
+    let places = places.into_values().map(|room| (room, 1));
+    if copies_fit(data, copies, places.chain(nodes)) {
+        return None;
+    }
+    let message = match copies {
+        1 => format!(
+            "all volumes have {}, more than the workers' disks",
+            Bytes(data)
+        ),
+        _ => format!(
+            "all volumes have {}, and the workers' disks cannot hold {copies} copies of that, each \
+             in another {}",
+            Bytes(data),
+            domain_name(spread)
+        ),
+    };
+    let path = view.spec_path("workloads");
+    let finding = Finding::warning("volumes-exceed-capacity", &path, message)
+        .why("when disks are full, volumes lack copies or take no writes")
+        .fix(format!("add workers, {FIX}"));
+    Some(finding)
+}
+
+#[cfg(test)]
+pub(crate) mod tests {
+    use crate::rule_cases::{RuleCase, assert_codes, case};
+    use serde_json::{Value, json};
+
+    // `orders` has two volumes. Workers: two in the rack, two at htz with 160 GB, one at aws with 200Gi.
+    const SIZE: &str = "/spec/workloads/1/data/size";
+    const PODS: &str = "/spec/workloads/1/replicas";
+
+    fn ceph(one: RuleCase) -> RuleCase {
+        one.and_set(
+            "/spec/storage",
+            json!({"engine": "rook-ceph", "replicas": 2}),
+        )
+    }
+
+    pub(crate) fn cases() -> Vec<RuleCase> {
+        let (one, all) = ("volume-exceeds-disks", "volumes-exceed-capacity");
+        let only_the_rack =
+            || case(one, SIZE, json!("201Gi")).and_set("/spec/nodePools/4/disks", json!([]));
+        vec![
+            case(one, SIZE, json!("161G")).with_warning(),
+            only_the_rack().with_error(),
+            only_the_rack()
+                .and_set("/spec/resilience", json!({}))
+                .with_warning(),
+            // An image of AWS may bring a larger disk.
+            only_the_rack()
+                .and_set("/spec/nodePools/5/disks", json!([]))
+                .with_warning(),
+            only_the_rack()
+                .and_set("/spec/storage", Value::Null)
+                .and_set(PODS, json!(3))
+                .with("data-without-storage")
+                .with_warning(),
+            case(all, SIZE, json!("101Gi")).with_warning(),
+            case(all, PODS, json!(3)),
+            ceph(case(all, SIZE, json!("101Gi"))),
+        ]
+    }
+
+    #[test]
+    fn size_rules_report_their_codes() {
+        assert_codes(cases());
+    }
+
+    #[test]
+    fn ceph_divides_a_volume_over_disks() {
+        let large = ceph(RuleCase::clean(SIZE, json!("300Gi")));
+        let three = large.and_set("/spec/nodePools/5/autoscale/min", json!(3));
+        assert_codes(vec![three]);
+    }
+}

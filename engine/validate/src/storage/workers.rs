@@ -1,0 +1,153 @@
+//! Workers on which copies cannot be, because of a taint, or do not last, because they are spot machines.
+
+use super::is_too_few;
+use crate::view::{ManifestView, domain_name, error_or_warning, join_with_and};
+use quorate_engine::diagnostic::Finding;
+use quorate_engine::manifest::{Domain, NodePool, Role, Storage, Workload};
+
+pub(super) fn taints(view: ManifestView<'_>, storage: &Storage, found: &mut Vec<Finding>) {
+    let workers = || view.pools_with_role(Role::Worker);
+    let all = view.place_count(workers(), storage.spread);
+    let places = view.place_count(view.pools_taking_pods(), storage.spread);
+    if places >= all.min(storage.replicas.into()) {
+        return;
+    }
+    let mut workloads = view.spec.workloads.iter();
+    let hard = workloads.any(|workload| is_too_few(view, storage, workload, places));
+    let tainted = pool_names(workers().filter(|pool| !pool.takes_pods()));
+    let what = domain_name(storage.spread);
+    let message = format!(
+        "{} copies need as many {what}s with workers, and without the tainted ones of {tainted} \
+         there are {places}",
+        storage.replicas
+    );
+    let path = view.spec_path("storage").field("replicas");
+    found.push(
+        error_or_warning(hard, "storage-on-tainted-workers", &path, message)
+            .why("the storage's pods tolerate no taint, so such a worker keeps no copy")
+            .fix(format!(
+                "remove the taint, give it the effect PreferNoSchedule, or add workers without one \
+                 in another {what}"
+            )),
+    );
+}
+
+/// Pools count at their largest size: copies also go to machines that come later.
+pub(super) fn spot(view: ManifestView<'_>, found: &mut Vec<Finding>) {
+    let workloads = || view.spec.workloads.iter();
+    let (copies, spread) = match &view.spec.storage {
+        Some(storage) => (storage.replicas, storage.spread),
+        None => match workloads().filter_map(local_copies).min() {
+            Some(fewest) => fewest,
+            None => return,
+        },
+    };
+    let spot = || view.pools_storing().filter(|pool| pool.spot);
+    let most = |pool: &NodePool| pool.node_range().1;
+    let places = view.place_count_with(spot(), spread, most);
+    let all = view.place_count_with(view.pools_storing(), spread, most);
+    if places == 0 || places < all.min(copies.into()) {
+        return;
+    }
+    let only_spot = view.pools_storing().all(|it| it.spot || most(it) == 0);
+    let has_rpo = view.spec.resilience.rpo.is_some() && workloads().any(Workload::is_stateful);
+    let message = format!(
+        "all copies of a volume {} on spot machines, those of {}",
+        if only_spot { "are" } else { "may be" },
+        pool_names(spot())
+    );
+    let mut pools = view.pools();
+    let first = pools.find(|(_, pool)| pool.spot && view.spec.stores_volumes(pool));
+    let path = first.expect("a spot pool has a place").0.field("spot");
+    found.push(
+        error_or_warning(only_spot && has_rpo, "storage-on-spot", &path, message)
+            .why("a provider may take all of them back at once, and their disks go with them")
+            .fix(
+                "keep the data on workers that are not `spot`: add such a pool if there is none, \
+                 and give spot pools a taint with the effect NoSchedule",
+            ),
+    );
+}
+
+/// Without replicated storage: the copies of a workload's data, and what keeps them apart.
+fn local_copies(workload: &Workload) -> Option<(u32, Domain)> {
+    let spread = workload.spread.map_or(Domain::Node, |spread| spread.across);
+    match workload.is_database() {
+        true => Some((workload.replicas, spread)),
+        false => workload.is_stateful().then_some((1, Domain::Node)),
+    }
+}
+
+fn pool_names<'a>(pools: impl Iterator<Item = &'a NodePool>) -> String {
+    join_with_and(pools.map(|pool| format!("`{}`", pool.name)))
+}
+
+#[cfg(test)]
+pub(crate) mod tests {
+    use crate::rule_cases::{RuleCase, assert_codes, case};
+    use serde_json::{Value, json};
+
+    const RESILIENCE: &str = "/spec/resilience";
+    const AWS_SPOT: &str = "/spec/nodePools/5/spot";
+
+    fn taint(effect: &str) -> Value {
+        json!([{"key": "own", "effect": effect}])
+    }
+
+    /// Only the workers at aws have no taint.
+    fn tainted(resilience: Value) -> RuleCase {
+        case("storage-on-tainted-workers", RESILIENCE, resilience)
+            .and_set("/spec/nodePools/3/taints", taint("NoSchedule"))
+            .and_set("/spec/nodePools/4/taints", taint("NoExecute"))
+    }
+
+    /// Three spot machines at aws are the only workers.
+    fn only_spot(resilience: Value) -> RuleCase {
+        case("storage-on-spot", RESILIENCE, resilience)
+            .and_set(AWS_SPOT, json!(true))
+            .and_set("/spec/nodePools/5/autoscale/min", json!(3))
+            .and_set("/spec/nodePools/3", Value::Null)
+            .and_set("/spec/nodePools/3", Value::Null)
+            .and_set("/spec/providers/4", Value::Null)
+            .and_set("/spec/workloads/1/prefer", Value::Null)
+            .and_set("/spec/storage/spread", json!("node"))
+            .with("workers-in-one-place")
+    }
+
+    pub(crate) fn cases() -> Vec<RuleCase> {
+        let rpo = || json!({"rpo": "0s"});
+        let one_pool = "/spec/nodePools/3/taints";
+        vec![
+            case("storage-on-tainted-workers", one_pool, taint("NoSchedule")).with_warning(),
+            tainted(json!({})).with_warning(),
+            tainted(rpo()).with_error(),
+            tainted(rpo())
+                .and_set("/spec/workloads/1/data", Value::Null)
+                .with_warning(),
+            only_spot(json!({})).with_warning(),
+            only_spot(rpo()).with_error(),
+            only_spot(rpo())
+                .and_set("/spec/storage", Value::Null)
+                .with("data-without-storage")
+                .with_error(),
+            // The pool grows to six machines, which may get all three copies.
+            case("storage-on-spot", AWS_SPOT, json!(true))
+                .and_set(RESILIENCE, rpo())
+                .and_set("/spec/storage/spread", json!("node"))
+                .with_warning(),
+        ]
+    }
+
+    #[test]
+    fn worker_rules_report_their_codes() {
+        assert_codes(cases());
+    }
+
+    #[test]
+    fn copies_may_be_on_some_spot_machines_and_on_avoided_workers() {
+        assert_codes(vec![
+            RuleCase::clean(AWS_SPOT, json!(true)),
+            RuleCase::clean("/spec/nodePools/3/taints", taint("PreferNoSchedule")),
+        ]);
+    }
+}
