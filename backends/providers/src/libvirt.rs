@@ -15,13 +15,13 @@
 //!   filter rules. UUIDs are derived from owner and id, so a definition never replaces a foreign
 //!   one.
 //! - **The definition is created first and deleted last.** A domain exists as long as its files, so
-//!   a crash never leaves files without an owner. A domain is complete when it has `autostart`. If
-//!   it neither runs nor has `autostart`, its creation was interrupted: a list shows it as failed,
-//!   so that it is cleaned up, and a read shows it as absent, so that its creation is repeated from
-//!   the start.
-//! - **A paused domain counts as running.** QEMU pauses a machine if its disk is full, and people
-//!   pause one to inspect it. A replacement would throw its memory away. If the machine stays
-//!   silent, the engine's own timeout decides.
+//!   a crash never leaves files without an owner. During its creation and its deletion it is marked
+//!   as unfinished. If it has that mark, does not run and has no `autostart`, one of them was
+//!   interrupted: a list shows it as failed, so that it is cleaned up, and a read shows it as absent,
+//!   so that its creation is repeated from the start.
+//! - **A domain that a person has paused counts as running**, because a start would end the pause at
+//!   once. If the machine stays silent, the engine's own timeout decides. One that QEMU has paused,
+//!   as it does if the host's disk is full, counts as stopped: it is resumed, and never replaced.
 //! - **Packet filters** are nwfilters in front of each machine (containers need a port with a fixed
 //!   name for them). If the connection has no nwfilter (`test:`), or with `firewall=none`, a
 //!   network that is never started stores the firewall's spec, and **no packet is filtered**. The
@@ -155,6 +155,8 @@ impl LibvirtAdapter {
             (Verb::Delete, Kind::Network) => self.delete_network(&call.target).await,
             (Verb::Delete, Kind::Firewall) => self.delete_firewall(&call.target).await,
             (Verb::Delete, Kind::Machine) => self.delete_machine(&call.target).await,
+            (Verb::Start, Kind::Machine) => self.start_machine(&call.target).await,
+            (Verb::Restart, Kind::Machine) => self.restart_machine(&call.target).await,
             (Verb::Create | Verb::Update, Kind::Network | Kind::Firewall | Kind::Machine) => {
                 self.create_or_update(call, Self::resource_of(call)?).await
             }

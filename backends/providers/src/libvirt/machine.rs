@@ -1,11 +1,13 @@
 //! Machines: domains and their files.
 //!
-//! The order matters. Creation: definition (which reserves the address), files, start, autostart.
-//! Deletion: autostart off, stop, files, definition. A domain that runs or has autostart is
-//! complete; the creation of any other starts again.
+//! The order matters. Creation: definition with the mark "unfinished" (which reserves the address),
+//! files, start, autostart, definition without the mark. Deletion: the mark, autostart off, stop, files,
+//! definition. A domain that runs, has autostart or lacks the mark is complete; the creation of any
+//! other starts again.
 
 mod desired;
 mod observed;
+mod power;
 
 pub(super) use desired::DesiredMachine;
 pub(super) use observed::LibvirtDomain;
@@ -14,11 +16,12 @@ use super::domain::{MachineSize, machine_resource};
 use super::metadata::{LibvirtMetadata, machine_folder, note, owner_folder};
 use super::network::{not_found, start_network};
 use super::rootfs;
-use super::session::{DomainPower, HypervisorSession};
+use super::session::HypervisorSession;
 use super::uri::{HypervisorDriver, LibvirtHost};
 use super::xml::XmlElement;
 use super::{LibvirtAdapter, error_while, volumes};
 use crate::host_key::HostKey;
+use observed::with_record;
 use quorate_engine::resource::{Resource, ResourceId};
 use quorate_engine::seam::{ApiError, CallResult, ErrorClass, IdempotencyKey, MachineState, Reply};
 use std::path::{Path, PathBuf};
@@ -69,24 +72,14 @@ impl LibvirtAdapter {
 
     /// Starts the machine if it does not run, and has libvirt start it with the host.
     async fn ensure_running(&self, session: &HypervisorSession, id: &ResourceId) -> CallResult {
-        let doing = format!("starting {id}");
         let domain = self.find_domain(session, id).await?;
         let domain = domain.ok_or_else(|| not_found(id))?;
-        match domain.power {
-            DomainPower::On => {}
-            DomainPower::Paused => {
-                let went_on = session.resume_domain(&domain.named).await;
-                went_on.map_err(error_while(&doing))?;
-            }
-            DomainPower::Off | DomainPower::Crashed => {
-                let started = session.start_domain(&domain.named).await;
-                started.map_err(error_while(&doing))?;
-            }
-        }
+        domain.switch_on(session, domain.power).await?;
         if !domain.autostarts {
             let kept = session.set_autostart(&domain.named, true).await;
-            kept.map_err(error_while(&doing))?;
+            kept.map_err(error_while(&format!("starting {id}")))?;
         }
+        domain.mark_unfinished(session, false).await?;
         let shown = machine_resource(&domain.xml, &domain.record, MachineState::Running);
         Ok(Reply::Exists(shown))
     }
@@ -103,8 +96,7 @@ impl LibvirtAdapter {
         let turn = self.lock_for(id);
         let _held = turn.lock().await;
         let session = self.session().await?;
-        let found = self.ignore_foreign(self.find_domain(&session, id).await)?;
-        let Some(domain) = found.filter(LibvirtDomain::is_complete) else {
+        let Some(domain) = self.find_complete_domain(&session, id).await? else {
             return Err(not_found(id));
         };
         let same = [
@@ -130,8 +122,7 @@ impl LibvirtAdapter {
 
     pub(super) async fn read_machine(&self, id: &ResourceId) -> CallResult {
         let session = self.session().await?;
-        let found = self.ignore_foreign(self.find_domain(&session, id).await)?;
-        Ok(match found.filter(LibvirtDomain::is_complete) {
+        Ok(match self.find_complete_domain(&session, id).await? {
             Some(domain) => Reply::Exists(machine_resource(
                 &domain.xml,
                 &domain.record,
@@ -148,6 +139,11 @@ impl LibvirtAdapter {
         let doing = format!("deleting {id}");
         let found = self.ignore_foreign(self.find_domain(&session, id).await)?;
         if let Some(domain) = &found {
+            // A host whose disk is full cannot store the mark, and needs the deletion most.
+            match domain.mark_unfinished(&session, true).await {
+                Err(error) if error.class != ErrorClass::Quota => return Err(error),
+                Ok(()) | Err(_) => {}
+            }
             // From here on the domain counts as incomplete, so an interrupted deletion is repeated.
             let marked = session.set_autostart(&domain.named, false).await;
             marked.map_err(error_while(&doing))?;
@@ -185,10 +181,9 @@ impl LibvirtAdapter {
 
 /// The domain's XML with other metadata and another size.
 fn resized(domain: &XmlElement, record: &LibvirtMetadata, size: MachineSize) -> XmlElement {
-    let mut domain = domain.clone();
+    let mut domain = with_record(domain, record);
     for child in &mut domain.children {
         match child.name.as_str() {
-            "metadata" => *child = record.to_element(),
             "memory" | "currentMemory" => {
                 child.attributes = vec![("unit".to_owned(), "KiB".to_owned())];
                 child.text = size.memory_kib.to_string();

@@ -21,6 +21,8 @@ pub(super) mod note {
     pub(crate) const MESH_PORT: &str = "mesh-port";
     pub(crate) const PUBLIC_PORTS: &str = "public-ports";
     pub(crate) const REGION: &str = "region";
+    /// A machine has it while its files may be incomplete.
+    pub(crate) const UNFINISHED: &str = "unfinished";
 }
 
 /// The ownership labels, and values that libvirt does not show otherwise.

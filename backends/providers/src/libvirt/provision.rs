@@ -55,6 +55,7 @@ impl LibvirtAdapter {
         let name = &net.named.name;
         let address = self.address(session, (id, name, cidr), kept).await?;
         let record = record
+            .with_note(note::UNFINISHED, true)
             .with_note(note::ADDRESS, address)
             .with_note(note::HOST_KEY, &host_key.public);
         let blueprint = DomainSpec {

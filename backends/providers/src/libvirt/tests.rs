@@ -4,6 +4,7 @@
 mod containers;
 mod daemon;
 mod lost_connections;
+mod power;
 mod real;
 mod virtual_machines;
 

@@ -1,7 +1,7 @@
 //! A machine's domain as it is, and whether its creation has finished.
 
 use crate::labels;
-use crate::libvirt::metadata::LibvirtMetadata;
+use crate::libvirt::metadata::{LibvirtMetadata, note};
 use crate::libvirt::session::{DomainPower, HypervisorSession, LibvirtObject};
 use crate::libvirt::{LibvirtAdapter, error_while, name_taken};
 use crate::xml::XmlElement;
@@ -39,22 +39,63 @@ impl LibvirtDomain {
 
     /// Its creation has finished, and no deletion has begun.
     pub(in crate::libvirt) fn is_complete(&self) -> bool {
-        match self.power {
-            DomainPower::On | DomainPower::Paused => true,
-            DomainPower::Off | DomainPower::Crashed => self.autostarts,
-        }
+        let is_off = matches!(self.power, DomainPower::Off | DomainPower::Crashed);
+        !is_off || self.autostarts || !self.is_marked_unfinished()
+    }
+
+    pub(super) fn is_marked_unfinished(&self) -> bool {
+        self.record.get(note::UNFINISHED).is_some()
     }
 
     pub(in crate::libvirt) fn state(&self) -> MachineState {
+        use DomainPower::{Asleep, Changing, Crashed, Off, On, Paused, Stalled};
         match self.power {
-            DomainPower::On | DomainPower::Paused => MachineState::Running,
-            DomainPower::Off => MachineState::Stopped,
-            DomainPower::Crashed => MachineState::Error,
+            On | Changing | Paused => MachineState::Running,
+            Stalled | Asleep | Off | Crashed => MachineState::Stopped,
         }
+    }
+
+    /// Sets the mark of an unfinished machine, or removes it.
+    pub(super) async fn mark_unfinished(
+        &self,
+        session: &HypervisorSession,
+        unfinished: bool,
+    ) -> Result<(), ApiError> {
+        if self.is_marked_unfinished() == unfinished {
+            return Ok(());
+        }
+        let mut record = self.record.clone().with_note(note::UNFINISHED, true);
+        if !unfinished {
+            record.notes.remove(note::UNFINISHED);
+        }
+        let xml = with_record(&self.xml, &record);
+        let defined = session.define_domain(&xml.write()).await;
+        let doing = format!("updating {}", record.labels.id);
+        defined.map(drop).map_err(error_while(&doing))
     }
 }
 
+/// The XML of a domain with other metadata.
+pub(super) fn with_record(domain: &XmlElement, record: &LibvirtMetadata) -> XmlElement {
+    let mut domain = domain.clone();
+    let children = domain.children.iter_mut();
+    for child in children.filter(|child| child.name == "metadata") {
+        *child = record.to_element();
+    }
+    domain
+}
+
 impl LibvirtAdapter {
+    /// `None` if the machine does not exist, is not ours or is incomplete.
+    pub(super) async fn find_complete_domain(
+        &self,
+        session: &HypervisorSession,
+        id: &ResourceId,
+    ) -> Result<Option<LibvirtDomain>, ApiError> {
+        let found = self.ignore_foreign(self.find_domain(session, id).await)?;
+        Ok(found.filter(LibvirtDomain::is_complete))
+    }
+
     /// `None` if it does not exist; [`ErrorClass::Exists`] if a foreign domain has its name.
     ///
     /// [`ErrorClass::Exists`]: quorate_engine::seam::ErrorClass::Exists

@@ -7,17 +7,41 @@ use crate::libvirt::xdr::{XdrDecoder, XdrEncoder};
 /// `VIR_DOMAIN_XML_INACTIVE`: the definition for the next start.
 const DOMAIN_INACTIVE: u32 = 2;
 
-/// `virDomainState`.
+/// Whether a domain runs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(in crate::libvirt) enum DomainPower {
-    /// Running, blocked, shutting down, or suspended by its own power management.
+    /// Running, or blocked on a resource.
     On,
-    /// Stopped with its memory kept.
+    /// Starting, shutting down, or paused while libvirt migrates or saves it.
+    Changing,
+    /// A person has paused it.
     Paused,
+    /// The hypervisor has paused it after an error, such as a full disk.
+    Stalled,
+    /// Suspended by its own power management.
+    Asleep,
     /// Not running.
     Off,
-    /// The guest crashed.
+    /// The guest has crashed, and its process still exists.
     Crashed,
+}
+
+impl DomainPower {
+    /// From `virDomainState` and, for a paused domain, `virDomainPausedReason`.
+    fn of(state: i32, reason: i32) -> Self {
+        match (state, reason) {
+            // Migration, save, dump; shutdown, snapshot; start, two stages of a post-copy migration.
+            (4, _) | (3, 2..=4 | 8 | 9 | 11..=13) => Self::Changing,
+            // An error of input or output; libvirt could not resume it.
+            (3, 5 | 14) => Self::Stalled,
+            // The watchdog; a panic of the guest.
+            (6, _) | (3, 6 | 10) => Self::Crashed,
+            (3, _) => Self::Paused,
+            (5, _) => Self::Off,
+            (7, _) => Self::Asleep,
+            (_, _) => Self::On,
+        }
+    }
 }
 
 impl HypervisorSession {
@@ -50,11 +74,8 @@ impl HypervisorSession {
     ) -> Result<DomainPower, RpcError> {
         let arguments = of.as_domain().u32(0);
         let payload = self.read(Procedure::DomainGetState, arguments).await?;
-        Ok(match decode(&payload, XdrDecoder::i32)? {
-            3 => DomainPower::Paused,
-            5 => DomainPower::Off,
-            6 => DomainPower::Crashed,
-            _ => DomainPower::On,
+        decode(&payload, |from| {
+            Ok(DomainPower::of(from.i32()?, from.i32()?))
         })
     }
 
@@ -105,6 +126,12 @@ impl HypervisorSession {
         of: &LibvirtObject,
     ) -> Result<(), RpcError> {
         self.change(Procedure::DomainResume, of.as_domain())
+            .await
+            .map(drop)
+    }
+
+    pub(in crate::libvirt) async fn wake_domain(&self, of: &LibvirtObject) -> Result<(), RpcError> {
+        self.change(Procedure::DomainPmWakeup, of.as_domain().u32(0))
             .await
             .map(drop)
     }

@@ -36,6 +36,7 @@ pub(super) enum Procedure {
     VolUpload = 208,
     DomainGetState = 212,
     DomainUndefineFlags = 231,
+    DomainPmWakeup = 267,
     ListAllDomains = 273,
     PoolListAllVolumes = 282,
     ListAllNetworks = 283,

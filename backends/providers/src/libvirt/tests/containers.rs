@@ -208,17 +208,6 @@ async fn leftovers_of_containers_are_listed_and_deleted() {
         Ok(Reply::Exists(before)),
         "it runs again, with the same keys"
     );
-    // An interrupted creation: autostart was never set.
-    virsh(&["destroy", &name]);
-    virsh(&["autostart", "--disable", &name]);
-    assert_eq!(ask(&libvirt, Verb::Await, &one).await, Ok(Reply::Absent));
-    let observed: Vec<_> = states().await;
-    assert!(
-        observed.contains(&(one.id.clone(), MachineState::Error)),
-        "{observed:?}"
-    );
-    let again = create(&libvirt, &one).await;
-    assert_eq!(again.state, MachineState::Running);
     // The definition was deleted by hand, its files are left.
     virsh(&["destroy", &name]);
     virsh(&["undefine", &name]);
@@ -229,6 +218,54 @@ async fn leftovers_of_containers_are_listed_and_deleted() {
     );
     remove(&libvirt, &[&one, &fw, &net]).await;
     assert_eq!(states().await, Vec::new());
+}
+
+#[tokio::test]
+#[ignore = "needs root and libvirt with containers"]
+async fn a_container_boots_again_with_its_files_and_its_address() {
+    let Some((folder, image, uri)) = lxc("start and restart of a container").await else {
+        return;
+    };
+    let cluster = cluster("r");
+    let libvirt = LibvirtAdapter::new(instance(&cluster, 1, &uri));
+    let net = network(&cluster, &format!("10.219.{}.0/24", free_network()));
+    let fw = super::firewall(&cluster, &[]);
+    let one = machine(&cluster, 1, ("1x128MiB", &image));
+    create(&libvirt, &net).await;
+    create(&libvirt, &fw).await;
+    let before = create(&libvirt, &one).await;
+    let name = format!("{cluster}-w-1");
+    let root = folder
+        .path()
+        .join(format!("roots/a.{cluster}-0000000000000001/{cluster}_w_1"));
+    found_inside(&root).await;
+    fs::write(root.join("data"), "kept").unwrap();
+    let cases: [(&[&[&str]], Verb); 4] = [
+        (&[], Verb::Restart),
+        (&[&["suspend"]], Verb::Restart),
+        (&[&["destroy"]], Verb::Start),
+        (&[&["destroy"], &["autostart", "--disable"]], Verb::Start),
+    ];
+    let mut seen = Vec::new();
+    for (by_hand, verb) in cases {
+        // The init writes it at each boot.
+        let _absent = fs::remove_file(root.join("ready"));
+        for words in by_hand {
+            virsh(&[*words, &[name.as_str()]].concat());
+        }
+        let answer = ask(&libvirt, verb, &one).await;
+        let inside = found_inside(&root).await;
+        seen.push((answer, inside, ask(&libvirt, Verb::Await, &one).await));
+    }
+    let data = fs::read_to_string(root.join("data"));
+    remove(&libvirt, &[&one, &fw, &net]).await;
+    let address = format!("inet {}/24", before.address.unwrap());
+    for (case, (answer, inside, shown)) in cases.iter().zip(seen) {
+        assert_eq!(answer, Ok(Reply::Done), "{case:?}");
+        assert!(inside.contains(&address), "{case:?}: {inside}");
+        assert_eq!(shown, Ok(Reply::Exists(before.clone())), "{case:?}");
+    }
+    assert_eq!(data.unwrap(), "kept");
 }
 
 /// Whether an address belongs to a machine that runs: nothing listens, so it refuses.

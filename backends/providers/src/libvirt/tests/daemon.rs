@@ -25,6 +25,8 @@ pub(super) struct DaemonObject {
     uuid: [u8; 16],
     pub(super) active: bool,
     pub(super) autostart: bool,
+    /// For a domain that is active and does not run: its state, and the reason.
+    pub(super) halted: Option<(i32, i32)>,
 }
 
 /// All objects by name, and what was requested.
@@ -123,7 +125,7 @@ async fn serve(mut stream: UnixStream, state: Arc<Mutex<DaemonState>>) {
     }
 }
 
-const CHANGES: [i32; 11] = [9, 11, 12, 28, 29, 39, 41, 42, 48, 49, 231];
+const CHANGES: [i32; 12] = [9, 11, 12, 28, 29, 39, 41, 42, 48, 49, 231, 267];
 
 fn error(code: i32, message: &str) -> LibvirtError {
     LibvirtError {
@@ -145,7 +147,7 @@ impl DaemonState {
     fn carry_out(&mut self, call: &RpcMessage) -> Result<XdrEncoder, LibvirtError> {
         let mut from = XdrDecoder::new(&call.payload);
         let empty = XdrEncoder::new;
-        let domain = matches!(call.procedure, 9..=29 | 212 | 231 | 273);
+        let domain = matches!(call.procedure, 9..=29 | 212 | 231 | 267 | 273);
         match call.procedure {
             66 => return Ok(empty().u32(1).i32(0)),
             1 => return Ok(empty()),
@@ -171,11 +173,18 @@ impl DaemonState {
             14 | 43 => return Ok(empty().text(&thing.xml)),
             15 => return Ok(empty().i32(i32::from(thing.autostart))),
             152 => return Ok(empty().i32(i32::from(thing.active))),
-            212 => return Ok(empty().i32(if thing.active { 1 } else { 5 }).i32(0)),
+            212 => {
+                let plain = (if thing.active { 1 } else { 5 }, 0);
+                let (state, reason) = thing.halted.unwrap_or(plain);
+                return Ok(empty().i32(state).i32(reason));
+            }
+            28 if matches!(thing.halted, Some((3, _))) => thing.halted = None,
+            267 if matches!(thing.halted, Some((7, _))) => thing.halted = None,
+            28 | 267 => return Err(error(55, "it is in another state")),
             9 | 39 if thing.active => return Err(error(55, "it is running already")),
             9 | 39 => thing.active = true,
             12 | 42 if !thing.active => return Err(error(55, "it is not running")),
-            12 | 42 => thing.active = false,
+            12 | 42 => (thing.active, thing.halted) = (false, None),
             29 | 48 => {
                 let _uuid: [u8; 16] = from.fixed().unwrap();
                 if domain {

@@ -83,14 +83,14 @@ async fn a_repeated_call_completes_after_a_lost_connection() {
         cuts += 1;
     }
     // Network: definition, start, autostart. Firewall: definition. Machine: definition, start,
-    // autostart. Deletions: autostart, stop and definition of the machine; definition of the
-    // firewall; stop and definition of the network.
-    assert_eq!(cuts, 13);
+    // autostart, mark. Deletions: mark, autostart, stop and definition of the machine; definition of
+    // the firewall; stop and definition of the network.
+    assert_eq!(cuts, 15);
 }
 
 #[tokio::test]
 async fn a_new_adapter_lists_and_deletes_what_a_crash_left() {
-    for at in 0..7 {
+    for at in 0..8 {
         for cut in [ConnectionCut::Before, ConnectionCut::After] {
             let daemon = FakeLibvirtDaemon::start();
             daemon.state.lock().unwrap().cut = Some((at, cut));
@@ -121,15 +121,18 @@ async fn a_new_adapter_lists_and_deletes_what_a_crash_left() {
 async fn a_half_made_machine_is_listed_as_failed_and_described_as_absent() {
     let daemon = FakeLibvirtDaemon::start();
     let libvirt = LibvirtAdapter::new(instance("shop", 1, &daemon.uri()));
-    for resource in &all() {
+    let [net, fw, one] = &all();
+    for resource in [net, fw] {
         ask(&libvirt, Verb::Create, resource).await.unwrap();
     }
     {
+        // After the definition, and before the start.
         let mut state = daemon.state.lock().unwrap();
-        let domain = state.domains.get_mut("shop-w-1").unwrap();
-        (domain.active, domain.autostart) = (false, false);
+        state.cut = Some((state.changes + 1, ConnectionCut::Before));
     }
-    let [.., one] = &all();
+    ask(&libvirt, Verb::Create, one).await.unwrap_err();
+    let started = ask(&libvirt, Verb::Start, one).await;
+    assert_eq!(started.unwrap_err().class, ErrorClass::NotFound);
     let of = |observed: Vec<ProviderResource>| {
         observed
             .into_iter()

@@ -1,0 +1,80 @@
+//! Starts and restarts machines that exist. Their definitions and files stay as they are.
+//!
+//! A restart ends the domain's process and starts another one. Containers have no reset, and a reset of
+//! a virtual machine would need an answer from a QEMU that may hang.
+
+use super::LibvirtDomain;
+use crate::libvirt::domain::networks;
+use crate::libvirt::network::not_found;
+use crate::libvirt::rpc::RpcError;
+use crate::libvirt::session::{DomainPower, HypervisorSession};
+use crate::libvirt::{LibvirtAdapter, error_while};
+use quorate_engine::resource::ResourceId;
+use quorate_engine::seam::{ApiError, CallResult, ErrorClass, Reply};
+
+impl LibvirtAdapter {
+    pub(in crate::libvirt) async fn start_machine(&self, id: &ResourceId) -> CallResult {
+        let turn = self.lock_for(id);
+        let _held = turn.lock().await;
+        let session = self.session().await?;
+        let domain = self.find_complete_domain(&session, id).await?;
+        let domain = domain.ok_or_else(|| not_found(id))?;
+        domain.switch_on(&session, domain.power).await?;
+        Ok(Reply::Done)
+    }
+
+    /// A machine that is stopped is only started. So a repeated call completes an interrupted one.
+    pub(in crate::libvirt) async fn restart_machine(&self, id: &ResourceId) -> CallResult {
+        let turn = self.lock_for(id);
+        let _held = turn.lock().await;
+        let session = self.session().await?;
+        let domain = self.find_complete_domain(&session, id).await?;
+        let domain = domain.ok_or_else(|| not_found(id))?;
+        let mut power = domain.power;
+        if matches!(power, DomainPower::On | DomainPower::Paused) {
+            let stopped = session.destroy_domain(&domain.named).await;
+            stopped.map_err(error_while(&format!("restarting {id}")))?;
+            power = DomainPower::Off;
+        }
+        domain.switch_on(&session, power).await?;
+        Ok(Reply::Done)
+    }
+}
+
+impl LibvirtDomain {
+    /// Makes the domain run, by the call that fits its `power`.
+    pub(super) async fn switch_on(
+        &self,
+        session: &HypervisorSession,
+        power: DomainPower,
+    ) -> Result<(), ApiError> {
+        let id = &self.record.labels.id;
+        let done = match power {
+            DomainPower::On => Ok(()),
+            DomainPower::Changing => {
+                let detail = format!("libvirt is starting, stopping, saving or migrating {id}");
+                return Err(ApiError::new(ErrorClass::Busy, detail));
+            }
+            DomainPower::Paused | DomainPower::Stalled => session.resume_domain(&self.named).await,
+            DomainPower::Asleep => session.wake_domain(&self.named).await,
+            DomainPower::Off => self.boot(session).await,
+            DomainPower::Crashed => match session.destroy_domain(&self.named).await {
+                Ok(()) => self.boot(session).await,
+                failed => failed,
+            },
+        };
+        done.map_err(error_while(&format!("starting {id}")))
+    }
+
+    /// libvirt refuses to start a domain whose network is stopped.
+    async fn boot(&self, session: &HypervisorSession) -> Result<(), RpcError> {
+        for name in networks(&self.xml) {
+            if let Some(network) = session.network(name).await?
+                && !session.network_active(&network).await?
+            {
+                session.start_network(&network).await?;
+            }
+        }
+        session.start_domain(&self.named).await
+    }
+}
