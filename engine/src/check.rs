@@ -1,10 +1,12 @@
 //! An independent check of every plan, before anything is done.
 //!
 //! It shares no rule with the planner, and does not know why a step is there. It follows the steps
-//! in order, and asks the quorum guard about each membership change. A problem is a bug of ours or
+//! in order, and asks the quorum guard about each membership change, and the guard for copies about each
+//! step that takes a machine away. A problem is a bug of ours or
 //! a change since the observation. Either way the plan is not carried out.
 
 mod authorities;
+mod copies;
 mod membership;
 mod reboots;
 mod renewals;
@@ -65,6 +67,7 @@ pub fn check(
         check.authorities(at, step);
     }
     check.membership(version, policy);
+    check.copies();
     check.problems
 }
 
@@ -190,14 +193,14 @@ impl PlanCheck<'_> {
         false
     }
 
-    /// A machine is deleted only after its etcd member is removed, and after a drain if it still
-    /// works.
+    /// A machine is deleted or reset only after its etcd member is removed, and after a drain if its
+    /// node is ready and its provider has not seen it stop.
     fn removal(&mut self, at: usize, step: &Step) {
-        if (step.verb, step.kind) != (Verb::Delete, Kind::Machine) {
+        if !step.removes_machine() {
             return;
         }
-        let machine = &step.resource;
-        if !self.listed.contains(machine) {
+        let machine = &step.resource.machine();
+        if step.kind == Kind::Machine && !self.listed.contains(machine) {
             self.report(
                 at,
                 format!("{machine} is deleted, but no provider lists it"),
@@ -214,7 +217,7 @@ impl PlanCheck<'_> {
             self.must_follow(at, Verb::RemoveMember, &machine.child("etcd"));
         }
         let node = self.nodes.get(machine).copied().map(node_id);
-        if let Some(node) = node.filter(|_| self.observed.answers(machine)) {
+        if let Some(node) = node.filter(|_| !self.observed.is_off(machine)) {
             self.must_follow(at, Verb::Drain, &node);
         }
     }

@@ -16,9 +16,9 @@ pub use refusal::{CopyRefusal, describe_volume, list_names};
 pub use rules::Accepted;
 pub use tolerance::DataTolerance;
 
-use crate::call::{ClusterView, CopyState, DataView, MachineState, VolumeSystem, VolumeView};
+use crate::call::{ClusterView, CopyState, DataView, VolumeSystem, VolumeView};
 use crate::observation::Observation;
-use crate::resource::{Kind, ResourceId};
+use crate::resource::ResourceId;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
@@ -96,24 +96,11 @@ impl<'a> Copies<'a> {
     #[must_use]
     pub fn observed(observed: &'a Observation) -> Option<Self> {
         let mut copies = Self::of(observed.cluster()?);
-        if copies.volumes_on.is_empty() {
-            return Some(copies);
-        }
-        let machines = observed.listed().map(|(_, listed)| listed);
-        let states: BTreeMap<_, _> = machines
-            .filter(|listed| listed.kind == Kind::Machine)
-            .map(|listed| (&listed.id, listed.state))
+        let machines = copies.volumes_on.keys().copied();
+        let off: Vec<_> = machines
+            .filter(|machine| observed.is_off(machine))
             .collect();
-        let all_listed = observed.providers.values().all(Result::is_ok);
-        for machine in copies.volumes_on.keys() {
-            let is_off = match states.get(machine) {
-                Some(state) => *state != MachineState::Running,
-                None => all_listed && observed.history.created.contains(*machine),
-            };
-            if is_off && !observed.answers(machine) {
-                copies.impaired.insert((*machine).clone(), Service::Down);
-            }
-        }
+        copies.distrust(off);
         Some(copies)
     }
 

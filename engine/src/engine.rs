@@ -7,7 +7,8 @@
 //! Reading order: `task` (what it is to do), this file (the loop), `observe` (from answers to an
 //! observation), `decide` (from an observation to a plan), `rounds` (what follows a plan),
 //! `journal_updates` (what the journal learns from an observation), `resolve` (which machines there
-//! should be), `scale` and `surge` (sizes of pools). `adopt`, `forget` and `unreachable_providers`
+//! should be), `scale` and `surge` (sizes of pools), `silence` (machines that do not answer).
+//! `adopt`, `forget` and `unreachable_providers`
 //! answer commands about the last observation, and `preview` plans for one from elsewhere.
 //! `fixed_settings` names what no plan can change, and `first_filters` what a service must not
 //! close.
@@ -23,6 +24,7 @@ mod preview;
 mod resolve;
 mod rounds;
 mod scale;
+mod silence;
 mod surge;
 mod task;
 mod unreachable_providers;
@@ -50,7 +52,8 @@ use crate::time::{Span, Time};
 use observe::ObservationRun;
 use resolve::ResolvedCluster;
 use scale::Scaling;
-use std::collections::{BTreeMap, BTreeSet};
+use silence::SilentMachines;
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 /// Makes a cluster as desired, and keeps it so.
@@ -60,8 +63,7 @@ pub struct Engine {
     journal: JournalState,
     phase: EnginePhase,
     next_call: CallId,
-    /// Prepared machines that do not answer, and since when.
-    silent_since: BTreeMap<ResourceId, Time>,
+    silent: SilentMachines,
     scaling: Scaling,
     /// Consecutive rounds that left something undone.
     rounds: u32,
@@ -102,7 +104,7 @@ impl Engine {
             journal: JournalState::replay(journal),
             phase: EnginePhase::New,
             next_call: CallId(1),
-            silent_since: BTreeMap::new(),
+            silent: SilentMachines::default(),
             scaling,
             rounds: 0,
             undone: Vec::new(),

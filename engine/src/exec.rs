@@ -1,17 +1,19 @@
 //! The executor carries out one plan, as a value: `handle(now, input) -> effects`.
 //!
 //! It starts each step as soon as the steps before it allow, keeps every adapter within its limits,
-//! retries by error class, asks the quorum guard before each membership change, and records each
+//! retries by error class, asks the guards before each membership change and before it takes a machine
+//! away, and records each
 //! change before it makes the call. It does not decide what should be done, and knows no provider.
 //!
 //! Reading order: `stage` (the stages of a step), `schedule` (when a step starts), `launch` (from
-//! the queue to a call), `answer` (from an answer to the next stage), with `retry` and `confirm`,
+//! the queue to a call), `answer` (from an answer to the next stage), with `retry`, `confirm` and `data`,
 //! and `finish` (how steps and the plan end).
 
 mod adapter_queue;
 mod addresses;
 mod answer;
 mod confirm;
+mod data;
 mod finish;
 mod launch;
 mod limits;
@@ -37,6 +39,7 @@ use crate::seam::{Effect, Notice};
 use crate::time::Time;
 use adapter_queue::{AdapterQueue, AdapterQueues, QueuePosition};
 use addresses::AddressBook;
+use data::DisruptedMachines;
 use stage::{StepStage, StepState};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -98,13 +101,14 @@ pub struct Executor {
     links: Vec<u32>,
     links_made: BTreeSet<u32>,
     adapters: Vec<AdapterQueue>,
-    /// Index of the adapter through which the quorum guard reads the cluster.
+    /// Index of the adapter through which the guards read the cluster.
     cluster_adapter: u32,
     in_flight: BTreeMap<CallId, u32>,
     timers: BTreeSet<(Time, u32, StepTimer)>,
     /// The step that may change the membership now. There is one at a time.
     turn: Option<u32>,
     turn_queue: BTreeSet<QueuePosition>,
+    disrupted: DisruptedMachines,
     /// The next wake-up that was asked for.
     wake: Option<Time>,
     /// The number of steps that have not ended.
@@ -181,6 +185,7 @@ impl Executor {
             timers: BTreeSet::new(),
             turn: None,
             turn_queue: BTreeSet::new(),
+            disrupted: DisruptedMachines::default(),
             wake: None,
             replies: BTreeMap::new(),
             summary: PlanSummary::default(),
@@ -242,6 +247,11 @@ impl Executor {
     /// A step as planned.
     fn planned(&self, step: u32) -> &Step {
         &self.plan.steps[step as usize]
+    }
+
+    /// Whether a step reads the cluster and asks a guard before its own call.
+    fn is_guarded(&self, step: &Step) -> bool {
+        step.change.is_some() || self.guards_copies(step)
     }
 
     fn stage(&self, step: u32) -> StepStage {

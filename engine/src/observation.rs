@@ -3,6 +3,7 @@
 //! An error is part of an observation: it never means that something is absent.
 
 mod as_desired;
+mod assumed_data;
 
 use crate::call::{
     ApiError, CertificateReport, ClusterView, MachineReport, MachineState, ProviderResource,
@@ -160,6 +161,21 @@ impl Observation {
     #[must_use]
     pub fn answers(&self, machine: &ResourceId) -> bool {
         matches!(self.machines.get(machine), Some(Ok(_)))
+    }
+
+    /// Whether a machine does not answer, and its provider shows that it does not run. Kubernetes goes on
+    /// showing its node as ready for most of a minute.
+    #[must_use]
+    pub fn is_off(&self, machine: &ResourceId) -> bool {
+        if self.answers(machine) {
+            return false;
+        }
+        match self.listed().find(|(_, listed)| listed.id == *machine) {
+            Some((_, listed)) => listed.state != MachineState::Running,
+            None => {
+                self.history.created.contains(machine) && self.providers.values().all(Result::is_ok)
+            }
+        }
     }
 
     /// The fingerprint of what is installed on a machine.

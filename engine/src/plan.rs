@@ -5,6 +5,7 @@
 mod adapters;
 mod build;
 mod condition;
+mod data_effects;
 mod destroy;
 mod draft;
 mod durations;
@@ -14,5 +15,5 @@ mod types;
 pub use build::plan;
 pub(crate) use build::{same_version, upgrade_refusal};
 pub use destroy::destroy;
-pub use durations::{critical_path, deadline, expected_duration, reversibility};
+pub use durations::{copy_duration, critical_path, deadline, expected_duration, reversibility};
 pub use types::*;

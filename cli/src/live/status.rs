@@ -2,6 +2,7 @@
 
 mod certificates;
 mod cluster_dns;
+mod data;
 pub(crate) mod mesh;
 
 use crate::args::StatusArgs as Args;
@@ -90,6 +91,7 @@ pub(crate) fn run(args: &Args) -> Exit {
         let value = serde_json::json!({
             "cluster": manifest.metadata.name, "resources": rows,
             "steps": preview.plan.steps.len(), "held": preview.plan.held, "mesh": views,
+            "data": preview.plan.data_tolerance,
             "certificates": certificates, "observation": seen,
         });
         terminal::print(&format!("{value:#}\n"));
@@ -101,6 +103,7 @@ pub(crate) fn run(args: &Args) -> Exit {
         }
         tables.push_str(&unready_nodes::text(seen));
         tables.push_str(&cluster_dns::text(seen));
+        tables.push_str(&data::text(seen));
         let plan = args.wanted.command("plan");
         terminal::print(&text(
             &manifest.metadata.name,

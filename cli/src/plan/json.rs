@@ -1,7 +1,8 @@
 //! A plan for programs. Durations are in milliseconds, indices count from 0.
 
 use super::{PlanSource, PlanTotals, ShownPlan};
-use quorate_engine::plan::{HeldResource, Reversibility, Step, WaitCondition};
+use quorate_engine::copies::DataTolerance;
+use quorate_engine::plan::{DataEffect, HeldResource, Reversibility, Step, WaitCondition};
 use quorate_engine::quorum::FailureTolerance;
 use quorate_engine::resource::{Kind, Resource};
 use quorate_engine::seam::{AdapterId, BlockingBudget, CertificateReport, Verb};
@@ -18,6 +19,9 @@ struct PlanJson<'a> {
     /// order.
     fingerprint: String,
     etcd: Option<EtcdJson>,
+    /// The failure tolerance of the replicated volumes, if there are any.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    data: Option<&'a DataTolerance>,
     timing: Option<EtcdTimingJson>,
     /// When the first certificate of a control plane ends, and whether it is time to renew it.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -56,6 +60,9 @@ struct StepJson<'a> {
     budgets: &'a [BlockingBudget],
     /// etcd after this step, if the step changes the membership.
     etcd: Option<EtcdJson>,
+    /// What it does to the copies of data on its machine.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    data: Option<&'a DataEffect>,
     desired: Option<&'a Resource>,
 }
 
@@ -93,6 +100,7 @@ pub(super) fn json(planned: &ShownPlan) -> String {
         changes: !plan.is_empty(),
         fingerprint: format!("{:016x}", plan.fingerprint()),
         etcd: plan.tolerance.map(etcd),
+        data: plan.data_tolerance.as_ref(),
         timing: planned.timing.as_ref().map(|timing| EtcdTimingJson {
             heartbeat_ms: timing.heartbeat.as_ms(),
             election_ms: timing.election.as_ms(),
@@ -132,6 +140,7 @@ fn one_step((index, step): (usize, &Step)) -> StepJson<'_> {
         until: step.until,
         budgets: &step.budgets,
         etcd: step.tolerance.map(etcd),
+        data: step.data.as_deref(),
         desired: step.desired.as_deref(),
     }
 }
@@ -157,6 +166,16 @@ mod tests {
         assert_eq!(value["changes"], true);
         let step = serde_json::to_string_pretty(&value["steps"][4]).unwrap();
         insta::assert_snapshot!(step);
+    }
+
+    #[test]
+    fn json_names_the_claims_that_lose_their_data() {
+        let value: serde_json::Value = serde_json::from_str(&json(&sample::with_data())).unwrap();
+        assert_eq!(value["data"]["writable"], 2);
+        assert_eq!(
+            value["steps"][1]["data"]["lost"],
+            serde_json::json!(["shop/cache"])
+        );
     }
 
     #[test]

@@ -1,7 +1,8 @@
 //! Sample plans for the tests of the output formats.
 
 use super::{Plan, PlanSource, ShownPlan, Verb};
-use quorate_engine::plan::{HeldResource, Reversibility, Step};
+use quorate_engine::copies::{DataTolerance, Disruption};
+use quorate_engine::plan::{DataEffect, HeldResource, Reversibility, Step};
 use quorate_engine::quorum::{FailureTolerance, MemberChange};
 use quorate_engine::resource::{Kind, ResourceId};
 use quorate_engine::seam::{AdapterId, BlockingBudget, BudgetCause};
@@ -91,6 +92,29 @@ pub(super) fn drained() -> ShownPlan {
     }];
     let mut planned = long(0);
     planned.plan.steps = steps;
+    planned
+}
+
+/// The deletion of a worker with a copy of one volume, and the only copy of another.
+pub(super) fn with_data() -> ShownPlan {
+    let tolerance = |good: u32| DataTolerance {
+        writable: good as i32 - 1,
+        durable: good as i32 - 1,
+        weakest: "shop/db".to_owned(),
+        good,
+        wanted: 3,
+    };
+    let mut planned = drained();
+    planned.plan.data_tolerance = Some(tolerance(3));
+    planned.plan.steps[1] = Step {
+        data: Some(Box::new(DataEffect {
+            disruption: Disruption::Destroy,
+            tolerance: Some(tolerance(2)),
+            lost: vec!["shop/cache".to_owned()],
+            interrupted: Vec::new(),
+        })),
+        ..step(Verb::Delete, "shop/w/1", Kind::Machine, &[0], &[])
+    };
     planned
 }
 

@@ -2,7 +2,7 @@
 
 use super::{PlanSource, PlanTotals, ShownPlan};
 use quorate_engine::plan::Step;
-use quorate_engine::seam::CertificateReport;
+use quorate_engine::seam::{CertificateReport, Verb};
 use quorate_report::terminal::Width;
 use quorate_report::{PageTable, count_text, plain};
 use std::fmt::Write as _;
@@ -16,7 +16,7 @@ const DEPENDENCIES_SHOWN: usize = 4;
 /// Number of disruption budgets beside a drain that are shown without `--full`.
 const BUDGETS_SHOWN: usize = 3;
 
-const HEAD: [&str; 8] = [
+const HEAD: [&str; 9] = [
     "#",
     "action",
     "resource",
@@ -25,6 +25,7 @@ const HEAD: [&str; 8] = [
     "undo",
     "takes",
     "etcd after it",
+    "data after it",
 ];
 
 /// The plan as a table.
@@ -47,6 +48,9 @@ pub(super) fn table(planned: &ShownPlan, full: bool, width: Width) -> String {
         if let Some(tolerance) = plan.tolerance {
             let _ = writeln!(out, "etcd now: {tolerance}");
         }
+        if let Some(tolerance) = &plan.data_tolerance {
+            let _ = writeln!(out, "Data now: {}", plain(&tolerance.in_words()));
+        }
         if let Some(timing) = planned
             .timing
             .as_ref()
@@ -57,6 +61,7 @@ pub(super) fn table(planned: &ShownPlan, full: bool, width: Width) -> String {
         out.push('\n');
         steps(&mut out, &plan.steps, full, width);
         totals(&mut out, planned);
+        harm_to_data(&mut out, &plan.steps);
     }
     if let Some(end) = planned.certificates.and_then(certificates_end) {
         let _ = writeln!(out, "Certificates of control planes end on {end}.");
@@ -118,10 +123,54 @@ fn steps(out: &mut String, steps: &[Step], full: bool, width: Width) {
     };
     let rows = steps[..shown].iter().enumerate();
     let rows = rows.map(|(index, step)| row(index, step, full));
-    let table = PageTable::of_words(HEAD, rows).with_numbers(&[0, 6]);
+    let has_data = |step: &Step| {
+        step.data
+            .as_ref()
+            .is_some_and(|data| data.tolerance.is_some())
+    };
+    let table = if steps.iter().any(has_data) {
+        PageTable::of_words(HEAD, rows)
+    } else {
+        PageTable::of_words(without_last(HEAD), rows.map(without_last))
+    };
+    let table = table.with_numbers(&[0, 6]);
     out.push_str(&quorate_report::terminal::table(&table, width));
     if let more @ 1.. = steps.len() - shown {
         let _ = writeln!(out, "… and {more} more; `--full` shows all");
+    }
+}
+
+fn without_last<T>([cells @ .., _]: [T; HEAD.len()]) -> [T; HEAD.len() - 1] {
+    cells
+}
+
+/// Names every claim that `spec.volumes` lets the plan harm, however long the plan is.
+fn harm_to_data(out: &mut String, steps: &[Step]) {
+    let effects = || {
+        steps
+            .iter()
+            .filter_map(|step| Some((step, step.data.as_ref()?)))
+    };
+    let lost = effects().map(|(step, data)| (step, &data.lost));
+    // The steps that remove a machine repeat what its drain says.
+    let drains = effects().filter(|(step, _)| step.verb == Verb::Drain);
+    let interrupted = drains.map(|(step, data)| (step, &data.interrupted));
+    for (title, mut harmed) in [
+        ("These LOSE THEIR DATA", lost.collect::<Vec<_>>()),
+        ("These take no writes for a while", interrupted.collect()),
+    ] {
+        harmed.retain(|(_, claims)| !claims.is_empty());
+        if !harmed.is_empty() {
+            let _ = writeln!(out, "\n{title}, as spec.volumes allows:");
+        }
+        for (step, claims) in harmed {
+            let _ = writeln!(
+                out,
+                "  {}: {}",
+                plain(&step.title()),
+                plain(&claims.join(", "))
+            );
+        }
     }
 }
 
@@ -136,6 +185,9 @@ fn row(index: usize, step: &Step, full: bool) -> [String; HEAD.len()] {
         step.expected.to_string(),
         step.tolerance
             .map(|tolerance| tolerance.to_string())
+            .unwrap_or_default(),
+        (step.data.as_ref())
+            .and_then(|data| Some(data.tolerance.as_ref()?.to_string()))
             .unwrap_or_default(),
     ]
 }
@@ -248,6 +300,20 @@ mod tests {
         );
         let text = table(&sample::planned(), false, Width::Unlimited);
         assert!(!text.contains("isruption budget"), "{text}");
+    }
+
+    #[test]
+    fn table_shows_the_data_beside_etcd_and_who_loses_them() {
+        let text = table(&sample::with_data(), false, Width::Unlimited);
+        for expected in [
+            "Data now: 3/3, tolerates 2 (the copies of shop/db; no data are lost with 2 machines)",
+            "data after it",
+            "2/3, tolerates 1",
+            "These LOSE THEIR DATA, as spec.volumes allows:\n  delete shop/w/1: shop/cache\n",
+        ] {
+            assert!(text.contains(expected), "{text}");
+        }
+        assert!(!text.contains("take no writes"), "{text}");
     }
 
     #[test]

@@ -10,6 +10,7 @@ use std::sync::Arc;
 
 mod authorities;
 mod carry_out;
+mod copies;
 mod elections;
 mod losses;
 mod random;

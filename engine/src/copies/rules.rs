@@ -145,10 +145,12 @@ impl Copies<'_> {
         if let Some(cause) = self.data.unread.as_ref() {
             return Some(CopyRefusal::Unread(cause.clone()).to_string());
         }
-        let left = self.indexed_on(machine).filter(|(index, volume)| {
-            volume.system != VolumeSystem::Local
-                && self.has_source(*index, machine)
-                && self.count(*index, Some(machine), CopyState::Good) < volume.wanted
+        let volumes = self.indexed_on(machine);
+        let (movable, stranded): (Vec<_>, Vec<_>) = volumes
+            .filter(|(_, volume)| volume.system != VolumeSystem::Local)
+            .partition(|(index, _)| self.has_source(*index, machine));
+        let left = movable.into_iter().filter(|(index, volume)| {
+            self.count(*index, Some(machine), CopyState::Good) < volume.wanted
         });
         let left: BTreeSet<_> = left
             .flat_map(|(_, volume)| describe_volume(volume))
@@ -156,7 +158,8 @@ impl Copies<'_> {
         let copies =
             (!left.is_empty()).then(|| format!("copies of {} have to move", list_names(&left)));
         let in_use = self.data.node(machine).and_then(|node| node.in_use.clone());
-        match (copies, in_use) {
+        // The storage never lets go of a copy that it cannot move. The guard decides about that one.
+        match (copies, in_use.filter(|_| stranded.is_empty())) {
             (Some(copies), Some(in_use)) => Some(format!("{copies}; {in_use}")),
             (copies, in_use) => copies.or(in_use),
         }

@@ -1,1 +1,243 @@
-//! Tests of the guard for copies.
+//! The rule for copies, case by case and against its purpose for all small volumes.
+
+use super::*;
+use crate::call::{CopyView, NodeView, StorageNodeView};
+use crate::manifest::VolumeConsent;
+use Disruption::{Destroy, Evacuate, Forget, Interrupt};
+use VolumeSystem::{Ceph, CephMonitors, Local, Longhorn};
+
+pub(crate) fn worker(number: usize) -> ResourceId {
+    ResourceId::new(format!("shop/w/{number}"))
+}
+
+/// A cluster with one volume of the claim `shop/db`. Each letter is a worker, from 1: its copy is `G`ood, is
+/// being `R`ebuilt or is `U`nknown; `x` is one on a node that is not ready, `d` a good one on a drained node,
+/// and `-` none.
+pub(crate) fn cluster(
+    system: VolumeSystem,
+    (wanted, needed): (u32, u32),
+    workers: &str,
+) -> ClusterView {
+    let mut view = ClusterView::default();
+    let mut copies = Vec::new();
+    for (at, letter) in workers.chars().enumerate() {
+        let machine = worker(at + 1);
+        let state = match letter {
+            'G' | 'd' => Some(CopyState::Good),
+            'R' => Some(CopyState::Rebuilding),
+            'U' | 'x' => Some(CopyState::Unknown),
+            _ => None,
+        };
+        copies.extend(state.map(|state| CopyView {
+            machine: machine.clone(),
+            state,
+        }));
+        view.data.nodes.push(StorageNodeView {
+            machine: machine.clone(),
+            evacuating: false,
+            in_use: None,
+        });
+        view.nodes.push(NodeView {
+            machine,
+            ready: letter != 'x',
+            schedulable: letter != 'd',
+            drained: letter == 'd',
+            control_plane: false,
+            version: String::new(),
+            pods: 0,
+            load_permille: 0,
+            budgets: Vec::new(),
+        });
+    }
+    view.data.volumes.push(VolumeView {
+        system,
+        name: "pvc-1".to_owned(),
+        claims: vec!["shop/db".to_owned()],
+        bytes: 1 << 30,
+        wanted,
+        needed,
+        copies,
+    });
+    view
+}
+
+fn verdict(view: &ClusterView, disruption: Disruption, consent: &VolumeConsent) -> &'static str {
+    match Copies::of(view).allow(&worker(1), disruption, consent) {
+        Ok(accepted) if !accepted.lost.is_empty() => "lost",
+        Ok(accepted) if !accepted.interrupted.is_empty() => "interrupted",
+        Ok(_) => "yes",
+        Err(CopyRefusal::Unread(_)) => "unread",
+        Err(CopyRefusal::LastCopy(_)) => "last",
+        Err(CopyRefusal::Unwritable { .. }) => "unwritable",
+        Err(CopyRefusal::Rebuilding(_)) => "wait",
+    }
+}
+
+#[test]
+fn guard_decides_for_the_first_worker() {
+    let none = VolumeConsent::default();
+    // Interrupt, evacuate, destroy.
+    for (system, sizes, workers, expected) in [
+        (Longhorn, (3, 1), "GGG", ["yes", "yes", "yes"]),
+        (Longhorn, (3, 1), "GGx", ["yes", "yes", "yes"]),
+        (Longhorn, (3, 1), "GGR", ["wait", "yes", "wait"]),
+        (Longhorn, (3, 1), "GRx", ["wait", "yes", "last"]),
+        (Longhorn, (3, 1), "Gxx", ["unwritable", "yes", "last"]),
+        (Longhorn, (3, 1), "GUU", ["unwritable", "yes", "last"]),
+        (Longhorn, (3, 1), "Gdd", ["unwritable", "yes", "last"]),
+        (Longhorn, (3, 1), "ddx", ["yes", "yes", "yes"]),
+        (Longhorn, (3, 1), "dxx", ["unwritable", "yes", "last"]),
+        (Longhorn, (3, 1), "xxx", ["yes", "last", "last"]),
+        (Longhorn, (3, 1), "xGx", ["yes", "yes", "yes"]),
+        (Longhorn, (3, 1), "Rxx", ["yes", "last", "last"]),
+        (Longhorn, (3, 1), "-xx", ["yes", "yes", "yes"]),
+        (Longhorn, (1, 1), "G--", ["unwritable", "yes", "last"]),
+        (Longhorn, (1, 0), "G--", ["yes", "yes", "last"]),
+        (Ceph, (3, 2), "GGG", ["yes", "yes", "yes"]),
+        (Ceph, (3, 2), "GGx", ["unwritable", "yes", "unwritable"]),
+        (Ceph, (3, 2), "UGx", ["unwritable", "yes", "unwritable"]),
+        (Ceph, (3, 2), "GGR", ["wait", "yes", "wait"]),
+        (Ceph, (3, 2), "xGx", ["yes", "yes", "yes"]),
+        (Ceph, (3, 2), "xGR", ["yes", "yes", "wait"]),
+        (CephMonitors, (3, 2), "GGG", ["yes", "yes", "yes"]),
+        (
+            CephMonitors,
+            (3, 2),
+            "GGx",
+            ["unwritable", "unwritable", "unwritable"],
+        ),
+        (CephMonitors, (3, 2), "xGx", ["yes", "last", "last"]),
+        (Local, (1, 0), "G", ["yes", "last", "last"]),
+        (Local, (1, 0), "x", ["yes", "last", "last"]),
+    ] {
+        let view = cluster(system, sizes, workers);
+        let found = [Interrupt, Evacuate, Destroy].map(|step| verdict(&view, step, &none));
+        assert_eq!(found, expected, "{system:?} {sizes:?} {workers}");
+    }
+}
+
+#[test]
+fn storage_forgets_no_last_copy_of_its_own() {
+    let forget = |system, workers| {
+        verdict(
+            &cluster(system, (3, 1), workers),
+            Forget,
+            &VolumeConsent::default(),
+        )
+    };
+    assert_eq!(forget(Longhorn, "xxx"), "last");
+    assert_eq!(forget(Longhorn, "xGR"), "yes");
+    assert_eq!(forget(Local, "x"), "yes");
+}
+
+/// Whatever the copies are: a destruction that is allowed leaves a good copy on a working node, and a step that is
+/// allowed takes no writable volume below what it needs.
+#[test]
+fn allowed_steps_keep_every_small_volume() {
+    let none = VolumeConsent::default();
+    let letters = ['G', 'R', 'U', 'x', '-'];
+    let mut allowed = 0;
+    for code in 0..5usize.pow(4) {
+        let workers: String = (0..4)
+            .map(|at| letters[code / 5usize.pow(at) % 5])
+            .collect();
+        let good = |from: usize| workers[from..].matches('G').count() as u32;
+        for (system, needed) in [(Longhorn, 0), (Longhorn, 1), (Ceph, 2), (CephMonitors, 2)] {
+            let view = cluster(system, (3, needed), &workers);
+            for step in [Interrupt, Destroy] {
+                if verdict(&view, step, &none) != "yes" || workers.starts_with('-') {
+                    continue;
+                }
+                allowed += 1;
+                assert!(step != Destroy || good(1) > 0, "{system:?} {workers}");
+                assert!(
+                    good(0) < needed || good(1) >= needed,
+                    "{system:?} {workers}"
+                );
+            }
+        }
+    }
+    assert!(allowed > 1_000, "{allowed}");
+}
+
+#[test]
+fn only_a_name_of_the_machine_or_the_volume_overrides() {
+    let view = cluster(Longhorn, (3, 1), "Gxx");
+    let both = |lose: &str, interrupt: &str| {
+        let consent = VolumeConsent {
+            may_lose: vec![lose.to_owned()],
+            may_interrupt: vec![interrupt.to_owned()],
+        };
+        [Interrupt, Destroy].map(|step| verdict(&view, step, &consent))
+    };
+    for name in ["w/1", "shop/w/1", "shop/db", "shop/d*", "shop/*", "pvc-1"] {
+        assert_eq!(both(name, ""), ["interrupted", "lost"], "{name}");
+        assert_eq!(both("", name), ["interrupted", "last"], "{name}");
+    }
+    for name in [
+        "w/2", "w/*", "w", "*", "s*", "db", "shop/d", "other/*", "pvc-*",
+    ] {
+        assert_eq!(both(name, name), ["unwritable", "last"], "{name}");
+    }
+    // A pool of Ceph has many claims.
+    let mut pool = cluster(Ceph, (3, 2), "Gxx");
+    pool.data.volumes[0].claims.push("shop/queue".to_owned());
+    let consent = VolumeConsent {
+        may_lose: vec!["shop/db".to_owned()],
+        ..VolumeConsent::default()
+    };
+    assert_eq!(verdict(&pool, Destroy, &consent), "last");
+}
+
+#[test]
+fn unread_storage_counts_as_a_last_copy_on_each_of_its_nodes() {
+    let none = VolumeConsent::default();
+    let mut view = cluster(Ceph, (3, 2), "---");
+    view.data.unread = Some("ceph does not answer".to_owned());
+    for step in [Interrupt, Evacuate, Destroy, Forget] {
+        assert_eq!(verdict(&view, step, &none), "unread", "{step:?}");
+    }
+    assert_eq!(Copies::of(&view).tolerance(), None);
+    let consent = VolumeConsent {
+        may_lose: vec!["w/1".to_owned()],
+        ..VolumeConsent::default()
+    };
+    assert_eq!(verdict(&view, Destroy, &consent), "lost");
+    view.data.nodes.remove(0);
+    assert_eq!(verdict(&view, Destroy, &none), "yes");
+}
+
+#[test]
+fn evacuation_ends_with_all_copies_elsewhere_and_the_word_of_the_storage() {
+    let left = |view: &ClusterView| Copies::of(view).evacuation_left(&worker(1));
+    let moving = Some("copies of shop/db have to move".to_owned());
+    assert_eq!(left(&cluster(Ceph, (3, 2), "GGGR")), moving);
+    assert_eq!(left(&cluster(Ceph, (3, 2), "xGG-")), moving);
+    assert_eq!(left(&cluster(Local, (1, 0), "G")), None);
+    let mut moved = cluster(Ceph, (3, 2), "GGGG");
+    assert_eq!(left(&moved), None);
+    moved.data.nodes[0].in_use = Some("osd.0 is not safe to destroy".to_owned());
+    assert_eq!(left(&moved), moved.data.nodes[0].in_use);
+}
+
+#[test]
+fn tolerance_is_that_of_the_weakest_volume() {
+    let tolerance = |view: &ClusterView| {
+        Copies::of(view)
+            .tolerance()
+            .map(|it| (it.writable, it.durable))
+    };
+    assert_eq!(tolerance(&cluster(Longhorn, (3, 1), "GGG")), Some((2, 2)));
+    assert_eq!(tolerance(&cluster(Ceph, (3, 2), "GGGG")), Some((1, 2)));
+    assert_eq!(tolerance(&cluster(Ceph, (3, 2), "GRx")), Some((-1, 0)));
+    assert_eq!(tolerance(&cluster(Local, (1, 0), "G")), None);
+    let mut two = cluster(Longhorn, (3, 1), "GGG");
+    let mut weak = cluster(Longhorn, (3, 1), "GGR").data.volumes.remove(0);
+    weak.claims = vec!["shop/queue".to_owned()];
+    two.data.volumes.push(weak);
+    let found = Copies::of(&two).tolerance().unwrap();
+    assert_eq!(
+        (found.weakest.as_str(), found.good, found.writable),
+        ("shop/queue", 2, 1)
+    );
+}

@@ -4,6 +4,7 @@ use super::Copies;
 use super::refusal::describe_volume;
 use crate::call::{CopyState, VolumeSystem, VolumeView};
 use serde::{Deserialize, Serialize};
+use std::fmt;
 
 /// How many more machines with copies may fail.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -18,6 +19,31 @@ pub struct DataTolerance {
     pub good: u32,
     /// The copies that it should have.
     pub wanted: u32,
+}
+
+impl DataTolerance {
+    /// The tolerance with the weakest volume, and with the losses that the data survive.
+    #[must_use]
+    pub fn in_words(&self) -> String {
+        let survives = match self.durable {
+            ..0 => "a volume has no good copy".to_owned(),
+            0 => "data can be lost with one machine".to_owned(),
+            1 => "no data are lost with 1 machine".to_owned(),
+            machines => format!("no data are lost with {machines} machines"),
+        };
+        format!("{self} (the copies of {}; {survives})", self.weakest)
+    }
+}
+
+/// `2/3, tolerates 1`, as for etcd.
+impl fmt::Display for DataTolerance {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}/{}, ", self.good, self.wanted)?;
+        match self.writable {
+            spare @ 0.. => write!(f, "tolerates {spare}"),
+            _ => f.write_str("no writes"),
+        }
+    }
 }
 
 impl Copies<'_> {

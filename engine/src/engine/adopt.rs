@@ -6,7 +6,7 @@
 //! Other entries, such as how often a resource was created, cannot be observed, and are not needed.
 
 use super::Engine;
-use crate::call::Verb;
+use crate::call::{MachineState, Verb};
 use crate::journal::{JournalEntry, JournalState};
 use crate::observation::Observation;
 use crate::resource::{Kind, ResourceId};
@@ -49,6 +49,11 @@ fn observed_entries(observed: &Observation) -> Vec<JournalEntry> {
     let created: BTreeSet<&ResourceId> = observed.listed().map(|(_, thing)| &thing.id).collect();
     let ids = created.iter().map(|id| (*id).clone());
     let mut entries: Vec<_> = ids.map(|id| confirmed(id, Verb::Create)).collect();
+    // One that is switched off was not asked, and may have data.
+    let listed = observed.listed().map(|(_, thing)| thing);
+    let stopped = listed.filter(|thing| thing.state == MachineState::Stopped);
+    let unasked = stopped.filter(|thing| !observed.machines.contains_key(&thing.id));
+    entries.extend(unasked.map(|thing| confirmed(thing.id.child("host"), Verb::Create)));
     for (machine, host) in &observed.machines {
         let prepared = match host {
             Ok(_) => observed.installed(machine, Kind::Host).is_some(),

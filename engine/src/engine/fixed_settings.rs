@@ -8,7 +8,7 @@ use super::Engine;
 use super::decide::PlanCandidate;
 use crate::call::ClusterNetwork;
 use crate::graph::pod_subnet;
-use crate::manifest::{CniName, Manifest};
+use crate::manifest::{CniName, Manifest, StorageEngine};
 use crate::mesh::MeshPeer;
 use crate::observation::Observation;
 use crate::plan::{HeldResource, Plan};
@@ -61,6 +61,11 @@ impl fmt::Display for FixedSetting {
 pub fn changed_fixed_settings(living: &Manifest, wanted: &Manifest) -> Vec<FixedSetting> {
     let network = living.spec.kubernetes.as_ref().map(ClusterNetwork::of);
     let mut settings = changed_network(network.as_ref(), wanted);
+    let storage = living.spec.storage.as_ref();
+    settings.extend(changed_storage(
+        storage.map(|storage| storage.engine),
+        wanted,
+    ));
     if !mesh_keeps_addresses(living, wanted) {
         let range = living.spec.mesh.cidr.trunc().to_string();
         settings.push(changed_mesh(range, wanted));
@@ -74,6 +79,8 @@ pub fn changed_fixed_settings(living: &Manifest, wanted: &Manifest) -> Vec<Fixed
 pub fn changed_observed_settings(observed: &Observation, wanted: &Manifest) -> Vec<FixedSetting> {
     let network = observed.cluster().and_then(|view| view.network.as_ref());
     let mut settings = changed_network(network, wanted);
+    let engine = observed.cluster().and_then(|view| view.data.engine);
+    settings.extend(changed_storage(engine, wanted));
     let mut peers = observed.history.peers.values();
     if let Some(peer) = peers.find(|peer| !keeps_address(peer, wanted)) {
         let range = format!("a range with {}", peer.address);
@@ -114,6 +121,20 @@ fn changed_network(living: Option<&ClusterNetwork>, wanted: &Manifest) -> Vec<Fi
     known
         .filter(|setting| setting.living != setting.wanted)
         .collect()
+}
+
+/// Nothing moves volumes from one storage system to another, and both would claim the default class.
+fn changed_storage(living: Option<StorageEngine>, wanted: &Manifest) -> Option<FixedSetting> {
+    let name = |engine| match engine {
+        StorageEngine::Longhorn => "longhorn".to_owned(),
+        StorageEngine::RookCeph => "rook-ceph".to_owned(),
+    };
+    let (living, wanted) = (living?, wanted.spec.storage.as_ref()?.engine);
+    (living != wanted).then(|| FixedSetting {
+        field: "spec.storage.engine",
+        living: name(living),
+        wanted: name(wanted),
+    })
 }
 
 fn changed_mesh(living: String, wanted: &Manifest) -> FixedSetting {

@@ -188,19 +188,11 @@ impl Engine {
         out: &mut Vec<Effect>,
     ) {
         let prepared = self.journal.prepared.clone();
-        let silent = |id: &ResourceId| prepared.contains(id) && !observed.answers(id);
-        self.silent_since.retain(|id, _| silent(id));
-        for id in prepared.iter().filter(|id| silent(id)) {
-            self.silent_since.entry(id.clone()).or_insert(now);
-        }
+        self.silent.observe(now, &prepared, &observed);
         let patience = self.task.patience;
-        let lost = self
-            .silent_since
-            .iter()
-            .filter(|(_, since)| now.since(**since) >= patience);
         observed.history = History {
-            lost: lost.map(|(id, _)| id.clone()).collect(),
-            revivals: BTreeMap::new(),
+            lost: self.silent.lost(now, patience),
+            revivals: self.silent.revivals(now, patience),
             prepared,
             created: self.journal.created.clone(),
             peers: self.journal.peers.clone(),

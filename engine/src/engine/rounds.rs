@@ -24,6 +24,12 @@ impl Engine {
         if cancelled || self.cancelled {
             return self.finish(EngineExit::Cancelled, out);
         }
+        self.silent
+            .plan_ended(now, executor.plan(), summary, &self.task);
+        if summary.postponed {
+            (self.last_plan, self.rounds) = (None, 0);
+            return self.observe(now, out);
+        }
         if !complete {
             self.last_plan = None;
             return self.next_round(now, out);
@@ -82,7 +88,8 @@ impl Engine {
 
     /// Something is left undone: plans another round after a while, or ends.
     pub(super) fn next_round(&mut self, now: Time, out: &mut Vec<Effect>) {
-        self.rounds += 1;
+        // The time that a machine needs to boot is no failed attempt.
+        self.rounds += u32::from(!self.silent.any_boots(now));
         match self.task.mode {
             Mode::Apply | Mode::Destroy if self.rounds >= ROUNDS_MAX => {
                 let undone = std::mem::take(&mut self.undone);

@@ -5,6 +5,7 @@
 
 use super::surge::surge;
 use crate::call::NodeView;
+use crate::copies::{Copies, Disruption};
 use crate::manifest::{Manifest, Role};
 use crate::observation::Observation;
 use crate::resource::ResourceId;
@@ -84,7 +85,11 @@ impl Scaling {
                 .into_iter()
                 .collect();
         }
-        self.shrink(now, &nodes, manifest).into_iter().collect()
+        let (copies, consent) = (Copies::of(cluster), &manifest.spec.volumes);
+        let may_go = |id: &ResourceId| copies.allow(id, Disruption::Evacuate, consent).is_ok();
+        self.shrink(now, &nodes, manifest, may_go)
+            .into_iter()
+            .collect()
     }
 
     /// Restores the sizes that an earlier engine had reached. Surge nodes of an upgrade do not
@@ -120,8 +125,14 @@ impl Scaling {
         None
     }
 
-    /// Removes one node that has been idle long enough and whose pods fit elsewhere.
-    fn shrink(&mut self, now: Time, nodes: &[&NodeView], manifest: &Manifest) -> Option<Notice> {
+    /// Removes one node that has been idle long enough, whose pods fit elsewhere, and whose data let it go.
+    fn shrink(
+        &mut self,
+        now: Time,
+        nodes: &[&NodeView],
+        manifest: &Manifest,
+        may_go: impl Fn(&ResourceId) -> bool,
+    ) -> Option<Notice> {
         for (pool, min, _) in bounds(manifest) {
             let size = self.sizes[&pool];
             let prefix = format!("{}/{pool}/", manifest.metadata.name);
@@ -129,6 +140,7 @@ impl Scaling {
             let least = nodes
                 .iter()
                 .filter(able)
+                .filter(|n| may_go(&n.machine))
                 .min_by_key(|n| (n.load_permille, &n.machine));
             let Some(least) = least.filter(|least| size > min && fits_elsewhere(least, nodes))
             else {

@@ -13,7 +13,8 @@ pub struct Task {
     pub manifest: Arc<Manifest>,
     /// What to do, and when to end.
     pub mode: Mode,
-    /// How long a prepared machine may stay unreachable before it is replaced.
+    /// How long a prepared machine may stay unreachable before it is replaced. After half of this time it is
+    /// restarted.
     pub patience: Span,
     /// Limits and retries. The engine sets the quorum rules in it itself, except `force`.
     pub limits: RunLimits,

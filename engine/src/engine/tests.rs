@@ -4,6 +4,7 @@ mod adopt;
 mod first_filters;
 mod forget;
 mod lifecycle;
+mod repairs;
 mod test_cluster;
 mod years;
 

@@ -17,6 +17,9 @@ use crate::time::Span;
 /// After that it has failed.
 const OFF_BEFORE_FIRST_START: Span = Span::from_secs(30);
 
+/// The same after the start of a stopped machine, which DigitalOcean and Azure may show only minutes later.
+const OFF_AFTER_START: Span = Span::from_secs(300);
+
 /// How far a waiting step has come.
 enum WaitProgress {
     Reached,
@@ -43,8 +46,11 @@ impl Executor {
         }
         match (request, outcome) {
             (Act, Ok(reply)) => self.call_succeeded(step, reply, context),
+            (Act, Err(error)) if self.waits_for_storage(step) => {
+                self.question_failed(step, request, error, context);
+            }
             (Act, Err(error)) => self.call_failed(step, error, context),
-            (ReadCluster, Ok(Reply::Cluster(view))) => self.guard_change(step, &view, context),
+            (ReadCluster, Ok(Reply::Cluster(view))) => self.ask_guards_with(step, &view, context),
             (Confirm(doubt), Ok(Reply::Exists(resource))) => {
                 self.resource_found(step, doubt, &resource, context);
             }
@@ -85,8 +91,16 @@ impl Executor {
             self.succeed(step, context);
             return;
         }
+        if let (Reply::Cluster(view), Some(_)) = (&reply, planned.until) {
+            return self.data_read(step, view, context);
+        }
         let begun = self.steps[step as usize].begun.unwrap_or(context.now);
-        match wait_progress(planned, &reply, context.now.since(begun)) {
+        let mut before = planned.after.iter();
+        let may_be_off = match before.any(|before| self.planned(*before).verb == Verb::Start) {
+            true => OFF_AFTER_START,
+            false => OFF_BEFORE_FIRST_START,
+        };
+        match wait_progress(planned, &reply, context.now.since(begun) >= may_be_off) {
             WaitProgress::Reached => {
                 self.replies.insert(step, reply);
                 self.succeed(step, context);
@@ -136,7 +150,7 @@ impl Executor {
     ) {
         let planned = self.planned(step);
         let awaits_start = planned.until == Some(WaitCondition::Running);
-        let again = if planned.change.is_some() {
+        let again = if self.is_guarded(planned) {
             ReadCluster
         } else {
             Act
@@ -156,7 +170,9 @@ impl Executor {
             ErrorClass::Exists if creates => {
                 self.wait_after_error(step, Confirm(NameTaken), settle, error, context);
             }
-            ErrorClass::Exists if again == ReadCluster => self.poll(step, again, error, context),
+            ErrorClass::Exists if planned.change.is_some() => {
+                self.poll(step, again, error, context)
+            }
             ErrorClass::Busy | ErrorClass::Refused => self.poll(step, again, error, context),
             ErrorClass::NotFound if awaits_start => self.poll(step, again, error, context),
             ErrorClass::Capacity => {
@@ -170,6 +186,14 @@ impl Executor {
             | ErrorClass::Auth
             | ErrorClass::Invalid => self.fail(step, error, context),
         }
+    }
+
+    fn waits_for_storage(&self, step: u32) -> bool {
+        let until = self.planned(step).until;
+        matches!(
+            until,
+            Some(WaitCondition::Evacuated | WaitCondition::StorageUsable)
+        )
     }
 
     /// A question that comes before the step's own call got an error.
@@ -195,13 +219,13 @@ impl Executor {
 }
 
 /// How far a reading step has come with this reply.
-fn wait_progress(step: &Step, reply: &Reply, waited: Span) -> WaitProgress {
+fn wait_progress(step: &Step, reply: &Reply, should_run: bool) -> WaitProgress {
     match (step.until, reply) {
         (None, _) | (Some(WaitCondition::Absent), Reply::Absent) => WaitProgress::Reached,
         (Some(WaitCondition::Absent), Reply::Exists(_))
         | (Some(WaitCondition::Running), Reply::Absent) => WaitProgress::Pending,
         (Some(WaitCondition::Running), Reply::Exists(resource)) => {
-            start_progress(step, resource, waited)
+            start_progress(step, resource, should_run)
         }
         (Some(WaitCondition::Elapsed(_) | WaitCondition::MeshChanged), _) => {
             panic!("this wait makes no call")
@@ -210,14 +234,14 @@ fn wait_progress(step: &Step, reply: &Reply, waited: Span) -> WaitProgress {
     }
 }
 
-fn start_progress(step: &Step, resource: &ProviderResource, waited: Span) -> WaitProgress {
+fn start_progress(step: &Step, resource: &ProviderResource, should_run: bool) -> WaitProgress {
     let id = &resource.provider_id;
     match resource.state {
         MachineState::Running if resource.address.is_some() || !needs_address(step) => {
             WaitProgress::Reached
         }
-        MachineState::Stopped if waited >= OFF_BEFORE_FIRST_START => {
-            let detail = format!("{id} is off: it was made, and does not run");
+        MachineState::Stopped if should_run => {
+            let detail = format!("{id} is off: it was made or started, and does not run");
             WaitProgress::Failed(ApiError::new(ErrorClass::Retryable, detail))
         }
         MachineState::Running | MachineState::Building | MachineState::Stopped => {

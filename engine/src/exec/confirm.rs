@@ -1,4 +1,4 @@
-//! Questions around a step's own call: may the membership change now, and was a resource created?
+//! Questions around a step's own call: do the guards allow it now, and was a resource created?
 //!
 //! The journal gets a result only when it is certain.
 
@@ -6,23 +6,41 @@ use super::stage::{CreationDoubt, StepRequest};
 use super::{EventContext, Executor};
 use crate::call::{ApiError, ClusterView, ErrorClass, ProviderResource};
 use crate::journal::JournalEntry;
-use crate::quorum::allow_change;
+use crate::quorum::{MemberChange, allow_change};
 use crate::seam::Notice;
+use std::sync::Arc;
 
 impl Executor {
-    /// Asks the quorum guard, now that the members are known.
-    pub(super) fn guard_change(
+    /// Asks the guards, now that the members and the copies are known.
+    pub(super) fn ask_guards_with(
         &mut self,
         step: u32,
         view: &ClusterView,
         context: &mut EventContext<'_>,
     ) {
-        let planned = self.planned(step);
-        let change = planned.change.as_ref();
-        let change = change.expect("only a membership change needs the guard");
-        if change.is_made(&view.members) {
+        let plan = Arc::clone(&self.plan);
+        let change = plan.steps[step as usize].change.as_ref();
+        if change.is_some_and(|change| change.is_made(&view.members)) {
             return self.confirm_done(step, context);
         }
+        if self.copies_allow(step, view, context)
+            && change.is_none_or(|change| self.quorum_allows(step, change, view, context))
+        {
+            self.note_disruption(step);
+            self.steps[step as usize].allowed_at = context.now;
+            self.queue(step, StepRequest::Act, context);
+        }
+    }
+
+    /// Asks the quorum guard. If it refuses, the step waits and asks again.
+    fn quorum_allows(
+        &mut self,
+        step: u32,
+        change: &MemberChange,
+        view: &ClusterView,
+        context: &mut EventContext<'_>,
+    ) -> bool {
+        let planned = self.planned(step);
         let rules = self.limits.guard;
         match allow_change(change, &view.members, rules.version, &rules.policy) {
             Ok(allowed) => {
@@ -32,8 +50,7 @@ impl Executor {
                         refusal: refusal.to_string(),
                     });
                 }
-                self.steps[step as usize].allowed_at = context.now;
-                self.queue(step, StepRequest::Act, context);
+                true
             }
             Err(refusal) => {
                 // A new member counts as connected only after five seconds, so ask again soon.
@@ -41,6 +58,7 @@ impl Executor {
                 let span = self.early_poll_delay(context.now.since(begun));
                 let error = ApiError::new(ErrorClass::Refused, refusal.to_string());
                 self.wait_after_error(step, StepRequest::ReadCluster, span, error, context);
+                false
             }
         }
     }

@@ -4,11 +4,15 @@
 
 use super::stage::StepStage;
 use super::{EventContext, Executor, StepTimer};
-use crate::call::{ApiError, ErrorClass, Verb};
+use crate::call::{ApiError, ErrorClass};
 use crate::journal::JournalEntry;
-use crate::resource::Kind;
+use crate::plan::WaitCondition;
 use crate::seam::Notice;
 use std::sync::Arc;
+
+/// The ways out of an evacuation that makes no progress.
+const NO_ROOM: &str = "; no data have moved: make room for the copies on other workers, lower the \
+    volumes' replicas, or name the machine in spec.volumes.mayLose";
 
 impl Executor {
     pub(super) fn succeed(&mut self, step: u32, context: &mut EventContext<'_>) {
@@ -20,7 +24,8 @@ impl Executor {
             index: step,
             took: context.now.since(begun.expect("what succeeds has begun")),
         });
-        if planned.verb == Verb::Delete && matches!(planned.kind, Kind::Machine | Kind::Host) {
+        self.disrupted.succeeded(planned, context.now);
+        if planned.removes_machine() {
             let machine = planned.resource.machine();
             self.addresses.forget(&machine);
             self.peer_removed(&machine, context);
@@ -56,14 +61,21 @@ impl Executor {
 
     /// The step has used up its time.
     pub(super) fn expire(&mut self, step: u32, context: &mut EventContext<'_>) {
+        let wait = self.steps[step as usize].data_wait;
+        if wait.is_some_and(|wait| wait.has_progressed) {
+            return self.postpone(step, context);
+        }
         let limit = self.planned(step).deadline;
-        let error = match self.steps[step as usize].last_error.take() {
+        let mut error = match self.steps[step as usize].last_error.take() {
             Some(last) => ApiError::new(
                 last.class,
                 format!("not done within {limit}: {}", last.detail),
             ),
             None => ApiError::new(ErrorClass::Busy, format!("not done within {limit}")),
         };
+        if self.planned(step).until == Some(WaitCondition::Evacuated) {
+            error.detail.push_str(NO_ROOM);
+        }
         self.fail(step, error, context);
     }
 
@@ -77,6 +89,23 @@ impl Executor {
         });
         self.end_step(step, StepStage::Failed);
         self.summary.failed.push((title, error));
+        self.skip_dependants(step, context);
+    }
+
+    /// Leaves a step and those that depend on it to the next plan, because data are still moving.
+    fn postpone(&mut self, step: u32, context: &mut EventContext<'_>) {
+        context.notify(Notice::Postponed {
+            step: self.planned(step).title(),
+            index: step,
+        });
+        self.end_step(step, StepStage::Skipped);
+        self.summary.skipped += 1;
+        self.summary.postponed = true;
+        self.skip_dependants(step, context);
+    }
+
+    /// A step has ended without success.
+    fn skip_dependants(&mut self, step: u32, context: &mut EventContext<'_>) {
         if std::mem::replace(&mut self.steps[step as usize].released, true) {
             return;
         }

@@ -18,6 +18,10 @@ use std::sync::Arc;
 /// How long the guard's decision holds after it read the cluster: etcd's health interval.
 const VIEW_VALID: Span = Span::from_secs(5);
 
+/// The same for the guard for copies. Many deletions may wait for one provider's rate limit, and Kubernetes
+/// itself needs longer than this to miss a node.
+const COPIES_VALID: Span = Span::from_secs(30);
+
 impl Executor {
     /// Starts all calls that the adapters' limits allow now.
     pub(super) fn start_calls(&mut self, context: &mut EventContext<'_>) {
@@ -53,9 +57,14 @@ impl Executor {
         };
         let plan = Arc::clone(&self.plan);
         let planned = &plan.steps[step as usize];
-        if planned.change.is_some() && request == Act {
+        if self.is_guarded(planned) && request == Act {
             let allowed = self.steps[step as usize].allowed_at;
-            let valid = VIEW_VALID + self.adapters[adapter].limit.refill.times(2);
+            let valid = if planned.change.is_some() {
+                VIEW_VALID
+            } else {
+                COPIES_VALID
+            };
+            let valid = valid + self.adapters[adapter].limit.refill.times(2);
             if context.now.since(allowed) > valid {
                 self.adapters[adapter].finish_call();
                 self.queue(step, ReadCluster, context);
@@ -72,6 +81,9 @@ impl Executor {
             state.deadline > context.now,
             "an expired step makes no call"
         );
+        if request == ReadCluster {
+            state.asked_at = context.now;
+        }
         state.set_stage(StepStage::InFlight(request));
         let deadline = state
             .deadline

@@ -9,7 +9,7 @@ use crate::call::{AdapterId, Verb};
 use crate::journal::JournalEntry;
 use crate::plan::{Step, WaitCondition};
 use crate::seam::Notice;
-use crate::time::Span;
+use crate::time::{Span, Time};
 use std::cmp::Reverse;
 
 impl Executor {
@@ -58,8 +58,8 @@ impl Executor {
             let settle = self.adapter_of(step).limit.settle;
             let confirm = StepRequest::Confirm(CreationDoubt::AnswerLost);
             self.wait(step, confirm, settle, context);
-        } else if planned.change.is_some() {
-            self.await_turn(step);
+        } else if self.is_guarded(planned) {
+            self.ask_guards(step, context);
         } else {
             self.queue(step, StepRequest::Act, context);
         }
@@ -80,6 +80,14 @@ impl Executor {
             step: planned.title(),
             index: step,
         });
+    }
+
+    /// Gives a step that has begun all of its time again.
+    pub(super) fn restart_clock(&mut self, step: u32, now: Time) {
+        let deadline = now + self.planned(step).deadline;
+        let before = std::mem::replace(&mut self.steps[step as usize].deadline, deadline);
+        self.timers.remove(&(before, step, StepTimer::Deadline));
+        self.timers.insert((deadline, step, StepTimer::Deadline));
     }
 
     /// Puts the step into its adapter's queue, or stops it if the run is cancelled.
@@ -129,7 +137,7 @@ impl Executor {
             self.timers.pop_first();
             match (timer, self.stage(step)) {
                 (StepTimer::Resume, StepStage::Waiting(request)) => match request {
-                    StepRequest::ReadCluster => self.await_turn(step),
+                    StepRequest::ReadCluster => self.ask_guards(step, context),
                     StepRequest::Elapse => self.succeed(step, context),
                     StepRequest::Act | StepRequest::Confirm(_) | StepRequest::CheckMachine => {
                         self.queue(step, request, context);
@@ -145,7 +153,11 @@ impl Executor {
         }
     }
 
-    fn await_turn(&mut self, step: u32) {
+    /// Reads the cluster for the guards. A membership change waits for its turn first.
+    fn ask_guards(&mut self, step: u32, context: &mut EventContext<'_>) {
+        if self.planned(step).change.is_none() {
+            return self.queue(step, StepRequest::ReadCluster, context);
+        }
         self.set_stage(step, StepStage::AwaitingTurn);
         self.turn_queue.insert(self.queue_position(step));
     }

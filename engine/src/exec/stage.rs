@@ -2,6 +2,7 @@
 //!
 //! Does not know why a stage changes: the executor decides that, and is held to these rules.
 
+use super::data::DataWait;
 use crate::call::ApiError;
 use crate::random::SeededRng;
 use crate::time::{Span, Time};
@@ -11,7 +12,7 @@ use crate::time::{Span, Time};
 pub(super) enum StepRequest {
     /// The step's own call.
     Act,
-    /// Read the cluster for the quorum guard, before a membership change.
+    /// Read the cluster for the guards, before a membership change or a step that takes copies away.
     ReadCluster,
     /// Check whether a resource exists that an unanswered or refused call may have created.
     Confirm(CreationDoubt),
@@ -64,7 +65,7 @@ impl StepStage {
         use StepStage::{AwaitingTurn, Blocked, Done, Failed, InFlight, Queued, Skipped, Waiting};
         match self {
             Blocked(0) => match next {
-                AwaitingTurn | Queued(Act) | Done | Skipped => true,
+                AwaitingTurn | Queued(Act | ReadCluster) | Done | Skipped => true,
                 Waiting(request) => {
                     matches!(request, Confirm(CreationDoubt::AnswerLost) | Elapse)
                 }
@@ -91,12 +92,8 @@ impl StepStage {
             InFlight(Elapse) => false,
             Waiting(Elapse) => matches!(next, Done | Failed | Skipped),
             Waiting(request) => {
-                let resumed = if request == ReadCluster {
-                    AwaitingTurn
-                } else {
-                    Queued(request)
-                };
-                next == resumed || matches!(next, Done | Failed | Skipped)
+                let awaits_turn = request == ReadCluster && next == AwaitingTurn;
+                awaits_turn || next == Queued(request) || matches!(next, Done | Failed | Skipped)
             }
             // Links are made again when the mesh has changed since.
             Done => next == Waiting(Act),
@@ -128,7 +125,11 @@ pub(super) struct StepState {
     /// Failures that count towards the limit of attempts.
     pub(super) failures: u32,
     pub(super) last_error: Option<ApiError>,
-    /// When the quorum guard last allowed its change.
+    /// When it last asked the cluster for the guards.
+    pub(super) asked_at: Time,
+    /// What it has seen while it waits for data.
+    pub(super) data_wait: Option<DataWait>,
+    /// When the guards last allowed it.
     pub(super) allowed_at: Time,
     /// Fingerprint of the mesh that its last call carried, if it makes links.
     pub(super) sent_mesh: Option<u64>,
@@ -152,6 +153,8 @@ impl StepState {
             attempts: 0,
             failures: 0,
             last_error: None,
+            asked_at: Time::ZERO,
+            data_wait: None,
             allowed_at: Time::ZERO,
             sent_mesh: None,
             released: false,

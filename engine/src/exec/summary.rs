@@ -12,6 +12,8 @@ pub struct PlanSummary {
     pub failed: Vec<(String, ApiError)>,
     /// Steps that were not tried, because an earlier one failed or the run was cancelled.
     pub skipped: u32,
+    /// Whether a step was skipped because it waits for data that are still moving.
+    pub postponed: bool,
     /// Whether the run was cancelled.
     pub cancelled: bool,
     /// Answers to the reading steps, by step index.

@@ -1,6 +1,7 @@
 //! The executor against a small simulated world, which checks every effect.
 
 mod cases;
+mod data;
 mod guard;
 mod mesh;
 mod properties;

@@ -1,6 +1,7 @@
 //! The observation of a healthy cluster that is exactly as desired, as an engine would make it. With
 //! it a change can be planned before anything exists.
 
+use super::assumed_data::assumed_data;
 use super::{History, Observation};
 use crate::call::{
     ClusterDns, ClusterNetwork, ClusterView, MachineReport, MachineState, MemberView, NodeView,
@@ -102,6 +103,7 @@ fn cluster(topology: &Topology) -> Option<ClusterView> {
     let kubernetes = topology.manifest.spec.kubernetes.as_ref()?;
     let mut cluster = ClusterView {
         network: Some(ClusterNetwork::of(kubernetes)),
+        data: assumed_data(topology),
         ..ClusterView::default()
     };
     for node in &topology.nodes {

@@ -6,6 +6,7 @@
 mod authorities;
 mod certificates;
 mod cluster_services;
+mod data;
 mod filters;
 mod maintenance;
 mod members;
@@ -23,13 +24,16 @@ pub(crate) use upgrade::{same_version, upgrade_refusal};
 
 use super::Plan;
 use super::condition::{MachineCondition, conditions};
+use super::data_effects;
 use super::draft::{PlanDraft, StepRef};
 use super::index::ObservationIndex;
 use crate::call::{ClusterView, MemberView, Verb};
+use crate::copies::Copies;
 use crate::graph::Desired;
 use crate::observation::Observation;
 use crate::quorum::{FailureTolerance, MemberChange};
 use crate::resource::{Resource, ResourceId};
+use data::DataPlan;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
@@ -44,7 +48,9 @@ pub fn plan(desired: &Desired, observed: &Observation) -> Plan {
     build.networks();
     build.remove_dead_members();
     build.find_needed_members();
+    build.find_needed_copies();
     build.machines();
+    build.storage_nodes();
     build.links();
 
     // The steps that lead traffic to new machines and away from old ones: no machine is removed
@@ -63,8 +69,8 @@ pub fn plan(desired: &Desired, observed: &Observation) -> Plan {
     build.storage(init);
     build.cluster_dns();
 
-    // A machine is removed last: after its successor is ready, its pods have moved and traffic
-    // avoids it.
+    // A machine is removed last: after its successor is ready, its data and pods have moved and
+    // traffic avoids it.
     build.remove_surplus_members(&control_planes.joined, &rerouted);
     build.remove_machines(rerouted);
     build.remove_unused_networks();
@@ -90,6 +96,7 @@ struct PlanBuilder<'a> {
     /// Why Kubernetes may not go to the desired version. Then nothing of it is installed or
     /// updated.
     version_refusal: Option<String>,
+    data: DataPlan<'a>,
     draft: PlanDraft,
 }
 
@@ -101,10 +108,12 @@ impl<'a> PlanBuilder<'a> {
             nodes.filter_map(|node| index.hosts.other_at(&node.id, node.existing.as_deref()?));
         let kubernetes = desired.topology.manifest.spec.kubernetes.as_ref();
         let version_refusal = kubernetes.zip(observed.cluster());
+        let copies = Copies::observed(observed);
         let mut build = Self {
             desired,
             observed,
-            conditions: conditions(desired, observed, &index),
+            conditions: conditions(desired, (observed, &index), copies.as_ref()),
+            data: DataPlan::new(copies),
             successors: BTreeMap::new(),
             renumbered: renumbered.collect(),
             needed_members: BTreeMap::new(),
@@ -113,6 +122,8 @@ impl<'a> PlanBuilder<'a> {
                 .and_then(|(settings, cluster)| upgrade_refusal(cluster, &settings.version)),
             draft: PlanDraft::default(),
         };
+        build.version_refusal =
+            (build.version_refusal.take()).or_else(|| build.undrainable_control_plane());
         build.successors = build.find_successors();
         build
     }
@@ -131,6 +142,7 @@ impl<'a> PlanBuilder<'a> {
         let before = (!members.is_empty()).then(|| FailureTolerance::of(members));
         let mut plan = self.draft.finish(before);
         predict_tolerance(&mut plan, members);
+        data_effects::predict(&mut plan, self.desired, (self.observed, &self.index));
         let drains = plan.steps.iter_mut();
         for drain in drains.filter(|step| step.verb == Verb::Drain) {
             if let Some(node) = self.index.node(&drain.resource.machine()) {

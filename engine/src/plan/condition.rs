@@ -4,15 +4,19 @@
 //! The sources may disagree. An unreachable machine is not a lost one, and an error of a provider
 //! proves nothing about its machines.
 
+mod repairs;
+
 use super::index::{ObservationIndex, unreachable_provider};
 use crate::call::MachineState;
+use crate::copies::Copies;
 use crate::graph::Desired;
 use crate::manifest::Role;
-use crate::observation::{Observation, ProviderView};
+use crate::observation::{Observation, ProviderView, Revival};
 use crate::quorum::FailureTolerance;
 use crate::resource::ResourceId;
 use crate::topology::Node;
-use std::collections::{BTreeMap, BTreeSet};
+use repairs::{Outages, is_spot, limit_repairs, reason_to_keep_copies};
+use std::collections::BTreeMap;
 
 /// What a plan has to do about a machine.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -23,38 +27,52 @@ pub(super) enum MachineCondition {
     Unprepared,
     /// It does not exist: create it.
     Missing,
+    /// It is switched off: start it. The next plan sees what is on it.
+    Stopped,
+    /// It runs and has not answered for a while: restart it. The next plan sees whether that has helped.
+    Silent,
     /// It is lost, for this reason: remove what is left of it, and create it again.
     Lost(String),
     /// Its state is not certain, for this reason: leave it alone.
     Held(String),
 }
 
+impl MachineCondition {
+    /// Whether this plan changes nothing on the machine, and cannot count on it.
+    pub(super) fn is_held(&self) -> bool {
+        matches!(self, Self::Held(_) | Self::Stopped | Self::Silent)
+    }
+}
+
 /// The conditions of all desired machines.
 pub(super) fn conditions(
     desired: &Desired,
-    observed: &Observation,
-    index: &ObservationIndex<'_>,
+    (observed, index): (&Observation, &ObservationIndex<'_>),
+    copies: Option<&Copies<'_>>,
 ) -> BTreeMap<ResourceId, MachineCondition> {
-    let outages = outages(desired, observed);
+    let outages = Outages::find(desired, observed, index);
     let nodes = desired.topology.nodes.iter();
-    nodes
+    let mut conditions = nodes
         .map(|node| {
-            let condition = condition(node, (observed, index), &outages);
-            let condition = match condition {
-                MachineCondition::Lost(_) | MachineCondition::Missing => {
-                    let reason = reason_to_keep_member(observed, &node.id);
-                    let reason = reason.or_else(|| reason_to_keep_data(node, observed, index));
-                    reason.map_or(condition, |reason| {
-                        MachineCondition::Held(reason.to_owned())
-                    })
-                }
-                MachineCondition::Fine
-                | MachineCondition::Unprepared
-                | MachineCondition::Held(_) => condition,
-            };
-            (node.id.clone(), condition)
+            let condition = condition((desired, node), (observed, index), &outages);
+            if !matches!(
+                condition,
+                MachineCondition::Lost(_) | MachineCondition::Missing
+            ) {
+                return (node.id.clone(), condition);
+            }
+            let reason = reason_to_keep_member(observed, &node.id)
+                .or_else(|| reason_to_keep_data(node, observed, index))
+                .map(str::to_owned)
+                .or_else(|| reason_to_keep_copies((desired, node), (observed, index), copies));
+            (
+                node.id.clone(),
+                reason.map_or(condition, MachineCondition::Held),
+            )
         })
-        .collect()
+        .collect();
+    limit_repairs(desired, (observed, index), copies, &mut conditions);
+    conditions
 }
 
 /// Why the etcd member of a lost machine cannot be removed yet, and so the machine not be replaced.
@@ -88,9 +106,9 @@ fn reason_to_keep_data(
 }
 
 fn condition(
-    node: &Node,
+    (desired, node): (&Desired, &Node),
     (observed, index): (&Observation, &ObservationIndex<'_>),
-    outages: &BTreeMap<&str, usize>,
+    outages: &Outages<'_>,
 ) -> MachineCondition {
     let existing = node.existing.as_deref();
     if let Some(other) = existing.and_then(|address| index.hosts.other_at(&node.id, address)) {
@@ -122,13 +140,35 @@ fn condition(
             MachineCondition::Lost(format!("gone from {}", node.provider))
         }
         ProviderView::Absent => MachineCondition::Missing,
-        ProviderView::Listed(machine) => match machine.state {
-            MachineState::Stopped => MachineCondition::Lost("it was stopped".to_owned()),
-            MachineState::Error => MachineCondition::Lost("it failed to come up".to_owned()),
-            MachineState::Building => MachineCondition::Unprepared,
-            MachineState::Running if !prepared => MachineCondition::Unprepared,
-            MachineState::Running => unreachable_machine(node, (observed, index), outages),
-        },
+        ProviderView::Listed(machine) => {
+            let is_spot = is_spot(desired, node);
+            // An adopted machine that did not answer then is not known as prepared.
+            let is_new = !prepared
+                && index.node(&node.id).is_none()
+                && (observed.cluster().is_some() || !observed.history.initialised);
+            match (machine.state, outages.of(node)) {
+                (MachineState::Stopped, _) if is_spot || is_new => {
+                    MachineCondition::Lost("it was stopped".to_owned())
+                }
+                (MachineState::Stopped, _) => MachineCondition::Stopped,
+                (MachineState::Error, Some(outage)) if prepared && !is_spot => {
+                    MachineCondition::Held(outage.clone())
+                }
+                (MachineState::Error, _) => {
+                    MachineCondition::Lost("it failed to come up".to_owned())
+                }
+                (MachineState::Building | MachineState::Running, _) if !prepared => {
+                    MachineCondition::Unprepared
+                }
+                (MachineState::Building, _) => {
+                    MachineCondition::Held(format!("{} is starting or changing it", node.provider))
+                }
+                (MachineState::Running, Some(outage)) => MachineCondition::Held(outage.clone()),
+                (MachineState::Running, None) => {
+                    unreachable_machine(node, (observed, index), is_spot)
+                }
+            }
+        }
     }
 }
 
@@ -136,40 +176,33 @@ fn condition(
 fn unreachable_machine(
     node: &Node,
     (observed, index): (&Observation, &ObservationIndex<'_>),
-    outages: &BTreeMap<&str, usize>,
+    is_spot: bool,
 ) -> MachineCondition {
-    if let Some(machines) = outages.get(node.provider.as_str()) {
-        return MachineCondition::Held(format!(
-            "none of the {machines} machines at {} answers: an outage or a partition, which \
-             heals; {machines} machines did not break at once",
-            node.provider
-        ));
-    }
+    let held = |why: &str| MachineCondition::Held(why.to_owned());
     if index.works(&node.id) {
-        return MachineCondition::Held(
-            "it does not answer here, yet the cluster says it works".to_owned(),
-        );
+        return held("it does not answer here, yet the cluster says it works");
     }
-    if observed.history.lost.contains(&node.id) {
-        return MachineCondition::Lost(
-            "it has not answered for longer than the patience".to_owned(),
-        );
-    }
-    MachineCondition::Held("it does not answer; it is replaced if that lasts".to_owned())
-}
-
-/// Providers with at least two prepared machines of which none answers, and the number of these
-/// machines.
-fn outages<'a>(desired: &'a Desired, observed: &Observation) -> BTreeMap<&'a str, usize> {
-    let mut machines: BTreeMap<&str, BTreeSet<&ResourceId>> = BTreeMap::new();
-    for node in &desired.topology.nodes {
-        if observed.history.prepared.contains(&node.id) {
-            machines.entry(&node.provider).or_default().insert(&node.id);
+    let history = &observed.history;
+    let is_lost = history.lost.contains(&node.id);
+    let is_node = node.has_role(Role::ControlPlane) || node.has_role(Role::Worker);
+    match history
+        .revivals
+        .get(&node.id)
+        .or(is_lost.then_some(&Revival::Due))
+    {
+        Some(Revival::Booting) => held("it was started, and does not answer yet"),
+        Some(revival) if is_lost && (is_spot || *revival == Revival::Failed) => {
+            MachineCondition::Lost("it has not answered for longer than the patience".to_owned())
+        }
+        // Only its ssh may be broken, and a restart would stop what it serves.
+        Some(Revival::Due) if is_node && history.initialised && observed.cluster().is_none() => {
+            held(
+                "it does not answer, and neither does the cluster, which would know whether it works",
+            )
+        }
+        Some(Revival::Due) if !is_spot => MachineCondition::Silent,
+        Some(Revival::Due | Revival::Failed) | None => {
+            held("it does not answer; it is replaced if that lasts")
         }
     }
-    machines.retain(|_, ids| ids.len() > 1 && ids.iter().all(|id| !observed.answers(id)));
-    machines
-        .into_iter()
-        .map(|(provider, ids)| (provider, ids.len()))
-        .collect()
 }

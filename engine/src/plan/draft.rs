@@ -22,6 +22,10 @@ const MOST_AWAITED: usize = 100;
 /// so that they trust them.
 const PODS_RESTART: Span = Span::from_secs(30 * 60);
 
+/// How long a step waits for the storage. If data have moved in this time, the next plan goes on waiting. It is
+/// longer than the 10 minutes after which Ceph and Longhorn give up a silent copy and rebuild it.
+const DATA_WAIT: Span = Span::from_secs(15 * 60);
+
 /// How one step waits for another.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum StepEdge {
@@ -153,6 +157,12 @@ impl PlanDraft {
             self.graph[step].expected = span;
             self.graph[step].deadline = span + span;
         }
+    }
+
+    /// Lets a step that reads the cluster wait for the storage.
+    pub(super) fn wait_for_data(&mut self, step: StepRef, until: WaitCondition, expected: Span) {
+        let step = &mut self.graph[step];
+        (step.until, step.expected, step.deadline) = (Some(until), expected, DATA_WAIT);
     }
 
     /// Adds a step that lets time pass. Later steps wait for the creation of the resource, not for

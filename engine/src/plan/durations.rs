@@ -42,6 +42,13 @@ pub fn expected_duration(verb: Verb, kind: Kind) -> Span {
     Span::from_secs(seconds)
 }
 
+/// The usual time in which the storage copies so many bytes to other machines. It assumes 125 MB/s, about
+/// what a plain disk of a cloud writes and a link of 1 Gbit/s carries.
+#[must_use]
+pub fn copy_duration(bytes: u64) -> Span {
+    Span::from_secs(10 + (bytes / 125_000_000).min(u64::from(u32::MAX)))
+}
+
 /// How long a step may take in all, retries included.
 #[must_use]
 pub fn deadline(verb: Verb, kind: Kind) -> Span {

@@ -77,7 +77,7 @@ pub struct Step {
     /// etcd's failure tolerance after it, if it changes the membership.
     #[serde(rename = "slack")]
     pub tolerance: Option<FailureTolerance>,
-    /// What it waits for, if it is an [`Verb::Await`] or makes mesh links.
+    /// What it waits for, if it is an [`Verb::Await`], waits for the storage, or makes mesh links.
     pub until: Option<WaitCondition>,
     /// For a drain: disruption budgets that would hold it up now.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -110,6 +110,20 @@ impl Step {
     #[must_use]
     pub fn title(&self) -> String {
         format!("{} {}", self.verb, self.resource)
+    }
+
+    /// Whether it deletes a machine, or resets a static host.
+    #[must_use]
+    pub fn removes_machine(&self) -> bool {
+        self.verb == Verb::Delete && matches!(self.kind, Kind::Machine | Kind::Host)
+    }
+
+    /// Whether a node that was drained takes pods again after it: an upgrade or a reboot.
+    #[must_use]
+    pub fn ends_drain(&self) -> bool {
+        let upgrades =
+            matches!(self.kind, Kind::Worker | Kind::ControlPlane) && self.desired.is_some();
+        self.verb == Verb::Update && (upgrades || self.resource.is_system())
     }
 
     /// Adds everything that matters for carrying it out to a hash.

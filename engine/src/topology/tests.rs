@@ -25,6 +25,26 @@ pub(crate) fn manifest(pools: &[(&str, &str, u32, &[&str])]) -> Arc<Manifest> {
     Arc::new(serde_json::from_value(text).expect("a valid manifest"))
 }
 
+/// One control plane, workers in these pools, and a database of one pod. No engine: its volume is local.
+pub(crate) fn with_data(engine: Option<&str>, pools: &[(&str, u32)]) -> Manifest {
+    let mut all = vec![("cp", "a", 1, &["control-plane"][..])];
+    all.extend(
+        pools
+            .iter()
+            .map(|(name, count)| (*name, "a", *count, &["worker"][..])),
+    );
+    let mut manifest = Manifest::clone(&manifest(&all));
+    let storage = engine.map(|engine| json!({"engine": engine, "replicas": 3, "spread": "node"}));
+    manifest.spec.storage = storage.map(|storage| serde_json::from_value(storage).unwrap());
+    manifest.spec.providers[0].kind = crate::manifest::ProviderKind::Aws;
+    for pool in &mut manifest.spec.node_pools {
+        pool.disks = serde_json::from_value(json!([{"size": "200Gi"}])).unwrap();
+    }
+    let workloads = json!([{"name": "db", "data": {"size": "60Gi"}}]);
+    manifest.spec.workloads = serde_json::from_value(workloads).unwrap();
+    manifest
+}
+
 fn ids(topology: &Topology) -> Vec<&str> {
     topology.nodes.iter().map(|node| node.id.as_str()).collect()
 }

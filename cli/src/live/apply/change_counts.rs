@@ -30,7 +30,7 @@ impl ChangeKind {
     fn of_call(verb: Verb) -> Option<Self> {
         match verb {
             Verb::Create | Verb::Init | Verb::AddLearner => Some(Self::Created),
-            Verb::Update => Some(Self::Changed),
+            Verb::Update | Verb::Start | Verb::Restart => Some(Self::Changed),
             Verb::Delete | Verb::RemoveMember => Some(Self::Deleted),
             Verb::List
             | Verb::Await
@@ -39,8 +39,6 @@ impl ChangeKind {
             | Verb::Promote
             | Verb::MoveLeader
             | Verb::Drain
-            | Verb::Start
-            | Verb::Restart
             | Verb::Evacuate => None,
         }
     }

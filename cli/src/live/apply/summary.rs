@@ -141,7 +141,9 @@ fn advice(fault: &ApiError) -> &'static str {
         ErrorClass::Retryable | ErrorClass::Unknown => {
             "check that the provider or machine is up and can be reached from here"
         }
-        ErrorClass::Busy => "wait until the operation that the message names has ended, or end it",
+        ErrorClass::Busy => {
+            "do what the message says, or wait until the operation that it names has ended"
+        }
         ErrorClass::Exists => {
             "rename or delete the resource that has this name, or rename the cluster; if the \
              resource belongs to this cluster and its state was lost, run `quorate adopt`"
@@ -156,6 +158,8 @@ fn advice(fault: &ApiError) -> &'static str {
         }
         ErrorClass::Invalid => "change the manifest as the message says",
         ErrorClass::NotFound => "find out who or what deleted it",
-        ErrorClass::Refused => "start enough etcd members first",
+        ErrorClass::Refused => {
+            "a guard refused it: bring back the members of etcd or the copies of data that the message names"
+        }
     }
 }

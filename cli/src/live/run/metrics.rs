@@ -2,10 +2,12 @@
 //!
 //! Knows their names, but not how they are served. `news` updates them from the news of runs.
 
+mod data;
 mod news;
 
 pub(super) use news::NewsWatcher;
 
+use data::DataMetrics;
 use prometheus_client::encoding::EncodeLabelSet;
 use prometheus_client::encoding::text::encode;
 use prometheus_client::metrics::counter::Counter;
@@ -51,6 +53,7 @@ pub(super) struct ServiceMetrics {
     voters: Gauge,
     healthy: Gauge,
     slack: Gauge,
+    data: DataMetrics,
     nodes: Gauge,
     ready: Gauge,
     pending: Gauge,
@@ -87,6 +90,7 @@ impl ServiceMetrics {
         let snapshots = Family::default();
         let help = "Snapshots of etcd on schedule, by outcome";
         registry.register("etcd_snapshots", help, snapshots.clone());
+        let data = DataMetrics::new(&mut registry);
         let mut new = |name: &str, help: &str| {
             let gauge = Gauge::default();
             registry.register(name, help, gauge.clone());
@@ -130,6 +134,7 @@ impl ServiceMetrics {
                 "Size of the last snapshot that was taken on schedule",
             ),
             backup_at: new("etcd_backup_timestamp_seconds", BACKUP_AT),
+            data,
             snapshots,
             calls,
             took,
@@ -241,8 +246,8 @@ impl ServiceMetrics {
         let tolerance = FailureTolerance::of(&view.members);
         self.voters.set(i64::from(tolerance.voters));
         self.healthy.set(i64::from(tolerance.healthy));
-        let needed = i64::from(tolerance.voters) / 2 + 1;
-        self.slack.set(i64::from(tolerance.healthy) - needed);
+        self.slack.set(tolerance.spare_voters());
+        self.data.observe(view);
         self.nodes.set(view.nodes.len() as i64);
         let ready = view.nodes.iter().filter(|node| node.ready).count();
         self.ready.set(ready as i64);

@@ -44,6 +44,7 @@ pub(super) fn carry_out(step: &Step, desired: &Desired, observed: &mut Observati
                 fields: std::collections::BTreeMap::new(),
             });
         }
+        (Verb::Start, AdapterId::Provider(name)) => start(observed, name, &machine, desired),
         (Verb::Delete, AdapterId::Provider(name)) => {
             let list = observed
                 .providers
@@ -79,6 +80,38 @@ pub(super) fn carry_out(step: &Step, desired: &Desired, observed: &mut Observati
             }
         }
         (verb, _) => in_cluster(verb, step, desired, observed),
+    }
+}
+
+/// A stopped machine runs again, with all that it should have.
+fn start(observed: &mut Observation, provider: &str, machine: &ResourceId, desired: &Desired) {
+    let list = observed
+        .providers
+        .get_mut(provider)
+        .unwrap()
+        .as_mut()
+        .unwrap();
+    for listed in list.iter_mut().filter(|listed| listed.id == *machine) {
+        listed.state = MachineState::Running;
+    }
+    observed.machines.remove(machine);
+    let own = desired.resources().filter(|it| it.id.machine() == *machine);
+    for resource in own.filter(|it| it.spec.kind().on_machine().is_some()) {
+        install(
+            observed,
+            machine,
+            resource.spec.kind(),
+            resource.spec.fingerprint(),
+        );
+    }
+    relink(desired, observed);
+    if let Some(Ok(cluster)) = &mut observed.cluster {
+        for member in &mut cluster.members {
+            member.healthy |= member.machine == *machine;
+        }
+        for node in &mut cluster.nodes {
+            node.ready |= node.machine == *machine;
+        }
     }
 }
 
@@ -174,7 +207,7 @@ fn in_cluster(verb: Verb, step: &Step, desired: &Desired, observed: &mut Observa
             let fingerprint = step.desired.as_ref().unwrap().spec.fingerprint();
             observed.cluster.as_mut().unwrap().as_mut().unwrap().storage = Some(fingerprint);
         }
-        (Verb::Delete, _) => {
+        (Verb::Delete, Kind::Worker | Kind::ControlPlane) => {
             let cluster = observed.cluster.as_mut().unwrap().as_mut().unwrap();
             cluster.nodes.retain(|node| node.machine != machine);
         }

@@ -9,11 +9,11 @@ fn members(observed: &mut Observation) -> &mut Vec<MemberView> {
     &mut cluster.members
 }
 
-/// The machine is lost: its provider shows it as stopped for a while, and its node is still ready.
+/// The machine is lost: its provider shows it as failed, and its node is still ready.
 fn lose(observed: &mut Observation, machine: &ResourceId) {
     let lists = observed.providers.values_mut().flatten();
     for listed in lists.flatten().filter(|listed| listed.id == *machine) {
-        listed.state = MachineState::Stopped;
+        listed.state = MachineState::Error;
     }
     let silent = ApiError::new(ErrorClass::Retryable, "no ssh");
     observed.machines.insert(machine.clone(), Err(silent));

@@ -142,6 +142,8 @@ fn silent_control_plane_keeps_its_data_while_the_cluster_does_not_answer() {
             .machines
             .insert(machine.clone(), Err(error.clone()));
         observed.history.lost.insert(machine.clone());
+        let revivals = &mut observed.history.revivals;
+        revivals.insert(machine.clone(), crate::observation::Revival::Failed);
     }
     observed.history.initialised = true;
     observed.cluster = Some(Err(error));

@@ -6,7 +6,7 @@ use crate::call::{ApiError, ErrorClass, MachineState};
 use crate::check::check;
 use crate::graph::Desired;
 use crate::manifest::{self, Manifest, Role};
-use crate::observation::Observation;
+use crate::observation::{Observation, Revival};
 use crate::plan::{Plan, plan};
 use crate::quorum::{EtcdVersion, FailureTolerance, Policy, quorum};
 use crate::random::Seed;
@@ -224,6 +224,10 @@ fn lose(observed: &mut Observation, machine: &ResourceId, how: u8) {
     }
     if how % 3 == 2 {
         observed.history.lost.insert(machine.clone());
+        observed
+            .history
+            .revivals
+            .insert(machine.clone(), Revival::Failed);
     }
     let silent = ApiError::new(ErrorClass::Retryable, "no ssh");
     observed.machines.insert(machine.clone(), Err(silent));

@@ -58,7 +58,8 @@ fn adopt_keeps_machines_that_did_not_answer() {
     };
     assert_eq!(undone[0].0, "shop/w/1");
     let mutations = cluster.mutations();
-    let there = mutations.iter().any(|call| call.contains("shop/w/1"));
+    let changes = |call: &String| call.contains("shop/w/1") && !call.starts_with("restart");
+    let there = mutations.iter().any(changes);
     assert!(!there, "{mutations:?}");
 }
 

@@ -57,6 +57,14 @@ pub(super) struct TestCluster {
     pub(super) late: BTreeMap<ResourceId, Time>,
     /// How long lists still show deleted resources.
     pub(super) lingers: Span,
+    /// How long a machine takes to answer after its start.
+    pub(super) boot: Span,
+    /// The account may neither start nor restart machines.
+    pub(super) without_power: bool,
+    /// The next engine is cancelled when it wakes at this time or later.
+    pub(super) cancel_at: Option<Time>,
+    /// When the machine that was started last answers.
+    booted_at: Time,
     /// Deleted resources, and until when they are listed.
     deleted: Vec<(ProviderResource, Time)>,
     addresses: u8,
@@ -93,7 +101,8 @@ impl TestCluster {
             let event = events.pop().unwrap_or_else(|| {
                 let at = wakes.pop_first().expect("it waits for something");
                 self.now = self.now.max(at);
-                Event::Wake
+                let cancelled = self.cancel_at.take_if(|at| *at <= self.now);
+                cancelled.map_or(Event::Wake, |_| Event::Cancel)
             });
             for effect in handle(&mut engine, self.now, event) {
                 match effect {
@@ -127,7 +136,7 @@ impl TestCluster {
                 Err(ApiError::new(ErrorClass::Auth, "no such token"))
             }
             AdapterId::Provider(_) => self.at_provider(call),
-            AdapterId::Machines if self.silent.contains(&call.target.machine()) => {
+            AdapterId::Machines if !self.answers(&call.target.machine()) => {
                 Err(ApiError::new(ErrorClass::Retryable, "no route to host"))
             }
             AdapterId::Machines if self.without_effect.contains(&call.target.machine()) => {
@@ -139,6 +148,12 @@ impl TestCluster {
             AdapterId::Machines => Ok(self.on_host(call)),
             AdapterId::Cluster => panic!("there is no cluster here"),
         }
+    }
+
+    fn answers(&self, machine: &ResourceId) -> bool {
+        let listed = self.resources.get(machine);
+        let is_stopped = listed.is_some_and(|listed| listed.state == MachineState::Stopped);
+        !self.silent.contains(machine) && !is_stopped && self.booted_at <= self.now
     }
 
     fn at_provider(&mut self, call: &Call) -> CallResult {
@@ -166,6 +181,14 @@ impl TestCluster {
                 }
             }
             Verb::Create | Verb::Update => Ok(Reply::Exists(self.make(call))),
+            Verb::Start | Verb::Restart if self.without_power => {
+                Err(ApiError::new(ErrorClass::Auth, "no such permission"))
+            }
+            Verb::Start | Verb::Restart => {
+                let machine = self.resources.get_mut(&call.target).expect("it is listed");
+                (machine.state, self.booted_at) = (MachineState::Running, self.now + self.boot);
+                Ok(Reply::Done)
+            }
             other => panic!("no provider does that: {other}"),
         }
     }

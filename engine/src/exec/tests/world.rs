@@ -4,8 +4,8 @@
 mod effects;
 
 use crate::call::{
-    AdapterId, ApiError, Call, CallId, CallResult, ErrorClass, IdempotencyKey, MachineState,
-    MemberView, Reply, Verb,
+    AdapterId, ApiError, Call, CallId, CallResult, ClusterView, ErrorClass, IdempotencyKey,
+    MachineState, MemberView, Reply, Verb,
 };
 use crate::exec::{Executor, ExecutorInput, RunLimits};
 use crate::journal::{JournalEntry, JournalState};
@@ -68,6 +68,8 @@ pub(super) struct TestWorld {
     /// Resources with one of our names that are not ours.
     pub(super) foreign: BTreeSet<ResourceId>,
     pub(super) members: Vec<MemberView>,
+    /// What the cluster shows at a time, besides its members.
+    pub(super) cluster: Box<dyn Fn(Time) -> ClusterView>,
     /// Keys of mesh interfaces, which machines keep until they are deleted.
     pub(super) keys: BTreeMap<ResourceId, MeshKey>,
     /// The lowest failure tolerance that etcd ever had.
@@ -108,6 +110,7 @@ impl TestWorld {
             copies: BTreeMap::new(),
             foreign: BTreeSet::new(),
             members: Vec::new(),
+            cluster: Box::new(|_| ClusterView::default()),
             keys: BTreeMap::new(),
             worst: i64::MAX,
             lag: Span::ZERO,
@@ -395,7 +398,7 @@ impl TestWorld {
             Ok(Reply::Exists(observed)) => {
                 self.succeeded.insert(observed.id.clone());
             }
-            Ok(Reply::Done | Reply::Machine(_)) => {
+            Ok(Reply::Done | Reply::Machine(_) | Reply::Cluster(_)) => {
                 let made = self.calls.iter().rfind(|made| made.id == call);
                 self.succeeded
                     .insert(made.expect("it was made").call.target.clone());

@@ -5,6 +5,7 @@ use super::PlanBuilder;
 use crate::call::Verb;
 use crate::manifest::Role;
 use crate::plan::draft::StepRef;
+use crate::plan::{WaitCondition, expected_duration};
 use crate::resource::{Kind, ResourceId, ResourceSpec};
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -65,27 +66,46 @@ impl PlanBuilder<'_> {
         }
     }
 
-    /// Installs and updates the replicated storage, after new workers have joined or failed.
+    /// Installs and updates the replicated storage, after new workers have joined or failed, and waits until it
+    /// can make a volume.
     pub(super) fn storage(&mut self, init: Option<StepRef>) {
-        let Some(resource) = self.desired.get(&self.desired.topology.id("storage")) else {
+        let id = self.desired.topology.id("storage");
+        let Some(resource) = self.desired.get(&id).filter(|_| self.cluster_usable(init)) else {
             return;
         };
-        if !self.cluster_usable(init) {
+        let change = match self.cluster().and_then(|cluster| cluster.storage) {
+            Some(storage) if storage == resource.spec.fingerprint() => None,
+            Some(_) => Some((Verb::Update, "differs from the manifest")),
+            None => Some((Verb::Create, "absent")),
+        };
+        let install = change.map(|(verb, why)| self.draft.step(verb, resource, why));
+        let mut joins = self.draft.joins();
+        joins.retain(|join| self.draft.get(*join).kind == Kind::Worker);
+        let unusable = self
+            .cluster()
+            .and_then(|cluster| cluster.data.unusable.as_ref());
+        if let Some(install) = install {
+            if let Some(init) = init {
+                self.draft.after(install, init);
+            }
+            let topology = Arc::clone(&self.desired.topology);
+            for node in topology.with_role(Role::Worker) {
+                self.after_attempt(install, &node.id.child("worker"));
+            }
+        } else if joins.is_empty() {
+            if let Some(cause) = unusable {
+                self.draft
+                    .hold(&id, format!("it cannot make a volume: {cause}"));
+            }
             return;
         }
-        let installed = self.cluster().and_then(|cluster| cluster.storage);
-        let (verb, why) = match installed {
-            Some(storage) if storage == resource.spec.fingerprint() => return,
-            Some(_) => (Verb::Update, "differs from the manifest"),
-            None => (Verb::Create, "absent"),
-        };
-        let step = self.draft.step(verb, resource, why);
-        if let Some(init) = init {
-            self.draft.after(step, init);
-        }
-        let topology = Arc::clone(&self.desired.topology);
-        for node in topology.with_role(Role::Worker) {
-            self.after_attempt(step, &node.id.child("worker"));
+        let (target, why) = ((&id, Kind::StoragePool, ""), "until it can make a volume");
+        let wait = self.draft.step_without_spec(Verb::Read, target, why);
+        let usual = expected_duration(Verb::Await, Kind::StoragePool);
+        self.draft
+            .wait_for_data(wait, WaitCondition::StorageUsable, usual);
+        for earlier in install.map_or(joins, |install| vec![install]) {
+            self.draft.after(wait, earlier);
         }
     }
 

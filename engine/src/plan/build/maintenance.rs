@@ -5,6 +5,7 @@
 
 use super::PlanBuilder;
 use crate::call::{MaintenanceReport, Verb};
+use crate::copies::Disruption;
 use crate::manifest::MaintenanceWindow;
 use crate::plan::condition::MachineCondition;
 use crate::plan::draft::{Milestone, StepRef};
@@ -93,6 +94,9 @@ impl PlanBuilder<'_> {
         if let (Pending::Due(_), Some(other)) = (pending, self.broken_machine(machine)) {
             return Some(format!("{other} has to work first"));
         }
+        if let Some(why) = self.reason_not_to_interrupt(machine) {
+            return Some(why);
+        }
         let waits = self.has_member(machine) && !self.may_restart(machine);
         waits.then(|| "etcd has to do without this member for a while".to_owned())
     }
@@ -116,6 +120,7 @@ impl PlanBuilder<'_> {
     fn maintain(&mut self, machine: &ResourceId, pending: Pending) {
         let Pending::Due(report) = pending else {
             let reboot = self.draft.reboot(machine, "its maintenance has begun");
+            self.take_turn((machine, Disruption::Interrupt), reboot, reboot);
             if self.has_member(machine) {
                 let restart = MemberChange::Restart(machine.clone());
                 self.draft.guard_as(reboot, restart);

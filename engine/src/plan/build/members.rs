@@ -51,6 +51,8 @@ impl<'a> PlanBuilder<'a> {
                 Some(
                     MachineCondition::Fine
                     | MachineCondition::Unprepared
+                    | MachineCondition::Stopped
+                    | MachineCondition::Silent
                     | MachineCondition::Held(_),
                 )
                 | None => continue,
@@ -120,7 +122,9 @@ impl<'a> PlanBuilder<'a> {
             MachineCondition::Fine => Some(0),
             MachineCondition::Unprepared => Some(1),
             MachineCondition::Missing | MachineCondition::Lost(_) => Some(2),
-            MachineCondition::Held(_) => None,
+            MachineCondition::Stopped | MachineCondition::Silent | MachineCondition::Held(_) => {
+                None
+            }
         };
         let ids = topology.with_role(Role::ControlPlane).map(|node| &node.id);
         let ranked = ids.filter_map(|id| Some((rank(id)?, id)));
@@ -174,7 +178,7 @@ impl<'a> PlanBuilder<'a> {
     }
 
     pub(super) fn is_held(&self, machine: &ResourceId) -> bool {
-        matches!(self.condition(machine), MachineCondition::Held(_))
+        self.condition(machine).is_held()
     }
 
     /// Updates one control plane, or lets it join: as a learner, then as a voter, then with its API

@@ -7,7 +7,6 @@ use super::PlanBuilder;
 use crate::call::Verb;
 use crate::mesh::links_fingerprint;
 use crate::plan::WaitCondition;
-use crate::plan::condition::MachineCondition;
 use crate::resource::{Kind, Resource, ResourceId, ResourceSpec};
 use std::sync::Arc;
 
@@ -32,7 +31,7 @@ impl PlanBuilder<'_> {
         };
         for node in &topology.nodes {
             let condition = self.condition(&node.id);
-            if let MachineCondition::Held(_) = condition {
+            if condition.is_held() {
                 continue;
             }
             let installed = self.installed(condition, &node.id, Kind::Links);

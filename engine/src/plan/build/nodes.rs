@@ -2,6 +2,7 @@
 
 use super::PlanBuilder;
 use crate::call::Verb;
+use crate::copies::Disruption;
 use crate::manifest::Role;
 use crate::observation::ProviderView;
 use crate::plan::WaitCondition;
@@ -12,19 +13,31 @@ use crate::topology::Node;
 use std::sync::Arc;
 
 impl PlanBuilder<'_> {
-    /// Creates missing machines, replaces lost ones, and prepares all of them up to their mesh
+    /// Creates missing machines, starts stopped ones, replaces lost ones, and prepares all of them up to their mesh
     /// peer.
     pub(super) fn machines(&mut self) {
         let topology = Arc::clone(&self.desired.topology);
         for node in &topology.nodes {
             let ready = match self.condition(&node.id).clone() {
                 MachineCondition::Held(_) => continue,
+                MachineCondition::Stopped => {
+                    self.start_machine((&node.id, &node.provider), "it is switched off");
+                    continue;
+                }
+                MachineCondition::Silent => {
+                    let why = "it does not answer; it is replaced if a restart does not help";
+                    self.draft.step(Verb::Restart, self.desired(&node.id), why);
+                    continue;
+                }
                 MachineCondition::Fine => None,
                 MachineCondition::Unprepared if node.existing.is_some() => None,
                 MachineCondition::Unprepared => {
                     Some(self.await_machine(&node.id, "it exists, and is not up yet"))
                 }
-                MachineCondition::Missing => Some(self.create_machine(node, "absent", &[])),
+                MachineCondition::Missing => {
+                    let forgotten = self.forget_storage_node(&node.id, &[]);
+                    Some(self.create_machine(node, "absent", forgotten.as_slice()))
+                }
                 MachineCondition::Lost(reason) => Some(self.replace_machine(node, &reason)),
             };
             let host = self.install(&node.id.child("host"), ready);
@@ -34,6 +47,17 @@ impl PlanBuilder<'_> {
 
     fn await_machine(&mut self, machine: &ResourceId, why: &str) -> StepRef {
         self.draft.step(Verb::Await, self.desired(machine), why)
+    }
+
+    /// Switches a stopped machine on, and waits until it runs.
+    pub(super) fn start_machine(&mut self, (machine, provider): (&ResourceId, &str), why: &str) {
+        let mut step = |verb, why| match self.desired.get(machine) {
+            Some(resource) => self.draft.step(verb, resource, why),
+            None => (self.draft).step_without_spec(verb, (machine, Kind::Machine, provider), why),
+        };
+        let start = step(Verb::Start, why);
+        let wait = step(Verb::Await, "the provider starts it in the background");
+        self.draft.after(wait, start);
     }
 
     /// Creates a machine after the steps in `before`, and waits until it runs.
@@ -52,15 +76,20 @@ impl PlanBuilder<'_> {
     fn replace_machine(&mut self, node: &Node, why: &str) -> StepRef {
         let removed = Milestone::MemberRemoved(node.id.clone());
         let mut before: Vec<_> = self.draft.step_reaching(&removed).into_iter().collect();
-        before.extend(self.delete_node(&node.id, why));
+        let node_deleted = self.delete_node(&node.id, why);
+        before.extend(node_deleted);
         if let ProviderView::Listed(_) = self.index.provider_view(&node.provider, &node.id) {
             let target = (&node.id, Kind::Machine, node.provider.as_str());
             let delete = self.draft.step_without_spec(Verb::Delete, target, why);
             for step in before.drain(..) {
                 self.draft.after(delete, step);
             }
+            let first = node_deleted.unwrap_or(delete);
+            self.take_turn((&node.id, Disruption::Destroy), first, delete);
             before.push(self.await_deletion((&node.id, &node.provider), delete));
         }
+        let forgotten = self.forget_storage_node(&node.id, &before);
+        before.extend(forgotten);
         self.create_machine(node, &format!("replaces a lost machine: {why}"), &before)
     }
 
@@ -99,7 +128,7 @@ impl PlanBuilder<'_> {
             spec => matches!(spec.kind(), Kind::ControlPlane | Kind::Worker),
         };
         let installed = match self.condition(&id.machine()) {
-            MachineCondition::Held(_) => return None,
+            condition if condition.is_held() => return None,
             condition => self.installed(condition, &id.machine(), resource.spec.kind()),
         };
         if let Some(refusal) = self.version_refusal.clone()
@@ -142,6 +171,8 @@ impl PlanBuilder<'_> {
             MachineCondition::Fine => self.observed.installed(machine, kind),
             MachineCondition::Unprepared
             | MachineCondition::Missing
+            | MachineCondition::Stopped
+            | MachineCondition::Silent
             | MachineCondition::Lost(_)
             | MachineCondition::Held(_) => None,
         }
@@ -168,7 +199,12 @@ impl PlanBuilder<'_> {
                 self.hold_worker(&node.id);
                 continue;
             }
-            let Some(step) = self.install(&node.id.child("worker"), None) else {
+            let id = node.id.child("worker");
+            if let Some(why) = self.reason_not_to_upgrade(&id) {
+                self.draft.hold(&id, why);
+                continue;
+            }
+            let Some(step) = self.install(&id, None) else {
                 continue;
             };
             if let Some(init) = init {
@@ -183,7 +219,7 @@ impl PlanBuilder<'_> {
     fn hold_worker(&mut self, machine: &ResourceId) {
         let id = machine.child("worker");
         let condition = self.condition(machine);
-        if let MachineCondition::Held(_) = condition {
+        if condition.is_held() {
             return;
         }
         let why = match self.installed(condition, machine, Kind::Worker) {

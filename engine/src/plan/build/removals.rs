@@ -1,18 +1,20 @@
-//! Removing machines: traffic is led elsewhere, pods move, the etcd member is removed, and the
-//! machine goes last.
+//! Removing machines: traffic is led elsewhere, data and pods move, the etcd member is removed, and
+//! the machine goes last.
 
 use super::PlanBuilder;
-use crate::call::Verb;
+use crate::call::{MachineState, Verb};
+use crate::copies::Disruption;
+use crate::observation::ProviderView;
 use crate::plan::draft::{Milestone, StepEdge, StepRef};
 use crate::resource::{Kind, ResourceId};
 
 const WHY: &str = "not in the manifest";
 
 /// How a machine is removed.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum RemovalMethod<'a> {
+#[derive(Debug, Clone, PartialEq, Eq)]
+enum RemovalMethod {
     /// This provider deletes it.
-    Delete(&'a str),
+    Delete(String),
     /// It is a static host: what we installed is removed, and the host stays.
     Reset,
 }
@@ -31,12 +33,47 @@ impl PlanBuilder<'_> {
     pub(super) fn remove_machines(&mut self, rerouted: Vec<StepRef>) {
         let joins = self.draft.joins();
         let mut earlier = EarlierSteps { rerouted, joins };
-        for (provider, machine) in self.machines_to_delete() {
-            self.remove_machine(RemovalMethod::Delete(&provider), &machine, &mut earlier);
+        for (how, machine) in self.leaving_machines() {
+            if let Some(why) = self.reason_to_keep(&how, &machine) {
+                self.draft.hold(&machine, why);
+            } else if let Some(why) = self.data.reason_to_keep(&machine) {
+                self.draft.hold(&machine, why);
+                self.start_if_stopped(&how, &machine);
+            } else {
+                self.remove_machine(&how, &machine, &mut earlier);
+            }
         }
-        let hosts: Vec<_> = self.hosts_to_reset().cloned().collect();
-        for machine in hosts {
-            self.remove_machine(RemovalMethod::Reset, &machine, &mut earlier);
+    }
+
+    /// All machines that are no longer desired. Those whose data are given up come first, so that no copy is
+    /// moved to one of them.
+    fn leaving_machines(&self) -> Vec<(RemovalMethod, ResourceId)> {
+        let deleted = self.machines_to_delete().into_iter();
+        let deleted = deleted.map(|(provider, id)| (RemovalMethod::Delete(provider), id));
+        let reset = self.hosts_to_reset();
+        let reset = reset.map(|id| (RemovalMethod::Reset, id.clone()));
+        let mut leaving: Vec<_> = deleted.chain(reset).collect();
+        leaving.sort_by_key(|(_, machine)| !self.is_given_up(machine));
+        leaving
+    }
+
+    /// Those of them that nothing keeps but perhaps their data.
+    pub(super) fn removable_machines(&self) -> Vec<ResourceId> {
+        let mut leaving = self.leaving_machines();
+        leaving.retain(|(how, machine)| self.reason_to_keep(how, machine).is_none());
+        leaving.into_iter().map(|(_, machine)| machine).collect()
+    }
+
+    /// Starts a machine whose data are needed: only then can they be moved or saved.
+    fn start_if_stopped(&mut self, how: &RemovalMethod, machine: &ResourceId) {
+        if let RemovalMethod::Delete(provider) = how
+            && let ProviderView::Listed(listed) = self.index.provider_view(provider, machine)
+            && listed.state == MachineState::Stopped
+        {
+            self.start_machine(
+                (machine, provider),
+                "it is switched off, and its data are needed",
+            );
         }
     }
 
@@ -60,17 +97,13 @@ impl PlanBuilder<'_> {
 
     /// Whether this plan removes a machine.
     pub(super) fn removes_a_machine(&self) -> bool {
-        let goes = |how: RemovalMethod<'_>, id: &ResourceId| self.reason_to_keep(how, id).is_none();
-        let mut deleted = self.machines_to_delete().into_iter();
-        deleted.any(|(provider, id)| goes(RemovalMethod::Delete(&provider), &id))
-            || self
-                .hosts_to_reset()
-                .any(|id| goes(RemovalMethod::Reset, id))
+        let mut removable = self.removable_machines().into_iter();
+        removable.any(|machine| self.data.reason_to_keep(&machine).is_none())
     }
 
     /// Why a machine that is not desired cannot be removed yet.
-    fn reason_to_keep(&self, how: RemovalMethod<'_>, machine: &ResourceId) -> Option<&'static str> {
-        let reset = how == RemovalMethod::Reset;
+    fn reason_to_keep(&self, how: &RemovalMethod, machine: &ResourceId) -> Option<&'static str> {
+        let reset = *how == RemovalMethod::Reset;
         if reset && self.renumbered.contains(machine) {
             Some("its address is that of another host in the list, which is not reset")
         } else if reset && !self.observed.answers(machine) {
@@ -102,72 +135,86 @@ impl PlanBuilder<'_> {
 
     fn remove_machine(
         &mut self,
-        how: RemovalMethod<'_>,
+        how: &RemovalMethod,
         machine: &ResourceId,
         earlier: &mut EarlierSteps,
     ) {
-        if let Some(why) = self.reason_to_keep(how, machine) {
-            self.draft.hold(machine, why);
-            return;
-        }
         let why = "no traffic is led to old machines any more";
         self.draft
             .gather(&mut earlier.rerouted, StepEdge::Settled, why);
         let removed = Milestone::MemberRemoved(machine.clone());
         let mut before = self.successor_steps(machine);
         before.extend(self.draft.step_reaching(&removed));
-        let node_deleted = self.leave_kubernetes(machine, &before, earlier);
-        before.extend(node_deleted);
+        let mut first = None;
+        if let Some((begin, evacuated)) = self.evacuate(machine) {
+            self.after_arrivals(begin, &before, earlier);
+            first = Some(begin);
+            before.push(evacuated);
+        }
+        if let Some((begin, node_deleted)) = self.leave_kubernetes(machine, &before, earlier) {
+            first = first.or(Some(begin));
+            before.push(node_deleted);
+        }
         before.extend(self.leave_dns(machine));
         let host = machine.child("host");
         let target = match how {
-            RemovalMethod::Delete(provider) => (machine, Kind::Machine, provider),
+            RemovalMethod::Delete(provider) => (machine, Kind::Machine, provider.as_str()),
             RemovalMethod::Reset => (&host, Kind::Host, ""),
         };
-        let delete = self.draft.step_without_spec(Verb::Delete, target, WHY);
+        let mut last = self.draft.step_without_spec(Verb::Delete, target, WHY);
         for step in before {
-            self.draft.after(delete, step);
+            self.draft.after(last, step);
         }
         for step in &earlier.rerouted {
-            self.draft.after_end(delete, *step);
+            self.draft.after_end(last, *step);
         }
+        self.take_turn((machine, Disruption::Destroy), first.unwrap_or(last), last);
         if let RemovalMethod::Delete(provider) = how {
-            let gone = self.await_deletion((machine, provider), delete);
-            self.draft.register(Milestone::Gone(machine.clone()), gone);
+            last = self.await_deletion((machine, provider), last);
+            self.draft.register(Milestone::Gone(machine.clone()), last);
+        }
+        self.forget_storage_node(machine, &[last]);
+    }
+
+    /// Lets a step that moves pods or data away wait for the steps in `before`, and until new nodes have joined.
+    fn after_arrivals(&mut self, step: StepRef, before: &[StepRef], earlier: &mut EarlierSteps) {
+        for before in before {
+            self.draft.after(step, *before);
+        }
+        let why = "all new nodes have joined or failed";
+        self.draft
+            .gather(&mut earlier.joins, StepEdge::Settled, why);
+        for before in earlier.joins.iter().chain(&earlier.rerouted) {
+            self.draft.after_end(step, *before);
         }
     }
 
-    /// Deletes the Node object of a machine, if it has one, after the steps in `before`. A node that
-    /// still runs is drained first, once new nodes have joined: control planes have pods, too, such
-    /// as those of a network plugin's controllers.
+    /// Deletes the Node object of a machine, if it has one, after the steps in `before`. Returns the first step
+    /// of that, and the last. A node that still runs is drained first: control planes have pods, too, such as
+    /// those of a network plugin's controllers. A drain needs only the API, so ssh need not answer.
     fn leave_kubernetes(
         &mut self,
         machine: &ResourceId,
         before: &[StepRef],
         earlier: &mut EarlierSteps,
-    ) -> Option<StepRef> {
+    ) -> Option<(StepRef, StepRef)> {
         let delete = self.delete_node(machine, WHY)?;
         for step in before {
             self.draft.after(delete, *step);
         }
-        if self.observed.answers(machine) {
-            let node = self.draft.get(delete);
-            let (id, kind) = (node.resource.clone(), node.kind);
-            let why = "its pods move away first";
-            let drain = self
-                .draft
-                .step_without_spec(Verb::Drain, (&id, kind, ""), why);
-            for step in before {
-                self.draft.after(drain, *step);
-            }
-            let why = "all new nodes have joined or failed";
-            self.draft
-                .gather(&mut earlier.joins, StepEdge::Settled, why);
-            for step in earlier.joins.iter().chain(&earlier.rerouted) {
-                self.draft.after_end(drain, *step);
-            }
-            self.draft.after(delete, drain);
+        let is_ready = self.index.node(machine).is_some_and(|node| node.ready)
+            && !self.observed.is_off(machine);
+        if !is_ready && !self.observed.answers(machine) {
+            return Some((delete, delete));
         }
-        Some(delete)
+        let node = self.draft.get(delete);
+        let (id, kind) = (node.resource.clone(), node.kind);
+        let why = "its pods move away first";
+        let drain = self
+            .draft
+            .step_without_spec(Verb::Drain, (&id, kind, ""), why);
+        self.after_arrivals(drain, before, earlier);
+        self.draft.after(delete, drain);
+        Some((drain, delete))
     }
 }

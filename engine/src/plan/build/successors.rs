@@ -70,7 +70,9 @@ impl PlanBuilder<'_> {
         match self.condition(machine) {
             MachineCondition::Missing | MachineCondition::Unprepared => true,
             MachineCondition::Fine => self.observed.installed(machine, task).is_none(),
-            MachineCondition::Held(_) => !self.observed.history.prepared.contains(machine),
+            MachineCondition::Stopped | MachineCondition::Silent | MachineCondition::Held(_) => {
+                !self.observed.history.prepared.contains(machine)
+            }
             // It is created again under its old name, and replaces only itself.
             MachineCondition::Lost(_) => false,
         }
@@ -94,8 +96,7 @@ impl PlanBuilder<'_> {
     pub(super) fn lacks_successor(&self, machine: &ResourceId) -> bool {
         self.successors.get(machine).is_some_and(|new| {
             let worker = self.desired.get(&new.child("worker")).is_some();
-            let held = matches!(self.condition(new), MachineCondition::Held(_));
-            held || (worker && self.version_refusal.is_some())
+            self.is_held(new) || (worker && self.version_refusal.is_some())
         })
     }
 

@@ -12,8 +12,10 @@ use crate::topology::{Topology, TopologyInputs, tests::manifest as small_manifes
 use std::sync::Arc;
 
 mod cluster_dns;
+mod data;
 mod drains;
 mod filters;
+mod repairs;
 mod settings;
 mod surplus_members;
 

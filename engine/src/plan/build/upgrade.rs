@@ -7,7 +7,8 @@
 use super::PlanBuilder;
 use super::members::ControlPlaneSteps;
 use crate::call::{ClusterView, Verb};
-use crate::manifest::major_minor;
+use crate::copies::Disruption;
+use crate::manifest::{Role, major_minor};
 use crate::plan::condition::MachineCondition;
 use crate::plan::draft::{Milestone, StepEdge, StepRef};
 use crate::quorum::MemberChange;
@@ -105,32 +106,61 @@ impl PlanBuilder<'_> {
         }
         if let Some(drain) = drain {
             self.draft.after(step, drain);
+            self.take_turn((&machine, Disruption::Interrupt), drain, step);
         }
         self.draft.guard_as(step, MemberChange::Restart(machine));
         self.draft.serialise(step);
         steps.last_update = Some(step);
     }
 
-    /// Drains a control plane whose update brings its kubelet to another minor version: the new
+    /// Whether the update of a control plane brings its kubelet to another minor version: the new
     /// kubelet may restart pods without regard to disruption budgets. One that is a worker, too, is
-    /// drained before every other version, as workers are. The update ends the drain.
+    /// drained before every other version, as workers are.
+    fn needs_drain(&self, id: &ResourceId) -> bool {
+        let machine = id.machine();
+        let (ResourceSpec::ControlPlane { version, .. }, Some(node)) =
+            (&self.desired(id).spec, self.index.node(&machine))
+        else {
+            return false;
+        };
+        let stays = if self.desired.get(&machine.child("worker")).is_some() {
+            same_version(&node.version, version)
+        } else {
+            major_minor(&node.version) == major_minor(version)
+        };
+        !node.version.is_empty() && !stays
+    }
+
+    /// Why an upgrade cannot pass a control plane that has copies of data. Then it does not begin: no node may
+    /// be newer than an API server.
+    pub(super) fn undrainable_control_plane(&self) -> Option<String> {
+        let nodes = self.desired.topology.with_role(Role::ControlPlane);
+        let mut drained = nodes.filter(|node| self.needs_drain(&node.id.child("control-plane")));
+        drained.find_map(|node| {
+            let why = self.reason_not_to_interrupt(&node.id)?;
+            Some(format!(
+                "{} cannot be drained for the upgrade: {why}",
+                node.id
+            ))
+        })
+    }
+
+    /// Why a worker cannot be drained for its upgrade.
+    pub(super) fn reason_not_to_upgrade(&self, id: &ResourceId) -> Option<String> {
+        let machine = id.machine();
+        let is_due =
+            *self.condition(&machine) == MachineCondition::Fine && self.changes_version(id);
+        let why = is_due.then(|| self.reason_not_to_interrupt(&machine))??;
+        Some(format!("it is not drained for the upgrade: {why}"))
+    }
+
+    /// Drains a control plane if its update needs that. The update ends the drain.
     fn drain_control_plane(
         &mut self,
         id: &ResourceId,
         last_update: Option<StepRef>,
     ) -> Option<StepRef> {
-        let ResourceSpec::ControlPlane { version, .. } = &self.desired(id).spec else {
-            return None;
-        };
-        let machine = id.machine();
-        let runs = &self.index.node(&machine)?.version;
-        let works = self.desired.get(&machine.child("worker")).is_some();
-        let stays = if works {
-            same_version(runs, version)
-        } else {
-            major_minor(runs) == major_minor(version)
-        };
-        if runs.is_empty() || stays {
+        if !self.needs_drain(id) {
             return None;
         }
         let target = (id, Kind::ControlPlane, "");
@@ -177,7 +207,7 @@ impl PlanBuilder<'_> {
                 continue;
             }
             let rollout = pools.entry(self.pool_of(*step)).or_default();
-            if self.changes_version(*step) {
+            if self.changes_version(&self.draft.get(*step).resource) {
                 self.upgrade_worker(*step, rollout, last_control_plane_update);
             } else if self.changes_kubelet(*step) {
                 self.in_turn(*step, rollout);
@@ -204,8 +234,7 @@ impl PlanBuilder<'_> {
 
     /// Whether the update of a worker installs another Kubernetes version. The kubelet of a control
     /// plane is upgraded with its API server.
-    fn changes_version(&self, step: StepRef) -> bool {
-        let id = &self.draft.get(step).resource;
+    fn changes_version(&self, id: &ResourceId) -> bool {
         let ResourceSpec::Worker { version, .. } = &self.desired(id).spec else {
             panic!("{id} is a worker")
         };
@@ -216,7 +245,8 @@ impl PlanBuilder<'_> {
     }
 
     /// Drains a worker before its upgrade. Only `maxUnavailable` workers of a pool are upgraded at
-    /// a time, each after another one has succeeded: if one fails, the others keep running.
+    /// a time, each after another one has succeeded: if one fails, the others keep running. Those with
+    /// copies of data take turns across all pools.
     fn upgrade_worker(
         &mut self,
         step: StepRef,
@@ -238,6 +268,7 @@ impl PlanBuilder<'_> {
             self.draft.after(drain, *join);
         }
         self.in_turn(drain, rollout);
+        self.take_turn((&id.machine(), Disruption::Interrupt), drain, step);
         rollout.upgrades.push(step);
     }
 }

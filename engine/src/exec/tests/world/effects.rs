@@ -70,7 +70,7 @@ impl TestWorld {
             Verb::Probe => Ok(Reply::Machine(MachineReport::default())),
             Verb::Read => Ok(Reply::Cluster(ClusterView {
                 members: self.members.clone(),
-                ..ClusterView::default()
+                ..(self.cluster)(self.now)
             })),
             Verb::AddLearner | Verb::Promote | Verb::MoveLeader | Verb::RemoveMember => {
                 self.change_members(call)

@@ -90,7 +90,11 @@ fn silent_leader_hands_over_before_its_member_is_removed() {
     let plan = planned(&new, &observed);
     let leaves = "remove-member shop/old/1/etcd";
     assert_requires(&plan, leaves, "move-leader shop/old/1/etcd");
-    assert_eq!(drains(&plan), [""; 0]);
+    assert_eq!(
+        drains(&plan),
+        ["drain shop/old/1/control-plane"],
+        "its node is ready"
+    );
 }
 
 #[test]

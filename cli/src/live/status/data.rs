@@ -1,0 +1,87 @@
+//! The failure tolerance of etcd and of the data, and what the storage is doing.
+
+use quorate_engine::copies::{Copies, describe_volume, list_names};
+use quorate_engine::observation::Observation;
+use quorate_engine::quorum::FailureTolerance;
+use quorate_engine::seam::VolumeSystem;
+use quorate_report::plain;
+use std::collections::{BTreeMap, BTreeSet};
+
+/// Some lines; empty if the cluster was not observed.
+pub(super) fn text(seen: &Observation) -> String {
+    let Some((cluster, copies)) = seen.cluster().zip(Copies::observed(seen)) else {
+        return String::new();
+    };
+    let data = copies.data();
+    let mut lines = vec![format!("etcd: {}", FailureTolerance::of(&cluster.members))];
+    if let Some(tolerance) = copies.tolerance() {
+        lines.push(format!("Data: {}", tolerance.in_words()));
+    }
+    if let Some(cause) = &data.unread {
+        lines.push(format!(
+            "Data: unknown, the storage cannot be read: {cause}"
+        ));
+    }
+    if let Some(cause) = &data.unusable {
+        lines.push(format!("The storage cannot make a volume: {cause}"));
+    }
+    for node in data.nodes.iter().filter(|node| node.evacuating) {
+        let left = copies.evacuation_left(&node.machine);
+        let left = left.unwrap_or_else(|| "all copies have moved".to_owned());
+        lines.push(format!("{} is being evacuated: {left}", node.machine));
+    }
+    let mut local: BTreeMap<_, BTreeSet<String>> = BTreeMap::new();
+    for volume in data
+        .volumes
+        .iter()
+        .filter(|volume| volume.system == VolumeSystem::Local)
+    {
+        for copy in &volume.copies {
+            local
+                .entry(&copy.machine)
+                .or_default()
+                .extend(describe_volume(volume));
+        }
+    }
+    for (machine, volumes) in local {
+        lines.push(format!("Only on {machine}: {}", list_names(&volumes)));
+    }
+    let lines: Vec<_> = lines.iter().map(|line| plain(line).to_string()).collect();
+    format!("{}\n\n", lines.join("\n"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use serde_json::json;
+
+    #[test]
+    fn status_shows_the_weakest_volume_and_local_ones() {
+        let copy = |number, state| json!({"machine": format!("shop/w/{number}"), "state": state});
+        let view = json!({
+            "members": [{"machine": "shop/cp/1", "learner": false, "started": true, "healthy": true, "leader": true}],
+            "nodes": [], "pending_pods": 0, "storage": null,
+            "data": {
+                "nodes": [{"machine": "shop/w/1", "evacuating": true}],
+                "volumes": [
+                    {"system": "local", "name": "pv", "claims": ["db/data-0"], "bytes": 0, "wanted": 1, "needed": 0,
+                     "copies": [copy(2, "good")]},
+                    {"system": "ceph", "name": "replicated", "claims": [], "bytes": 0, "wanted": 3, "needed": 2,
+                     "copies": [copy(1, "good"), copy(2, "good"), copy(3, "unknown")]},
+                ],
+            },
+        });
+        let seen = Observation {
+            cluster: Some(Ok(serde_json::from_value(view).unwrap())),
+            ..Observation::default()
+        };
+        assert_eq!(
+            text(&seen),
+            "etcd: 1/1, tolerates 0\n\
+             Data: 2/3, tolerates 0 (the copies of Ceph's pool replicated; no data are lost with 1 machine)\n\
+             shop/w/1 is being evacuated: copies of Ceph's pool replicated have to move\n\
+             Only on shop/w/2: db/data-0\n\n"
+        );
+        assert_eq!(text(&Observation::default()), "");
+    }
+}

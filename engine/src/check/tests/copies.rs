@@ -1,0 +1,136 @@
+//! The check finds plans that harm data.
+
+use super::*;
+use crate::call::{ApiError, CopyState, ErrorClass};
+use crate::engine::Preview;
+use crate::plan::WaitCondition;
+use crate::topology::tests::with_data;
+
+fn with_ceph(change: impl FnOnce(&mut Manifest)) -> Arc<Manifest> {
+    let mut manifest = with_data(Some("rook-ceph"), &[("w", 3)]);
+    change(&mut manifest);
+    Arc::new(manifest)
+}
+
+/// The problems of the plan for a change, after it was damaged.
+fn problems(change: fn(&mut Manifest), damage: impl FnOnce(&mut Plan, &mut Observation)) -> String {
+    let mut observed = Observation::as_desired(&desired(&with_ceph(|_| {})));
+    let preview = Preview::of(&with_ceph(change), &observed).unwrap();
+    assert_eq!(preview.problems, []);
+    let mut plan = preview.plan;
+    damage(&mut plan, &mut observed);
+    let policy = Policy {
+        declared: 1,
+        ..POLICY
+    };
+    let found = check(&plan, &observed, VERSION, &policy);
+    let texts: Vec<_> = found.into_iter().map(|problem| problem.text).collect();
+    texts.join("\n")
+}
+
+fn replace(manifest: &mut Manifest) {
+    manifest.spec.node_pools[1].machine_type = Some("cx53".to_owned());
+}
+
+fn upgrade(manifest: &mut Manifest) {
+    let kubernetes = manifest.spec.kubernetes.as_mut().unwrap();
+    (kubernetes.version, kubernetes.upgrade.max_surge) = ("1.36.1".to_owned(), 0);
+}
+
+fn step<'a>(plan: &'a mut Plan, title: &str) -> &'a mut Step {
+    plan.steps
+        .iter_mut()
+        .find(|step| step.title() == title)
+        .expect(title)
+}
+
+#[test]
+fn check_refuses_deletions_that_do_not_wait_for_the_copies() {
+    let found = problems(replace, |plan, _| {
+        for step in plan
+            .steps
+            .iter_mut()
+            .filter(|step| step.until == Some(WaitCondition::Evacuated))
+        {
+            step.until = None;
+        }
+    });
+    assert!(
+        found.contains("delete shop/w/2 is refused: without it"),
+        "{found}"
+    );
+    assert!(
+        found.contains("delete shop/w/3 is refused: it has the last copy"),
+        "{found}"
+    );
+}
+
+#[test]
+fn check_refuses_machines_with_copies_that_do_not_take_turns() {
+    let found = problems(replace, |plan, _| {
+        step(plan, "evacuate shop/w/2/storage").after.clear()
+    });
+    assert!(
+        found.contains("concerns copies of data, and does not wait for delete shop/w/1"),
+        "{found}"
+    );
+    let found = problems(upgrade, |plan, _| {
+        let drained = find_title(plan, "drain shop/w/1/worker");
+        let upgraded = find_title(plan, "update shop/w/1/worker");
+        let next = &mut step(plan, "drain shop/w/2/worker").after;
+        next.retain(|before| *before != upgraded);
+        next.push(drained);
+    });
+    assert!(
+        found.contains("does not wait for update shop/w/1/worker"),
+        "{found}"
+    );
+}
+
+fn find_title(plan: &Plan, title: &str) -> u32 {
+    plan.steps
+        .iter()
+        .position(|step| step.title() == title)
+        .expect(title) as u32
+}
+
+#[test]
+fn check_refuses_a_drain_that_stops_writes() {
+    let found = problems(upgrade, |_, observed| {
+        let view = observed.cluster.as_mut().unwrap().as_mut().unwrap();
+        view.data.volumes[0].copies[2].state = CopyState::Unknown;
+    });
+    assert!(
+        found.contains("drain shop/w/1/worker is refused: without it"),
+        "{found}"
+    );
+}
+
+#[test]
+fn check_refuses_a_step_that_does_not_ask_the_guard() {
+    let found = problems(replace, |plan, _| step(plan, "delete shop/w/1").data = None);
+    assert_eq!(found, "delete shop/w/1 does not ask the guard for copies");
+}
+
+#[test]
+fn check_refuses_to_delete_a_worker_while_the_cluster_does_not_answer() {
+    let found = problems(replace, |_, observed| {
+        observed.cluster = Some(Err(ApiError::new(ErrorClass::Retryable, "no leader")));
+    });
+    assert!(
+        found.contains("delete shop/w/1 may destroy a last copy"),
+        "{found}"
+    );
+}
+
+#[test]
+fn check_demands_the_drain_of_a_ready_node_whose_ssh_is_silent() {
+    let found = problems(replace, |plan, observed| {
+        observed.machines.remove(&ResourceId::new("shop/w/1"));
+        step(plan, "drain shop/w/1/worker").verb = Verb::Await;
+    });
+    assert!(
+        found.contains("delete shop/w/1 does not wait for drain"),
+        "{found}"
+    );
+}

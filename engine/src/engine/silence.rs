@@ -1,0 +1,118 @@
+//! Prepared machines that do not answer: since when, and whether they were started or restarted.
+//!
+//! It is not in the journal. After a crash the patience begins again, and so a machine is restarted once more
+//! before it is replaced.
+
+use super::Task;
+use crate::call::{ErrorClass, Verb};
+use crate::exec::PlanSummary;
+use crate::observation::{Observation, Revival};
+use crate::plan::Plan;
+use crate::resource::ResourceId;
+use crate::time::{Span, Time};
+use std::collections::{BTreeMap, BTreeSet};
+
+/// The silent machines.
+#[derive(Debug, Clone, Default)]
+pub(super) struct SilentMachines(BTreeMap<ResourceId, Silence>);
+
+#[derive(Debug, Clone, Copy)]
+struct Silence {
+    since: Time,
+    /// Until then it may be booting.
+    boots_until: Time,
+    /// A restart was tried.
+    restarted: bool,
+}
+
+impl Silence {
+    fn begins(now: Time) -> Self {
+        Self {
+            since: now,
+            boots_until: now,
+            restarted: false,
+        }
+    }
+}
+
+impl SilentMachines {
+    /// Notes which of the prepared machines are silent in an observation.
+    pub(super) fn observe(
+        &mut self,
+        now: Time,
+        prepared: &BTreeSet<ResourceId>,
+        observed: &Observation,
+    ) {
+        let silent = |id: &ResourceId| prepared.contains(id) && !observed.answers(id);
+        self.0.retain(|id, _| silent(id));
+        for id in prepared.iter().filter(|id| silent(id)) {
+            self.0.entry(id.clone()).or_insert(Silence::begins(now));
+        }
+    }
+
+    /// Notes the machines that a plan has started or restarted.
+    pub(super) fn plan_ended(
+        &mut self,
+        now: Time,
+        plan: &Plan,
+        summary: &PlanSummary,
+        task: &Task,
+    ) {
+        let boot = task.limits.boot;
+        for step in &plan.steps {
+            let Some(silence) = self.0.get_mut(&step.resource) else {
+                continue;
+            };
+            let mut failed = summary.failed.iter();
+            let error = failed.find(|(title, _)| *title == step.title());
+            match (step.verb, error.map(|(_, error)| error.class)) {
+                (Verb::Start, None) => {
+                    *silence = Silence::begins(now);
+                    silence.boots_until = now + boot;
+                }
+                (Verb::Restart, None) => {
+                    // Some vendors ask the system to shut down first, and reset it only minutes later.
+                    silence.boots_until = now + boot.max(Span(task.patience.0 / 2));
+                    silence.restarted = true;
+                }
+                // An account with the permissions of an earlier release still gets its machines replaced.
+                (Verb::Restart, Some(ErrorClass::Auth | ErrorClass::Invalid)) => {
+                    silence.restarted = true;
+                }
+                // Its successor has the same name, and a patience of its own.
+                (Verb::Delete, None) if summary.complete() => *silence = Silence::begins(now),
+                _ => {}
+            }
+        }
+    }
+
+    /// Those that have been silent for the whole patience.
+    pub(super) fn lost(&self, now: Time, patience: Span) -> BTreeSet<ResourceId> {
+        let lost = self.0.iter();
+        let lost = lost.filter(|(_, silence)| now.since(silence.since) >= patience);
+        lost.map(|(id, _)| id.clone()).collect()
+    }
+
+    /// How far each has come with its restart, which is due after half of the patience.
+    pub(super) fn revivals(&self, now: Time, patience: Span) -> BTreeMap<ResourceId, Revival> {
+        let revival = |silence: &Silence| {
+            if now < silence.boots_until {
+                Some(Revival::Booting)
+            } else if silence.restarted {
+                Some(Revival::Failed)
+            } else {
+                (now.since(silence.since).0 >= patience.0 / 2).then_some(Revival::Due)
+            }
+        };
+        let machines = self.0.iter();
+        machines
+            .filter_map(|(id, silence)| Some((id.clone(), revival(silence)?)))
+            .collect()
+    }
+
+    /// Whether a machine that was switched on may still be booting, so that waiting makes sense.
+    pub(super) fn any_boots(&self, now: Time) -> bool {
+        let mut machines = self.0.values();
+        machines.any(|silence| now < silence.boots_until && !silence.restarted)
+    }
+}

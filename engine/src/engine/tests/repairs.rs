@@ -1,0 +1,89 @@
+//! Stopped and silent machines over several rounds: started, restarted, and only then replaced.
+
+use super::test_cluster::{TestCluster, manifest};
+use crate::call::MachineState;
+use crate::engine::Mode;
+use crate::resource::ResourceId;
+use crate::seam::EngineExit;
+use crate::time::Span;
+
+#[test]
+fn apply_starts_stopped_machines_and_waits_while_they_boot() {
+    let manifest = manifest(3, &[]);
+    let mut cluster = TestCluster::built(&manifest);
+    let machines: Vec<_> = cluster.hosts.keys().cloned().collect();
+    for machine in &machines {
+        cluster.resources.get_mut(machine).unwrap().state = MachineState::Stopped;
+    }
+    cluster.boot = Span::from_secs(170);
+    assert_eq!(
+        cluster.run(&manifest, Mode::Apply, None).1,
+        EngineExit::Converged
+    );
+    let mut changes = cluster.mutations();
+    changes.sort();
+    assert_eq!(
+        changes,
+        ["start shop/w/1", "start shop/w/2", "start shop/w/3"]
+    );
+}
+
+#[test]
+fn machine_that_was_stopped_at_the_adoption_is_started() {
+    let manifest = manifest(2, &[]);
+    let mut cluster = TestCluster::built(&manifest);
+    let machine = ResourceId::new("shop/w/2");
+    cluster.resources.get_mut(&machine).unwrap().state = MachineState::Stopped;
+    cluster.journal.truncate(1);
+    let (engine, _) = cluster.run(&manifest, Mode::Observe, None);
+    cluster.journal.extend(engine.adopted_entries());
+    cluster.run(&manifest, Mode::Apply, None);
+    let changes = cluster.mutations();
+    assert!(
+        changes.contains(&"start shop/w/2".to_owned()),
+        "{changes:?}"
+    );
+    assert!(!changes.contains(&"delete shop/w/2".to_owned()));
+}
+
+#[test]
+fn stopped_machine_stays_if_the_account_may_not_start_it() {
+    let manifest = manifest(2, &[]);
+    let mut cluster = TestCluster::built(&manifest);
+    let machine = ResourceId::new("shop/w/1");
+    cluster.resources.get_mut(&machine).unwrap().state = MachineState::Stopped;
+    cluster.without_power = true;
+    cluster.cancel_at = Some(cluster.now + Span::from_secs(3_600));
+    let interval = Span::from_secs(30);
+    cluster.run(&manifest, Mode::Keep { interval }, None);
+    assert!(cluster.mutations().len() > 10);
+    assert!(
+        cluster
+            .mutations()
+            .iter()
+            .all(|call| call == "start shop/w/1")
+    );
+}
+
+#[test]
+fn silent_machine_is_restarted_once_and_replaced_if_that_does_not_help() {
+    for without_power in [false, true] {
+        let manifest = manifest(3, &[]);
+        let mut cluster = TestCluster::built(&manifest);
+        cluster.silent.insert(ResourceId::new("shop/w/1"));
+        cluster.without_power = without_power;
+        let changes_within = |cluster: &mut TestCluster, seconds| {
+            cluster.cancel_at = Some(cluster.now + Span::from_secs(seconds));
+            let interval = Span::from_secs(10);
+            cluster.run(&manifest, Mode::Keep { interval }, None);
+            cluster.mutations().into_iter().take(2).collect::<Vec<_>>()
+        };
+        // The patience is 300 s.
+        assert_eq!(changes_within(&mut cluster, 140), [""; 0]);
+        assert_eq!(changes_within(&mut cluster, 290), ["restart shop/w/1"]);
+        assert_eq!(
+            changes_within(&mut cluster, 450),
+            ["restart shop/w/1", "delete shop/w/1"]
+        );
+    }
+}

@@ -1,0 +1,188 @@
+//! Steps and the cluster's data: the guard for copies before a step, and waiting while copies move.
+//!
+//! Does not know the rule for copies, only when to ask it and how long waiting makes sense.
+
+use super::stage::StepRequest;
+use super::{EventContext, Executor};
+use crate::call::{ApiError, ClusterView, ErrorClass};
+use crate::copies::{Copies, Disruption, list_names};
+use crate::plan::{Step, WaitCondition};
+use crate::resource::ResourceId;
+use crate::seam::Notice;
+use crate::time::{Span, Time};
+use std::collections::BTreeMap;
+
+/// The longest time between two questions while data move.
+const SLOWEST_POLL: Span = Span::from_secs(30);
+
+/// Machines that this run has drained, rebooted or deleted. The cluster may show their copies as good for a
+/// while, and two steps that are each allowed could together take all copies away.
+#[derive(Debug, Clone, Default)]
+pub(super) struct DisruptedMachines {
+    /// Each with the time at which it was back at work, if it is.
+    back_at: BTreeMap<ResourceId, Option<Time>>,
+}
+
+impl DisruptedMachines {
+    /// Notes that a step has succeeded.
+    pub(super) fn succeeded(&mut self, step: &Step, now: Time) {
+        if step.ends_drain()
+            && let Some(back_at) = self.back_at.get_mut(&step.resource.machine())
+        {
+            *back_at = Some(now);
+        }
+    }
+
+    /// Those that were not back yet when a question was asked.
+    fn away_at(&self, asked: Time) -> impl Iterator<Item = &ResourceId> {
+        let machines = self.back_at.iter();
+        let away = machines.filter(move |(_, back_at)| back_at.is_none_or(|at| at > asked));
+        away.map(|(machine, _)| machine)
+    }
+}
+
+/// What a step has seen while it waits for data.
+#[derive(Debug, Clone, Copy, Default)]
+pub(super) struct DataWait {
+    /// The most bytes that were left to copy.
+    most: u64,
+    /// Fewer were left later.
+    pub(super) has_progressed: bool,
+}
+
+impl Executor {
+    /// Whether a step reads the cluster and asks the guard for copies before its call. Nothing has to be known
+    /// about a machine that the manifest gives up.
+    pub(super) fn guards_copies(&self, step: &Step) -> bool {
+        step.data.is_some() && !Copies::is_given_up(&step.resource.machine(), &self.plan.consent)
+    }
+
+    /// Asks the guard for copies. If it refuses, the step waits and asks again.
+    pub(super) fn copies_allow(
+        &mut self,
+        step: u32,
+        view: &ClusterView,
+        context: &mut EventContext<'_>,
+    ) -> bool {
+        let planned = self.planned(step);
+        let Some(effect) = planned
+            .data
+            .as_ref()
+            .filter(|_| self.guards_copies(planned))
+        else {
+            return true;
+        };
+        let machine = planned.resource.machine();
+        let mut copies = Copies::of(view);
+        let away = self.disrupted.away_at(self.steps[step as usize].asked_at);
+        copies.distrust(away.filter(|other| **other != machine));
+        match copies.allow(&machine, effect.disruption, &self.plan.consent) {
+            Ok(accepted) => {
+                let harmed = &accepted.lost | &accepted.interrupted;
+                if !harmed.is_empty() && self.steps[step as usize].attempts == 0 {
+                    context.notify(Notice::Forced {
+                        step: planned.title(),
+                        refusal: format!("spec.volumes allows harm to {}", list_names(&harmed)),
+                    });
+                }
+                // The time of the wait is not taken from the step's own work.
+                if self.steps[step as usize].data_wait.take().is_some() {
+                    self.restart_clock(step, context.now);
+                }
+                true
+            }
+            Err(refusal) => {
+                let why = (ErrorClass::Refused, refusal.to_string());
+                self.wait_for_data(step, StepRequest::ReadCluster, why, view, context);
+                false
+            }
+        }
+    }
+
+    /// Notes that a step is about to take the copies on its machine away.
+    pub(super) fn note_disruption(&mut self, step: u32) {
+        let planned = self.planned(step);
+        let disruption = planned.data.as_ref().map(|data| data.disruption);
+        if matches!(
+            disruption,
+            Some(Disruption::Interrupt | Disruption::Destroy)
+        ) {
+            let machine = planned.resource.machine();
+            self.disrupted.back_at.insert(machine, None);
+        }
+    }
+
+    /// A step that waits for the storage has read the cluster.
+    pub(super) fn data_read(
+        &mut self,
+        step: u32,
+        view: &ClusterView,
+        context: &mut EventContext<'_>,
+    ) {
+        let planned = self.planned(step);
+        let left = match planned.until {
+            Some(WaitCondition::Evacuated) => {
+                Copies::of(view).evacuation_left(&planned.resource.machine())
+            }
+            _ => view
+                .data
+                .unusable
+                .as_ref()
+                .map(|cause| format!("it cannot make a volume: {cause}")),
+        };
+        match left {
+            None => self.succeed(step, context),
+            Some(why) => {
+                self.wait_for_data(
+                    step,
+                    StepRequest::Act,
+                    (ErrorClass::Busy, why),
+                    view,
+                    context,
+                );
+            }
+        }
+    }
+
+    /// Waits, and says for what whenever that or the amount of data has changed.
+    fn wait_for_data(
+        &mut self,
+        step: u32,
+        request: StepRequest,
+        (class, why): (ErrorClass, String),
+        view: &ClusterView,
+        context: &mut EventContext<'_>,
+    ) {
+        let bytes = view.data.bytes_to_copy;
+        let reason = match bytes {
+            0 => why,
+            bytes => format!("{why}; {} left to copy", rounded(bytes)),
+        };
+        let state = &mut self.steps[step as usize];
+        let wait = state.data_wait.get_or_insert_default();
+        wait.has_progressed |= bytes < wait.most;
+        wait.most = wait.most.max(bytes);
+        state.failures = 0;
+        let is_news = (state.last_error.as_ref()).is_none_or(|last| last.detail != reason);
+        if is_news && !self.cancelled {
+            context.notify(Notice::Waiting {
+                step: self.plan.steps[step as usize].title(),
+                index: step,
+                reason: reason.clone(),
+            });
+        }
+        state.last_error = Some(ApiError::new(class, reason));
+        let waited = context.now.since(state.begun.unwrap_or(context.now));
+        let span = Span(waited.0 / 4).clamp(Span::from_secs(2), SLOWEST_POLL);
+        self.wait(step, request, span, context);
+    }
+}
+
+/// `512 MiB`, `1.5 GiB`.
+fn rounded(bytes: u64) -> String {
+    match bytes >> 30 {
+        0 => format!("{} MiB", bytes.div_ceil(1 << 20)),
+        whole @ 1..100 => format!("{whole}.{} GiB", ((bytes % (1 << 30)) * 10) >> 30),
+        whole => format!("{whole} GiB"),
+    }
+}

@@ -1,0 +1,184 @@
+//! The guard for copies before a step, and steps that wait while data move.
+
+use super::world::{TestWorld, fine};
+use super::{executor, initialised, limits, plan, provider, step};
+use crate::call::{AdapterId, ClusterView, ErrorClass, Verb, VolumeSystem};
+use crate::copies::Disruption;
+use crate::copies::tests::{cluster, worker};
+use crate::exec::PlanSummary;
+use crate::plan::{DataEffect, Plan, Step, WaitCondition};
+use crate::seam::Notice;
+use crate::time::Span;
+use std::sync::Arc;
+
+fn guarded(step: Step, disruption: Disruption) -> Step {
+    let effect = DataEffect {
+        disruption,
+        tolerance: None,
+        lost: Vec::new(),
+        interrupted: Vec::new(),
+    };
+    Step {
+        data: Some(Box::new(effect)),
+        ..step
+    }
+}
+
+fn delete(number: usize, after: &[u32]) -> Step {
+    guarded(
+        step(worker(number), Verb::Delete, provider("a"), after),
+        Disruption::Destroy,
+    )
+}
+
+fn drain(number: usize) -> Step {
+    let drain = step(
+        worker(number).child("worker"),
+        Verb::Drain,
+        AdapterId::Cluster,
+        &[],
+    );
+    guarded(drain, Disruption::Interrupt)
+}
+
+fn evacuated(number: usize) -> Step {
+    let read = step(
+        worker(number).child("storage"),
+        Verb::Read,
+        AdapterId::Cluster,
+        &[],
+    );
+    Step {
+        until: Some(WaitCondition::Evacuated),
+        ..read
+    }
+}
+
+/// Ceph with these copies, and so many GiB left to copy.
+fn ceph(workers: &str, gibibytes: u64) -> ClusterView {
+    let mut view = cluster(VolumeSystem::Ceph, (3, 2), workers);
+    view.data.bytes_to_copy = gibibytes << 30;
+    view
+}
+
+/// Carries out a plan in a cluster that shows this after so many seconds.
+fn drive(
+    plan: &Arc<Plan>,
+    shows: impl Fn(u64) -> ClusterView + 'static,
+) -> (PlanSummary, TestWorld) {
+    let mut world = TestWorld::new(|_, _| fine());
+    world.cluster = Box::new(move |now| shows(Span(now.0).as_secs()));
+    let mut executor = executor(plan, &limits(), 1, &initialised());
+    assert!(world.drive(&mut executor, plan, &limits(), None));
+    (
+        executor.finished().expect("driven to its end").clone(),
+        world,
+    )
+}
+
+#[test]
+fn deletion_is_refused_if_its_copy_has_become_the_last_one() {
+    let (summary, world) = drive(&plan(vec![delete(1, &[])]), |_| ceph("Gxx", 0));
+    assert_eq!(world.count(&worker(1), Verb::Delete), 0);
+    let error = &summary.failed[0].1;
+    assert_eq!(error.class, ErrorClass::Refused);
+    assert!(
+        error.detail.ends_with("it has the last copy of shop/db"),
+        "{error}"
+    );
+}
+
+#[test]
+fn machine_that_is_given_up_is_deleted_without_a_question() {
+    let mut plan = Arc::unwrap_or_clone(plan(vec![delete(1, &[])]));
+    plan.consent.may_lose = vec!["w/1".to_owned()];
+    let (summary, world) = drive(&Arc::new(plan), |_| ceph("Gxx", 0));
+    assert_eq!((summary.done, world.calls.len()), (1, 1));
+}
+
+#[test]
+fn guard_does_not_rely_on_copies_that_the_run_has_taken_away() {
+    // The cluster goes on showing all three as good.
+    for steps in [
+        vec![drain(1), drain(2)],
+        vec![delete(1, &[]), delete(2, &[0])],
+    ] {
+        let (summary, _) = drive(&plan(steps), |_| ceph("GGG", 0));
+        assert_eq!((summary.done, summary.failed.len()), (1, 1));
+        assert!(summary.failed[0].1.detail.contains("would take no writes"));
+    }
+}
+
+#[test]
+fn drain_waits_for_a_rebuild_and_then_has_its_whole_time() {
+    let shows = |seconds| {
+        if seconds < 1_700 {
+            ceph("GGR", 1)
+        } else {
+            ceph("GGG", 0)
+        }
+    };
+    let (summary, world) = drive(&plan(vec![drain(1)]), shows);
+    assert!(summary.complete());
+    let drained = world.calls.last().unwrap();
+    assert!((1_700..1_740).contains(&Span(drained.at.0).as_secs()));
+    let call = world.effects.iter().rev().find_map(|effect| match effect {
+        crate::seam::Effect::Call { deadline, .. } => Some(deadline.since(drained.at)),
+        _ => None,
+    });
+    assert_eq!(call, Some(limits().timeout(Verb::Drain)));
+}
+
+#[test]
+fn wait_for_moving_data_is_postponed_and_one_without_progress_fails() {
+    let steps = plan(vec![evacuated(1), delete(1, &[0])]);
+    let (summary, world) = drive(&steps, |seconds| ceph("GGGR", 500 - seconds / 60));
+    assert!(summary.postponed && summary.failed.is_empty());
+    assert_eq!(
+        (summary.skipped, world.count(&worker(1), Verb::Delete)),
+        (2, 0)
+    );
+    let told = world.notices.iter().filter_map(|notice| match notice {
+        Notice::Waiting { reason, .. } => Some(reason.as_str()),
+        _ => None,
+    });
+    let told: Vec<_> = told.collect();
+    assert_eq!(
+        told[1],
+        "copies of shop/db have to move; 499 GiB left to copy"
+    );
+    assert!(
+        (25..=31).contains(&told.len()),
+        "once for each change: {told:?}"
+    );
+
+    let (summary, _) = drive(&steps, |_| ceph("GGGR", 500));
+    assert!(!summary.postponed);
+    assert!(
+        summary.failed[0]
+            .1
+            .detail
+            .starts_with("not done within 30m: copies of shop/db")
+    );
+
+    let (summary, _) = drive(&steps, |seconds| {
+        ceph(if seconds < 600 { "GGGR" } else { "-GGG" }, 0)
+    });
+    assert!(summary.complete());
+}
+
+#[test]
+fn plan_waits_until_the_storage_can_make_a_volume() {
+    let wait = Step {
+        until: Some(WaitCondition::StorageUsable),
+        ..evacuated(1)
+    };
+    let shows = |seconds| {
+        let mut view = ClusterView::default();
+        view.data.unusable = (seconds < 100).then(|| "no OSD".to_owned());
+        view
+    };
+    let (summary, world) = drive(&plan(vec![wait]), shows);
+    assert!(summary.complete());
+    assert!((100..130).contains(&Span(world.now.0).as_secs()));
+}

@@ -1,0 +1,103 @@
+//! The data of a cluster that exists only in its manifest: a volume for each pod of a workload with data.
+//!
+//! Where copies are is an assumption: evenly over the workers, and apart as the storage would keep them.
+
+use crate::call::{CopyState, CopyView, DataView, StorageNodeView, VolumeSystem, VolumeView};
+use crate::manifest::{CEPH_MONITORS, Domain, NodePool, Role, Storage, StorageEngine};
+use crate::quorum::quorum;
+use crate::topology::{Node, Topology};
+use std::collections::BTreeSet;
+
+/// So many pods of a workload get a volume. A manifest may ask for millions.
+const MOST_PODS: u32 = 1_000;
+
+/// The volumes of the manifest's workloads, each with all its copies.
+pub(super) fn assumed_data(topology: &Topology) -> DataView {
+    let spec = &topology.manifest.spec;
+    let workers_that = |fit: &dyn Fn(&NodePool) -> bool| -> Vec<&Node> {
+        let workers = topology.with_role(Role::Worker);
+        workers
+            .filter(|node| fit(&spec.node_pools[node.pool]))
+            .collect()
+    };
+    let workers = workers_that(&|pool| spec.stores_volumes(pool));
+    let storage = spec.storage.as_ref();
+    let (system, wanted, needed) = copies_of(storage);
+    let spread = storage.map_or(Domain::Node, |storage| storage.spread);
+    let mut volumes = Vec::new();
+    for workload in &spec.workloads {
+        let Some(data) = workload.data.filter(|_| !workers.is_empty()) else {
+            continue;
+        };
+        for pod in 0..workload.replicas.min(MOST_PODS) {
+            let name = format!("{}-{pod}", workload.name);
+            volumes.push(VolumeView {
+                system,
+                claims: vec![format!("default/data-{name}")],
+                name,
+                bytes: data.size.0,
+                wanted,
+                needed,
+                copies: place(&workers, volumes.len(), wanted, spread),
+            });
+        }
+    }
+    if system == VolumeSystem::Ceph && !workers.is_empty() {
+        let workers = workers_that(&NodePool::takes_pods);
+        let mut copies = place(&workers, 0, CEPH_MONITORS, spread);
+        if copies.len() < CEPH_MONITORS as usize {
+            copies = place(&workers, 0, CEPH_MONITORS, Domain::Node);
+        }
+        volumes.push(VolumeView {
+            system: VolumeSystem::CephMonitors,
+            name: "monitors".to_owned(),
+            claims: Vec::new(),
+            bytes: 0,
+            wanted: CEPH_MONITORS,
+            needed: quorum(CEPH_MONITORS),
+            copies,
+        });
+    }
+    let node = |node: &&Node| StorageNodeView {
+        machine: node.id.clone(),
+        evacuating: false,
+        in_use: None,
+    };
+    DataView {
+        engine: storage.map(|storage| storage.engine),
+        nodes: workers
+            .iter()
+            .filter(|_| storage.is_some())
+            .map(node)
+            .collect(),
+        volumes,
+        ..DataView::default()
+    }
+}
+
+/// What keeps a volume, how many copies it has, and how many it needs to stay writable.
+fn copies_of(storage: Option<&Storage>) -> (VolumeSystem, u32, u32) {
+    let Some(storage) = storage else {
+        return (VolumeSystem::Local, 1, 0);
+    };
+    let system = match storage.engine {
+        StorageEngine::Longhorn => VolumeSystem::Longhorn,
+        StorageEngine::RookCeph => VolumeSystem::Ceph,
+    };
+    (system, storage.replicas, storage.copies_to_write())
+}
+
+/// Copies in different domains, on the workers from the `first` one on.
+fn place(workers: &[&Node], first: usize, count: u32, spread: Domain) -> Vec<CopyView> {
+    let mut domains = BTreeSet::new();
+    let around = workers.iter().cycle().skip(first % workers.len());
+    let apart = (around.take(workers.len())).filter(|node| domains.insert(node.domain(spread)));
+    let mut copies: Vec<_> = (apart.take(count as usize))
+        .map(|node| CopyView {
+            machine: node.id.clone(),
+            state: CopyState::Good,
+        })
+        .collect();
+    copies.sort_by(|a, b| a.machine.cmp(&b.machine));
+    copies
+}

@@ -1,0 +1,329 @@
+//! Machines with copies of data: how they leave, are upgraded and are held.
+
+use super::*;
+use crate::call::{ClusterView, CopyState, MachineState};
+use crate::observation::Revival;
+use crate::resource::ResourceId;
+use crate::topology::tests::with_data;
+
+pub(super) fn view(observed: &mut Observation) -> &mut ClusterView {
+    observed.cluster.as_mut().unwrap().as_mut().unwrap()
+}
+
+/// The machine does not answer, and its node is not ready. No state: its provider does not list it.
+pub(super) fn break_machine(observed: &mut Observation, name: &str, state: Option<MachineState>) {
+    let machine = ResourceId::new(format!("shop/{name}"));
+    let silent = ApiError::new(ErrorClass::Retryable, "no ssh");
+    observed.machines.insert(machine.clone(), Err(silent));
+    for list in observed.providers.values_mut().flatten() {
+        list.retain(|listed| listed.id != machine || state.is_some());
+        for listed in list.iter_mut().filter(|listed| listed.id == machine) {
+            listed.state = state.unwrap();
+        }
+    }
+    let view = view(observed);
+    for node in &mut view.nodes {
+        node.ready &= node.machine != machine;
+    }
+    let copies = view
+        .data
+        .volumes
+        .iter_mut()
+        .flat_map(|volume| &mut volume.copies);
+    for copy in copies.filter(|copy| copy.machine == machine) {
+        copy.state = CopyState::Unknown;
+    }
+}
+
+/// The machine runs, has been silent for the whole patience, and a restart has not helped.
+pub(super) fn lose(observed: &mut Observation, name: &str) {
+    break_machine(observed, name, Some(MachineState::Running));
+    let machine = ResourceId::new(format!("shop/{name}"));
+    observed.history.lost.insert(machine.clone());
+    observed.history.revivals.insert(machine, Revival::Failed);
+}
+
+pub(super) fn held<'a>(plan: &'a Plan, resource: &str) -> &'a str {
+    let found = plan
+        .held
+        .iter()
+        .find(|held| held.resource.as_str() == resource);
+    found.map_or_else(
+        || panic!("{resource}: {:#?}", plan.held),
+        |held| &held.reason,
+    )
+}
+
+/// The machines that a plan deletes or resets.
+pub(super) fn removed(plan: &Plan) -> Vec<String> {
+    let steps = plan.steps.iter().filter(|step| step.removes_machine());
+    steps
+        .map(|step| step.resource.machine().to_string())
+        .collect()
+}
+
+fn upgraded(manifest: &Manifest) -> Manifest {
+    let mut new = manifest.clone();
+    let kubernetes = new.spec.kubernetes.as_mut().unwrap();
+    (kubernetes.version, kubernetes.upgrade.max_surge) = ("1.36.1".to_owned(), 0);
+    new
+}
+
+#[test]
+fn storage_workers_leave_one_after_the_other_and_their_copies_first() {
+    for engine in ["longhorn", "rook-ceph"] {
+        let old = with_data(Some(engine), &[("w", 3)]);
+        let plan = planned(&with_other_machines(&old), &built(&old));
+        for (step, earlier) in [
+            ("evacuate shop/w/1/storage", "create shop/w/4/worker"),
+            ("read shop/w/1/storage", "evacuate shop/w/1/storage"),
+            ("drain shop/w/1/worker", "read shop/w/1/storage"),
+            ("delete shop/w/1", "drain shop/w/1/worker"),
+            ("delete shop/w/1/storage", "delete shop/w/1"),
+            ("evacuate shop/w/2/storage", "delete shop/w/1"),
+            ("evacuate shop/w/3/storage", "delete shop/w/2"),
+        ] {
+            assert_requires(&plan, step, earlier);
+        }
+        // 60 GiB at 125 MB/s.
+        assert_eq!(
+            plan.steps[at(&plan, "read shop/w/1/storage")]
+                .expected
+                .as_secs(),
+            525
+        );
+        let last = plan.steps[at(&plan, "delete shop/w/3")]
+            .data
+            .as_ref()
+            .unwrap();
+        assert_eq!(
+            (&last.tolerance, &last.lost[..]),
+            (&plan.data_tolerance, &[][..])
+        );
+        assert_eq!(plan.data_tolerance.as_ref().unwrap().durable, 2);
+    }
+}
+
+#[test]
+fn machine_with_a_local_volume_stays_until_the_manifest_gives_it_up() {
+    let old = with_data(None, &[("w", 2)]);
+    let mut new = with_other_machines(&old);
+    let plan = planned(&new, &built(&old));
+    assert_eq!(removed(&plan), ["shop/w/2"]);
+    assert_eq!(
+        held(&plan, "shop/w/1"),
+        "it is not removed: it has the last copy of default/data-db-0; to give these data up, name w/1 or \
+         the claims in spec.volumes.mayLose"
+    );
+    assert!(!titles(&plan).contains(&"drain shop/w/1/worker".to_owned()));
+    for name in ["w/1", "default/data-db-0"] {
+        new.spec.volumes.may_lose = vec![name.to_owned()];
+        let plan = planned(&new, &built(&old));
+        let delete = plan.steps[at(&plan, "delete shop/w/1")]
+            .data
+            .as_ref()
+            .unwrap();
+        assert_eq!(delete.lost, ["default/data-db-0"]);
+    }
+}
+
+#[test]
+fn old_workers_that_are_cut_off_keep_their_copies() {
+    let old = with_data(Some("longhorn"), &[("w", 3)]);
+    let mut observed = built(&old);
+    break_machine(&mut observed, "w/1", Some(MachineState::Running));
+    break_machine(&mut observed, "w/2", Some(MachineState::Running));
+    break_machine(&mut observed, "w/3", Some(MachineState::Stopped));
+    let mut new = old.clone();
+    new.spec.node_pools[1].name = "big".to_owned();
+    let plan = planned(&new, &observed);
+    assert_eq!(removed(&plan), [""; 0]);
+    assert!(held(&plan, "shop/w/2").contains("last copy"));
+    // Its copy can move only when it runs.
+    at(&plan, "start shop/w/3");
+}
+
+#[test]
+fn ready_node_is_drained_although_ssh_does_not_answer() {
+    let old = with_data(None, &[("w", 2)]);
+    let mut observed = built(&old);
+    let refused = ApiError::new(ErrorClass::Retryable, "connection refused");
+    observed
+        .machines
+        .insert(ResourceId::new("shop/w/2"), Err(refused));
+    let plan = planned(&with_data(None, &[("w", 1)]), &observed);
+    assert_requires(&plan, "delete shop/w/2", "drain shop/w/2/worker");
+}
+
+#[test]
+fn lost_workers_with_copies_are_replaced_one_at_a_time_and_forgotten_first() {
+    let manifest = with_data(Some("longhorn"), &[("w", 3)]);
+    let mut observed = built(&manifest);
+    lose(&mut observed, "w/1");
+    lose(&mut observed, "w/2");
+    let plan = planned(&manifest, &observed);
+    assert_eq!(removed(&plan), ["shop/w/1"]);
+    assert_eq!(
+        held(&plan, "shop/w/2"),
+        "it has copies of data, so it is replaced after shop/w/1"
+    );
+    assert_requires(&plan, "delete shop/w/1/storage", "delete shop/w/1");
+    assert_requires(&plan, "create shop/w/1", "delete shop/w/1/storage");
+    assert_requires(&plan, "read shop/storage", "create shop/w/1/worker");
+}
+
+#[test]
+fn lost_worker_with_the_last_copy_is_held() {
+    let mut manifest = with_data(Some("longhorn"), &[("w", 3)]);
+    manifest.spec.repair.max_unhealthy = 3;
+    let mut observed = built(&manifest);
+    lose(&mut observed, "w/1");
+    lose(&mut observed, "w/2");
+    // Kubernetes has not missed the third one yet.
+    let (nodes, data) = (
+        view(&mut observed).nodes.clone(),
+        view(&mut observed).data.clone(),
+    );
+    break_machine(&mut observed, "w/3", Some(MachineState::Stopped));
+    (view(&mut observed).nodes, view(&mut observed).data) = (nodes, data);
+    let plan = planned(&manifest, &observed);
+    assert_eq!(titles(&plan), ["start shop/w/3", "await shop/w/3"]);
+    assert!(held(&plan, "shop/w/1").starts_with("it is not replaced: it has the last copy of"));
+}
+
+#[test]
+fn lost_worker_is_held_while_its_copies_are_not_known() {
+    let mut manifest = with_data(Some("rook-ceph"), &[("w", 3)]);
+    let mut observed = built(&manifest);
+    lose(&mut observed, "w/1");
+    view(&mut observed).data.unread = Some("no answer".to_owned());
+    assert!(
+        held(&planned(&manifest, &observed), "shop/w/1").contains("cannot be read (no answer)")
+    );
+    observed.cluster = Some(Err(ApiError::new(ErrorClass::Retryable, "no leader")));
+    assert!(held(&planned(&manifest, &observed), "shop/w/1").contains("may have the last copy"));
+    manifest.spec.volumes.may_lose = vec!["w/1".to_owned()];
+    assert_eq!(removed(&planned(&manifest, &observed)), ["shop/w/1"]);
+}
+
+#[test]
+fn storage_keeps_the_last_copies_of_machines_that_are_not_listed() {
+    let manifest = with_data(Some("longhorn"), &[("w", 3)]);
+    let mut observed = built(&manifest);
+    break_machine(&mut observed, "w/1", None);
+    break_machine(&mut observed, "w/2", None);
+    let plan = planned(&manifest, &observed);
+    assert_requires(&plan, "create shop/w/1", "delete shop/w/1/storage");
+    assert_requires(&plan, "create shop/w/2", "delete shop/w/2/storage");
+    break_machine(&mut observed, "w/3", None);
+    let plan = planned(&manifest, &observed);
+    assert_eq!(titles(&plan), [""; 0]);
+    assert!(held(&plan, "shop/w/3").starts_with("it is gone, and not made again"));
+}
+
+#[test]
+fn interrupted_removal_is_finished_or_undone_in_the_storage() {
+    let four = with_data(Some("longhorn"), &[("w", 4)]);
+    let mut observed = built(&four);
+    view(&mut observed).data.nodes[3].evacuating = true;
+    assert_eq!(
+        titles(&planned(&four, &observed)),
+        ["update shop/w/4/storage"]
+    );
+
+    let three = with_data(Some("longhorn"), &[("w", 3)]);
+    let nodes = view(&mut observed).data.nodes.clone();
+    let mut observed = built(&three);
+    view(&mut observed).data.nodes = nodes;
+    assert_eq!(
+        titles(&planned(&three, &observed)),
+        ["delete shop/w/4/storage"]
+    );
+}
+
+#[test]
+fn upgrade_drains_one_worker_with_copies_at_a_time_across_pools() {
+    let old = with_data(Some("rook-ceph"), &[("x", 1), ("y", 1), ("z", 1)]);
+    let plan = planned(&upgraded(&old), &built(&old));
+    assert_requires(&plan, "drain shop/y/1/worker", "update shop/x/1/worker");
+    assert_requires(&plan, "drain shop/z/1/worker", "update shop/y/1/worker");
+    let drain = plan.steps[at(&plan, "drain shop/z/1/worker")]
+        .data
+        .as_ref()
+        .unwrap();
+    assert_eq!(drain.tolerance.as_ref().unwrap().writable, 0);
+}
+
+#[test]
+fn upgrade_stops_no_writes_unless_the_manifest_allows_it() {
+    let old = with_data(Some("rook-ceph"), &[("w", 3)]);
+    let mut observed = built(&old);
+    break_machine(&mut observed, "w/3", Some(MachineState::Running));
+    let mut new = upgraded(&old);
+    let plan = planned(&new, &observed);
+    assert!(held(&plan, "shop/w/1/worker").contains("would take no writes"));
+    assert!(!titles(&plan).contains(&"drain shop/w/1/worker".to_owned()));
+    new.spec.volumes.may_interrupt = vec!["w/1".to_owned()];
+    let plan = planned(&new, &observed);
+    let drain = plan.steps[at(&plan, "drain shop/w/1/worker")]
+        .data
+        .as_ref()
+        .unwrap();
+    assert_eq!(drain.interrupted, ["Ceph's monitors", "default/data-db-0"]);
+
+    // A local volume is left to the disruption budget of its pod.
+    let local = with_data(None, &[("w", 1)]);
+    at(
+        &planned(&upgraded(&local), &built(&local)),
+        "drain shop/w/1/worker",
+    );
+}
+
+#[test]
+fn upgrade_does_not_begin_if_a_control_plane_cannot_be_drained() {
+    let mut old = with_data(Some("rook-ceph"), &[("w", 2)]);
+    old.spec.node_pools[0].roles.push(Role::Worker);
+    let mut observed = built(&old);
+    at(
+        &planned(&upgraded(&old), &observed),
+        "drain shop/cp/1/control-plane",
+    );
+    break_machine(&mut observed, "w/2", Some(MachineState::Running));
+    let plan = planned(&upgraded(&old), &observed);
+    assert_eq!(titles(&plan), [""; 0]);
+    assert!(held(&plan, "shop/w/1/host").starts_with("shop/cp/1 cannot be drained"));
+}
+
+#[test]
+fn cluster_is_not_as_desired_while_its_storage_makes_no_volume() {
+    let manifest = with_data(Some("rook-ceph"), &[("w", 3)]);
+    let mut observed = built(&manifest);
+    view(&mut observed).data.unusable = Some("no OSD".to_owned());
+    let plan = planned(&manifest, &observed);
+    assert_eq!(
+        held(&plan, "shop/storage"),
+        "it cannot make a volume: no OSD"
+    );
+    view(&mut observed).storage = None;
+    let plan = planned(&manifest, &observed);
+    assert_requires(&plan, "read shop/storage", "create shop/storage");
+    assert_eq!(plan.steps[1].until, Some(WaitCondition::StorageUsable));
+}
+
+#[test]
+fn another_storage_engine_is_refused() {
+    let (old, new) = (
+        with_data(Some("longhorn"), &[("w", 3)]),
+        with_data(Some("rook-ceph"), &[("w", 3)]),
+    );
+    let preview = Preview::of(&Arc::new(new.clone()), &built(&old)).unwrap();
+    assert_eq!(preview.plan.steps, []);
+    assert_eq!(
+        preview.refused,
+        crate::engine::changed_fixed_settings(&old, &new)
+    );
+    assert_eq!(
+        preview.refused[0].to_string(),
+        "spec.storage.engine is longhorn in the living cluster and cannot become rook-ceph"
+    );
+}

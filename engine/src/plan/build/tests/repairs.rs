@@ -1,0 +1,119 @@
+//! Broken machines: started or restarted before they are replaced, a few at a time, and none in an outage.
+
+use super::data::{break_machine, held, lose, removed};
+use super::*;
+use crate::call::MachineState;
+use crate::observation::Revival;
+use crate::resource::ResourceId;
+
+fn workers(count: u32) -> Manifest {
+    let pools = [
+        ("cp", "a", 1, &["control-plane"][..]),
+        ("w", "a", count, &["worker"][..]),
+    ];
+    Manifest::clone(&small_manifest(&pools))
+}
+
+#[test]
+fn stopped_machines_are_started_all_at_once() {
+    let manifest = workers(3);
+    let mut observed = built(&manifest);
+    let names = ["cp/1", "w/1", "w/2", "w/3"];
+    for name in names {
+        break_machine(&mut observed, name, Some(MachineState::Stopped));
+    }
+    observed.cluster = Some(Err(ApiError::new(
+        ErrorClass::Retryable,
+        "no control plane",
+    )));
+    let expected = names.map(|name| [format!("start shop/{name}"), format!("await shop/{name}")]);
+    assert_eq!(titles(&planned(&manifest, &observed)), expected.concat());
+}
+
+#[test]
+fn spot_machines_are_replaced_without_a_start_and_without_limits() {
+    let mut manifest = workers(4);
+    manifest.spec.node_pools[1].spot = true;
+    let mut observed = built(&manifest);
+    break_machine(&mut observed, "w/1", Some(MachineState::Stopped));
+    for name in ["w/2", "w/3", "w/4"] {
+        lose(&mut observed, name);
+    }
+    observed.history.revivals.clear();
+    assert_eq!(removed(&planned(&manifest, &observed)).len(), 4);
+}
+
+#[test]
+fn silent_machine_is_restarted_before_it_is_replaced() {
+    let manifest = workers(2);
+    let mut observed = built(&manifest);
+    lose(&mut observed, "w/1");
+    let machine = ResourceId::new("shop/w/1");
+    let mut after = |revival| {
+        observed.history.revivals.insert(machine.clone(), revival);
+        planned(&manifest, &observed)
+    };
+    assert_eq!(titles(&after(Revival::Due)), ["restart shop/w/1"]);
+    assert_eq!(titles(&after(Revival::Booting)), [""; 0]);
+    assert_eq!(removed(&after(Revival::Failed)), ["shop/w/1"]);
+}
+
+#[test]
+fn node_is_not_restarted_while_only_the_cluster_could_say_that_it_works() {
+    let manifest = workers(2);
+    let mut observed = built(&manifest);
+    lose(&mut observed, "cp/1");
+    observed.history.revivals.clear();
+    observed.cluster = Some(Err(ApiError::new(ErrorClass::Retryable, "no ssh")));
+    assert_eq!(titles(&planned(&manifest, &observed)), [""; 0]);
+}
+
+#[test]
+fn many_silent_machines_are_an_outage_although_another_one_answers() {
+    let mut manifest = workers(4);
+    let mut observed = built(&manifest);
+    for name in ["w/1", "w/2", "w/3"] {
+        lose(&mut observed, name);
+    }
+    let plan = planned(&manifest, &observed);
+    assert_eq!(titles(&plan), [""; 0]);
+    assert!(
+        held(&plan, "shop/w/1").starts_with("3 of the 5 machines at a do not answer: an outage")
+    );
+
+    // The manifest says what an outage is, and how many are replaced at a time.
+    manifest.spec.repair.max_unhealthy = 3;
+    let plan = planned(&manifest, &observed);
+    assert_eq!(removed(&plan), ["shop/w/1", "shop/w/2"]);
+    assert!(held(&plan, "shop/w/3").contains("maxConcurrent is 2"));
+    manifest.spec.repair.max_concurrent = 0;
+    assert_eq!(titles(&planned(&manifest, &observed)), [""; 0]);
+
+    // In a large cluster three broken machines are everyday life.
+    let large = workers(20);
+    let mut observed = built(&large);
+    for name in ["w/1", "w/2", "w/3"] {
+        lose(&mut observed, name);
+    }
+    assert_eq!(removed(&planned(&large, &observed)).len(), 2);
+}
+
+#[test]
+fn outage_is_seen_across_providers_and_stops_no_repair_beside_a_lost_one() {
+    let worker = |name, provider| (name, provider, 2, &["worker"][..]);
+    let control = ("cp", "a", 1, &["control-plane"][..]);
+    let manifest = small_manifest(&[
+        control,
+        worker("x", "a"),
+        worker("y", "b"),
+        worker("z", "c"),
+    ]);
+    let plan = |lost: [&str; 3]| {
+        let mut observed = built(&manifest);
+        lost.into_iter().for_each(|name| lose(&mut observed, name));
+        planned(&manifest, &observed)
+    };
+    let spread = plan(["x/1", "y/1", "z/1"]);
+    assert!(held(&spread, "shop/y/1").starts_with("3 of the 7 machines of the cluster"));
+    assert_eq!(removed(&plan(["x/1", "z/1", "z/2"])), ["shop/x/1"]);
+}

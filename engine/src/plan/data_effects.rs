@@ -1,0 +1,77 @@
+//! What each step of a plan does to the copies of data, for the executor's guard and for people.
+
+use super::{DataEffect, Plan, Step, WaitCondition};
+use crate::call::Verb;
+use crate::copies::{Copies, Disruption};
+use crate::graph::Desired;
+use crate::observation::Observation;
+use crate::plan::index::ObservationIndex;
+use crate::resource::{Kind, ResourceId};
+use std::collections::BTreeSet;
+
+/// Marks the steps that have to ask the guard for copies, and notes what they leave.
+pub(super) fn predict(
+    plan: &mut Plan,
+    desired: &Desired,
+    (observed, index): (&Observation, &ObservationIndex<'_>),
+) {
+    plan.consent = desired.topology.manifest.spec.volumes.clone();
+    let Some(before) = Copies::observed(observed) else {
+        return;
+    };
+    plan.data_tolerance = before.tolerance();
+    let removed: BTreeSet<ResourceId> = (plan.steps.iter().filter(|step| step.removes_machine()))
+        .map(|step| step.resource.machine())
+        .collect();
+    let mut copies = before.clone();
+    for step in &mut plan.steps {
+        let machine = step.resource.machine();
+        if step.until == Some(WaitCondition::Evacuated) {
+            copies.disrupt(&machine, Disruption::Evacuate);
+        }
+        // A node may get a volume at any time.
+        let may_have_data =
+            index.node(&machine).is_some() || before.is_concerned(&machine, Disruption::Destroy);
+        let disruption = disruption_of(step, removed.contains(&machine));
+        if let Some(disruption) = disruption.filter(|d| may_have_data || *d == Disruption::Forget) {
+            let accepted = copies.allow(&machine, disruption, &plan.consent);
+            let mut accepted = accepted.unwrap_or_default();
+            let takes_copies = step.removes_machine() || disruption == Disruption::Forget;
+            if takes_copies {
+                copies.disrupt(&machine, disruption);
+            } else {
+                accepted.lost.clear();
+            }
+            if step.verb == Verb::Drain || step.resource.is_system() {
+                copies.disrupt(&machine, Disruption::Interrupt);
+            }
+            let has_copies = before.is_concerned(&machine, disruption);
+            step.data = Some(Box::new(DataEffect {
+                disruption,
+                tolerance: has_copies.then(|| copies.tolerance()).flatten(),
+                lost: accepted.lost.into_iter().collect(),
+                interrupted: accepted.interrupted.into_iter().collect(),
+            }));
+        }
+        if step.ends_drain() {
+            copies.resume(&machine);
+        }
+    }
+}
+
+/// `removed`: the plan deletes or resets the step's machine.
+fn disruption_of(step: &Step, removed: bool) -> Option<Disruption> {
+    match (step.verb, step.kind) {
+        (Verb::Evacuate, _) => Some(Disruption::Evacuate),
+        (Verb::Delete, Kind::StorageNode) => Some(Disruption::Forget),
+        (Verb::Drain, _)
+        | (Verb::Delete, Kind::Machine | Kind::Host | Kind::Worker | Kind::ControlPlane)
+            if removed =>
+        {
+            Some(Disruption::Destroy)
+        }
+        (Verb::Drain, _) => Some(Disruption::Interrupt),
+        (Verb::Update, _) if step.resource.is_system() => Some(Disruption::Interrupt),
+        _ => None,
+    }
+}
