@@ -156,6 +156,29 @@ def one_instance(ec2, wanted):
     return first["InstanceId"]
 
 
+def power(ec2, instance):
+    """A stopped instance has no public address, and gets another one."""
+    ids, quickly = {"InstanceIds": [instance]}, {"WaiterConfig": {"Delay": 1}}
+
+    def shown():
+        return ec2.describe_instances(**ids)["Reservations"][0]["Instances"][0]
+
+    before = shown()
+    ec2.reboot_instances(**ids)
+    assert shown() == before
+    [stopping] = ec2.stop_instances(**ids)["StoppingInstances"]
+    assert stopping["CurrentState"] == {"Code": 64, "Name": "stopping"}
+    ec2.get_waiter("instance_stopped").wait(**ids, **quickly)
+    assert "PublicIpAddress" not in shown()
+    refused("IncorrectState", ec2.reboot_instances, **ids)
+    [starting] = ec2.start_instances(**ids)["StartingInstances"]
+    assert starting["PreviousState"] == {"Code": 80, "Name": "stopped"}
+    ec2.get_waiter("instance_running").wait(**ids, **quickly)
+    after = shown()
+    assert after["PublicIpAddress"] != before["PublicIpAddress"]
+    assert after["PrivateIpAddress"] == before["PrivateIpAddress"]
+
+
 def refusals(ec2, endpoint, wanted, subnet, group, instance):
     refused("InvalidAMIID.NotFound", ec2.run_instances, **{**wanted, "ImageId": "ami-1"})
     refused("InvalidSubnetID.NotFound", ec2.run_instances, **{**wanted, "SubnetId": "subnet-1"})
@@ -233,6 +256,7 @@ def main():
     group = firewall(ec2, vpc)
     wanted = order(image, subnet, group, "first")
     instance = one_instance(ec2, wanted)
+    power(ec2, instance)
     refusals(ec2, endpoint, wanted, subnet, group, instance)
     faults(ec2, endpoint, simulation, wanted)
     lost_reply(ec2, endpoint, simulation, wanted)

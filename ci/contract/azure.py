@@ -171,6 +171,29 @@ def one_machine(cloud, sub, wall):
     assert [one.name for one in cloud.machines.list_all()] == ["first"]
 
 
+def power(cloud, simulation):
+    """A start without capacity fails, and leaves the machine deallocated."""
+
+    def codes():
+        view = cloud.machines.get(GROUP, "first", expand="instanceView").instance_view
+        return [one.code for one in view.statuses]
+
+    def act(action):
+        getattr(cloud.machines, f"begin_{action}")(GROUP, "first").result()
+
+    steps = [("restart", "running"), ("power_off", "stopped"), ("start", "running")]
+    for action, state in [*steps, ("deallocate", "deallocated")]:
+        act(action)
+        assert codes() == ["ProvisioningState/succeeded", f"PowerState/{state}"], action
+    refused(ResourceExistsError, "OperationNotAllowed", act, "restart")
+    simulation.fault(do="provider.stock-out")
+    refused(HttpResponseError, "AllocationFailed", act, "start")
+    assert codes() == ["ProvisioningState/failed", "PowerState/deallocated"]
+    simulation.calm()
+    act("start")
+    assert codes() == ["ProvisioningState/succeeded", "PowerState/running"]
+
+
 def own_interface(cloud, sub):
     """A machine at an interface and an address that were there before, and stay."""
     wanted = {"location": REGION, "sku": {"name": "Standard"}}
@@ -250,6 +273,7 @@ def main():
     offers(cloud)
     sub, wall = foundation(cloud)
     one_machine(cloud, sub, wall)
+    power(cloud, simulation)
     own_interface(cloud, sub)
     refusals(cloud, endpoint, sub, wall)
     faults(cloud, endpoint, simulation, sub, wall)

@@ -102,7 +102,7 @@ def one_droplet(account, vpc, key):
     assert droplet["vpc_uuid"] == vpc["id"] and droplet["tags"] == ["web"]
     members = account("vpcs", "list_members", vpc_id=vpc["id"])["members"]
     assert [member["name"] for member in members] == ["first"]
-    for kind, status in [("power_off", "off"), ("power_on", "active")]:
+    for kind, status in [("power_off", "off"), ("power_on", "active"), ("power_cycle", "active")]:
         account("droplet_actions", "post", droplet_id=droplet["id"], body={"type": kind})
         assert settled(account, droplet["id"])["status"] == status
     return droplet

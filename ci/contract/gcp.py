@@ -154,6 +154,24 @@ def one_instance(cloud, image, sub):
     refused(exceptions.PreconditionFailed, "fingerprint", cloud.instances.set_tags_unary, **stale)
 
 
+def power(cloud):
+    """An instance that does not run has no public address, and gets another one."""
+    named = {"project": PROJECT, "zone": ZONE, "instance": "first"}
+
+    def after(method):
+        done(cloud, getattr(cloud.instances, f"{method}_unary")(**named))
+        shown = cloud.instances.get(**named)
+        return shown.status, shown.network_interfaces[0].access_configs[0].nat_i_p
+
+    status, address = after("reset")
+    assert status == "RUNNING" and address
+    for stop, halted, start in [("stop", "TERMINATED", "start"), ("suspend", "SUSPENDED", "resume")]:
+        assert after(stop) == (halted, "")
+        refused(exceptions.BadRequest, "not ready", cloud.instances.reset_unary, **named)
+        before, (status, address) = address, after(start)
+        assert status == "RUNNING" and address not in ("", before)
+
+
 def refusals(cloud, endpoint, image, sub):
     place = {"project": PROJECT, "zone": ZONE}
     missing, badly = exceptions.NotFound, exceptions.BadRequest
@@ -217,6 +235,7 @@ def main():
     image = offers(cloud)
     _, sub = foundation(cloud)
     one_instance(cloud, image, sub)
+    power(cloud)
     refusals(cloud, endpoint, image, sub)
     faults(cloud, simulation, image, sub)
     end(cloud, simulation)

@@ -112,6 +112,29 @@ def one_server(cloud, flavor, image, outside, net, wall):
     return server, port, floating
 
 
+def power(cloud, server):
+    """Each way to stop a server has its own way back. The addresses stay."""
+    compute, before = cloud.compute, cloud.compute.get_server(server.id).addresses
+
+    def reaches(status):
+        return compute.wait_for_server(compute.get_server(server.id), status, interval=0.1, wait=120)
+
+    for stop, status, start in [
+        (compute.stop_server, "SHUTOFF", compute.start_server),
+        (compute.pause_server, "PAUSED", compute.unpause_server),
+        (compute.suspend_server, "SUSPENDED", compute.resume_server),
+        (compute.shelve_server, "SHELVED_OFFLOADED", compute.unshelve_server),
+    ]:
+        refused(exceptions.ConflictException, "while it is in", start, server)
+        stop(server)
+        reaches(status)
+        start(server)
+        reaches("ACTIVE")
+    compute.reboot_server(server, "HARD")
+    after = reaches("ACTIVE")
+    assert after.addresses == before and after.launched_at
+
+
 def simple_server(cloud, flavor, image, net, wall):
     """As most users make one: in a network and with a security group; the port is Nova's."""
     wanted = {"image": image.id, "flavor": flavor.id, "network": net.id, "auto_ip": False}
@@ -192,6 +215,7 @@ def main():
     flavor, image = offers(cloud)
     outside, net, sub, router, wall = foundation(cloud)
     server, port, floating = one_server(cloud, flavor, image, outside, net, wall)
+    power(cloud, server)
     simple_server(cloud, flavor, image, net, wall)
     refusals(cloud, endpoint, flavor, image, net, sub, wall, port)
     other = faults(cloud, simulation, flavor, image, net)

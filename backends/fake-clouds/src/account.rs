@@ -32,6 +32,12 @@ impl<'a> VendorContext<'a> {
             ..VendorFaultTarget::default()
         }
     }
+
+    /// How long work takes that usually takes so long: a fault may make it slower.
+    pub(crate) fn slowed(&mut self, lasts: Span) -> Span {
+        let slow = self.faults.slow_factor(self.now, self.target());
+        Span((lasts.0 as f64 * slow) as u64)
+    }
 }
 
 /// Why a request is refused before the vendor's own rules.

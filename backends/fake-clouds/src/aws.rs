@@ -16,6 +16,7 @@ mod instances;
 mod limits;
 mod network;
 mod permissions;
+mod power;
 mod store;
 #[cfg(test)]
 mod tests;
@@ -125,6 +126,9 @@ impl FakeAws {
             "DeletePlacementGroup" => self.delete_spread(region, &id("GroupName")?),
             "RunInstances" => self.run_instances(context, region, &form),
             "TerminateInstances" => self.terminate(context, region, &form),
+            "StopInstances" => self.stop_instances(context, region, &form),
+            "StartInstances" => self.start_instances(context, region, &form),
+            "RebootInstances" => self.reboot_instances(region, &form),
             "ModifyInstanceAttribute" => self.set_groups(region, &form),
             "CreateTags" => self.retag(region, &form, true),
             "DeleteTags" => self.retag(region, &form, false),

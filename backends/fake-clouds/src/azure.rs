@@ -5,7 +5,7 @@
 //! path. What takes time shows a provisioning state, and answers name an operation that can be asked.
 //! Time passes only with requests. The same server hands out tokens.
 //!
-//! Missing: data disks, images of one's own, load balancers, scale sets, and starting and stopping machines.
+//! Missing: data disks, images of one's own, load balancers and scale sets.
 
 mod catalog;
 mod groups;
@@ -14,6 +14,7 @@ mod machine_parts;
 mod machines;
 mod network;
 mod objects;
+mod power;
 mod refusal;
 mod route;
 mod store;
@@ -158,10 +159,4 @@ impl VendorModel for FakeAzure {
     fn made(&self) -> &BTreeMap<(String, String), u64> {
         self.account.made()
     }
-}
-
-/// A span that a fault makes longer.
-fn slowed(context: &mut VendorContext<'_>, lasts: Span) -> Span {
-    let slow = context.faults.slow_factor(context.now, context.target());
-    Span((lasts.0 as f64 * slow) as u64)
 }

@@ -133,7 +133,7 @@ pub enum VendorFaultVerb {
 }
 
 /// The place of a fault; a missing field means everywhere. A fault with a place strikes only the
-/// creation of machines, because other requests have no place.
+/// creation and the start of machines, because other requests have no place.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields, default)]
 #[schemars(rename = "Place")]

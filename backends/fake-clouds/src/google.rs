@@ -15,6 +15,7 @@ mod instances;
 mod listing;
 mod networks;
 mod operations;
+mod power;
 mod refusal;
 mod route;
 mod store;

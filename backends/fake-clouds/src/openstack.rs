@@ -12,6 +12,7 @@ mod groups;
 mod identity;
 mod networks;
 mod ports;
+mod power;
 mod refusal;
 mod routers;
 mod servers;

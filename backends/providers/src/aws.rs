@@ -19,6 +19,7 @@ mod machine_types;
 mod memory;
 mod network;
 mod permissions;
+mod power;
 mod query;
 mod security_groups;
 mod signature;
@@ -31,7 +32,7 @@ pub use signature::{AwsKey, AwsSignature};
 
 use crate::cloud::{
     ApiChange, ApiCollection, ApiObject, CloudAdapter, DesiredObject, FirewallRule, ImageOffer,
-    LabelMap, MachineOrder, MachineTypeOffer, MachineView, ObjectFilter, VendorApi,
+    LabelMap, MachineOrder, MachinePower, MachineTypeOffer, MachineView, ObjectFilter, VendorApi,
 };
 use crate::http::{ApiClient, ApiDialect, ApiRequest, ApiTimeouts, QueryPairs, RequestLimit};
 use crate::open::VendorAccess;
@@ -207,6 +208,10 @@ impl VendorApi for AwsApi {
 
     fn machine(instance: &ApiObject) -> Option<MachineView> {
         instances::view(instance)
+    }
+
+    fn power(instance: &ApiObject) -> MachinePower {
+        power::of(instance)
     }
 
     fn network_cidr(vpc: &ApiObject) -> Option<String> {

@@ -20,6 +20,7 @@ mod managed_identity;
 mod networks;
 mod objects;
 mod offers;
+mod power;
 mod quota;
 mod role_change;
 mod rules;
@@ -32,7 +33,7 @@ pub use account::{AzureAccount, account};
 
 use crate::cloud::{
     ApiChange, ApiCollection, ApiObject, CloudAdapter, DesiredObject, FirewallRule, ImageOffer,
-    LabelMap, MachineOrder, MachineTypeOffer, MachineView, ObjectFilter, VendorApi,
+    LabelMap, MachineOrder, MachinePower, MachineTypeOffer, MachineView, ObjectFilter, VendorApi,
 };
 use crate::http::{ApiClient, ApiDialect, ApiRequest, ApiTimeouts, QueryPairs, RequestLimit};
 use crate::open::VendorAccess;
@@ -146,7 +147,9 @@ impl VendorApi for AzureApi {
             return role_change::change_role(cloud, change).await;
         }
         let ApiChange { method, path, body } = change;
-        arm::change(cloud.api(), method.clone(), path, body, &[]).await
+        // Azure refuses a POST that does not say how long it is.
+        let length = body.is_null().then_some(("content-length", "0"));
+        arm::change(cloud.api(), method.clone(), path, body, length.as_slice()).await
     }
 
     async fn delete_object(
@@ -187,6 +190,10 @@ impl VendorApi for AzureApi {
 
     fn machine(machine: &ApiObject) -> Option<MachineView> {
         machines::view(machine)
+    }
+
+    fn power(machine: &ApiObject) -> MachinePower {
+        power::of(machine)
     }
 
     fn network_cidr(network: &ApiObject) -> Option<String> {

@@ -1,6 +1,6 @@
 //! What all clouds over HTTP share: find resources by their ownership labels, create each one once,
-//! leave those of other owners alone, update them to their specs, and delete them in the right
-//! order.
+//! leave those of other owners alone, update them to their specs, start and restart machines, and
+//! delete all in the right order.
 //!
 //! A vendor is one file that implements [`VendorApi`]: names, request bodies and their meaning. The
 //! requests themselves are those of a REST API with collections, unless the vendor has its own
@@ -28,6 +28,7 @@ mod machine_view;
 mod observe;
 mod offered_zones;
 mod orders;
+mod power;
 mod preflight;
 mod quota_need;
 mod region_extras;
@@ -44,6 +45,7 @@ pub use firewall_rule::{FirewallRule, without_closed};
 pub use machine_view::{ImageOffer, MachineTypeOffer, MachineView};
 pub use offered_zones::{OfferedZones, has_planned_zone};
 pub use orders::{DesiredObject, LabelMap, MachineOrder};
+pub use power::{MachinePower, PowerRequest};
 pub use quota_need::QuotaNeed;
 pub use vendor::VendorApi;
 
@@ -208,6 +210,9 @@ impl<V: VendorApi> CloudAdapter<V> {
             Verb::Create if known => self.create(call).await,
             Verb::Update if known => self.update(call).await,
             Verb::Delete if known => self.delete(kind, id).await,
+            Verb::Start | Verb::Restart if kind == Kind::Machine => {
+                self.switch(call.verb, id).await
+            }
             verb => {
                 let vendor = V::DIALECT.vendor;
                 Err(invalid(format!(

@@ -6,11 +6,12 @@
 
 mod emptiness;
 mod life;
+mod power;
 mod refusals;
 #[cfg(test)]
 mod tests;
 
-use crate::{Owner, ProviderAdapter};
+use crate::{BoxFuture, Owner, ProviderAdapter};
 use quorate_engine::mesh::PeerTable;
 use quorate_engine::resource::{Resource, ResourceId};
 use quorate_engine::seam::{
@@ -20,6 +21,9 @@ use quorate_engine::seam::{
 use std::net::Ipv4Addr;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
+
+/// Switches a machine off, as a person would. The suite repeats it until the machine is shown as stopped.
+pub type SwitchOff = Box<dyn Fn(&ProviderResource) -> BoxFuture<'static, ()> + Send + Sync>;
 
 /// What the suite uses at one provider.
 pub struct ConformanceSample<'a> {
@@ -40,6 +44,8 @@ pub struct ConformanceSample<'a> {
     pub refused: Vec<(Arc<Resource>, ErrorClass)>,
     /// An adapter for another owner in the same account, and resources of the same names.
     pub other_owner: Option<(&'a dyn ProviderAdapter, Vec<Arc<Resource>>)>,
+    /// Without it, only machines that run are started.
+    pub switch_off: Option<SwitchOff>,
     /// Public addresses of machines that the resources refer to.
     pub addresses: Vec<(ResourceId, Ipv4Addr)>,
     /// Tokens and private keys, which no answer may contain.
@@ -75,8 +81,10 @@ pub async fn conform_simulated(
     let made = trial.creation(provider).await;
     trial.listing(provider, &made).await;
     trial.updates(provider, &made).await;
+    trial.starts_and_restarts(provider).await;
     trial.refusals(provider).await;
     trial.deletion(provider).await;
+    trial.cannot_switch(provider, "is gone").await;
     trial.leaves_nothing_behind(provider).await;
     trial.failures
 }

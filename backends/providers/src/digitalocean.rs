@@ -16,13 +16,15 @@
 
 mod answers;
 mod firewalls;
+mod power;
 mod tags;
 #[cfg(test)]
 mod tests;
 
 use crate::cloud::{
     ApiChange, ApiCollection, ApiObject, CloudAdapter, DesiredObject, FirewallRule, ImageOffer,
-    LabelMap, MachineOrder, MachineTypeOffer, MachineView, ObjectFilter, VendorApi, token_client,
+    LabelMap, MachineOrder, MachinePower, MachineTypeOffer, MachineView, ObjectFilter, VendorApi,
+    token_client,
 };
 use crate::http::{ApiClient, ApiDialect, ApiRequest, ApiTimeouts, QueryPairs, RequestLimit};
 use crate::labels;
@@ -140,6 +142,10 @@ impl VendorApi for DigitalOceanApi {
             machine_type: droplet.text("/size_slug").map(str::to_owned),
             image: None,
         })
+    }
+
+    fn power(droplet: &ApiObject) -> MachinePower {
+        power::of(droplet)
     }
 
     fn network_cidr(vpc: &ApiObject) -> Option<String> {

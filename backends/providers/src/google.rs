@@ -15,6 +15,7 @@ mod images;
 mod machines;
 mod names;
 mod networks;
+mod power;
 mod quota;
 mod requests;
 #[cfg(test)]
@@ -30,7 +31,7 @@ pub use requests::list;
 
 use crate::cloud::{
     ApiChange, ApiCollection, ApiObject, CloudAdapter, DesiredObject, FirewallRule, ImageOffer,
-    LabelMap, MachineOrder, MachineTypeOffer, MachineView, ObjectFilter, VendorApi,
+    LabelMap, MachineOrder, MachinePower, MachineTypeOffer, MachineView, ObjectFilter, VendorApi,
 };
 use crate::http::{
     ApiClient, ApiDialect, ApiRefusal, ApiRequest, ApiTimeouts, QueryPairs, RequestLimit,
@@ -163,6 +164,16 @@ impl VendorApi for GoogleApi {
         Ok(json!({ of.one: made }))
     }
 
+    async fn send_change(
+        cloud: &CloudAdapter<Self>,
+        change: &ApiChange,
+    ) -> Result<Value, ApiError> {
+        match power::is_request(change) {
+            true => power::send(cloud, change).await,
+            false => cloud.change_as_written(change).await,
+        }
+    }
+
     async fn delete_object(
         cloud: &CloudAdapter<Self>,
         of: &ApiCollection,
@@ -235,6 +246,10 @@ impl VendorApi for GoogleApi {
 
     fn machine(machine: &ApiObject) -> Option<MachineView> {
         machines::view(machine)
+    }
+
+    fn power(machine: &ApiObject) -> MachinePower {
+        power::of(machine)
     }
 
     fn network_cidr(network: &ApiObject) -> Option<String> {

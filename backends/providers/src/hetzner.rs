@@ -18,7 +18,8 @@ mod tests;
 
 use crate::cloud::{
     ApiChange, ApiCollection, ApiObject, CloudAdapter, DesiredObject, FirewallRule, ImageOffer,
-    LabelMap, MachineOrder, MachineTypeOffer, MachineView, ObjectFilter, VendorApi, token_client,
+    LabelMap, MachineOrder, MachinePower, MachineTypeOffer, MachineView, ObjectFilter, VendorApi,
+    token_client,
 };
 use crate::http::{
     ApiClient, ApiDialect, ApiRefusal, ApiRequest, ApiTimeouts, QueryPairs, RequestLimit,
@@ -107,6 +108,10 @@ impl VendorApi for HetznerApi {
 
     fn machine(server: &ApiObject) -> Option<MachineView> {
         servers::view(server)
+    }
+
+    fn power(server: &ApiObject) -> MachinePower {
+        servers::power(server)
     }
 
     fn network_cidr(network: &ApiObject) -> Option<String> {

@@ -135,8 +135,8 @@ impl PreflightProblem {
 
 /// Carries out the engine's calls at one provider instance.
 pub trait ProviderAdapter: Send + Sync {
-    /// Sends one request and returns its answer: list, describe, create, update or delete. The
-    /// engine may drop the future at any time, for example at the deadline.
+    /// Sends one request and returns its answer: list, describe, create, update, start, restart or
+    /// delete. The engine may drop the future at any time, for example at the deadline.
     fn call<'a>(&'a self, call: &'a Call) -> BoxFuture<'a, CallResult>;
 
     /// Finds problems with these resources before any of them is created: no connection, no

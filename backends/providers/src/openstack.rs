@@ -14,6 +14,7 @@ mod machines;
 mod networks;
 mod parts;
 mod ports;
+mod power;
 mod quota;
 mod services;
 #[cfg(test)]
@@ -21,7 +22,7 @@ mod tests;
 
 use crate::cloud::{
     ApiChange, ApiCollection, ApiObject, CloudAdapter, DesiredObject, FirewallRule, ImageOffer,
-    LabelMap, MachineOrder, MachineTypeOffer, MachineView, ObjectFilter, VendorApi,
+    LabelMap, MachineOrder, MachinePower, MachineTypeOffer, MachineView, ObjectFilter, VendorApi,
 };
 use crate::http::{
     ApiClient, ApiDialect, ApiRequest, ApiTimeouts, Authorize, QueryPairs, RequestLimit,
@@ -228,6 +229,10 @@ impl VendorApi for OpenStackApi {
 
     fn machine(server: &ApiObject) -> Option<MachineView> {
         machines::view(server)
+    }
+
+    fn power(server: &ApiObject) -> MachinePower {
+        power::of(server)
     }
 
     fn network_cidr(network: &ApiObject) -> Option<String> {

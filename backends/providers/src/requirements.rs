@@ -49,7 +49,7 @@ impl ProviderRequirements {
             ProviderKind::Digitalocean => (
                 "DIGITALOCEAN_TOKEN or DIGITALOCEAN_ACCESS_TOKEN",
                 &[
-                    "droplet:create, read, delete",
+                    "droplet:create, read, update, delete",
                     "vpc:create, read, update, delete",
                     "firewall:create, read, update, delete",
                     "ssh_key:create, read, delete",

@@ -203,6 +203,7 @@ async fn failures_of(kind: ProviderKind) -> Vec<String> {
         refused: vec![(resource("shop/pool/2", machine()), ErrorClass::Quota)],
         // The simulated world has no shared accounts.
         other_owner: None,
+        switch_off: None,
         addresses: Vec::new(),
         secrets: Vec::new(),
         timeout: Duration::from_secs(60),

@@ -99,6 +99,7 @@ fn sample(other: &dyn ProviderAdapter, secrets: Vec<String>) -> ConformanceSampl
                 ErrorClass::Busy,
             ),
         ],
+        switch_off: None,
         other_owner: Some((other, vec![www, api])),
         addresses: addresses(),
         secrets,

@@ -184,7 +184,9 @@ impl Form {
     pub(super) fn check(&self, action: &str) -> Ec2Result<()> {
         let known: &[&str] = match action {
             "RunInstances" => &RUN[..],
-            "TerminateInstances" => &["InstanceId"],
+            "RebootInstances" | "StartInstances" | "StopInstances" | "TerminateInstances" => {
+                &["InstanceId"]
+            }
             _ => {
                 let found = ACTIONS.iter().find(|(name, _)| *name == action);
                 let message = format!("The action {action} is not valid for this web service.");

@@ -155,14 +155,14 @@ impl FakeAws {
     }
 
     /// Refuses a valid request if the account or the region has no room.
-    fn check_stock(
+    pub(super) fn check_stock(
         &self,
         context: &mut VendorContext<'_>,
         target: VendorFaultTarget<'_>,
     ) -> Ec2Result<()> {
         let have = super::catalog::REGIONS.iter();
-        let have = have.map(|region| self.store.all(region, INSTANCE).count());
-        let have = have.sum::<usize>() as u32;
+        let have = have.flat_map(|region| self.store.all(region, INSTANCE));
+        let have = have.filter(|(_, it)| it.state() != "stopped").count() as u32;
         match self.account.shortage(context, target, have) {
             None => Ok(()),
             Some(MachineShortage::Quota) => {

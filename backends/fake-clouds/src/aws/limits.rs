@@ -11,7 +11,7 @@ use std::collections::BTreeMap;
 /// Requests at once, and those that are admitted in each second after that.
 fn limit(action: &str) -> (u32, u64) {
     match action {
-        "RunInstances" => (5, 2),
+        "RunInstances" | "StartInstances" => (5, 2),
         "CreateTags" | "DeleteTags" => (100, 10),
         "TerminateInstances" => (100, 5),
         "GetParameter" => (40, 40),

@@ -85,11 +85,14 @@ impl Ec2Object {
             "pending" => 0,
             "running" => 16,
             "shutting-down" => 32,
+            "stopping" => 64,
+            "stopped" => 80,
             _ => 48,
         };
         self.body["instanceState"] = json!({"code": code, "name": state});
         match state {
             "running" => self.body["ipAddress"] = json!(self.public),
+            "stopped" => self.body["ipAddress"] = Value::Null,
             "terminated" => {
                 for gone in ["ipAddress", "privateIpAddress", "subnetId", "vpcId"] {
                     self.body[gone] = Value::Null;
@@ -210,6 +213,13 @@ impl Ec2Store {
         object.body[object.kind.2] = json!(id);
         self.objects.insert(id.clone(), object);
         id
+    }
+
+    /// Gives an instance a public address that no other has had.
+    pub(super) fn readdress(&mut self, id: &str) {
+        self.numbers += 1;
+        let instance = self.objects.get_mut(id).expect("it was found");
+        instance.public = Some(nth_address(self.addresses, self.numbers));
     }
 
     /// An object by its id, also before lists show it.

@@ -2,7 +2,7 @@
 
 use super::refusal::{AzureRefusal, AzureResult};
 use super::store::{ArmEnd, GROUP};
-use super::{FakeAzure, catalog, objects, slowed};
+use super::{FakeAzure, catalog, objects};
 use crate::account::VendorContext;
 use crate::wire::VendorAnswer;
 use quorate_engine::time::Span;
@@ -77,7 +77,7 @@ impl FakeAzure {
                 Ok(VendorAnswer::new(200, group.body.clone()))
             }
             "DELETE" => {
-                let lasts = slowed(context, DELETION);
+                let lasts = context.slowed(DELETION);
                 let end = ("Deleting", ArmEnd::Gone);
                 let operation = self.store.begin(path, context.now, lasts, end);
                 let result = format!("operationresults/{operation}?api-version=2025-04-01");

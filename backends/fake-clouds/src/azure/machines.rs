@@ -2,7 +2,7 @@
 
 use super::refusal::{AzureRefusal, AzureResult};
 use super::store::{ArmEnd, ArmObject, MACHINE};
-use super::{FakeAzure, catalog, slowed};
+use super::{FakeAzure, catalog};
 use crate::account::{MachineShortage, VendorContext};
 use crate::faults::VendorFaultTarget;
 use crate::wire::VendorAnswer;
@@ -40,8 +40,8 @@ pub(super) fn instance_view(machine: &ArmObject) -> Value {
     let state = &machine.body["properties"]["provisioningState"];
     let word = state.as_str().unwrap_or_default().to_ascii_lowercase();
     let mut statuses = vec![json!({"code": format!("ProvisioningState/{word}"), "level": "Info"})];
-    if word == "succeeded" {
-        statuses.push(json!({"code": "PowerState/running", "level": "Info"}));
+    if let Some(power) = machine.power {
+        statuses.push(json!({"code": format!("PowerState/{power}"), "level": "Info"}));
     }
     json!({ "statuses": statuses })
 }
@@ -80,7 +80,7 @@ impl FakeAzure {
         (machine.parts, machine.user_data) = (parts, user_data);
         let (lasts, good) = self.account.build_time(context, target, MACHINE.one, &name);
         let end = match good {
-            true => ArmEnd::Succeeded,
+            true => ArmEnd::Powered("running"),
             false => ArmEnd::Failed,
         };
         let operation = self
@@ -150,7 +150,7 @@ impl FakeAzure {
         Ok(VendorAnswer::new(200, machine.body.clone()))
     }
 
-    fn operation_headers(
+    pub(super) fn operation_headers(
         &self,
         context: &VendorContext<'_>,
         region: &str,
@@ -230,7 +230,7 @@ impl FakeAzure {
                 let name = machine.body["name"].as_str().unwrap_or_default();
                 let mut rng = self.account.rng(MACHINE.one, name, "delete");
                 let lasts = self.account.profile.delete.draw(&mut rng);
-                let lasts = slowed(context, lasts);
+                let lasts = context.slowed(lasts);
                 let end = ("Deleting", ArmEnd::Gone);
                 self.store.begin(path, context.now, lasts, end)
             }

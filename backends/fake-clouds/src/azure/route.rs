@@ -61,6 +61,9 @@ impl FakeAzure {
                 let known = kind_named(&kind).ok_or_else(|| AzureRefusal::missing(&path))?;
                 self.on_object(context, known, &path)
             }
+            ("POST", ["resourcegroups", _, "providers", _, "virtualmachines", _, _]) => {
+                self.switch(context, &path)
+            }
             ("GET", ["operationresults", id]) => self.get_result(id),
             ("GET", ["providers", "microsoft.compute", rest @ ..]) => {
                 self.on_compute(context, rest, &path)
@@ -104,11 +107,12 @@ impl FakeAzure {
 
     fn get_operation(&self, id: &str) -> AzureResult<VendorAnswer> {
         let operation = self.operation(id)?;
-        let failed = json!({"code": "OSProvisioningTimedOut", "message": "It did not start."});
+        let failed = |code: &str, message: &str| json!({"name": id, "status": "Failed", "error": {"code": code, "message": message}});
         let body = match (operation.over, operation.end) {
             (false, _) => json!({"name": id, "status": "InProgress"}),
-            (true, ArmEnd::Failed) => json!({"name": id, "status": "Failed", "error": failed}),
-            (true, ArmEnd::Succeeded | ArmEnd::Gone) => json!({"name": id, "status": "Succeeded"}),
+            (true, ArmEnd::Failed) => failed("OSProvisioningTimedOut", "It did not start."),
+            (true, ArmEnd::Unallocated) => failed("AllocationFailed", "Allocation failed."),
+            (true, _) => json!({"name": id, "status": "Succeeded"}),
         };
         Ok(VendorAnswer::new(200, body))
     }

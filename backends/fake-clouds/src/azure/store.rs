@@ -46,8 +46,12 @@ pub(super) fn kind_named(name: &str) -> Option<&'static ArmKind> {
 /// What an operation leads to.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum ArmEnd {
-    Succeeded,
+    /// The creation of a machine has failed.
     Failed,
+    /// The machine has this power state.
+    Powered(&'static str),
+    /// No host had room for the machine, which stays deallocated.
+    Unallocated,
     /// The object is deleted, with its parts.
     Gone,
 }
@@ -61,6 +65,8 @@ pub(super) struct ArmObject {
     pub(super) user_data: Option<String>,
     /// The keys of objects that are deleted with it.
     pub(super) parts: Vec<String>,
+    /// The power state of a machine whose creation has succeeded.
+    pub(super) power: Option<&'static str>,
     /// The operation in progress.
     pub(super) operation: Option<u64>,
 }
@@ -100,6 +106,7 @@ impl ArmStore {
             body,
             user_data: None,
             parts: Vec::new(),
+            power: None,
             operation: None,
         };
         self.objects.insert(key.clone(), object);
@@ -162,8 +169,15 @@ impl ArmStore {
         };
         object.operation = None;
         let state = match end {
-            ArmEnd::Succeeded => "Succeeded",
             ArmEnd::Failed => "Failed",
+            ArmEnd::Powered(power) => {
+                object.power = Some(power);
+                "Succeeded"
+            }
+            ArmEnd::Unallocated => {
+                object.power = Some("deallocated");
+                "Failed"
+            }
             ArmEnd::Gone => {
                 self.remove(key);
                 return;
@@ -219,7 +233,10 @@ impl ArmStore {
             labels: tags
                 .map(|(name, value)| (name.clone(), text(value)))
                 .collect(),
-            state: text(&object.body["properties"]["provisioningState"]),
+            state: match object.power {
+                None | Some("running") => text(&object.body["properties"]["provisioningState"]),
+                Some(power) => power.to_owned(),
+            },
             private: self.private(object).into_iter().collect(),
             user_data: object.user_data.clone(),
         }

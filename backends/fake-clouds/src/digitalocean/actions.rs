@@ -153,6 +153,15 @@ impl FakeDigitalOcean {
             _ => return fields.wrong("type", "is not a known action"),
         };
         self.unlocked(droplet)?;
+        let already = match (kind, self.store.droplets[&droplet].status) {
+            ("power_on", DropletStatus::Active) => Some("on"),
+            ("power_off" | "shutdown", DropletStatus::Off) => Some("off"),
+            (_, _) => None,
+        };
+        if let Some(state) = already {
+            let message = format!("Droplet is already powered {state}.");
+            return Err(DigitalOceanRefusal::impossible(message));
+        }
         if kind == "rename" {
             let name = fields.text("name")?.to_owned();
             let renamed = self.store.droplets.get_mut(&droplet);

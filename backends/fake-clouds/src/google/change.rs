@@ -14,7 +14,11 @@ use serde_json::{Value, json};
 
 impl FakeGoogle {
     /// An object that no operation changes now.
-    fn idle(&self, context: &VendorContext<'_>, path: &str) -> GoogleResult<&GoogleObject> {
+    pub(super) fn idle(
+        &self,
+        context: &VendorContext<'_>,
+        path: &str,
+    ) -> GoogleResult<&GoogleObject> {
         let object = self.store.objects.get(path);
         let object = object.ok_or_else(|| GoogleRefusal::not_found(path))?;
         // Firewall rules are ready at once.

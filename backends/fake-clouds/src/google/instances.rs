@@ -15,12 +15,12 @@ use std::collections::BTreeSet;
 use std::net::Ipv4Addr;
 
 /// When the vendor finds that it has no room or the project no quota.
-const SHORTAGE: Span = Span::from_secs(4);
+pub(super) const SHORTAGE: Span = Span::from_secs(4);
 
 /// The longest value of a label.
 const LABEL_MAX: usize = 63;
 
-fn last(link: &str) -> &str {
+pub(super) fn last(link: &str) -> &str {
     link.rsplit('/').next().unwrap_or_default()
 }
 
@@ -62,14 +62,12 @@ impl FakeGoogle {
             machine_type,
             ..context.target()
         };
-        let all = self.store.objects.values();
-        let have = all.filter(|it| it.kind.one == "instance").count();
-        if let Some(shortage) = self.account.shortage(context, target, have as u32) {
+        if let Some(error) = self.shortage(context, target) {
             return Ok(Insertion {
                 body: Value::Null,
                 lasts: SHORTAGE,
                 end: OperationEnd::Done,
-                error: Some(shortage_error(shortage, region, place)),
+                error: Some(error),
             });
         }
         let (lasts, good) = self.account.build_time(context, target, "instance", name);
@@ -84,6 +82,20 @@ impl FakeGoogle {
             end: OperationEnd::Running,
             error,
         })
+    }
+
+    /// Why one more instance cannot run. Those that are stopped or suspended need no cores.
+    pub(super) fn shortage(
+        &self,
+        context: &mut VendorContext<'_>,
+        target: VendorFaultTarget<'_>,
+    ) -> Option<OperationError> {
+        let all = self.store.objects.values();
+        let all = all.filter(|it| it.kind.one == "instance");
+        let halted = |status: &Value| status == "TERMINATED" || status == "SUSPENDED";
+        let have = all.filter(|it| !halted(&it.body["status"])).count();
+        let shortage = self.account.shortage(context, target, have as u32)?;
+        Some(shortage_error(shortage, target.region, target.zone))
     }
 
     /// Gives the instance an address in its subnet, and one behind 1:1 NAT if it asks for it.
@@ -166,7 +178,7 @@ fn check_image(fields: &GoogleFields, project: &str) -> GoogleResult<()> {
     catalog::image(&whole).map(|_| ())
 }
 
-fn shortage_error(shortage: MachineShortage, region: &str, place: &str) -> OperationError {
+fn shortage_error(shortage: MachineShortage, region: &str, zone: &str) -> OperationError {
     match shortage {
         MachineShortage::Quota => OperationError {
             status: 403,
@@ -177,7 +189,7 @@ fn shortage_error(shortage: MachineShortage, region: &str, place: &str) -> Opera
             status: 503,
             code: code.unwrap_or_else(|| "ZONE_RESOURCE_POOL_EXHAUSTED".to_owned()),
             message: format!(
-                "The zone '{place}' does not have enough resources available to fulfill the request. \
+                "The zone '/zones/{zone}' does not have enough resources available to fulfill the request. \
                  Try a different zone, or try again later."
             ),
         },

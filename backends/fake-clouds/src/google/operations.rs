@@ -2,6 +2,7 @@
 
 use super::FakeGoogle;
 use super::catalog::link;
+use super::power::ACCESS_CONFIG;
 use super::refusal::{GoogleRefusal, GoogleResult};
 use super::store::{GoogleOperation, OperationEnd, OperationError};
 use crate::account::VendorContext;
@@ -76,6 +77,15 @@ impl FakeGoogle {
                 OperationEnd::Running => {
                     if let Some(object) = self.store.objects.get_mut(&path) {
                         object.body["status"] = json!("RUNNING");
+                    }
+                }
+                OperationEnd::Halted(status) => {
+                    if let Some(object) = self.store.objects.get_mut(&path) {
+                        object.body["status"] = json!(status);
+                        let access = object.body.pointer_mut(ACCESS_CONFIG);
+                        if let Some(access) = access.and_then(Value::as_object_mut) {
+                            access.remove("natIP");
+                        }
                     }
                 }
                 OperationEnd::Gone(linger) => {

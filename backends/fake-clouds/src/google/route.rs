@@ -103,6 +103,9 @@ impl FakeGoogle {
                 self.patch_firewall(context, &path)
             }
             ("POST", Some(&"setTags"), Some(path)) => self.set_tags(context, &path),
+            ("POST", Some(method), Some(path)) if many == "instances" => {
+                self.switch(context, &path, method)
+            }
             (_, _, _) => Err(missing()),
         }
     }

@@ -47,6 +47,8 @@ pub(super) enum OperationEnd {
     Done,
     /// The instance runs.
     Running,
+    /// The instance has this status, and no public address.
+    Halted(&'static str),
     /// The object is gone; lists show it a little longer.
     Gone(Span),
 }

@@ -2,6 +2,7 @@
 
 use super::FakeOpenStack;
 use super::catalog::{FLAVORS, OpenStackFlavor};
+use super::power::PowerTask;
 use super::refusal::{OpenStackFields, OpenStackRefusal, OpenStackResult};
 use super::store::{of_uuid, uuid};
 use crate::account::VendorContext;
@@ -17,6 +18,10 @@ pub(super) enum OpenStackServerState {
     /// Being built until this time; then it runs, or has failed for this reason.
     Building(Time, Option<String>),
     Active,
+    /// It does not run, and has this status.
+    Halted(&'static str),
+    /// A task changes its status.
+    Switching(PowerTask),
     /// Failed for this reason.
     Failed(String),
     /// Gone at this time.
@@ -47,13 +52,15 @@ impl OpenStackServer {
         match self.state {
             OpenStackServerState::Building(..) => "BUILD",
             OpenStackServerState::Active | OpenStackServerState::Deleting(_) => "ACTIVE",
+            OpenStackServerState::Halted(status) => status,
+            OpenStackServerState::Switching(task) => task.status,
             OpenStackServerState::Failed(_) => "ERROR",
         }
     }
 }
 
 /// An answer to a request whose work goes on.
-fn accepted() -> VendorAnswer {
+pub(super) fn accepted() -> VendorAnswer {
     VendorAnswer {
         status: 202,
         ..VendorAnswer::nothing()
@@ -71,6 +78,9 @@ impl FakeOpenStack {
                         Some(why) => OpenStackServerState::Failed(why),
                         None => OpenStackServerState::Active,
                     };
+                }
+                OpenStackServerState::Switching(task) if task.until <= now => {
+                    server.state = task.result();
                 }
                 OpenStackServerState::Deleting(until) if *until <= now => gone.push(server.id),
                 _ => {}
@@ -116,7 +126,10 @@ impl FakeOpenStack {
                 Ok(VendorAnswer::new(200, json!({ "server": shown })))
             }
             ("DELETE", ["servers", id]) => self.delete_server(context, id),
-            ("POST", ["servers", id, "action"]) => self.change_groups(context, id),
+            ("POST", ["servers", id, "action"]) => {
+                let switched = self.switch(context, id)?;
+                switched.map_or_else(|| self.change_groups(context, id), Ok)
+            }
             ("GET", ["os-keypairs"]) => {
                 let all = self.store.all("keypair");
                 let all: Vec<_> = all.map(|pair| json!({ "keypair": pair })).collect();
@@ -139,7 +152,7 @@ impl FakeOpenStack {
         }
     }
 
-    fn server(&self, id: &str) -> OpenStackResult<&OpenStackServer> {
+    pub(super) fn server(&self, id: &str) -> OpenStackResult<&OpenStackServer> {
         let found = of_uuid(id).and_then(|id| self.store.servers.get(&id));
         found.ok_or_else(|| OpenStackRefusal::not_found("Instance", id))
     }
@@ -265,8 +278,11 @@ impl FakeOpenStack {
         let task = match server.state {
             OpenStackServerState::Deleting(_) => Some("deleting"),
             OpenStackServerState::Building(..) => Some("spawning"),
-            OpenStackServerState::Active | OpenStackServerState::Failed(_) => None,
+            OpenStackServerState::Switching(task) => Some(task.name),
+            _ => None,
         };
+        let has_run = !matches!(server.status(), "BUILD" | "ERROR");
+        let made = self.account.calendar.timestamp(server.made);
         let flavor = server.flavor;
         let mut shown = json!({
             "id": uuid(server.id),
@@ -274,7 +290,8 @@ impl FakeOpenStack {
             "status": server.status(),
             "OS-EXT-STS:task_state": task,
             "OS-EXT-AZ:availability_zone": server.zone,
-            "created": self.account.calendar.timestamp(server.made),
+            "OS-SRV-USG:launched_at": has_run.then_some(&made),
+            "created": made,
             "tenant_id": uuid(1),
             "flavor": {
                 "original_name": flavor.name,
@@ -293,7 +310,6 @@ impl FakeOpenStack {
             "links": [],
         });
         if let OpenStackServerState::Failed(why) = &server.state {
-            let made = shown["created"].clone();
             shown["fault"] = json!({"code": 500, "message": why, "created": made});
         }
         shown

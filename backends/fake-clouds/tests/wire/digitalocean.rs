@@ -63,7 +63,7 @@ impl DigitalOceanWalk {
         self.finish_actions();
         let shown = self.get(&own, 200).await;
         assert_eq!(shown["droplet"]["status"], "active");
-        for kind in ["power_off", "power_on", "reboot"] {
+        for kind in ["power_off", "power_on", "reboot", "power_cycle"] {
             let path = format!("{own}/actions");
             let action = self.send("POST", &path, json!({ "type": kind }), 201).await;
             self.get(&format!("/actions/{}", action["action"]["id"]), 200)

@@ -63,8 +63,9 @@ pub(super) fn view(instance: &ApiObject) -> Option<MachineView> {
     Some(MachineView {
         state: match status {
             "running" if public.is_some() => MachineState::Running,
-            "running" | "pending" => MachineState::Building,
-            _ => MachineState::Stopped,
+            "stopping" | "stopped" => MachineState::Stopped,
+            "shutting-down" | "terminated" => MachineState::Error,
+            _ => MachineState::Building,
         },
         deleting: status == "shutting-down",
         public,

@@ -14,7 +14,7 @@ const PAUSE: Span = Span::from_secs(1);
 pub(super) fn limit<'a>(request: &ApiRequest<'a>) -> Option<RequestLimit<'a>> {
     let action = request.action?;
     let (at_once, each_second) = match action {
-        "RunInstances" => (5, 2),
+        "RunInstances" | "StartInstances" => (5, 2),
         "CreateTags" | "DeleteTags" => (100, 10),
         "TerminateInstances" => (100, 5),
         "GetParameter" => (40, 40),

@@ -3,9 +3,10 @@
 
 use super::arm::{self, same_id};
 use super::images::image_name;
+use super::power::{NO_POWER, state};
 use super::{AzureAdapter, tags};
 use crate::cloud::{ApiObject, MachineView};
-use quorate_engine::seam::{ApiError, MachineState};
+use quorate_engine::seam::ApiError;
 use serde_json::{Value, json};
 
 /// Machines with what belongs to them: their power state in `power`, their interface in `interface`, and
@@ -60,8 +61,8 @@ pub(super) async fn list(
 fn power(machine: &Value) -> Option<String> {
     let statuses = machine["properties"]["instanceView"]["statuses"].as_array()?;
     let mut codes = statuses.iter().filter_map(|status| status["code"].as_str());
-    let state = codes.find_map(|code| code.strip_prefix("PowerState/"))?;
-    Some(state.to_owned())
+    let state = codes.find_map(|code| code.strip_prefix("PowerState/"));
+    Some(state.unwrap_or(NO_POWER).to_owned())
 }
 
 fn ip_configuration(interface: &Value) -> &Value {
@@ -82,43 +83,4 @@ pub(super) fn view(machine: &ApiObject) -> Option<MachineView> {
             .map(str::to_owned),
         image: image_name(&machine.body["properties"]["storageProfile"]["imageReference"]),
     })
-}
-
-fn state(provisioning: &str, power: Option<&str>) -> MachineState {
-    match (provisioning, power) {
-        ("Creating", _) => MachineState::Building,
-        // Nothing waits for it to run.
-        ("Deleting", _) => MachineState::Stopped,
-        (_, Some("running")) => MachineState::Running,
-        ("Failed" | "Canceled", _) => MachineState::Error,
-        (_, Some("stopping" | "stopped" | "deallocating" | "deallocated")) => MachineState::Stopped,
-        // The list of states is younger or older than that of machines.
-        ("Succeeded", None) => MachineState::Running,
-        _ => MachineState::Building,
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn states_follow_provisioning_and_power() {
-        use MachineState::{Building, Error, Running, Stopped};
-        let table = [
-            ("Creating", Some("running"), Building),
-            ("Succeeded", Some("running"), Running),
-            ("Updating", Some("running"), Running),
-            ("Failed", Some("running"), Running),
-            ("Failed", None, Error),
-            ("Succeeded", Some("deallocated"), Stopped),
-            ("Succeeded", Some("starting"), Building),
-            ("Succeeded", None, Running),
-            ("Deleting", Some("running"), Stopped),
-        ];
-        for (provisioning, power, expected) in table {
-            let state = state(provisioning, power);
-            assert_eq!(state, expected, "{provisioning} {power:?}");
-        }
-    }
 }

@@ -183,6 +183,16 @@ async fn all_bodies() -> (Vec<RecordedBody>, Vec<RecordedBody>) {
     }
     cloud.skip(Span::from_secs(600));
     ask(&adapter, Verb::Update, &wanted(&["cp"])[1]).await;
+    let machines = adapter
+        .search(&AzureApi::MACHINES, ObjectFilter::Ours)
+        .await;
+    let stop = format!("{}/deallocate", machines.unwrap()[0].id);
+    let stop = arm::change(adapter.api(), Method::POST, &stop, &Value::Null, &[]);
+    stop.await.unwrap();
+    for verb in [Verb::Start, Verb::Restart] {
+        cloud.skip(Span::from_secs(600));
+        ask(&adapter, verb, &made[2]).await;
+    }
     ask(&adapter, Verb::List, &made[0]).await;
     adapter.owners().await.unwrap();
     for resource in made.iter().rev() {

@@ -6,7 +6,8 @@ use std::net::Ipv4Addr;
 /// A machine as the API shows it.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct MachineView {
-    /// Whether it runs.
+    /// Whether it runs. An error leads to a deletion, so that is only for a machine that has never run
+    /// or is being deleted. A state that is not known counts as building.
     pub state: MachineState,
     /// A deletion is in progress; only waiting is left.
     pub deleting: bool,

@@ -38,7 +38,7 @@ impl<V: VendorApi> CloudAdapter<V> {
     }
 
     /// The change as it is written.
-    pub(super) async fn change_as_written(&self, change: &ApiChange) -> Result<Value, ApiError> {
+    pub(crate) async fn change_as_written(&self, change: &ApiChange) -> Result<Value, ApiError> {
         let ApiChange { method, path, body } = change;
         let body = Some(body).filter(|body| !body.is_null());
         self.api().change(method.clone(), path, body).await

@@ -10,7 +10,7 @@
 
 use super::{
     ApiChange, ApiCollection, ApiObject, CloudAdapter, DesiredObject, FirewallRule, ImageOffer,
-    LabelMap, MachineOrder, MachineTypeOffer, MachineView, ObjectFilter,
+    LabelMap, MachineOrder, MachinePower, MachineTypeOffer, MachineView, ObjectFilter,
 };
 use crate::http::{
     ApiClient, ApiDialect, ApiRefusal, ApiRequest, ApiTimeouts, QueryPairs, RequestLimit,
@@ -152,6 +152,9 @@ pub trait VendorApi: Sized + Send + Sync + 'static {
 
     /// `None` if a required field is missing.
     fn machine(machine: &ApiObject) -> Option<MachineView>;
+
+    /// How a machine is started or reset in its present state. It is not being deleted.
+    fn power(machine: &ApiObject) -> MachinePower;
 
     /// The address range of a network, which never changes; `None` if it is missing.
     fn network_cidr(network: &ApiObject) -> Option<String>;

@@ -41,6 +41,8 @@ impl ConformanceRun<'_> {
                 )
             });
         }
+        self.cannot_switch(provider, "belongs to another owner")
+            .await;
         let list = self.list(provider).await;
         self.expect(list.is_empty(), || {
             format!("resources of another owner are listed: {list:?}")
@@ -92,6 +94,7 @@ impl ConformanceRun<'_> {
             Verb::MoveLeader,
             Verb::RemoveMember,
             Verb::Drain,
+            Verb::Evacuate,
         ];
         for verb in not_providers {
             let key = self.key();

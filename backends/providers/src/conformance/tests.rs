@@ -1,6 +1,6 @@
 //! The suite against a provider in memory: a correct one passes, and the suite finds each flaw.
 
-use super::{ConformanceSample, conform};
+use super::{ConformanceSample, SwitchOff, conform};
 use crate::{BoxFuture, Owner, PreflightProblem, ProviderAdapter};
 use ipnet::Ipv4Net;
 use quorate_engine::resource::{Kind, OpenPort, Resource, ResourceId, ResourceSpec};
@@ -34,6 +34,11 @@ enum ProviderFlaw {
     FaultsOnAbsent,
     Tells,
     NoOwners,
+    StoppedIsFailed,
+    StartDoesNothing,
+    StartReplaces,
+    RestartMoves,
+    StartsAnything,
 }
 
 #[derive(Clone)]
@@ -110,9 +115,28 @@ impl MemoryProvider {
                 }
                 Ok(Reply::Done)
             }
+            Verb::Start | Verb::Restart => match (ours, things.get_mut(&call.target)) {
+                (Some(_), Some(thing)) => self.switch(call.verb, &mut thing.observed),
+                _ if flaw == ProviderFlaw::StartsAnything => Ok(Reply::Done),
+                _ => error(ErrorClass::NotFound),
+            },
             Verb::Probe if flaw == ProviderFlaw::Probes => Ok(Reply::Done),
             _ => error(ErrorClass::Invalid),
         }
+    }
+
+    fn switch(&self, verb: Verb, machine: &mut ProviderResource) -> CallResult {
+        let stopped = machine.state == MachineState::Stopped;
+        match self.flaw {
+            ProviderFlaw::StartDoesNothing => return Ok(Reply::Done),
+            ProviderFlaw::StartReplaces if stopped => machine.provider_id = "99".to_owned(),
+            ProviderFlaw::RestartMoves if verb == Verb::Restart => {
+                machine.address = Some(Ipv4Addr::new(192, 0, 2, 2));
+            }
+            _ => {}
+        }
+        machine.state = MachineState::Running;
+        Ok(Reply::Done)
     }
 
     fn create(&self, call: &Call, things: &mut StoredResources, serial: &mut u32) -> CallResult {
@@ -266,7 +290,17 @@ async fn failures_with(flaw: ProviderFlaw) -> Vec<String> {
         resource("shop/firewall.mem/r", firewall(&[443])),
         resource("shop/w/1", machine()),
     ];
+    let by_hand = Arc::clone(&account);
+    let switch_off: SwitchOff = Box::new(move |machine| {
+        let things = &mut by_hand.lock().unwrap().0;
+        things.get_mut(&machine.id).unwrap().observed.state = match flaw {
+            ProviderFlaw::StoppedIsFailed => MachineState::Error,
+            _ => MachineState::Stopped,
+        };
+        Box::pin(async {})
+    });
     let sample = ConformanceSample {
+        switch_off: Some(switch_off),
         cluster: ResourceId::new("shop"),
         owner: ours.owner.clone(),
         lane: AdapterId::Provider(Arc::from("mem")),
@@ -315,6 +349,15 @@ async fn conform_finds_every_flaw() {
         (ProviderFlaw::FaultsOnAbsent, "a second deletion answers"),
         (ProviderFlaw::Tells, "shows a secret"),
         (ProviderFlaw::NoOwners, "their owners are"),
+        (ProviderFlaw::StoppedIsFailed, "is listed as Some(Error)"),
+        (ProviderFlaw::StartDoesNothing, "does not start"),
+        (ProviderFlaw::StartReplaces, "came back as"),
+        (
+            ProviderFlaw::RestartMoves,
+            "a restart changed a running machine",
+        ),
+        (ProviderFlaw::StartsAnything, "another owner, but its start"),
+        (ProviderFlaw::StartsAnything, "is gone, but its restart"),
     ];
     for (flaw, sentence) in cases {
         let broken = failures_with(flaw).await;

@@ -48,6 +48,9 @@ pub(super) fn meaning(refusal: &ApiRefusal) -> Option<RefusalMeaning> {
         // An ssh key was deleted with its network between its lookup and its use. The next attempt
         // creates it again.
         ErrorClass::Busy
+    } else if says(&["already powered on"]) {
+        // It has started since it was read. The next attempt finds it running.
+        ErrorClass::Busy
     } else if says(&["already in use", "already exists", "duplicate name"]) {
         ErrorClass::Exists
     } else if says(&["size is not available", "region is not available"]) {

@@ -28,6 +28,7 @@ fn meaning_reads_the_class_from_the_message() {
         ),
         ("Size is not available in this region.", Capacity),
         ("Droplet already has a pending event.", Busy),
+        ("Droplet is already powered on.", Busy),
         ("Can not delete VPC with members", Busy),
         ("Can not delete default VPCs", Invalid),
         (
@@ -158,6 +159,16 @@ async fn all_requests() -> Vec<ReceivedRequest> {
     }
     cloud.skip(Span::from_secs(600));
     ask(Verb::Update, &wanted(&[80, 443])[1]).await;
+    let droplet = cloud.things().into_iter().find(|it| it.kind == "droplet");
+    let actions = format!("/v2/droplets/{}/actions", droplet.unwrap().id);
+    let off = json!({"type": "power_off"});
+    let stop = adapter.api().change(Method::POST, &actions, Some(&off));
+    stop.await.unwrap();
+    for verb in [Verb::Start, Verb::Restart] {
+        cloud.skip(Span::from_secs(600));
+        ask(verb, &made[2]).await;
+    }
+    cloud.skip(Span::from_secs(600));
     ask(Verb::List, &made[0]).await;
     adapter.owners().await.unwrap();
     for resource in made.iter().rev() {

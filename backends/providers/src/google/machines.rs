@@ -44,14 +44,17 @@ pub(super) fn view(machine: &ApiObject) -> Option<MachineView> {
     let status = machine.text("/status")?;
     let state = match status {
         "RUNNING" if public.is_some() && private.is_some() => MachineState::Running,
-        "PENDING" | "PROVISIONING" | "STAGING" | "RUNNING" | "REPAIRING" => MachineState::Building,
-        // Stopping, suspended, and after its end: it does not come back by itself.
-        _ => MachineState::Stopped,
+        "PENDING_STOP" | "STOPPING" | "DEPROVISIONING" | "STOPPED" | "TERMINATED" => {
+            MachineState::Stopped
+        }
+        "SUSPENDING" | "SUSPENDED" => MachineState::Stopped,
+        // Starting, or in repair.
+        _ => MachineState::Building,
     };
     Some(MachineView {
         state,
-        // A stop looks the same until its last moments.
-        deleting: status == "DEPROVISIONING",
+        // A stop looks the same.
+        deleting: false,
         public,
         private,
         region: Some(region_of(last_part(&machine.body["zone"])).to_owned()),

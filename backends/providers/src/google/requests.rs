@@ -134,6 +134,14 @@ async fn post(cloud: &GoogleAdapter, new: &NewObject<'_>, id: String) -> Result<
     Ok(cloud.api().send(request).await?.body)
 }
 
+/// A POST without a body. The vendor refuses one that does not say how long it is.
+pub(super) fn post_nothing(path: &str) -> ApiRequest<'_> {
+    ApiRequest {
+        headers: &[("content-length", "0")],
+        ..ApiRequest::change(Method::POST, path)
+    }
+}
+
 /// One request that is answered when the operation has ended, or after two minutes. Whether it has
 /// ended.
 pub(super) async fn finish(cloud: &GoogleAdapter, operation: &Value) -> Result<bool, ApiError> {
@@ -142,10 +150,8 @@ pub(super) async fn finish(cloud: &GoogleAdapter, operation: &Value) -> Result<b
         true => operation.clone(),
         false => {
             let request = ApiRequest {
-                // The vendor refuses a POST that does not say how long it is.
-                headers: &[("content-length", "0")],
                 changes: false,
-                ..ApiRequest::change(Method::POST, &path)
+                ..post_nothing(&path)
             };
             cloud.vendor().patient.send(request).await?.body
         }

@@ -288,6 +288,15 @@ async fn all_exchanges() -> Exchanges {
         ask(Verb::Await, resource).await;
     }
     ask(Verb::Update, &wanted(&[443], &[6443])[1]).await;
+    let instance = "/zones/europe-west3-b/instances/shop-lb-1";
+    for way in ["stop", "suspend"] {
+        cloud.skip(Span::from_secs(600));
+        let path = format!("{instance}/{way}");
+        let stop = adapter.api().change(Method::POST, &path, None);
+        stop.await.unwrap();
+        ask(Verb::Start, &made[2]).await;
+    }
+    ask(Verb::Restart, &made[2]).await;
     ask(Verb::List, &made[0]).await;
     adapter.owners().await.unwrap();
     for resource in made.iter().rev() {
@@ -330,7 +339,7 @@ async fn google_requests_and_answers_match_the_discovery_document() {
             words.collect::<Vec<_>>().join("/")
         ));
     }
-    assert!(shapes.len() >= 20, "{shapes:#?}");
+    assert!(shapes.len() >= 25, "{shapes:#?}");
     // The check finds mistakes.
     let is_creation = |(it, ..): &&(ReceivedRequest, u16, Value)| {
         it.method == "POST" && it.path.ends_with("/instances")

@@ -1,7 +1,9 @@
 //! Servers: their request, their state, and the labels that put them behind firewalls.
 
-use super::{GROUPS, HetznerAdapter, HetznerApi};
-use crate::cloud::{ApiChange, ApiObject, MachineOrder, MachineView, VendorApi};
+use super::{GROUPS, HetznerAdapter, HetznerApi, action};
+use crate::cloud::{
+    ApiChange, ApiObject, MachineOrder, MachinePower, MachineView, PowerRequest, VendorApi,
+};
 use crate::labels;
 use quorate_engine::resource::ResourceId;
 use quorate_engine::seam::{ApiError, MachineState};
@@ -46,10 +48,23 @@ fn state(status: &str, locked: bool, attached: bool) -> MachineState {
         "running" => MachineState::Running,
         // The server is off between its creation and its start, while an action still locks it.
         "off" | "stopping" if locked => MachineState::Building,
-        // A server that is being deleted counts as stopped, so that nothing waits for it to run.
-        "off" | "stopping" | "deleting" => MachineState::Stopped,
+        "off" | "stopping" => MachineState::Stopped,
+        "deleting" => MachineState::Error,
         // initializing, starting, rebuilding, migrating; unknown while the vendor cannot reach it.
         _ => MachineState::Building,
+    }
+}
+
+pub(super) fn power(server: &ApiObject) -> MachinePower {
+    let request = |name: &str| PowerRequest {
+        change: action(&HetznerApi::MACHINES, server, name, Value::Null),
+        permission: "Read & Write",
+    };
+    match server.text("/status").unwrap_or_default() {
+        "running" => MachinePower::On(request("reset")),
+        "off" => MachinePower::Off(request("poweron")),
+        "initializing" | "starting" => MachinePower::Starting,
+        other => MachinePower::Changing(other.to_owned()),
     }
 }
 

@@ -125,6 +125,7 @@ impl ProjectStore {
             "add_subnet" => thing["subnets"] = json!([body]),
             "apply_to_resources" => thing["applied_to"] = body["apply_to"].clone(),
             "remove_from_resources" => thing["applied_to"] = json!([]),
+            "poweron" | "reset" => thing["status"] = json!("running"),
             other => panic!("unexpected action {other}"),
         }
         (

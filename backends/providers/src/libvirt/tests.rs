@@ -8,9 +8,9 @@ mod power;
 mod real;
 mod virtual_machines;
 
-use super::LibvirtAdapter;
-use crate::conformance::ConformanceSample;
-use crate::{Owner, ProviderAdapter as _, ProviderInstance};
+use super::{HypervisorSession, LibvirtAdapter, LibvirtUri};
+use crate::conformance::{ConformanceSample, SwitchOff};
+use crate::{Owner, ProviderAdapter as _, ProviderInstance, labels};
 use quorate_engine::manifest;
 use quorate_engine::mesh::PeerTable;
 use quorate_engine::resource::{Kind, OpenPort, Resource, ResourceId, ResourceSpec};
@@ -111,6 +111,18 @@ pub(super) async fn ask(
     libvirt.call(&call(verb, resource, 7)).await
 }
 
+/// As `virsh destroy` does.
+fn switch_off(target: LibvirtUri) -> SwitchOff {
+    Box::new(move |machine| {
+        let (target, name) = (target.clone(), labels::object_name(&machine.id));
+        Box::pin(async move {
+            let session = HypervisorSession::open(&target, "ssh").await.unwrap();
+            let domain = session.domain(&name).await.unwrap().expect("it exists");
+            session.destroy_domain(&domain).await.unwrap();
+        })
+    })
+}
+
 /// A network, a firewall and two machines for the conformance suite.
 pub(super) fn sample<'a>(
     cluster: &str,
@@ -150,6 +162,9 @@ pub(super) fn sample<'a>(
             ),
         ],
         other_owner: Some((other, resources.clone())),
+        switch_off: Some(switch_off(
+            other.target().expect("a valid endpoint").clone(),
+        )),
         resources,
         addresses: Vec::new(),
         secrets: vec!["PRIVATE KEY".to_owned()],

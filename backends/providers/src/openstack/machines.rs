@@ -1,29 +1,27 @@
 //! Servers, each with a port and a public address that are created before it, so that a server is whole
 //! from its first moment.
 
-use super::OpenStackAdapter;
 use super::networks::public_network;
 use super::parts::{begun, delete_if_there, is_uuid, key_pair_name, metadata, part_description};
 use super::ports::{
     PORT, PUBLIC_PORT, delete_ports, floating_address, port, ports_without_addresses,
 };
 use super::services::{Services, services};
+use super::{OpenStackAdapter, power};
 use crate::cloud::{ApiObject, MachineOrder, MachineView, ObjectFilter, VendorApi, ends_creation};
 use crate::http::{ApiRefusal, unless_missing};
 use crate::labels;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use quorate_engine::random::hash_name;
-use quorate_engine::seam::{ApiError, ErrorClass, MachineState};
+use quorate_engine::seam::{ApiError, ErrorClass};
 use reqwest::Method;
 use serde_json::{Value, json};
 use std::net::Ipv4Addr;
 
 /// Reads a server. Nova lists addresses by the names of networks.
 pub(super) fn view(server: &ApiObject) -> Option<MachineView> {
-    let status = server.text("/status")?;
-    let busy = server.text("/OS-EXT-STS:task_state");
-    let deleting = busy == Some("deleting") || ["DELETED", "SOFT_DELETED"].contains(&status);
+    server.text("/status")?;
     let region = server.all_labels.get(labels::REGION);
     let own = own_network(server, region.map_or("", String::as_str));
     let own = own.as_ref();
@@ -48,18 +46,9 @@ pub(super) fn view(server: &ApiObject) -> Option<MachineView> {
         Some(_) => find(|(_, floating, _)| !floating),
         None => find(|(_, _, private)| *private),
     };
-    let state = match status {
-        _ if deleting => MachineState::Stopped,
-        "ACTIVE" if public.is_none() || private.is_none() => MachineState::Building,
-        "ACTIVE" | "REBOOT" | "HARD_REBOOT" | "PASSWORD" | "MIGRATING" | "RESIZE"
-        | "VERIFY_RESIZE" => MachineState::Running,
-        "BUILD" | "REBUILD" => MachineState::Building,
-        "ERROR" => MachineState::Error,
-        _ => MachineState::Stopped,
-    };
     Some(MachineView {
-        state,
-        deleting,
+        state: power::state(server, public.is_some() && private.is_some()),
+        deleting: power::is_deleting(server),
         public,
         private,
         region: region.cloned(),

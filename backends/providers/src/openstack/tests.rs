@@ -348,6 +348,30 @@ async fn servers_match_novas_samples() {
 
 #[test]
 #[ignore = "needs the vendors' documents in QUORATE_SPECS"]
+fn actions_match_novas_samples() {
+    let Some(folder) = specs_folder("openstack") else {
+        return;
+    };
+    let mut server = sample(&folder, "v2.47/server-get-resp")["server"].take();
+    let mut action_for = |status: &str| {
+        server["status"] = json!(status);
+        match OpenStackApi::power(&ApiObject::parse::<OpenStackApi>(server.clone()).unwrap()) {
+            MachinePower::On(request) | MachinePower::Off(request) => request.change.body,
+            other => panic!("{status}: {other:?}"),
+        }
+    };
+    // The variable in this sample is the name of the action.
+    let start = sample(&folder, "server-action-start")["1"].take();
+    assert_eq!(action_for("SHUTOFF"), json!({ "os-start": start }));
+    let mut reboot = sample(&folder, "server-action-reboot");
+    reboot["reboot"]["type"] = json!("HARD");
+    assert_eq!(action_for("ACTIVE"), reboot);
+    // The sample says when the server has first run.
+    assert_eq!(action_for("ERROR"), reboot);
+}
+
+#[test]
+#[ignore = "needs the vendors' documents in QUORATE_SPECS"]
 fn novas_samples_are_read() {
     let Some(folder) = specs_folder("openstack") else {
         return;

@@ -37,6 +37,14 @@ async fn a_sold_out_type_gives_way() {
     FIXTURE.a_sold_out_type_gives_way_to("t3.large").await;
 }
 
+#[tokio::test(flavor = "multi_thread")]
+async fn a_start_without_room_leaves_the_machine_stopped() {
+    let refusal = Some(ErrorClass::Capacity);
+    FIXTURE
+        .a_start_without_room_leaves_it_stopped(refusal)
+        .await;
+}
+
 #[tokio::test]
 async fn a_sold_out_zone_gives_way() {
     let zones = ["eu-central-1b", "eu-central-1c"];

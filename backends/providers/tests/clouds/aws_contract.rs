@@ -2,6 +2,7 @@
 //! and missing parameters, types, enums, and unknown elements. It is in `$QUORATE_SPECS/aws`.
 
 use crate::aws::FIXTURE;
+use crate::by_hand;
 use crate::fixture::{self, call};
 use quorate_engine::drift::drift;
 use quorate_engine::manifest::Role;
@@ -243,7 +244,33 @@ async fn use_everything(ours: &AwsAdapter, parameter: &str, wait: impl Fn()) {
             outcome => drop(outcome.unwrap()),
         }
     }
+    ours.call(&call(Verb::Restart, &wanted[2])).await.unwrap();
     ours.owners().await.unwrap();
+    for resource in wanted.iter().rev() {
+        ours.call(&call(Verb::Delete, resource)).await.unwrap();
+        wait();
+    }
+}
+
+/// Stops and starts a machine that is no spot machine. `address` is that of the API.
+async fn stop_and_start(ours: &AwsAdapter, address: SocketAddr, wait: impl Fn()) {
+    let machine = FIXTURE.machine("shop/cp/1");
+    let wanted = [
+        FIXTURE.network(),
+        FIXTURE.firewall(&[]),
+        Arc::clone(&machine),
+    ];
+    for resource in &wanted {
+        ours.call(&call(Verb::Create, resource)).await.unwrap();
+        wait();
+    }
+    let Ok(Reply::Exists(shown)) = ours.call(&call(Verb::Await, &machine)).await else {
+        panic!("it was made");
+    };
+    let stop = by_hand::stop(address, FIXTURE.vendor, "StopInstances", &shown);
+    stop.await.unwrap();
+    wait();
+    ours.call(&call(Verb::Start, &machine)).await.unwrap();
     for resource in wanted.iter().rev() {
         ours.call(&call(Verb::Delete, resource)).await.unwrap();
         wait();
@@ -281,6 +308,7 @@ async fn ec2_requests_and_answers_match_the_service_description() {
     );
     let wait = || cloud.skip(Span::from_secs(600));
     use_everything(&ours, "debian/release/12/latest/amd64", wait).await;
+    stop_and_start(&ours, address, wait).await;
     assert_eq!(cloud.things(), []);
     let mut actions = BTreeSet::new();
     for conversation in conversations.lock().unwrap().iter() {
@@ -301,7 +329,7 @@ async fn ec2_requests_and_answers_match_the_service_description() {
             actions.insert(action);
         }
     }
-    assert!(actions.len() >= 25, "{actions:?}");
+    assert!(actions.len() >= 28, "{actions:?}");
     let wrong = [
         ("Action", "DeleteVpc"),
         ("Version", "2016-11-15"),

@@ -38,6 +38,15 @@ async fn a_sold_out_type_gives_way() {
         .await;
 }
 
+/// Azure accepts it, and shows the machine as failed later.
+#[tokio::test(flavor = "multi_thread")]
+async fn a_start_without_room_leaves_the_machine_stopped() {
+    let refusal = None;
+    FIXTURE
+        .a_start_without_room_leaves_it_stopped(refusal)
+        .await;
+}
+
 #[tokio::test]
 async fn a_sold_out_zone_gives_way() {
     let zones = ["2", "3"];

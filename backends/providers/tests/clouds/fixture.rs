@@ -2,7 +2,9 @@
 //! vendor only by its [`VendorFixture`].
 
 mod faults;
+mod power;
 
+use crate::by_hand;
 use crate::retrying::RetryingAdapter;
 use quorate_engine::manifest::Role;
 use quorate_engine::mesh::PeerTable;
@@ -191,6 +193,7 @@ impl<V: cloud::VendorApi> VendorFixture<V> {
                 ),
             ],
             other_owner: other.map(|other| (other, resources.clone())),
+            switch_off: None,
             resources,
             addresses: Vec::new(),
             secrets: vec![TOKEN.to_owned(), "PRIVATE KEY".to_owned()],
@@ -216,7 +219,8 @@ impl<V: cloud::VendorApi> VendorFixture<V> {
     pub(crate) async fn run_suite(&self, seed: u64) -> MadeObjects {
         let cloud = cloud(self.fast(seed)).await;
         let (ours, other) = (self.adapter(&cloud, 1), self.adapter(&cloud, 2));
-        let sample = self.sample(Some(&other));
+        let mut sample = self.sample(Some(&other));
+        sample.switch_off = Some(by_hand::switch_off(&cloud, self.vendor));
         let broken = conform_simulated(&ours, sample, &|| cloud.skip(POLL)).await;
         assert_eq!(broken, Vec::<String>::new());
         let left = self.left(&cloud);
@@ -239,7 +243,8 @@ impl<V: cloud::VendorApi> VendorFixture<V> {
         let faults: Vec<_> = injected.into_iter().map(begin).collect();
         let [ours, theirs] =
             [1, 2].map(|uid| RetryingAdapter::new(self.adapter(&cloud, uid), &cloud));
-        let sample = self.sample(Some(&theirs));
+        let mut sample = self.sample(Some(&theirs));
+        sample.switch_off = Some(by_hand::switch_off(&cloud, self.vendor));
         let broken = conform_simulated(&ours, sample, &|| cloud.skip(POLL)).await;
         assert_eq!(broken, Vec::<String>::new());
         for (verb, id) in faults {
@@ -465,6 +470,26 @@ macro_rules! conformance {
         #[tokio::test(flavor = "multi_thread")]
         async fn machines_have_the_addresses_that_are_shown() {
             $fixture.machines_have_the_addresses_that_are_shown().await;
+        }
+
+        #[tokio::test(flavor = "multi_thread")]
+        async fn a_machine_starts_after_each_kind_of_stop() {
+            $fixture.a_machine_starts_after_each_kind_of_stop().await;
+        }
+
+        #[tokio::test(flavor = "multi_thread")]
+        async fn a_machine_that_stops_is_busy() {
+            $fixture.a_machine_that_stops_is_busy().await;
+        }
+
+        #[tokio::test(flavor = "multi_thread")]
+        async fn only_a_restart_resets_a_running_machine() {
+            $fixture.only_a_restart_resets_a_running_machine().await;
+        }
+
+        #[tokio::test(flavor = "multi_thread")]
+        async fn a_missing_permission_is_named() {
+            $fixture.a_missing_permission_is_named().await;
         }
 
         #[tokio::test]

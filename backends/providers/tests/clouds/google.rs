@@ -2,6 +2,7 @@
 
 use crate::fixture::{self, VendorFixture};
 use quorate_engine::resource::Kind;
+use quorate_engine::seam::ErrorClass;
 use quorate_fake_clouds::CloudVendor;
 use quorate_providers::google::GoogleApi;
 use std::marker::PhantomData;
@@ -27,6 +28,14 @@ fixture::conformance!(FIXTURE);
 #[tokio::test]
 async fn a_sold_out_type_gives_way() {
     FIXTURE.a_sold_out_type_gives_way_to("e2-standard-4").await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_start_without_room_leaves_the_machine_stopped() {
+    let refusal = Some(ErrorClass::Capacity);
+    FIXTURE
+        .a_start_without_room_leaves_it_stopped(refusal)
+        .await;
 }
 
 #[tokio::test]

@@ -6,6 +6,7 @@
 mod aws;
 mod aws_contract;
 mod azure;
+mod by_hand;
 mod digitalocean;
 mod fixture;
 mod google;

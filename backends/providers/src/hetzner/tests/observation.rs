@@ -20,7 +20,7 @@ fn server(status: &str, locked: bool, attached: bool) -> MachineView {
 
 #[test]
 fn state_maps_each_status() {
-    use MachineState::{Building, Running, Stopped};
+    use MachineState::{Building, Error, Running, Stopped};
     let table = [
         ("initializing", true, false, Building),
         ("starting", true, true, Building),
@@ -30,7 +30,7 @@ fn state_maps_each_status() {
         ("off", true, true, Building),
         ("off", false, true, Stopped),
         ("stopping", false, true, Stopped),
-        ("deleting", true, true, Stopped),
+        ("deleting", true, true, Error),
         ("migrating", true, true, Building),
         ("unknown", false, true, Building),
         ("a word of 2027", false, true, Building),

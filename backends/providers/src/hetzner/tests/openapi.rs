@@ -44,6 +44,10 @@ async fn all_requests() -> Vec<ReceivedRequest> {
         let updated = adapter.call(&call(Verb::Update, &resource)).await;
         assert_eq!(updated, Ok(Reply::Done));
     }
+    project.with(|store| store.alter("servers", |server| server["status"] = json!("off")));
+    for verb in [Verb::Start, Verb::Restart] {
+        assert_eq!(adapter.call(&call(verb, &wanted[2])).await, Ok(Reply::Done));
+    }
     listed(&adapter).await;
     adapter.owners().await.unwrap();
     for resource in wanted.iter().rev() {
@@ -68,7 +72,7 @@ async fn hetzner_requests_match_the_openapi_document() {
         let path = request.path.replace(|c: char| c.is_ascii_digit(), "");
         shapes.insert(format!("{} {path}", request.method));
     }
-    assert!(shapes.len() >= 20, "{shapes:#?}");
+    assert!(shapes.len() >= 22, "{shapes:#?}");
 }
 
 #[tokio::test]

@@ -1,0 +1,102 @@
+//! Stops, starts and reboots of instances. A stopped instance has no public address, and gets another one
+//! when it starts.
+
+use super::FakeAws;
+use super::form::{Ec2Refusal, Ec2Result, Form};
+use super::store::INSTANCE;
+use crate::account::VendorContext;
+use crate::faults::VendorFaultTarget;
+use quorate_engine::time::Span;
+use serde_json::{Value, json};
+
+/// How long an instance is `stopping` or `pending`.
+const POWER: Span = Span::from_secs(20);
+
+fn wrong_state(id: &str, done: &str) -> Ec2Refusal {
+    let message = format!("The instance '{id}' is not in a state from which it can be {done}.");
+    Ec2Refusal::new("IncorrectInstanceState", message)
+}
+
+impl FakeAws {
+    pub(super) fn stop_instances(
+        &mut self,
+        context: &mut VendorContext<'_>,
+        region: &str,
+        form: &Form,
+    ) -> Ec2Result<Value> {
+        let mut all = Vec::new();
+        for id in form.list("InstanceId") {
+            let instance = self.store.get(region, INSTANCE, id)?;
+            if instance.body["instanceLifecycle"] == "spot" {
+                let message = format!("The one-time Spot Instance '{id}' cannot be stopped.");
+                return Err(Ec2Refusal::new("UnsupportedOperation", message));
+            }
+            let states = match instance.state() {
+                "running" => Some(["stopping", "stopped"]),
+                "stopping" | "stopped" => None,
+                _ => return Err(wrong_state(id, "stopped")),
+            };
+            all.push(self.change_state(context, id, states));
+        }
+        Ok(json!({ "instancesSet": all }))
+    }
+
+    pub(super) fn start_instances(
+        &mut self,
+        context: &mut VendorContext<'_>,
+        region: &str,
+        form: &Form,
+    ) -> Ec2Result<Value> {
+        let mut all = Vec::new();
+        for id in form.list("InstanceId") {
+            let instance = self.store.get(region, INSTANCE, id)?;
+            let states = match instance.state() {
+                "stopped" => Some(["pending", "running"]),
+                "pending" | "running" => None,
+                _ => return Err(wrong_state(id, "started")),
+            };
+            if states.is_some() {
+                let zone = &instance.body["placement"]["availabilityZone"];
+                let target = VendorFaultTarget {
+                    region,
+                    zone: zone.as_str().unwrap_or_default(),
+                    machine_type: instance.body["instanceType"].as_str().unwrap_or_default(),
+                    ..context.target()
+                };
+                self.check_stock(context, target)?;
+                self.store.readdress(id);
+            }
+            all.push(self.change_state(context, id, states));
+        }
+        Ok(json!({ "instancesSet": all }))
+    }
+
+    /// The API shows nothing of a reboot.
+    pub(super) fn reboot_instances(&self, region: &str, form: &Form) -> Ec2Result<Value> {
+        for id in form.list("InstanceId") {
+            let state = self.store.get(region, INSTANCE, id)?.state();
+            if matches!(state, "stopping" | "stopped") {
+                let message = format!("Cannot reboot instance {id} while it is {state}.");
+                return Err(Ec2Refusal::new("IncorrectState", message));
+            }
+        }
+        Ok(json!({"return": true}))
+    }
+
+    /// Gives an instance the first of the `states` now and the second later. Returns what answers say of it.
+    fn change_state(
+        &mut self,
+        context: &mut VendorContext<'_>,
+        id: &str,
+        states: Option<[&'static str; 2]>,
+    ) -> Value {
+        let instance = self.store.objects.get_mut(id).expect("it was found");
+        let before = instance.body["instanceState"].clone();
+        if let Some([now, later]) = states {
+            instance.set_state(now);
+            instance.next = Some((context.now + context.slowed(POWER), later));
+        }
+        let after = &instance.body["instanceState"];
+        json!({"instanceId": id, "currentState": after, "previousState": before})
+    }
+}

@@ -1,0 +1,93 @@
+//! Nova's actions that stop a server in one of four ways, let it run again, or reboot it. Its addresses
+//! stay.
+//!
+//! Missing: soft reboots, rescue mode, locks, and shelved servers that stay on their host.
+
+use super::FakeOpenStack;
+use super::refusal::{OpenStackRefusal, OpenStackResult};
+use super::servers::{OpenStackServerState, accepted};
+use crate::account::VendorContext;
+use crate::wire::VendorAnswer;
+use quorate_engine::time::{Span, Time};
+use serde_json::Value;
+
+/// How long each of these tasks takes.
+const POWER: Span = Span::from_secs(10);
+
+const RESTING: &[&str] = &["ACTIVE", "SHUTOFF", "PAUSED", "SUSPENDED"];
+
+/// Each action with the statuses that allow it, its task, and the status after it.
+const ACTIONS: [(&str, &[&str], &str, &str); 9] = [
+    ("os-stop", &["ACTIVE"], "powering-off", "SHUTOFF"),
+    ("os-start", &["SHUTOFF"], "powering-on", "ACTIVE"),
+    ("pause", &["ACTIVE"], "pausing", "PAUSED"),
+    ("unpause", &["PAUSED"], "unpausing", "ACTIVE"),
+    ("suspend", &["ACTIVE"], "suspending", "SUSPENDED"),
+    ("resume", &["SUSPENDED"], "resuming", "ACTIVE"),
+    ("shelve", RESTING, "shelving", "SHELVED_OFFLOADED"),
+    ("unshelve", &["SHELVED_OFFLOADED"], "unshelving", "ACTIVE"),
+    ("reboot", RESTING, "rebooting_hard", "ACTIVE"),
+];
+
+/// Work that changes the status of a server at its end.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) struct PowerTask {
+    pub(super) name: &'static str,
+    /// The status meanwhile.
+    pub(super) status: &'static str,
+    pub(super) until: Time,
+    then: &'static str,
+}
+
+impl PowerTask {
+    pub(super) fn result(&self) -> OpenStackServerState {
+        match self.then {
+            "ACTIVE" => OpenStackServerState::Active,
+            status => OpenStackServerState::Halted(status),
+        }
+    }
+}
+
+impl FakeOpenStack {
+    /// `None` if the request has another action.
+    pub(super) fn switch(
+        &mut self,
+        context: &mut VendorContext<'_>,
+        id: &str,
+    ) -> OpenStackResult<Option<VendorAnswer>> {
+        let body: Value = serde_json::from_slice(&context.request.body).unwrap_or_default();
+        let mut known = ACTIONS.into_iter();
+        let Some((action, from, name, then)) = known.find(|it| body.get(it.0).is_some()) else {
+            return Ok(None);
+        };
+        let server = self.server(id)?;
+        if action == "reboot" && body[action]["type"] != "HARD" {
+            return Err(OpenStackRefusal::of(
+                400,
+                "Only a hard reboot can be simulated.",
+            ));
+        }
+        let (number, status) = (server.id, server.status());
+        let conflict = match server.state {
+            OpenStackServerState::Switching(task) => Some(format!("task_state {}", task.name)),
+            OpenStackServerState::Deleting(_) => Some("task_state deleting".to_owned()),
+            _ => (!from.contains(&status)).then(|| format!("status {status}")),
+        };
+        if let Some(state) = conflict {
+            let message = format!("Cannot '{action}' instance {id} while it is in {state}");
+            return Err(OpenStackRefusal::of(409, message));
+        }
+        let task = PowerTask {
+            name,
+            status: match (action, status) {
+                ("reboot", "ACTIVE") => "HARD_REBOOT",
+                (_, status) => status,
+            },
+            until: context.now + context.slowed(POWER),
+            then,
+        };
+        let server = self.store.servers.get_mut(&number).expect("it was found");
+        server.state = OpenStackServerState::Switching(task);
+        Ok(Some(accepted()))
+    }
+}

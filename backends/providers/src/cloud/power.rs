@@ -1,0 +1,76 @@
+//! Starts and restarts machines. The vendor says which request fits a machine's state.
+//!
+//! No request carries the call's key, which a later restart of the same machine may have, too. A repeated
+//! start finds the machine starting. A restart whose answer was lost may be made twice.
+
+use super::{ApiChange, CloudAdapter, VendorApi};
+use quorate_engine::resource::{Kind, ResourceId};
+use quorate_engine::seam::{ApiError, CallResult, ErrorClass, Reply, Verb};
+
+/// What can be done with a machine in its present state.
+#[derive(Debug, Clone, PartialEq)]
+pub enum MachinePower {
+    /// It runs, and this request resets it.
+    On(PowerRequest),
+    /// It does not run, and this request starts it.
+    Off(PowerRequest),
+    /// It boots already.
+    Starting,
+    /// It stops, is moved or repaired, or the vendor does not know: its word for the state.
+    Changing(String),
+    /// Only a person can start it, for this reason.
+    Blocked(&'static str),
+}
+
+/// A request that starts or resets a machine.
+#[derive(Debug, Clone, PartialEq)]
+pub struct PowerRequest {
+    /// The request.
+    pub change: ApiChange,
+    /// What the credentials need for it, in the vendor's words.
+    pub permission: &'static str,
+}
+
+impl<V: VendorApi> CloudAdapter<V> {
+    /// Carries out [`Verb::Start`] or [`Verb::Restart`]. Both start a machine that is off.
+    pub(super) async fn switch(&self, verb: Verb, id: &ResourceId) -> CallResult {
+        let refused = |class, why: &str| Err(ApiError::new(class, format!("{id} {why}")));
+        let Some(machine) = self.find(Kind::Machine, id).await? else {
+            return refused(ErrorClass::NotFound, "does not exist");
+        };
+        if V::machine(&machine).is_some_and(|view| view.deleting) {
+            return refused(ErrorClass::NotFound, "is being deleted");
+        }
+        let request = match V::power(&machine) {
+            MachinePower::Starting => return Ok(Reply::Done),
+            MachinePower::On(_) if verb == Verb::Start => return Ok(Reply::Done),
+            MachinePower::On(request) | MachinePower::Off(request) => request,
+            MachinePower::Changing(state) => {
+                let why = format!("is in the state `{state}` at {}", V::DIALECT.vendor);
+                return refused(ErrorClass::Busy, &why);
+            }
+            MachinePower::Blocked(why) => {
+                return refused(ErrorClass::Invalid, &format!("is left as it is: {why}"));
+            }
+        };
+        match self.send_change(&request.change).await {
+            Ok(()) => Ok(Reply::Done),
+            Err(error) if error.class == ErrorClass::Auth => {
+                let (permission, refusal) = (request.permission, without_token_fix::<V>(&error));
+                let why = format!(
+                    "is left as it is: to {verb} it, the credentials need `{permission}`; add that, \
+                     and run again ({refusal})"
+                );
+                refused(ErrorClass::Auth, &why)
+            }
+            Err(error) => Err(error),
+        }
+    }
+}
+
+/// A refusal without the advice to get credentials: these have just read the machine.
+fn without_token_fix<V: VendorApi>(error: &ApiError) -> &str {
+    let advice = format!("; {}", V::DIALECT.token_fix);
+    let parts = error.detail.split_once(&advice);
+    parts.map_or(&error.detail, |(refusal, _)| refusal)
+}

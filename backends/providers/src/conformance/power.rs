@@ -1,0 +1,133 @@
+//! The rules for starts and restarts: the machine runs afterwards, and is the same one.
+
+use super::{ConformanceRun, class};
+use crate::ProviderAdapter;
+use quorate_engine::mesh::PeerTable;
+use quorate_engine::resource::{Kind, Resource};
+use quorate_engine::seam::{
+    Call, CallResult, ErrorClass, MachineState, ProviderResource, Reply, Verb,
+};
+use std::sync::Arc;
+use std::time::Instant;
+
+impl ConformanceRun<'_> {
+    fn first_machine(&self) -> Option<Arc<Resource>> {
+        let mut all = self.sample.resources.iter();
+        all.find(|it| it.spec.kind() == Kind::Machine).cloned()
+    }
+
+    /// A start or a restart without a spec, as for a machine that has left the manifest. It is repeated
+    /// while the machine is busy.
+    async fn switch(
+        &mut self,
+        provider: &dyn ProviderAdapter,
+        verb: Verb,
+        machine: &Resource,
+    ) -> CallResult {
+        let call = Call {
+            adapter: self.sample.lane.clone(),
+            verb,
+            target: machine.id.clone(),
+            kind: Kind::Machine,
+            resource: None,
+            key: self.key(),
+            addresses: Vec::new(),
+            peers: PeerTable::default(),
+        };
+        let since = Instant::now();
+        loop {
+            let outcome = self.send(provider, call.clone()).await;
+            if class(&outcome) != Some(ErrorClass::Busy) || since.elapsed() >= self.sample.timeout {
+                return outcome;
+            }
+            self.pause().await;
+        }
+    }
+
+    /// Only a machine that was stopped may come back with another public address.
+    pub(super) async fn starts_and_restarts(&mut self, provider: &dyn ProviderAdapter) {
+        let Some(machine) = self.first_machine() else {
+            return;
+        };
+        let Some(before) = self.until_running(provider, &machine).await else {
+            return;
+        };
+        for verb in [Verb::Start, Verb::Restart] {
+            let after = self.until_switched(provider, verb, &machine).await;
+            self.expect(after.as_ref() == Some(&before), || {
+                format!("a {verb} changed a running machine from {before:?} to {after:?}")
+            });
+        }
+        if !self.until_stopped(provider, &machine, &before).await {
+            return;
+        }
+        let after = self.until_switched(provider, Verb::Start, &machine).await;
+        let address = after.as_ref().and_then(|after| after.address);
+        let expected = ProviderResource {
+            address: address.or(before.address),
+            ..before
+        };
+        self.expect(after.as_ref() == Some(&expected), || {
+            format!("a stopped machine came back as {after:?}, not as {expected:?}")
+        });
+    }
+
+    async fn until_switched(
+        &mut self,
+        provider: &dyn ProviderAdapter,
+        verb: Verb,
+        machine: &Arc<Resource>,
+    ) -> Option<ProviderResource> {
+        let outcome = self.switch(provider, verb, machine).await;
+        self.expect(
+            matches!(outcome, Ok(Reply::Done | Reply::Exists(_))),
+            || format!("the {verb} of {} answers {outcome:?}", machine.id),
+        );
+        self.pause().await;
+        self.until_running(provider, machine).await
+    }
+
+    /// Whether the machine was switched off, and is shown so. Records a failure if it is shown otherwise.
+    async fn until_stopped(
+        &mut self,
+        provider: &dyn ProviderAdapter,
+        machine: &Arc<Resource>,
+        running: &ProviderResource,
+    ) -> bool {
+        let since = Instant::now();
+        while let Some(switch_off) = &self.sample.switch_off {
+            switch_off(running).await;
+            self.pause().await;
+            let list = self.list(provider).await;
+            let shown = list.iter().find(|it| it.id == machine.id);
+            let state = shown.map(|shown| shown.state);
+            if state == Some(MachineState::Stopped) {
+                return true;
+            }
+            let may_stop = matches!(state, Some(MachineState::Running | MachineState::Building));
+            if !may_stop || since.elapsed() >= self.sample.timeout {
+                let id = &machine.id;
+                self.failures
+                    .push(format!("{id} was switched off, and is listed as {state:?}"));
+                break;
+            }
+        }
+        false
+    }
+
+    /// A machine that we do not have is not found. `because` says why we do not have it.
+    pub(super) async fn cannot_switch(&mut self, provider: &dyn ProviderAdapter, because: &str) {
+        let Some(machine) = self.first_machine() else {
+            return;
+        };
+        for verb in [Verb::Start, Verb::Restart] {
+            let outcome = self.switch(provider, verb, &machine).await;
+            self.expect(class(&outcome) == Some(ErrorClass::NotFound), || {
+                format!(
+                    "{} {because}, but its {verb} answers {outcome:?}",
+                    machine.id
+                )
+            });
+        }
+    }
+}

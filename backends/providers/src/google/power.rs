@@ -1,0 +1,39 @@
+//! The requests that start, resume and reset an instance.
+
+use super::GoogleAdapter;
+use super::names::path_of;
+use super::requests::{finish, post_nothing};
+use crate::cloud::{ApiChange, ApiObject, MachinePower, PowerRequest};
+use quorate_engine::seam::ApiError;
+use reqwest::Method;
+use serde_json::Value;
+
+pub(super) fn of(machine: &ApiObject) -> MachinePower {
+    let request = |method: &str, permission| PowerRequest {
+        change: ApiChange {
+            method: Method::POST,
+            path: format!("{}/{method}", path_of(&machine.body["selfLink"])),
+            body: Value::Null,
+        },
+        permission,
+    };
+    match machine.text("/status").unwrap_or_default() {
+        "RUNNING" => MachinePower::On(request("reset", "compute.instances.reset")),
+        "TERMINATED" | "STOPPED" => MachinePower::Off(request("start", "compute.instances.start")),
+        "SUSPENDED" => MachinePower::Off(request("resume", "compute.instances.resume")),
+        "PENDING" | "PROVISIONING" | "STAGING" => MachinePower::Starting,
+        other => MachinePower::Changing(other.to_owned()),
+    }
+}
+
+/// Whether a change is one of this module: no other is a POST without a body.
+pub(super) fn is_request(change: &ApiChange) -> bool {
+    change.method == Method::POST && change.body.is_null()
+}
+
+/// Waits for the operation, because only its end tells whether there was quota and room.
+pub(super) async fn send(cloud: &GoogleAdapter, change: &ApiChange) -> Result<Value, ApiError> {
+    let operation = cloud.api().send(post_nothing(&change.path)).await?.body;
+    finish(cloud, &operation).await?;
+    Ok(Value::Null)
+}

@@ -1,0 +1,151 @@
+//! The state of a server, and the actions that start and reset it.
+//!
+//! Nova keeps a status until a task has ended, and refuses other actions meanwhile.
+
+use crate::cloud::{ApiChange, ApiObject, MachinePower, PowerRequest};
+use quorate_engine::seam::MachineState;
+use reqwest::Method;
+use serde_json::{Value, json};
+
+/// Tasks after which a server runs.
+const STARTING: [&str; 8] = [
+    "powering-on",
+    "unpausing",
+    "resuming",
+    "unshelving",
+    "spawning",
+    "rebooting_hard",
+    "reboot_pending_hard",
+    "reboot_started_hard",
+];
+
+/// How the names of tasks begin after which it does not.
+const STOPPING: [&str; 4] = ["powering-off", "pausing", "suspending", "shelving"];
+
+const IN_RESCUE: &str =
+    "somebody has put it into rescue mode; `openstack server unrescue` ends that";
+
+/// The status and the task. An error after the server has run, such as that of a migration, leaves its
+/// disks as they are.
+fn status_of(server: &ApiObject) -> (&str, &str) {
+    let text = |pointer: &str| server.text(pointer).unwrap_or_default();
+    let status = match text("/status") {
+        "ERROR" if text("/OS-SRV-USG:launched_at").is_empty() => "NEVER_RAN",
+        status => status,
+    };
+    (status, text("/OS-EXT-STS:task_state"))
+}
+
+pub(super) fn is_deleting(server: &ApiObject) -> bool {
+    matches!(
+        status_of(server),
+        (_, "deleting") | ("DELETED" | "SOFT_DELETED", _)
+    )
+}
+
+pub(super) fn state(server: &ApiObject, has_addresses: bool) -> MachineState {
+    match (status_of(server).0, of(server)) {
+        _ if is_deleting(server) => MachineState::Error,
+        ("NEVER_RAN", _) => MachineState::Error,
+        ("ACTIVE" | "REBOOT" | "HARD_REBOOT" | "PASSWORD", _) if has_addresses => {
+            MachineState::Running
+        }
+        (_, MachinePower::Off(_) | MachinePower::Blocked(_)) => MachineState::Stopped,
+        // Also during a migration or a resize, and while Nova does not know.
+        (_, _) => MachineState::Building,
+    }
+}
+
+pub(super) fn of(server: &ApiObject) -> MachinePower {
+    let request = |body: Value, permission| PowerRequest {
+        change: ApiChange {
+            method: Method::POST,
+            path: format!("/servers/{}/action", server.id),
+            body,
+        },
+        permission,
+    };
+    let start = |action: &str, policy| MachinePower::Off(request(json!({ action: null }), policy));
+    let reset = || {
+        request(
+            json!({"reboot": {"type": "HARD"}}),
+            "os_compute_api:servers:reboot",
+        )
+    };
+    let (status, task) = status_of(server);
+    match status {
+        _ if STARTING.contains(&task) => MachinePower::Starting,
+        "BUILD" | "HARD_REBOOT" => MachinePower::Starting,
+        "ACTIVE" if STOPPING.iter().any(|begin| task.starts_with(begin)) => {
+            MachinePower::Changing(task.to_owned())
+        }
+        "ACTIVE" | "REBOOT" | "PASSWORD" => MachinePower::On(reset()),
+        "SHUTOFF" => start("os-start", "os_compute_api:servers:start"),
+        "PAUSED" => start("unpause", "os_compute_api:os-pause-server:unpause"),
+        "SUSPENDED" => start("resume", "os_compute_api:os-suspend-server:resume"),
+        "SHELVED" | "SHELVED_OFFLOADED" => start("unshelve", "os_compute_api:os-shelve:unshelve"),
+        "ERROR" => MachinePower::Off(reset()),
+        "NEVER_RAN" => MachinePower::Blocked("its creation has failed"),
+        "RESCUE" => MachinePower::Blocked(IN_RESCUE),
+        other => MachinePower::Changing(other.to_owned()),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::openstack::OpenStackApi;
+
+    #[test]
+    fn each_status_has_its_state_and_its_action() {
+        use MachineState::{Building, Error, Running, Stopped};
+        let table = [
+            ("ACTIVE", None, Running, "on: reboot"),
+            (
+                "ACTIVE",
+                Some("shelving_image_uploading"),
+                Running,
+                "changing",
+            ),
+            ("HARD_REBOOT", Some("rebooting_hard"), Running, "starting"),
+            ("SHUTOFF", None, Stopped, "off: os-start"),
+            ("SHUTOFF", Some("powering-on"), Building, "starting"),
+            ("PAUSED", None, Stopped, "off: unpause"),
+            ("SUSPENDED", None, Stopped, "off: resume"),
+            ("SHELVED", None, Stopped, "off: unshelve"),
+            ("SHELVED_OFFLOADED", Some("spawning"), Building, "starting"),
+            ("ERROR", None, Stopped, "off: reboot"),
+            ("RESCUE", None, Stopped, "blocked"),
+            ("VERIFY_RESIZE", None, Building, "changing"),
+            ("UNKNOWN", None, Building, "changing"),
+        ];
+        let server = |status: &str, task: Option<&str>, launched: Option<&str>| {
+            let body = json!({"id": "1", "name": "a", "status": status,
+                "OS-EXT-STS:task_state": task, "OS-SRV-USG:launched_at": launched});
+            ApiObject::parse::<OpenStackApi>(body).unwrap()
+        };
+        let action = |request: PowerRequest| {
+            let body = request.change.body;
+            body.as_object().unwrap().keys().next().unwrap().clone()
+        };
+        let launched = Some("2026-11-01T10:00:00.000000");
+        for (status, task, expected, power) in table {
+            let server = server(status, task, launched);
+            let found = match of(&server) {
+                MachinePower::On(request) => format!("on: {}", action(request)),
+                MachinePower::Off(request) => format!("off: {}", action(request)),
+                MachinePower::Starting => "starting".to_owned(),
+                MachinePower::Changing(_) => "changing".to_owned(),
+                MachinePower::Blocked(_) => "blocked".to_owned(),
+            };
+            let found = (state(&server, true), found.as_str());
+            assert_eq!(found, (expected, power), "{status} {task:?}");
+        }
+        assert_eq!(state(&server("ERROR", None, None), true), Error);
+        assert_eq!(
+            state(&server("ACTIVE", Some("deleting"), launched), true),
+            Error
+        );
+        assert_eq!(state(&server("ACTIVE", None, launched), false), Building);
+    }
+}

@@ -1,0 +1,92 @@
+//! How a person switches a machine off, by the requests of each vendor.
+
+use crate::fixture::TOKEN;
+use quorate_engine::seam::ProviderResource;
+use quorate_fake_clouds::{CloudVendor, FakeCloud};
+use quorate_providers::conformance::SwitchOff;
+use quorate_providers::labels;
+use reqwest::{Client, RequestBuilder};
+use serde_json::json;
+use std::net::SocketAddr;
+
+/// The vendor's words for all ways to make a machine stop.
+pub(crate) fn ways(vendor: CloudVendor) -> &'static [&'static str] {
+    match vendor {
+        CloudVendor::Hetzner => &["poweroff", "shutdown"],
+        CloudVendor::DigitalOcean => &["power_off", "shutdown"],
+        CloudVendor::Aws => &["StopInstances"],
+        CloudVendor::Google => &["stop", "suspend"],
+        CloudVendor::Azure => &["deallocate", "powerOff"],
+        CloudVendor::OpenStack => &["os-stop", "pause", "suspend", "shelve"],
+        CloudVendor::Cloudflare => &[],
+    }
+}
+
+/// For the conformance suite, which repeats a request that fails.
+pub(crate) fn switch_off(cloud: &FakeCloud, vendor: CloudVendor) -> SwitchOff {
+    let address = cloud.address();
+    Box::new(move |machine| {
+        let machine = machine.clone();
+        Box::pin(async move {
+            let _may_fail = stop(address, vendor, ways(vendor)[0], &machine).await;
+        })
+    })
+}
+
+/// Asks the API at this address to stop a machine in one of its [`ways`].
+pub(crate) async fn stop(
+    address: SocketAddr,
+    vendor: CloudVendor,
+    way: &str,
+    machine: &ProviderResource,
+) -> reqwest::Result<()> {
+    let client = Client::builder().no_proxy().build()?;
+    let post = |path: &str| client.post(format!("http://{address}{path}"));
+    let with = |request: RequestBuilder, body: serde_json::Value| request.body(body.to_string());
+    let id = &machine.provider_id;
+    let request = match vendor {
+        CloudVendor::Hetzner => post(&format!("/v1/servers/{id}/actions/{way}")).bearer_auth(TOKEN),
+        CloudVendor::DigitalOcean => {
+            let request = post(&format!("/v2/droplets/{id}/actions")).bearer_auth(TOKEN);
+            with(request, json!({ "type": way }))
+        }
+        CloudVendor::Aws => {
+            let scope = format!(
+                "{TOKEN}/20260101/{}/ec2/aws4_request",
+                machine.fields["region"]
+            );
+            post("/")
+                .header(
+                    "authorization",
+                    format!("AWS4-HMAC-SHA256 Credential={scope},"),
+                )
+                .body(format!("Action={way}&Version=2016-11-15&InstanceId.1={id}"))
+        }
+        CloudVendor::Google => {
+            let name = labels::object_name(&machine.id);
+            let all = format!("http://{address}/compute/v1/projects/lab/aggregated/instances");
+            let all = client.get(all).bearer_auth(TOKEN).send().await?;
+            let all = all.error_for_status()?.text().await?;
+            let end = format!("/instances/{name}");
+            let link = all.split('"').find(|text| text.ends_with(&end));
+            let link = link.and_then(|link| link.split_once("/projects/"));
+            let (_, path) = link.expect("the instance is listed");
+            post(&format!("/compute/v1/projects/{path}/{way}")).bearer_auth(TOKEN)
+        }
+        CloudVendor::Azure => {
+            post(&format!("{id}/{way}?api-version=2026-04-01")).bearer_auth(TOKEN)
+        }
+        CloudVendor::OpenStack => {
+            let user = json!({"name": "quorate", "password": TOKEN, "domain": {"id": "default"}});
+            let identity = json!({"methods": ["password"], "password": {"user": user}});
+            let scope = json!({"project": {"name": "quorate", "domain": {"id": "default"}}});
+            let login = json!({"auth": {"identity": identity, "scope": scope}});
+            let login = with(post("/identity/v3/auth/tokens"), login).send().await?;
+            let token = login.error_for_status()?.headers()["x-subject-token"].clone();
+            let request = post(&format!("/compute/v2.1/servers/{id}/action"));
+            with(request.header("x-auth-token", token), json!({ way: null }))
+        }
+        CloudVendor::Cloudflare => panic!("it has no machines"),
+    };
+    request.send().await?.error_for_status().map(drop)
+}
