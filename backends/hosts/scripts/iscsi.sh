@@ -1,4 +1,4 @@
-# Prepares a machine for Longhorn's volumes, which it mounts over iSCSI
+# Prepares a machine for Longhorn's volumes, which it mounts over iSCSI, and shared ones over NFS
 # (https://longhorn.io/docs/1.11.2/deploy/install/#installation-requirements). After kubernetes.sh;
 # before mark_prepared.sh. Can be repeated.
 
@@ -15,6 +15,22 @@ modprobe -q iscsi_tcp 2>/dev/null || [ -d /sys/module/iscsi_tcp ] || fail 65 "Lo
 systemctl enable --quiet --now iscsid.service || true
 systemctl -q is-active iscsid.service || fail 65 "Longhorn needs iscsid, which does not run here:" \
     "see \`systemctl status iscsid\`; in a container it never does, so use virtual machines"
+
+# Only volumes with ReadWriteMany need the client, so a machine that cannot get it still joins.
+if ! has mount.nfs4; then
+    unpack_uploaded
+    has rpcbind || : >"$var/rpcbind.new"
+    (install_packages nfs-common) || case $? in
+    75) exit 75 ;;
+    *) note "volumes with ReadWriteMany cannot be mounted here: nfs-common (nfs-utils on Fedora and" \
+        "RHEL) cannot be installed" ;;
+    esac
+fi
+# The package brings rpcbind, which listens on all addresses. Version 4 of NFS does not use it.
+if [ -e "$var/rpcbind.new" ]; then
+    ! has rpcbind || systemctl disable --quiet --now rpcbind.socket rpcbind.service || true
+    rm -f "$var/rpcbind.new"
+fi
 
 # multipathd claims every disk that is not excluded, and then the volume cannot be mounted. These are
 # the names of Longhorn's disks (longhorn/longhorn#1210, #6755).

@@ -82,7 +82,7 @@ install_packages() {
     elif has dnf; then
         set -- $(echo "$@" | sed 's/iproute2/iproute/; s/iputils-ping/iputils/
             s/conntrack/conntrack-tools/; s/iptables/iptables-nft/
-            s/open-iscsi/iscsi-initiator-utils/')
+            s/open-iscsi/iscsi-initiator-utils/; s/nfs-common/nfs-utils/')
         if [ -d "$uploaded/rpms" ]; then
             run_package_tool dnf -q -y --disablerepo='*' install "$uploaded"/rpms/*.rpm
             for name in "$@"; do

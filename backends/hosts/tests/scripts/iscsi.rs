@@ -9,15 +9,20 @@ const SCRIPT: &str = concat!(
     include_str!("../../scripts/common.sh"),
     // Nothing of this machine's own.
     "\nvar=$SANDBOX\nmultipath_more=$SANDBOX/multipath/quorate.conf\n",
+    "has() { [ -x \"$SANDBOX/bin/$1\" ]; }\n",
     include_str!("../../scripts/packages.sh"),
     include_str!("../../scripts/iscsi.sh"),
 );
 
 /// A machine's programs, all of them stand-ins: each call of one is a line in `did`.
-const PROGRAMS: [(&str, &str); 5] = [
+const PROGRAMS: [(&str, &str); 7] = [
     (
         "apt-get",
-        "[ -e $SANDBOX/sources ] || exit 1\ncase $* in *install*) cp $0 $SANDBOX/bin/iscsiadm ;; esac",
+        "[ -e $SANDBOX/sources ] || exit 1
+        case $* in
+        *open-iscsi*) cp $0 $SANDBOX/bin/iscsiadm ;;
+        *nfs-common*) cp $0 $SANDBOX/bin/mount.nfs4 && cp $0 $SANDBOX/bin/rpcbind ;;
+        esac",
     ),
     ("modprobe", "true"),
     ("multipathd", "true"),
@@ -29,6 +34,8 @@ const PROGRAMS: [(&str, &str); 5] = [
         esac",
     ),
     ("iscsiadm", "true"),
+    ("mount.nfs4", "true"),
+    ("rpcbind", "true"),
 ];
 
 /// A machine with these programs and these files.
@@ -104,10 +111,8 @@ fn iscsi_script_installs_packages_in_one_step() {
         .split_once("# Prepares a machine for Longhorn")
         .expect("two parts");
     let packages = &kubernetes[from..to];
-    // Whatever else this machine has.
-    let has = "has() { [ -x \"$SANDBOX/bin/$1\" ]; }\ncheck_containerd() { :; }\n\
-               Q_SOURCE=directory\nQ_ISCSI=yes\n";
-    let script = format!("{common}\n{has}{packages}\n#{iscsi}");
+    let given = "check_containerd() { :; }\nQ_SOURCE=directory\nQ_ISCSI=yes\n";
+    let script = format!("{common}\n{given}{packages}\n#{iscsi}");
     let folder = tempfile::tempdir().unwrap();
     let sandbox = folder.path();
     fs::write(sandbox.join("sources"), "").unwrap();
@@ -117,13 +122,14 @@ fn iscsi_script_installs_packages_in_one_step() {
     let mut installs = did.lines().filter(|line| line.contains(" install "));
     let first = installs.next().unwrap();
     assert!(first.ends_with(" containerd open-iscsi"), "{did}");
-    assert_eq!(installs.next(), None, "{did}");
+    let optional: Vec<_> = installs.filter_map(|it| it.rsplit(' ').next()).collect();
+    assert_eq!(optional, ["nfs-common"], "{did}");
 }
 
 #[test]
-fn iscsi_script_installs_nothing_when_iscsid_exists() {
+fn iscsi_script_installs_nothing_when_the_programs_exist() {
     let folder = tempfile::tempdir().unwrap();
-    let there = ["apt-get", "iscsiadm", "modprobe", "systemctl"];
+    let there = ["apt-get", "iscsiadm", "modprobe", "mount.nfs4", "systemctl"];
     let output = run(folder.path(), &there);
     assert!(output.status.success(), "{output:?}");
     assert!(!did(folder.path()).contains("apt-get"));
@@ -146,4 +152,28 @@ fn iscsi_script_names_what_is_missing_and_the_fix() {
         "{message}"
     );
     assert_eq!(output.status.code(), Some(65));
+}
+
+#[test]
+fn iscsi_script_installs_the_nfs_client_and_stops_only_its_own_rpcbind() {
+    for had_rpcbind in [false, true] {
+        let folder = tempfile::tempdir().unwrap();
+        fs::write(folder.path().join("sources"), "").unwrap();
+        let mut there = ALL.to_vec();
+        there.extend(had_rpcbind.then_some("rpcbind"));
+        let output = run(folder.path(), &there);
+        assert!(output.status.success(), "{output:?}");
+        let did = did(folder.path());
+        assert!(did.contains("install nfs-common"), "{did}");
+        assert_eq!(did.contains("--now rpcbind.socket"), !had_rpcbind, "{did}");
+    }
+}
+
+#[test]
+fn iscsi_script_goes_on_without_a_source_for_the_nfs_client() {
+    let folder = tempfile::tempdir().unwrap();
+    let there = ["apt-get", "iscsiadm", "modprobe", "systemctl"];
+    let output = run(folder.path(), &there);
+    assert!(output.status.success(), "{output:?}");
+    assert!(format!("{output:?}").contains("ReadWriteMany cannot be mounted"));
 }
