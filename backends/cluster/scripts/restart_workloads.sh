@@ -23,9 +23,11 @@ note_restarts() {
     api -n kube-system annotate --overwrite configmap kubeadm-config "quorate.dev/pods=$mark-$1" >/dev/null
 }
 
-# read_objects KINDS FIELDS: reads these fields of all objects, one a line, into a file.
+# read_objects KINDS FIELDS: reads these fields of all objects, one a line, into a file. Not those of Ceph's
+# OSDs and monitors: each is a Deployment of its own, so all would stop together, and none uses the API.
 read_objects() {
-    api get "$1" --all-namespaces -o "jsonpath={range .items[*]}$2{'\n'}{end}" >"$tmp/objects" ||
+    api get "$1" --all-namespaces -l 'app notin (rook-ceph-osd,rook-ceph-mon)' \
+        -o "jsonpath={range .items[*]}$2{'\n'}{end}" >"$tmp/objects" ||
         fail 1 "cannot read the cluster's $1"
 }
 

@@ -175,13 +175,15 @@ fn node_can_join_while_authorities_are_replaced() {
 
 #[test]
 #[ignore = "needs root"]
-fn workloads_restart_once_to_trust_new_authorities() {
+fn workloads_but_ceph_restart_once_to_trust_new_authorities() {
     let Some(sandbox) = initialised() else { return };
     let authority = certificate(&["SAME\nNEW"]);
     sandbox.play("root-ca", &authority);
     sandbox.play("workloads", "Deployment shop web\nDaemonSet shop log\n");
     let pods = "ReplicaSet shop/web-1\nDaemonSet shop/log-1\nNode kube-system/etcd\n";
     sandbox.play("pods", pods);
+    sandbox.play("ceph-workloads", "Deployment rook-ceph rook-ceph-osd-0\n");
+    sandbox.play("ceph-pods", "ReplicaSet rook-ceph/rook-ceph-osd-0-1\n");
     sandbox.play("slow", "yes");
     let restart = |patience: &str| {
         let job = sandbox.jobs().restart_workloads(&authority);
