@@ -1,5 +1,5 @@
 # Updates a worker to its release and the settings of its kubelet. Leaves a control plane alone, which
-# has its own script. After node_lib.sh and settings_lib.sh.
+# has its own script. After node_lib.sh and settings_lib.sh. Q_REGION, Q_ZONE: the values of its labels.
 
 check_tools
 [ -s $kube/kubelet.conf ] || fail 1 "this machine is not a node"
@@ -11,6 +11,11 @@ if [ ! -s $kube/manifests/kube-apiserver.yaml ]; then
         run_kubeadm upgrade node ${Q_IGNORE:+--ignore-preflight-errors="$Q_IGNORE"} ||
             grep -q 'could not remove the CRI socket annotation' "$log" || fail_kubeadm
     fi
+    # At each start, a kubelet sets these two labels to the values with which it has joined.
+    flags=/var/lib/kubelet/kubeadm-flags.env
+    [ -z "$Q_ZONE" ] || [ ! -e $flags ] || sed -i \
+        -e "s|\(topology.kubernetes.io/region=\)[^, \"]*|\1$Q_REGION|" \
+        -e "s|\(topology.kubernetes.io/zone=\)[^, \"]*|\1$Q_ZONE|" $flags
     switch_kubelet
     kubelet_through_proxy
     upgrade_kubelet

@@ -6,6 +6,7 @@ mod budgets;
 mod delete_node;
 mod drain;
 mod error;
+mod exec;
 mod label;
 mod network;
 mod nodes;
@@ -16,8 +17,9 @@ mod tokens;
 
 pub(crate) use addons::is_ready;
 pub(crate) use error::api_error;
-pub(crate) use label::CONTROL_PLANE;
-pub(crate) use nodes::{FINGERPRINT, STORAGE_MARK};
+pub(crate) use exec::{Container, ExecOutput, exec};
+pub(crate) use label::{CONTROL_PLANE, WORKER};
+pub(crate) use nodes::{is_control_plane, milli, node_ready, unschedulable};
 
 #[cfg(test)]
 mod tests;

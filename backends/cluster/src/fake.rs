@@ -3,9 +3,12 @@
 
 mod api;
 mod etcd;
+mod exec;
+mod list;
 
-pub(crate) use api::FakeApi;
+pub(crate) use api::{FakeApi, merge};
 pub(crate) use etcd::{TestEtcd, TestPki};
+pub(crate) use exec::FakeProgram;
 
 use crate::ClusterAccess;
 use base64::Engine as _;

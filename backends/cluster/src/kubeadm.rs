@@ -19,6 +19,7 @@ pub use user::UserCertificate;
 
 use crate::ClusterAdapter;
 use crate::names;
+use crate::objects::node_labels;
 use config::{FILLED_BY_NODE, KubeadmConfig, LocalValues, NodeRegistration, ServerFile};
 use jobs::NodeJobs;
 use quorate_engine::graph::pool_node_metadata;
@@ -105,13 +106,14 @@ impl<R: JobRunner> ClusterAdapter<R> {
         let machine = call.target.machine();
         let documents = KubeadmConfig::of(&self.manifest)?;
         let jobs = NodeJobs::on(&machine, &documents);
+        let labelled = Box::pin(self.access.storage_place(&call.addresses, workplace)).await?;
         // A control plane is a node already.
         if !has_role(&self.manifest, &machine, Role::ControlPlane) {
             let address = address.to_string();
-            let place = node_registration(&machine, &address, workplace);
+            let place = node_registration(&machine, &address, &labelled);
             self.join_worker(call, &documents, &place).await?;
         }
-        let job = jobs.worker();
+        let job = jobs.worker(node_labels::region_and_zone(&labelled));
         self.access.run(&machine, &call.addresses, job).await?;
         if call.verb == Verb::Create {
             self.access

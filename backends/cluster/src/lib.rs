@@ -14,6 +14,7 @@ mod kubeadm;
 mod maintenance;
 mod names;
 pub mod objects;
+mod storage;
 
 pub use access::{ClusterAccess, ClusterAuthorities, KnownCluster};
 pub use etcd::{
@@ -142,8 +143,8 @@ impl<R: JobRunner> ClusterAdapter<R> {
     /// the future at any time. A script on a machine then runs to its end.
     ///
     /// # Errors
-    /// `Retryable`: no control plane answers. `Busy`: a disruption budget or a machine is not
-    /// ready. `Refused`: etcd refuses the change. `Unknown`: the connection broke during a change.
+    /// `Retryable`: no control plane answers. `Busy`: a disruption budget, a machine or the storage
+    /// is not ready. `Refused`: etcd refuses the change. `Unknown`: the connection broke during a change.
     /// Others as for machines.
     pub async fn call(&self, call: &Call) -> CallResult {
         let machine = call.target.machine();
@@ -152,6 +153,9 @@ impl<R: JobRunner> ClusterAdapter<R> {
         }
         match call.verb {
             Verb::Read => Ok(Reply::Cluster(self.access.observe(call).await?)),
+            Verb::Evacuate | Verb::Update | Verb::Delete if call.kind == Kind::StorageNode => {
+                Box::pin(self.access.change_storage_node(call)).await
+            }
             Verb::Init => Box::pin(self.init(call)).await,
             Verb::AddLearner => Box::pin(self.join(call)).await,
             Verb::Update if call.target.is_certificates() => {

@@ -11,25 +11,32 @@ mod controllers;
 mod installed;
 mod longhorn;
 mod manifest_text;
+mod mark;
+pub(crate) mod node_labels;
 pub mod placement;
 mod releases;
 mod rook;
 mod workloads;
 
+pub(crate) use apply::FIELD_MANAGER;
 pub(crate) use cluster_dns::dns_machines;
+pub(crate) use mark::{STORAGE_MARK, marked_fingerprint};
 pub use releases::preflight;
+pub(crate) use rook::{
+    NAMESPACE as CEPH_NAMESPACE, POOL as CEPH_POOL, class_of as ceph_class_of,
+    provider_of as ceph_provider_of, replicated as ceph_replicated,
+};
 pub use workloads::{storage, workloads};
 
 use crate::ClusterAccess;
 use crate::access::{PublicAddresses, with_timeout};
-use crate::api::{FINGERPRINT, STORAGE_MARK};
 use apply::REQUEST_TIMEOUT;
 use k8s_openapi::api::core::v1::ConfigMap;
 use kube::Api;
 use quorate_engine::resource::ResourceSpec;
 use quorate_engine::seam::{ApiError, Call, CallResult, Reply};
 use quorate_hosts::JobRunner;
-use serde_json::{Value, json};
+use serde_json::json;
 
 impl<R: JobRunner> ClusterAccess<R> {
     /// Installs the network plugin, or updates its settings. Nodes become ready when its pods run.
@@ -74,25 +81,12 @@ impl<R: JobRunner> ClusterAccess<R> {
         let found = releases::storage(&self.manifest, spec, installed.as_deref()).await;
         let (mut objects, release) = found?;
         self.forget_route_on_error(installed::keep_installed(&client, &mut objects).await)?;
+        self.forget_route_on_error(Box::pin(self.label_for_storage(&call.addresses)).await)?;
         controllers::spread(&self.manifest, &mut objects);
-        objects.push(storage_mark(spec.fingerprint(), &release));
+        objects.push(mark::storage_mark(spec.fingerprint(), &release));
         self.forget_route_on_error(self.apply_objects(&call.addresses, &objects).await)?;
         Ok(Reply::Done)
     }
-}
-
-/// The mark's annotation with the release, as the project's own image: `longhorn-manager:v1.11.2`.
-const RELEASE_ANNOTATION: &str = "quorate.dev/release";
-
-/// The mark: a ConfigMap that says which storage is installed.
-fn storage_mark(fingerprint: u64, release: &str) -> Value {
-    json!({
-        "apiVersion": "v1", "kind": "ConfigMap",
-        "metadata": {
-            "name": STORAGE_MARK, "namespace": "kube-system",
-            "annotations": {FINGERPRINT: format!("{fingerprint:016x}"), RELEASE_ANNOTATION: release},
-        },
-    })
 }
 
 #[cfg(test)]

@@ -9,9 +9,15 @@ use k8s_openapi::api::core::v1::Pod;
 use k8s_openapi::api::policy::v1::PodDisruptionBudget;
 use kube::api::ListParams;
 use kube::core::{Selector, SelectorExt as _};
-use kube::{Api, Client};
+use kube::{Api, Client, ResourceExt as _};
 use quorate_engine::seam::{ApiError, BlockingBudget, BudgetCause, ErrorClass};
 use std::collections::{BTreeMap, BTreeSet};
+
+/// The label of Longhorn's instance managers. Each has a budget that lets no pod go, and Longhorn deletes
+/// it when the node is cordoned, unless a last replica runs there. The guard for copies reports that.
+const INSTANCE_MANAGER: (&str, &str) = ("longhorn.io/component", "instance-manager");
+/// The beginning of the names of Rook's budgets for OSDs. They let no pod go only until Ceph is clean.
+const OSD_BUDGETS: &str = "rook-ceph-osd";
 
 /// A PodDisruptionBudget and the labels of its pods.
 pub(super) struct Budget {
@@ -49,9 +55,13 @@ pub(super) fn blocking_budgets(budgets: &[Budget], pods: &[&Pod]) -> Vec<Blockin
 }
 
 impl Budget {
-    /// None for a budget without a selector, which has no pods.
+    /// None for a budget without a selector, which has no pods, and for one of [`INSTANCE_MANAGER`].
     pub(super) fn of(object: PodDisruptionBudget) -> Option<Self> {
         let selector = object.spec.as_ref()?.selector.clone()?;
+        let mut labels = selector.match_labels.iter().flatten();
+        if labels.any(|(key, value)| (key.as_str(), value.as_str()) == INSTANCE_MANAGER) {
+            return None;
+        }
         let pods = Selector::try_from(selector).ok()?;
         Some(Self { object, pods })
     }
@@ -78,7 +88,8 @@ impl Budget {
         if spared && !is_ready(pod) {
             return None;
         }
-        let never = needed > 0 && needed >= status.expected_pods;
+        let for_now = self.object.name_any().starts_with(OSD_BUDGETS);
+        let never = needed > 0 && needed >= status.expected_pods && !for_now;
         Some(match never {
             true => BudgetCause::Never,
             false => BudgetCause::Unhealthy,
@@ -169,6 +180,24 @@ mod tests {
         elsewhere.metadata.labels.clone_from(&db.metadata.labels);
         elsewhere.status.clone_from(&db.status);
         assert_eq!(causes(&two, &elsewhere), []);
+    }
+
+    #[test]
+    fn budgets_of_the_storage_do_not_block_for_ever() {
+        let blocking = |name: &str, labels: Value| {
+            let mut object = object("any", [0, 1, 1, 1]);
+            object["metadata"]["name"] = json!(name);
+            object["spec"]["selector"]["matchLabels"] = labels.clone();
+            let budgets = Vec::from_iter(Budget::of(serde_json::from_value(object).unwrap()));
+            causes(&budgets, &pod(labels, "True"))
+        };
+        let manager = json!({"longhorn.io/component": "instance-manager"});
+        assert_eq!(blocking("instance-manager-1f", manager), []);
+        let zone = json!({"topology-location-zone": "a"});
+        assert_eq!(
+            blocking("rook-ceph-osd-zone-a", zone),
+            [BudgetCause::Unhealthy]
+        );
     }
 
     #[tokio::test]

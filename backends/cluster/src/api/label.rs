@@ -6,7 +6,7 @@
 use super::drain::DRAINED;
 use super::returns::spread_again;
 use crate::access::{PublicAddresses, with_timeout};
-use crate::objects::placement;
+use crate::objects::node_labels;
 use crate::{ClusterAccess, names};
 use k8s_openapi::api::core::v1::Node;
 use kube::Api;
@@ -26,7 +26,8 @@ const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
 const ATTEMPTS: usize = 4;
 /// The annotation with [`OwnedLabels`].
 const OWNED: &str = "quorate.dev/labels";
-const WORKER: &str = "node-role.kubernetes.io/worker";
+/// The label of nodes that run workloads.
+pub(crate) const WORKER: &str = "node-role.kubernetes.io/worker";
 /// kubeadm's taints of control planes; the second one until 1.24.
 pub(crate) const CONTROL_PLANE: &str = "node-role.kubernetes.io/control-plane";
 const MASTER: &str = "node-role.kubernetes.io/master";
@@ -59,8 +60,8 @@ impl<R: JobRunner> ClusterAccess<R> {
         let nodes: Api<Node> = Api::all(client.clone());
         let name = names::node_name(machine);
         let works = self.has_role(machine, Role::Worker);
-        let place = &placement::workplace(&self.manifest, place);
-        let tags = placement::tags(&self.manifest, place);
+        let place = &Box::pin(self.storage_place(addresses, place)).await?;
+        let tags = node_labels::tags(&self.manifest, place);
         for _ in 0..ATTEMPTS {
             let Some(node) = with_timeout(REQUEST_TIMEOUT, false, nodes.get_opt(&name)).await?
             else {

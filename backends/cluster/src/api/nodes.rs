@@ -3,14 +3,14 @@
 use super::budgets::{Budget, blocking_budgets, budgets};
 use super::label::is_drained;
 use crate::access::{PublicAddresses, with_timeout};
-use crate::objects::dns_machines;
-use crate::{ClusterAccess, names};
+use crate::objects::{STORAGE_MARK, dns_machines, marked_fingerprint};
+use crate::{ClusterAccess, names, storage};
 use k8s_openapi::api::core::v1::{ConfigMap, Container, Node, Pod, PodSpec};
 use k8s_openapi::apimachinery::pkg::api::resource::Quantity;
 use kube::Api;
 use kube::api::ListParams;
 use quorate_engine::resource::ResourceId;
-use quorate_engine::seam::{ApiError, ClusterDns, ClusterNetwork, NodeView};
+use quorate_engine::seam::{ApiError, ClusterDns, ClusterNetwork, DataView, NodeView};
 use quorate_hosts::JobRunner;
 use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
@@ -26,11 +26,6 @@ const CONTROL_PLANE_LABELS: [&str; 2] = [
     "node-role.kubernetes.io/master",
 ];
 
-/// The ConfigMap with the fingerprint of the replicated storage.
-pub(crate) const STORAGE_MARK: &str = "quorate-storage";
-/// The annotation with that fingerprint.
-pub(crate) const FINGERPRINT: &str = "quorate.dev/fingerprint";
-
 /// An observation of the Kubernetes API.
 #[derive(Debug, Default, PartialEq)]
 pub(crate) struct KubernetesView {
@@ -40,13 +35,14 @@ pub(crate) struct KubernetesView {
     pub(crate) mesh_addresses: BTreeMap<Ipv4Addr, ResourceId>,
     pub(crate) pending_pods: u32,
     pub(crate) storage: Option<u64>,
+    pub(crate) data: DataView,
     pub(crate) dns: Option<ClusterDns>,
     pub(crate) network: Option<ClusterNetwork>,
 }
 
 impl<R: JobRunner> ClusterAccess<R> {
-    /// Reads nodes, pods, disruption budgets, the storage's mark, CoreDNS and the network at the same
-    /// time.
+    /// Reads nodes, pods, disruption budgets, the storage with its mark, CoreDNS and the network at
+    /// the same time.
     pub(crate) async fn kubernetes(
         &self,
         addresses: &PublicAddresses,
@@ -56,18 +52,20 @@ impl<R: JobRunner> ClusterAccess<R> {
         let pods: Api<Pod> = Api::all(client.clone());
         let marks: Api<ConfigMap> = Api::namespaced(client.clone(), "kube-system");
         let everything = ListParams::default();
-        let (nodes, pods, budgets, mark, dns, network) = tokio::join!(
+        let (nodes, pods, budgets, mark, data, dns, network) = tokio::join!(
             with_timeout(LIST_TIMEOUT, false, nodes.list(&everything)),
             with_timeout(LIST_TIMEOUT, false, pods.list(&everything)),
             budgets(&client),
             with_timeout(LIST_TIMEOUT, false, marks.get_opt(STORAGE_MARK)),
+            Box::pin(storage::read(&client)),
             self.cluster_dns_on_each_node(&client),
             self.cluster_network(&client),
         );
-        let pods = pods?.items;
-        let view = view(self.cluster(), &nodes?.items, &pods, &budgets?);
+        let (nodes, pods) = (nodes?.items, pods?.items);
+        let view = view(self.cluster(), &nodes, &pods, &budgets?);
         Ok(KubernetesView {
-            storage: mark?.as_ref().map(fingerprint).transpose()?,
+            storage: mark?.as_ref().map(marked_fingerprint),
+            data: self.data_view(&data?, (&nodes, &pods), addresses),
             dns: dns?.map(|on_each_node| ClusterDns {
                 machines: dns_machines(self.cluster(), &pods),
                 on_each_node,
@@ -76,16 +74,6 @@ impl<R: JobRunner> ClusterAccess<R> {
             ..view
         })
     }
-}
-
-fn fingerprint(mark: &ConfigMap) -> Result<u64, ApiError> {
-    let annotations = mark.metadata.annotations.as_ref();
-    let text = annotations.and_then(|all| all.get(FINGERPRINT));
-    // Without a valid fingerprint it was edited by hand. No spec has fingerprint 0, so it is
-    // written again.
-    Ok(text
-        .and_then(|text| u64::from_str_radix(text, 16).ok())
-        .unwrap_or(0))
 }
 
 /// Whether a drain moves a pod: it has not ended, and is neither static nor part of a DaemonSet.
@@ -251,7 +239,7 @@ fn pod_requests(spec: &PodSpec, resource: &str) -> u128 {
 }
 
 /// A quantity in thousandths; 0 for an invalid one, which the API server does not accept.
-fn milli(quantity: &Quantity) -> u128 {
+pub(crate) fn milli(quantity: &Quantity) -> u128 {
     let text = quantity.0.trim();
     let end = text.find(|c: char| !(c.is_ascii_digit() || c == '.'));
     let (digits, suffix) = text.split_at(end.unwrap_or(text.len()));

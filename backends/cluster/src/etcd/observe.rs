@@ -40,7 +40,7 @@ impl Membership {
 }
 
 impl<R: JobRunner> ClusterAccess<R> {
-    /// Observes members of etcd and their health, nodes, and pods that fit on no node.
+    /// Observes members of etcd and their health, nodes, pods that fit on no node, and data.
     ///
     /// # Errors
     /// `Retryable`: no control plane answers, or etcd has no leader.
@@ -84,7 +84,7 @@ impl<R: JobRunner> ClusterAccess<R> {
             nodes: kubernetes.nodes,
             pending_pods: kubernetes.pending_pods,
             storage: kubernetes.storage,
-            data: quorate_engine::call::DataView::default(),
+            data: kubernetes.data,
             dns: kubernetes.dns,
             network: kubernetes.network,
             ca,

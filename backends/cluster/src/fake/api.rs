@@ -1,12 +1,15 @@
 //! An API server with TLS that keeps objects in memory. It supports get, list, merge, apply,
-//! delete, evict and dry runs of create. Objects under the paths of etcd's gateway make it answer
+//! delete, evict, exec and dry runs of create. Objects under the paths of etcd's gateway make it answer
 //! as a member of etcd, too.
 
 use super::TestPki;
+use super::exec::{FakeProgram, exec};
+use super::list::list;
 use axum::Router;
 use axum::body::Bytes;
 use axum::extract::State;
-use axum::http::{HeaderMap, Method, StatusCode, Uri};
+use axum::http::request::Parts;
+use axum::http::{Method, StatusCode};
 use axum::response::{IntoResponse as _, Json, Response};
 use rustls::pki_types::pem::PemObject as _;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
@@ -32,6 +35,14 @@ pub(crate) struct FakeObjects {
     pub(crate) denied: Vec<String>,
     /// Whether to behave as a release before 1.22.
     pub(crate) old: bool,
+    /// The API groups whose custom resources are defined.
+    pub(crate) groups: Vec<&'static str>,
+    /// Collections that cannot be listed.
+    pub(crate) broken: Vec<&'static str>,
+    /// What commands in pods do, by their words without options. Others succeed and print nothing.
+    pub(crate) programs: BTreeMap<String, FakeProgram>,
+    /// The commands that were run, without options.
+    pub(crate) ran: Vec<String>,
 }
 
 /// The running server.
@@ -139,24 +150,21 @@ impl FakeApi {
 
 type FakeObjectsState = State<Arc<Mutex<FakeObjects>>>;
 
-async fn answer(
-    State(store): FakeObjectsState,
-    method: Method,
-    uri: Uri,
-    headers: HeaderMap,
-    body: Bytes,
-) -> Response {
+async fn answer(State(store): FakeObjectsState, request: Parts, body: Bytes) -> Response {
     let mut store = store.lock().unwrap();
+    let (method, uri) = (request.method.clone(), request.uri.clone());
     store.asked.push(format!("{method} {uri}"));
     let path = uri.path().to_owned();
     let body: Value = serde_json::from_slice(&body).unwrap_or(Value::Null);
     if method != Method::GET {
         store.bodies.push(body.clone());
     }
-    let kind = headers
+    let kind = request
+        .headers
         .get("content-type")
         .and_then(|kind| kind.to_str().ok());
     match method {
+        Method::GET if path.ends_with("/exec") => exec(&mut store, request),
         Method::GET => get(&store, &path, uri.query().unwrap_or_default()),
         Method::POST if path.ends_with("/eviction") => evict(&mut store, &path, &body),
         Method::POST if path.starts_with("/v3/") => get(&store, &path, ""),
@@ -170,6 +178,7 @@ async fn answer(
             }
         }
         Method::PATCH => patch(&mut store, &path, kind.unwrap_or_default(), &body),
+        Method::DELETE if denied(&store, &path).is_some() => denied(&store, &path).unwrap(),
         Method::DELETE => match store.objects.remove(&path) {
             Some(object) => Json(object).into_response(),
             None => status(404, "NotFound", &path),
@@ -208,20 +217,7 @@ fn get(store: &FakeObjects, path: &str, query: &str) -> Response {
         Some(object) => return Json(object).into_response(),
         None => {}
     }
-    let kind = path.rsplit('/').next().unwrap_or_default();
-    if !matches!(kind, "nodes" | "pods" | "poddisruptionbudgets") {
-        return status(404, "NotFound", path);
-    }
-    let node = query
-        .split_once("spec.nodeName%3D")
-        .map(|(_, rest)| rest.split('&').next());
-    let listed = store.objects.iter().filter(|(at, object)| {
-        let here = node.is_none_or(|node| object["spec"]["nodeName"].as_str() == node);
-        at.contains(&format!("/{kind}/")) && here
-    });
-    let items: Vec<_> = listed.map(|(_, object)| object).collect();
-    Json(json!({"kind": "List", "apiVersion": "v1", "metadata": {}, "items": items}))
-        .into_response()
+    list(store, path, query)
 }
 
 fn evict(store: &mut FakeObjects, path: &str, body: &Value) -> Response {
@@ -289,7 +285,7 @@ fn patch(store: &mut FakeObjects, path: &str, kind: &str, body: &Value) -> Respo
     Json(object.clone()).into_response()
 }
 
-fn status(code: u16, reason: &str, message: &str) -> Response {
+pub(super) fn status(code: u16, reason: &str, message: &str) -> Response {
     let body = json!({
         "kind": "Status", "apiVersion": "v1", "status": "Failure", "message": message,
         "reason": reason, "code": code,
@@ -298,7 +294,7 @@ fn status(code: u16, reason: &str, message: &str) -> Response {
 }
 
 /// JSON Merge Patch (RFC 7386).
-fn merge(into: &mut Value, patch: &Value) {
+pub(crate) fn merge(into: &mut Value, patch: &Value) {
     let (Some(fields), true) = (patch.as_object(), into.is_object()) else {
         *into = patch.clone();
         return;

@@ -231,11 +231,14 @@ impl NodeJobs {
     }
 
     /// Updates the release of a worker, and the settings of its kubelet.
-    pub(super) fn worker(&self) -> MachineJob<'static> {
+    pub(super) fn worker(&self, labels: Option<(String, String)>) -> MachineJob<'static> {
+        let (region, zone) = labels.unwrap_or_default();
+        let mut arguments = self.settings(NodeRole::Worker).to_vec();
+        arguments.extend([("Q_REGION", region), ("Q_ZONE", zone)]);
         self.background_job(
             "update the worker",
             &[NODE_LIB, SETTINGS_LIB, WORKER],
-            &self.settings(NodeRole::Worker),
+            &arguments,
             CHANGE_TIMEOUT,
         )
     }

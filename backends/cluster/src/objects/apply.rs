@@ -14,7 +14,7 @@ use std::time::Duration;
 /// The limit for one request. The API server needs time for a large definition.
 pub(super) const REQUEST_TIMEOUT: Duration = Duration::from_secs(15);
 /// The owner of the fields.
-const FIELD_MANAGER: &str = "quorate";
+pub(crate) const FIELD_MANAGER: &str = "quorate";
 
 /// Plural name and whether there are namespaces, by API version and kind.
 type ApiKinds = BTreeMap<(String, String), (String, bool)>;

@@ -1,9 +1,8 @@
 //! Reads the installed replicated storage, and keeps settings that an apply must not undo.
 
 use super::apply::REQUEST_TIMEOUT;
-use super::{releases, rook};
+use super::{STORAGE_MARK, releases, rook};
 use crate::access::with_timeout;
-use crate::api::STORAGE_MARK;
 use k8s_openapi::api::core::v1::ConfigMap;
 use kube::api::{ApiResource, DynamicObject};
 use kube::core::GroupVersionKind;

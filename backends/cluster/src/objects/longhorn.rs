@@ -3,12 +3,28 @@
 //! Settings: <https://longhorn.io/docs/1.11.2/references/settings/>, parameters of classes:
 //! <https://longhorn.io/docs/1.11.2/references/storage-class-parameters/>.
 
+use super::manifest_text::parse_documents;
+use super::releases::version_numbers;
 use quorate_engine::manifest::Domain;
 use quorate_engine::resource::LocalVolumes;
 use quorate_engine::seam::{ApiError, ErrorClass};
 use serde_json::{Value, json};
+use std::collections::BTreeMap;
 
 const PATH: &str = "/var/lib/longhorn";
+/// The settings that do not depend on the manifest.
+const FIXED_SETTINGS: [(&str, &str); 5] = [
+    ("default-data-locality", "best-effort"),
+    ("replica-soft-anti-affinity", "false"),
+    ("replica-auto-balance", "best-effort"),
+    (
+        "node-down-pod-deletion-policy",
+        "delete-both-statefulset-and-deployment-pod",
+    ),
+    // The last replica of a detached volume need not hold up a reboot, and may have no other place.
+    // That its machine is not deleted is up to the engine's guard.
+    ("node-drain-policy", "allow-if-replica-is-stopped"),
+];
 
 /// The URLs of a release such as `v1.11.2`.
 pub(super) fn release(version: &str) -> Vec<String> {
@@ -16,39 +32,69 @@ pub(super) fn release(version: &str) -> Vec<String> {
     vec![format!("{project}/{version}/deploy/longhorn.yaml")]
 }
 
-/// Puts settings into the objects of a release. Longhorn reads both ConfigMaps at its start, and
+/// Puts settings into the objects of a release, beside its own. Longhorn watches both ConfigMaps, and
 /// creates the default storage class from the second one.
 pub(super) fn settings(
     mut release: Vec<Value>,
     replicas: u32,
     spread: Domain,
+    version: &str,
 ) -> Result<Vec<Value>, ApiError> {
     // Unless the copies only have to be on different nodes, two must not be in the same zone.
     let zones = spread == Domain::Node;
-    let settings = json!({
-        "default-data-path": PATH,
-        "default-replica-count": replicas.to_string(),
-        "default-data-locality": "best-effort",
-        "replica-soft-anti-affinity": "false",
-        "replica-zone-soft-anti-affinity": zones.to_string(),
-        "replica-auto-balance": "best-effort",
-        "node-down-pod-deletion-policy": "delete-both-statefulset-and-deployment-pod",
-    });
-    let class = class("longhorn", replicas, None);
-    for (name, key, value) in [
-        ("longhorn-default-setting", "default-setting.yaml", settings),
-        ("longhorn-storageclass", "storageclass.yaml", class),
-    ] {
-        let mut objects = release.iter_mut();
-        let map = objects.find(|o| o["kind"] == "ConfigMap" && o["metadata"]["name"] == name);
-        let Some(map) = map else {
-            let message = format!("Longhorn's release has no ConfigMap {name}");
-            return Err(ApiError::new(ErrorClass::Invalid, message));
-        };
-        // JSON is valid YAML.
-        map["data"][key] = json!(serde_json::to_string_pretty(&value).expect("plain data"));
+    let mut own = vec![
+        ("default-data-path", PATH.to_owned()),
+        ("default-replica-count", replicas.to_string()),
+        ("replica-zone-soft-anti-affinity", zones.to_string()),
+    ];
+    own.extend(FIXED_SETTINGS.map(|(name, value)| (name, value.to_owned())));
+    if version_numbers(version).is_none_or(|numbers| numbers[..] >= [1, 9][..]) {
+        own.push(("offline-replica-rebuilding", true.to_string()));
     }
+    let text = config_text(&mut release, "default-setting", "default-setting.yaml")?;
+    let mut settings = release_settings(text.as_str().unwrap_or_default())?;
+    settings.extend(own.into_iter().map(|(name, it)| (name.to_owned(), it)));
+    // JSON is valid YAML.
+    *text = json!(format!("{:#}", json!(settings)));
+    let text = config_text(&mut release, "storageclass", "storageclass.yaml")?;
+    *text = json!(format!("{:#}", class("longhorn", replicas, None)));
     Ok(release)
+}
+
+/// A text in one of the release's ConfigMaps.
+fn config_text<'a>(
+    release: &'a mut [Value],
+    map: &str,
+    key: &str,
+) -> Result<&'a mut Value, ApiError> {
+    let name = format!("longhorn-{map}");
+    let mut objects = release.iter_mut();
+    let map = objects.find(|it| it["kind"] == "ConfigMap" && it["metadata"]["name"] == name);
+    map.map(|map| &mut map["data"][key]).ok_or_else(|| {
+        let message = format!("Longhorn's release has no ConfigMap {name}");
+        ApiError::new(ErrorClass::Invalid, message)
+    })
+}
+
+/// The settings that a release brings, such as the priority class of its pods.
+fn release_settings(text: &str) -> Result<BTreeMap<String, String>, ApiError> {
+    if text
+        .lines()
+        .all(|line| matches!(line.trim().chars().next(), None | Some('#')))
+    {
+        return Ok(BTreeMap::new());
+    }
+    let documents = parse_documents(text).map_err(|why| {
+        let message = format!("the default settings of Longhorn's release: {why}");
+        ApiError::new(ErrorClass::Invalid, message)
+    })?;
+    let fields = documents.iter().filter_map(Value::as_object).flatten();
+    let setting = |(name, value): (&String, &Value)| match value {
+        Value::Null => None,
+        Value::String(text) => Some((name.clone(), text.clone())),
+        other => Some((name.clone(), other.to_string())),
+    };
+    Ok(fields.filter_map(setting).collect())
 }
 
 /// A storage class for each provider, with all copies there. It is fast, but the data are lost with

@@ -52,25 +52,26 @@ async fn download(client: &reqwest::Client, url: &str) -> Result<Vec<u8>, reqwes
     Ok(bytes)
 }
 
+/// The documents of a text in YAML, or its first mistake.
+pub(super) fn parse_documents(text: &str) -> Result<Vec<Value>, String> {
+    let parsed = yaml::parse(text.as_bytes());
+    if let Some(first) = parsed.diagnostics.first() {
+        let (line, message) = (first.span.line, &first.finding.message);
+        return Err(format!("line {line}: {message}"));
+    }
+    let documents = parsed.documents.iter().map(yaml::decode);
+    let documents = documents.collect::<Result<_, _>>();
+    documents.map_err(|found| format!("line {}: {}", found.span.line, found.finding.message))
+}
+
 /// The objects of a manifest, with lists split into their items.
 pub(super) fn parse_objects(text: &str) -> Result<Vec<Value>, ApiError> {
     let wrong = |what: String| ApiError::new(ErrorClass::Invalid, format!("the manifest: {what}"));
     if text.len() > MAX_BYTES {
         return Err(wrong(format!("more than {MAX_BYTES} bytes")));
     }
-    let parsed = yaml::parse(text.as_bytes());
-    if let Some(first) = parsed.diagnostics.first() {
-        let (line, message) = (first.span.line, &first.finding.message);
-        return Err(wrong(format!("line {line}: {message}")));
-    }
     let mut objects = Vec::new();
-    for document in &parsed.documents {
-        let object: Value = yaml::decode(document).map_err(|found| {
-            wrong(format!(
-                "line {}: {}",
-                found.span.line, found.finding.message
-            ))
-        })?;
+    for object in parse_documents(text).map_err(wrong)? {
         match object {
             Value::Null => {}
             Value::Object(mut fields) if fields.get("kind") == Some(&Value::from("List")) => {

@@ -4,7 +4,6 @@
 use quorate_engine::manifest::{
     Domain, Kubernetes, Manifest, Spread, StorageEngine, WhenUnsatisfiable, Workload,
 };
-use quorate_engine::resource::NodeMetadata;
 use serde_json::{Value, json};
 
 /// The label with the provider of a node.
@@ -124,7 +123,7 @@ pub(super) fn constraint(
 }
 
 /// The label that has the place of a node at this level.
-fn spread_key(manifest: &Manifest, across: Domain) -> &'static str {
+pub(super) fn spread_key(manifest: &Manifest, across: Domain) -> &'static str {
     let usual = match across {
         Domain::Node => "kubernetes.io/hostname",
         Domain::Zone => ZONE,
@@ -175,62 +174,5 @@ pub(crate) fn spread_label(engine: StorageEngine, spread: Domain) -> &'static st
         (_, Domain::Zone) => ZONE,
         (StorageEngine::Longhorn, Domain::Region | Domain::Provider) => ZONE,
         (StorageEngine::RookCeph, Domain::Region | Domain::Provider) => REGION,
-    }
-}
-
-/// The labels of a node with replicated storage. Longhorn spreads copies by zone only, and Ceph
-/// knows nothing above a region. To spread them by a larger unit, Kubernetes' label has the name of
-/// that unit, because both read it from the node.
-pub(crate) fn workplace(manifest: &Manifest, place: &NodeMetadata) -> NodeMetadata {
-    let mut place = place.clone();
-    let Some(storage) = &manifest.spec.storage else {
-        return place;
-    };
-    let of = |key: &str| {
-        let mut labels = place.labels.iter();
-        labels
-            .find(|(label, _)| label == key)
-            .map(|(_, value)| value.clone())
-    };
-    let domain = match storage.spread {
-        Domain::Node | Domain::Zone => return place,
-        Domain::Region => of(REGION),
-        Domain::Provider => of(PROVIDER),
-    };
-    let label = spread_label(storage.engine, storage.spread);
-    add_own_place_labels(manifest, &mut place);
-    if let Some(domain) = domain {
-        place.labels.retain(|(key, _)| key != label);
-        place.labels.push((label.to_owned(), domain));
-        place.labels.sort();
-    }
-    place
-}
-
-/// Adds another label with the real place, if a workload is spread by it.
-fn add_own_place_labels(manifest: &Manifest, place: &mut NodeMetadata) {
-    for (across, key) in [(Domain::Zone, ZONE), (Domain::Region, REGION)] {
-        let own = spread_key(manifest, across);
-        let mut workloads = manifest.spec.workloads.iter();
-        let asked = workloads.any(|w| w.spread.is_some_and(|spread| spread.across == across));
-        let mut labels = place.labels.iter();
-        let value = labels
-            .find(|(label, _)| label == key)
-            .map(|(_, v)| v.clone());
-        if let Some(value) = value.filter(|_| asked && own != key) {
-            place.labels.push((own.to_owned(), value));
-        }
-    }
-    place.labels.sort();
-}
-
-/// The annotation with Longhorn's node tags, which its storage classes select by.
-pub(crate) fn tags(manifest: &Manifest, place: &NodeMetadata) -> Option<(String, String)> {
-    let storage = manifest.spec.storage.as_ref()?;
-    let mut labels = place.labels.iter();
-    let (_, provider) = labels.find(|(key, _)| key == PROVIDER)?;
-    match storage.engine {
-        StorageEngine::Longhorn => Some(super::longhorn::node_tags(provider)),
-        StorageEngine::RookCeph => None,
     }
 }

@@ -3,7 +3,8 @@
 //!
 //! Does not know how they are applied.
 
-use super::{RELEASE_ANNOTATION, cni, longhorn, manifest_text, rook};
+use super::mark::RELEASE_ANNOTATION;
+use super::{cni, longhorn, manifest_text, rook};
 use k8s_openapi::api::core::v1::ConfigMap;
 use quorate_engine::manifest::{CniName, Kubernetes, Manifest, StorageEngine};
 use quorate_engine::plan::Plan;
@@ -132,7 +133,7 @@ pub(super) async fn storage(
     }
     match engine {
         StorageEngine::Longhorn => {
-            objects = longhorn::settings(objects, *replicas, *spread)?;
+            objects = longhorn::settings(objects, *replicas, *spread, &version)?;
             objects.extend(longhorn::classes(near));
         }
         StorageEngine::RookCeph => {

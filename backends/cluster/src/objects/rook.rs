@@ -4,12 +4,15 @@
 
 use super::placement::spread_label;
 use super::releases::version_numbers;
+use crate::storage::EVACUATING;
 use quorate_engine::manifest::{Domain, StorageEngine};
 use quorate_engine::resource::LocalVolumes;
 use serde_json::{Value, json};
 
-pub(super) const NAMESPACE: &str = "rook-ceph";
-const POOL: &str = "replicated";
+pub(crate) const NAMESPACE: &str = "rook-ceph";
+/// The pool of the default storage class.
+pub(crate) const POOL: &str = "replicated";
+const CLASS: &str = "rook-ceph-block";
 
 /// Whether a release such as `v1.20.6` is 1.18 or later. Since then Ceph's CSI drivers have their
 /// own operator.
@@ -62,6 +65,10 @@ pub(super) fn cluster(
             "labelSelector": {"matchLabels": {"app": app}},
         }]})
     };
+    let mut monitors = spread_out("rook-ceph-mon");
+    monitors["nodeAffinity"] = json!({"requiredDuringSchedulingIgnoredDuringExecution": {
+        "nodeSelectorTerms": [{"matchExpressions": [{"key": EVACUATING, "operator": "DoesNotExist"}]}],
+    }});
     let ceph = json!({
         "apiVersion": "ceph.rook.io/v1", "kind": "CephCluster",
         "metadata": {"name": NAMESPACE, "namespace": NAMESPACE},
@@ -72,17 +79,28 @@ pub(super) fn cluster(
             "mgr": {"count": 2},
             "dashboard": {"enabled": false},
             "storage": {"useAllNodes": true, "useAllDevices": true},
-            "placement": {"mon": spread_out("rook-ceph-mon"), "mgr": spread_out("rook-ceph-mgr")},
+            "placement": {"mon": monitors, "mgr": spread_out("rook-ceph-mgr")},
+            "disruptionManagement": {"managePodBudgets": true},
         },
     });
     let mut objects = vec![ceph, pool(POOL, bucket(spread), replicas, None)];
-    objects.push(class("rook-ceph-block", POOL, true));
+    objects.push(class(CLASS, POOL, true));
     for LocalVolumes { provider, copies } in near {
         let name = format!("{POOL}-{provider}");
         objects.push(pool(&name, "host", *copies, Some(provider)));
-        objects.push(class(&format!("rook-ceph-block-{provider}"), &name, false));
+        objects.push(class(&class_of(provider), &name, false));
     }
     objects
+}
+
+/// The storage class that keeps all copies at this provider.
+pub(crate) fn class_of(provider: &str) -> String {
+    format!("{CLASS}-{provider}")
+}
+
+/// The provider at which a pool of this name keeps all copies.
+pub(crate) fn provider_of(pool: &str) -> Option<&str> {
+    pool.strip_prefix(POOL)?.strip_prefix('-')
 }
 
 fn pool(name: &str, domain: &str, size: u32, root: Option<&str>) -> Value {
@@ -100,7 +118,8 @@ fn pool(name: &str, domain: &str, size: u32, root: Option<&str>) -> Value {
     pool
 }
 
-fn replicated(size: u64) -> Value {
+/// The field `replicated` of a pool.
+pub(crate) fn replicated(size: u64) -> Value {
     json!({"size": size, "requireSafeReplicaSize": size > 1})
 }
 

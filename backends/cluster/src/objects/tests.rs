@@ -1,3 +1,4 @@
+mod labels;
 mod workloads;
 
 use super::*;
@@ -13,6 +14,7 @@ use quorate_engine::resource::NodeMetadata;
 use quorate_engine::seam::{ErrorClass, Verb};
 use quorate_engine::storage::local_volumes;
 use quorate_engine::units::Bytes;
+use serde_json::Value;
 use std::net::{Ipv4Addr, SocketAddr, SocketAddrV4};
 use std::sync::Arc;
 
@@ -254,7 +256,7 @@ fn longhorn_spreads_replicas_by_the_manifest() {
         ]
     };
     for (spread, soft) in [(Domain::Node, "true"), (Domain::Provider, "false")] {
-        let objects = longhorn::settings(release(), 2, spread).unwrap();
+        let objects = longhorn::settings(release(), 2, spread, "v1.11.3").unwrap();
         let settings = objects[0]["data"]["default-setting.yaml"].as_str().unwrap();
         let settings: Value = serde_json::from_str(settings).unwrap();
         assert_eq!(settings["replica-zone-soft-anti-affinity"], soft);
@@ -265,7 +267,7 @@ fn longhorn_spreads_replicas_by_the_manifest() {
         assert_eq!(class["metadata"]["name"], "longhorn");
     }
     assert!(
-        longhorn::settings(Vec::new(), 2, Domain::Node).is_err(),
+        longhorn::settings(Vec::new(), 2, Domain::Node, "v1.11.3").is_err(),
         "another release"
     );
 
@@ -286,6 +288,55 @@ fn longhorn_spreads_replicas_by_the_manifest() {
     assert_eq!(classes.iter().map(shape).collect::<Vec<_>>(), expected);
     let tags = longhorn::node_tags("far");
     assert_eq!(tags.1, r#"["provider-far"]"#, "what the classes select");
+}
+
+#[test]
+fn longhorn_keeps_the_settings_of_its_release() {
+    let own = "priority-class: \"longhorn-critical\"\nbackup-concurrent-limit: 4\n\
+               disable-revision-counter: \"{\\\"v1\\\":\\\"true\\\"}\"\ndefault-replica-count: 9";
+    let settings = |version| {
+        let map = |name: &str, data| json!({"kind": "ConfigMap", "metadata": {"name": name}, "data": data});
+        let release = vec![
+            map(
+                "longhorn-default-setting",
+                json!({"default-setting.yaml": own}),
+            ),
+            map("longhorn-storageclass", json!({})),
+        ];
+        let objects = longhorn::settings(release, 2, Domain::Node, version).unwrap();
+        let text = objects[0]["data"]["default-setting.yaml"].as_str().unwrap();
+        serde_json::from_str::<Value>(text).unwrap()
+    };
+    let new = settings("v1.11.3");
+    for (name, value) in [
+        ("priority-class", "longhorn-critical"),
+        ("backup-concurrent-limit", "4"),
+        ("disable-revision-counter", r#"{"v1":"true"}"#),
+        ("default-replica-count", "2"),
+        ("node-drain-policy", "allow-if-replica-is-stopped"),
+        ("offline-replica-rebuilding", "true"),
+    ] {
+        assert_eq!(new[name], value, "{name}");
+    }
+    assert_eq!(settings("v1.7.2").get("offline-replica-rebuilding"), None);
+}
+
+#[test]
+fn ceph_gets_disruption_budgets() {
+    let objects = storage(&with_storage(StorageEngine::RookCeph, Domain::Node));
+    assert_eq!(
+        objects[0]["spec"]["disruptionManagement"]["managePodBudgets"],
+        true
+    );
+}
+
+#[test]
+fn storage_of_an_earlier_revision_counts_as_changed() {
+    let read = |mark: &Value| marked_fingerprint(&serde_json::from_value(mark.clone()).unwrap());
+    let mut mark = mark::storage_mark(0xABC, "rook/ceph:v1.20.6");
+    assert_eq!(read(&mark), 0xABC);
+    mark["metadata"]["annotations"] = json!({"quorate.dev/fingerprint": "0000000000000abc"});
+    assert_eq!(read(&mark), 0);
 }
 
 #[tokio::test]
@@ -413,7 +464,7 @@ fn workplace_sets_the_storage_label_to_the_spread_domain() {
     };
     let labels = |engine, spread| {
         let manifest = with_storage(engine, spread);
-        let place = placement::workplace(&manifest, &place);
+        let place = node_labels::workplace(&manifest, &place, &node_labels::Zones::new());
         place
             .labels
             .into_iter()
@@ -423,11 +474,11 @@ fn workplace_sets_the_storage_label_to_the_spread_domain() {
     };
     use StorageEngine::{Longhorn, RookCeph};
     assert_eq!(labels(Longhorn, Domain::Zone), "own r z");
-    assert_eq!(labels(Longhorn, Domain::Region), "own r r");
-    assert_eq!(labels(Longhorn, Domain::Provider), "own r own");
+    assert_eq!(labels(Longhorn, Domain::Region), "z own r r");
+    assert_eq!(labels(Longhorn, Domain::Provider), "z own r own");
     assert_eq!(labels(RookCeph, Domain::Provider), "own own z");
     assert_eq!(
-        placement::workplace(&manifest(), &place),
+        node_labels::workplace(&manifest(), &place, &node_labels::Zones::new()),
         place,
         "without storage"
     );
@@ -453,7 +504,7 @@ async fn apply_objects_writes_the_storage_mark() {
     assert_eq!(access.observe(&look).await.unwrap().storage, None);
 
     let objects = [
-        storage_mark(0xABC, "longhorn-manager:v1.11.2"),
+        mark::storage_mark(0xABC, "longhorn-manager:v1.11.2"),
         json!({"apiVersion": "v1", "kind": "Namespace",
         "metadata": {"name": "there"}}),
     ];

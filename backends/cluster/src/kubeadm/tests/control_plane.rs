@@ -215,7 +215,7 @@ fn upgrade_removes_obsolete_kubelet_flags() {
         sandbox.put("lib/kubelet/kubeadm-flags.env", FLAGS);
         sandbox.manifest = manifest(version);
         sandbox.play("version", &format!("v{version}"));
-        sandbox.run(sandbox.jobs().worker()).unwrap();
+        sandbox.run(sandbox.jobs().worker(None)).unwrap();
         let expected = if stays {
             FLAGS.to_owned()
         } else {
@@ -226,6 +226,28 @@ fn upgrade_removes_obsolete_kubelet_flags() {
         };
         assert_eq!(sandbox.read("lib/kubelet/kubeadm-flags.env"), expected);
     }
+}
+
+#[test]
+#[ignore = "needs root"]
+fn update_gives_the_kubelet_the_region_and_zone_of_its_node() {
+    let flags = |region: &str, zone: &str| {
+        format!(
+            "KUBELET_KUBEADM_ARGS=\"--node-labels=a=b,topology.kubernetes.io/region={region},\
+             topology.kubernetes.io/zone={zone} --v=1\"\n"
+        )
+    };
+    let Some(sandbox) = sandbox() else { return };
+    sandbox.play("elsewhere", "");
+    let join = sandbox.join(NodeRole::Worker, JoinState::NotBegun);
+    sandbox.run(join).unwrap();
+    sandbox.put("lib/kubelet/kubeadm-flags.env", &flags("fsn1", "fsn1-dc14"));
+    let labels = Some(("r".to_owned(), "htz".to_owned()));
+    sandbox.run(sandbox.jobs().worker(labels)).unwrap();
+    assert_eq!(
+        sandbox.read("lib/kubelet/kubeadm-flags.env"),
+        flags("r", "htz")
+    );
 }
 
 /// The machine's API proxy, with the local API server and another one.
@@ -405,18 +427,18 @@ fn worker_upgrades_to_the_release() {
     sandbox
         .run(sandbox.join(NodeRole::Worker, JoinState::NotBegun))
         .unwrap();
-    sandbox.run(sandbox.jobs().worker()).unwrap();
+    sandbox.run(sandbox.jobs().worker(None)).unwrap();
     sandbox.calls();
     let static_pods = sandbox.path("etc/kubernetes/manifests");
     std::fs::remove_dir(&static_pods).unwrap();
-    sandbox.run(sandbox.jobs().worker()).unwrap();
+    sandbox.run(sandbox.jobs().worker(None)).unwrap();
     assert!(
         static_pods.is_dir(),
         "also on workers that joined without it"
     );
     assert_eq!(sandbox.calls(), [""; 0]);
     sandbox.play("kubelet", "v1.27.9");
-    sandbox.run(sandbox.jobs().worker()).unwrap();
+    sandbox.run(sandbox.jobs().worker(None)).unwrap();
     let calls = sandbox.calls();
     assert_eq!(calls[0], "kubeadm upgrade node");
     assert_eq!(sandbox.read("run/stand-in/kubelet"), "v1.28.3");
@@ -425,13 +447,13 @@ fn worker_upgrades_to_the_release() {
     let last = "error execution phase kubelet-config: could not remove the CRI socket annotation \
                 from Node \"host\": nodes \"host\" not found\n";
     sandbox.play("stuck", last);
-    sandbox.run(sandbox.jobs().worker()).unwrap();
+    sandbox.run(sandbox.jobs().worker(None)).unwrap();
     assert_eq!(sandbox.read("run/stand-in/kubelet"), "v1.28.3");
     sandbox.play("kubelet", "v1.27.9");
     sandbox.play("stuck", "error execution phase preflight\n");
-    sandbox.run(sandbox.jobs().worker()).unwrap_err();
+    sandbox.run(sandbox.jobs().worker(None)).unwrap_err();
     sandbox.play("stuck", "");
-    sandbox.run(sandbox.jobs().worker()).unwrap();
+    sandbox.run(sandbox.jobs().worker(None)).unwrap();
     sandbox.calls();
     for kind in [Kind::Worker, Kind::ControlPlane] {
         sandbox.run(jobs::mark_node(kind, 0x77)).unwrap();

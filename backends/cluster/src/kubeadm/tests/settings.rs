@@ -213,18 +213,18 @@ fn worker_gets_the_settings_of_its_kubelet() {
     sandbox.play("kubelet-config", "old\n");
     let join = sandbox.join(NodeRole::Worker, JoinState::NotBegun);
     sandbox.run(join).unwrap();
-    sandbox.run(sandbox.jobs().worker()).unwrap();
+    sandbox.run(sandbox.jobs().worker(None)).unwrap();
     sandbox.calls();
     set(&mut sandbox, json!({"kubelet": {"podPidsLimit": 4096}}));
     sandbox.play("kubelet-config", "new\n");
-    sandbox.run(sandbox.jobs().worker()).unwrap();
+    sandbox.run(sandbox.jobs().worker(None)).unwrap();
     assert_eq!(sandbox.calls(), [KUBELET, "systemctl restart kubelet"]);
     assert_eq!(sandbox.read("lib/kubelet/config.yaml"), "new\n");
     assert_eq!(
         sandbox.read("lib/quorate/settings"),
         "kubelet.podPidsLimit 4096\n"
     );
-    sandbox.run(sandbox.jobs().worker()).unwrap();
+    sandbox.run(sandbox.jobs().worker(None)).unwrap();
     assert_eq!(sandbox.calls(), [""; 0]);
 }
 

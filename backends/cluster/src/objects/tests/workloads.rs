@@ -127,7 +127,7 @@ fn affinity_follows_the_spread_of_the_workload() {
             annotations: Vec::new(),
             taints: Vec::new(),
         };
-        let labels = placement::workplace(&manifest, &place).labels;
+        let labels = node_labels::workplace(&manifest, &place, &node_labels::Zones::new()).labels;
         let mut values = labels.iter().filter(|(label, _)| label == key);
         let true_place = match across {
             Domain::Node => None,

@@ -1,0 +1,61 @@
+//! Runs a program in a container, as `kubectl exec` does.
+
+use super::api_error;
+use k8s_openapi::api::core::v1::Pod;
+use kube::api::AttachParams;
+use kube::{Api, Client};
+use quorate_engine::seam::{ApiError, ErrorClass};
+use tokio::io::{AsyncRead, AsyncReadExt as _};
+
+/// The limit for each stream of a program. Ceph prints about 3 kB for each placement group.
+const MAX_BYTES: u64 = 256 << 20;
+
+/// A container of a running pod.
+#[derive(Debug, Clone)]
+pub(crate) struct Container {
+    pub(crate) namespace: String,
+    pub(crate) pod: String,
+    pub(crate) name: String,
+}
+
+/// What a program has printed, and how it ended.
+pub(crate) struct ExecOutput {
+    pub(crate) stdout: Vec<u8>,
+    /// If it failed: its last line on standard error, or else the kubelet's message.
+    pub(crate) failure: Option<String>,
+}
+
+/// Runs a program without a shell, and waits for its end. The caller limits the time.
+pub(crate) async fn exec(
+    client: &Client,
+    container: &Container,
+    command: Vec<String>,
+) -> Result<ExecOutput, ApiError> {
+    let pods: Api<Pod> = Api::namespaced(client.clone(), &container.namespace);
+    let params = AttachParams::default().container(&container.name);
+    let started = pods.exec(&container.pod, command, &params).await;
+    let mut process = started.map_err(|error| api_error(&error, false))?;
+    let status = process.take_status().expect("it is taken once");
+    let (stdout, stderr) = (process.stdout(), process.stderr());
+    // If the connection breaks, the streams stay open, and only the missing status shows it.
+    let status = async { status.await.ok_or(std::io::ErrorKind::UnexpectedEof.into()) };
+    let ended = tokio::try_join!(read_all(stdout), read_all(stderr), status);
+    let (stdout, stderr, status) = ended.map_err(|_| {
+        let message = format!("the connection to the pod {} broke", container.pod);
+        ApiError::new(ErrorClass::Retryable, message)
+    })?;
+    let failure = (status.status.as_deref() != Some("Success")).then(|| {
+        let stderr = String::from_utf8_lossy(&stderr);
+        let last = stderr.lines().map(str::trim).rfind(|line| !line.is_empty());
+        last.map_or_else(|| status.message.unwrap_or_default(), str::to_owned)
+    });
+    Ok(ExecOutput { stdout, failure })
+}
+
+async fn read_all(stream: Option<impl AsyncRead + Unpin>) -> std::io::Result<Vec<u8>> {
+    let mut bytes = Vec::new();
+    if let Some(stream) = stream {
+        stream.take(MAX_BYTES).read_to_end(&mut bytes).await?;
+    }
+    Ok(bytes)
+}

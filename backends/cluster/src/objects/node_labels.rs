@@ -1,0 +1,217 @@
+//! The labels by which the replicated storage spreads copies, where they differ from a node's real place.
+
+use super::apply::REQUEST_TIMEOUT;
+use super::placement::{PROVIDER, REGION, ZONE, spread_key, spread_label};
+use crate::access::{PublicAddresses, with_timeout};
+use crate::storage::osd_zones;
+use crate::{ClusterAccess, names};
+use k8s_openapi::api::core::v1::Node;
+use kube::api::{ListParams, Patch, PatchParams};
+use kube::{Api, ResourceExt as _};
+use quorate_engine::manifest::{Domain, Manifest, StorageEngine};
+use quorate_engine::resource::{NodeMetadata, ResourceId};
+use quorate_engine::seam::ApiError;
+use quorate_engine::topology::{Topology, TopologyInputs};
+use quorate_hosts::JobRunner;
+use serde_json::json;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+/// The older label for the zone. Kubernetes prefers it when it decides on evictions (`GetZoneKey`), and
+/// Longhorn does not read it.
+pub(super) const EVICTION_ZONE: &str = "failure-domain.beta.kubernetes.io/zone";
+/// So many more nodes of a pool reach all zones over which it is spread.
+const MOST_ZONES: u32 = 6;
+
+/// Values of the labels for region and zone.
+pub(super) type Zones = BTreeSet<(String, String)>;
+
+impl<R: JobRunner> ClusterAccess<R> {
+    /// A node's metadata, with the labels that the storage needs.
+    pub(crate) async fn storage_place(
+        &self,
+        addresses: &PublicAddresses,
+        place: &NodeMetadata,
+    ) -> Result<NodeMetadata, ApiError> {
+        let renamed = self.zones_to_rename(addresses).await?;
+        Ok(workplace(&self.manifest, place, &renamed))
+    }
+
+    /// Zones that Rook would refuse. A zone with OSDs keeps the name that it has in Ceph's CRUSH map,
+    /// whether that is the plain one or not.
+    async fn zones_to_rename(&self, addresses: &PublicAddresses) -> Result<Zones, ApiError> {
+        let engine = self.manifest.spec.storage.as_ref().map(|it| it.engine);
+        if engine != Some(StorageEngine::RookCeph) {
+            return Ok(Zones::new());
+        }
+        let used = osd_zones(&self.api(addresses).await?).await?;
+        let mut renamed = &ambiguous_zones(&self.manifest) - &used;
+        renamed.extend(used.iter().filter_map(|(region, zone)| {
+            let plain = zone.strip_prefix(region)?.strip_prefix('-')?;
+            Some((region.clone(), plain.to_owned()))
+        }));
+        Ok(renamed)
+    }
+
+    /// Gives existing nodes these labels, which may change while the specs of the nodes stay.
+    pub(super) async fn label_for_storage(
+        &self,
+        addresses: &PublicAddresses,
+    ) -> Result<(), ApiError> {
+        let api: Api<Node> = Api::all(self.api(addresses).await?);
+        let everything = ListParams::default();
+        let nodes = with_timeout(REQUEST_TIMEOUT, false, api.list(&everything)).await?;
+        let managed = |node| {
+            let name = Node::name_any(node);
+            Some((names::machine_of_node(self.cluster(), &name)?, node))
+        };
+        let nodes: BTreeMap<_, _> = nodes.iter().filter_map(managed).collect();
+        let pools = self.manifest.spec.node_pools.iter();
+        let inputs = TopologyInputs {
+            existing: nodes.keys().cloned().collect(),
+            sizes: pools
+                .map(|it| (it.name.clone(), nodes.len() as u32))
+                .collect(),
+            ..TopologyInputs::default()
+        };
+        let renamed = self.zones_to_rename(addresses).await?;
+        for (machine, place) in places(&self.manifest, &inputs) {
+            let Some(node) = nodes.get(&machine) else {
+                continue;
+            };
+            let wanted = workplace(&self.manifest, &place, &renamed).labels;
+            if has_moved(node, &place, &wanted) {
+                continue;
+            }
+            let differs = |(key, value): &(String, String)| node.labels().get(key) != Some(value);
+            let labels: BTreeMap<_, _> = wanted.into_iter().filter(differs).collect();
+            if !labels.is_empty() {
+                let patch = Patch::Merge(json!({"metadata": {"labels": labels}}));
+                let (name, params) = (node.name_any(), PatchParams::default());
+                with_timeout(REQUEST_TIMEOUT, true, api.patch(&name, &params, &patch)).await?;
+            }
+        }
+        Ok(())
+    }
+}
+
+/// Whether the manifest has the pool of a node elsewhere than its labels say, so that it will be replaced.
+fn has_moved(node: &Node, real: &NodeMetadata, wanted: &[(String, String)]) -> bool {
+    let known = || real.labels.iter().chain(wanted).map(|(_, value)| value);
+    let there = [PROVIDER, REGION, ZONE].map(|key| node.labels().get(key));
+    let mut there = there.into_iter().flatten();
+    there.any(|value| !known().any(|known| known == value))
+}
+
+/// The real place of each desired node, as labels.
+fn places(manifest: &Arc<Manifest>, inputs: &TopologyInputs) -> Vec<(ResourceId, NodeMetadata)> {
+    let resolve = |inputs| Topology::resolve(manifest, inputs).ok();
+    // The mesh may have no room for the additional nodes.
+    let least = TopologyInputs::default();
+    let nodes = resolve(inputs)
+        .or_else(|| resolve(&least))
+        .map(|it| it.nodes);
+    let place = |node: quorate_engine::topology::Node| {
+        let labels = [
+            (PROVIDER, node.provider),
+            (REGION, node.region),
+            (ZONE, node.zone),
+        ];
+        let place = NodeMetadata {
+            labels: labels.map(|(key, value)| (key.to_owned(), value)).to_vec(),
+            annotations: Vec::new(),
+            taints: Vec::new(),
+        };
+        (node.id, place)
+    };
+    nodes.into_iter().flatten().map(place).collect()
+}
+
+/// The zones that have the name of a region, or are in two regions. If one node has such a
+/// zone, Rook makes no OSD in a new cluster (`CheckTopologyConflicts`).
+fn ambiguous_zones(manifest: &Arc<Manifest>) -> Zones {
+    let pools = manifest.spec.node_pools.iter();
+    let inputs = TopologyInputs {
+        surge: pools.map(|it| (it.name.clone(), MOST_ZONES)).collect(),
+        ..TopologyInputs::default()
+    };
+    let zone = |(_, place)| region_and_zone(&workplace(manifest, &place, &Zones::new()));
+    let all: Zones = places(manifest, &inputs)
+        .into_iter()
+        .filter_map(zone)
+        .collect();
+    let is_ambiguous = |(region, zone): &&(String, String)| {
+        let mut others = all.iter();
+        others.any(|other| other.0 == *zone || (other.1 == *zone && other.0 != *region))
+    };
+    all.iter().filter(is_ambiguous).cloned().collect()
+}
+
+/// The labels of a node with replicated storage. Longhorn spreads copies by zone only, and Ceph knows
+/// nothing above a region. To spread them by a larger unit, Kubernetes' label has the name of that unit,
+/// because both read it from the node. A `renamed` zone gets its region before its name.
+pub(super) fn workplace(manifest: &Manifest, real: &NodeMetadata, renamed: &Zones) -> NodeMetadata {
+    let mut place = real.clone();
+    let Some(storage) = &manifest.spec.storage else {
+        return place;
+    };
+    let domain = match storage.spread {
+        Domain::Node | Domain::Zone => None,
+        Domain::Region => label(real, REGION),
+        Domain::Provider => label(real, PROVIDER),
+    };
+    if let Some(domain) = domain {
+        let key = spread_label(storage.engine, storage.spread);
+        add_own_place_labels(manifest, &mut place);
+        set_label(&mut place, key, domain);
+        // Else the loss of one real zone is that of a part of a zone, where Kubernetes evicts nothing.
+        if let Some(zone) = label(real, ZONE).filter(|_| key == ZONE) {
+            set_label(&mut place, EVICTION_ZONE, zone);
+        }
+    }
+    if let Some((region, zone)) = region_and_zone(&place).filter(|it| renamed.contains(it)) {
+        set_label(&mut place, ZONE, &format!("{region}-{zone}"));
+    }
+    place
+}
+
+/// The value of a label.
+fn label<'a>(place: &'a NodeMetadata, key: &str) -> Option<&'a str> {
+    let found = place.labels.iter().find(|(label, _)| label == key);
+    found.map(|(_, value)| value.as_str())
+}
+
+/// The values of a node's labels for region and zone.
+pub(crate) fn region_and_zone(place: &NodeMetadata) -> Option<(String, String)> {
+    Some((
+        label(place, REGION)?.to_owned(),
+        label(place, ZONE)?.to_owned(),
+    ))
+}
+
+fn set_label(place: &mut NodeMetadata, key: &str, value: &str) {
+    place.labels.retain(|(label, _)| label != key);
+    place.labels.push((key.to_owned(), value.to_owned()));
+    place.labels.sort();
+}
+
+/// Adds another label with the real place, if a workload is spread by it.
+fn add_own_place_labels(manifest: &Manifest, place: &mut NodeMetadata) {
+    for (across, key) in [(Domain::Zone, ZONE), (Domain::Region, REGION)] {
+        let own = spread_key(manifest, across);
+        let mut workloads = manifest.spec.workloads.iter();
+        let asked = workloads.any(|w| w.spread.is_some_and(|spread| spread.across == across));
+        let value = label(place, key).map(str::to_owned);
+        if let Some(value) = value.filter(|_| asked && own != key) {
+            set_label(place, own, &value);
+        }
+    }
+}
+
+/// The annotation with Longhorn's node tags, which its storage classes select by.
+pub(crate) fn tags(manifest: &Manifest, place: &NodeMetadata) -> Option<(String, String)> {
+    match manifest.spec.storage.as_ref()?.engine {
+        StorageEngine::Longhorn => Some(super::longhorn::node_tags(label(place, PROVIDER)?)),
+        StorageEngine::RookCeph => None,
+    }
+}

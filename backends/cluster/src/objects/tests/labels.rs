@@ -1,0 +1,103 @@
+use super::*;
+use node_labels::EVICTION_ZONE;
+use placement::{PROVIDER, REGION, ZONE};
+
+/// Workers in these regions and zones, in the pools `p0`, `p1` and so on. The control planes have
+/// neither, so both are `own`.
+fn with_places(engine: StorageEngine, spread: Domain, places: &[(&str, &str)]) -> Manifest {
+    let mut manifest = with_storage(engine, spread);
+    let pools = &mut manifest.spec.node_pools;
+    let worker = pools.split_off(1).remove(0);
+    for (index, (region, zone)) in places.iter().enumerate() {
+        let mut pool = worker.clone();
+        pool.name = format!("p{index}");
+        (pool.region, pool.zone) = (Some((*region).to_owned()), Some((*zone).to_owned()));
+        pools.push(pool);
+    }
+    manifest
+}
+
+fn put_node(api: &FakeApi, pool: &str, (region, zone): (&str, &str)) {
+    let labels = json!({PROVIDER: "own", REGION: region, ZONE: zone});
+    api.node(&format!("shop-{pool}-1"), "10.88.0.1", labels);
+}
+
+fn label_of(api: &FakeApi, pool: &str, key: &str) -> Value {
+    let node = api.get(&format!("/api/v1/nodes/shop-{pool}-1")).unwrap();
+    node["metadata"]["labels"][key].clone()
+}
+
+fn put_osd(api: &FakeApi, region: &str, zone: &str) {
+    let labels = json!({"app": "rook-ceph-osd", "topology-location-region": region,
+        "topology-location-zone": zone});
+    let path = format!("/apis/apps/v1/namespaces/rook-ceph/deployments/{region}");
+    api.put(&path, json!({"metadata": {"labels": labels}}));
+}
+
+fn addresses() -> Vec<(quorate_engine::resource::ResourceId, Ipv4Addr)> {
+    vec![(control_plane(1), Ipv4Addr::new(192, 0, 2, 1))]
+}
+
+#[tokio::test]
+#[ignore = "needs openssl"]
+async fn zones_that_rook_refuses_get_their_region_unless_they_have_osds() {
+    if !TestPki::is_available() {
+        return;
+    }
+    let places = [
+        ("west", "1"),
+        ("north", "1"),
+        ("fsn", "fsn-a"),
+        ("east", "2"),
+    ];
+    for (has_osds, expected) in [
+        (false, ["own-own", "west-1", "north-1", "fsn-a", "2"]),
+        (true, ["own-own", "1", "north-1", "fsn-a", "east-2"]),
+    ] {
+        let (api, access) =
+            serve_api(with_places(StorageEngine::RookCeph, Domain::Zone, &places)).await;
+        let pools = ["cp", "p0", "p1", "p2", "p3"];
+        for (pool, place) in pools.iter().zip([("own", "own")].iter().chain(&places)) {
+            put_node(&api, pool, *place);
+        }
+        if has_osds {
+            put_osd(&api, "west", "1");
+            put_osd(&api, "east", "east-2");
+        }
+        for _ in 0..2 {
+            access.label_for_storage(&addresses()).await.unwrap();
+            assert_eq!(pools.map(|pool| label_of(&api, pool, ZONE)), expected);
+        }
+    }
+}
+
+#[tokio::test]
+#[ignore = "needs openssl"]
+async fn existing_nodes_of_longhorn_get_their_real_zone_for_evictions() {
+    if !TestPki::is_available() {
+        return;
+    }
+    let places = [("fsn", "a"), ("fsn", "b"), ("hel", "c")];
+    let (api, access) = serve_api(with_places(
+        StorageEngine::Longhorn,
+        Domain::Provider,
+        &places,
+    ))
+    .await;
+    put_node(&api, "p0", ("fsn", "own"));
+    put_node(&api, "p1", ("fsn", "b"));
+    put_node(&api, "p2", ("fsn", "own"));
+    access.label_for_storage(&addresses()).await.unwrap();
+    let zones = |pool| [ZONE, EVICTION_ZONE].map(|key| label_of(&api, pool, key));
+    assert_eq!(zones("p0"), ["own", "a"]);
+    assert_eq!(
+        zones("p1"),
+        ["own", "b"],
+        "its kubelet had put the real zone back"
+    );
+    assert_eq!(
+        zones("p2")[1],
+        Value::Null,
+        "its pool has moved to another region"
+    );
+}

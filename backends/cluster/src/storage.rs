@@ -1,0 +1,184 @@
+//! Where the data of a cluster are, and how a machine leaves its replicated storage.
+//!
+//! Reads whatever is installed, and tells it in the engine's terms. Does not decide whether a machine
+//! may leave: the engine's guard does. [`crate::objects`] installs the storage.
+
+mod ceph;
+mod local;
+mod longhorn;
+mod places;
+mod requests;
+mod volumes;
+
+#[cfg(test)]
+mod tests;
+
+pub(crate) use ceph::{EVACUATING, osd_zones};
+
+use crate::access::PublicAddresses;
+use crate::{ClusterAccess, names};
+use ceph::Ceph;
+use k8s_openapi::api::core::v1::{Node, PersistentVolume, Pod};
+use kube::Client;
+use longhorn::Longhorn;
+use places::Places;
+use quorate_engine::manifest::{Role, StorageEngine};
+use quorate_engine::resource::ResourceId;
+use quorate_engine::seam::{
+    ApiError, Call, CallResult, DataView, ErrorClass, Reply, StorageNodeView, Verb,
+};
+use quorate_hosts::JobRunner;
+use requests::Requests;
+use std::time::Duration;
+
+/// The limit for all requests of an observation, which has 15 s with the search for a control plane.
+const READ_TIMEOUT: Duration = Duration::from_secs(10);
+/// The limit for all requests of a change, whose call has 60 s.
+const CHANGE_TIMEOUT: Duration = Duration::from_secs(50);
+
+/// The answers of a cluster about its data.
+pub(crate) struct StorageAnswers {
+    volumes: Vec<PersistentVolume>,
+    /// None if it is not installed.
+    longhorn: Result<Option<Longhorn>, ApiError>,
+    ceph: Result<Vec<Ceph>, ApiError>,
+}
+
+/// Asks for volumes and for both storage systems at the same time.
+///
+/// # Errors
+/// Only if the PersistentVolumes cannot be listed.
+pub(crate) async fn read(client: &Client) -> Result<StorageAnswers, ApiError> {
+    let requests = Requests::new(client, READ_TIMEOUT);
+    let (volumes, longhorn, ceph) = tokio::join!(
+        volumes::list(&requests),
+        Box::pin(Longhorn::read(&requests)),
+        Box::pin(Ceph::read(&requests)),
+    );
+    Ok(StorageAnswers {
+        volumes: volumes?,
+        longhorn,
+        ceph,
+    })
+}
+
+impl<R: JobRunner> ClusterAccess<R> {
+    /// The data of the cluster, from its answers.
+    pub(crate) fn data_view(
+        &self,
+        answers: &StorageAnswers,
+        (nodes, pods): (&[Node], &[Pod]),
+        addresses: &PublicAddresses,
+    ) -> DataView {
+        let places = Places::new(self.cluster(), nodes);
+        let volumes = &answers.volumes;
+        let unlisted = |engine, error: &ApiError| {
+            // Even a machine without a node may have copies.
+            let machines = addresses.iter().map(|(machine, _)| machine);
+            let machines = machines.filter(|machine| self.may_have_been_worker(machine));
+            let cause = format!("the objects of {engine} cannot be listed: {}", error.detail);
+            unread(cause, machines.cloned().chain(places.workers()))
+        };
+        let mut systems = Vec::new();
+        match &answers.longhorn {
+            Ok(found) => systems.extend(found.iter().map(|it| it.view(&places, volumes, pods))),
+            Err(error) => systems.push(unlisted("Longhorn", error)),
+        }
+        match &answers.ceph {
+            Ok(found) => systems.extend(found.iter().map(|it| it.view(&places, volumes))),
+            Err(error) => systems.push(unlisted("Rook", error)),
+        }
+        let wanted = self.manifest.spec.storage.as_ref().map(|it| it.engine);
+        let mut view = merge(systems, wanted);
+        view.volumes.extend(local::volumes(&places, volumes, pods));
+        view.volumes
+            .sort_by(|a, b| (a.system, &a.name).cmp(&(b.system, &b.name)));
+        view
+    }
+
+    /// Whether a machine is a worker, or of a pool that the manifest no longer has.
+    fn may_have_been_worker(&self, machine: &ResourceId) -> bool {
+        let has = |role| self.has_role(machine, role);
+        has(Role::Worker) || !(has(Role::ControlPlane) || has(Role::LoadBalancer))
+    }
+
+    /// Evacuates a machine, undoes that, or makes the storage forget the machine. Each can be repeated.
+    ///
+    /// # Errors
+    /// `Busy`: the storage cannot do it yet. Others as for the API.
+    pub(crate) async fn change_storage_node(&self, call: &Call) -> CallResult {
+        let client = self.api(&call.addresses).await?;
+        let requests = Requests::new(&client, CHANGE_TIMEOUT);
+        let node = names::node_name(&call.target.machine());
+        self.forget_route_on_error(self.change(&requests, call.verb, &node).await)?;
+        Ok(Reply::Done)
+    }
+
+    async fn change(&self, requests: &Requests, verb: Verb, node: &str) -> Result<(), ApiError> {
+        let (nodes, volumes, longhorn, ceph) = tokio::try_join!(
+            requests.list::<Node>("/api/v1/nodes", ""),
+            volumes::list(requests),
+            Box::pin(Longhorn::read(requests)),
+            Box::pin(Ceph::read(requests)),
+        )?;
+        let places = Places::new(self.cluster(), &nodes);
+        if verb == Verb::Delete && places.node(node).is_some() {
+            let message = format!("{node} is still a node, so the storage must not forget it");
+            return Err(ApiError::new(ErrorClass::Busy, message));
+        }
+        if let Some(longhorn) = longhorn {
+            match verb {
+                Verb::Evacuate => longhorn.evacuate(requests, node).await?,
+                Verb::Delete => longhorn.forget(requests, node).await?,
+                _ => longhorn.end_evacuation(requests, node).await?,
+            }
+        }
+        for ceph in &ceph {
+            let change = ceph.change(requests, &self.manifest, (&places, &volumes), node);
+            match verb {
+                Verb::Evacuate => Box::pin(change.evacuate()).await?,
+                Verb::Delete => Box::pin(change.forget()).await?,
+                _ => Box::pin(change.end_evacuation()).await?,
+            }
+        }
+        Ok(())
+    }
+}
+
+/// The view of a storage that could not be read, and may use these machines.
+fn unread(cause: String, machines: impl Iterator<Item = ResourceId>) -> DataView {
+    let node = |machine| StorageNodeView {
+        machine,
+        evacuating: false,
+        in_use: None,
+    };
+    DataView {
+        nodes: machines.map(node).collect(),
+        unusable: Some(cause.clone()),
+        unread: Some(cause),
+        ..DataView::default()
+    }
+}
+
+/// One view of all installed systems. It is named after the `wanted` one, if that is among them.
+fn merge(mut systems: Vec<DataView>, wanted: Option<StorageEngine>) -> DataView {
+    systems.sort_by_key(|system| (system.engine.is_none(), system.engine != wanted));
+    let mut systems = systems.into_iter();
+    let mut view = systems.next().unwrap_or_default();
+    for other in systems {
+        view.volumes.extend(other.volumes);
+        view.nodes.extend(other.nodes);
+        view.bytes_to_copy += other.bytes_to_copy;
+        view.unread = view.unread.or(other.unread);
+    }
+    view.nodes.sort_by(|a, b| a.machine.cmp(&b.machine));
+    view.nodes.dedup_by(|later, first| {
+        let same = later.machine == first.machine;
+        if same {
+            first.evacuating |= later.evacuating;
+            first.in_use = first.in_use.take().or(later.in_use.take());
+        }
+        same
+    });
+    view
+}

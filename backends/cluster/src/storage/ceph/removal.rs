@@ -1,0 +1,47 @@
+//! Makes Ceph forget a machine that is gone, by the steps of Rook's documentation ("Ceph OSD
+//! Management").
+
+use super::NodeChange;
+use super::rook::deployments;
+use quorate_engine::seam::{ApiError, ErrorClass};
+
+impl NodeChange<'_> {
+    /// Does not wait for Rook to replace a monitor: the successor of this machine may be its only place.
+    ///
+    /// # Errors
+    /// `Busy`: Ceph does not answer, or has not noticed yet that an OSD is down.
+    pub(in crate::storage) async fn forget(self) -> Result<(), ApiError> {
+        let Some((state, ceph)) = self.reach()? else {
+            return self.delete_record().await;
+        };
+        let (rook, node) = (&self.ceph.rook, self.node);
+        if let Some(osd) = state.osds_on(node).find(|osd| osd.is_up()) {
+            let message = format!("Ceph still takes osd.{} on {node} for running", osd.osd);
+            return Err(ApiError::new(ErrorClass::Busy, message));
+        }
+        for monitor in self.monitors(state) {
+            ceph.run(&["mon", "remove", monitor]).await?;
+        }
+        self.remove_lost_unused_pools(state, &ceph).await?;
+        self.shrink_unused_pools(state).await?;
+        for osd in state.osds_on(node) {
+            let (name, sure) = (format!("osd.{}", osd.osd), "--yes-i-really-mean-it");
+            ceph.run(&["osd", "purge", &name, "--force", sure]).await?;
+        }
+        if state.tree.hosts().any(|host| host.name == node) {
+            ceph.run(&["osd", "crush", "rm", node]).await?;
+        }
+        let osds: Vec<_> = rook.osds.values().filter(|(_, on)| on == node).collect();
+        // The operator looks for disks on a node of some name only once in its life. It is restarted
+        // before the Deployments go, which tell a repeated call that there is work left.
+        if let Some(operator) = rook.operator.as_ref().filter(|_| !osds.is_empty()) {
+            let pods = format!("/api/v1/namespaces/{}/pods", operator.namespace);
+            self.requests.delete(&pods, &operator.pod).await?;
+        }
+        let deployments = deployments(&rook.namespace);
+        for (name, _) in osds {
+            self.requests.delete(&deployments, name).await?;
+        }
+        self.delete_record().await
+    }
+}

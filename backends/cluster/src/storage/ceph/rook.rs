@@ -1,0 +1,186 @@
+//! What Kubernetes knows of a Ceph cluster: Rook's objects, and Quorate's records of evacuations.
+
+use super::EVACUATING;
+use super::answers::{OsdMap, OsdTree};
+use super::evacuation::Evacuation;
+use crate::api::{Container, is_ready};
+use crate::objects::{CEPH_NAMESPACE, FIELD_MANAGER};
+use crate::storage::READ_TIMEOUT;
+use crate::storage::places::HOSTNAME;
+use crate::storage::requests::Requests;
+use k8s_openapi::api::apps::v1::Deployment;
+use k8s_openapi::api::core::v1::Pod;
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
+use kube::{Client, ResourceExt as _};
+use quorate_engine::seam::ApiError;
+use serde::Deserialize;
+use serde_json::Value;
+use std::collections::{BTreeMap, BTreeSet};
+
+pub(super) const API: &str = "/apis/ceph.rook.io/v1";
+const OPERATOR: &str = "rook-ceph-operator";
+const OSD: &str = "rook-ceph-osd";
+
+/// Rook's objects for one cluster.
+pub(super) struct Rook {
+    pub(super) namespace: String,
+    /// None if it does not run.
+    pub(super) operator: Option<Container>,
+    pub(super) wanted_monitors: u32,
+    /// Whether the placement of monitors excludes nodes with the label [`EVACUATING`].
+    pub(super) spares_evacuated_nodes: bool,
+    pub(super) has_had_osd: bool,
+    /// The node of each monitor that is bound to one.
+    pub(super) monitors: BTreeMap<String, String>,
+    /// The Deployment and the node of each OSD that is bound to one.
+    pub(super) osds: BTreeMap<i64, (String, String)>,
+    /// The CephBlockPools that Quorate has made.
+    pub(super) own_pools: BTreeSet<String>,
+    /// The Deployment of the provisioner of block volumes, if it exists and has no ready pod.
+    pub(super) idle_provisioner: Option<String>,
+    /// By node.
+    pub(super) evacuations: BTreeMap<String, Evacuation>,
+}
+
+/// A CephCluster or a CephBlockPool. Few of their many fields are needed.
+#[derive(Deserialize)]
+struct RookObject {
+    metadata: ObjectMeta,
+    #[serde(default)]
+    spec: ClusterSpec,
+    #[serde(default)]
+    status: Value,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default)]
+struct ClusterSpec {
+    mon: MonitorSpec,
+    external: ExternalSpec,
+    placement: Value,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default)]
+struct MonitorSpec {
+    count: Option<u32>,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default)]
+struct ExternalSpec {
+    enable: bool,
+}
+
+impl Rook {
+    /// All clusters but those that run outside of Kubernetes.
+    pub(super) async fn read(requests: &Requests) -> Result<Vec<Self>, ApiError> {
+        let clusters = format!("{API}/cephclusters");
+        let clusters = requests.list_custom::<RookObject>(&clusters).await?;
+        let mut all = Vec::new();
+        for cluster in clusters.iter().flatten() {
+            if !cluster.spec.external.enable {
+                all.push(Box::pin(Self::of(requests, cluster)).await?);
+            }
+        }
+        Ok(all)
+    }
+
+    async fn of(requests: &Requests, cluster: &RookObject) -> Result<Self, ApiError> {
+        let namespace = cluster.metadata.namespace.clone().unwrap_or_default();
+        let pools = format!("{API}/namespaces/{namespace}/cephblockpools");
+        let (deployments, operator) = (deployments(&namespace), format!("app={OPERATOR}"));
+        let (deployments, operators, pools, evacuations) = tokio::try_join!(
+            requests.list::<Deployment>(&deployments, ""),
+            requests.list::<Pod>("/api/v1/pods", &operator),
+            requests.list_custom::<RookObject>(&pools),
+            Evacuation::list(requests, &namespace),
+        )?;
+        let of_app = |app| {
+            let all = deployments.iter();
+            all.filter(move |it| label(it, "app") == Some(app))
+        };
+        let monitor = |it: &Deployment| Some((label(it, "ceph_daemon_id")?.to_owned(), node(it)?));
+        let monitors = of_app("rook-ceph-mon").filter(|it| label(it, "mon_canary").is_none());
+        let osd = |it: &Deployment| {
+            let id = label(it, "ceph-osd-id")?.parse().ok()?;
+            Some((id, (it.name_any(), node(it)?)))
+        };
+        let has_capacity = cluster.status["ceph"]["capacity"]["bytesTotal"].as_u64() > Some(0);
+        let has_devices = cluster.status["storage"]["deviceClasses"][0].is_object();
+        let affinity = &cluster.spec.placement["mon"]["nodeAffinity"];
+        Ok(Self {
+            operator: operators.iter().find_map(running_operator),
+            wanted_monitors: cluster.spec.mon.count.unwrap_or(3),
+            spares_evacuated_nodes: affinity.to_string().contains(EVACUATING),
+            has_had_osd: of_app(OSD).next().is_some() || has_capacity || has_devices,
+            monitors: monitors.filter_map(monitor).collect(),
+            osds: of_app(OSD).filter_map(osd).collect(),
+            own_pools: pools.iter().flatten().filter_map(own_name).collect(),
+            idle_provisioner: deployments.iter().find_map(idle_provisioner),
+            evacuations,
+            namespace,
+        })
+    }
+
+    /// The node of each OSD: that of its Deployment, or else its host in the CRUSH map.
+    pub(super) fn osd_nodes(&self, map: &OsdMap, tree: &OsdTree) -> BTreeMap<i64, String> {
+        let node = |id: i64| {
+            let host = || tree.hosts().find(|host| host.children.contains(&id));
+            let deployed = self.osds.get(&id).map(|(_, node)| node);
+            Some((id, deployed.or_else(|| Some(&host()?.name))?.clone()))
+        };
+        map.osds.iter().filter_map(|osd| node(osd.osd)).collect()
+    }
+}
+
+/// The regions and zones in which Quorate's Ceph has OSDs. Rook leaves out a region that has the name
+/// of its zone.
+pub(crate) async fn osd_zones(client: &Client) -> Result<BTreeSet<(String, String)>, ApiError> {
+    let requests = Requests::new(client, READ_TIMEOUT);
+    let (all, osds) = (deployments(CEPH_NAMESPACE), format!("app={OSD}"));
+    let place = |osd: &Deployment| {
+        let zone = label(osd, "topology-location-zone")?;
+        let region = label(osd, "topology-location-region").unwrap_or(zone);
+        Some((region.to_owned(), zone.to_owned()))
+    };
+    let osds: Vec<Deployment> = requests.list(&all, &osds).await?;
+    Ok(osds.iter().filter_map(place).collect())
+}
+
+/// The path of the Deployments in a namespace.
+pub(super) fn deployments(namespace: &str) -> String {
+    format!("/apis/apps/v1/namespaces/{namespace}/deployments")
+}
+
+fn label<'a>(deployment: &'a Deployment, key: &str) -> Option<&'a str> {
+    deployment.labels().get(key).map(String::as_str)
+}
+
+fn node(deployment: &Deployment) -> Option<String> {
+    let pod = deployment.spec.as_ref()?.template.spec.as_ref()?;
+    pod.node_selector.as_ref()?.get(HOSTNAME).cloned()
+}
+
+fn running_operator(pod: &Pod) -> Option<Container> {
+    (is_ready(pod) && pod.metadata.deletion_timestamp.is_none()).then(|| Container {
+        namespace: pod.namespace().unwrap_or_default(),
+        pod: pod.name_any(),
+        name: OPERATOR.to_owned(),
+    })
+}
+
+fn own_name(pool: &RookObject) -> Option<String> {
+    let mut managers = pool.metadata.managed_fields.iter().flatten();
+    let is_own = managers.any(|it| it.manager.as_deref() == Some(FIELD_MANAGER));
+    pool.metadata.name.clone().filter(|_| is_own)
+}
+
+/// The first name is that of Ceph's CSI operator, the second that of Rook before 1.18.
+fn idle_provisioner(deployment: &Deployment) -> Option<String> {
+    let name = deployment.name_any();
+    let provisions =
+        name.ends_with(".rbd.csi.ceph.com-ctrlplugin") || name == "csi-rbdplugin-provisioner";
+    let ready = deployment.status.as_ref().and_then(|it| it.ready_replicas);
+    (provisions && ready.unwrap_or(0) == 0).then_some(name)
+}

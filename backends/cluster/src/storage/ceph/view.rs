@@ -1,0 +1,195 @@
+//! Tells the state of Ceph in the engine's terms.
+
+use super::answers::{CephState, Pool};
+use super::groups::{Osds, bytes_to_copy};
+use super::{Ceph, pools};
+use crate::objects::CEPH_POOL;
+use crate::storage::places::Places;
+use crate::storage::unread;
+use crate::storage::volumes::claim;
+use k8s_openapi::api::core::v1::PersistentVolume;
+use quorate_engine::manifest::StorageEngine;
+use quorate_engine::seam::{CopyState, DataView, StorageNodeView, VolumeSystem, VolumeView};
+use std::collections::{BTreeMap, BTreeSet};
+
+impl Ceph {
+    pub(in crate::storage) fn view(&self, places: &Places, all: &[PersistentVolume]) -> DataView {
+        let mut view = match &self.state {
+            Ok(state) => self.view_of(state, places, all),
+            Err(why) if self.has_had_osd(all) => {
+                let monitors = self.rook.monitors.values();
+                let nodes = self
+                    .rook
+                    .osds
+                    .values()
+                    .map(|(_, node)| node)
+                    .chain(monitors);
+                let machines = nodes.filter_map(|node| places.machine(node));
+                unread(why.clone(), machines.chain(places.workers()))
+            }
+            Err(why) => DataView {
+                unusable: Some(format!("Ceph has not started yet: {why}")),
+                ..DataView::default()
+            },
+        };
+        view.engine = Some(StorageEngine::RookCeph);
+        for node in self.rook.evacuations.keys() {
+            let state = self.state.as_ref().ok();
+            view.nodes
+                .extend(places.machine(node).map(|machine| StorageNodeView {
+                    machine,
+                    evacuating: true,
+                    in_use: state.and_then(|state| self.why_in_use(state, node)),
+                }));
+        }
+        view
+    }
+
+    fn view_of(&self, state: &CephState, places: &Places, all: &[PersistentVolume]) -> DataView {
+        let osds = Osds::of(state);
+        let mut volumes = Vec::new();
+        for pool in &state.map.pools {
+            if pools::unused(pool, (&self.rook, state), all).is_none() {
+                let claims = claims(pools::volumes_in(pool, &self.rook, all));
+                volumes.extend(pool_volumes(pool, &claims, (state, &osds), places));
+            }
+        }
+        volumes.push(self.monitors(state, places, all));
+        let monitors = state.quorum.members();
+        let monitors = monitors.filter_map(|name| self.rook.monitors.get(name));
+        let deployed = self.rook.osds.values().map(|(_, node)| node);
+        let hosts = state.tree.hosts().map(|host| &host.name);
+        let names = monitors.chain(deployed).chain(hosts);
+        let node = |machine| StorageNodeView {
+            machine,
+            evacuating: false,
+            in_use: None,
+        };
+        DataView {
+            volumes,
+            nodes: names
+                .filter_map(|it| places.machine(it))
+                .map(node)
+                .collect(),
+            bytes_to_copy: state.groups.iter().map(bytes_to_copy).sum(),
+            unusable: self.why_unusable(state),
+            ..DataView::default()
+        }
+    }
+
+    fn monitors(&self, state: &CephState, places: &Places, all: &[PersistentVolume]) -> VolumeView {
+        let members: BTreeSet<_> = state.quorum.members().collect();
+        let copies = self.rook.monitors.iter().filter_map(|(name, node)| {
+            let may_join = places.is_ready(node) && !self.rook.evacuations.contains_key(node);
+            let state = match () {
+                () if state.quorum.quorum_names.contains(name) => CopyState::Good,
+                () if members.contains(name.as_str()) => CopyState::Unknown,
+                () if may_join => CopyState::Rebuilding,
+                () => return None,
+            };
+            Some((node.as_str(), state))
+        });
+        let is_own = |volume: &&PersistentVolume| pools::attributes(volume, &self.rook).is_some();
+        VolumeView {
+            system: VolumeSystem::CephMonitors,
+            name: "monitors".to_owned(),
+            claims: claims(all.iter().filter(is_own)),
+            bytes: 0,
+            wanted: self.rook.wanted_monitors,
+            needed: members.len() as u32 / 2 + 1,
+            copies: places.copies(copies),
+        }
+    }
+
+    /// Why Ceph still needs an evacuated node.
+    fn why_in_use(&self, state: &CephState, node: &str) -> Option<String> {
+        let mut reasons = Vec::from_iter(state.in_use.get(node).cloned());
+        let here: Vec<_> = state.osds_on(node).map(|osd| osd.osd).collect();
+        let is_stuck = |pool: &&Pool| {
+            let mut groups = state.groups_of(pool);
+            groups.any(|group| {
+                let placed = group
+                    .up
+                    .iter()
+                    .filter(|it| state.osd_nodes.contains_key(it));
+                placed.count() < pool.size as usize
+                    && group.acting.iter().any(|osd| here.contains(osd))
+            })
+        };
+        if let Some(pool) = state.map.pools.iter().find(is_stuck) {
+            let (name, size) = (&pool.name, pool.size);
+            reasons.push(format!(
+                "the other OSDs are in too few failure domains for the {size} copies of the pool {name}"
+            ));
+        }
+        let (running, wanted) = (state.quorum.quorum_names.len(), self.rook.wanted_monitors);
+        if self.rook.evacuations[node].had_monitor && running < wanted as usize {
+            reasons.push(format!(
+                "Rook has not replaced its monitor yet: {running} of {wanted} are in the quorum"
+            ));
+        }
+        (!reasons.is_empty()).then(|| reasons.join("; "))
+    }
+
+    fn why_unusable(&self, state: &CephState) -> Option<String> {
+        let serving = state.map.osds.iter().filter(|it| it.is_up() && it.is_in());
+        let serving = serving.count();
+        if serving == 0 {
+            let why = "Ceph has no running OSD: Rook makes one of each empty disk of a worker";
+            return Some(why.to_owned());
+        }
+        if self.rook.own_pools.contains(CEPH_POOL) {
+            let Some(pool) = state.map.pools.iter().find(|pool| pool.name == CEPH_POOL) else {
+                return Some(format!("Rook has not made the pool {CEPH_POOL} yet"));
+            };
+            // Peering takes seconds, and follows each change.
+            let works = ["active", "peering", "activating"];
+            let groups: Vec<_> = state.groups_of(pool).collect();
+            let idle = groups.iter();
+            let idle = idle.filter(|group| !group.is_any(&works) || group.is_any(&["stale"]));
+            let (idle, all, needed) = (idle.count(), groups.len(), pool.min_size);
+            if idle > 0 || all == 0 {
+                return Some(format!(
+                    "{idle} of {all} placement groups of the pool {CEPH_POOL} are not active: each needs \
+                     OSDs in {needed} failure domains, and {serving} OSDs run"
+                ));
+            }
+        }
+        let provisioner = self.rook.idle_provisioner.as_ref();
+        provisioner.map(|name| format!("no pod of {name} is ready"))
+    }
+}
+
+/// One entry for the placement groups of a pool that have the same copies.
+fn pool_volumes(
+    pool: &Pool,
+    claims: &[String],
+    (state, osds): (&CephState, &Osds),
+    places: &Places,
+) -> Vec<VolumeView> {
+    let mut by_copies = BTreeMap::new();
+    for group in state.groups_of(pool) {
+        let on_node = |(osd, worth)| Some((state.osd_nodes.get(&osd)?.as_str(), worth));
+        let copies = places.copies(osds.copies(pool, group).into_iter().filter_map(on_node));
+        let key: Vec<_> = copies
+            .iter()
+            .map(|it| (it.machine.clone(), it.state))
+            .collect();
+        let volume = by_copies.entry(key).or_insert_with(|| VolumeView {
+            system: VolumeSystem::Ceph,
+            name: pool.name.clone(),
+            claims: claims.to_vec(),
+            bytes: 0,
+            wanted: pool.size,
+            needed: pool.min_size,
+            copies,
+        });
+        volume.bytes += u64::try_from(group.stat_sum.num_bytes).unwrap_or(0);
+    }
+    by_copies.into_values().collect()
+}
+
+fn claims<'a>(volumes: impl Iterator<Item = &'a PersistentVolume>) -> Vec<String> {
+    let claims: BTreeSet<_> = volumes.filter_map(claim).collect();
+    claims.into_iter().collect()
+}

@@ -1,0 +1,126 @@
+//! Volumes on the disk of one node: `local`, `hostPath`, and those of drivers such as TopoLVM.
+
+use super::places::{HOSTNAME, Places};
+use super::volumes::{claim, of_driver, was_claimed};
+use super::{ceph, longhorn};
+use crate::api::milli;
+use k8s_openapi::api::core::v1::{
+    Node, NodeSelectorRequirement, NodeSelectorTerm, PersistentVolume, Pod,
+};
+use kube::ResourceExt as _;
+use quorate_engine::seam::{CopyState, VolumeSystem, VolumeView};
+use std::collections::{BTreeMap, BTreeSet};
+
+/// The nodes of the pods that use each claim.
+type ClaimNodes<'a> = BTreeMap<String, BTreeSet<&'a str>>;
+
+/// One entry for each volume and node: what a volume has on two nodes are not copies of each other.
+pub(super) fn volumes(places: &Places, all: &[PersistentVolume], pods: &[Pod]) -> Vec<VolumeView> {
+    let users = claim_nodes(pods);
+    let mut found = Vec::new();
+    for volume in all.iter().filter(|volume| was_claimed(volume)) {
+        let (nodes, state) = nodes_of(volume, places, &users);
+        let capacity = volume.spec.as_ref().and_then(|spec| spec.capacity.as_ref());
+        let size = capacity.and_then(|all| all.get("storage")).map_or(0, milli);
+        found.extend(nodes.into_iter().map(|node| VolumeView {
+            system: VolumeSystem::Local,
+            name: volume.name_any(),
+            claims: Vec::from_iter(claim(volume)),
+            bytes: u64::try_from(size / 1000).unwrap_or(u64::MAX),
+            wanted: 1,
+            needed: 0,
+            copies: places.copies([(node, state)]),
+        }));
+    }
+    found
+}
+
+/// The nodes that have the data of a volume, or may have them; none if it is not on a node's disk.
+fn nodes_of<'a>(
+    volume: &'a PersistentVolume,
+    places: &Places<'a>,
+    users: &ClaimNodes<'a>,
+) -> (BTreeSet<&'a str>, CopyState) {
+    let replicated = [longhorn::DRIVER, ceph::DRIVERS].map(|driver| of_driver(volume, driver));
+    let spec = volume.spec.as_ref();
+    let Some(spec) = spec.filter(|_| replicated.iter().all(Option::is_none)) else {
+        return (BTreeSet::new(), CopyState::Unknown);
+    };
+    let affinity = spec.node_affinity.as_ref();
+    let required = affinity.and_then(|affinity| affinity.required.as_ref());
+    let terms = required.map_or(&[][..], |selector| &selector.node_selector_terms);
+    let mut possible = named_nodes(terms, places);
+    let is_path = spec.local.is_some() || spec.host_path.is_some();
+    // A driver that lists several nodes reaches its volume over the network.
+    if !is_path && possible.len() != 1 {
+        return (BTreeSet::new(), CopyState::Unknown);
+    }
+    if possible.is_empty() {
+        let nodes: Vec<&Node> = match terms {
+            [] => places.worker_nodes().collect(),
+            _ => {
+                let fits = |node: &&Node| terms.iter().any(|term| selects(term, node));
+                places.nodes.iter().filter(fits).collect()
+            }
+        };
+        possible.extend(nodes.iter().filter_map(|it| it.metadata.name.as_deref()));
+    }
+    match claim(volume).and_then(|claim| users.get(&claim)) {
+        _ if possible.len() == 1 && !terms.is_empty() => (possible, CopyState::Good),
+        Some(nodes) => (nodes.clone(), CopyState::Good),
+        None => (possible, CopyState::Unknown),
+    }
+}
+
+/// The nodes that an affinity names, whether they exist or not. Drivers have labels of their own for
+/// a node's name.
+fn named_nodes<'a>(terms: &'a [NodeSelectorTerm], places: &Places) -> BTreeSet<&'a str> {
+    let mut names = BTreeSet::new();
+    for rule in terms.iter().flat_map(rules) {
+        let is_name = [HOSTNAME, "metadata.name"].contains(&rule.key.as_str());
+        let values = rule.values.iter().flatten().map(String::as_str);
+        let values = values.filter(|value| is_name || places.machine(value).is_some());
+        names.extend(values.filter(|_| rule.operator == "In"));
+    }
+    names
+}
+
+fn rules(term: &NodeSelectorTerm) -> impl Iterator<Item = &NodeSelectorRequirement> {
+    let all = term.match_expressions.iter().chain(&term.match_fields);
+    all.flatten()
+}
+
+/// Whether a term may select a node. Comparisons of numbers count as met.
+fn selects(term: &NodeSelectorTerm, node: &Node) -> bool {
+    rules(term).all(|rule| {
+        let value = node.labels().get(&rule.key);
+        let listed = rule.values.iter().flatten().any(|it| Some(it) == value);
+        match rule.operator.as_str() {
+            "In" => listed,
+            "NotIn" => !listed,
+            "Exists" => value.is_some(),
+            "DoesNotExist" => value.is_none(),
+            _ => true,
+        }
+    })
+}
+
+fn claim_nodes(pods: &[Pod]) -> ClaimNodes<'_> {
+    let mut users = ClaimNodes::new();
+    for pod in pods {
+        let Some(spec) = &pod.spec else { continue };
+        let Some(node) = &spec.node_name else {
+            continue;
+        };
+        let namespace = pod.namespace().unwrap_or_default();
+        for volume in spec.volumes.iter().flatten() {
+            let claim = match (&volume.persistent_volume_claim, &volume.ephemeral) {
+                (Some(source), _) => format!("{namespace}/{}", source.claim_name),
+                (None, Some(_)) => format!("{namespace}/{}-{}", pod.name_any(), volume.name),
+                (None, None) => continue,
+            };
+            users.entry(claim).or_default().insert(node);
+        }
+    }
+    users
+}

@@ -1,0 +1,184 @@
+//! Tells Longhorn's objects in the engine's terms.
+
+use super::objects::{Engine, Node, Replica, Volume};
+use super::{DRIVER, Longhorn};
+use crate::api::is_ready;
+use crate::storage::places::Places;
+use crate::storage::volumes::{claim, of_driver};
+use k8s_openapi::api::core::v1::{PersistentVolume, Pod};
+use kube::ResourceExt as _;
+use quorate_engine::manifest::StorageEngine;
+use quorate_engine::seam::{CopyState, DataView, StorageNodeView, VolumeSystem, VolumeView};
+use std::collections::{BTreeMap, BTreeSet};
+
+/// A volume with all that belongs to it.
+struct Parts<'a> {
+    volume: &'a Volume,
+    persistent: Option<&'a PersistentVolume>,
+    /// Those that have a node and are not being deleted.
+    replicas: Vec<&'a Replica>,
+    /// The one that serves it now.
+    engine: Option<&'a Engine>,
+}
+
+impl Longhorn {
+    pub(in crate::storage) fn view(
+        &self,
+        places: &Places,
+        persistent: &[PersistentVolume],
+        pods: &[Pod],
+    ) -> DataView {
+        let all = self.parts(persistent);
+        let mut view = DataView {
+            engine: Some(StorageEngine::Longhorn),
+            unusable: self.why_unusable(pods),
+            ..DataView::default()
+        };
+        for parts in &all {
+            let states: Vec<_> = parts
+                .replicas
+                .iter()
+                .map(|it| self.copy(parts, it))
+                .collect();
+            let name = parts.persistent.map(|it| it.name_any());
+            view.bytes_to_copy += self.bytes_to_copy(parts, &states, places);
+            view.volumes.push(VolumeView {
+                system: VolumeSystem::Longhorn,
+                name: name.unwrap_or_else(|| parts.volume.name().to_owned()),
+                claims: Vec::from_iter(parts.persistent.and_then(claim)),
+                bytes: parts.volume.status.actual_size,
+                wanted: parts.volume.spec.number_of_replicas,
+                needed: u32::from(!parts.volume.is_detached()),
+                copies: places.copies(states),
+            });
+        }
+        let with_replicas = self.replicas.iter().map(|it| it.spec.node.as_str());
+        let names: BTreeSet<_> = with_replicas
+            .chain(self.nodes.iter().map(Node::name))
+            .collect();
+        let node = |name| {
+            let evacuating = self.node(name).and_then(Node::evacuation).is_some();
+            Some(StorageNodeView {
+                machine: places.machine(name)?,
+                evacuating,
+                in_use: evacuating.then(|| why_in_use(&all, name)).flatten(),
+            })
+        };
+        view.nodes = names.into_iter().filter_map(node).collect();
+        view
+    }
+
+    /// The volumes that are not being deleted.
+    fn parts<'a>(&'a self, persistent: &'a [PersistentVolume]) -> Vec<Parts<'a>> {
+        let volumes = self.volumes.iter().filter(|it| !it.is_being_deleted());
+        let bare = |volume: &'a Volume| {
+            let parts = Parts {
+                volume,
+                persistent: None,
+                replicas: Vec::new(),
+                engine: None,
+            };
+            (volume.name(), parts)
+        };
+        let mut all: BTreeMap<_, _> = volumes.map(bare).collect();
+        for volume in persistent {
+            let handle = of_driver(volume, DRIVER).map(|it| it.volume_handle.as_str());
+            if let Some(parts) = handle.and_then(|handle| all.get_mut(handle)) {
+                parts.persistent = Some(volume);
+            }
+        }
+        for replica in &self.replicas {
+            if let Some(parts) = all.get_mut(replica.spec.volume_name.as_str())
+                && !replica.spec.node.is_empty()
+                && !replica.is_being_deleted()
+            {
+                parts.replicas.push(replica);
+            }
+        }
+        for engine in &self.engines {
+            if let Some(parts) = all.get_mut(engine.spec.volume_name.as_str())
+                && engine.spec.active
+                && engine.status.current_state == "running"
+            {
+                parts.engine = Some(engine);
+            }
+        }
+        all.into_values().collect()
+    }
+
+    /// The node of a replica, and what the replica is worth. A running engine knows that first.
+    fn copy<'a>(&self, parts: &Parts, replica: &'a Replica) -> (&'a str, CopyState) {
+        let spec = &replica.spec;
+        let node = self.node(&spec.node);
+        let has_disk = node.is_some_and(|node| node.has_ready_disk(&spec.disk));
+        let modes = parts.engine.map(|it| it.status.replica_mode_map.as_ref());
+        let mode = modes.map(|modes| modes?.get(replica.name()).map(String::as_str));
+        let was_written = |replica: &&Replica| {
+            !replica.spec.healthy_at.is_empty() || !replica.spec.last_healthy_at.is_empty()
+        };
+        let state = match mode {
+            _ if !has_disk || !spec.active || !spec.failed_at.is_empty() => CopyState::Unknown,
+            Some(Some("RW")) => CopyState::Good,
+            Some(Some("WO")) => CopyState::Rebuilding,
+            Some(Some(_)) => CopyState::Unknown,
+            // A volume that was never attached has no write that a replica could lack.
+            None if !parts.replicas.iter().any(was_written) => CopyState::Good,
+            _ if spec.healthy_at.is_empty() => CopyState::Rebuilding,
+            Some(None) => CopyState::Unknown,
+            None => CopyState::Good,
+        };
+        (&spec.node, state)
+    }
+
+    /// What is missing until a volume has all its replicas on nodes that keep them.
+    fn bytes_to_copy(&self, parts: &Parts, states: &[(&str, CopyState)], places: &Places) -> u64 {
+        let good = states.iter().filter(|(_, state)| *state == CopyState::Good);
+        let good: Vec<_> = good.filter(|(node, _)| places.is_ready(node)).collect();
+        if good.is_empty() {
+            return 0;
+        }
+        let is_left = |name| self.node(name).is_some_and(|it| it.spec.eviction_requested);
+        let staying = good.iter().filter(|(node, _)| !is_left(node)).count() as u64;
+        let missing = u64::from(parts.volume.spec.number_of_replicas).saturating_sub(staying);
+        let rebuilds = parts
+            .engine
+            .and_then(|it| it.status.rebuild_status.as_ref());
+        let rebuilds = rebuilds.into_iter().flat_map(BTreeMap::values);
+        let done: u64 = rebuilds
+            .filter(|rebuild| rebuild.is_rebuilding)
+            .map(|rebuild| rebuild.progress)
+            .sum();
+        let percent = (missing * 100).saturating_sub(done);
+        parts.volume.status.actual_size.saturating_mul(percent) / 100
+    }
+
+    /// One node is enough for a new volume: Longhorn adds the other replicas when it can.
+    fn why_unusable(&self, pods: &[Pod]) -> Option<String> {
+        let runs = |app: &str| {
+            let is_app = |pod: &&Pod| pod.labels().get("app").is_some_and(|it| it == app);
+            pods.iter().filter(is_app).any(is_ready)
+        };
+        let why = match () {
+            () if !runs("longhorn-manager") => "no pod of longhorn-manager is ready",
+            () if !self.nodes.iter().any(Node::is_schedulable) => {
+                "Longhorn has no schedulable node with a schedulable disk"
+            }
+            () if !runs("csi-provisioner") => "no pod of Longhorn's csi-provisioner is ready",
+            () => return None,
+        };
+        Some(why.to_owned())
+    }
+}
+
+/// Why a replica cannot leave this node.
+fn why_in_use(all: &[Parts], node: &str) -> Option<String> {
+    let is_here =
+        |replica: &&Replica| replica.spec.node == node && replica.spec.failed_at.is_empty();
+    let mut here = all.iter().filter(|it| it.replicas.iter().any(is_here));
+    here.find_map(|parts| {
+        let (why, name) = (parts.volume.scheduling_failure()?, parts.volume.name());
+        Some(format!(
+            "Longhorn finds no place for a replica of {name}: {why}"
+        ))
+    })
+}

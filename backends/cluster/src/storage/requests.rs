@@ -1,0 +1,111 @@
+//! Requests to the Kubernetes API that share one deadline, for objects of any kind by their paths.
+
+use crate::access::with_timeout;
+use kube::Client;
+use kube::api::{DeleteParams, ListParams, Patch, PatchParams};
+use kube::core::Request;
+use quorate_engine::seam::{ApiError, ErrorClass};
+use serde::Deserialize;
+use serde::de::DeserializeOwned;
+use serde_json::Value;
+use std::time::{Duration, Instant};
+
+/// A client and the time at which its caller needs all answers.
+pub(super) struct Requests {
+    pub(super) client: Client,
+    deadline: Instant,
+}
+
+#[derive(Deserialize)]
+struct List<T> {
+    items: Vec<T>,
+}
+
+impl Requests {
+    pub(super) fn new(client: &Client, limit: Duration) -> Self {
+        Self {
+            client: client.clone(),
+            deadline: Instant::now() + limit,
+        }
+    }
+
+    pub(super) fn time_left(&self) -> Duration {
+        self.deadline.saturating_duration_since(Instant::now())
+    }
+
+    /// The objects of a collection that have these labels.
+    pub(super) async fn list<T: DeserializeOwned>(
+        &self,
+        collection: &str,
+        labels: &str,
+    ) -> Result<Vec<T>, ApiError> {
+        let params = match labels {
+            "" => ListParams::default(),
+            labels => ListParams::default().labels(labels),
+        };
+        let text = self.send(Request::new(collection).list(&params), false);
+        let list: List<T> = serde_json::from_str(&text.await?).map_err(|error| {
+            let message = format!("{collection} has an unexpected form: {error}");
+            ApiError::new(ErrorClass::Invalid, message)
+        })?;
+        Ok(list.items)
+    }
+
+    /// All objects of a collection; none if the API server does not know their kind.
+    pub(super) async fn list_custom<T: DeserializeOwned>(
+        &self,
+        collection: &str,
+    ) -> Result<Option<Vec<T>>, ApiError> {
+        unless_missing(self.list(collection, "").await)
+    }
+
+    /// Merges fields into an object, if it exists.
+    pub(super) async fn merge(
+        &self,
+        collection: &str,
+        name: &str,
+        fields: Value,
+    ) -> Result<(), ApiError> {
+        let (params, patch) = (PatchParams::default(), Patch::Merge(fields));
+        let request = Request::new(collection).patch(name, &params, &patch);
+        unless_missing(self.send(request, true).await).map(drop)
+    }
+
+    /// Creates an object, or sets its fields.
+    pub(super) async fn apply(&self, collection: &str, object: &Value) -> Result<(), ApiError> {
+        let name = object["metadata"]["name"].as_str().unwrap_or_default();
+        let params = PatchParams::apply(crate::objects::FIELD_MANAGER).force();
+        let request = Request::new(collection).patch(name, &params, &Patch::Apply(object));
+        self.send(request, true).await.map(drop)
+    }
+
+    /// Deletes an object, if it exists.
+    pub(super) async fn delete(&self, collection: &str, name: &str) -> Result<(), ApiError> {
+        let request = Request::new(collection).delete(name, &DeleteParams::default());
+        unless_missing(self.send(request, true).await).map(drop)
+    }
+
+    async fn send(
+        &self,
+        request: Result<http::Request<Vec<u8>>, kube::core::request::Error>,
+        mutates: bool,
+    ) -> Result<String, ApiError> {
+        let request =
+            request.map_err(|error| ApiError::new(ErrorClass::Invalid, error.to_string()))?;
+        let answer = with_timeout(self.time_left(), mutates, self.client.request_text(request));
+        answer.await.map_err(|error| {
+            // Longhorn's webhook refuses with various codes what its controllers have not prepared yet.
+            match error.detail.contains("admission webhook") {
+                true => ApiError::new(ErrorClass::Busy, error.detail),
+                false => error,
+            }
+        })
+    }
+}
+
+fn unless_missing<T>(answer: Result<T, ApiError>) -> Result<Option<T>, ApiError> {
+    match answer {
+        Err(error) if error.class == ErrorClass::NotFound => Ok(None),
+        answer => answer.map(Some),
+    }
+}

@@ -1,0 +1,207 @@
+mod ceph_objects;
+mod ceph_removal;
+mod ceph_view;
+mod local;
+mod longhorn_objects;
+mod longhorn_removal;
+mod longhorn_view;
+
+use super::*;
+use crate::fake::{
+    FakeApi, FakeRunner, TestPki, call, control_plane, manifest, merge as merge_json, serve_api,
+};
+use quorate_engine::manifest::Manifest;
+use quorate_engine::resource::Kind;
+use quorate_engine::seam::VolumeView;
+use serde_json::{Value, json};
+
+/// An API server with a control plane and the workers 1 to 4.
+struct Lab {
+    api: FakeApi,
+    access: ClusterAccess<FakeRunner>,
+}
+
+impl Lab {
+    async fn start() -> Option<Self> {
+        Self::with(Manifest::clone(&manifest())).await
+    }
+
+    async fn with(manifest: Manifest) -> Option<Self> {
+        if !TestPki::is_available() {
+            return None;
+        }
+        let (api, access) = serve_api(manifest).await;
+        let plane = json!({"node-role.kubernetes.io/control-plane": ""});
+        api.node("shop-cp-1", "10.88.0.1", plane);
+        for number in 1..=4 {
+            api.node(&node(number), "10.88.0.4", json!({}));
+        }
+        let lab = Self { api, access };
+        let taint = json!({"key": crate::api::CONTROL_PLANE, "effect": "NoSchedule"});
+        lab.edit(
+            "/api/v1/nodes/shop-cp-1",
+            json!({"spec": {"taints": [taint]}}),
+        );
+        Some(lab)
+    }
+
+    async fn try_data(&self) -> Result<DataView, ApiError> {
+        let known = [control_plane(1), worker(9)];
+        let read = call(Verb::Read, &control_plane(1), &known);
+        Ok(self.access.kubernetes(&read.addresses).await?.data)
+    }
+
+    async fn data(&self) -> DataView {
+        self.try_data().await.unwrap()
+    }
+
+    async fn change(&self, verb: Verb, number: u32) -> CallResult {
+        let mut call = call(verb, &worker(number), &[control_plane(1)]);
+        (call.target, call.kind) = (worker(number).child("storage"), Kind::StorageNode);
+        self.access.change_storage_node(&call).await
+    }
+
+    /// Makes a call that has to wait, and returns why.
+    async fn busy(&self, verb: Verb, number: u32) -> String {
+        let error = self.change(verb, number).await.unwrap_err();
+        assert_eq!(error.class, ErrorClass::Busy, "{error}");
+        error.detail
+    }
+
+    /// Whether Quorate has changed an object.
+    fn has_written(&self) -> bool {
+        let asked = &self.api.store.lock().unwrap().asked;
+        let writes = |it: &String| it.starts_with("PATCH") || it.starts_with("DELETE");
+        asked.iter().any(writes)
+    }
+
+    fn edit(&self, path: &str, fields: Value) {
+        let mut object = self.api.get(path).expect(path);
+        merge_json(&mut object, &fields);
+        self.api.put(path, object);
+    }
+
+    fn remove(&self, path: &str) {
+        let removed = self.api.store.lock().unwrap().objects.remove(path);
+        assert!(removed.is_some(), "{path}");
+    }
+
+    fn silence(&self, number: u32) {
+        let silent = json!([{"type": "Ready", "status": "Unknown"}]);
+        self.edit(
+            &node_path(number),
+            json!({"status": {"conditions": silent}}),
+        );
+    }
+
+    /// Adds a PersistentVolume of 1 GiB, of the claim `default/NAME`.
+    fn volume(&self, name: &str, phase: &str, mut spec: Value) {
+        spec["capacity"] = json!({"storage": "1Gi"});
+        spec["claimRef"] = json!({"namespace": "default", "name": name});
+        let name = format!("pv-{name}");
+        let volume = json!({"metadata": {"name": name}, "spec": spec, "status": {"phase": phase}});
+        self.api
+            .put(&format!("/api/v1/persistentvolumes/{name}"), volume);
+    }
+
+    /// Adds a ready pod, and returns its path.
+    fn ready_pod(&self, namespace: &str, app: &str) -> String {
+        let path = format!("/api/v1/namespaces/{namespace}/pods/{app}-x");
+        let pod = json!({
+            "metadata": {"name": format!("{app}-x"), "namespace": namespace, "labels": {"app": app}},
+            "status": {"phase": "Running", "conditions": [{"type": "Ready", "status": "True"}]},
+        });
+        self.api.put(&path, pod);
+        path
+    }
+}
+
+fn worker(number: u32) -> ResourceId {
+    ResourceId::new(format!("shop/w/{number}"))
+}
+
+fn node(number: u32) -> String {
+    names::node_name(&worker(number))
+}
+
+fn node_path(number: u32) -> String {
+    format!("/api/v1/nodes/{}", node(number))
+}
+
+/// The copies of a volume, as `1:Good 2:Unknown`.
+fn copies(volume: &VolumeView) -> String {
+    let copies = volume.copies.iter().map(|copy| {
+        let machine = copy.machine.as_str().trim_start_matches("shop/w/");
+        format!("{machine}:{:?}", copy.state)
+    });
+    copies.collect::<Vec<_>>().join(" ")
+}
+
+/// The copies of all entries with this name.
+fn copies_of(data: &DataView, name: &str) -> Vec<String> {
+    let volumes = data.volumes.iter().filter(|volume| volume.name == name);
+    volumes.map(copies).collect()
+}
+
+fn storage_nodes(data: &DataView) -> Vec<ResourceId> {
+    data.nodes.iter().map(|node| node.machine.clone()).collect()
+}
+
+#[tokio::test]
+#[ignore = "needs openssl"]
+async fn cluster_without_storage_has_no_data_after_one_round_of_requests() {
+    let Some(lab) = Lab::start().await else {
+        return;
+    };
+    assert_eq!(lab.data().await, DataView::default());
+    let asked = lab.api.store.lock().unwrap().asked.clone();
+    let custom = asked.iter().filter(|it| it.contains(".io/"));
+    assert_eq!(custom.count(), 2, "{asked:?}");
+}
+
+#[tokio::test]
+#[ignore = "needs openssl"]
+async fn observation_fails_without_the_list_of_volumes() {
+    let Some(lab) = Lab::start().await else {
+        return;
+    };
+    lab.api.store.lock().unwrap().broken = vec!["persistentvolumes"];
+    let error = lab.try_data().await.unwrap_err();
+    assert_eq!(error.class, ErrorClass::Retryable);
+}
+
+#[tokio::test]
+#[ignore = "needs openssl"]
+async fn storage_that_cannot_be_listed_may_be_on_any_worker() {
+    for (group, kind) in [
+        ("longhorn.io", "replicas"),
+        ("ceph.rook.io", "cephclusters"),
+    ] {
+        let Some(lab) = Lab::start().await else {
+            return;
+        };
+        lab.api.store.lock().unwrap().groups = vec![group];
+        lab.api.store.lock().unwrap().broken = vec![kind];
+        let data = lab.data().await;
+        assert!(data.unread.as_ref().unwrap().contains("timed out"));
+        assert_eq!(
+            storage_nodes(&data),
+            [1, 2, 3, 4, 9].map(worker),
+            "9 has no node"
+        );
+    }
+}
+
+#[tokio::test]
+#[ignore = "needs openssl"]
+async fn both_systems_are_guarded_if_both_are_installed() {
+    let Some(lab) = Lab::start().await else {
+        return;
+    };
+    lab.install_longhorn();
+    lab.install_ceph();
+    let data = lab.data().await;
+    assert_eq!(copies_of(&data, "pv-db"), ["1:Good 2:Good 3:Good"]);
+    assert_eq!(copies_of(&data, "replicated"), ["1:Good 2:Good 3:Good"]);
+    assert_eq!(storage_nodes(&data), [1, 2, 3, 4].map(worker));
+}

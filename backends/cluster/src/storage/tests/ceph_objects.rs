@@ -1,0 +1,154 @@
+//! Rook's objects, and Ceph's answers. The OSD with a number is on the worker with that number.
+
+use super::*;
+use crate::fake::FakeProgram;
+
+pub(super) const CLUSTER: &str =
+    "/apis/ceph.rook.io/v1/namespaces/rook-ceph/cephclusters/rook-ceph";
+pub(super) const OPERATOR: &str = "/api/v1/namespaces/rook-ceph/pods/rook-ceph-operator-x";
+/// The pool that keeps its one copy at the provider `far`.
+pub(super) const FAR: &str = "replicated-far";
+
+pub(super) fn deployment_path(name: &str) -> String {
+    format!("/apis/apps/v1/namespaces/rook-ceph/deployments/{name}")
+}
+
+pub(super) fn pool_path(name: &str) -> String {
+    format!("/apis/ceph.rook.io/v1/namespaces/rook-ceph/cephblockpools/{name}")
+}
+
+/// A placement group with 10 objects of 100 bytes.
+pub(super) fn group(id: &str, state: &str, up: &[u32], acting: &[u32], whole: &[u32]) -> Value {
+    let whole: Vec<_> = whole.iter().map(u32::to_string).collect();
+    json!({
+        "pgid": id, "state": state, "up": up, "acting": acting, "avail_no_missing": whole,
+        "stat_sum": {"num_bytes": 1000, "num_objects": 10, "num_objects_degraded": 0,
+            "num_objects_misplaced": 0},
+    })
+}
+
+pub(super) fn clean(id: &str, osds: &[u32]) -> Value {
+    group(id, "active+clean", osds, osds, &[])
+}
+
+/// The group of [`FAR`] on OSD 3, with only the object that `rbd pool init` writes.
+pub(super) fn empty_far(state: &str) -> Value {
+    let mut group = group("2.0", state, &[3], &[3], &[]);
+    merge_json(
+        &mut group,
+        &json!({"stat_sum": {"num_bytes": 19, "num_objects": 1}}),
+    );
+    group
+}
+
+impl Lab {
+    /// Ceph with an OSD on each worker, and monitors on 1 to 3. The claim `ceph` is in its default pool.
+    pub(super) fn install_ceph(&self) {
+        self.api.store.lock().unwrap().groups.push("ceph.rook.io");
+        let mut manifest = Manifest::clone(&manifest());
+        manifest.spec.storage = serde_json::from_value(json!({"engine": "rook-ceph"})).unwrap();
+        self.api
+            .put(CLUSTER, crate::objects::storage(&manifest).remove(0));
+        self.ready_pod("rook-ceph", "rook-ceph-operator");
+        for name in ["replicated", FAR] {
+            let managers = json!([{"manager": "quorate", "operation": "Apply"}]);
+            let pool = json!({"metadata": {"name": name, "managedFields": managers}, "spec": {}});
+            self.api.put(&pool_path(name), pool);
+        }
+        for (name, number) in [("a", 1), ("b", 2), ("c", 3)] {
+            self.daemon("mon", name, number, json!({}));
+        }
+        for number in 1..=4 {
+            let id = number.to_string();
+            self.daemon("osd", &id, number, json!({"ceph-osd-id": id}));
+        }
+        self.ceph_volume("ceph", "replicated");
+        self.osds(&[1, 2, 3, 4], &[], &[]);
+        self.monitors("abc", "abc");
+        self.groups(&[
+            clean("1.0", &[1, 2, 3]),
+            clean("1.1", &[3, 1, 2]),
+            empty_far("active+clean"),
+        ]);
+    }
+
+    pub(super) fn daemon(&self, kind: &str, id: &str, number: u32, mut labels: Value) {
+        let name = format!("rook-ceph-{kind}-{id}");
+        merge_json(
+            &mut labels,
+            &json!({"app": format!("rook-ceph-{kind}"), "ceph_daemon_id": id}),
+        );
+        let pod = json!({"nodeSelector": {places::HOSTNAME: node(number)}, "containers": []});
+        let spec = json!({"selector": {}, "template": {"spec": pod}});
+        let deployment = json!({"metadata": {"name": name, "labels": labels}, "spec": spec});
+        self.api.put(&deployment_path(&name), deployment);
+    }
+
+    pub(super) fn ceph_volume(&self, claim: &str, pool: &str) {
+        let source = json!({"driver": "rook-ceph.rbd.csi.ceph.com", "volumeHandle": "h",
+            "volumeAttributes": {"clusterID": "rook-ceph", "pool": pool}});
+        self.volume(claim, "Bound", json!({"csi": source}));
+    }
+
+    /// Of these OSDs some are down, and some are out with the weight 0.
+    pub(super) fn osds(&self, all: &[u32], down: &[u32], out: &[u32]) {
+        let pool = |id: u32, name: &str, size: u32| {
+            json!({"pool": id, "pool_name": name, "type": 1, "size": size, "min_size": size - size / 2,
+                "application_metadata": {"rbd": {}}, "read_balance": {"score_acting": "INFINITE"}})
+        };
+        let flag = |but: &[u32], id| u8::from(!but.contains(id));
+        let osd = |id| json!({"osd": id, "up": flag(down, id), "in": flag(out, id), "up_from": 8});
+        let osds: Vec<_> = all.iter().map(osd).collect();
+        let map = json!({"pools": [pool(1, "replicated", 3), pool(2, FAR, 1)], "osds": osds});
+        let map = map.to_string().replace("\"INFINITE\"", "inf");
+        self.ceph_does("osd dump", FakeProgram::Prints(map));
+        let items = all.iter().flat_map(|id| {
+            let weight = if out.contains(id) { 0.0 } else { 0.1953 };
+            [
+                json!({"id": -1 - i64::from(*id), "name": node(*id), "type": "host", "children": [id]}),
+                json!({"id": id, "name": format!("osd.{id}"), "type": "osd", "crush_weight": weight}),
+            ]
+        });
+        self.ceph_says(
+            "osd tree",
+            json!({"nodes": items.collect::<Vec<_>>(), "stray": []}),
+        );
+    }
+
+    /// The monitors of the map and of the quorum, a letter each.
+    pub(super) fn monitors(&self, map: &str, quorum: &str) {
+        let map: Vec<_> = map.chars().map(|name| json!({"name": name})).collect();
+        let quorum: Vec<_> = quorum.chars().collect();
+        self.ceph_says(
+            "quorum_status",
+            json!({"quorum_names": quorum, "monmap": {"mons": map}}),
+        );
+    }
+
+    pub(super) fn groups(&self, groups: &[Value]) {
+        self.ceph_says("pg ls", json!({"pg_ready": true, "pg_stats": groups}));
+    }
+
+    pub(super) fn ceph_says(&self, command: &str, answer: Value) {
+        self.ceph_does(command, FakeProgram::Prints(answer.to_string()));
+    }
+
+    pub(super) fn ceph_does(&self, command: &str, program: FakeProgram) {
+        let programs = &mut self.api.store.lock().unwrap().programs;
+        programs.insert(format!("ceph {command}"), program);
+    }
+
+    /// The commands that have changed Ceph since the last time.
+    pub(super) fn ceph_changes(&self) -> Vec<String> {
+        let reads = [
+            "osd dump",
+            "osd tree",
+            "quorum_status",
+            "pg ls",
+            "safe-to-destroy",
+        ];
+        let mut ran = std::mem::take(&mut self.api.store.lock().unwrap().ran);
+        ran.retain(|command| !reads.iter().any(|read| command.contains(read)));
+        ran
+    }
+}

@@ -1,0 +1,218 @@
+use super::ceph_objects::{
+    CLUSTER, FAR, OPERATOR, clean, deployment_path, empty_far, group, pool_path,
+};
+use super::*;
+use crate::fake::FakeProgram;
+
+const ALL: [u32; 4] = [1, 2, 3, 4];
+
+async fn start() -> Option<Lab> {
+    Lab::start().await.inspect(Lab::install_ceph)
+}
+
+async fn in_use(lab: &Lab) -> Option<String> {
+    let data = lab.data().await;
+    let node = data.node(&worker(3)).unwrap();
+    assert!(node.evacuating);
+    node.in_use.clone()
+}
+
+/// Evacuates worker 3, and lets Ceph show the result.
+async fn evacuate(lab: &Lab) -> Vec<String> {
+    assert_eq!(lab.change(Verb::Evacuate, 3).await, Ok(Reply::Done));
+    lab.osds(&ALL, &[], &[3]);
+    lab.monitors("ab", "ab");
+    lab.ceph_changes()
+}
+
+#[tokio::test]
+#[ignore = "needs openssl"]
+async fn evacuate_moves_data_and_monitor_once_and_update_undoes_it() {
+    let Some(lab) = start().await else { return };
+    let before = lab.api.get(&node_path(3));
+    let expected = [
+        "ceph osd crush reweight osd.3 0",
+        "ceph osd out osd.3",
+        "ceph mon remove c",
+    ];
+    assert_eq!(evacuate(&lab).await, expected);
+    let node = lab.api.get(&node_path(3)).unwrap();
+    assert_eq!(node["metadata"]["labels"][EVACUATING], "true");
+    assert_eq!(node["spec"], json!({}), "no cordon");
+    assert_eq!(evacuate(&lab).await.len(), 0);
+
+    for _ in 0..2 {
+        lab.change(Verb::Update, 3).await.unwrap();
+    }
+    let expected = ["ceph osd in osd.3", "ceph osd crush reweight osd.3 0.1953"];
+    assert_eq!(lab.ceph_changes(), expected);
+    assert_eq!(lab.api.get(&node_path(3)), before);
+    assert!(lab.data().await.nodes.iter().all(|node| !node.evacuating));
+}
+
+#[tokio::test]
+#[ignore = "needs openssl"]
+async fn evacuated_node_is_in_use_until_data_and_monitor_have_moved() {
+    let Some(lab) = start().await else { return };
+    evacuate(&lab).await;
+    let refusal = "Error EBUSY: OSD(s) 3 have 1 pgs currently mapped to them.";
+    lab.ceph_does("osd safe-to-destroy 3", FakeProgram::Fails(refusal));
+    lab.groups(&[group(
+        "1.0",
+        "active+clean+remapped",
+        &[1, 2],
+        &[1, 2, 3],
+        &[1, 2, 3],
+    )]);
+    let why = in_use(&lab).await.unwrap();
+    assert!(
+        why.contains(refusal) && why.contains("too few failure domains"),
+        "{why}"
+    );
+
+    let mut moving = group(
+        "1.0",
+        "active+remapped+backfilling",
+        &[1, 2, 4],
+        &[1, 2, 3],
+        &[1, 2, 3],
+    );
+    moving["stat_sum"]["num_objects_misplaced"] = json!(4);
+    lab.groups(&[moving]);
+    assert_eq!(lab.data().await.bytes_to_copy, 400);
+    assert!(!in_use(&lab).await.unwrap().contains("failure domains"));
+
+    lab.groups(&[clean("1.0", &[1, 2, 4])]);
+    lab.ceph_does("osd safe-to-destroy 3", FakeProgram::Prints(String::new()));
+    assert!(
+        in_use(&lab)
+            .await
+            .unwrap()
+            .starts_with("Rook has not replaced its monitor")
+    );
+    lab.daemon("mon", "d", 4, json!({}));
+    lab.monitors("abd", "abd");
+    assert_eq!(in_use(&lab).await, None);
+    assert_eq!(
+        copies_of(&lab.data().await, "monitors"),
+        ["1:Good 2:Good 4:Good"]
+    );
+}
+
+#[tokio::test]
+#[ignore = "needs openssl"]
+async fn evacuate_changes_nothing_while_the_monitor_cannot_move() {
+    let obstacles: [(fn(&Lab), &str); 5] = [
+        (|lab| lab.monitors("abc", "ac"), "1 other monitors"),
+        (|lab| lab.silence(4), "add a worker"),
+        (
+            |lab| lab.edit(&node_path(4), json!({"spec": {"unschedulable": true}})),
+            "add a worker",
+        ),
+        (
+            |lab| lab.edit(CLUSTER, json!({"spec": {"placement": null}})),
+            "nodeAffinity",
+        ),
+        (|lab| lab.remove(OPERATOR), "operator does not run"),
+    ];
+    for (obstacle, why) in obstacles {
+        let Some(lab) = start().await else { return };
+        obstacle(&lab);
+        let said = lab.busy(Verb::Evacuate, 3).await;
+        assert!(said.contains(why), "{said}");
+        assert_eq!(lab.ceph_changes().len(), 0);
+        assert!(!lab.has_written());
+    }
+}
+
+#[tokio::test]
+#[ignore = "needs openssl"]
+async fn evacuate_deletes_the_pool_of_a_former_provider_only_if_it_is_unused() {
+    let uses: [(fn(&Lab), bool); 4] = [
+        (|_| {}, false),
+        (|lab| lab.ceph_volume("near", FAR), true),
+        (|lab| lab.groups(&[clean("2.0", &[3])]), true),
+        (
+            |lab| {
+                lab.edit(
+                    &pool_path(FAR),
+                    json!({"metadata": {"managedFields": null}}),
+                )
+            },
+            true,
+        ),
+    ];
+    for (change, stays) in uses {
+        let Some(lab) = start().await else { return };
+        let class = "/apis/storage.k8s.io/v1/storageclasses/rook-ceph-block-far";
+        lab.api.put(class, json!({}));
+        change(&lab);
+        evacuate(&lab).await;
+        assert_eq!(lab.api.get(&pool_path(FAR)).is_some(), stays);
+        assert_eq!(lab.api.get(class).is_some(), stays);
+        assert!(lab.api.get(&pool_path("replicated")).is_some());
+    }
+}
+
+#[tokio::test]
+#[ignore = "needs openssl"]
+async fn delete_purges_a_lost_machine_when_its_osd_is_down() {
+    let mut manifest = Manifest::clone(&manifest());
+    manifest.spec.storage = serde_json::from_value(json!({"engine": "rook-ceph"})).unwrap();
+    manifest.spec.node_pools[1].provider = "far".to_owned();
+    let Some(lab) = Lab::with(manifest).await else {
+        return;
+    };
+    lab.install_ceph();
+    lab.remove(&node_path(3));
+    assert!(lab.busy(Verb::Delete, 3).await.contains("osd.3"));
+    assert_eq!(lab.ceph_changes().len(), 0);
+
+    lab.osds(&ALL, &[3], &[]);
+    lab.monitors("abc", "ab");
+    let degraded = group(
+        "1.0",
+        "active+undersized+degraded",
+        &[1, 2],
+        &[1, 2],
+        &[1, 2],
+    );
+    lab.groups(&[degraded.clone(), empty_far("stale+active+clean")]);
+    assert_eq!(lab.change(Verb::Delete, 3).await, Ok(Reply::Done));
+    let expected = [
+        "ceph mon remove c",
+        "ceph osd pool rm replicated-far replicated-far",
+        "ceph osd purge osd.3",
+        "ceph osd crush rm shop-w-3",
+    ];
+    assert_eq!(lab.ceph_changes(), expected);
+    assert_eq!(lab.api.get(&deployment_path("rook-ceph-osd-3")), None);
+    assert_eq!(lab.api.get(OPERATOR), None, "it is restarted");
+    assert!(lab.api.get(&pool_path(FAR)).is_some(), "Rook makes it anew");
+
+    lab.ready_pod("rook-ceph", "rook-ceph-operator");
+    lab.osds(&[1, 2, 4], &[], &[]);
+    lab.monitors("ab", "ab");
+    lab.groups(&[degraded]);
+    assert_eq!(lab.change(Verb::Delete, 3).await, Ok(Reply::Done));
+    assert_eq!(lab.ceph_changes().len(), 0);
+    assert!(lab.api.get(OPERATOR).is_some());
+    let data = lab.data().await;
+    assert_eq!(storage_nodes(&data), [1, 2, 4].map(worker));
+    assert!(
+        data.volumes.iter().all(|it| copies(it) == "1:Good 2:Good"),
+        "{data:?}"
+    );
+}
+
+#[tokio::test]
+#[ignore = "needs openssl"]
+async fn delete_ends_the_evacuation_for_a_successor() {
+    let Some(lab) = start().await else { return };
+    evacuate(&lab).await;
+    lab.remove(&node_path(3));
+    lab.osds(&ALL, &[3], &[3]);
+    assert!(lab.data().await.node(&worker(3)).unwrap().evacuating);
+    lab.change(Verb::Delete, 3).await.unwrap();
+    assert!(lab.data().await.nodes.iter().all(|node| !node.evacuating));
+}

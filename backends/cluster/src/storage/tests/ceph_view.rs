@@ -1,0 +1,184 @@
+use super::ceph_objects::{CLUSTER, FAR, OPERATOR, clean, deployment_path, empty_far, group};
+use super::*;
+use crate::fake::FakeProgram;
+use quorate_engine::seam::VolumeSystem;
+
+const NO_QUORUM: FakeProgram = FakeProgram::Fails("timed out");
+
+async fn start() -> Option<Lab> {
+    Lab::start().await.inspect(Lab::install_ceph)
+}
+
+#[tokio::test]
+#[ignore = "needs openssl"]
+async fn groups_on_the_same_machines_are_one_volume_and_so_are_the_monitors() {
+    let Some(lab) = start().await else { return };
+    lab.groups(&[
+        clean("1.0", &[1, 2, 3]),
+        clean("1.1", &[3, 1, 2]),
+        clean("1.2", &[1, 2, 4]),
+    ]);
+    let data = lab.data().await;
+    assert_eq!(data.engine, Some(StorageEngine::RookCeph));
+    assert_eq!((&data.unread, &data.unusable), (&None, &None));
+    assert_eq!(storage_nodes(&data), [1, 2, 3, 4].map(worker));
+    let shape = |it: &VolumeView| (it.system, it.bytes, it.wanted, it.needed, copies(it));
+    let expected = [
+        (
+            VolumeSystem::Ceph,
+            2000,
+            3,
+            2,
+            "1:Good 2:Good 3:Good".to_owned(),
+        ),
+        (
+            VolumeSystem::Ceph,
+            1000,
+            3,
+            2,
+            "1:Good 2:Good 4:Good".to_owned(),
+        ),
+        (
+            VolumeSystem::CephMonitors,
+            0,
+            3,
+            2,
+            "1:Good 2:Good 3:Good".to_owned(),
+        ),
+    ];
+    assert_eq!(data.volumes.iter().map(shape).collect::<Vec<_>>(), expected);
+    assert!(data.volumes.iter().all(|it| it.claims == ["default/ceph"]));
+    let asked = lab.api.store.lock().unwrap().asked.join("\n");
+    assert!(
+        asked.contains("%2Fvar%2Flib%2Frook%2Frook-ceph%2Frook-ceph.config"),
+        "{asked}"
+    );
+}
+
+#[tokio::test]
+#[ignore = "needs openssl"]
+async fn only_an_osd_with_every_object_has_a_good_copy() {
+    let Some(lab) = start().await else { return };
+    type Osds = &'static [u32];
+    #[rustfmt::skip]
+    let cases: [(&str, Osds, Osds, Osds, Osds, &str); 8] = [
+        // state, up, acting, without missing objects, down
+        ("active+remapped+backfilling", &[1, 2, 4], &[1, 2, 3], &[1, 2, 3, 4], &[],
+            "1:Good 2:Good 3:Good 4:Rebuilding"),
+        ("active+recovering+degraded", &[1, 2, 3], &[1, 2, 3], &[1, 2], &[], "1:Good 2:Good 3:Rebuilding"),
+        ("active+undersized+degraded", &[1, 2], &[1, 2], &[1, 2], &[3], "1:Good 2:Good 3:Unknown"),
+        ("undersized+degraded+peered", &[1], &[1], &[1], &[2, 3], "1:Good 2:Unknown 3:Unknown"),
+        // The statistics are some seconds older than the map.
+        ("active+clean", &[1, 2, 3], &[1, 2, 3], &[], &[3], "1:Good 2:Good 3:Unknown"),
+        ("stale+undersized+degraded+peered", &[1], &[1], &[1], &[1, 2], "1:Unknown 2:Unknown"),
+        ("remapped+peering", &[1, 2, 4], &[1, 2, 4], &[], &[], "1:Unknown 2:Unknown 3:Unknown 4:Unknown"),
+        ("unknown", &[], &[], &[], &[3], "1:Unknown 2:Unknown 3:Unknown 4:Unknown"),
+    ];
+    for (state, up, acting, whole, down, expected) in cases {
+        lab.osds(&[1, 2, 3, 4], down, &[]);
+        lab.groups(&[group("1.0", state, up, acting, whole)]);
+        assert_eq!(
+            copies_of(&lab.data().await, "replicated"),
+            [expected],
+            "{state}"
+        );
+    }
+}
+
+#[tokio::test]
+#[ignore = "needs openssl"]
+async fn copies_stay_with_a_machine_that_has_neither_node_nor_deployment() {
+    let Some(lab) = start().await else { return };
+    lab.remove(&node_path(3));
+    lab.remove(&deployment_path("rook-ceph-osd-3"));
+    lab.monitors("abc", "ab");
+    lab.daemon("mon", "d", 4, json!({}));
+    lab.daemon("mon", "e", 1, json!({"mon_canary": "true"}));
+    let data = lab.data().await;
+    assert_eq!(copies_of(&data, "replicated"), ["1:Good 2:Good 3:Unknown"]);
+    assert_eq!(
+        copies_of(&data, "monitors"),
+        ["1:Good 2:Good 3:Unknown 4:Rebuilding"]
+    );
+}
+
+#[tokio::test]
+#[ignore = "needs openssl"]
+async fn pool_of_a_provider_counts_with_a_volume_or_with_data() {
+    let Some(lab) = start().await else { return };
+    assert_eq!(copies_of(&lab.data().await, FAR).len(), 0);
+    lab.groups(&[clean("2.0", &[3])]);
+    assert_eq!(copies_of(&lab.data().await, FAR), ["3:Good"]);
+    lab.groups(&[empty_far("active+clean")]);
+    lab.ceph_volume("near", FAR);
+    let data = lab.data().await;
+    assert_eq!(copies_of(&data, FAR), ["3:Good"]);
+    assert_eq!(data.volumes[0].claims, ["default/near"]);
+}
+
+#[tokio::test]
+#[ignore = "needs openssl"]
+async fn ceph_without_a_whole_answer_is_unread_on_every_worker() {
+    let prints = |text: &str| FakeProgram::Prints(text.to_owned());
+    let whole = r#"{"pg_ready":true,"pg_stats":[]}"#.to_owned();
+    for (program, why) in [
+        (Some(NO_QUORUM), "`ceph pg ls`: timed out"),
+        (Some(prints("{}")), "missing field"),
+        (Some(prints(r#"{"pg_ready":false}"#)), "does not know all"),
+        (Some(FakeProgram::BreaksAfter(whole)), "broke"),
+        (None, "operator does not run"),
+    ] {
+        let Some(lab) = start().await else { return };
+        lab.remove(&node_path(3));
+        lab.remove(&deployment_path("rook-ceph-osd-4"));
+        match program {
+            Some(program) => lab.ceph_does("pg ls", program),
+            None => lab.remove(OPERATOR),
+        }
+        let data = lab.data().await;
+        assert!(data.unread.as_ref().unwrap().contains(why), "{data:?}");
+        assert_eq!(storage_nodes(&data), [1, 2, 3, 4].map(worker));
+    }
+}
+
+#[tokio::test]
+#[ignore = "needs openssl"]
+async fn ceph_that_never_had_an_osd_is_unusable_and_not_unread() {
+    let Some(lab) = start().await else { return };
+    (1..=4).for_each(|id| lab.remove(&deployment_path(&format!("rook-ceph-osd-{id}"))));
+    lab.remove("/api/v1/persistentvolumes/pv-ceph");
+    lab.osds(&[], &[], &[]);
+    lab.ceph_does("pg ls", NO_QUORUM);
+    let data = lab.data().await;
+    assert_eq!(data.unread, None);
+    assert!(data.unusable.unwrap().contains("no running OSD"));
+
+    lab.ceph_does("quorum_status", NO_QUORUM);
+    let data = lab.data().await;
+    assert_eq!((&data.unread, data.nodes.len()), (&None, 0));
+    assert!(data.unusable.unwrap().contains("has not started yet"));
+
+    lab.edit(
+        CLUSTER,
+        json!({"status": {"ceph": {"capacity": {"bytesTotal": 1}}}}),
+    );
+    assert!(lab.data().await.unread.is_some(), "it had one");
+}
+
+#[tokio::test]
+#[ignore = "needs openssl"]
+async fn unusable_names_an_idle_provisioner_and_inactive_groups() {
+    let Some(lab) = start().await else { return };
+    let name = "rook-ceph.rbd.csi.ceph.com-ctrlplugin";
+    lab.api
+        .put(&deployment_path(name), json!({"metadata": {"name": name}}));
+    assert!(lab.data().await.unusable.unwrap().contains(name));
+    lab.edit(
+        &deployment_path(name),
+        json!({"status": {"readyReplicas": 1}}),
+    );
+    assert_eq!(lab.data().await.unusable, None);
+    lab.groups(&[group("1.0", "undersized+peered", &[1], &[1], &[1])]);
+    let why = lab.data().await.unusable.unwrap();
+    assert!(why.starts_with("1 of 1 placement groups"), "{why}");
+}

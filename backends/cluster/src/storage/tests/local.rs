@@ -1,0 +1,99 @@
+use super::*;
+use quorate_engine::seam::VolumeSystem;
+
+fn bound_to(mut spec: Value, key: &str, values: &[&str]) -> Value {
+    let rule = json!({"key": key, "operator": "In", "values": values});
+    spec["nodeAffinity"] =
+        json!({"required": {"nodeSelectorTerms": [{"matchExpressions": [rule]}]}});
+    spec
+}
+
+fn local_on(name: &str) -> Value {
+    bound_to(json!({"local": {"path": "/d"}}), places::HOSTNAME, &[name])
+}
+
+fn user_of(claim: &str) -> Value {
+    json!({"spec": {"volumes": [{"name": "v", "persistentVolumeClaim": {"claimName": claim}}]}})
+}
+
+#[tokio::test]
+#[ignore = "needs openssl"]
+async fn local_volume_counts_once_it_was_claimed() {
+    let Some(lab) = Lab::start().await else {
+        return;
+    };
+    lab.volume("db", "Bound", local_on(&node(1)));
+    lab.volume("old", "Released", local_on(&node(2)));
+    lab.volume("spare", "Available", local_on(&node(3)));
+    let data = lab.data().await;
+    let [db, old] = &data.volumes[..] else {
+        panic!("{data:?}")
+    };
+    assert_eq!(
+        (db.system, db.wanted, db.needed),
+        (VolumeSystem::Local, 1, 0)
+    );
+    assert_eq!((copies(db).as_str(), db.bytes), ("1:Good", 1 << 30));
+    assert_eq!(db.claims, ["default/db"]);
+    assert_eq!((copies(old).as_str(), old.claims.len()), ("2:Good", 0));
+    assert_eq!((data.engine, data.nodes.len()), (None, 0));
+}
+
+#[tokio::test]
+#[ignore = "needs openssl"]
+async fn local_volume_stays_on_a_node_that_is_silent_or_deleted() {
+    let Some(lab) = Lab::start().await else {
+        return;
+    };
+    lab.volume("db", "Bound", local_on(&node(1)));
+    lab.silence(1);
+    assert_eq!(copies_of(&lab.data().await, "pv-db"), ["1:Unknown"]);
+    lab.remove(&node_path(1));
+    assert_eq!(copies_of(&lab.data().await, "pv-db"), ["1:Unknown"]);
+}
+
+#[tokio::test]
+#[ignore = "needs openssl"]
+async fn host_path_without_affinity_is_where_its_pods_run_or_else_anywhere() {
+    let Some(lab) = Lab::start().await else {
+        return;
+    };
+    lab.volume("db", "Bound", json!({"hostPath": {"path": "/d"}}));
+    let anywhere = ["1:Unknown", "2:Unknown", "3:Unknown", "4:Unknown"];
+    assert_eq!(copies_of(&lab.data().await, "pv-db"), anywhere);
+    lab.api.pod("a", &node(2), user_of("db"));
+    lab.api.pod("b", &node(3), user_of("db"));
+    lab.api.pod("c", &node(4), user_of("other"));
+    assert_eq!(copies_of(&lab.data().await, "pv-db"), ["2:Good", "3:Good"]);
+}
+
+#[tokio::test]
+#[ignore = "needs openssl"]
+async fn affinity_by_another_label_finds_the_node() {
+    let Some(lab) = Lab::start().await else {
+        return;
+    };
+    lab.edit(
+        &node_path(3),
+        json!({"metadata": {"labels": {"disk": "fast"}}}),
+    );
+    let driver = |name: &str| json!({"csi": {"driver": name, "volumeHandle": "h"}});
+    let path = json!({"local": {"path": "/d"}});
+    lab.volume("path", "Bound", bound_to(path, "disk", &["fast"]));
+    let lvm = bound_to(
+        driver("topolvm.io"),
+        "topology.topolvm.io/node",
+        &[&node(2)],
+    );
+    lab.volume("lvm", "Bound", lvm);
+    let zone = bound_to(
+        driver("ebs.csi.aws.com"),
+        "topology.kubernetes.io/zone",
+        &["a"],
+    );
+    lab.volume("ebs", "Bound", zone);
+    let data = lab.data().await;
+    assert_eq!(copies_of(&data, "pv-path"), ["3:Good"]);
+    assert_eq!(copies_of(&data, "pv-lvm"), ["2:Good"]);
+    assert_eq!(data.volumes.len(), 2);
+}

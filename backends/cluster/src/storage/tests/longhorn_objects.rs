@@ -1,0 +1,73 @@
+//! Longhorn's objects as its manager writes them.
+
+use super::*;
+
+pub(super) const EARLIER: &str = "2026-01-01T00:00:00Z";
+
+pub(super) fn path(kinds: &str, name: &str) -> String {
+    format!("/apis/longhorn.io/v1beta2/namespaces/longhorn-system/{kinds}/{name}")
+}
+
+pub(super) fn replica_path(number: u32) -> String {
+    path("replicas", &format!("vol-r-{number}"))
+}
+
+impl Lab {
+    /// Longhorn on all workers. The claim `db` is attached to worker 1, and has replicas on 1 to 3.
+    pub(super) fn install_longhorn(&self) {
+        self.api.store.lock().unwrap().groups.push("longhorn.io");
+        for app in ["longhorn-manager", "csi-provisioner"] {
+            self.ready_pod("longhorn-system", app);
+        }
+        let holds = |name| json!({"type": name, "status": "True", "reason": "", "message": ""});
+        let open = json!([holds("Ready"), holds("Schedulable")]);
+        for number in 1..=4 {
+            let disk = json!({"conditions": open, "diskUUID": format!("disk-{number}")});
+            let spec = json!({"allowScheduling": true, "evictionRequested": false});
+            let status = json!({"conditions": open, "diskStatus": {"default-disk": disk}});
+            self.longhorn_object("nodes", &node(number), spec, status);
+        }
+        let source = json!({"csi": {"driver": "driver.longhorn.io", "volumeHandle": "vol"}});
+        self.volume("db", "Bound", source);
+        let spec = json!({"numberOfReplicas": 3, "size": "1073741824"});
+        let status = json!({"state": "attached", "actualSize": 1000, "conditions": null});
+        self.longhorn_object("volumes", "vol", spec, status);
+        let spec = json!({"volumeName": "vol", "nodeID": node(1), "active": true});
+        let status =
+            json!({"currentState": "running", "replicaModeMap": {}, "rebuildStatus": null});
+        self.longhorn_object("engines", "vol-e-0", spec, status);
+        for number in 1..=3 {
+            self.replica(number, EARLIER, "RW");
+        }
+    }
+
+    /// Puts a replica on a worker, with its mode in the engine.
+    pub(super) fn replica(&self, number: u32, healthy_at: &str, mode: &str) {
+        let name = format!("vol-r-{number}");
+        let spec = json!({
+            "volumeName": "vol", "nodeID": node(number), "diskID": format!("disk-{number}"),
+            "active": true, "healthyAt": healthy_at, "lastHealthyAt": healthy_at, "failedAt": "",
+        });
+        self.longhorn_object("replicas", &name, spec, json!({"currentState": "running"}));
+        self.engine_says(json!({"replicaModeMap": {name: mode}}));
+    }
+
+    pub(super) fn engine_says(&self, status: Value) {
+        self.edit(&path("engines", "vol-e-0"), json!({"status": status}));
+    }
+
+    pub(super) fn detach(&self) {
+        self.edit(
+            &path("volumes", "vol"),
+            json!({"status": {"state": "detached"}}),
+        );
+        self.edit(&path("engines", "vol-e-0"), json!({"spec": {"nodeID": ""}}));
+        self.engine_says(json!({"currentState": "stopped", "replicaModeMap": null}));
+    }
+
+    fn longhorn_object(&self, kinds: &str, name: &str, spec: Value, status: Value) {
+        let metadata = json!({"name": name, "namespace": "longhorn-system", "annotations": {}});
+        let object = json!({"metadata": metadata, "spec": spec, "status": status});
+        self.api.put(&path(kinds, name), object);
+    }
+}

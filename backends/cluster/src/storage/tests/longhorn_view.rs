@@ -1,0 +1,90 @@
+use super::longhorn_objects::{EARLIER, path, replica_path};
+use super::*;
+
+async fn start() -> Option<Lab> {
+    Lab::start().await.inspect(Lab::install_longhorn)
+}
+
+async fn db(lab: &Lab) -> String {
+    copies(&lab.data().await.volumes[0])
+}
+
+#[tokio::test]
+#[ignore = "needs openssl"]
+async fn volume_needs_a_replica_only_while_it_is_attached() {
+    let Some(lab) = start().await else { return };
+    let data = lab.data().await;
+    assert_eq!(data.engine, Some(StorageEngine::Longhorn));
+    assert_eq!((&data.unread, &data.unusable), (&None, &None));
+    assert_eq!(storage_nodes(&data), [1, 2, 3, 4].map(worker));
+    let [volume] = &data.volumes[..] else {
+        panic!("{data:?}")
+    };
+    assert_eq!((volume.wanted, volume.needed, volume.bytes), (3, 1, 1000));
+    assert_eq!(volume.claims, ["default/db"]);
+    lab.detach();
+    assert_eq!(lab.data().await.volumes[0].needed, 0);
+    assert_eq!(db(&lab).await, "1:Good 2:Good 3:Good");
+}
+
+#[tokio::test]
+#[ignore = "needs openssl"]
+async fn running_engine_knows_first_what_a_replica_is_worth() {
+    let Some(lab) = start().await else { return };
+    lab.replica(2, EARLIER, "ERR");
+    lab.engine_says(json!({"replicaModeMap": {"vol-r-3": null}}));
+    lab.replica(4, "", "WO");
+    assert_eq!(db(&lab).await, "1:Good 2:Unknown 3:Unknown 4:Rebuilding");
+}
+
+#[tokio::test]
+#[ignore = "needs openssl"]
+async fn replica_of_a_detached_volume_is_good_only_on_its_own_working_disk() {
+    let Some(lab) = start().await else { return };
+    lab.replica(4, "", "WO");
+    lab.detach();
+    let successor = json!({"diskStatus": {"default-disk": {"diskUUID": "another"}}});
+    lab.edit(&path("nodes", &node(1)), json!({"status": successor}));
+    lab.edit(&replica_path(2), json!({"spec": {"failedAt": EARLIER}}));
+    lab.remove(&node_path(3));
+    assert_eq!(db(&lab).await, "1:Unknown 2:Unknown 3:Unknown 4:Rebuilding");
+    assert_eq!(lab.data().await.bytes_to_copy, 0, "there is no source");
+}
+
+#[tokio::test]
+#[ignore = "needs openssl"]
+async fn replicas_of_a_volume_that_was_never_attached_lack_nothing() {
+    let Some(lab) = start().await else { return };
+    (1..=3).for_each(|number| lab.replica(number, "", "WO"));
+    lab.detach();
+    assert_eq!(db(&lab).await, "1:Good 2:Good 3:Good");
+}
+
+#[tokio::test]
+#[ignore = "needs openssl"]
+async fn copy_on_a_foreign_node_counts_but_is_no_storage_node() {
+    let Some(lab) = start().await else { return };
+    lab.api.node("rack", "10.88.0.9", json!({}));
+    let mut object = lab.api.get(&path("nodes", &node(3))).unwrap();
+    object["metadata"]["name"] = json!("rack");
+    lab.api.put(&path("nodes", "rack"), object);
+    lab.edit(&replica_path(3), json!({"spec": {"nodeID": "rack"}}));
+    assert_eq!(db(&lab).await, "shop/node-rack/0:Good 1:Good 2:Good");
+    assert_eq!(storage_nodes(&lab.data().await), [1, 2, 3, 4].map(worker));
+}
+
+#[tokio::test]
+#[ignore = "needs openssl"]
+async fn unusable_names_what_longhorn_lacks() {
+    let Some(lab) = start().await else { return };
+    let why = async || lab.data().await.unusable.unwrap();
+    lab.remove(&lab.ready_pod("longhorn-system", "csi-provisioner"));
+    assert!(why().await.contains("csi-provisioner"));
+    for number in 1..=4 {
+        let closed = json!({"spec": {"allowScheduling": false}});
+        lab.edit(&path("nodes", &node(number)), closed);
+    }
+    assert!(why().await.contains("no schedulable node"));
+    lab.remove(&lab.ready_pod("longhorn-system", "longhorn-manager"));
+    assert!(why().await.contains("longhorn-manager"));
+}

@@ -1,0 +1,35 @@
+//! What a PersistentVolume says about its claim and its driver.
+
+use super::requests::Requests;
+use k8s_openapi::api::core::v1::{CSIPersistentVolumeSource, PersistentVolume};
+use quorate_engine::seam::ApiError;
+
+pub(super) async fn list(requests: &Requests) -> Result<Vec<PersistentVolume>, ApiError> {
+    requests.list("/api/v1/persistentvolumes", "").await
+}
+
+fn phase(volume: &PersistentVolume) -> &str {
+    let phase = volume.status.as_ref().and_then(|it| it.phase.as_deref());
+    phase.unwrap_or_default()
+}
+
+/// Whether a volume is or was bound to a claim, and so may have data.
+pub(super) fn was_claimed(volume: &PersistentVolume) -> bool {
+    matches!(phase(volume), "Bound" | "Released" | "Failed")
+}
+
+/// Its claim, as `namespace/name`. A released volume has none: a claim of that name is another one.
+pub(super) fn claim(volume: &PersistentVolume) -> Option<String> {
+    let claim = volume.spec.as_ref()?.claim_ref.as_ref()?;
+    let (namespace, name) = (claim.namespace.as_ref()?, claim.name.as_ref()?);
+    (phase(volume) == "Bound").then(|| format!("{namespace}/{name}"))
+}
+
+/// What it has for its CSI driver, if the driver's name ends so.
+pub(super) fn of_driver<'a>(
+    volume: &'a PersistentVolume,
+    driver: &str,
+) -> Option<&'a CSIPersistentVolumeSource> {
+    let source = volume.spec.as_ref()?.csi.as_ref()?;
+    source.driver.ends_with(driver).then_some(source)
+}
