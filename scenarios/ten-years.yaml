@@ -5,6 +5,7 @@
 # - Every four weeks all machines need a reboot for security updates, and get it on Saturday night.
 # - Each year one cloud is down for two hours, and four machines are lost with their disks.
 # - After a change of prices, the machines at one cloud are replaced by cheaper types.
+# - Two volumes have a copy on each worker. They are rebuilt after each loss, and move before each replacement.
 # - The orchestrator crashes during upgrades and reboots, and another one takes over its state.
 # - Certificates expire after a year and their authorities after ten, so both are replaced in time.
 #
@@ -83,6 +84,7 @@ expect:
   - { measure: availability, of: shoppers, atLeast: 99.5% }
   - { measure: availability, of: kubectl, atLeast: 99.5% }
   - { measure: lost-writes, atMost: 0 }
+  - { measure: lost-volumes, atMost: 0 }
   - { measure: crashes, atLeast: 60 }
   # Forty machines are lost, and three get another type. No other machine is replaced.
   - { measure: replaced, atLeast: 43 }

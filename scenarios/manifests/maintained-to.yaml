@@ -126,11 +126,17 @@ spec:
       ttl: 60s
       healthCheck: { interval: 10s, threshold: 3, timeout: 2s }
 
+  storage: { engine: longhorn, replicas: 3, spread: provider }
+
   workloads:
     - name: web
       replicas: 3
       requests: { cpu: 500m, memory: 512Mi }
       traffic: { rate: 1/s, through: web/https }
+    - name: orders
+      replicas: 2
+      requests: { cpu: 500m, memory: 1Gi }
+      data: { size: 10Gi, writes: 20/s }
 
   resilience:
     survive: provider

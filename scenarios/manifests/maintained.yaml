@@ -1,7 +1,7 @@
 # A small shop on three clouds, with a window for reboots on Saturdays.
 #
-# Each cloud has one control plane, one worker and one load balancer. So any machine can be down for a while, and
-# any cloud can be lost.
+# Each cloud has one control plane, one worker with a copy of each volume, and one load balancer. So any machine can
+# be down for a while, and any cloud can be lost.
 apiVersion: quorate.dev/v1
 kind: Cluster
 metadata:
@@ -127,11 +127,17 @@ spec:
       ttl: 60s
       healthCheck: { interval: 10s, threshold: 3, timeout: 2s }
 
+  storage: { engine: longhorn, replicas: 3, spread: provider }
+
   workloads:
     - name: web
       replicas: 3
       requests: { cpu: 500m, memory: 512Mi }
       traffic: { rate: 1/s, through: web/https }
+    - name: orders
+      replicas: 2
+      requests: { cpu: 500m, memory: 1Gi }
+      data: { size: 10Gi, writes: 20/s }
 
   resilience:
     survive: provider

@@ -57,6 +57,7 @@ spec:
       image: resolve:ssm:/aws/service/canonical/ubuntu/server/24.04/stable/current/amd64/hvm/ebs-gp3/ami-id
       count: 2
       roles: [worker]
+      disks: [{ size: 8T }]
     - name: workers-west
       provider: west
       region: us-west1
@@ -64,6 +65,7 @@ spec:
       image: projects/ubuntu-os-cloud/global/images/family/ubuntu-2404-lts-amd64
       count: 2
       roles: [worker]
+      disks: [{ size: 8T }]
     - name: lb-west
       provider: west
       region: us-west1

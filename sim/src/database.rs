@@ -138,6 +138,13 @@ impl SimDatabase {
         &self.history
     }
 
+    /// A replica has lost its volume, and has to get all data again.
+    pub fn empty_copy(&mut self, at: usize) {
+        if let Some(emptied) = self.copies.get_mut(at) {
+            *emptied = copy(MissingData::Everything);
+        }
+    }
+
     /// The primary, which was just observed, is told to end. The replica that has all its writes first takes over
     /// then. If none has them within the grace period, the end counts as a loss of the primary.
     pub fn shut_down_primary(&mut self, now: Time) {

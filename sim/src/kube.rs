@@ -5,6 +5,7 @@
 //! networks or providers; a container runs or not, and does no work. All queries for a request take
 //! constant time; only a change of pods scans pods.
 
+mod claims;
 mod container;
 mod drain;
 mod election;
@@ -25,6 +26,7 @@ mod workload;
 #[cfg(test)]
 mod tests;
 
+pub use claims::{ClaimStatus, VolumeClass};
 pub use container::RunningContainer;
 pub use drain::DrainOutcome;
 pub use election::ElectedComponent;

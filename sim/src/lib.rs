@@ -13,6 +13,7 @@ pub mod scenario;
 pub mod serving;
 pub mod shrink;
 pub mod sometimes;
+pub mod storage;
 pub mod suite;
 pub mod swarm;
 pub mod traffic;

@@ -31,11 +31,15 @@ pub enum Sometimes {
     NodeLostInDrain,
     /// A load balancer has no backend left.
     NoBackendLeft,
+    /// A volume takes no writes.
+    VolumeUnwritable,
+    /// A machine is lost while the storage copies data.
+    MachineLostInRebuild,
 }
 
 impl Sometimes {
     /// All of them.
-    pub const ALL: [Self; 11] = [
+    pub const ALL: [Self; 13] = [
         Self::LeaderLostInMembershipChange,
         Self::LearnerLost,
         Self::QuorumLost,
@@ -47,6 +51,8 @@ impl Sometimes {
         Self::StockOutInReplacement,
         Self::NodeLostInDrain,
         Self::NoBackendLeft,
+        Self::VolumeUnwritable,
+        Self::MachineLostInRebuild,
     ];
 
     /// What happens, for people.
@@ -70,6 +76,8 @@ impl Sometimes {
             }
             Self::NodeLostInDrain => "a node is lost while its pods are led away",
             Self::NoBackendLeft => "a load balancer has no backend left",
+            Self::VolumeUnwritable => "a volume takes no writes",
+            Self::MachineLostInRebuild => "a machine is lost while the storage copies data",
         }
     }
 }

@@ -12,6 +12,7 @@ mod operations;
 mod pairs;
 mod providers;
 mod scenario;
+mod storage;
 #[cfg(test)]
 mod tests;
 
@@ -81,6 +82,7 @@ pub fn suite(manifest: &Arc<Manifest>, path: &str) -> Result<Vec<SuiteFailure>, 
         leader::failures(&topology),
         providers::failures(manifest),
         operations::failures(&topology),
+        storage::failures(&topology),
     ]
     .concat();
     let seeds = (RUNS / failures.len().max(1)).clamp(SEEDS.0, SEEDS.1);
@@ -90,6 +92,7 @@ pub fn suite(manifest: &Arc<Manifest>, path: &str) -> Result<Vec<SuiteFailure>, 
         clients: clients::clients_with_load(manifest),
         objectives,
         seeds,
+        repair: scenario::REPAIR + storage::catching_up(&manifest.spec),
     };
     Ok(failures
         .iter()

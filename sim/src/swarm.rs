@@ -4,9 +4,10 @@
 //! failure domain that the cluster can do without, and clients have to be served. At last everything works,
 //! and the cluster has to become as desired.
 //!
-//! In a third of the worlds the cluster is in the middle of an operation in every run, such as an upgrade or a
-//! move to new machines, and faults aim at what that needs. In another third few faults come together, at one
-//! moment of an operation.
+//! In a quarter of the worlds the cluster is in the middle of an operation in every run, such as an upgrade or a
+//! move to new machines, and faults aim at what that needs. In another quarter few faults come together, at one
+//! moment of an operation. In the last quarter workers fail while they are replaced, upgraded or rebooted,
+//! and their data move.
 //!
 //! All of it is a function of the manifest and a [`SwarmSeed`]. Knows no world, thread or file.
 
@@ -19,6 +20,7 @@ mod plan;
 mod rest;
 mod routines;
 mod seed;
+mod storage;
 #[cfg(test)]
 mod tests;
 mod topology;
@@ -46,6 +48,9 @@ const CHANGING_WORLDS: u64 = 1_000_000_000;
 /// Of these, the worlds whose faults come at one moment have the numbers above this one.
 const MOMENT_WORLDS: u64 = 2_000_000_000;
 
+/// The worlds whose faults aim at workers and their data have the numbers above this one.
+const STORAGE_WORLDS: u64 = 3_000_000_000;
+
 /// The cluster of a block of runs, before its faults. Equal numbers give equal worlds.
 #[derive(Debug, Clone)]
 pub struct SwarmWorld {
@@ -69,7 +74,12 @@ fn is_changing(world: u64) -> bool {
 
 /// Whether the faults of a run come at one moment in the world with this number.
 fn has_moments(world: u64) -> bool {
-    world > MOMENT_WORLDS
+    world > MOMENT_WORLDS && !aims_at_storage(world)
+}
+
+/// Whether the faults of a run aim at workers and their data in the world with this number.
+fn aims_at_storage(world: u64) -> bool {
+    world > STORAGE_WORLDS
 }
 
 impl SwarmWorld {
@@ -90,9 +100,10 @@ impl SwarmWorld {
         if changes {
             next = operations::next_manifests(&topology.manifest, number);
         }
-        if has_moments(number) {
+        if has_moments(number) || aims_at_storage(number) {
             next.extend(routines::next_manifests(&topology.manifest));
         }
+        next.retain(|_, next| storage::can_follow(&topology.manifest, next));
         Ok(Self {
             number,
             path: path.to_owned(),

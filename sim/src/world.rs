@@ -1,4 +1,4 @@
-//! The simulated world: clouds, network, etcd, Kubernetes, load balancers and clients around one
+//! The simulated world: clouds, network, etcd, Kubernetes, storage, load balancers and clients around one
 //! queue, and the orchestrator's engine.
 //!
 //! Reading order: this file (the loop), `events` (what it handles), `shared` (state that all models
@@ -36,6 +36,7 @@ mod serving;
 mod setup;
 mod shared;
 mod sometimes;
+mod storage;
 mod tally;
 mod with_env;
 mod workloads;
@@ -52,6 +53,7 @@ use crate::etcd::SimEtcd;
 use crate::kube::{KubeEvent, SimKube, WorkloadId};
 use crate::outcome::TimelineNote;
 use crate::serving::SimServing;
+use crate::storage::SimStorage;
 use crate::traffic::{RequestId, SimTraffic};
 use databases::WorldDatabases;
 use driver::SimDriver;
@@ -103,8 +105,7 @@ pub struct SimWorld {
     next_write: u64,
     /// Reads that wait for etcd.
     waiting_reads: Vec<reads::WaitingRead>,
-    /// Fingerprint of the installed storage.
-    storage: Option<u64>,
+    storage: SimStorage,
     tally: EventTally,
 }
 
@@ -223,6 +224,7 @@ impl SimWorld {
                 self.with_serving(|serving, env| serving.handle(env, event));
             }
             WorldEvent::ObserveDatabases => self.observe_databases(),
+            WorldEvent::ObserveStorage => self.observe_storage(),
             WorldEvent::WritePassedOn(request, endpoint) => self.propose_write(request, endpoint),
             WorldEvent::WriteAnswered(request) => self.answer_write(request, true),
         }

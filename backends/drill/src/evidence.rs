@@ -157,6 +157,7 @@ impl DrillRecord {
             ScenarioMeasure::LostWrites if expected.of.is_some() => {
                 "a drill does not observe databases"
             }
+            ScenarioMeasure::LostVolumes => "a drill does not observe volumes",
             ScenarioMeasure::Repair => "a drill does not observe databases",
             ScenarioMeasure::LostWrites if self.lost_writes.is_some() => return None,
             ScenarioMeasure::LostWrites => "no write could be read back",

@@ -112,7 +112,7 @@ fn not_measured(measure: ScenarioMeasure) -> Option<String> {
         | ScenarioMeasure::Crashes
         | ScenarioMeasure::FailedCalls => "there is no orchestrator on the wire",
         ScenarioMeasure::Diagnosed => "`quorate check` says it",
-        ScenarioMeasure::PodsMissing | ScenarioMeasure::Repair => {
+        ScenarioMeasure::PodsMissing | ScenarioMeasure::LostVolumes | ScenarioMeasure::Repair => {
             "there are no workloads on the wire"
         }
     };

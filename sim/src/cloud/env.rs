@@ -86,6 +86,8 @@ pub enum CloudEffect {
     MachineGone {
         /// The machine.
         machine: ResourceId,
+        /// A request deleted it; else the provider lost it, or took it back.
+        deleted: bool,
     },
     /// A component was installed on a machine, or updated to a new spec.
     Installed {

@@ -238,7 +238,8 @@ impl SimCloud {
         if was_first {
             let machine = self.resources.all[serial].id().clone();
             let next = self.resources.machine(&machine);
-            env.changed(CloudEffect::MachineGone { machine });
+            let deleted = self.resources.all[serial].life == ResourceLife::Deleting;
+            env.changed(CloudEffect::MachineGone { machine, deleted });
             if let Some(next) = next {
                 self.report_up(env, next);
             }

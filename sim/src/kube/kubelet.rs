@@ -97,7 +97,7 @@ impl SimKube {
                     self.begin_start(g, id);
                 }
                 (false, PodPhase::Running) => self.set_ready(id, true),
-                (false, PodPhase::AwaitsVolume | PodPhase::Starting) => {}
+                (false, PodPhase::AwaitsVolume | PodPhase::Starting) => self.set_ready(id, false),
                 (false, PodPhase::Pending) => unreachable!("a pending pod is on no node"),
             }
         }

@@ -148,18 +148,24 @@ impl SimKube {
     /// All nodes as the API shows them, in order of machine.
     #[must_use]
     pub fn views(&self) -> Vec<NodeStatus> {
-        let status = |machine: u16| {
-            let node = self.node(machine).expect("hosts() lists nodes");
-            NodeStatus {
-                machine,
-                ready: node.ready,
-                schedulable: !node.cordoned,
-                control_plane: node.control_plane,
-                pods: node.placed.iter().sum(),
-                load_permille: node.load_permille(),
-            }
-        };
-        self.node_numbers().into_iter().map(status).collect()
+        let machines = 0..self.nodes.len() as u16;
+        machines
+            .filter_map(|machine| self.status(machine))
+            .collect()
+    }
+
+    /// The node of a machine as the API shows it.
+    #[must_use]
+    pub fn status(&self, machine: u16) -> Option<NodeStatus> {
+        let node = self.node(machine).filter(|node| !node.removed)?;
+        Some(NodeStatus {
+            machine,
+            ready: node.ready,
+            schedulable: !node.cordoned,
+            control_plane: node.control_plane,
+            pods: node.placed.iter().sum(),
+            load_permille: node.load_permille(),
+        })
     }
 }
 

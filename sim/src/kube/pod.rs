@@ -17,7 +17,7 @@ pub(super) enum PodPhase {
     Pending,
     /// The pod has a node whose kubelet has not started it yet.
     Bound,
-    /// Its volume is still attached to another node.
+    /// Its volume is still attached to another node, or takes no writes.
     AwaitsVolume,
     /// The container starts.
     Starting,
@@ -96,6 +96,7 @@ impl SimKube {
         node.free_memory -= requests.memory.0;
         node.placed[usize::from(workload.0)] += 1;
         node.pods.insert(id);
+        self.bind_volume(id, machine);
     }
 
     /// Sets the Ready condition in the API.
@@ -128,14 +129,19 @@ impl SimKube {
             return;
         };
         self.leave_counts(id);
-        self.release_claim(id);
+        let is_released = !self.outlasts_deletion(self.pods[&id].workload);
+        if is_released {
+            self.release_claim(id);
+        }
         if self.kubelet_sees_api(g, machine) {
             self.begin_stop(g, id);
         } else {
             self.node_mut(machine)
                 .expect("it has a pod")
                 .has_pending_work = true;
-            self.request_detach(g, id);
+            if is_released {
+                self.request_detach(g, id);
+            }
         }
     }
 

@@ -11,7 +11,7 @@ use std::collections::BTreeMap;
 
 impl SimKube {
     /// Creates and deletes pods until each workload has its desired replicas. Terminating pods do
-    /// not count, so a pod that is evicted from a dead node is replaced at once.
+    /// not count, so a pod that is evicted from a dead node is replaced at once, unless its volume holds it.
     pub(super) fn reconcile<G: KubeEnv>(&mut self, g: &mut G) {
         for at in 0..self.workloads.len() {
             let workload = WorkloadId(at as u16);
@@ -19,7 +19,11 @@ impl SimKube {
             let state = &self.workloads[at];
             let live: Vec<PodId> = state.pods.iter().filter(lives).copied().collect();
             let desired = state.spec.replicas as usize;
-            for _ in live.len()..desired {
+            let counted = match self.outlasts_deletion(workload) {
+                true => state.pods.len(),
+                false => live.len(),
+            };
+            for _ in counted..desired {
                 self.create_pod(g.now(), workload);
                 self.work.schedule = true;
             }

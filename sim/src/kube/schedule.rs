@@ -22,7 +22,9 @@ impl SimKube {
         for id in pending {
             let workload = self.pods[&id].workload;
             let fits = &mut fits[usize::from(workload.0)];
-            if *fits && let Some(machine) = self.best_node(workload) {
+            let required = self.required_node(id);
+            let is_bound = required.is_some();
+            if *fits && let Some(machine) = self.best_node(workload, required) {
                 self.bind(id, machine);
                 g.note(KubeNote::Bound { workload, machine });
                 if self.kubelet_sees_api(g, machine) {
@@ -32,7 +34,7 @@ impl SimKube {
                 }
                 continue;
             }
-            *fits = false;
+            *fits &= is_bound;
             let pod = self.pods.get_mut(&id).expect("it is pending");
             if !std::mem::replace(&mut pod.noted_unschedulable, true) {
                 g.note(KubeNote::Unschedulable { workload });
@@ -40,8 +42,9 @@ impl SimKube {
         }
     }
 
-    /// The best node for one more pod of the workload, if any can run it.
-    pub(super) fn best_node(&self, workload: WorkloadId) -> Option<u16> {
+    /// The best node for one more pod of the workload, if any can run it. `required`: the name of the
+    /// only one that may.
+    pub(super) fn best_node(&self, workload: WorkloadId, required: Option<&str>) -> Option<u16> {
         let at = usize::from(workload.0);
         let spec = &self.workloads[at].spec;
         let mut on_provider = vec![0u32; self.providers.len()];
@@ -54,7 +57,7 @@ impl SimKube {
         let score = |machine: u16, node: &NodeState| {
             let fits =
                 node.free_cpu >= spec.requests.cpu.0 && node.free_memory >= spec.requests.memory.0;
-            if !fits || !node.is_schedulable() {
+            if !fits || !node.is_schedulable() || required.is_some_and(|name| name != node.name) {
                 return None;
             }
             if providers
@@ -107,7 +110,7 @@ impl SimKube {
         let pending: Vec<PodId> = self.pending.iter().copied().collect();
         for id in pending {
             let workload = self.pods[&id].workload;
-            let Some(machine) = self.best_node(workload) else {
+            let Some(machine) = self.best_node(workload, None) else {
                 continue;
             };
             self.bind(id, machine);

@@ -1,6 +1,7 @@
 //! Tests of the control loops against Kubernetes' documented times, with a small environment of
 //! their own.
 
+mod claims;
 mod controllers;
 mod lifecycle;
 mod placement;
@@ -92,6 +93,7 @@ fn spec(name: &str, replicas: u32) -> WorkloadSpec {
             memory: Bytes(1 << 30),
         },
         data: false,
+        volumes: VolumeClass::default(),
         prefer: None,
         spread: None,
         one_elsewhere: None,

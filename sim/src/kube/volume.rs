@@ -11,9 +11,13 @@ use quorate_engine::time::Span;
 
 #[derive(Debug, Clone, Default)]
 pub(super) struct PodVolume {
-    /// The pod that uses it; a terminating pod has already released it.
-    claimed: Option<PodId>,
-    attached: Option<u16>,
+    /// The pod that uses it.
+    pub(super) claimed: Option<PodId>,
+    pub(super) attached: Option<u16>,
+    /// It takes no writes, so no container runs with it.
+    pub(super) is_blocked: bool,
+    /// The name of the node on whose disk it is. Such a volume is never attached.
+    pub(super) node: Option<String>,
     /// Counts attachments and new leaders of the controller: timers of earlier ones are void.
     epoch: u32,
     /// Its node does not answer, and another pod waits for the volume.
@@ -56,7 +60,7 @@ impl SimKube {
     }
 
     /// Attaches a pod's volume to its node. Returns how long that takes; `None` if another node has
-    /// it.
+    /// it, or it takes no writes.
     pub(super) fn attach_volume(&mut self, id: PodId) -> Option<Span> {
         let attach = self.settings.attach;
         let pod = &self.pods[&id];
@@ -66,6 +70,8 @@ impl SimKube {
         let machine = pod.node.expect("a pod starts on a node");
         let volume = self.volume_mut(workload, slot);
         match volume.attached {
+            _ if volume.is_blocked => None,
+            _ if volume.node.is_some() => Some(Span::ZERO),
             Some(at) if at == machine => Some(Span::ZERO),
             Some(_) => None,
             None => {
@@ -148,9 +154,13 @@ impl SimKube {
             return;
         }
         volume.attached = None;
-        let Some(id) = claimed else {
-            return;
-        };
+        if let Some(id) = claimed {
+            self.resume_start(g, id);
+        }
+    }
+
+    /// Starts a pod, if it has waited for its volume.
+    pub(super) fn resume_start<G: KubeEnv>(&mut self, g: &mut G, id: PodId) {
         let waiting = |pod: &&mut PodState| pod.phase == PodPhase::AwaitsVolume;
         let Some(pod) = self.pods.get_mut(&id).filter(waiting) else {
             return;

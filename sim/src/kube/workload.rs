@@ -2,7 +2,7 @@
 
 use super::pod::PodId;
 use super::volume::PodVolume;
-use super::{KubeEnv, SimKube};
+use super::{KubeEnv, SimKube, VolumeClass};
 use quorate_engine::manifest::{Resources, Spread, WhenUnsatisfiable, Workload, disruption_budget};
 use quorate_engine::time::{Span, Time};
 use std::collections::BTreeSet;
@@ -11,7 +11,7 @@ use std::collections::BTreeSet;
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct WorkloadId(pub u16);
 
-/// A workload: a Deployment with a PodDisruptionBudget.
+/// A workload: a Deployment or a StatefulSet, with a PodDisruptionBudget.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct WorkloadSpec {
     /// Its name.
@@ -22,6 +22,8 @@ pub struct WorkloadSpec {
     pub requests: Resources,
     /// Each pod has a ReadWriteOnce volume.
     pub data: bool,
+    /// The class of these volumes.
+    pub volumes: VolumeClass,
     /// Preferred node affinity to a provider.
     pub prefer: Option<String>,
     /// A topology spread constraint, beyond the scheduler's own preference.
@@ -57,6 +59,7 @@ impl From<&Workload> for WorkloadSpec {
             replicas: workload.replicas,
             requests: workload.requests,
             data: workload.data.is_some(),
+            volumes: VolumeClass::default(),
             prefer: workload.prefer.as_ref().map(|p| p.provider.clone()),
             spread: workload.spread,
             one_elsewhere: workload.one_elsewhere(),

@@ -34,6 +34,15 @@ impl FlowLimits {
         self.by_window(round_trip_ms).min(self.agent_mbit_per_s)
     }
 
+    /// The bytes that it carries in this time. In integers, so that traces may depend on it.
+    #[must_use]
+    pub fn bytes_in(self, span: Span, round_trip: Span) -> u64 {
+        let by_window = u128::from(self.window_bytes as u64) * u128::from(span.0)
+            / u128::from(round_trip.0.max(1));
+        let by_agent = u128::from(self.agent_mbit_per_s as u64) * u128::from(span.0) / 8_000;
+        by_window.min(by_agent) as u64
+    }
+
     /// How long so many bytes take.
     #[must_use]
     pub fn transfer_time(self, bytes: u64, round_trip: Span) -> Span {
@@ -55,5 +64,9 @@ mod tests {
         // Three MiB every 70 ms are 360 Mbit/s.
         let far = FlowLimits::USUAL.transfer_time(terabyte, Span::from_ms(70));
         assert_eq!(far.as_secs() / 60, 370);
+        for (span, round_trip) in [(near, 1), (far, 70)] {
+            let bytes = FlowLimits::USUAL.bytes_in(span, Span::from_ms(round_trip));
+            assert!(bytes.abs_diff(terabyte) < 1_000, "{bytes}");
+        }
     }
 }

@@ -148,6 +148,7 @@ pub(crate) fn name(expected: &Expectation) -> String {
         ScenarioMeasure::Recovery => "recovery",
         ScenarioMeasure::FailedOutsideElections => "requests failed outside elections",
         ScenarioMeasure::LostWrites => "acknowledged writes lost",
+        ScenarioMeasure::LostVolumes => "volumes lost",
         ScenarioMeasure::Repair => "repair",
         ScenarioMeasure::Replaced => "machines replaced",
         ScenarioMeasure::Machines => "machines",
@@ -190,7 +191,9 @@ pub(crate) fn name(expected: &Expectation) -> String {
 /// The verdict if a measure is above its upper bound.
 fn verdict_if_above(measure: ScenarioMeasure) -> Verdict {
     match measure {
-        ScenarioMeasure::LostWrites | ScenarioMeasure::Replaced => Verdict::FailSafety,
+        ScenarioMeasure::LostWrites | ScenarioMeasure::LostVolumes | ScenarioMeasure::Replaced => {
+            Verdict::FailSafety
+        }
         ScenarioMeasure::Leaderless
         | ScenarioMeasure::Converged
         | ScenarioMeasure::Machines
@@ -250,6 +253,7 @@ pub(super) fn bound(measure: ScenarioMeasure, amount: &ExpectedAmount) -> Option
         (
             ScenarioMeasure::FailedOutsideElections
             | ScenarioMeasure::LostWrites
+            | ScenarioMeasure::LostVolumes
             | ScenarioMeasure::Replaced
             | ScenarioMeasure::Machines
             | ScenarioMeasure::Voters

@@ -99,6 +99,8 @@ pub struct RunEvidence {
     pub lost_writes: u64,
     /// Those of them that restores of etcd gave up.
     pub given_up_writes: u64,
+    /// Claims whose data are gone.
+    pub lost_volumes: Vec<(Time, String)>,
     /// Machines that were deleted or made again.
     pub replaced: Vec<(Time, String)>,
     /// Crashes of the orchestrator.

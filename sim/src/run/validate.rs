@@ -220,6 +220,7 @@ impl ScenarioValidator<'_> {
             }
             ScenarioMeasure::Leaderless
             | ScenarioMeasure::Converged
+            | ScenarioMeasure::LostVolumes
             | ScenarioMeasure::Replaced
             | ScenarioMeasure::Elections
             | ScenarioMeasure::Crashes => return,
@@ -245,6 +246,7 @@ fn unit(measure: ScenarioMeasure) -> &'static str {
         ScenarioMeasure::Availability => "a percentage",
         ScenarioMeasure::FailedOutsideElections
         | ScenarioMeasure::LostWrites
+        | ScenarioMeasure::LostVolumes
         | ScenarioMeasure::Replaced
         | ScenarioMeasure::Machines
         | ScenarioMeasure::Voters

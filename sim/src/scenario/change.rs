@@ -1,5 +1,6 @@
 //! Changes on purpose.
 
+use super::clients::is_false;
 use quorate_engine::units::Duration;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -25,6 +26,12 @@ pub struct ScenarioChange {
     /// The manifest asks for another number of nodes in a pool.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub resize: Option<PoolSize>,
+    /// The manifest asks for a newer image in these pools, so all their machines are replaced.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub replace: Vec<String>,
+    /// A person restores from backups the volumes that have lost their last copy, if there are any.
+    #[serde(default, skip_serializing_if = "is_false")]
+    pub restore_volumes: bool,
     /// After a quorum is lost for good, a person runs `quorate etcd restore`: one control plane starts
     /// a new cluster with this data, and the others join it. Control planes that do not answer are
     /// destroyed before. If etcd still has a quorum, the run is invalid.
@@ -36,15 +43,22 @@ impl ScenarioChange {
     /// The field that says what changes.
     #[must_use]
     pub fn name(&self) -> &'static str {
-        let given = [
+        self.given().next().unwrap_or("change")
+    }
+
+    /// All fields that say what changes. A valid change has one.
+    pub fn given(&self) -> impl Iterator<Item = &'static str> {
+        let fields = [
             ("apply", self.apply.is_some()),
             ("scale", self.scale.is_some()),
             ("upgrade", self.upgrade.is_some()),
             ("resize", self.resize.is_some()),
+            ("replace", !self.replace.is_empty()),
             ("restore", self.restore.is_some()),
+            ("restoreVolumes", self.restore_volumes),
         ];
-        let mut given = given.into_iter().filter(|(_, given)| *given);
-        given.next().map_or("change", |(name, _)| name)
+        let given = fields.into_iter().filter(|(_, given)| *given);
+        given.map(|(name, _)| name)
     }
 }
 

@@ -72,6 +72,9 @@ pub enum ScenarioMeasure {
     /// Acknowledged writes that were lost: those of etcd, what a restore gives up included, or of the
     /// workload in `of`, which has `data.replication`. Count.
     LostWrites,
+    /// Volumes that have lost their last copy, by a fault or as `spec.volumes.mayLose` allows. Of a
+    /// workload with `data.replication` only the last one counts. Count.
+    LostVolumes,
     /// The longest time until all copies of a workload with `data.replication` are whole again. It may end
     /// after the run: the size of the data set tells when. Duration.
     Repair,

@@ -157,6 +157,8 @@ pub enum PhaseGoal {
     /// Clients are served whatever still fails: two minutes after the last fault or change, no request
     /// has failed for 30 s.
     Served,
+    /// The same, and each workload with `data` has the pods that it needs, with volumes that take writes.
+    Available,
     /// All faults of the phase are over, the orchestrator finds nothing to do, and no request has failed
     /// for 30 s.
     Converged,

@@ -77,6 +77,7 @@ impl FailureKind {
                     expected.measure,
                     ScenarioMeasure::Leaderless
                         | ScenarioMeasure::LostWrites
+                        | ScenarioMeasure::LostVolumes
                         | ScenarioMeasure::Replaced
                         | ScenarioMeasure::Elections
                         | ScenarioMeasure::Crashes

@@ -19,12 +19,15 @@ const MARGIN: Span = Span::from_secs(60);
 const SHOWN: Span = Span::from_secs(180);
 const SHOWN_END: Span = Span::from_secs(30);
 
-/// Everything may take so long until the cluster is as desired again.
-const REPAIR: &str = "30m";
+/// Everything may take so long until the cluster is as desired again, beside the time for its data.
+pub(super) const REPAIR: Span = Span::from_secs(1_800);
 
 /// The share of a database's requests that succeed in an upgrade. Each switchover takes a second or two of a run
 /// of some minutes, whatever the design; a failover takes much longer.
 const WITH_SWITCHOVERS: Percent = Percent(950_000);
+
+/// A run in which data move is ten times as long as others.
+const SEEDS_OF_MOVES: usize = 10;
 
 /// A failure, before it becomes a scenario.
 #[derive(Debug, Clone)]
@@ -49,6 +52,10 @@ pub(super) enum FailureCourse {
     Repaired,
     /// Users notice nothing.
     Unnoticed,
+    /// The same while data move, which may take so long.
+    Moved(Span),
+    /// The cluster repairs itself, and has all its data. Users may wait for that.
+    Kept,
 }
 
 /// What all scenarios of a suite have in common.
@@ -58,6 +65,8 @@ pub(super) struct ScenarioParts<'a> {
     pub(super) clients: Vec<Value>,
     pub(super) objectives: Objectives,
     pub(super) seeds: usize,
+    /// How long the cluster may take to be as desired again.
+    pub(super) repair: Span,
 }
 
 impl ScenarioParts<'_> {
@@ -68,7 +77,10 @@ impl ScenarioParts<'_> {
             "name": failure.name,
             "title": failure.title,
             "manifest": self.manifest,
-            "seeds": self.seeds,
+            "seeds": match failure.course {
+                FailureCourse::Moved(_) => self.seeds.min(SEEDS_OF_MOVES),
+                _ => self.seeds,
+            },
             "clients": self.clients,
             "phases": self.phases(failure),
             "expect": self.expectations(failure),
@@ -92,11 +104,19 @@ impl ScenarioParts<'_> {
         let lasts = self.objectives.rto.max(SHORTEST) + MARGIN;
         let mut phase = match failure.course {
             FailureCourse::Survived => {
-                json!({"name": "failure", "for": text(lasts), "until": "served"})
+                let goal = if self.has_data() {
+                    "available"
+                } else {
+                    "served"
+                };
+                json!({"name": "failure", "for": text(lasts), "until": goal})
             }
             FailureCourse::Shown => json!({"name": "failure", "for": text(SHOWN)}),
-            FailureCourse::Repaired | FailureCourse::Unnoticed => {
-                json!({"name": "failure", "for": REPAIR, "until": "converged"})
+            FailureCourse::Repaired | FailureCourse::Unnoticed | FailureCourse::Kept => {
+                json!({"name": "failure", "for": text(self.repair), "until": "converged"})
+            }
+            FailureCourse::Moved(limit) => {
+                json!({"name": "failure", "for": text(limit), "until": "converged"})
             }
         };
         for (field, values) in [("changes", &failure.changes), ("faults", &failure.faults)] {
@@ -104,11 +124,18 @@ impl ScenarioParts<'_> {
                 phase[field] = json!(values);
             }
         }
-        let back = json!({"name": "back", "for": REPAIR, "until": "converged"});
+        let back = json!({"name": "back", "for": text(self.repair), "until": "converged"});
         match failure.course {
             FailureCourse::Survived | FailureCourse::Shown => vec![phase, back],
-            FailureCourse::Repaired | FailureCourse::Unnoticed => vec![phase],
+            FailureCourse::Repaired
+            | FailureCourse::Unnoticed
+            | FailureCourse::Moved(_)
+            | FailureCourse::Kept => vec![phase],
         }
+    }
+
+    fn has_data(&self) -> bool {
+        self.workloads.iter().any(Workload::is_stateful)
     }
 
     fn expectations(&self, failure: &Failure) -> Vec<Value> {
@@ -116,7 +143,7 @@ impl ScenarioParts<'_> {
         let drains = failure
             .changes
             .iter()
-            .any(|change| change.get("upgrade").is_some());
+            .any(|change| change.get("upgrade").or(change.get("replace")).is_some());
         let switches_over =
             |one: &Workload| drains && one.data.is_some_and(|data| data.replication.is_some());
         let share = |of: &Value| {
@@ -135,8 +162,8 @@ impl ScenarioParts<'_> {
             FailureCourse::Survived | FailureCourse::Repaired => {
                 names.map(|of| recovery(of, &rto)).collect()
             }
-            FailureCourse::Shown => Vec::new(),
-            FailureCourse::Unnoticed => names
+            FailureCourse::Shown | FailureCourse::Kept => Vec::new(),
+            FailureCourse::Unnoticed | FailureCourse::Moved(_) => names
                 .map(|of| json!({"measure": "availability", "of": of, "atLeast": share(of)}))
                 .collect(),
         };
@@ -145,6 +172,9 @@ impl ScenarioParts<'_> {
             expected.push(json!({"measure": "leaderless", "atMost": rto}));
         }
         expected.push(json!({"measure": "lost-writes", "atMost": 0}));
+        if self.has_data() {
+            expected.push(json!({"measure": "lost-volumes", "atMost": 0}));
+        }
         let databases = self.workloads.iter().filter(|one| switches_over(one));
         expected.extend(
             databases.map(|one| json!({"measure": "lost-writes", "of": one.name, "atMost": 0})),

@@ -67,6 +67,9 @@ fn suite_has_each_failure_of_a_cluster_on_three_clouds() {
         "upgrade of Kubernetes",
         "Quorate killed in the middle of an upgrade",
         "control plane lost with its disk, and replaced",
+        "a node of workers-aws lost with its disks, and replaced",
+        "all workers stopped at their providers",
+        "all workers replaced, and their data moved",
     ] {
         assert!(asked.contains(&title), "{title}: {asked:#?}");
     }
@@ -107,7 +110,7 @@ fn text_is_written_as_people_write_scenarios() {
     name: api-down-htz
     title: "API of htz down, and a pool grows"
     manifest: m.yaml
-    seeds: 43
+    seeds: 38
 
     clients:
       - { name: web users, through: web/https, rate: 20/s, connectTimeout: 3s }
@@ -126,6 +129,7 @@ fn text_is_written_as_people_write_scenarios() {
       - { measure: availability, of: web users, atLeast: 99% }
       - { measure: availability, of: kubectl, atLeast: 99% }
       - { measure: lost-writes, atMost: 0 }
+      - { measure: lost-volumes, atMost: 0 }
     "#);
 }
 
@@ -152,6 +156,7 @@ fn upgrade_may_interrupt_users_of_a_database_and_loses_none_of_its_writes() {
             "availability of web users >= 95%",
             "availability of kubectl >= 99%",
             "acknowledged writes lost <= 0",
+            "volumes lost <= 0",
             "acknowledged writes lost by mysql <= 0",
         ]
     );

@@ -1,7 +1,8 @@
 //! Random faults. A run has only some kinds of them: all kinds at once would hide what each of them does
 //! (Groce et al., "Swarm Testing", ISSTA 2012).
 
-use super::{SwarmWorld, is_changing};
+use super::storage::{lost_worker, sick_worker, silent_workers};
+use super::{SwarmWorld, aims_at_storage, is_changing};
 use crate::scenario::Fault;
 use quorate_engine::manifest::{ProviderKind, Role};
 use quorate_engine::random::SeededRng;
@@ -32,6 +33,17 @@ const KINDS_IN_OPERATIONS: [FaultKind; 7] = [
     orchestrator,
     repeated,
     lost_machine,
+];
+
+/// The kinds in worlds whose faults aim at workers.
+const KINDS_FOR_STORAGE: [FaultKind; 7] = [
+    silent_workers,
+    silent_workers,
+    lost_worker,
+    sick_worker,
+    control_plane,
+    provider_api,
+    repeated,
 ];
 
 /// Processes with the role of their machines. etcd is hit most often.
@@ -66,7 +78,7 @@ const CONDITIONS: [&str; 4] = [
 
 /// Draws faults for one run.
 pub(super) struct FaultDraws<'a> {
-    world: &'a SwarmWorld,
+    pub(super) world: &'a SwarmWorld,
     pub(super) rng: SeededRng,
     kinds: Vec<FaultKind>,
     /// They begin within this time.
@@ -77,6 +89,7 @@ impl<'a> FaultDraws<'a> {
     pub(super) fn new(world: &'a SwarmWorld, mut rng: SeededRng, within: Span) -> Self {
         let mut kinds: Vec<FaultKind> = Vec::new();
         let all = match is_changing(world.number) {
+            true if aims_at_storage(world.number) => KINDS_FOR_STORAGE,
             true => KINDS_IN_OPERATIONS,
             false => KINDS,
         };
@@ -135,7 +148,7 @@ impl<'a> FaultDraws<'a> {
         self.rng.below(count as u64) as usize
     }
 
-    fn pick<T: Copy>(&mut self, from: &[T]) -> Option<T> {
+    pub(super) fn pick<T: Copy>(&mut self, from: &[T]) -> Option<T> {
         let at = self.below(from.len());
         from.get(at).copied()
     }

@@ -65,7 +65,7 @@ fn lost_member(routine: &Routine, rng: &mut SeededRng) -> Vec<Value> {
     ]
 }
 
-fn optional(fault: &Value) -> Fault {
+pub(super) fn optional(fault: &Value) -> Fault {
     let fault = serde_json::from_value(fault.clone()).expect("a valid fault");
     Fault {
         optional: true,

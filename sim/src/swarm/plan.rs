@@ -4,7 +4,8 @@ use super::faults::FaultDraws;
 use super::operations::operation;
 use super::rest::{broken_member, broken_rest};
 use super::routines::routine;
-use super::{SwarmWorld, has_moments, is_changing, moments};
+use super::storage::{self, MOVING, can_shrink, has_data};
+use super::{SwarmWorld, aims_at_storage, has_moments, is_changing, moments};
 use crate::run::validate;
 use crate::scenario::{Fault, FaultCondition, Scenario, ScenarioChange, retain_places};
 use crate::suite::next_patch;
@@ -50,6 +51,9 @@ impl SwarmPlan {
         if has_moments(world.number) {
             return Self::draw_moment(world, rng);
         }
+        if aims_at_storage(world.number) {
+            return Self::draw_storage(world, rng);
+        }
         if is_changing(world.number) {
             return Self::draw_operation(world, rng);
         }
@@ -90,13 +94,30 @@ impl SwarmPlan {
     fn draw_moment(world: &SwarmWorld, mut rng: SeededRng) -> Self {
         let lasts = Span::from_secs(60 * (6 + rng.below(5)));
         let routine = routine(world, &mut rng);
-        let change =
-            |change: &Value| serde_json::from_value(change.clone()).expect("a valid change");
         Self {
             lasts: lasts + routine.waits.unwrap_or_default(),
             within: OPERATION,
             faults: moments::faults(world, &routine, OPERATION, rng),
-            changes: routine.changes.iter().map(change).collect(),
+            changes: routine.changes(),
+        }
+    }
+
+    fn draw_storage(world: &SwarmWorld, mut rng: SeededRng) -> Self {
+        let lasts = MOVING + Span::from_secs(60 * (1 + rng.below(10)));
+        let routine = storage::routine(world, &mut rng);
+        let count = 1 + rng.below(MOST_FAULTS - 2);
+        let mut draws = FaultDraws::new(world, rng, MOVING);
+        let own = (0..count).filter_map(|_| draws.fault());
+        Self {
+            lasts,
+            within: MOVING,
+            faults: routine
+                .faults
+                .iter()
+                .map(moments::optional)
+                .chain(own)
+                .collect(),
+            changes: routine.changes(),
         }
     }
 
@@ -137,11 +158,17 @@ impl SwarmPlan {
     }
 
     pub(super) fn scenario(&self, world: &SwarmWorld) -> Scenario {
+        let faults = storage::without_second_loss(world, &self.faults);
         let mut phases = vec![json!({
-            "name": "faults", "for": Duration(self.lasts), "faults": self.faults, "changes": self.changes,
+            "name": "faults", "for": Duration(self.lasts), "faults": faults, "changes": self.changes,
         })];
         if world.is_built {
-            phases.push(json!({"name": "core healed", "for": RECOVERY, "until": "served"}));
+            let mut phase = json!({"name": "core healed", "for": RECOVERY, "until": "served"});
+            if has_data(world.manifest()) {
+                // Faults may have taken the last copy, which no orchestrator can bring back.
+                phase["changes"] = json!([{"restoreVolumes": true}]);
+            }
+            phases.push(phase);
         }
         phases.push(json!({"name": HEALED, "for": REPAIR, "until": "converged"}));
         let mut orchestrator = json!({"patience": PATIENCE});
@@ -205,11 +232,10 @@ fn changes(world: &SwarmWorld, rng: &mut SeededRng) -> Vec<ScenarioChange> {
         } else {
             nodes.saturating_sub(1).max(1)
         };
-        add(
-            rng.below(180),
-            "resize",
-            json!({"pool": pool.name, "nodes": nodes}),
-        );
+        let at = rng.below(180);
+        if nodes >= pool.node_range().0 || can_shrink(world.manifest(), &pool.name, nodes) {
+            add(at, "resize", json!({"pool": pool.name, "nodes": nodes}));
+        }
     }
     changes
 }

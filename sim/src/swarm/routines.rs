@@ -4,6 +4,7 @@
 use super::SwarmWorld;
 use super::operations::next_versions;
 use crate::run::can_be_simulated;
+use crate::scenario::ScenarioChange;
 use quorate_engine::manifest::{Manifest, Role};
 use quorate_engine::random::SeededRng;
 use quorate_engine::time::Span;
@@ -11,13 +12,13 @@ use quorate_engine::units::{Date, Duration};
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 
-const OLD: &str = "the old manifest again";
-const OPEN_WINDOW: &str = "a maintenance window that is open";
+pub(super) const OLD: &str = "the old manifest again";
+pub(super) const OPEN_WINDOW: &str = "a maintenance window that is open";
 const CLOSED_WINDOW: &str = "a maintenance window that is closed";
 const NEW_AUTHORITIES: &str = "new certificate authorities";
 const LAST_HOST_LEAVES: &str = "a list without its last host";
 /// The others get the numbers of those before them, so the orchestrator has to refuse it.
-const FIRST_HOST_LEAVES: &str = "a list without its first host";
+pub(super) const FIRST_HOST_LEAVES: &str = "a list without its first host";
 
 /// Authorities are replaced from this time on, if they were issued ten minutes before it. A cluster is
 /// initialised in its first five minutes.
@@ -35,6 +36,13 @@ pub(super) struct Routine {
     pub(super) changes_members: bool,
     /// It may begin only after this time.
     pub(super) waits: Option<Span>,
+}
+
+impl Routine {
+    pub(super) fn changes(&self) -> Vec<ScenarioChange> {
+        let read = |change: &Value| serde_json::from_value(change.clone()).expect("a valid change");
+        self.changes.iter().map(read).collect()
+    }
 }
 
 /// The manifests that runs may apply. Their names stand in timelines.

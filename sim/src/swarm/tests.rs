@@ -150,3 +150,32 @@ fn faults_of_a_moment_come_together_in_operations_of_all_kinds() {
         assert!(operations.contains(wanted), "{wanted}: {operations:#?}");
     }
 }
+
+/// The kinds of change in runs that aim at workers, and the verbs of their faults.
+fn drawn_for_storage(text: &str) -> (BTreeSet<&'static str>, BTreeSet<FaultVerb>) {
+    let (mut changes, mut verbs) = (BTreeSet::new(), BTreeSet::new());
+    for number in 1..=3 {
+        let world = world(text, STORAGE_WORLDS + number);
+        for faults in 1..=40 {
+            let scenario = world.scenario(&seed(&world, faults));
+            let found = validate(&scenario, world.manifest());
+            assert!(found.is_empty(), "{number}.{faults}: {found:#?}");
+            changes.extend(scenario.phases[0].changes.iter().map(|it| it.name()));
+            verbs.extend(scenario.phases[0].faults.iter().map(|it| it.verb));
+        }
+    }
+    (changes, verbs)
+}
+
+#[test]
+fn workers_leave_under_faults_only_where_their_data_can_follow() {
+    let (changes, verbs) = drawn_for_storage(MANIFESTS[0]);
+    assert_eq!(changes, ["apply", "replace", "resize", "upgrade"].into());
+    assert!(verbs.contains(&FaultVerb::NodeStop) && verbs.contains(&FaultVerb::NodeDestroy));
+    let local = MANIFESTS[0].replace("  storage: {", "  # storage: {");
+    let local = local.replace(
+        "100Gi }",
+        "100Gi, replication: { lag: 0s, failover: 30s } }",
+    );
+    assert_eq!(drawn_for_storage(&local).0, ["apply", "upgrade"].into());
+}

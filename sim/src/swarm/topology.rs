@@ -1,6 +1,7 @@
 //! Small variations of a manifest: a defect may need five members, another release or more nodes at once.
 
 use super::is_changing;
+use super::storage::{has_room_for_copies, with_small_volumes};
 use crate::run::can_be_simulated;
 use quorate_engine::manifest::{Manifest, NodePool, Role, major_minor};
 use quorate_engine::quorum::EtcdVersion;
@@ -29,14 +30,14 @@ const FOR_OPERATIONS: [Variation; 4] = [
 /// Minor releases of Kubernetes that a cluster may be behind: they bring etcd 3.5 and 3.6.
 const RELEASES_BEHIND: u64 = 4;
 
-/// The manifest of a world: the user's own in every third one.
+/// The manifest of a world: the user's own in every third one, but for the size of its volumes.
 pub(super) fn varied(manifest: &Manifest, world: u64) -> Manifest {
     let mut rng = Seed(world).stream("manifest", "swarm-topology");
-    let mut varied = manifest.clone();
+    let mut varied = with_small_volumes(manifest);
     let mut vary = |variation: Variation, rng: &mut SeededRng| {
         let mut next = varied.clone();
         variation(&mut next, rng);
-        if can_be_simulated(&next) {
+        if can_be_simulated(&next) && has_room_for_copies(&next) >= has_room_for_copies(&varied) {
             varied = next;
         }
     };

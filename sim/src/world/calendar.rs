@@ -118,6 +118,8 @@ impl SimWorld {
             Some("a workload lacks pods")
         } else if !self.databases.are_whole() {
             Some("a database repairs its copies")
+        } else if self.storage.bytes_to_copy() > 0 {
+            Some("the storage copies data")
         } else if self.shared.maintains() {
             Some("a machine waits for its reboot, and the window is open")
         } else {

@@ -7,6 +7,7 @@ use crate::cloud::CloudEffect;
 use crate::kube::NodeSpec;
 use crate::net::EndpointPlace;
 use crate::outcome::TimelineTrack;
+use crate::storage::DiskLoss;
 use quorate_engine::manifest::{ProviderKind, Resources, Role};
 use quorate_engine::resource::{Kind, Resource, ResourceId, ResourceSpec};
 use quorate_engine::topology::static_host;
@@ -19,7 +20,14 @@ impl SimWorld {
         match change {
             CloudEffect::MachineUp { machine, address } => self.machine_up(&machine, address),
             CloudEffect::MachineDown { machine, hard } => self.machine_down(&machine, hard),
-            CloudEffect::MachineGone { machine } => self.machine_down(&machine, true),
+            CloudEffect::MachineGone { machine, deleted } => {
+                self.machine_down(&machine, true);
+                let cause = match deleted {
+                    true => DiskLoss::Ordered,
+                    false => DiskLoss::Fault,
+                };
+                self.lose_disk(&machine, cause);
+            }
             CloudEffect::MachinePaused { machine } => self.pause(&machine, true),
             CloudEffect::MachineResumed { machine } => self.pause(&machine, false),
             CloudEffect::Reclaimed { machine, notice } => {
@@ -174,6 +182,7 @@ impl SimWorld {
                     self.note_worker(machine);
                 }
                 self.with_kube(|kube, env| kube.add_node(env, endpoint, &node));
+                self.add_storage_node(machine, endpoint, &node);
                 if self
                     .shared
                     .machine(endpoint)
@@ -257,7 +266,10 @@ impl SimWorld {
             }
             Kind::LoadBalancer => self.remove_load_balancer(endpoint),
             Kind::Peer | Kind::Links => self.mesh_changed(machine, endpoint),
-            Kind::Host => self.shared.machine_mut(endpoint).authorities = None,
+            Kind::Host => {
+                self.shared.machine_mut(endpoint).authorities = None;
+                self.lose_disk(machine, DiskLoss::Ordered);
+            }
             Kind::Network
             | Kind::Firewall
             | Kind::Machine

@@ -21,6 +21,7 @@ use super::shared::ORCHESTRATOR;
 use super::{SimWorld, WorldEvent};
 use crate::etcd::MemberId;
 use crate::kube::DrainOutcome;
+use crate::storage::StoragePool;
 use quorate_engine::resource::{Kind, ResourceId, ResourceSpec};
 use quorate_engine::seam::{ApiError, Call, CallId, CallResult, ErrorClass, Reply, Verb};
 use quorate_engine::time::Span;
@@ -67,7 +68,9 @@ pub(super) struct ClusterCalls {
 /// Whether a call needs ssh to its machine, and no API server.
 fn is_on_machine(call: &Call) -> bool {
     let target = &call.target;
-    target.is_certificates() || target.is_system() || target.authority_step().is_some()
+    let is_part =
+        target.is_certificates() || target.is_system() || target.authority_step().is_some();
+    is_part && call.verb != Verb::Read
 }
 
 impl SimWorld {
@@ -155,14 +158,12 @@ impl SimWorld {
         if call.verb == Verb::Init {
             return self.begin_init(number, call);
         }
-        if call.target.is_certificates() {
-            return self.begin_renewal(number, call);
-        }
-        if let Some(step) = call.target.authority_step() {
-            return self.begin_authority_step(number, call, step);
-        }
-        if call.target.is_system() {
-            return self.maintain(number, call);
+        if is_on_machine(call) {
+            return match call.target.authority_step() {
+                Some(step) => self.begin_authority_step(number, call, step),
+                None if call.target.is_system() => self.maintain(number, call),
+                None => self.begin_renewal(number, call),
+            };
         }
         let Some(via) = self.reachable_control_plane(None) else {
             return self.refuse(number, ErrorClass::Retryable, "no API server answers");
@@ -172,6 +173,10 @@ impl SimWorld {
             Verb::Read => {
                 let view = self.cluster_view(via);
                 self.reply(number, Ok(Reply::Cluster(view)));
+            }
+            _ if call.kind == Kind::StorageNode => {
+                let outcome = self.storage_call(call);
+                self.reply(number, outcome);
             }
             Verb::AddLearner => self.add_learner(number, &machine),
             Verb::Promote | Verb::RemoveMember | Verb::MoveLeader => {
@@ -264,7 +269,20 @@ impl SimWorld {
         let resource = call.resource.as_ref().expect("what is made has a spec");
         let machine = call.target.machine();
         match &resource.spec {
-            ResourceSpec::StoragePool { .. } => self.storage = Some(resource.spec.fingerprint()),
+            ResourceSpec::StoragePool {
+                engine,
+                replicas,
+                spread,
+                ..
+            } => {
+                let pool = StoragePool {
+                    engine: *engine,
+                    replicas: *replicas,
+                    spread: *spread,
+                    fingerprint: resource.spec.fingerprint(),
+                };
+                self.set_up_storage(|storage| storage.install(pool));
+            }
             ResourceSpec::ControlPlane { version, .. } => {
                 let endpoint = self.shared.find(&machine).expect("it runs");
                 let before = self.version_on(&machine);

@@ -46,6 +46,19 @@ impl WorldDatabases {
         self.0.get(&workload)
     }
 
+    /// Whether a volume is that of a replica whose primary takes requests.
+    pub(super) fn has_primary(&self, workload: WorkloadId, slot: u32) -> bool {
+        let model = self.get(workload).map(|database| &database.model);
+        model.is_some_and(|model| model.serves() && model.primary() != Some(slot as usize))
+    }
+
+    /// The replica with this volume has to get all data again.
+    pub(super) fn empty_copy(&mut self, workload: WorkloadId, slot: u32) {
+        if let Some(database) = self.0.get_mut(&workload) {
+            database.model.empty_copy(slot as usize);
+        }
+    }
+
     /// Whether no copy lacks data.
     pub(super) fn are_whole(&self) -> bool {
         let mut latest = self

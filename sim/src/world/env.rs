@@ -2,9 +2,11 @@
 
 mod pods;
 mod serving;
+mod storage;
 mod traffic;
 
 pub(super) use serving::WorldServingEnv;
+pub(super) use storage::WorldStorageEnv;
 pub(super) use traffic::WorldTrafficEnv;
 
 use super::api_servers::api_writable;

@@ -30,6 +30,7 @@ pub(super) fn event_number(event: &WorldEvent) -> u64 {
         WorldEvent::ReadExpires(id) => 12 << 60 ^ request_number(*id),
         WorldEvent::Serving(event) => 13 << 60 ^ u64::from(event.0),
         WorldEvent::ObserveDatabases => 13 << 60 ^ 1 << 52,
+        WorldEvent::ObserveStorage => 13 << 60 ^ 2 << 52,
         WorldEvent::WritePassedOn(id, endpoint) => {
             15 << 60 ^ u64::from(*endpoint) << 44 ^ request_number(*id)
         }

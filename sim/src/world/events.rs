@@ -37,6 +37,8 @@ pub(crate) enum WorldEvent {
     Serving(ServingEvent),
     /// The locks of databases are checked.
     ObserveDatabases,
+    /// The storage checks its copies.
+    ObserveStorage,
     /// An API server with a slow processor sends a write to etcd: request, endpoint.
     WritePassedOn(RequestId, u16),
     /// etcd's database on a slow disk has handled a write, which is answered now.

@@ -1,7 +1,8 @@
 //! Invariants of what the orchestrator does, checked against the true state of the world.
 //!
-//! Must not influence the world, and shares no rule with the planner, its check or the quorum guard.
+//! Must not influence the world, and shares no rule with the planner, its check or the guards.
 
+mod copies;
 mod members;
 mod nodes;
 mod resources;

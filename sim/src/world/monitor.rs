@@ -24,6 +24,8 @@ pub enum Invariant {
     Raft,
     /// Members change one at a time, and no change or restart leaves fewer than a quorum healthy.
     Guard,
+    /// The orchestrator destroys no last copy of a volume, unless the manifest allows that.
+    Copies,
     /// Everything that exists at providers is desired, exists once, and is known to the journal.
     Owned,
     /// After a complete plan, and in a converged world, all machines have tunnels to each other.
@@ -59,6 +61,8 @@ pub struct WorldMonitor {
     /// Machines that the orchestrator deleted or created again.
     replaced: Vec<(Time, ResourceId)>,
     made: BTreeSet<ResourceId>,
+    /// Claims whose data are gone, whatever took them.
+    lost_volumes: Vec<(Time, String)>,
     populations: Vec<String>,
     noted_once: BTreeSet<String>,
     /// When the orchestrator found nothing left to do.
@@ -96,6 +100,16 @@ impl WorldMonitor {
     #[must_use]
     pub fn replaced(&self) -> &[(Time, ResourceId)] {
         &self.replaced
+    }
+
+    /// Claims whose data are gone, with the time.
+    #[must_use]
+    pub fn lost_volumes(&self) -> &[(Time, String)] {
+        &self.lost_volumes
+    }
+
+    pub(super) fn note_lost_volume(&mut self, at: Time, claim: String) {
+        self.lost_volumes.push((at, claim));
     }
 
     pub(super) fn add_violation(

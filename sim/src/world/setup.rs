@@ -78,7 +78,7 @@ impl SimWorld {
             writes: BTreeMap::new(),
             next_write: 1,
             waiting_reads: Vec::new(),
-            storage: None,
+            storage: crate::storage::SimStorage::default(),
             tally: EventTally::default(),
         };
         world.shared.take_settings(manifest);

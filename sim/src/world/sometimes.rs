@@ -43,6 +43,9 @@ impl SimWorld {
         if self.is_draining(endpoint) {
             self.monitor.reach(Sometimes::NodeLostInDrain);
         }
+        if self.storage.bytes_to_copy() > 0 {
+            self.monitor.reach(Sometimes::MachineLostInRebuild);
+        }
     }
 
     /// The orchestrator is about to get an answer.

@@ -82,7 +82,7 @@ fn kind(event: &WorldEvent) -> usize {
         WorldEvent::WritePassedOn(..) | WorldEvent::WriteAnswered(_) => 5,
         WorldEvent::ReadExpires(_) => 6,
         WorldEvent::Serving(_) => 5,
-        WorldEvent::ObserveDatabases => 14,
+        WorldEvent::ObserveDatabases | WorldEvent::ObserveStorage => 14,
         WorldEvent::Cloud(_) => 15,
         WorldEvent::Control(_) => 16,
         WorldEvent::Boot(..)

@@ -1,6 +1,7 @@
 //! Workloads of the cluster, as a user deploys and scales them.
 
 use super::SimWorld;
+use super::env::KubeReadEnv;
 use crate::kube::WorkloadSpec;
 use std::sync::Arc;
 
@@ -15,8 +16,14 @@ impl SimWorld {
     pub fn deploy(&mut self) {
         let manifest = Arc::clone(&self.manifest);
         for workload in &manifest.spec.workloads {
-            let spec = WorkloadSpec::from(workload);
+            let spec = WorkloadSpec {
+                volumes: self.volume_class(),
+                ..WorkloadSpec::from(workload)
+            };
             let id = self.with_kube(|kube, env| kube.deploy(env, spec));
+            if let Some(data) = workload.data {
+                self.set_up_storage(|storage| storage.add_workload(id.0, &workload.name, data));
+            }
             if let Some(traffic) = &workload.traffic {
                 let role = self.role_number(&traffic.through);
                 self.role_workloads[usize::from(role)] = Some(id);
@@ -39,6 +46,22 @@ impl SimWorld {
         self.with_kube(|kube, env| kube.scale(env, id, replicas));
         self.deliver_outbox();
         true
+    }
+
+    /// Whether each workload with data has the pods that it needs: they run, and are ready.
+    #[must_use]
+    pub fn are_data_available(&self) -> bool {
+        let all = &self.manifest.spec.workloads;
+        let env = KubeReadEnv {
+            shared: &self.shared,
+        };
+        all.iter().filter(|it| it.is_stateful()).all(|workload| {
+            self.kube.workload(&workload.name).is_none_or(|id| {
+                let counts = self.kube.counts(id);
+                let pods = counts.ready.min(self.kube.running(&env, id));
+                pods >= workload.needed_pods(all).min(counts.desired)
+            })
+        })
     }
 
     /// The number of pods without a node.

@@ -5,6 +5,8 @@ mod by_design;
 mod certificates;
 mod clients;
 mod crash;
+mod data;
+mod data_designs;
 mod destroy;
 mod determinism;
 mod endpoint;

@@ -9,7 +9,7 @@ use std::sync::Arc;
 const THREE_CLOUDS: &str = include_str!("../../../scenarios/manifests/three-clouds.yaml");
 
 /// Blocks of the search, and the runs of each that are made here.
-const BLOCKS: u64 = 6;
+const BLOCKS: u64 = 8;
 const RUNS: u64 = 4;
 
 #[test]

@@ -323,7 +323,8 @@ fn spot_machine_is_reclaimed_after_its_notice() {
     assert!(world.is_up(&spot));
     world.pass(Span::from_secs(2));
     let machine = spot.id.clone();
-    assert_eq!(*last(&world), CloudEffect::MachineGone { machine });
+    let deleted = false;
+    assert_eq!(*last(&world), CloudEffect::MachineGone { machine, deleted });
     assert_eq!(world.provider(Verb::Await, &spot), Ok(Reply::Absent));
 }
 

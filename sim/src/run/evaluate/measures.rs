@@ -42,12 +42,8 @@ pub(super) fn measure(
         }
         ScenarioMeasure::Converged => converged(evidence, from, to),
         ScenarioMeasure::LostWrites => lost_writes(evidence),
-        ScenarioMeasure::Replaced => {
-            let within = |(at, _): &&(Time, String)| *at >= from && *at <= to;
-            let replaced = evidence.replaced.iter().filter(within);
-            let machines: Vec<&str> = replaced.map(|(_, machine)| machine.as_str()).collect();
-            MeasuredValue::count(machines.len() as u64, machines.join(", "))
-        }
+        ScenarioMeasure::LostVolumes => named_within(&evidence.lost_volumes, from, to),
+        ScenarioMeasure::Replaced => named_within(&evidence.replaced, from, to),
         ScenarioMeasure::Crashes => MeasuredValue::count(u64::from(evidence.crashes), ""),
         ScenarioMeasure::Diagnosed => {
             let found = evidence.findings.iter().filter(|code| **code == of);
@@ -69,6 +65,7 @@ pub(super) fn is_calm(evidence: &RunEvidence, expected: &Expectation) -> bool {
         | ScenarioMeasure::PodsMissing => expected.phase.is_some(),
         ScenarioMeasure::FailedOutsideElections
         | ScenarioMeasure::LostWrites
+        | ScenarioMeasure::LostVolumes
         | ScenarioMeasure::Replaced
         | ScenarioMeasure::Machines
         | ScenarioMeasure::Voters
@@ -102,6 +99,13 @@ fn at_end(
     let phases = &evidence.phases;
     let phase = phases.iter().find(named).or(phases.last());
     MeasuredValue::count(phase.and_then(get).copied().unwrap_or(0), "")
+}
+
+/// The number of things that something happened to in this time, with their names.
+fn named_within(all: &[(Time, String)], from: Time, to: Time) -> MeasuredValue {
+    let within = all.iter().filter(|(at, _)| (from..=to).contains(at));
+    let names: Vec<&str> = within.map(|(_, name)| name.as_str()).collect();
+    MeasuredValue::count(names.len() as u64, names.join(", "))
 }
 
 fn lost_writes(evidence: &RunEvidence) -> MeasuredValue {

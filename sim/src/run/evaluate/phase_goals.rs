@@ -17,6 +17,7 @@ pub(super) fn phase_goals(
 fn outcome(phase: &ScenarioPhase, goal: PhaseGoal, played: &PlayedPhase) -> ExpectationOutcome {
     let what = match goal {
         PhaseGoal::Served => "clients served",
+        PhaseGoal::Available => "clients served and data available",
         PhaseGoal::Converged => "as desired",
     };
     let name = format!("{what} in \"{}\" <= {}", phase.name, phase.duration);

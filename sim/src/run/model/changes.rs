@@ -21,6 +21,13 @@ impl ModelRun<'_> {
             let manifest = Arc::new(resized(&self.manifest, size));
             self.apply(format!("resize {} to {}", size.pool, size.nodes), manifest);
         }
+        if !change.replace.is_empty() {
+            let manifest = Arc::new(with_newer_image(&self.manifest, &change.replace));
+            self.apply(format!("replace {}", change.replace.join(", ")), manifest);
+        }
+        if change.restore_volumes {
+            self.world.restore_volumes();
+        }
         if let Some(scale) = &change.scale {
             let text = format!("scale {} to {} pods", scale.workload, scale.replicas);
             self.world.note(TimelineTrack::Fault, text);
@@ -43,6 +50,15 @@ fn upgraded(manifest: &Manifest, version: &str) -> Manifest {
     let mut next = manifest.clone();
     if let Some(kubernetes) = &mut next.spec.kubernetes {
         version.clone_into(&mut kubernetes.version);
+    }
+    next
+}
+
+fn with_newer_image(manifest: &Manifest, names: &[String]) -> Manifest {
+    let mut next = manifest.clone();
+    let pools = next.spec.node_pools.iter_mut();
+    for pool in pools.filter(|pool| names.contains(&pool.name)) {
+        pool.image.get_or_insert_default().push_str("-newer");
     }
     next
 }

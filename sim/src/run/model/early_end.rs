@@ -39,6 +39,7 @@ impl ModelRun<'_> {
         };
         let is_reached = match goal {
             PhaseGoal::Served => now >= since + EFFECT_LIMIT,
+            PhaseGoal::Available => now >= since + EFFECT_LIMIT && self.world.are_data_available(),
             PhaseGoal::Converged => {
                 let is_over = !self.active.values().any(|(_, fault)| fault.lasts());
                 is_over && now >= since + CALM && self.has_converged(since + OBSERVATION_LIMIT)

@@ -11,12 +11,13 @@ use quorate_engine::time::Time;
 use std::collections::BTreeMap;
 
 /// Invariants that every run checks.
-const INVARIANTS: [(Invariant, &str); 5] = [
+const INVARIANTS: [(Invariant, &str); 6] = [
     (
         Invariant::Raft,
         "one leader per term, no acknowledged write lost",
     ),
     (Invariant::Guard, "the quorum guard is never violated"),
+    (Invariant::Copies, "Quorate destroyed no last copy"),
     (
         Invariant::Owned,
         "no orphan and no duplicate at any provider",
@@ -104,6 +105,7 @@ impl ModelRun<'_> {
                 .iter()
                 .map(|(at, machine)| (*at, machine.to_string()))
                 .collect(),
+            lost_volumes: monitor.lost_volumes().to_vec(),
             crashes: world.crashes(),
             converged: monitor.converged().to_vec(),
             findings: self.prepared.finding_codes.clone(),

@@ -1,23 +1,17 @@
 //! The rules of changes on purpose.
 
 use super::ScenarioValidator;
-use crate::scenario::{PoolSize, ScenarioChange};
+use crate::scenario::ScenarioChange;
 use quorate_engine::diagnostic::Path;
 use quorate_engine::manifest::major_minor;
 
 impl ScenarioValidator<'_> {
     pub(super) fn change(&mut self, change: &ScenarioChange, path: &Path) {
-        let given = [
-            change.apply.is_some(),
-            change.scale.is_some(),
-            change.restore.is_some(),
-            change.upgrade.is_some(),
-            change.resize.is_some(),
-        ];
-        if given.iter().filter(|given| **given).count() != 1 {
+        if change.given().count() != 1 {
             let message = "a change does one thing: it applies a manifest, scales a workload, upgrades \
-                           Kubernetes, resizes a pool, or restores etcd";
-            let fix = "give exactly one of `apply`, `scale`, `upgrade`, `resize` and `restore`";
+                           Kubernetes, resizes or replaces pools, or restores etcd or volumes";
+            let fix = "give exactly one of `apply`, `scale`, `upgrade`, `resize`, `replace`, `restore` \
+                       and `restoreVolumes`";
             self.error("bad-change", path, message, fix);
         }
         if let Some(scale) = &change.scale {
@@ -30,7 +24,12 @@ impl ScenarioValidator<'_> {
             self.upgrade(version, &path.field("upgrade"));
         }
         if let Some(size) = &change.resize {
-            self.resize(size, &path.field("resize").field("pool"));
+            let path = path.field("resize").field("pool");
+            self.created_pool(&size.pool, &path, "its size cannot change");
+        }
+        for (at, pool) in change.replace.iter().enumerate() {
+            let path = path.field("replace").index(at);
+            self.created_pool(pool, &path, "they cannot be replaced");
         }
         if change.restore.is_some() && self.manifest.spec.kubernetes.is_none() {
             let message = "the manifest has no Kubernetes, so there is no etcd to restore";
@@ -50,13 +49,14 @@ impl ScenarioValidator<'_> {
         }
     }
 
-    fn resize(&mut self, size: &PoolSize, path: &Path) {
+    /// The pool has to be one whose machines the orchestrator creates.
+    fn created_pool(&mut self, name: &str, path: &Path, otherwise: &str) {
         let pools = &self.manifest.spec.node_pools;
         let names: Vec<&str> = pools.iter().map(|pool| pool.name.as_str()).collect();
-        self.require_known_name(path, "pool", &size.pool, &names);
-        let mut pools = pools.iter().filter(|pool| pool.name == size.pool);
+        self.require_known_name(path, "pool", name, &names);
+        let mut pools = pools.iter().filter(|pool| pool.name == name);
         if pools.any(|pool| !pool.hosts.is_empty()) {
-            let message = "the machines of this pool exist already, so its size cannot change";
+            let message = format!("the machines of this pool exist already, so {otherwise}");
             let fix = "name a pool with `count` or `autoscale`";
             self.error("bad-change", path, message, fix);
         }
@@ -97,6 +97,8 @@ mod tests {
             "restore: snapshot",
             "restore: disk",
             "upgrade: 1.35.3",
+            "replace: [workers-htz, workers-aws]",
+            "restoreVolumes: true",
             "resize: {pool: workers-htz, nodes: 3}",
         ] {
             assert!(codes(valid, true).is_empty(), "{valid}");
@@ -114,6 +116,8 @@ mod tests {
         for (wrong, code) in [
             ("upgrade: 1.35.3, apply: n", "bad-change"),
             ("upgrade: soon", "bad-change"),
+            ("replace: [rack]", "bad-change"),
+            ("replace: [workers]", "unknown-name"),
             ("resize: {pool: rack, nodes: 3}", "bad-change"),
             ("resize: {pool: workers, nodes: 3}", "unknown-name"),
         ] {

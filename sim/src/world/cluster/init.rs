@@ -81,7 +81,7 @@ impl SimWorld {
             }
         }
         self.fail_writes();
-        self.storage = None;
+        self.storage.uninstall();
     }
 
     /// The writes under way get no answer from a former cluster.

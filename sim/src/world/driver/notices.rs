@@ -44,14 +44,16 @@ impl SimWorld {
                 step, error, after, ..
             } => {
                 if error.class == ErrorClass::Refused {
-                    self.monitor.reach(Sometimes::MembershipChangeRefused);
+                    if !step.ends_with("/worker") && !step.ends_with("/storage") {
+                        self.monitor.reach(Sometimes::MembershipChangeRefused);
+                    }
                     let text = format!("{} waits {after}: {}", short_text(step), error.detail);
                     self.monitor
                         .note_once(&mut self.shared, TimelineTrack::Engine, text);
                 }
             }
-            // A failed read is visible in the steps that are held because of it.
-            Notice::Failed { step, .. } if is_read(step) => {}
+            // A failed read is visible in the steps that are held because of it. Those of the storage wait.
+            Notice::Failed { step, .. } if is_read(step) && !step.ends_with("/storage") => {}
             Notice::Failed { step, error, .. } => {
                 self.shared.note(
                     TimelineTrack::Engine,

@@ -1,0 +1,25 @@
+# All workers with Ceph are replaced, and their data move first.
+#
+# New workers join. Then one old worker after the other is emptied, drained and deleted, while clients use the data.
+apiVersion: quorate.dev/v1
+kind: Scenario
+name: workers-replaced
+title: All workers with Ceph get a newer image, and no volume is lost
+manifest: manifests/ceph-zones.yaml
+seeds: 20
+
+clients:
+  - { name: shoppers, through: web/https, rate: 2/s, connectTimeout: 3s }
+
+phases:
+  - name: replacement
+    for: 1h
+    until: converged
+    changes:
+      - { at: 10s, replace: [workers] }
+
+expect:
+  - { measure: lost-volumes, atMost: 0 }
+  - { measure: availability, of: shoppers, atLeast: 99% }
+  - { measure: replaced, atLeast: 3 }
+  - { measure: replaced, atMost: 3 }

@@ -1,0 +1,129 @@
+//! Claims of StatefulSets: who uses their volumes, and what becomes of a pod whose volume takes no writes.
+//!
+//! Must not know why a volume takes none.
+
+use super::pod::{PodId, PodPhase};
+use super::workload::WorkloadId;
+use super::{KubeEnv, SimKube};
+
+/// What the volumes of a workload mean for its pods.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+pub enum VolumeClass {
+    /// They are attached over the network, and the storage deletes pods on a lost node by force, as
+    /// Longhorn's `node-down-pod-deletion-policy` does.
+    #[default]
+    Released,
+    /// They are attached over the network. As in any StatefulSet, a pod on a lost node has no successor
+    /// until the node answers or is deleted.
+    Held,
+    /// The same, and each is bound to the name of the node on which its pod first ran.
+    Local,
+}
+
+/// The use of one volume of a workload.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct ClaimStatus {
+    /// The number of the volume.
+    pub slot: u32,
+    /// The machine to which it is attached, or on which its pod waits for it.
+    pub machine: Option<u16>,
+    /// A container runs with it there.
+    pub is_written: bool,
+}
+
+impl SimKube {
+    /// All volumes that pods of a workload have ever claimed.
+    pub fn claims<G: KubeEnv>(
+        &self,
+        g: &G,
+        workload: WorkloadId,
+    ) -> impl Iterator<Item = ClaimStatus> {
+        let volumes = &self.workloads[usize::from(workload.0)].volumes;
+        (0..).zip(volumes).map(move |(slot, volume)| {
+            let claimant = volume.claimed.and_then(|id| self.pods[&id].node);
+            let machine = volume.attached.or(claimant);
+            let mut containers = self.containers(g, workload);
+            ClaimStatus {
+                slot,
+                machine,
+                is_written: containers
+                    .any(|it| (it.volume, Some(it.machine)) == (Some(slot), machine)),
+            }
+        })
+    }
+
+    /// Says whether a volume takes writes. If not, the container of its pod ends, and starts again when it
+    /// does.
+    pub fn set_writable<G: KubeEnv>(
+        &mut self,
+        g: &mut G,
+        workload: WorkloadId,
+        slot: u32,
+        is: bool,
+    ) {
+        let volume = &mut self.workload_mut(workload).volumes[slot as usize];
+        let was = !std::mem::replace(&mut volume.is_blocked, !is);
+        let Some(id) = volume.claimed.filter(|_| !(is && was)) else {
+            return;
+        };
+        let pod = &self.pods[&id];
+        let Some(machine) = pod.node.filter(|at| g.machine_runs(*at) || is) else {
+            return;
+        };
+        match (is, pod.phase) {
+            _ if pod.terminating => return,
+            (true, PodPhase::AwaitsVolume) => self.resume_start(g, id),
+            (false, PodPhase::Starting | PodPhase::Running) => self.await_volume(g, id, machine),
+            _ => return,
+        }
+        self.queue_follow_ups(g);
+    }
+
+    fn await_volume<G: KubeEnv>(&mut self, g: &mut G, id: PodId, machine: u16) {
+        let pod = self.pod_mut(id);
+        let workload = usize::from(pod.workload.0);
+        let phase = std::mem::replace(&mut pod.phase, PodPhase::AwaitsVolume);
+        let node = self.node_mut(machine).expect("it has a pod");
+        node.running[workload] -= u32::from(phase == PodPhase::Running);
+        node.has_pending_work = true;
+        if self.kubelet_sees_api(g, machine) {
+            self.set_ready(id, false);
+        }
+    }
+
+    /// A person deletes the claim of a volume on one node, so that its pod can run anywhere.
+    pub fn unbind_volume<G: KubeEnv>(&mut self, g: &mut G, workload: WorkloadId, slot: u32) {
+        let volume = &mut self.workload_mut(workload).volumes[slot as usize];
+        let claimed = volume.claimed;
+        if claimed.is_none_or(|id| self.pods[&id].node.is_none()) {
+            self.workload_mut(workload).volumes[slot as usize].node = None;
+            self.work.schedule = true;
+            self.queue_follow_ups(g);
+        }
+    }
+
+    /// Whether a pod keeps its volume and its place in its workload until it is gone from the API.
+    pub(super) fn outlasts_deletion(&self, workload: WorkloadId) -> bool {
+        let spec = &self.workloads[usize::from(workload.0)].spec;
+        spec.data && spec.volumes != VolumeClass::Released
+    }
+
+    /// The name of the only node on which a pod can run.
+    pub(super) fn required_node(&self, id: PodId) -> Option<&str> {
+        let (workload, slot) = self.pods[&id].volume()?;
+        let volumes = &self.workloads[usize::from(workload.0)].volumes;
+        volumes[slot as usize].node.as_deref()
+    }
+
+    /// Binds a local volume to the node of its pod.
+    pub(super) fn bind_volume(&mut self, id: PodId, machine: u16) {
+        let Some((workload, slot)) = self.pods[&id].volume() else {
+            return;
+        };
+        let name = self.node(machine).map(|node| node.name.clone());
+        let state = self.workload_mut(workload);
+        if state.spec.volumes == VolumeClass::Local {
+            state.volumes[slot as usize].node = name;
+        }
+    }
+}

@@ -1,0 +1,54 @@
+//! Pods of StatefulSets, by the class and the state of their volumes.
+
+use super::*;
+
+/// One pod with a volume, and its machine.
+fn stateful(volumes: VolumeClass) -> (KubeFixture, WorkloadId, u16) {
+    let mut fixture = fixture(5, &[("a", 3)]);
+    let db = fixture.deploy(WorkloadSpec {
+        data: true,
+        volumes,
+        ..spec("db", 1)
+    });
+    let machine = fixture.kube.ready_nodes(db)[0];
+    (fixture, db, machine)
+}
+
+#[test]
+fn pod_leaves_a_lost_node_as_the_class_of_its_volume_allows() {
+    for (class, by_itself, without_the_node) in [
+        (VolumeClass::Released, 1, 1),
+        (VolumeClass::Held, 0, 1),
+        (VolumeClass::Local, 0, 0),
+    ] {
+        let (mut fixture, db, machine) = stateful(class);
+        fixture.kill(machine);
+        fixture.run(secs(3_600));
+        assert_eq!(fixture.serving(db), by_itself, "{class:?}");
+        fixture.kube.remove_node(&mut fixture.env, machine);
+        fixture.run(secs(480));
+        assert_eq!(fixture.serving(db), without_the_node, "{class:?}");
+    }
+}
+
+#[test]
+fn pod_with_a_local_volume_waits_for_its_drained_node() {
+    let (mut fixture, db, machine) = stateful(VolumeClass::Local);
+    fixture.kube.drain(&mut fixture.env, machine);
+    fixture.run(secs(600));
+    assert_eq!(fixture.kube.counts(db).pending, 1);
+    fixture.kube.uncordon(&mut fixture.env, machine);
+    fixture.run(secs(60));
+    assert_eq!(fixture.kube.ready_nodes(db), [machine]);
+}
+
+#[test]
+fn pod_runs_only_while_its_volume_takes_writes() {
+    let (mut fixture, db, machine) = stateful(VolumeClass::Held);
+    fixture.kube.set_writable(&mut fixture.env, db, 0, false);
+    fixture.run(secs(600));
+    assert_eq!((fixture.serving(db), fixture.kube.counts(db).ready), (0, 0));
+    fixture.kube.set_writable(&mut fixture.env, db, 0, true);
+    fixture.run(secs(30));
+    assert_eq!(fixture.kube.ready_nodes(db), [machine]);
+}

@@ -1,0 +1,148 @@
+//! Ceph: one pool whose placement groups are spread over one OSD on each node. Every volume has data in
+//! every group, so it takes writes only while all groups have `min_size` good copies, and the monitors
+//! a quorum.
+
+use super::monitors::Monitors;
+use super::nodes::StorageNodes;
+use super::replicas::ReplicaSet;
+use super::{SimStorage, StorageEnv, StorageNote, VolumeUse};
+use quorate_engine::manifest::StorageEngine;
+use quorate_engine::time::Span;
+
+/// The name of the pool.
+pub(super) const POOL: &str = "replicated";
+
+/// `osd_heartbeat_grace`: so long writes wait for an OSD.
+pub(super) const GRACE: Span = Span::from_secs(20);
+
+/// What the autoscaler gives one pool on a few OSDs, with its target of 100 copies of groups on each.
+const GROUPS: u64 = 128;
+
+#[derive(Debug, Clone, Default)]
+pub(super) struct SimCeph {
+    pub(super) monitors: Monitors,
+    /// The placement groups. There are none before the first volume.
+    pub(super) groups: Vec<ReplicaSet>,
+    /// The size of all volumes.
+    bytes: u64,
+    /// The copies of all volumes do not fit on the disks.
+    is_full: bool,
+}
+
+/// The good copies that a pool of this size needs for writes: `osd_pool_default_min_size`.
+pub(super) fn min_size(size: u32) -> u32 {
+    size - size / 2
+}
+
+impl SimCeph {
+    pub(super) fn has_quorum(&self) -> bool {
+        self.monitors.has_quorum()
+    }
+
+    /// Adds a volume to the pool.
+    pub(super) fn add_image(&mut self, bytes: u64) {
+        self.bytes += bytes;
+    }
+
+    /// Whether a pod on this machine can write; without a machine, whether any pod can.
+    pub(super) fn serves(
+        &self,
+        nodes: &StorageNodes,
+        env: &impl StorageEnv,
+        user: Option<u16>,
+    ) -> bool {
+        let is_near = |at: usize| user.is_none_or(|user| env.reaches(user, nodes[at].spec.machine));
+        let near: Vec<bool> = nodes
+            .iter()
+            .map(|(at, it)| it.works() && is_near(at))
+            .collect();
+        let is_active = |group: &ReplicaSet| {
+            let good = group.good().filter(|good| near[good.node]);
+            good.count() >= min_size(group.wanted) as usize
+        };
+        let has_monitor = self.monitors.in_quorum().any(|at| near[at]);
+        has_monitor && !self.is_full && !self.groups.is_empty() && self.groups.iter().all(is_active)
+    }
+
+    /// Gives the groups their size, and places those that have no data yet.
+    fn resize(&mut self, nodes: &mut StorageNodes, env: &impl StorageEnv, size: u32) {
+        let bytes = self.bytes / GROUPS;
+        let osds = nodes.iter().filter(|(_, node)| node.is_listed);
+        let room: Option<u64> = osds.map(|(_, node)| node.spec.room).sum();
+        self.is_full = room.is_some_and(|room| self.bytes.saturating_mul(size.into()) > room);
+        while self.bytes > 0 && (self.groups.len() as u64) < GROUPS {
+            let mut group = ReplicaSet::new(self.groups.len() as u64, bytes, size);
+            if !group.create(env.now(), nodes, None) {
+                self.groups.clear();
+                return;
+            }
+            self.groups.push(group);
+        }
+        for group in &mut self.groups {
+            (group.bytes, group.wanted) = (bytes, size);
+        }
+    }
+
+    /// An OSD is up while it reaches a monitor of the quorum. True if a recovery has ended.
+    fn recover(&mut self, nodes: &mut StorageNodes, env: &impl StorageEnv, written: u64) -> bool {
+        let now = env.now();
+        let reaches_monitor = |machine: u16| {
+            let mut quorum = self.monitors.in_quorum();
+            quorum.any(|monitor| env.reaches(machine, nodes[monitor].spec.machine))
+        };
+        let osds = nodes.iter();
+        let up = osds.map(|(_, node)| node.works() && reaches_monitor(node.spec.machine));
+        let up: Vec<bool> = up.collect();
+        let mut has_filled = false;
+        for group in &mut self.groups {
+            group.notice(now, |at| up[at]);
+            let good = group.good().count();
+            if good == 0 || group.is_settled(nodes) {
+                continue;
+            }
+            if good >= min_size(group.wanted) as usize {
+                group.write(now, nodes, GRACE, written / GROUPS);
+            }
+            group.add_missing(now, nodes, None);
+            has_filled |= group.fill(nodes, env).is_some();
+            group.drop_surplus(nodes);
+        }
+        has_filled && self.groups.iter().all(|group| group.bytes_to_copy() == 0)
+    }
+}
+
+impl SimStorage {
+    pub(super) fn has_ceph(&self) -> bool {
+        let engine = self.pool.map(|pool| pool.engine);
+        engine == Some(StorageEngine::RookCeph)
+    }
+
+    /// Ceph takes none while its monitors have no quorum.
+    pub(super) fn takes_orders(&self) -> Result<(), &'static str> {
+        match self.has_ceph() && !self.ceph.has_quorum() {
+            true => Err("Ceph's monitors have no quorum"),
+            false => Ok(()),
+        }
+    }
+
+    pub(super) fn observe_ceph(
+        &mut self,
+        env: &impl StorageEnv,
+        uses: &[VolumeUse],
+        notes: &mut Vec<StorageNote>,
+    ) {
+        let Some(pool) = self.pool.filter(|_| self.has_ceph()) else {
+            return;
+        };
+        self.ceph.monitors.observe(&self.nodes, env, notes);
+        if !self.ceph.has_quorum() {
+            return;
+        }
+        let writers = uses.iter().filter(|claimed| claimed.is_written);
+        let written = writers.map(|claimed| self.templates[&claimed.id.workload].written());
+        self.ceph.resize(&mut self.nodes, env, pool.replicas);
+        if self.ceph.recover(&mut self.nodes, env, written.sum()) {
+            notes.push(StorageNote::Recovered);
+        }
+    }
+}

@@ -1,0 +1,171 @@
+//! Disks that are lost, and the data whose last copy was on them. This is the truth, which the
+//! orchestrator does not see.
+
+use super::ceph::POOL;
+use super::{Backing, SimStorage, SimVolume, VolumeId};
+use quorate_engine::resource::ResourceId;
+use quorate_engine::time::Time;
+
+/// Who takes a disk away.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum DiskLoss {
+    /// A fault, or a person.
+    Fault,
+    /// The orchestrator.
+    Ordered,
+}
+
+/// Data without any copy that has every acknowledged write.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct LostData {
+    /// The name of the PersistentVolume, or of Ceph's pool.
+    pub name: String,
+    /// The volumes that are lost with it.
+    pub volumes: Vec<VolumeId>,
+    /// When a fault last took another copy.
+    pub struck_at: Option<Time>,
+}
+
+impl SimStorage {
+    /// The disk of a machine is gone. Returns what had its last copy there.
+    pub fn lose_disk(&mut self, now: Time, machine: u16, cause: DiskLoss) -> Vec<LostData> {
+        let node = self.nodes.on(machine);
+        node.map(|node| self.wipe(now, node, cause))
+            .unwrap_or_default()
+    }
+
+    fn wipe(&mut self, now: Time, node: usize, cause: DiskLoss) -> Vec<LostData> {
+        let had_ceph = !self.is_ceph_lost();
+        let mut lost = Vec::new();
+        // When a fault last took another copy, if this one is the last.
+        let take = |holders: Vec<usize>, struck_at: &mut Option<Time>| {
+            let before = *struck_at;
+            if cause == DiskLoss::Fault && holders.contains(&node) {
+                *struck_at = Some(now);
+            }
+            (holders == [node]).then_some(before)
+        };
+        for (id, volume) in &mut self.volumes {
+            let Some(set) = volume.own_set_mut() else {
+                continue;
+            };
+            let last = take(set.holders(&self.nodes).collect(), &mut set.struck_at);
+            lost.extend(last.map(|struck_at| LostData {
+                name: volume_name(*id),
+                volumes: vec![*id],
+                struck_at,
+            }));
+        }
+        let monitors = &mut self.ceph.monitors;
+        let of_monitors = take(
+            monitors.holders(&self.nodes).collect(),
+            &mut monitors.struck_at,
+        );
+        let groups = self.ceph.groups.iter_mut();
+        let of_groups =
+            groups.filter_map(|it| take(it.holders(&self.nodes).collect(), &mut it.struck_at));
+        let last = of_groups.chain(of_monitors).min();
+        let volumes = self.ceph_volumes();
+        if let Some(struck_at) = last.filter(|_| had_ceph && !volumes.is_empty()) {
+            lost.push(LostData {
+                name: POOL.to_owned(),
+                volumes,
+                struck_at,
+            });
+        }
+        self.nodes[node].is_wiped = true;
+        lost
+    }
+
+    /// The replicated storage forgets a machine, with the copies on it. Returns what had its last copy
+    /// there.
+    ///
+    /// # Errors
+    /// Why the storage refuses that now.
+    pub fn forget(&mut self, now: Time, id: &ResourceId) -> Result<Vec<LostData>, &'static str> {
+        self.takes_orders()?;
+        let mut known = self.nodes.listed_as(id);
+        let is_in_use = |at: &usize| {
+            let node = &self.nodes[*at];
+            !node.is_wiped && node.condition.is_registered
+        };
+        if !known.is_empty() && known.iter().all(is_in_use) {
+            return Err("the machine is still a node");
+        }
+        known.retain(|at| !is_in_use(at));
+        let mut lost = Vec::new();
+        for node in known {
+            lost.extend(self.wipe(now, node, DiskLoss::Ordered));
+            self.nodes[node].is_listed = false;
+            self.ceph.monitors.members.retain(|it| it.node != node);
+            let volumes = self.volumes.values_mut();
+            let replicated = volumes.filter(|it| !matches!(it.backing, Backing::Local(_)));
+            let sets = replicated.filter_map(SimVolume::own_set_mut);
+            for set in sets.chain(&mut self.ceph.groups) {
+                set.replicas.retain(|replica| replica.node != node);
+            }
+        }
+        let nodes = self.nodes.iter().filter(|(_, node)| node.spec.id == *id);
+        if let Some((successor, _)) = nodes.last() {
+            self.nodes.list(successor);
+        }
+        Ok(lost)
+    }
+
+    pub(super) fn ceph_volumes(&self) -> Vec<VolumeId> {
+        let volumes = self.volumes.iter();
+        let in_pool = volumes.filter(|(_, volume)| matches!(volume.backing, Backing::Ceph));
+        in_pool.map(|(id, _)| *id).collect()
+    }
+
+    fn is_ceph_lost(&self) -> bool {
+        let monitors = &self.ceph.monitors;
+        self.ceph.groups.iter().any(|it| it.is_lost(&self.nodes))
+            || (!monitors.members.is_empty() && monitors.holders(&self.nodes).next().is_none())
+    }
+
+    /// Whether a volume exists, and no disk has all its data.
+    #[must_use]
+    pub fn is_lost(&self, id: VolumeId) -> bool {
+        self.volumes
+            .get(&id)
+            .is_some_and(|volume| match volume.own_set() {
+                Some(set) => set.is_lost(&self.nodes),
+                None => self.is_ceph_lost(),
+            })
+    }
+
+    /// Whether the data of a lost volume are still in another one: a database has them in each.
+    #[must_use]
+    pub fn is_replicated_elsewhere(&self, id: VolumeId) -> bool {
+        let mut own = self.volumes.keys().filter(|it| it.workload == id.workload);
+        let replicates = self.templates[&id.workload].data.replication.is_some();
+        replicates && own.any(|other| !self.is_lost(*other))
+    }
+
+    /// A person deletes the volumes that are lost, and sets Ceph up anew if it has lost data or the
+    /// majority of its monitors. Their pods get new volumes, with the data of a backup. Returns the
+    /// volumes that were deleted.
+    pub fn restore(&mut self) -> Vec<VolumeId> {
+        let monitors = &self.ceph.monitors;
+        let is_stuck = !monitors.members.is_empty()
+            && monitors.holders(&self.nodes).count() < monitors.majority();
+        let volumes = self.volumes.keys().copied();
+        let mut lost: Vec<VolumeId> = volumes.filter(|id| self.is_lost(*id)).collect();
+        if is_stuck || self.is_ceph_lost() {
+            lost.extend(self.ceph_volumes());
+            self.ceph = super::SimCeph::default();
+            let wiped = self.nodes.iter().filter(|(_, node)| node.is_wiped);
+            for at in wiped.map(|(at, _)| at).collect::<Vec<_>>() {
+                self.nodes[at].is_listed = false;
+            }
+        }
+        lost.retain(|id| self.volumes.remove(id).is_some());
+        lost
+    }
+}
+
+/// The name of a PersistentVolume.
+pub(super) fn volume_name(id: VolumeId) -> String {
+    format!("pvc-{}-{}", id.workload, id.slot)
+}

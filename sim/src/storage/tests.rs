@@ -1,0 +1,205 @@
+//! Tests of the storage, with a small environment of their own.
+
+mod ceph;
+mod longhorn;
+
+use super::*;
+use quorate_engine::call::{CopyState, DataView, VolumeSystem};
+use quorate_engine::resource::ResourceId;
+use quorate_engine::units::Bytes;
+use std::collections::BTreeSet;
+
+const VOLUME: VolumeId = VolumeId {
+    workload: 0,
+    slot: 0,
+};
+
+/// A disk takes 100 s for it.
+const SIZE: u64 = 100 * COPY_RATE;
+
+#[derive(Default)]
+struct TestStorageEnv {
+    now: Time,
+    /// Machines that are off, and whose nodes are NotReady.
+    off: BTreeSet<u16>,
+    round_trip: Span,
+}
+
+impl StorageEnv for TestStorageEnv {
+    fn now(&self) -> Time {
+        self.now
+    }
+    fn node(&self, machine: u16) -> NodeCondition {
+        let runs = !self.off.contains(&machine);
+        NodeCondition {
+            runs,
+            is_registered: true,
+            is_ready: runs,
+            ..NodeCondition::default()
+        }
+    }
+    fn reaches(&self, _: u16, to: u16) -> bool {
+        !self.off.contains(&to)
+    }
+    fn round_trip(&self, _: u16, _: u16) -> Span {
+        self.round_trip
+    }
+    fn reaches_api(&self, _: u16) -> bool {
+        true
+    }
+}
+
+/// One volume, whose pod is on machine 1.
+struct StorageFixture {
+    storage: SimStorage,
+    env: TestStorageEnv,
+    claim: VolumeUse,
+}
+
+fn id(name: u16) -> ResourceId {
+    ResourceId::new(format!("shop/w/{name}"))
+}
+
+/// Workers from 1 on in these zones, each with so much room.
+fn with_room(
+    system: Option<(StorageEngine, u32)>,
+    zones: &str,
+    room: Option<u64>,
+) -> StorageFixture {
+    let mut fixture = StorageFixture {
+        storage: SimStorage::default(),
+        env: TestStorageEnv::default(),
+        claim: VolumeUse {
+            id: VOLUME,
+            machine: Some(1),
+            is_written: true,
+            has_primary: false,
+        },
+    };
+    for (machine, zone) in (1..).zip(zones.chars()) {
+        fixture.join(machine, machine, zone, room);
+    }
+    if let Some((engine, replicas)) = system {
+        fixture.storage.install(StoragePool {
+            engine,
+            replicas,
+            spread: Domain::Zone,
+            fingerprint: 1,
+        });
+    }
+    let data = DataSet {
+        size: Bytes(SIZE),
+        writes: None,
+        write_size: None,
+        replication: None,
+    };
+    fixture.storage.add_workload(0, "db", data);
+    fixture.run(10);
+    fixture
+}
+
+fn fixture(engine: StorageEngine, replicas: u32, zones: &str) -> StorageFixture {
+    with_room(Some((engine, replicas)), zones, None)
+}
+
+impl StorageFixture {
+    fn join(&mut self, machine: u16, name: u16, zone: char, room: Option<u64>) {
+        self.storage.join(StorageNodeSpec {
+            id: id(name),
+            machine,
+            place: ["p".to_owned(), "r".to_owned(), zone.to_string()],
+            takes_pods: true,
+            room,
+        });
+    }
+
+    fn run(&mut self, secs: u64) -> Vec<StorageNote> {
+        let mut notes = Vec::new();
+        for _ in 0..secs / INTERVAL.as_secs() {
+            self.env.now += INTERVAL;
+            notes.extend(self.storage.observe(&self.env, &[self.claim]));
+        }
+        notes
+    }
+
+    fn destroy(&mut self, machine: u16) -> Vec<LostData> {
+        self.env.off.insert(machine);
+        self.storage
+            .lose_disk(self.env.now, machine, DiskLoss::Fault)
+    }
+
+    fn view(&self) -> DataView {
+        self.storage.view(&self.env)
+    }
+
+    /// The numbers in the names of the machines with such a copy.
+    fn copies(&self, system: VolumeSystem, state: CopyState) -> Vec<u16> {
+        let volumes = self.view().volumes.into_iter();
+        let copies = volumes
+            .filter(|it| it.system == system)
+            .flat_map(|it| it.copies);
+        let machines: Vec<_> = copies
+            .filter(|it| it.state == state)
+            .map(|it| it.machine)
+            .collect();
+        (1..20)
+            .filter(|name| machines.contains(&id(*name)))
+            .collect()
+    }
+
+    fn is_writable(&self) -> bool {
+        self.storage.is_writable(VOLUME)
+    }
+}
+
+#[test]
+fn local_volume_is_lost_with_its_disk_although_a_successor_shows_it_as_good() {
+    let mut fixture = with_room(None, "ab", None);
+    assert!(fixture.is_writable());
+    assert_eq!(fixture.destroy(2), []);
+    assert_eq!(fixture.destroy(1)[0].volumes, [VOLUME]);
+    assert_eq!(fixture.copies(VolumeSystem::Local, CopyState::Unknown), [1]);
+    fixture.join(3, 1, 'a', None);
+    fixture.claim.machine = Some(3);
+    fixture.run(3_600);
+    assert!(!fixture.is_writable());
+    assert_eq!(fixture.copies(VolumeSystem::Local, CopyState::Good), [1]);
+
+    fixture.claim.has_primary = true;
+    assert_eq!(fixture.run(2)[0], StorageNote::Emptied(VOLUME));
+    assert!(fixture.is_writable());
+}
+
+#[test]
+fn volume_that_is_larger_than_every_disk_takes_no_writes() {
+    let (longhorn, ceph) = (StorageEngine::Longhorn, StorageEngine::RookCeph);
+    for system in [None, Some((longhorn, 3)), Some((ceph, 3))] {
+        assert!(
+            with_room(system, "abc", Some(SIZE)).is_writable(),
+            "{system:?}"
+        );
+        assert!(
+            !with_room(system, "abc", Some(SIZE - 1)).is_writable(),
+            "{system:?}"
+        );
+    }
+}
+
+#[test]
+fn lost_volume_serves_again_only_when_a_person_restores_it() {
+    for engine in [StorageEngine::Longhorn, StorageEngine::RookCeph] {
+        let mut fixture = fixture(engine, 3, "abc");
+        assert_eq!(fixture.storage.restore(), []);
+        let lost = [1, 2, 3].map(|machine| fixture.destroy(machine).len());
+        assert_eq!(lost, [0, 0, 1], "{engine:?}");
+        for (machine, zone) in [(4, 'a'), (5, 'b'), (6, 'c')] {
+            fixture.join(machine, machine, zone, None);
+        }
+        fixture.claim.machine = Some(4);
+        fixture.run(3_600);
+        assert!(!fixture.is_writable(), "{engine:?}");
+        assert_eq!(fixture.storage.restore(), [VOLUME]);
+        fixture.run(10);
+        assert!(fixture.is_writable(), "{engine:?}");
+    }
+}

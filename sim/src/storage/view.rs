@@ -1,0 +1,198 @@
+//! What the storage reports of itself. That is late: a copy on a disk that is gone counts as good until
+//! the storage misses it.
+
+use super::ceph::{self, POOL, min_size};
+use super::losses::volume_name;
+use super::monitors::MONITORS;
+use super::replicas::ReplicaSet;
+use super::{Backing, SimStorage, SimVolume, StorageEnv, VolumeId, all_sets, longhorn};
+use quorate_engine::call::{
+    CopyState, CopyView, DataView, StorageNodeView, VolumeSystem, VolumeView,
+};
+use quorate_engine::resource::ResourceId;
+use quorate_engine::time::Span;
+use std::collections::{BTreeMap, BTreeSet};
+
+impl SimStorage {
+    /// The volumes with their copies, as the cluster shows them.
+    #[must_use]
+    pub fn view(&self, env: &impl StorageEnv) -> DataView {
+        let own = self.volumes.iter();
+        let own = own.filter_map(|(id, volume)| self.volume_view(env, *id, volume));
+        let mut volumes: Vec<VolumeView> = own.collect();
+        let unread = self.takes_orders().err().map(str::to_owned);
+        let has_begun = !self.ceph.monitors.members.is_empty();
+        if has_begun {
+            volumes.push(self.monitors_view(env));
+        }
+        if unread.is_none() {
+            volumes.extend(self.group_views(env));
+        }
+        volumes.sort_by(|one, other| (one.system, &one.name).cmp(&(other.system, &other.name)));
+        DataView {
+            engine: self.pool.map(|pool| pool.engine),
+            volumes,
+            nodes: self.node_views(),
+            bytes_to_copy: self.bytes_to_copy(),
+            unusable: unread.clone().or_else(|| self.lacks_disks()),
+            unread: unread.filter(|_| has_begun),
+        }
+    }
+
+    fn volume_view(
+        &self,
+        env: &impl StorageEnv,
+        id: VolumeId,
+        volume: &SimVolume,
+    ) -> Option<VolumeView> {
+        let (system, set, needed, copies) = match &volume.backing {
+            Backing::Local(set) => (VolumeSystem::Local, set, 0, self.local_copy(env, set)),
+            Backing::Longhorn(set) => {
+                let copies = self.copies(env, set, longhorn::TIMEOUT);
+                (
+                    VolumeSystem::Longhorn,
+                    set,
+                    volume.is_attached.into(),
+                    copies,
+                )
+            }
+            Backing::Ceph => return None,
+        };
+        Some(VolumeView {
+            system,
+            name: volume_name(id),
+            claims: vec![self.claim(id)],
+            bytes: set.bytes,
+            wanted: set.wanted,
+            needed,
+            copies,
+        })
+    }
+
+    /// Kubernetes knows only the name of the node, and not what is on its disk.
+    fn local_copy(&self, env: &impl StorageEnv, set: &ReplicaSet) -> Vec<CopyView> {
+        let copy = |at: usize| {
+            let id = &self.nodes[at].spec.id;
+            let mut named = self.nodes.iter().filter(|(_, node)| node.spec.id == *id);
+            match named.any(|(_, node)| env.node(node.spec.machine).is_ready) {
+                true => (at, CopyState::Good),
+                false => (at, CopyState::Unknown),
+            }
+        };
+        self.by_machine(set.nodes().map(copy))
+    }
+
+    /// `missed_after`: how long the storage takes to miss a copy.
+    fn copies(&self, env: &impl StorageEnv, set: &ReplicaSet, missed_after: Span) -> Vec<CopyView> {
+        self.by_machine(set.replicas.iter().map(|replica| {
+            let is_there = env.node(self.nodes[replica.node].spec.machine).is_ready
+                && !replica.is_away_for(env.now(), missed_after);
+            let state = match (is_there, replica.lacks) {
+                (true, 0) => CopyState::Good,
+                (true, _) => CopyState::Rebuilding,
+                (false, _) => CopyState::Unknown,
+            };
+            (replica.node, state)
+        }))
+    }
+
+    /// The best copy under each name, in order.
+    fn by_machine(&self, copies: impl Iterator<Item = (usize, CopyState)>) -> Vec<CopyView> {
+        let mut best: BTreeMap<&ResourceId, CopyState> = BTreeMap::new();
+        for (node, state) in copies {
+            let known = best.entry(&self.nodes[node].spec.id).or_insert(state);
+            *known = state.min(*known);
+        }
+        let view = |(machine, state): (&ResourceId, CopyState)| CopyView {
+            machine: machine.clone(),
+            state,
+        };
+        best.into_iter().map(view).collect()
+    }
+
+    fn ceph_claims(&self) -> Vec<String> {
+        let claims = self.ceph_volumes().into_iter().map(|id| self.claim(id));
+        claims.collect::<BTreeSet<_>>().into_iter().collect()
+    }
+
+    /// One entry for all placement groups with the same copies.
+    fn group_views(&self, env: &impl StorageEnv) -> Vec<VolumeView> {
+        let claims = self.ceph_claims();
+        let mut views: Vec<VolumeView> = Vec::new();
+        for group in &self.ceph.groups {
+            let copies = self.copies(env, group, ceph::GRACE);
+            match views.iter_mut().find(|view| view.copies == copies) {
+                Some(view) => view.bytes += group.bytes,
+                None => views.push(VolumeView {
+                    system: VolumeSystem::Ceph,
+                    name: POOL.to_owned(),
+                    claims: claims.clone(),
+                    bytes: group.bytes,
+                    wanted: group.wanted,
+                    needed: min_size(group.wanted),
+                    copies,
+                }),
+            }
+        }
+        views
+    }
+
+    fn monitors_view(&self, env: &impl StorageEnv) -> VolumeView {
+        let monitors = &self.ceph.monitors;
+        let copies = monitors.members.iter().map(|monitor| {
+            let is_ready = env.node(self.nodes[monitor.node].spec.machine).is_ready;
+            match is_ready && monitor.out_since.is_none() {
+                true => (monitor.node, CopyState::Good),
+                false => (monitor.node, CopyState::Unknown),
+            }
+        });
+        VolumeView {
+            system: VolumeSystem::CephMonitors,
+            name: "monitors".to_owned(),
+            claims: self.ceph_claims(),
+            bytes: 0,
+            wanted: MONITORS as u32,
+            needed: monitors.majority() as u32,
+            copies: self.by_machine(copies),
+        }
+    }
+
+    fn node_views(&self) -> Vec<StorageNodeView> {
+        let listed = self.nodes.iter().filter(|(_, node)| node.is_listed);
+        let views = listed.map(|(at, node)| {
+            let evacuating = node.evacuated_since.is_some();
+            let view = StorageNodeView {
+                machine: node.spec.id.clone(),
+                evacuating,
+                in_use: evacuating.then(|| self.keeps(at)).flatten(),
+            };
+            (&node.spec.id, view)
+        });
+        views.collect::<BTreeMap<_, _>>().into_values().collect()
+    }
+
+    /// Why something on a node that is evacuated cannot leave it.
+    fn keeps(&self, node: usize) -> Option<String> {
+        let mut sets = all_sets(&self.volumes, &self.ceph);
+        let why = match sets.any(|set| set.lacks_a_node && set.nodes().any(|at| at == node)) {
+            true => Some("no other node can take a copy"),
+            false => self.ceph.monitors.can_leave(&self.nodes, node).err(),
+        };
+        why.map(str::to_owned)
+    }
+
+    /// Why there are too few disks for a new volume.
+    fn lacks_disks(&self) -> Option<String> {
+        let pool = self.pool?;
+        let needed = match self.has_ceph() {
+            true => min_size(pool.replicas),
+            false => 1,
+        };
+        let nodes = self.nodes.iter().map(|(_, node)| node);
+        let disks = nodes.filter(|it| it.is_listed && it.works() && it.spec.room != Some(0));
+        let domains: BTreeSet<u64> = disks.map(|node| node.domain).collect();
+        let found = domains.len();
+        (found < needed as usize)
+            .then(|| format!("disks work in {found} failure domains, and a volume needs {needed}"))
+    }
+}

@@ -1,0 +1,106 @@
+//! Failures of the workers with data: they lose their disks, are stopped, are taken back, or are replaced.
+
+use super::domains::short_name;
+use super::scenario::{Failure, FailureCourse};
+use crate::storage::{COMPARED, COPY_RATE};
+use quorate_engine::manifest::{Cluster, NodePool, Role};
+use quorate_engine::time::Span;
+use quorate_engine::topology::Topology;
+use serde_json::{Value, json};
+
+/// Data that take longer to copy are not moved: a run of days says no more, and takes minutes.
+const LONGEST_MOVE: Span = Span::from_secs(6 * 3_600);
+
+/// Copies between distant regions take so many times as long as the disks allow.
+const SLOWER: u64 = 4;
+
+/// So long a worker may take to leave, beside the time for its copies.
+const LEAVING: Span = Span::from_secs(900);
+
+pub(super) fn failures(topology: &Topology) -> Vec<Failure> {
+    let cluster = &topology.manifest.spec;
+    if cluster.workloads.iter().all(|it| it.data.is_none()) {
+        return Vec::new();
+    }
+    // No provider can lose, stop or replace a machine that exists already.
+    let is_created = |pool: &&NodePool| pool.hosts.is_empty() && pool.node_range().0 > 0;
+    let pools = cluster.node_pools.iter().filter(is_created);
+    let pools: Vec<&NodePool> = pools.filter(|pool| pool.takes_pods()).collect();
+    let (spot, steady): (Vec<&NodePool>, Vec<&NodePool>) = pools.iter().partition(|pool| pool.spot);
+    // Fewer control planes have no quorum without one.
+    let has_spare_member = topology.with_role(Role::ControlPlane).count() >= 3;
+    let losable = pools
+        .iter()
+        .filter(|it| has_spare_member || it.roles == [Role::Worker]);
+    let mut failures: Vec<Failure> = losable.map(|pool| lost_disk(pool)).collect();
+    failures.extend(all_at_once(
+        ("workers-stopped", "all workers stopped at their providers"),
+        FailureCourse::Survived,
+        "node.stop",
+        &steady,
+    ));
+    failures.extend(all_at_once(
+        ("spot-workers", "all spot workers taken back"),
+        FailureCourse::Kept,
+        "node.destroy",
+        &spot,
+    ));
+    failures.extend(replaced(cluster, &pools));
+    failures
+}
+
+fn lost_disk(pool: &NodePool) -> Failure {
+    Failure {
+        name: format!("disk-{}", short_name(&pool.name)),
+        title: format!("a node of {} lost with its disks, and replaced", pool.name),
+        course: FailureCourse::Repaired,
+        faults: vec![json!({"do": "node.destroy", "where": {"pool": pool.name, "pick": "one"}})],
+        changes: Vec::new(),
+    }
+}
+
+fn all_at_once(
+    (name, title): (&str, &str),
+    course: FailureCourse,
+    verb: &str,
+    pools: &[&NodePool],
+) -> Option<Failure> {
+    let fault = |pool: &&NodePool| json!({"do": verb, "where": {"pool": pool.name}});
+    let faults: Vec<Value> = pools.iter().map(fault).collect();
+    (!faults.is_empty()).then(|| Failure {
+        name: name.to_owned(),
+        title: title.to_owned(),
+        course,
+        faults,
+        changes: Vec::new(),
+    })
+}
+
+/// The time that one disk takes for all copies of the replicated storage.
+fn copying(cluster: &Cluster) -> Option<Span> {
+    let copies = u64::from(cluster.storage.as_ref()?.replicas);
+    let sizes = cluster.workloads.iter();
+    let sizes = sizes.filter_map(|it| Some(it.data?.size.0.saturating_mul(it.replicas.into())));
+    let bytes = sizes.fold(0, u64::saturating_add).saturating_mul(copies);
+    Some(Span::from_secs((bytes / COPY_RATE).min(u32::MAX.into())))
+}
+
+/// How long an upgrade may wait for the copies on drained nodes to catch up, in whole tens of minutes.
+pub(super) fn catching_up(cluster: &Cluster) -> Span {
+    let seconds = copying(cluster).unwrap_or_default().as_secs() * SLOWER / COMPARED;
+    Span::from_secs(seconds - seconds % 600).min(LONGEST_MOVE)
+}
+
+/// Only replicated storage can move data: a machine with a local volume is held.
+fn replaced(cluster: &Cluster, pools: &[&NodePool]) -> Option<Failure> {
+    let copying = copying(cluster)?;
+    let machines: u64 = pools.iter().map(|pool| pool.node_range().0).sum();
+    let names: Vec<&str> = pools.iter().map(|pool| pool.name.as_str()).collect();
+    (copying < LONGEST_MOVE && !names.is_empty()).then(|| Failure {
+        name: "workers-replaced".to_owned(),
+        title: "all workers replaced, and their data moved".to_owned(),
+        course: FailureCourse::Moved(copying.times(SLOWER) + LEAVING.times(machines + 1)),
+        faults: Vec::new(),
+        changes: vec![json!({"at": "5s", "replace": names})],
+    })
+}

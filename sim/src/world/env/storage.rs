@@ -1,0 +1,44 @@
+//! The environment of the storage.
+
+use crate::etcd::SimEtcd;
+use crate::kube::SimKube;
+use crate::storage::{NodeCondition, StorageEnv};
+use crate::world::api_servers::{is_near, pod_reaches_api};
+use crate::world::shared::SharedState;
+use quorate_engine::time::{Span, Time};
+
+pub(in crate::world) struct WorldStorageEnv<'a> {
+    pub(in crate::world) shared: &'a SharedState,
+    pub(in crate::world) etcd: Option<&'a SimEtcd>,
+    pub(in crate::world) kube: &'a SimKube,
+}
+
+impl StorageEnv for WorldStorageEnv<'_> {
+    fn now(&self) -> Time {
+        self.shared.now()
+    }
+
+    fn node(&self, machine: u16) -> NodeCondition {
+        let node = self.kube.status(machine);
+        let cordoned = node.filter(|node| !node.schedulable);
+        NodeCondition {
+            runs: self.shared.runs(machine),
+            is_registered: node.is_some(),
+            is_ready: node.is_some_and(|node| node.ready),
+            is_cordoned: cordoned.is_some(),
+            is_drained: cordoned.is_some_and(|it| it.pods == 0 && !self.kube.draining(machine)),
+        }
+    }
+
+    fn reaches(&self, from: u16, to: u16) -> bool {
+        is_near(self.shared, from, to) && self.shared.reaches_pod(from, to)
+    }
+
+    fn round_trip(&self, from: u16, to: u16) -> Span {
+        self.shared.net.base_rtt(from, to)
+    }
+
+    fn reaches_api(&self, machine: u16) -> bool {
+        pod_reaches_api(self.etcd, self.shared, machine)
+    }
+}

@@ -1,0 +1,92 @@
+//! The invariant of data: the orchestrator destroys no last copy.
+
+use crate::storage::LostData;
+use crate::world::SimWorld;
+use crate::world::monitor::Invariant;
+use crate::world::shared::label;
+use quorate_engine::engine::Mode;
+use quorate_engine::resource::ResourceId;
+use quorate_engine::time::Span;
+
+/// So long after a fault has taken a copy, the storage and Kubernetes may still show it as good.
+const UNSEEN: Span = Span::from_secs(60);
+
+impl SimWorld {
+    /// The orchestrator has destroyed the last copy of these data with a machine. It may if the cluster is
+    /// destroyed, or if the manifest names the machine or the data.
+    pub(in crate::world) fn check_last_copy(&mut self, machine: &ResourceId, lost: &LostData) {
+        let now = self.shared.now();
+        let was_unseen = lost.struck_at.is_some_and(|at| now.since(at) < UNSEEN);
+        let may_lose = &self.manifest.spec.volumes.may_lose;
+        let names = [machine.as_str(), &label(machine), &lost.name];
+        let is_named = may_lose.iter().any(|name| names.contains(&name.as_str()));
+        if was_unseen || is_named || self.driver.task.mode == Mode::Destroy {
+            return;
+        }
+        let is_given_up = |claim: &String| {
+            may_lose.iter().any(|name| match name.strip_suffix('*') {
+                Some(begin) => begin.contains('/') && claim.starts_with(begin),
+                None => name == claim,
+            })
+        };
+        let claims = lost.volumes.iter().map(|id| self.storage.claim(*id));
+        let claims: Vec<String> = claims.filter(|claim| !is_given_up(claim)).collect();
+        if !claims.is_empty() {
+            let text = format!(
+                "{} had the last copy of {}",
+                label(machine),
+                claims.join(", ")
+            );
+            self.violate(Invariant::Copies, text);
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::storage::DiskLoss::{self, Fault, Ordered};
+    use crate::world::mesh::tests::built;
+    use std::sync::Arc;
+
+    /// The machines with the copies of `default/data-orders-0` go, so many seconds apart.
+    fn is_violated(world: &SimWorld, causes: [DiskLoss; 3], apart: u64, may_lose: &str) -> bool {
+        let mut world = world.clone();
+        Arc::make_mut(&mut world.manifest).spec.volumes.may_lose = vec![may_lose.to_owned()];
+        let copies = world.data_view().volumes.swap_remove(0).copies;
+        for (copy, cause) in copies.iter().zip(causes) {
+            world.run(world.now() + Span::from_secs(apart));
+            world.lose_disk(&copy.machine, cause);
+        }
+        let lost = world.monitor().lost_volumes();
+        assert!(
+            lost.iter().any(|(_, it)| it.ends_with("orders-0")),
+            "{lost:?}"
+        );
+        let mut found = world.monitor().violations().iter();
+        found.any(|it| it.invariant == Invariant::Copies && it.text.ends_with("orders-0"))
+    }
+
+    #[test]
+    fn last_copy_may_go_only_by_a_fault_or_with_consent() {
+        let mut world = built();
+        world.stop_orchestrator();
+        world.run(world.now() + Span::from_secs(60));
+        world.deploy();
+        world.run(world.now() + Span::from_secs(60));
+        let last = label(&world.data_view().volumes[0].copies[2].machine);
+        for (causes, apart, may_lose, violated) in [
+            ([Ordered; 3], 0, "default/data-orders-1", true),
+            ([Ordered; 3], 0, "*", true),
+            ([Ordered; 3], 0, "default/data-orders-0", false),
+            ([Ordered; 3], 0, "default/data-*", false),
+            ([Ordered; 3], 0, &last, false),
+            ([Ordered, Ordered, Fault], 0, "", false),
+            ([Fault, Fault, Ordered], 5, "", false),
+            ([Fault, Fault, Ordered], 70, "", true),
+        ] {
+            let found = is_violated(&world, causes, apart, may_lose);
+            assert_eq!(found, violated, "{causes:?}, {apart} s, {may_lose}");
+        }
+    }
+}

@@ -1,0 +1,144 @@
+//! No repair or change of workers loses a volume, whatever keeps it.
+
+use crate::passing::passing_runs;
+use quorate_engine::manifest::{self, Manifest};
+use quorate_sim::outcome::RunOutcome;
+
+const CEPH: &str = include_str!("../../../scenarios/manifests/ceph-zones.yaml");
+
+const STORAGE: &str = "storage: { engine: rook-ceph, replicas: 3, spread: zone }";
+
+/// The cluster with Ceph, after these replacements in its text.
+pub(crate) fn cluster(edits: &[(&str, &str)]) -> Manifest {
+    let text = edits.iter().fold(CEPH.to_owned(), |text, (old, new)| {
+        assert!(text.contains(old), "{old}");
+        text.replace(old, new)
+    });
+    let loaded = manifest::load(text.as_bytes(), None);
+    let found = loaded.diagnostics;
+    loaded.manifest.unwrap_or_else(|| panic!("{found:#?}"))
+}
+
+pub(crate) const LONGHORN: (&str, &str) = ("rook-ceph", "longhorn");
+
+/// A database that replicates itself, on the disks of its nodes.
+pub(crate) const LOCAL: [(&str, &str); 2] = [
+    (STORAGE, ""),
+    (
+        "writes: 100/s",
+        "writes: 100/s, replication: { lag: 0s, failover: 20s }",
+    ),
+];
+
+/// Plays phases in which no volume may be lost. All runs have to pass.
+fn play(manifest: Manifest, phases: &str, expect: &str) -> RunOutcome {
+    let scenario = format!(
+        "{{apiVersion: quorate.dev/v1, kind: Scenario, name: s, manifest: m,
+          clients: [{{name: users, through: web/https, rate: 1/s, connectTimeout: 3s}}],
+          phases: [{phases}], expect: [{{measure: lost-volumes, atMost: 0}}, {expect}]}}"
+    );
+    passing_runs(&scenario, [("m", manifest)], 1).swap_remove(0)
+}
+
+fn replaced(machines: u32) -> String {
+    format!("{{measure: replaced, atLeast: {machines}, atMost: {machines}}}")
+}
+
+fn count(run: &RunOutcome, text: &str) -> usize {
+    run.notes.iter().filter(|it| it.text.contains(text)).count()
+}
+
+#[test]
+fn workers_without_power_keep_their_disks_for_as_long_as_it_lasts() {
+    // Without the rule for outages, only the guard for copies holds them.
+    let no_outage = (
+        "  resilience:",
+        "  repair: { maxUnhealthy: 9, maxConcurrent: 9 }\n  resilience:",
+    );
+    let phases = "{name: off, for: 40m, faults: [{do: node.kill, where: {pool: workers}}]},
+                  {name: back, for: 1h, until: converged}";
+    for edits in [&[no_outage][..], &[no_outage, LONGHORN]] {
+        play(cluster(edits), phases, &replaced(0));
+    }
+    // Two pods: the third worker has no volume.
+    play(
+        cluster(&[no_outage, LOCAL[0], LOCAL[1]]),
+        phases,
+        &replaced(1),
+    );
+}
+
+#[test]
+fn workers_that_are_cut_off_leave_only_when_their_data_have_moved() {
+    let phases =
+        "{name: cut, for: 2h, until: converged, changes: [{at: 1m, replace: [workers]}], faults: [
+        {do: net.partition, where: {name: workers/1}, at: 30s, for: 6m},
+        {do: net.partition, where: {name: workers/2}, at: 30s, for: 6m},
+        {do: net.partition, where: {name: workers/3}, at: 30s, for: 6m}]}";
+    for edits in [&[][..], &[LONGHORN]] {
+        play(cluster(edits), phases, &replaced(3));
+    }
+}
+
+#[test]
+fn half_of_the_workers_leave_one_after_the_other() {
+    let phases =
+        "{name: p, for: 2h, until: converged, changes: [{resize: {pool: workers, nodes: 3}}]}";
+    for edits in [&[][..], &[LONGHORN]] {
+        let mut manifest = cluster(edits);
+        manifest.spec.node_pools[1].count = Some(6);
+        let served = "{measure: availability, of: users, atLeast: 98%}";
+        play(manifest, phases, &format!("{served}, {}", replaced(3)));
+    }
+}
+
+#[test]
+fn successors_of_lost_workers_get_the_copies_again() {
+    let lose = |number: u32| {
+        format!(
+            "{{name: p{number}, for: 30m, faults: [{{do: node.destroy, where: {{name: workers/{number}}}}}]}}"
+        )
+    };
+    let phases = [1, 2, 3].map(lose).join(", ") + ", {name: back, for: 10m, until: available}";
+    for edits in [&[][..], &[LONGHORN], &LOCAL] {
+        play(cluster(edits), &phases, &replaced(3));
+    }
+}
+
+#[test]
+fn hanging_worker_is_restarted_and_not_replaced() {
+    let phases = "{name: p, for: 15m, faults: [{do: node.pause, where: {name: workers/1}}]}";
+    let run = play(cluster(&[]), phases, &replaced(0));
+    assert_eq!(count(&run, "restart workers/1"), 1);
+}
+
+#[test]
+fn workers_with_local_volumes_are_held_unless_the_manifest_gives_their_data_up() {
+    let phases = "{name: p, for: 30m, changes: [{replace: [workers]}]}";
+    // Two pods: the third worker has no volume.
+    play(cluster(&LOCAL), phases, &replaced(1));
+    let mut manifest = cluster(&LOCAL);
+    manifest.spec.volumes.may_lose = vec!["default/data-orders-1".to_owned()];
+    let run = play(manifest, phases, &replaced(2));
+    assert_eq!(
+        count(&run, "default/data-orders-1 has lost its last copy"),
+        1
+    );
+}
+
+#[test]
+fn upgrade_leaves_all_volumes_writable() {
+    let phases = "{name: p, for: 1h, until: converged, changes: [{upgrade: 1.36.0}]}";
+    for edits in [&[][..], &[LONGHORN]] {
+        let mut manifest = cluster(edits);
+        manifest
+            .spec
+            .kubernetes
+            .as_mut()
+            .unwrap()
+            .upgrade
+            .max_unavailable = 3;
+        let run = play(manifest, phases, &replaced(0));
+        assert_eq!(count(&run, "takes no writes"), 0);
+    }
+}

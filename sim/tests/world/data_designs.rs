@@ -1,0 +1,82 @@
+//! The standard suite tells designs that cannot keep their data from those that can.
+
+use crate::data::{LOCAL, LONGHORN, cluster};
+use quorate_engine::manifest::{Domain, Manifest};
+use quorate_sim::outcome::Verdict;
+use quorate_sim::run::PreparedScenario;
+use quorate_sim::suite::suite;
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+const ZONES: [&str; 3] = [
+    "zone-aws-eu-central-1-eu-central-1a",
+    "zone-aws-eu-central-1-eu-central-1b",
+    "zone-aws-eu-central-1-eu-central-1c",
+];
+
+const ONE_POD: (&str, &str) = ("replicas: 2\n", "replicas: 1\n");
+
+/// Nobody sends requests, so only the data are judged.
+const NO_TRAFFIC: (&str, &str) = ("traffic: { rate: 5/s, through: web/https }", "");
+
+fn verdict(manifest: &Manifest, failure: &str) -> Verdict {
+    let failures = suite(&Arc::new(manifest.clone()), "m").expect("the mesh has room");
+    let found = failures.into_iter().find(|it| it.scenario.name == failure);
+    let scenario = found.unwrap_or_else(|| panic!("{failure}")).scenario;
+    let manifests = BTreeMap::from([("m".to_owned(), manifest.clone())]);
+    PreparedScenario::new(scenario, &manifests).run(1).verdict
+}
+
+/// The number of zones whose loss does not hold.
+fn fatal_zones(manifest: &Manifest) -> usize {
+    let zones = ZONES.iter();
+    zones
+        .filter(|zone| verdict(manifest, zone) != Verdict::Pass)
+        .count()
+}
+
+#[test]
+fn only_copy_is_lost_with_its_disk() {
+    let mut manifest = cluster(&[LONGHORN, ("replicas: 3, spread", "replicas: 1, spread")]);
+    manifest.spec.workloads[0].replicas = 3;
+    assert_eq!(verdict(&manifest, "disk-workers"), Verdict::FailSafety);
+    assert_eq!(
+        verdict(&cluster(&[LONGHORN]), "disk-workers"),
+        Verdict::Pass
+    );
+    assert_eq!(verdict(&cluster(&LOCAL), "disk-workers"), Verdict::Pass);
+}
+
+#[test]
+fn only_pod_stays_in_a_lost_zone_with_ceph_and_moves_with_longhorn() {
+    assert_eq!(fatal_zones(&cluster(&[ONE_POD, NO_TRAFFIC])), 1);
+    assert_eq!(fatal_zones(&cluster(&[ONE_POD, NO_TRAFFIC, LONGHORN])), 0);
+}
+
+#[test]
+fn one_of_two_zones_has_most_monitors() {
+    let mut manifest = cluster(&[("replicas: 3, spread", "replicas: 2, spread"), NO_TRAFFIC]);
+    manifest.spec.workloads[0].spread.as_mut().unwrap().across = Domain::Zone;
+    assert_eq!(fatal_zones(&manifest), 0);
+    let mut workers = manifest.spec.node_pools.remove(1);
+    workers.count = Some(2);
+    for zone in ["a", "b"] {
+        workers.name = format!("workers-{zone}");
+        workers.zone = Some(format!("eu-central-1{zone}"));
+        manifest.spec.node_pools.push(workers.clone());
+    }
+    assert_eq!(fatal_zones(&manifest), 1);
+}
+
+#[test]
+fn copies_on_spot_machines_are_taken_back_together() {
+    let mut manifest = cluster(&[LONGHORN]);
+    manifest.spec.node_pools[1].spot = true;
+    assert_eq!(verdict(&manifest, "spot-workers"), Verdict::FailSafety);
+}
+
+#[test]
+fn volume_that_fits_on_no_disk_is_never_available() {
+    let manifest = cluster(&[LONGHORN, NO_TRAFFIC, ("size: 20Gi", "size: 500Gi")]);
+    assert_eq!(verdict(&manifest, "node-lb"), Verdict::FailLiveness);
+}
