@@ -19,7 +19,7 @@ pub(crate) use addons::is_ready;
 pub(crate) use error::api_error;
 pub(crate) use exec::{Container, ExecOutput, exec};
 pub(crate) use label::{CONTROL_PLANE, WORKER};
-pub(crate) use nodes::{is_control_plane, milli, node_ready, unschedulable};
+pub(crate) use nodes::{Scope, is_control_plane, milli, node_ready, unschedulable};
 
 #[cfg(test)]
 mod tests;

@@ -152,7 +152,7 @@ impl<R: JobRunner> ClusterAdapter<R> {
             return Box::pin(self.replace_authorities(call, step)).await;
         }
         match call.verb {
-            Verb::Read => Ok(Reply::Cluster(self.access.observe(call).await?)),
+            Verb::Read => Ok(Reply::Cluster(self.access.observe_with_data(call).await?)),
             Verb::Evacuate | Verb::Update | Verb::Delete if call.kind == Kind::StorageNode => {
                 Box::pin(self.access.change_storage_node(call)).await
             }

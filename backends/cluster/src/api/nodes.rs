@@ -26,6 +26,15 @@ const CONTROL_PLANE_LABELS: [&str; 2] = [
     "node-role.kubernetes.io/master",
 ];
 
+/// How much an observation reads.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Scope {
+    /// What the engine needs.
+    WithData,
+    /// For the adapter's own work on nodes and members, which must not wait for a storage that hangs.
+    WithoutData,
+}
+
 /// An observation of the Kubernetes API.
 #[derive(Debug, Default, PartialEq)]
 pub(crate) struct KubernetesView {
@@ -46,26 +55,34 @@ impl<R: JobRunner> ClusterAccess<R> {
     pub(crate) async fn kubernetes(
         &self,
         addresses: &PublicAddresses,
+        scope: Scope,
     ) -> Result<KubernetesView, ApiError> {
         let client = self.api(addresses).await?;
         let nodes: Api<Node> = Api::all(client.clone());
         let pods: Api<Pod> = Api::all(client.clone());
         let marks: Api<ConfigMap> = Api::namespaced(client.clone(), "kube-system");
         let everything = ListParams::default();
+        let data = async {
+            match scope {
+                Scope::WithData => Box::pin(storage::read(&client)).await.map(Some),
+                Scope::WithoutData => Ok(None),
+            }
+        };
         let (nodes, pods, budgets, mark, data, dns, network) = tokio::join!(
             with_timeout(LIST_TIMEOUT, false, nodes.list(&everything)),
             with_timeout(LIST_TIMEOUT, false, pods.list(&everything)),
             budgets(&client),
             with_timeout(LIST_TIMEOUT, false, marks.get_opt(STORAGE_MARK)),
-            Box::pin(storage::read(&client)),
+            data,
             self.cluster_dns_on_each_node(&client),
             self.cluster_network(&client),
         );
         let (nodes, pods) = (nodes?.items, pods?.items);
         let view = view(self.cluster(), &nodes, &pods, &budgets?);
+        let data = data?.map(|answers| self.data_view(&answers, (&nodes, &pods), addresses));
         Ok(KubernetesView {
             storage: mark?.as_ref().map(marked_fingerprint),
-            data: self.data_view(&data?, (&nodes, &pods), addresses),
+            data: data.unwrap_or_default(),
             dns: dns?.map(|on_each_node| ClusterDns {
                 machines: dns_machines(self.cluster(), &pods),
                 on_each_node,

@@ -5,6 +5,7 @@ use super::observe::{MachinesByAddress, Membership, machine_of};
 use super::{EtcdError, EtcdGateway, ListedMember, STATUS_TIMEOUT};
 use crate::ClusterAccess;
 use crate::access::{ControlPlaneRoute, PublicAddresses};
+use crate::api::Scope;
 use quorate_engine::resource::ResourceId;
 use quorate_engine::seam::{ApiError, Call, CallResult, ErrorClass, Reply};
 use quorate_hosts::JobRunner;
@@ -122,7 +123,10 @@ impl<R: JobRunner> ClusterAccess<R> {
         if !members.iter().any(voteless) {
             return Ok(());
         }
-        let machines = self.kubernetes(addresses).await?.mesh_addresses;
+        let machines = self
+            .kubernetes(addresses, Scope::WithoutData)
+            .await?
+            .mesh_addresses;
         let theirs = |member: &&ListedMember| {
             voteless(member) && machine_of(self.cluster(), member, &machines) == *machine
         };
@@ -184,7 +188,10 @@ impl<R: JobRunner> ClusterAccess<R> {
         if found.is_some() || members.iter().all(|member| !member.name.is_empty()) {
             return Ok(found);
         }
-        Ok(on(&self.kubernetes(addresses).await?.mesh_addresses))
+        Ok(on(&self
+            .kubernetes(addresses, Scope::WithoutData)
+            .await?
+            .mesh_addresses))
     }
 }
 

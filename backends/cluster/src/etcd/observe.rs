@@ -4,6 +4,7 @@ use super::healthy_since::active_peers;
 use super::{EtcdGateway, ListedMember, MemberStatus, STATUS_TIMEOUT};
 use crate::access::concurrent::{BoxedFuture, join_all};
 use crate::access::{ControlPlaneRoute, PublicAddresses};
+use crate::api::Scope;
 use crate::{ClusterAccess, names};
 use quorate_engine::resource::ResourceId;
 use quorate_engine::seam::{ApiError, Call, ClusterView, ErrorClass, MemberView};
@@ -40,27 +41,36 @@ impl Membership {
 }
 
 impl<R: JobRunner> ClusterAccess<R> {
-    /// Observes members of etcd and their health, nodes, pods that fit on no node, and data.
+    /// Observes members of etcd and their health, nodes, and pods that fit on no node.
     ///
     /// # Errors
     /// `Retryable`: no control plane answers, or etcd has no leader.
     pub(crate) async fn observe(&self, call: &Call) -> Result<ClusterView, ApiError> {
+        self.observe_in(call, Scope::WithoutData).await
+    }
+
+    /// The same with the data of the cluster.
+    pub(crate) async fn observe_with_data(&self, call: &Call) -> Result<ClusterView, ApiError> {
+        self.observe_in(call, Scope::WithData).await
+    }
+
+    async fn observe_in(&self, call: &Call, scope: Scope) -> Result<ClusterView, ApiError> {
         let remembered = self.has_cached_route();
-        match self.forget_route_on_error(Box::pin(self.observe_once(call)).await) {
+        match self.forget_route_on_error(Box::pin(self.observe_once(call, scope)).await) {
             // The cached route may be the cause: try once more with a new one.
             Err(error) if remembered && error.class == ErrorClass::Retryable => {
-                self.forget_route_on_error(Box::pin(self.observe_once(call)).await)
+                self.forget_route_on_error(Box::pin(self.observe_once(call, scope)).await)
             }
             seen => seen,
         }
     }
 
-    async fn observe_once(&self, call: &Call) -> Result<ClusterView, ApiError> {
+    async fn observe_once(&self, call: &Call, scope: Scope) -> Result<ClusterView, ApiError> {
         let addresses = &call.addresses;
         let route = self.route(addresses, None).await?;
         let (membership, kubernetes) = tokio::join!(
             Box::pin(self.membership(&route, addresses)),
-            Box::pin(self.kubernetes(addresses))
+            Box::pin(self.kubernetes(addresses, scope))
         );
         let (membership, metrics) = membership?;
         let kubernetes = kubernetes?;

@@ -38,14 +38,16 @@ impl<R: JobRunner> ClusterAccess<R> {
     }
 
     /// Zones that Rook would refuse. A zone with OSDs keeps the name that it has in Ceph's CRUSH map,
-    /// whether that is the plain one or not.
+    /// whether that is the plain one or not. But a name with OSDs in two regions is one bucket there,
+    /// which is of use to neither.
     async fn zones_to_rename(&self, addresses: &PublicAddresses) -> Result<Zones, ApiError> {
         let engine = self.manifest.spec.storage.as_ref().map(|it| it.engine);
         if engine != Some(StorageEngine::RookCeph) {
             return Ok(Zones::new());
         }
         let used = osd_zones(&self.api(addresses).await?).await?;
-        let mut renamed = &ambiguous_zones(&self.manifest) - &used;
+        let mut renamed = ambiguous_zones(&self.manifest);
+        renamed.retain(|place| !used.iter().filter(|it| it.1 == place.1).eq([place]));
         renamed.extend(used.iter().filter_map(|(region, zone)| {
             let plain = zone.strip_prefix(region)?.strip_prefix('-')?;
             Some((region.clone(), plain.to_owned()))

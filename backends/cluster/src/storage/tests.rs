@@ -7,6 +7,7 @@ mod longhorn_removal;
 mod longhorn_view;
 
 use super::*;
+use crate::api::Scope;
 use crate::fake::{
     FakeApi, FakeRunner, TestPki, call, control_plane, manifest, merge as merge_json, serve_api,
 };
@@ -48,7 +49,11 @@ impl Lab {
     async fn try_data(&self) -> Result<DataView, ApiError> {
         let known = [control_plane(1), worker(9)];
         let read = call(Verb::Read, &control_plane(1), &known);
-        Ok(self.access.kubernetes(&read.addresses).await?.data)
+        Ok(self
+            .access
+            .kubernetes(&read.addresses, Scope::WithData)
+            .await?
+            .data)
     }
 
     async fn data(&self) -> DataView {
@@ -161,13 +166,16 @@ async fn cluster_without_storage_has_no_data_after_one_round_of_requests() {
 
 #[tokio::test]
 #[ignore = "needs openssl"]
-async fn observation_fails_without_the_list_of_volumes() {
+async fn observation_of_data_fails_without_the_list_of_volumes() {
     let Some(lab) = Lab::start().await else {
         return;
     };
     lab.api.store.lock().unwrap().broken = vec!["persistentvolumes"];
     let error = lab.try_data().await.unwrap_err();
     assert_eq!(error.class, ErrorClass::Retryable);
+    let read = call(Verb::Read, &control_plane(1), &[control_plane(1)]);
+    let nodes = lab.access.kubernetes(&read.addresses, Scope::WithoutData);
+    assert_eq!(nodes.await.unwrap().nodes.len(), 5);
 }
 
 #[tokio::test]

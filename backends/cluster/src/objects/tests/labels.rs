@@ -50,9 +50,16 @@ async fn zones_that_rook_refuses_get_their_region_unless_they_have_osds() {
         ("fsn", "fsn-a"),
         ("east", "2"),
     ];
-    for (has_osds, expected) in [
-        (false, ["own-own", "west-1", "north-1", "fsn-a", "2"]),
-        (true, ["own-own", "1", "north-1", "fsn-a", "east-2"]),
+    for (osds, expected) in [
+        (&[][..], ["own-own", "west-1", "north-1", "fsn-a", "2"]),
+        (
+            &[("west", "1"), ("east", "east-2")],
+            ["own-own", "1", "north-1", "fsn-a", "east-2"],
+        ),
+        (
+            &[("west", "1"), ("north", "1")],
+            ["own-own", "west-1", "north-1", "fsn-a", "2"],
+        ),
     ] {
         let (api, access) =
             serve_api(with_places(StorageEngine::RookCeph, Domain::Zone, &places)).await;
@@ -60,9 +67,8 @@ async fn zones_that_rook_refuses_get_their_region_unless_they_have_osds() {
         for (pool, place) in pools.iter().zip([("own", "own")].iter().chain(&places)) {
             put_node(&api, pool, *place);
         }
-        if has_osds {
-            put_osd(&api, "west", "1");
-            put_osd(&api, "east", "east-2");
+        for (region, zone) in osds {
+            put_osd(&api, region, zone);
         }
         for _ in 0..2 {
             access.label_for_storage(&addresses()).await.unwrap();
