@@ -185,3 +185,25 @@ fn bounds(manifest: &Manifest) -> impl Iterator<Item = (String, u32, u32)> {
         worker.then(|| (pool.name.clone(), bounds.min, bounds.max))
     })
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::graph::Desired;
+    use crate::topology::{Topology, tests::with_data};
+    use std::sync::Arc;
+
+    #[test]
+    fn pool_shrinks_by_a_node_without_a_local_volume() {
+        // The volume is on the first worker, which would go first.
+        let mut manifest = with_data(None, &[("w", 3)]);
+        let topology = Topology::resolve(&Arc::new(manifest.clone()), &TopologyInputs::default());
+        let observed = Observation::as_desired(&Desired::of(Arc::new(topology.unwrap())));
+        let bounds = serde_json::json!({"min": 1, "max": 3});
+        manifest.spec.node_pools[1].autoscale = serde_json::from_value(bounds).unwrap();
+        let mut scaling = Scaling::of(&manifest);
+        scaling.adjust(Time::ZERO, &observed, &manifest);
+        scaling.adjust(Time::ZERO + IDLE_BEFORE_REMOVAL, &observed, &manifest);
+        assert_eq!(scaling.retired(), [ResourceId::new("shop/w/2")].into());
+    }
+}

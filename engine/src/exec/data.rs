@@ -4,10 +4,10 @@
 
 use super::stage::StepRequest;
 use super::{EventContext, Executor};
-use crate::call::{ApiError, ClusterView, ErrorClass};
+use crate::call::{ApiError, ClusterView, ErrorClass, Verb};
 use crate::copies::{Copies, Disruption, list_names};
 use crate::plan::{Step, WaitCondition};
-use crate::resource::ResourceId;
+use crate::resource::{Kind, ResourceId};
 use crate::seam::Notice;
 use crate::time::{Span, Time};
 use std::collections::BTreeMap;
@@ -19,14 +19,15 @@ const SLOWEST_POLL: Span = Span::from_secs(30);
 /// while, and two steps that are each allowed could together take all copies away.
 #[derive(Debug, Clone, Default)]
 pub(super) struct DisruptedMachines {
-    /// Each with the time at which it was back at work, if it is.
+    /// Each with the time at which it was back at work, or a new machine of its name had joined.
     back_at: BTreeMap<ResourceId, Option<Time>>,
 }
 
 impl DisruptedMachines {
     /// Notes that a step has succeeded.
     pub(super) fn succeeded(&mut self, step: &Step, now: Time) {
-        if step.ends_drain()
+        let joins = (step.verb, step.kind) == (Verb::Create, Kind::Worker);
+        if (joins || step.ends_drain())
             && let Some(back_at) = self.back_at.get_mut(&step.resource.machine())
         {
             *back_at = Some(now);

@@ -124,6 +124,7 @@ impl<'a> PlanBuilder<'a> {
         };
         build.version_refusal =
             (build.version_refusal.take()).or_else(|| build.undrainable_control_plane());
+        build.hold_new_nodes();
         build.successors = build.find_successors();
         build
     }

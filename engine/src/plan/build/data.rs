@@ -17,6 +17,8 @@ use std::collections::BTreeMap;
 pub(super) struct DataPlan<'a> {
     /// The copies as observed; none if the cluster did not answer.
     copies: Option<Copies<'a>>,
+    /// The same after the removals of this plan.
+    after_removals: Option<Copies<'a>>,
     /// Machines that are no longer desired and stay for their data, with the reason.
     kept: BTreeMap<ResourceId, String>,
     /// The step with which the last machine with copies is back at work, or gone.
@@ -26,6 +28,7 @@ pub(super) struct DataPlan<'a> {
 impl<'a> DataPlan<'a> {
     pub(super) fn new(copies: Option<Copies<'a>>) -> Self {
         Self {
+            after_removals: copies.clone(),
             copies,
             kept: BTreeMap::new(),
             last_turn: None,
@@ -49,10 +52,19 @@ impl PlanBuilder<'_> {
         Copies::is_given_up(machine, &self.desired.topology.manifest.spec.volumes)
     }
 
-    /// Why a machine may not be drained or rebooted. A rebuild is no reason: the step waits for it.
-    pub(super) fn reason_not_to_interrupt(&self, machine: &ResourceId) -> Option<String> {
+    /// Why a machine may not be drained for an upgrade, which comes before all removals.
+    pub(super) fn reason_not_to_drain(&self, machine: &ResourceId) -> Option<String> {
+        self.reason_not_to_interrupt(self.data.copies.as_ref()?, machine)
+    }
+
+    /// Why a machine may not be rebooted, which comes after them.
+    pub(super) fn reason_not_to_reboot(&self, machine: &ResourceId) -> Option<String> {
+        self.reason_not_to_interrupt(self.data.after_removals.as_ref()?, machine)
+    }
+
+    /// A rebuild is no reason: the step waits for it.
+    fn reason_not_to_interrupt(&self, copies: &Copies<'_>, machine: &ResourceId) -> Option<String> {
         let consent = &self.desired.topology.manifest.spec.volumes;
-        let copies = self.data.copies.as_ref()?;
         let refusal = copies.allow(machine, Disruption::Interrupt, consent).err();
         let refusal = refusal.filter(|refusal| !refusal.passes())?;
         Some(refusal.with_way_out(machine))
@@ -84,6 +96,7 @@ impl PlanBuilder<'_> {
                 }
             }
         }
+        self.data.after_removals = Some(copies);
     }
 
     fn evacuates(&self, machine: &ResourceId) -> bool {

@@ -94,7 +94,7 @@ impl PlanBuilder<'_> {
         if let (Pending::Due(_), Some(other)) = (pending, self.broken_machine(machine)) {
             return Some(format!("{other} has to work first"));
         }
-        if let Some(why) = self.reason_not_to_interrupt(machine) {
+        if let Some(why) = self.reason_not_to_reboot(machine) {
             return Some(why);
         }
         let waits = self.has_member(machine) && !self.may_restart(machine);

@@ -15,6 +15,7 @@ mod cluster_dns;
 mod data;
 mod drains;
 mod filters;
+mod random_data;
 mod repairs;
 mod settings;
 mod surplus_members;

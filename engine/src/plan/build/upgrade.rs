@@ -137,12 +137,31 @@ impl PlanBuilder<'_> {
         let nodes = self.desired.topology.with_role(Role::ControlPlane);
         let mut drained = nodes.filter(|node| self.needs_drain(&node.id.child("control-plane")));
         drained.find_map(|node| {
-            let why = self.reason_not_to_interrupt(&node.id)?;
+            let why = self.reason_not_to_drain(&node.id)?;
             Some(format!(
-                "{} cannot be drained for the upgrade: {why}",
+                "{} cannot be drained for the upgrade: {why}; or set the version back for now",
                 node.id
             ))
         })
+    }
+
+    /// Leaves nodes alone that would have to be made with a version that is refused: nothing else can be installed
+    /// on a machine without its packages.
+    pub(super) fn hold_new_nodes(&mut self) {
+        let Some(refusal) = &self.version_refusal else {
+            return;
+        };
+        for node in &self.desired.topology.nodes {
+            let condition = self.condition(&node.id);
+            let is_node = node.has_role(Role::ControlPlane) || node.has_role(Role::Worker);
+            if is_node
+                && !condition.is_held()
+                && self.installed(condition, &node.id, Kind::Host).is_none()
+            {
+                let held = MachineCondition::Held(refusal.clone());
+                self.conditions.insert(node.id.clone(), held);
+            }
+        }
     }
 
     /// Why a worker cannot be drained for its upgrade.
@@ -150,7 +169,7 @@ impl PlanBuilder<'_> {
         let machine = id.machine();
         let is_due =
             *self.condition(&machine) == MachineCondition::Fine && self.changes_version(id);
-        let why = is_due.then(|| self.reason_not_to_interrupt(&machine))??;
+        let why = is_due.then(|| self.reason_not_to_drain(&machine))??;
         Some(format!("it is not drained for the upgrade: {why}"))
     }
 

@@ -1,6 +1,6 @@
 //! Machines that wait for maintenance, and what a plan does about them.
 
-use crate::call::{ClusterView, MaintenanceReport};
+use crate::call::{ClusterView, MaintenanceReport, VolumeSystem};
 use crate::engine::Preview;
 use crate::graph::Desired;
 use crate::manifest::{Maintenance, MaintenanceWindow, Manifest, SystemUpdates, Weekday};
@@ -157,4 +157,30 @@ fn interrupted_maintenance_ends_outside_of_the_window() {
     cluster(&mut observed).nodes[4].drained = true;
     let plan = planned(&manifest, &observed);
     assert_eq!(titles(&plan), ["update shop/w/2/system"]);
+}
+
+#[test]
+fn reboot_waits_while_a_volume_needs_its_machine() {
+    let (manifest, mut observed) = built(&[("shop/w/1", DUE)]);
+    let with_copies = |observed: &mut Observation, workers| {
+        cluster(observed).data =
+            crate::copies::tests::cluster(VolumeSystem::Longhorn, (2, 1), workers).data;
+        planned(&manifest, observed)
+    };
+    let plan = with_copies(&mut observed, "GG");
+    assert_eq!(
+        titles(&plan),
+        ["drain shop/w/1/worker", "update shop/w/1/system"]
+    );
+    assert!(
+        plan.steps.iter().all(|step| step.data.is_some()),
+        "both ask the guard"
+    );
+    let plan = with_copies(&mut observed, "GU");
+    assert_eq!(plan.steps, []);
+    assert!(
+        plan.later[0]
+            .reason
+            .contains("shop/db would take no writes")
+    );
 }
