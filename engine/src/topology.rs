@@ -5,6 +5,7 @@
 
 mod addresses;
 mod nodes;
+mod numbers;
 #[cfg(test)]
 pub(crate) mod tests;
 
@@ -14,7 +15,7 @@ use crate::manifest::{Domain, LoadBalancer, Manifest, NodePool, ProviderKind, Re
 use crate::resource::ResourceId;
 use addresses::AddressAllocator;
 use ipnet::Ipv4Net;
-use nodes::{PoolPlace, numbers};
+use nodes::PoolPlace;
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::Ipv4Addr;
 use std::sync::Arc;
@@ -96,6 +97,8 @@ pub struct Topology {
 pub struct TopologyInputs {
     /// Existing machines: they keep their numbers.
     pub existing: BTreeSet<ResourceId>,
+    /// Those of them that their provider no longer lists. They are the first to go if a pool has too many.
+    pub gone: BTreeSet<ResourceId>,
     /// Machines that have to be replaced: their numbers are not used again.
     pub retired: BTreeSet<ResourceId>,
     /// Sizes of autoscaled pools, by name. Other pools have their minimum size.
@@ -146,9 +149,9 @@ impl Topology {
     pub fn resolve(manifest: &Arc<Manifest>, inputs: &TopologyInputs) -> Result<Self, MeshFull> {
         let mut addresses = AddressAllocator::new(manifest, inputs);
         let mut nodes = Vec::new();
-        for (index, pool) in manifest.spec.node_pools.iter().enumerate() {
+        for index in 0..manifest.spec.node_pools.len() {
             let place = PoolPlace::new(manifest, index);
-            for (number, host) in numbers(manifest, pool, inputs) {
+            for (number, host) in place.numbers(inputs) {
                 nodes.push(place.node(number, host, &mut addresses)?);
             }
         }

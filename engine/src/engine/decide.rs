@@ -218,7 +218,8 @@ impl Engine {
         TopologyInputs {
             addresses: self.journal.addresses.clone(),
             sizes: self.scaling.sizes(),
-            // Both are filled in from the observation.
+            // These three are filled in from the observation.
+            gone: BTreeSet::new(),
             surge: BTreeMap::new(),
             networks: BTreeMap::new(),
             retired: self.scaling.retired(),

@@ -9,8 +9,9 @@ use crate::graph::Desired;
 use crate::manifest::{Manifest, Role};
 use crate::observation::Observation;
 use crate::quorum::{FailureTolerance, Policy};
-use crate::resource::ResourceId;
+use crate::resource::{Kind, ResourceId};
 use crate::topology::{MeshFull, Topology, TopologyInputs};
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 /// The cluster that was resolved last: while nothing has changed, it is the desired one again.
@@ -42,13 +43,15 @@ impl ResolvedCluster {
         inputs.existing.extend(usable);
         inputs.surge = surge(manifest, &inputs, observed);
         inputs.networks = observed.networks();
-        let desired = self.resolve(manifest, &inputs)?;
-        let outdated = outdated_machines(&desired, observed);
-        if outdated.is_empty() {
-            return Ok(desired);
+        inputs.gone = gone_machines(observed);
+        loop {
+            let desired = self.resolve(manifest, &inputs)?;
+            let outdated = outdated_machines(&desired, observed);
+            if outdated.iter().all(|id| inputs.retired.contains(id)) {
+                return Ok(desired);
+            }
+            inputs.retired.extend(outdated);
         }
-        inputs.retired.extend(outdated);
-        self.resolve(manifest, &inputs)
     }
 
     fn resolve(
@@ -69,13 +72,30 @@ impl ResolvedCluster {
     }
 }
 
-/// Machines whose spec differs from the desired one.
+/// Machines that we have prepared, and of which nothing is left.
+fn gone_machines(observed: &Observation) -> BTreeSet<ResourceId> {
+    let silent = observed
+        .history
+        .prepared
+        .iter()
+        .filter(|id| !observed.answers(id));
+    let is_listed = |id: &ResourceId| observed.listed().any(|(_, listed)| listed.id == *id);
+    silent
+        .filter(|id| observed.is_off(id) && !is_listed(id))
+        .cloned()
+        .collect()
+}
+
+/// Machines whose spec differs from the desired one. One that is stopped must not take the place of its successor.
 fn outdated_machines(desired: &Desired, observed: &Observation) -> Vec<ResourceId> {
     let differs = |machine: &&ProviderResource| {
         let wanted = desired.with_fingerprint(&machine.id);
         wanted.is_some_and(|(_, wanted)| wanted != machine.fingerprint)
     };
-    let machines = observed.usable_machines().filter(differs);
+    let machines = observed.listed().map(|(_, listed)| listed);
+    let machines = machines
+        .filter(|listed| listed.kind == Kind::Machine)
+        .filter(differs);
     machines.map(|machine| machine.id.clone()).collect()
 }
 

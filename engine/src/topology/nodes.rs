@@ -1,11 +1,11 @@
 //! The nodes of a pool: their numbers, and where each of them is.
 
 use super::addresses::AddressAllocator;
+use super::numbers::numbers;
 use super::{MeshFull, Node, TopologyInputs};
 use crate::catalog::{self, ZoneSpread};
 use crate::manifest::{Manifest, NodePool, Provider, Resources, StaticHost};
 use crate::resource::ResourceId;
-use std::collections::BTreeSet;
 
 fn provider<'a>(manifest: &'a Manifest, name: &str) -> &'a Provider {
     let found = manifest
@@ -14,39 +14,6 @@ fn provider<'a>(manifest: &'a Manifest, name: &str) -> &'a Provider {
         .iter()
         .find(|provider| provider.name == name);
     found.unwrap_or_else(|| panic!("the validated manifest has provider `{name}`"))
-}
-
-/// The numbers of a pool's nodes: existing ones first, then the lowest free ones. Static hosts have
-/// their own.
-pub(super) fn numbers<'a>(
-    manifest: &Manifest,
-    pool: &'a NodePool,
-    inputs: &TopologyInputs,
-) -> Vec<(u32, Option<&'a StaticHost>)> {
-    if !pool.hosts.is_empty() {
-        let hosts = pool.numbered_hosts();
-        return hosts.map(|(number, host)| (number, Some(host))).collect();
-    }
-    let retired = |number: &u32| {
-        !inputs.retired.is_empty()
-            && inputs
-                .retired
-                .contains(&machine_id(manifest, pool, *number))
-    };
-    let size = (inputs.size_of(pool) + inputs.surge.get(&pool.name).unwrap_or(&0)) as usize;
-    let prefix = format!("{}/{}/", manifest.metadata.name, pool.name);
-    let existing = inputs.existing.range(ResourceId::new(&prefix)..);
-    let existing = existing.map_while(|id| id.as_str().strip_prefix(&prefix));
-    let mut kept: Vec<u32> = existing
-        .filter_map(|number| number.parse().ok())
-        .filter(|number| !retired(number))
-        .collect();
-    kept.sort_unstable();
-    kept.truncate(size);
-    let taken: BTreeSet<u32> = kept.iter().copied().collect();
-    let free = (1..).filter(|n| !taken.contains(n) && !retired(n));
-    kept.extend(free.take(size - taken.len()));
-    kept.into_iter().map(|number| (number, None)).collect()
 }
 
 /// The static hosts, each with its machine's id and its pool.
@@ -106,6 +73,25 @@ impl<'a> PoolPlace<'a> {
         }
     }
 
+    /// The numbers of the pool's nodes. Static hosts have their own.
+    pub(super) fn numbers(&self, inputs: &TopologyInputs) -> Vec<(u32, Option<&'a StaticHost>)> {
+        let pool = self.pool;
+        if !pool.hosts.is_empty() {
+            let hosts = pool.numbered_hosts();
+            return hosts.map(|(number, host)| (number, Some(host))).collect();
+        }
+        let size = inputs.size_of(pool) + inputs.surge.get(&pool.name).unwrap_or(&0);
+        let prefix = format!("{}/{}/", self.manifest.metadata.name, pool.name);
+        let numbers = numbers(&prefix, size, inputs, |number| self.spread_zone(number));
+        numbers.into_iter().map(|number| (number, None)).collect()
+    }
+
+    /// The zone that follows from a number, if the pool names none.
+    fn spread_zone(&self, number: u32) -> Option<&'static str> {
+        let names_none = self.pool.zone.is_none() && self.pool.zones.is_empty();
+        self.zones.zone(number).filter(|_| names_none)
+    }
+
     pub(super) fn node(
         &self,
         number: u32,
@@ -114,7 +100,7 @@ impl<'a> PoolPlace<'a> {
     ) -> Result<Node, MeshFull> {
         let Self { pool, provider, .. } = self;
         let id = machine_id(self.manifest, pool, number);
-        let spread = || self.zones.zone(number).map(str::to_owned);
+        let spread = || self.spread_zone(number).map(str::to_owned);
         // Which of several zones has room is known only when the machine is made.
         let zone = pool.zone.clone().or_else(spread);
         let zone = zone.filter(|_| pool.zones.is_empty());

@@ -327,3 +327,27 @@ fn another_storage_engine_is_refused() {
         "spec.storage.engine is longhorn in the living cluster and cannot become rook-ceph"
     );
 }
+
+#[test]
+fn successor_stays_when_an_old_machine_stops_or_is_gone() {
+    let old = with_data(Some("longhorn"), &[("w", 3)]);
+    let new = with_other_machines(&old);
+    for state in [Some(MachineState::Stopped), None] {
+        // Halfway: the three old machines, and the three new ones.
+        let mut observed = built(&with_data(Some("longhorn"), &[("w", 6)]));
+        let mut bigger = new.clone();
+        bigger.spec.node_pools[1].count = Some(6);
+        let made = built(&bigger);
+        let is_new = |id: &ResourceId| ["shop/w/4", "shop/w/5", "shop/w/6"].contains(&id.as_str());
+        let lists = observed.providers.values_mut().flatten();
+        for listed in lists.flatten().filter(|listed| is_new(&listed.id)) {
+            let mut all = made.listed().map(|(_, made)| made);
+            listed.fingerprint = all.find(|made| made.id == listed.id).unwrap().fingerprint;
+        }
+        break_machine(&mut observed, "w/1", state);
+        let plan = planned(&new, &observed);
+        let expected = ["shop/w/1", "shop/w/2", "shop/w/3"];
+        assert_eq!(removed(&plan), expected[usize::from(state.is_none())..]);
+        assert!(!titles(&plan).contains(&"create shop/w/1".to_owned()));
+    }
+}

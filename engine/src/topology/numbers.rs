@@ -1,0 +1,91 @@
+//! Which numbers the machines of a pool have. A number decides about the zone, so it also decides whether copies of
+//! data and members of etcd stay apart.
+
+use super::TopologyInputs;
+use crate::resource::ResourceId;
+use std::collections::{BTreeMap, BTreeSet};
+
+/// The numbers of `size` machines whose ids begin with `prefix`: existing ones first, then free ones.
+///
+/// A new pool has the numbers from 1. A pool that grows, shrinks or gets new machines comes as near to the zones
+/// of these as it can without replacing a machine.
+pub(super) fn numbers(
+    prefix: &str,
+    size: u32,
+    inputs: &TopologyInputs,
+    zone: impl Fn(u32) -> Option<&'static str>,
+) -> Vec<u32> {
+    let of_pool = |machines: &BTreeSet<ResourceId>| -> BTreeSet<u32> {
+        let ids = machines.range(ResourceId::new(prefix)..);
+        let numbers = ids.map_while(|id| id.as_str().strip_prefix(prefix));
+        numbers.filter_map(|number| number.parse().ok()).collect()
+    };
+    let (retired, gone) = (of_pool(&inputs.retired), of_pool(&inputs.gone));
+    let mut kept = &of_pool(&inputs.existing) - &retired;
+    // How many machines each zone lacks; negative: it has too many.
+    let mut lacks: BTreeMap<_, i64> = BTreeMap::new();
+    (1..=size).for_each(|number| *lacks.entry(zone(number)).or_default() += 1);
+    (kept.iter()).for_each(|number| *lacks.entry(zone(*number)).or_default() -= 1);
+
+    // A machine that is gone is not made again in place of one that exists.
+    for (only_gone, only_surplus) in [(true, true), (true, false), (false, true)] {
+        for number in kept.clone().into_iter().rev() {
+            let lack = lacks.entry(zone(number)).or_default();
+            let fits = (!only_gone || gone.contains(&number)) && (!only_surplus || *lack < 0);
+            if fits && kept.len() > size as usize {
+                kept.remove(&number);
+                *lack += 1;
+            }
+        }
+    }
+    let free = (1..).filter(|number| !kept.contains(number) && !retired.contains(number));
+    let wanted = free.filter(|number| {
+        let lack = lacks.entry(zone(*number)).or_default();
+        *lack -= 1;
+        *lack >= 0
+    });
+    let new = wanted.take(size as usize - kept.len());
+    kept.iter().copied().chain(new).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn numbers_keep_three_zones_even() {
+        let ids = |numbers: &[u32]| {
+            numbers
+                .iter()
+                .map(|n| ResourceId::new(format!("shop/w/{n}")))
+                .collect()
+        };
+        let zone = |number: u32| Some(["c", "a", "b"][number as usize % 3]);
+        // Size, existing, retired, gone; the result.
+        let cases: [(u32, [&[u32]; 4]); 9] = [
+            (3, [&[], &[], &[], &[1, 2, 3]]),
+            (3, [&[1, 2, 3], &[1, 2, 3], &[], &[4, 5, 6]]),
+            (4, [&[1, 2, 3, 4], &[1, 2, 3, 4], &[], &[5, 6, 7, 10]]),
+            (3, [&[1, 2, 3], &[2], &[], &[1, 3, 5]]),
+            (3, [&[1, 2, 3, 4, 5, 6], &[], &[], &[1, 2, 3]]),
+            (3, [&[1, 4, 5, 6], &[], &[], &[1, 5, 6]]),
+            (3, [&[1, 4, 5, 6], &[], &[1], &[4, 5, 6]]),
+            (3, [&[1, 4, 5, 6], &[], &[1, 5], &[4, 5, 6]]),
+            // No machine is replaced for its zone.
+            (3, [&[1, 4, 5], &[], &[], &[1, 4, 5]]),
+        ];
+        for (size, [existing, retired, gone, expected]) in cases {
+            let inputs = TopologyInputs {
+                existing: ids(existing),
+                retired: ids(retired),
+                gone: ids(gone),
+                ..TopologyInputs::default()
+            };
+            assert_eq!(
+                numbers("shop/w/", size, &inputs, zone),
+                expected,
+                "{existing:?} {retired:?} {gone:?}"
+            );
+        }
+    }
+}
