@@ -17,7 +17,7 @@ mod tokens;
 
 pub(crate) use addons::is_ready;
 pub(crate) use error::api_error;
-pub(crate) use exec::{Container, ExecOutput, exec};
+pub(crate) use exec::{Container, exec};
 pub(crate) use label::{CONTROL_PLANE, WORKER};
 pub(crate) use nodes::{Scope, is_control_plane, milli, node_ready, unschedulable};
 

@@ -18,19 +18,15 @@ pub(crate) struct Container {
     pub(crate) name: String,
 }
 
-/// What a program has printed, and how it ended.
-pub(crate) struct ExecOutput {
-    pub(crate) stdout: Vec<u8>,
-    /// If it failed: its last line on standard error, or else the kubelet's message.
-    pub(crate) failure: Option<String>,
-}
-
-/// Runs a program without a shell, and waits for its end. The caller limits the time.
+/// Runs a program without a shell, and returns what it prints. The caller limits the time.
+///
+/// # Errors
+/// `Invalid` if it fails, with its last line on standard error. Others as for the API.
 pub(crate) async fn exec(
     client: &Client,
     container: &Container,
     command: Vec<String>,
-) -> Result<ExecOutput, ApiError> {
+) -> Result<Vec<u8>, ApiError> {
     let pods: Api<Pod> = Api::namespaced(client.clone(), &container.namespace);
     let params = AttachParams::default().container(&container.name);
     let started = pods.exec(&container.pod, command, &params).await;
@@ -44,12 +40,13 @@ pub(crate) async fn exec(
         let message = format!("the connection to the pod {} broke", container.pod);
         ApiError::new(ErrorClass::Retryable, message)
     })?;
-    let failure = (status.status.as_deref() != Some("Success")).then(|| {
-        let stderr = String::from_utf8_lossy(&stderr);
-        let last = stderr.lines().map(str::trim).rfind(|line| !line.is_empty());
-        last.map_or_else(|| status.message.unwrap_or_default(), str::to_owned)
-    });
-    Ok(ExecOutput { stdout, failure })
+    if status.status.as_deref() == Some("Success") {
+        return Ok(stdout);
+    }
+    let stderr = String::from_utf8_lossy(&stderr);
+    let last = stderr.lines().map(str::trim).rfind(|line| !line.is_empty());
+    let why = last.or(status.message.as_deref()).unwrap_or_default();
+    Err(ApiError::new(ErrorClass::Invalid, why))
 }
 
 async fn read_all(stream: Option<impl AsyncRead + Unpin>) -> std::io::Result<Vec<u8>> {

@@ -7,7 +7,7 @@ use axum::http::request::Parts;
 use axum::response::{IntoResponse as _, Response};
 use hyper::upgrade::OnUpgrade;
 use hyper_util::rt::TokioIo;
-use serde_json::json;
+use serde_json::{Value, json};
 use tokio::io::AsyncWriteExt as _;
 use tokio_tungstenite::tungstenite::handshake::derive_accept_key;
 use tokio_tungstenite::tungstenite::protocol::frame::Frame;
@@ -34,10 +34,14 @@ pub(super) fn exec(store: &mut FakeObjects, mut request: Parts) -> Response {
         return status(404, "NotFound", pod);
     }
     let mut words = parameter(request.uri.query().unwrap_or_default(), "command");
-    words.retain(|word| !word.starts_with("--"));
-    let command = words.join(" ");
-    let program = store.programs.get(&command).cloned();
-    store.ran.push(command);
+    let program = match words[0].as_str() {
+        "python3" => Some(ask_ceph(store, &words)),
+        _ => {
+            words.retain(|word| !word.starts_with("--"));
+            store.ran.push(words.join(" "));
+            store.programs.get(&words.join(" ")).cloned()
+        }
+    };
     let success = (STATUS, json!({"status": "Success"}).to_string());
     let failure = json!({
         "status": "Failure", "reason": "NonZeroExitCode",
@@ -74,4 +78,29 @@ pub(super) fn exec(store: &mut FakeObjects, mut request: Parts) -> Response {
         ("sec-websocket-protocol", "v4.channel.k8s.io"),
     ];
     (StatusCode::SWITCHING_PROTOCOLS, headers).into_response()
+}
+
+/// Does what `ask_ceph.py` does, with the answers of the same commands of `ceph`.
+fn ask_ceph(store: &FakeObjects, words: &[String]) -> FakeProgram {
+    if let Some(program) = store.programs.get("python3") {
+        return program.clone();
+    }
+    let answer = |command: Value| {
+        let ids = command["ids"].as_array().into_iter().flatten();
+        let words = std::iter::once(&command["prefix"]).chain(ids);
+        let words: Vec<_> = words.filter_map(Value::as_str).collect();
+        let (code, output, message) = match store.programs.get(&format!("ceph {}", words.join(" ")))
+        {
+            Some(FakeProgram::Prints(text)) => (0, text.as_str(), ""),
+            Some(FakeProgram::Fails(text)) => (-16, "", *text),
+            Some(FakeProgram::BreaksAfter(_)) | None => (0, "", ""),
+        };
+        format!(
+            "{}\n",
+            json!({"code": code, "output": output, "message": message})
+        )
+    };
+    let commands = words.iter().filter(|word| word.starts_with('{'));
+    let commands = commands.map(|text| serde_json::from_str(text).unwrap());
+    FakeProgram::Prints(commands.map(answer).collect())
 }

@@ -13,13 +13,12 @@ pub(crate) use rook::osd_zones;
 
 use super::places::Places;
 use super::requests::Requests;
-use answers::{CephState, OsdMap, OsdTree, PgList, Quorum};
-use command::CephCommand;
+use answers::{CephState, OsdMap, PgList};
+use command::{CephCommand, Question};
 use k8s_openapi::api::core::v1::PersistentVolume;
 use quorate_engine::manifest::Manifest;
 use quorate_engine::seam::{ApiError, ErrorClass};
 use rook::Rook;
-use std::collections::BTreeMap;
 
 /// The end of the names of its CSI drivers.
 pub(super) const DRIVERS: &str = ".csi.ceph.com";
@@ -84,22 +83,28 @@ impl Ceph {
 
 async fn read_state(requests: &Requests, rook: &Rook) -> Result<CephState, ApiError> {
     let ceph = CephCommand::new(requests, rook)?;
+    let mut questions =
+        Vec::from(["osd dump", "osd tree", "quorum_status"].map(Question::to_monitor));
     // Only a manager knows the placement groups, and a new cluster may have none yet.
-    let groups = async |wanted: bool| match wanted {
-        true => ceph.read::<PgList>(&["pg", "ls"]).await.map(Some),
-        false => Ok(None),
+    questions.extend(rook.has_had_osd.then(Question::placement_groups));
+    let evacuated = rook.evacuations.iter();
+    let evacuated: Vec<_> = evacuated.filter(|(_, it)| !it.osds.is_empty()).collect();
+    questions.extend(
+        evacuated
+            .iter()
+            .map(|(_, it)| Question::safe_to_destroy(it.osds.keys())),
+    );
+    let answers = ceph.ask(&questions).await?;
+    let (answers, verdicts) = answers.split_at(answers.len() - evacuated.len());
+    let map: OsdMap = answers[0].parse()?;
+    let (tree, quorum) = (answers[1].parse()?, answers[2].parse()?);
+    let listed: Option<PgList> = match answers.get(3) {
+        Some(answer) => Some(answer.parse()?),
+        None if map.osds.iter().all(|osd| osd.up_from == 0) => None,
+        None => Some(ceph.ask(&[Question::placement_groups()]).await?[0].parse()?),
     };
-    let (map, tree, quorum, early, in_use) = tokio::try_join!(
-        ceph.read::<OsdMap>(&["osd", "dump"]),
-        ceph.read::<OsdTree>(&["osd", "tree"]),
-        ceph.read::<Quorum>(&["quorum_status"]),
-        groups(rook.has_had_osd),
-        why_in_use(&ceph, rook),
-    )?;
-    let listed = match early {
-        Some(listed) => Some(listed),
-        None => groups(map.osds.iter().any(|osd| osd.up_from > 0)).await?,
-    };
+    let verdicts = evacuated.iter().zip(verdicts);
+    let in_use = verdicts.filter_map(|((node, _), it)| Some(((*node).clone(), it.refusal()?)));
     if listed.as_ref().is_some_and(|listed| !listed.pg_ready) {
         let message = "Ceph's manager does not know all placement groups yet";
         return Err(ApiError::new(ErrorClass::Busy, message));
@@ -110,28 +115,8 @@ async fn read_state(requests: &Requests, rook: &Rook) -> Result<CephState, ApiEr
         map,
         tree,
         quorum,
-        in_use,
+        in_use: in_use.collect(),
     })
-}
-
-/// By evacuated node: why its OSDs are not safe to destroy.
-async fn why_in_use(
-    ceph: &CephCommand<'_>,
-    rook: &Rook,
-) -> Result<BTreeMap<String, String>, ApiError> {
-    let mut reasons = BTreeMap::new();
-    for (node, evacuation) in &rook.evacuations {
-        let ids: Vec<_> = evacuation.osds.keys().map(i64::to_string).collect();
-        if ids.is_empty() {
-            continue;
-        }
-        let mut words = vec!["osd", "safe-to-destroy"];
-        words.extend(ids.iter().map(String::as_str));
-        if let Some(refusal) = ceph.refusal(&words).await? {
-            reasons.insert(node.clone(), refusal);
-        }
-    }
-    Ok(reasons)
 }
 
 impl NodeChange<'_> {

@@ -22,6 +22,9 @@ struct Lab {
     access: ClusterAccess<FakeRunner>,
 }
 
+/// A change of the objects, or of what Ceph answers.
+type Change = fn(&Lab);
+
 impl Lab {
     async fn start() -> Option<Self> {
         Self::with(Manifest::clone(&manifest())).await

@@ -1,83 +1,158 @@
-//! Runs `ceph` in the pod of Rook's operator, which has the administrator's key.
+//! Reaches Ceph from the pod of Rook's operator, which has the administrator's key.
+//!
+//! Changes are made by the program `ceph`. It needs half a second of a processor to start, which is too
+//! much for several in each observation. So questions are asked together, through the library beneath it.
 
 use super::rook::Rook;
-use crate::api::{Container, ExecOutput, exec};
+use crate::api::{Container, exec};
 use crate::storage::requests::Requests;
 use quorate_engine::seam::{ApiError, ErrorClass};
+use serde::Deserialize;
 use serde::de::DeserializeOwned;
+use serde_json::{Value, json};
 
-/// How long `ceph` looks for a quorum of monitors, in seconds.
+const ASK: &str = include_str!("../../../scripts/ask_ceph.py");
+/// How long a program looks for a quorum of monitors, in seconds.
 const CONNECT_TIMEOUT: u64 = 5;
 
-/// The program `ceph` for one cluster. All its errors are `Busy`: they say nothing about the route to
-/// the API server, and every command here can be repeated.
+/// The access to one cluster. All its errors are `Busy`: they say nothing about the route to the API
+/// server, and every command here can be repeated.
 pub(super) struct CephCommand<'a> {
     requests: &'a Requests,
     operator: &'a Container,
-    namespace: &'a str,
+    config: String,
+}
+
+/// A command that changes nothing.
+pub(super) struct Question {
+    /// `mon` or `mgr`.
+    daemon: &'static str,
+    command: Value,
+}
+
+/// The answer to a [`Question`].
+#[derive(Deserialize)]
+pub(super) struct Answer {
+    /// The words of the command.
+    #[serde(skip)]
+    prefix: String,
+    code: i32,
+    output: String,
+    message: String,
+}
+
+impl Question {
+    pub(super) fn to_monitor(prefix: &str) -> Self {
+        Self {
+            daemon: "mon",
+            command: json!({"prefix": prefix, "format": "json"}),
+        }
+    }
+
+    pub(super) fn placement_groups() -> Self {
+        Self {
+            daemon: "mgr",
+            ..Self::to_monitor("pg ls")
+        }
+    }
+
+    /// Only without a format does Ceph say why not.
+    pub(super) fn safe_to_destroy<'i>(osds: impl Iterator<Item = &'i i64>) -> Self {
+        let ids: Vec<_> = osds.map(i64::to_string).collect();
+        Self {
+            daemon: "mgr",
+            command: json!({"prefix": "osd safe-to-destroy", "ids": ids}),
+        }
+    }
+}
+
+impl Answer {
+    /// Why Ceph says no, if it does.
+    pub(super) fn refusal(&self) -> Option<String> {
+        let why = match self.message.trim() {
+            "" => &std::io::Error::from_raw_os_error(self.code.saturating_abs()).to_string(),
+            message => message,
+        };
+        (self.code != 0).then(|| format!("`ceph {}`: {why}", self.prefix))
+    }
+
+    pub(super) fn parse<T: DeserializeOwned>(&self) -> Result<T, ApiError> {
+        if let Some(why) = self.refusal() {
+            return Err(busy(why));
+        }
+        // Ceph 18 prints numbers that JSON does not have, as in the score of a pool whose OSD is out.
+        let numbers = ["\":inf", "\":-inf", "\":nan", "\":-nan"].into_iter();
+        let text = numbers.fold(self.output.clone(), |text, it| text.replace(it, "\":null"));
+        serde_json::from_str(&text).map_err(|error| {
+            let prefix = &self.prefix;
+            busy(format!(
+                "`ceph {prefix}` has an answer of unknown form: {error}"
+            ))
+        })
+    }
 }
 
 impl<'a> CephCommand<'a> {
     pub(super) fn new(requests: &'a Requests, rook: &'a Rook) -> Result<Self, ApiError> {
-        let missing = || ApiError::new(ErrorClass::Busy, "Rook's operator does not run");
+        let missing = || busy("Rook's operator does not run".to_owned());
         Ok(Self {
             requests,
             operator: rook.operator.as_ref().ok_or_else(missing)?,
-            namespace: &rook.namespace,
+            config: format!("/var/lib/rook/{0}/{0}.config", rook.namespace),
         })
     }
 
-    /// The answer of a command that reads.
-    pub(super) async fn read<T: DeserializeOwned>(&self, words: &[&str]) -> Result<T, ApiError> {
-        let output = self.exec(words, "json").await?;
-        if let Some(why) = output.failure {
-            return Err(failed(words, &why));
+    /// One answer for each question, in their order.
+    pub(super) async fn ask(&self, questions: &[Question]) -> Result<Vec<Answer>, ApiError> {
+        let mut command = ["python3", "-c", ASK, &self.config]
+            .map(str::to_owned)
+            .to_vec();
+        command.extend([CONNECT_TIMEOUT, self.answer_timeout()].map(|it| it.to_string()));
+        for question in questions {
+            command.extend([question.daemon.to_owned(), question.command.to_string()]);
         }
-        serde_json::from_str(&valid_json(&output.stdout))
-            .map_err(|error| failed(words, &format!("an answer of unknown form: {error}")))
+        let failed = |why: &str| busy(format!("Ceph does not answer: {why}"));
+        let output = self.exec(command).await.map_err(|why| failed(&why))?;
+        let mut answers = serde_json::Deserializer::from_slice(&output).into_iter::<Answer>();
+        let answer = |question: &Question| match answers.next() {
+            Some(Ok(answer)) => {
+                let prefix = question.command["prefix"].as_str().unwrap_or_default();
+                let prefix = prefix.to_owned();
+                Ok(Answer { prefix, ..answer })
+            }
+            Some(Err(_)) | None => Err(failed("its output is incomplete")),
+        };
+        questions.iter().map(answer).collect()
     }
 
-    /// Runs a command that changes something.
+    /// Runs `ceph` with these words.
     pub(super) async fn run(&self, words: &[&str]) -> Result<(), ApiError> {
-        match self.refusal(words).await? {
-            Some(why) => Err(ApiError::new(ErrorClass::Busy, why)),
-            None => Ok(()),
-        }
-    }
-
-    /// Why Ceph refuses a command, if it does.
-    pub(super) async fn refusal(&self, words: &[&str]) -> Result<Option<String>, ApiError> {
-        let output = self.exec(words, "plain").await?;
-        Ok(output.failure.map(|why| failed(words, &why).detail))
-    }
-
-    async fn exec(&self, words: &[&str], format: &str) -> Result<ExecOutput, ApiError> {
-        let (namespace, limit) = (self.namespace, self.requests.time_left());
         let mut command = vec!["ceph".to_owned()];
         command.extend(words.iter().map(|word| (*word).to_owned()));
         command.extend([
-            format!("--format={format}"),
-            format!("--conf=/var/lib/rook/{namespace}/{namespace}.config"),
+            format!("--conf={}", self.config),
             format!("--connect-timeout={CONNECT_TIMEOUT}"),
-            // Without a manager the program would wait for ever, and stay in the pod.
-            format!("--rados-mon-op-timeout={}", limit.as_secs() + 1),
+            format!("--rados-mon-op-timeout={}", self.answer_timeout()),
         ]);
-        let output = exec(&self.requests.client, self.operator, command);
-        match tokio::time::timeout(limit, Box::pin(output)).await {
-            Ok(output) => output.map_err(|error| failed(words, &error.detail)),
-            Err(_) => Err(failed(words, "no answer in time")),
+        let output = self.exec(command).await.map(drop);
+        output.map_err(|why| busy(format!("`ceph {}`: {why}", words.join(" "))))
+    }
+
+    /// In seconds. Without a manager, a program would else wait for ever, and stay in the pod.
+    fn answer_timeout(&self) -> u64 {
+        self.requests.time_left().as_secs() + 1
+    }
+
+    /// What a program prints, or why it fails.
+    async fn exec(&self, command: Vec<String>) -> Result<Vec<u8>, String> {
+        let output = Box::pin(exec(&self.requests.client, self.operator, command));
+        match tokio::time::timeout(self.requests.time_left(), output).await {
+            Ok(output) => output.map_err(|error| error.detail),
+            Err(_) => Err("the time is up".to_owned()),
         }
     }
 }
 
-/// Ceph 18 prints numbers that JSON does not have, as in the score of a pool whose OSD is out.
-fn valid_json(answer: &[u8]) -> String {
-    let text = String::from_utf8_lossy(answer).into_owned();
-    let numbers = ["\":inf", "\":-inf", "\":nan", "\":-nan"].into_iter();
-    numbers.fold(text, |text, number| text.replace(number, "\":null"))
-}
-
-fn failed(words: &[&str], why: &str) -> ApiError {
-    let message = format!("`ceph {}`: {why}", words.join(" "));
+fn busy(message: String) -> ApiError {
     ApiError::new(ErrorClass::Busy, message)
 }

@@ -138,17 +138,14 @@ impl Lab {
         programs.insert(format!("ceph {command}"), program);
     }
 
+    /// Lets the program that asks Ceph do this, whatever it is asked.
+    pub(super) fn asking_does(&self, program: FakeProgram) {
+        let programs = &mut self.api.store.lock().unwrap().programs;
+        programs.insert("python3".to_owned(), program);
+    }
+
     /// The commands that have changed Ceph since the last time.
     pub(super) fn ceph_changes(&self) -> Vec<String> {
-        let reads = [
-            "osd dump",
-            "osd tree",
-            "quorum_status",
-            "pg ls",
-            "safe-to-destroy",
-        ];
-        let mut ran = std::mem::take(&mut self.api.store.lock().unwrap().ran);
-        ran.retain(|command| !reads.iter().any(|read| command.contains(read)));
-        ran
+        std::mem::take(&mut self.api.store.lock().unwrap().ran)
     }
 }

@@ -55,7 +55,7 @@ async fn evacuate_moves_data_and_monitor_once_and_update_undoes_it() {
 async fn evacuated_node_is_in_use_until_data_and_monitor_have_moved() {
     let Some(lab) = start().await else { return };
     evacuate(&lab).await;
-    let refusal = "Error EBUSY: OSD(s) 3 have 1 pgs currently mapped to them.";
+    let refusal = "OSD(s) 3 have 1 pgs currently mapped to them.";
     lab.ceph_does("osd safe-to-destroy 3", FakeProgram::Fails(refusal));
     lab.groups(&[group(
         "1.0",
@@ -102,7 +102,7 @@ async fn evacuated_node_is_in_use_until_data_and_monitor_have_moved() {
 #[tokio::test]
 #[ignore = "needs openssl"]
 async fn evacuate_changes_nothing_while_the_monitor_cannot_move() {
-    let obstacles: [(fn(&Lab), &str); 5] = [
+    let obstacles: [(Change, &str); 5] = [
         (|lab| lab.monitors("abc", "ac"), "1 other monitors"),
         (|lab| lab.silence(4), "add a worker"),
         (
@@ -128,7 +128,7 @@ async fn evacuate_changes_nothing_while_the_monitor_cannot_move() {
 #[tokio::test]
 #[ignore = "needs openssl"]
 async fn evacuate_deletes_the_pool_of_a_former_provider_only_if_it_is_unused() {
-    let uses: [(fn(&Lab), bool); 4] = [
+    let uses: [(Change, bool); 4] = [
         (|_| {}, false),
         (|lab| lab.ceph_volume("near", FAR), true),
         (|lab| lab.groups(&[clean("2.0", &[3])]), true),

@@ -3,7 +3,9 @@ use super::*;
 use crate::fake::FakeProgram;
 use quorate_engine::seam::VolumeSystem;
 
-const NO_QUORUM: FakeProgram = FakeProgram::Fails("timed out");
+const NO_QUORUM: FakeProgram = FakeProgram::Fails(
+    "Traceback (most recent call last):\nrados.TimedOut: [errno 110] RADOS timed out",
+);
 
 async fn start() -> Option<Lab> {
     Lab::start().await.inspect(Lab::install_ceph)
@@ -119,22 +121,32 @@ async fn pool_of_a_provider_counts_with_a_volume_or_with_data() {
 #[tokio::test]
 #[ignore = "needs openssl"]
 async fn ceph_without_a_whole_answer_is_unread_on_every_worker() {
-    let prints = |text: &str| FakeProgram::Prints(text.to_owned());
-    let whole = r#"{"pg_ready":true,"pg_stats":[]}"#.to_owned();
-    for (program, why) in [
-        (Some(NO_QUORUM), "`ceph pg ls`: timed out"),
-        (Some(prints("{}")), "missing field"),
-        (Some(prints(r#"{"pg_ready":false}"#)), "does not know all"),
-        (Some(FakeProgram::BreaksAfter(whole)), "broke"),
-        (None, "operator does not run"),
-    ] {
+    fn prints(text: &str) -> FakeProgram {
+        FakeProgram::Prints(text.to_owned())
+    }
+    let obstacles: [(Change, &str); 7] = [
+        (|lab| lab.asking_does(NO_QUORUM), "answer: rados.TimedOut"),
+        (|lab| lab.asking_does(prints("")), "incomplete"),
+        (
+            |lab| lab.asking_does(FakeProgram::BreaksAfter("{".to_owned())),
+            "broke",
+        ),
+        (
+            |lab| lab.ceph_does("pg ls", FakeProgram::Fails("no mgr")),
+            "`ceph pg ls`: no mgr",
+        ),
+        (|lab| lab.ceph_does("pg ls", prints("{}")), "missing field"),
+        (
+            |lab| lab.ceph_says("pg ls", json!({"pg_ready": false})),
+            "does not know all",
+        ),
+        (|lab| lab.remove(OPERATOR), "operator does not run"),
+    ];
+    for (obstacle, why) in obstacles {
         let Some(lab) = start().await else { return };
         lab.remove(&node_path(3));
         lab.remove(&deployment_path("rook-ceph-osd-4"));
-        match program {
-            Some(program) => lab.ceph_does("pg ls", program),
-            None => lab.remove(OPERATOR),
-        }
+        obstacle(&lab);
         let data = lab.data().await;
         assert!(data.unread.as_ref().unwrap().contains(why), "{data:?}");
         assert_eq!(storage_nodes(&data), [1, 2, 3, 4].map(worker));
@@ -148,12 +160,12 @@ async fn ceph_that_never_had_an_osd_is_unusable_and_not_unread() {
     (1..=4).for_each(|id| lab.remove(&deployment_path(&format!("rook-ceph-osd-{id}"))));
     lab.remove("/api/v1/persistentvolumes/pv-ceph");
     lab.osds(&[], &[], &[]);
-    lab.ceph_does("pg ls", NO_QUORUM);
+    lab.ceph_does("pg ls", FakeProgram::Fails("no mgr"));
     let data = lab.data().await;
     assert_eq!(data.unread, None);
     assert!(data.unusable.unwrap().contains("no running OSD"));
 
-    lab.ceph_does("quorum_status", NO_QUORUM);
+    lab.asking_does(NO_QUORUM);
     let data = lab.data().await;
     assert_eq!((&data.unread, data.nodes.len()), (&None, 0));
     assert!(data.unusable.unwrap().contains("has not started yet"));
