@@ -94,7 +94,7 @@ fn with_room(
         replication: None,
     };
     fixture.storage.add_workload(0, "db", data);
-    fixture.run(10);
+    fixture.run(30);
     fixture
 }
 

@@ -18,7 +18,7 @@ use quorate_engine::contract::{Contract, EVENT_BUDGET, NoProgress};
 use quorate_engine::engine::{Engine, Task};
 use quorate_engine::journal::JournalEntry;
 use quorate_engine::seam::{
-    AdapterId, ApiError, Call, CallId, CallResult, Effect, EngineExit, ErrorClass, Event,
+    AdapterId, ApiError, Call, CallId, CallResult, Effect, EngineExit, ErrorClass, Event, Verb,
 };
 use quorate_engine::time::{Span, Time};
 use std::collections::BTreeMap;
@@ -84,7 +84,7 @@ pub(crate) struct SimDriver {
     durable_at: Time,
     pub(super) ending: Option<EngineExit>,
     pub(super) converged_at: Option<Time>,
-    /// The last plan holds some resources.
+    /// The last plan holds some resources, or only switches a machine on and leaves the rest to the next one.
     pub(super) holds_some: bool,
     pub(super) crashes: u32,
     contract: Contract,
@@ -240,6 +240,7 @@ impl SimWorld {
             return;
         };
         self.check_call(&call);
+        self.driver.holds_some |= matches!(call.verb, Verb::Start | Verb::Restart);
         match call.adapter {
             AdapterId::Provider(_) | AdapterId::Machines => {
                 self.with_cloud(|cloud, env| cloud.call(env, id, call, deadline));

@@ -1,6 +1,7 @@
 //! The search finds nothing in a cluster on three clouds, and its runs reach rare states.
 
-use quorate_engine::manifest;
+use crate::data;
+use quorate_engine::manifest::{self, Manifest};
 use quorate_sim::run::PreparedScenario;
 use quorate_sim::swarm::{SwarmBlock, SwarmCorpus, SwarmSeed, SwarmWorld};
 use std::collections::BTreeSet;
@@ -62,15 +63,40 @@ fn runs_that_once_failed_hold() {
             "the machine of a learner is made again before it starts",
         ),
     ] {
-        let seed: SwarmSeed = seed.parse().expect("a seed");
-        let world = SwarmWorld::new(&cluster, "m", seed.world).expect("the mesh has room");
-        let run = PreparedScenario::new(world.scenario(&seed), &world.manifests()).run(seed.world);
-        assert!(
-            run.verdict.is_acceptable(),
-            "{what}: {:#?}",
-            run.expectations
-        );
+        assert_holds(&cluster, seed, what);
     }
+}
+
+#[test]
+fn runs_with_volumes_that_once_failed_hold() {
+    let ceph = Arc::new(data::cluster(&[]));
+    for (seed, what) in [
+        (
+            "3000000007.97.105",
+            "a deleted worker is still listed after a crash",
+        ),
+        (
+            "3000000008.115",
+            "an old worker is lost while its pool is replaced",
+        ),
+        (
+            "17.262",
+            "machines are restarted while another one joins the mesh",
+        ),
+    ] {
+        assert_holds(&ceph, seed, what);
+    }
+}
+
+fn assert_holds(cluster: &Arc<Manifest>, seed: &str, what: &str) {
+    let seed: SwarmSeed = seed.parse().expect("a seed");
+    let world = SwarmWorld::new(cluster, "m", seed.world).expect("the mesh has room");
+    let run = PreparedScenario::new(world.scenario(&seed), &world.manifests()).run(seed.world);
+    assert!(
+        run.verdict.is_acceptable(),
+        "{what}: {:#?}",
+        run.expectations
+    );
 }
 
 #[test]
