@@ -18,6 +18,7 @@ mod section;
 mod study;
 mod subject_result;
 mod subjects;
+mod volumes;
 mod workload_losses;
 
 pub use claim::AvailabilityClaim;
@@ -146,8 +147,7 @@ fn event_order(design: &Design) -> Vec<FailureEventId> {
     let path = |at: usize| {
         let domain = &design.domains[at];
         let node = domain.nodes.first().map(|node| &design.nodes()[*node]);
-        let shared = matches!(domain.kind, DomainKind::Group | DomainKind::Dns);
-        let parts = node.filter(|_| !shared).map(|node| {
+        let parts = node.filter(|_| domain.kind.is_place()).map(|node| {
             let depth = domain.kind as usize - DomainKind::Provider as usize;
             let parts = [&node.provider, &node.region, &node.zone].map(String::as_str);
             let within = parts.into_iter().take(depth + 1).map(str::to_owned);

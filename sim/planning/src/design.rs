@@ -1,12 +1,13 @@
 //! A manifest for planning: its nodes and failure domains.
 //!
-//! The domains are every node, zone, region and provider, every shared group, and every DNS
-//! service. Two domains may contain the same nodes: their failure rates differ. Knows neither
-//! probabilities nor prices.
+//! The domains are every node, zone, region and provider, every shared group, every DNS
+//! service, and all spot machines together. Two domains may contain the same nodes: their failure
+//! rates differ. Knows neither probabilities nor prices.
 
 mod entry_points;
 
 use quorate_engine::catalog::Distances;
+use quorate_engine::copies::list_names;
 use quorate_engine::manifest::{Domain, Manifest, Role};
 use quorate_engine::topology::{MeshFull, Node, Topology, TopologyInputs};
 use schemars::JsonSchema;
@@ -23,8 +24,8 @@ pub struct Design {
     pub topology: Topology,
     /// Distances between regions: the user's measurements, or else the catalogue.
     pub distances: Distances,
-    /// The largest first: shared groups, DNS services, providers, regions, zones, nodes; then by
-    /// name.
+    /// The largest first: shared groups, DNS services, spot machines, providers, regions, zones,
+    /// nodes; then by name.
     pub domains: Vec<FailureDomain>,
 }
 
@@ -49,6 +50,8 @@ pub enum DomainKind {
     Group,
     /// A provider's DNS service.
     Dns,
+    /// All spot machines: they may be taken back at once.
+    Spot,
     /// A provider.
     Provider,
     /// A region of a provider.
@@ -60,12 +63,19 @@ pub enum DomainKind {
 }
 
 impl DomainKind {
+    /// Whether it is a provider or lies within one.
+    #[must_use]
+    pub fn is_place(self) -> bool {
+        self >= Self::Provider
+    }
+
     /// The word that reports use.
     #[must_use]
     pub fn word(self) -> &'static str {
         match self {
             Self::Group => "shared group",
             Self::Dns => "DNS service",
+            Self::Spot => "spot pools",
             Self::Provider => "provider",
             Self::Region => "region",
             Self::Zone => "zone",
@@ -186,6 +196,14 @@ fn domains(topology: &Topology) -> Vec<FailureDomain> {
         }
     }
     let spec = &topology.manifest.spec;
+    let pool = |at: &usize| &spec.node_pools[topology.nodes[*at].pool];
+    let spot: BTreeSet<usize> = (0..topology.nodes.len())
+        .filter(|at| pool(at).spot)
+        .collect();
+    if !spot.is_empty() {
+        let name = list_names(&spot.iter().map(|at| pool(at).name.clone()).collect());
+        found.insert((DomainKind::Spot, name), (spot, BTreeSet::new()));
+    }
     for dns in &spec.dns {
         let of = found
             .entry((DomainKind::Dns, dns.provider.clone()))

@@ -15,11 +15,13 @@ mod loss_name;
 mod pairs;
 mod recovery_table;
 mod section;
+mod volume_impact;
 
 pub use any_two::AnyTwoLosses;
 pub use evaluate::{failure_table, failure_table_for_search};
 
 use crate::design::{DomainKind, FailureDomain};
+use crate::placement::RemainingMonitors;
 use crate::recovery::LossRecovery;
 use impact::{EntryPointImpact, ImpactLevel, RemainingQuorum};
 use quorate_engine::manifest::Replication;
@@ -95,6 +97,9 @@ pub struct ClusterImpact {
     pub workloads: Vec<WorkloadImpact>,
     /// Volumes, in the manifest's order of workloads.
     pub volumes: Vec<VolumeImpact>,
+    /// Ceph's monitors; none without Ceph.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub ceph_monitors: Option<RemainingMonitors>,
 }
 
 /// The impact on a workload.
@@ -116,6 +121,8 @@ pub struct WorkloadImpact {
     pub placed_at_best: u32,
     /// Pods that have a node in any case and had to move.
     pub moved: u32,
+    /// Pods that stay on lost nodes: those with a local volume or one of Ceph.
+    pub stuck: u32,
     /// Its clients reach it through their entry point.
     #[serde(rename = "entered")]
     pub reachable: bool,
@@ -136,15 +143,21 @@ pub struct WorkloadImpact {
 pub struct VolumeImpact {
     /// The workload.
     pub workload: String,
+    /// Its volumes, one for each pod.
+    pub volumes: u32,
     /// Replicas that each volume should have.
     pub replicas: u32,
     /// The lowest number of replicas that a volume has left.
     pub fewest: u32,
     /// Volumes that cannot be written.
     pub unwritable: u32,
+    /// Of these, volumes for which no disk has room, whatever is lost.
+    pub without_room: u32,
     /// Volumes without a replica: lost if the domain never comes back.
     pub gone: u32,
-    /// The impact on the worst volume.
+    /// Whether data are lost with them. A database keeps its data while one of its volumes is left.
+    pub data_lost: bool,
+    /// The impact on the worst volume; for a database, on all together.
     #[serde(rename = "fate")]
     pub level: ImpactLevel,
 }
@@ -179,7 +192,8 @@ impl ClusterImpact {
             .chain(self.cluster_dns)
             .chain(entries)
             .chain(workloads)
-            .chain(volumes);
+            .chain(volumes)
+            .chain(self.ceph_monitors.map(RemainingMonitors::level));
         all.max().unwrap_or(ImpactLevel::Unaffected)
     }
 }

@@ -34,18 +34,26 @@ pub struct ObjectiveResult {
 }
 
 /// Evaluates the objectives of `spec.resilience` about losses. Only losses of domains up to the
-/// size in `survive` count; by default, of nodes.
+/// size in `survive` count; by default, of nodes. For `rpo` the loss of all spot machines counts, too:
+/// they never come back.
 #[must_use]
 pub fn loss_objectives(design: &Design, failures: &FailureTable) -> Vec<ObjectiveResult> {
     let resilience = &design.manifest.spec.resilience;
     let up_to = resilience.survive.unwrap_or(Domain::Node);
     // A row stands for all domains with the same nodes: a provider may have one zone only.
-    let counts = |row: &&LossRow| {
-        let of = &row.of[0];
-        let mut kinds = of.same.iter().map(|(kind, _)| *kind).chain([of.kind]);
-        kinds.any(|kind| kind >= DomainKind::from(up_to))
+    let rows_of = |counts: &dyn Fn(DomainKind) -> bool| -> Vec<&LossRow> {
+        let rows = failures.domains.iter().filter(|row| {
+            let of = &row.of[0];
+            of.same
+                .iter()
+                .map(|(kind, _)| *kind)
+                .chain([of.kind])
+                .any(counts)
+        });
+        rows.collect()
     };
-    let rows: Vec<&LossRow> = failures.domains.iter().filter(counts).collect();
+    let survived = |kind| kind >= DomainKind::from(up_to);
+    let rows = rows_of(&survived);
     let mut objectives = Vec::new();
     if resilience.survive.is_some() {
         objectives.push(survival_result(up_to, &rows));
@@ -57,6 +65,7 @@ pub fn loss_objectives(design: &Design, failures: &FailureTable) -> Vec<Objectiv
     }
     if let Some(rpo) = resilience.rpo {
         let limit = rpo.0.0 as f64 / 1e9;
+        let rows = rows_of(&|kind| survived(kind) || kind == DomainKind::Spot);
         objectives.push(data_loss_result(&rpo.to_string(), limit, &rows));
     }
     objectives
@@ -122,8 +131,21 @@ fn survival_result(domain: Domain, rows: &[&LossRow]) -> ObjectiveResult {
 
 /// The manifest declares no backups of volumes; etcd has its snapshots.
 fn data_loss_result(asked: &str, limit: f64, rows: &[&LossRow]) -> ObjectiveResult {
+    let asked = format!("lose no more than {asked} of data");
+    let mut volumes = rows.iter().flat_map(|row| &row.impact.volumes);
+    if let Some(kept) = volumes.find(|kept| kept.without_room > 0) {
+        return ObjectiveResult {
+            asked,
+            met: false,
+            given: format!(
+                "it cannot be judged: volumes of {} fit no disk",
+                kept.workload
+            ),
+            shortfall: UNLIMITED,
+        };
+    }
     let lossy = rows.iter().filter(|row| {
-        let volumes = row.impact.volumes.iter().any(|kept| kept.gone > 0);
+        let volumes = row.impact.volumes.iter().any(|kept| kept.data_lost);
         let etcd = row.recovery.etcd_data;
         let beyond = |data: LostEtcdData| data.writes.is_none_or(|writes| writes.p99 > limit);
         let mut failovers = row.impact.failovers();
@@ -134,7 +156,7 @@ fn data_loss_result(asked: &str, limit: f64, rows: &[&LossRow]) -> ObjectiveResu
         .map(|row| crate::failures::loss_name(&row.of))
         .collect();
     ObjectiveResult {
-        asked: format!("lose no more than {asked} of data"),
+        asked,
         met: lossy.is_empty(),
         shortfall: lossy.len() as f64,
         given: match lossy.is_empty() {

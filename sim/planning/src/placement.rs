@@ -4,6 +4,7 @@
 //! running pods are not moved; `packing` answers whether everything would fit if they were. Knows
 //! no probabilities.
 
+mod ceph;
 mod copy_nodes;
 mod input;
 mod loss_trial;
@@ -16,6 +17,8 @@ mod volumes;
 #[cfg(test)]
 pub(crate) mod tests;
 
+use ceph::CephState;
+pub use ceph::RemainingMonitors;
 pub(crate) use input::SchedulerInput;
 pub(crate) use loss_trial::LossTrial;
 pub(crate) use packing::pods_per_node;
@@ -36,8 +39,8 @@ use std::sync::Arc;
 /// The nodes of all pods and volumes.
 #[derive(Debug, Clone, Serialize)]
 pub struct PodPlacement {
-    /// The node of each pod, by workload and by number; none: it is pending. A pod's volume has the
-    /// same number.
+    /// The node of each pod, by workload and by number; none: it is pending, or stays on a
+    /// lost node. A pod's volume has the same number.
     pub pods: Vec<Vec<Option<usize>>>,
     /// Volumes of pods with data, in order of their pods.
     pub volumes: Vec<PlacedVolume>,
@@ -53,11 +56,9 @@ pub struct PodPlacement {
     queue: Vec<(usize, usize)>,
     #[serde(skip)]
     pub(crate) room: FreeRoom,
-    /// For storage in parts: places that keep copies apart, and how many of them lost a node.
+    /// What is left of Ceph, if that is the storage.
     #[serde(skip)]
-    copy_places: u32,
-    #[serde(skip)]
-    broken_copy_places: u32,
+    ceph: Option<CephState>,
 }
 
 /// Free room on nodes, and the number of each workload's pods on them.
@@ -90,7 +91,7 @@ pub struct PodCounts {
     pub running: u32,
     /// Pods on a node whose volume cannot be written.
     pub without_data: u32,
-    /// Pods without a node: there is no room for them.
+    /// Pods without a node: there is no room for them, or they stay on a lost one.
     pub pending: u32,
 }
 
@@ -175,8 +176,7 @@ impl PodPlacement {
             lost: lost.clone(),
             input: site,
             room,
-            copy_places: 0,
-            broken_copy_places: 0,
+            ceph: None,
         }
     }
 
@@ -231,14 +231,21 @@ impl PodPlacement {
         let waiting = std::mem::take(&mut next.queue);
         next.place(&waiting, &mut rounds);
         for node in order {
-            let pods = gone.remove(node).unwrap_or_default();
+            let mut pods = gone.remove(node).unwrap_or_default();
             for (workload, number) in &pods {
                 next.pods[*workload][*number] = None;
                 rounds.remove(&mut next.room, *workload, *node);
             }
+            pods.retain(|(workload, _)| !self.pods_stay(*workload));
             next.place(&pods, &mut rounds);
         }
         next
+    }
+
+    /// Whether the pods of a workload stay on a lost node. A placement without volumes only asks for
+    /// room, and there all pods move.
+    pub(crate) fn pods_stay(&self, workload: usize) -> bool {
+        !self.volumes.is_empty() && self.input.pods_stay(workload)
     }
 
     /// Places these pods in order. Those that no node can take are pending.

@@ -9,8 +9,9 @@ mod answers;
 use crate::design::{DomainKind, FailureDomain};
 use crate::failures::LossRow;
 use crate::failures::impact::ImpactLevel;
-use answers::expected_answers;
-use quorate_engine::manifest::{LbKind, Manifest, Workload};
+use crate::placement::RemainingMonitors;
+use answers::{expected_answers, uses_volumes};
+use quorate_engine::manifest::{LbKind, Manifest, NodePool, Workload};
 use quorate_report::count_text;
 use quorate_sim::outcome::{RunOutcome, Verdict};
 use quorate_sim::run::{PreparedScenario, StartedWorld, find_outcome};
@@ -129,7 +130,7 @@ impl LossComparison<'_> {
     }
 
     fn compare(&mut self, row: &LossRow) {
-        let impact = &row.impact;
+        let (impact, all) = (&row.impact, &self.manifest.spec.workloads);
         if let Some(writes) = self.measured_value(ScenarioMeasure::Availability, API) {
             let level = impact.api.iter().map(|entry| entry.level).min();
             let serves = level.is_some_and(|level| level != ImpactLevel::Down);
@@ -137,10 +138,13 @@ impl LossComparison<'_> {
         }
         for (at, served) in impact.workloads.iter().enumerate() {
             let name = &served.workload;
+            let monitors = impact.ceph_monitors;
+            if monitors.is_some_and(RemainingMonitors::is_uncertain) && uses_volumes(all, at) {
+                continue; // it hangs on which workers have the monitors
+            }
             if let Some(requests) =
                 self.measured_value(ScenarioMeasure::Availability, &population_of(name))
-                && let Some((serves, enough)) =
-                    expected_answers(&self.manifest.spec.workloads, impact, at)
+                && let Some((serves, enough)) = expected_answers(all, impact, at)
             {
                 let pods = count_text(served.placed as usize, "pod");
                 let detail = format!("{}, {pods}", share_text(requests));
@@ -283,6 +287,13 @@ fn faults(manifest: &Manifest, domain: &FailureDomain) -> Vec<Value> {
             // phases, so it is paused.
             let verb = if own { "node.pause" } else { DESTROYED };
             vec![json!({"do": verb, "where": {"name": name}})]
+        }
+        DomainKind::Spot => {
+            let pools = manifest.spec.node_pools.iter();
+            let spot = pools.filter(|pool| pool.spot && pool.node_range().0 > 0);
+            let all = |pool: &NodePool| json!({"pool": pool.name, "pick": "all"});
+            spot.map(|pool| json!({"do": DESTROYED, "where": all(pool)}))
+                .collect()
         }
         DomainKind::Group => {
             let providers = manifest.spec.providers.iter();

@@ -37,7 +37,7 @@ pub(super) fn count_incidents(
         DomainKind::Zone => (Some(format!("zones.{vendor}")), "published.zone"),
         DomainKind::Region => (Some(format!("regions.{vendor}")), "published.region"),
         DomainKind::Provider | DomainKind::Dns => (None, "published.provider"),
-        DomainKind::Group | DomainKind::Node => return None,
+        DomainKind::Group | DomainKind::Spot | DomainKind::Node => return None,
     };
     let theirs = |incident: &&Incident| incident.provider == vendor;
     let listed = data.incidents.iter().any(|incident| theirs(&incident));

@@ -107,7 +107,11 @@ impl FailureClass {
             FailureKind::Region => Some(DomainKind::Region),
             FailureKind::Provider => Some(DomainKind::Provider),
             FailureKind::Dns => Some(DomainKind::Dns),
-            FailureKind::Node | FailureKind::Spot | FailureKind::Site | FailureKind::Group => None,
+            FailureKind::Node
+            | FailureKind::Spot
+            | FailureKind::AllSpot
+            | FailureKind::Site
+            | FailureKind::Group => None,
         };
         let row = assumed.row(&key);
         let generic = key == kind.key();
@@ -174,7 +178,7 @@ impl FailureClass {
         let mended = |key: &str| vec![(per_year, value(key), 1.0)];
         let parts = match self.kind {
             FailureKind::Node => mended("node.outage"),
-            FailureKind::Spot => mended("node.spot.outage"),
+            FailureKind::Spot | FailureKind::AllSpot => mended("node.spot.outage"),
             FailureKind::Site => mended("site.outage"),
             FailureKind::Zone => both(value("zone.physical")),
             FailureKind::Region => {
@@ -208,7 +212,7 @@ impl FailureClass {
     pub(super) fn keys(&self) -> Vec<String> {
         let lengths: &[&str] = match self.kind {
             FailureKind::Node => &["node.outage"],
-            FailureKind::Spot => &["node.spot.outage"],
+            FailureKind::Spot | FailureKind::AllSpot => &["node.spot.outage"],
             FailureKind::Site => &["site.outage"],
             FailureKind::Zone => &["zone.physical"],
             FailureKind::Region => &["region.physical", "region.loss", "region.loss.outage"],
@@ -226,7 +230,11 @@ impl FailureClass {
                 "outage.physical.sigma",
                 "outage.headline",
             ],
-            FailureKind::Node | FailureKind::Spot | FailureKind::Site | FailureKind::Dns => &[],
+            FailureKind::Node
+            | FailureKind::Spot
+            | FailureKind::AllSpot
+            | FailureKind::Site
+            | FailureKind::Dns => &[],
         };
         let mut keys = vec![self.key.clone()];
         keys.extend(lengths.iter().chain(mixed).map(|key| (*key).to_owned()));

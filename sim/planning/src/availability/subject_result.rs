@@ -99,7 +99,7 @@ impl AvailabilityStudy<'_> {
         let domain = &self.design.domains[event.0];
         let node = domain.nodes.first().map(|at| &self.design.nodes()[*at]);
         match (domain.kind, node) {
-            (DomainKind::Group | DomainKind::Dns, _) | (_, None) => {
+            (DomainKind::Group | DomainKind::Dns | DomainKind::Spot, _) | (_, None) => {
                 format!("{} {}", domain.kind.word(), domain.name)
             }
             (_, Some(node)) => node.provider.clone(),

@@ -4,12 +4,13 @@
 //! fails. Knows no probabilities; domains that never fail by themselves are left out.
 
 use super::needs::with_needs;
-use crate::design::{Design, DomainKind};
-use crate::placement::{SchedulerInput, pods_per_node};
+use crate::design::{Design, LostParts};
+use crate::placement::{PodPlacement, SchedulerInput, pods_per_node};
 use crate::reliability::{FailureEventId, FailureFormula};
-use quorate_engine::manifest::{Domain, LbKind, LbRole, LoadBalancer, Resources, Role, Workload};
+use quorate_engine::manifest::{LbKind, LbRole, LoadBalancer, Resources, Role, Workload};
 use schemars::JsonSchema;
 use serde::Serialize;
+use std::cell::OnceCell;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
@@ -41,11 +42,13 @@ pub(super) struct SubjectFormula {
 
 /// Formulas for the parts of a design.
 pub(super) struct DesignFormulas<'a> {
-    design: &'a Design,
+    pub(super) design: &'a Design,
     /// What the failure table places pods and volumes by.
-    input: Arc<SchedulerInput>,
+    pub(super) input: Arc<SchedulerInput>,
+    /// Where they are without a loss; made only for workloads with data.
+    placement: OnceCell<PodPlacement>,
     /// When each node is down.
-    gone: Vec<FailureFormula>,
+    pub(super) gone: Vec<FailureFormula>,
     /// Single losses that take each workload down.
     workload_losses: Vec<Vec<FailureFormula>>,
 }
@@ -80,12 +83,18 @@ impl<'a> DesignFormulas<'a> {
         Self {
             design,
             input: SchedulerInput::of(design),
+            placement: OnceCell::new(),
             gone,
             workload_losses: workload_losses.collect(),
         }
     }
 
-    fn all_down(&self, nodes: impl IntoIterator<Item = usize>) -> FailureFormula {
+    pub(super) fn placement(&self) -> &PodPlacement {
+        let scheduled = || PodPlacement::scheduled(self.design, &LostParts::default());
+        self.placement.get_or_init(scheduled)
+    }
+
+    pub(super) fn all_down(&self, nodes: impl IntoIterator<Item = usize>) -> FailureFormula {
         FailureFormula::All(nodes.into_iter().map(|at| self.gone[at].clone()).collect())
     }
 
@@ -197,7 +206,8 @@ impl<'a> DesignFormulas<'a> {
         // runs.
         let pods = FailureFormula::AtLeast((total + 1).saturating_sub(pods), gone.collect());
         let mut ways = vec![pods];
-        ways.extend(self.volume(workload).map(|volume| volume.down));
+        ways.extend(self.volume(number, workload).map(|volume| volume.down));
+        ways.extend(self.bound_pods_down(number, workload.needed_pods(all)));
         let losses = self.workload_losses.get(number).into_iter().flatten();
         ways.extend(losses.cloned());
         SubjectFormula {
@@ -216,67 +226,6 @@ impl<'a> DesignFormulas<'a> {
             (at, u32::try_from(fit).unwrap_or(u32::MAX).min(most))
         });
         places.filter(|place| place.1 > 0).collect()
-    }
-
-    /// Too many parts of a workload's volume are lost: Ceph divides it over all nodes.
-    fn divided_volume(&self, workload: &Workload) -> Option<SubjectFormula> {
-        let (places, fatal) = self.input.ceph_tolerance()?;
-        let damaged = places.into_iter().map(|nodes| {
-            let gone = nodes.into_iter().map(|at| self.gone[at].clone());
-            FailureFormula::Any(gone.collect())
-        });
-        Some(SubjectFormula {
-            kind: SubjectKind::Volume,
-            name: workload.name.clone(),
-            down: FailureFormula::AtLeast(fatal, damaged.collect()),
-            note: None,
-        })
-    }
-
-    /// No replica of a workload's volume is left. Replicas are placed on the first worker of one
-    /// domain after the other, beginning where the workload prefers to be; once every domain has
-    /// one, a domain gets a second.
-    fn volume(&self, workload: &Workload) -> Option<SubjectFormula> {
-        workload.data?;
-        if let Some(divided) = self.divided_volume(workload) {
-            return Some(divided);
-        }
-        let storage = self.design.manifest.spec.storage.as_ref()?;
-        let nodes = self.design.nodes();
-        let prefer = workload
-            .prefer
-            .as_ref()
-            .map(|prefer| prefer.provider.as_str());
-        let mut free: Vec<usize> = self.design.nodes_with_role(Role::Worker).collect();
-        free.sort_by_key(|at| Some(nodes[*at].provider.as_str()) != prefer);
-        let mut chosen: Vec<usize> = Vec::new();
-        let mut used: Vec<BTreeSet<String>> = Vec::new();
-        while chosen.len() < storage.replicas as usize && !free.is_empty() {
-            let of = |at: usize| nodes[at].domain(storage.spread);
-            let round = used
-                .iter()
-                .position(|taken| free.iter().any(|at| !taken.contains(&of(*at))));
-            let round = round.unwrap_or_else(|| {
-                used.push(BTreeSet::new());
-                used.len() - 1
-            });
-            let next = free.iter().position(|at| !used[round].contains(&of(*at)));
-            let at = free.remove(next.unwrap_or(0));
-            used[round].insert(of(at));
-            chosen.push(at);
-        }
-        let apart = used.len() <= 1 || storage.spread == Domain::Node;
-        let count = chosen.len();
-        let note = (!apart || count < storage.replicas as usize).then(|| {
-            let kind = DomainKind::from(storage.spread).word();
-            format!("its {count} replicas do not each have a {kind} of their own")
-        });
-        Some(SubjectFormula {
-            kind: SubjectKind::Volume,
-            name: workload.name.clone(),
-            down: self.all_down(chosen),
-            note,
-        })
     }
 }
 
@@ -308,11 +257,15 @@ pub(super) fn subjects(
     let quorum = parts.no_quorum();
     let runs: Vec<SubjectFormula> = runs.collect();
     let runs = with_needs(&spec.workloads, &runs, quorum.as_ref());
-    let stores = spec.workloads.iter().filter_map(|workload| {
-        let own = given(volumes, &workload.name);
-        let own = own.map(|down| plain(SubjectKind::Volume, &workload.name, down));
-        own.or_else(|| parts.volume(workload))
-    });
+    let stores = spec
+        .workloads
+        .iter()
+        .enumerate()
+        .filter_map(|(at, workload)| {
+            let own = given(volumes, &workload.name);
+            let own = own.map(|down| plain(SubjectKind::Volume, &workload.name, down));
+            own.or_else(|| parts.volume(at, workload))
+        });
     let stores: Vec<SubjectFormula> = stores.collect();
     let mut all = Vec::new();
     all.extend(quorum.map(|down| plain(SubjectKind::Quorum, "etcd quorum", down)));

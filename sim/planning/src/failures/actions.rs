@@ -3,6 +3,7 @@
 use super::ClusterImpact;
 use super::impact::ImpactLevel;
 use crate::design::{Design, LostParts};
+use crate::placement::RemainingMonitors;
 use crate::recovery::{LostEtcdData, RestoreSource};
 use quorate_engine::manifest::Role;
 use quorate_report::count_text;
@@ -30,13 +31,7 @@ pub(super) fn required_actions(
             names.join(", ")
         ));
     }
-    let gone: u32 = impact.volumes.iter().map(|kept| kept.gone).sum();
-    if gone > 0 {
-        acts.push(format!(
-            "you: restore {} from backups if the lost machines never come back",
-            count_text(gone as usize, "volume")
-        ));
-    }
+    acts.extend(data_actions(impact));
     let nodes = lost.nodes.iter().map(|at| &design.nodes()[*at]);
     let (own, rented): (Vec<_>, Vec<_>) = nodes.partition(|node| node.existing.is_some());
     if !own.is_empty() && own.iter().any(|node| !node.roles.is_empty()) {
@@ -53,9 +48,48 @@ pub(super) fn required_actions(
         } else {
             "machines"
         };
+        let but = match impact.volumes.iter().any(|kept| kept.gone > 0) {
+            true => ", except those with the last copy of a volume",
+            false => "",
+        };
         acts.push(format!(
-            "quorate run: replaces {what} where the provider answers"
+            "quorate run: replaces {what} where the provider answers{but}"
         ));
+    }
+    acts
+}
+
+/// What people have to do for volumes and their pods.
+fn data_actions(impact: &ClusterImpact) -> Vec<String> {
+    let mut acts = Vec::new();
+    let gone = |data_lost: bool| {
+        let volumes = impact
+            .volumes
+            .iter()
+            .filter(|kept| kept.data_lost == data_lost);
+        let gone: u32 = volumes.map(|kept| kept.gone).sum();
+        (gone > 0).then(|| count_text(gone as usize, "volume"))
+    };
+    acts.extend(gone(true).map(|volumes| {
+        format!("you: restore {volumes} from backups if the lost machines never come back")
+    }));
+    acts.extend(gone(false).map(|volumes| {
+        format!(
+            "you: if the lost machines never come back, give up {volumes} there, so that the \
+             database makes new replicas"
+        )
+    }));
+    let stuck = impact.workloads.iter().any(|served| served.stuck > 0);
+    match impact.ceph_monitors.map(RemainingMonitors::level) {
+        Some(ImpactLevel::Down) => {
+            acts.push("you: give Ceph's monitors a quorum".to_owned());
+        }
+        Some(_) if stuck && impact.has_quorum() => acts.push(
+            "you: taint lost nodes that are off and not replaced with \
+             node.kubernetes.io/out-of-service, so that pods with volumes move"
+                .to_owned(),
+        ),
+        Some(_) | None => {}
     }
     acts
 }

@@ -2,9 +2,10 @@
 
 use super::cluster_dns::cluster_dns_impact;
 use super::impact::{self, ImpactLevel};
-use super::{ClusterImpact, VolumeImpact, WorkloadImpact};
+use super::volume_impact::volume_impacts;
+use super::{ClusterImpact, WorkloadImpact};
 use crate::design::{Design, LostParts};
-use crate::placement::{PodPlacement, VolumeState};
+use crate::placement::PodPlacement;
 use quorate_engine::manifest::{Workload, WorkloadNeed};
 
 /// The impact of a loss, over all orders in which pods may be placed again.
@@ -40,7 +41,8 @@ pub(super) fn cluster_impact(
             .find(|entry| Some(entry.name.as_str()) == through);
         let needs = workload.needed_pods(all);
         let replication = workload.data.and_then(|data| data.replication);
-        let mut nodes = before.pods[at].iter().flatten();
+        let nodes = before.pods[at].iter().flatten();
+        let hit = nodes.filter(|node| !lost.leaves(**node)).count() as u32;
         let own = match placed {
             placed if placed < needs => ImpactLevel::Down,
             placed if placed < workload.replicas => ImpactLevel::Degraded,
@@ -53,18 +55,21 @@ pub(super) fn cluster_impact(
             placed,
             placed_at_best,
             moved,
+            stuck: hit * u32::from(before.pods_stay(at)),
             reachable: entry.is_none_or(|entry| entry.level != ImpactLevel::Down),
             lacks: Vec::new(),
-            failover: replication.filter(|_| nodes.any(|node| !lost.leaves(*node))),
+            failover: replication.filter(|_| hit > 0),
             level: entry.map_or(own, |entry| own.max(entry.level)),
         }
     });
+    let (states, ceph_monitors) = before.volumes_after(design, lost);
     ClusterImpact {
         etcd: impact::remaining_quorum(design, lost),
         api: impact::api_impact(design, lost),
         cluster_dns: cluster_dns_impact(design, lost),
         workloads: with_needs(all, workloads.collect(), reacts),
-        volumes: volumes(design, lost, before),
+        volumes: volume_impacts(all, &states),
+        ceph_monitors,
         ingress,
     }
 }
@@ -109,37 +114,4 @@ fn pods_after(before: &PodPlacement, after: &PodPlacement, workload: usize) -> (
         }
     }
     (placed, moved)
-}
-
-fn volumes(design: &Design, lost: &LostParts, placement: &PodPlacement) -> Vec<VolumeImpact> {
-    let states = placement.volumes_after(design, lost);
-    let of = |(at, workload): (usize, &Workload)| {
-        workload.data?;
-        let of: Vec<&VolumeState> = states.iter().filter(|state| state.workload == at).collect();
-        let fewest = of.iter().map(|state| state.left).min()?;
-        let replicas = of.iter().map(|state| state.replicas).max()?;
-        let count = |test: fn(&VolumeState) -> bool| of.iter().filter(|s| test(s)).count() as u32;
-        let unwritable = count(|state| !state.writable);
-        let level = match (unwritable, fewest < replicas) {
-            (0, false) => ImpactLevel::Unaffected,
-            (0, true) => ImpactLevel::Degraded,
-            _ => ImpactLevel::Down,
-        };
-        Some(VolumeImpact {
-            workload: workload.name.clone(),
-            replicas,
-            fewest,
-            unwritable,
-            gone: count(|state| state.left == 0),
-            level,
-        })
-    };
-    design
-        .manifest
-        .spec
-        .workloads
-        .iter()
-        .enumerate()
-        .filter_map(of)
-        .collect()
 }

@@ -10,12 +10,14 @@ use quorate_engine::manifest::Role;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// A node's copies of a workload's volumes.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
 struct CopiesHere {
     /// The fewest copies that one of these volumes has.
-    fewest: usize,
+    fewest: Option<usize>,
     /// Volumes with their only copy here: those of pods that are here, and others.
     last: [u32; 2],
+    /// Pods here that do not run, because no disk has room for their volume.
+    idle: u32,
 }
 
 /// By node, then by workload.
@@ -52,18 +54,14 @@ fn copies_by_node(placement: &PodPlacement) -> CopiesByNode {
     let mut found = CopiesByNode::new();
     found.resize_with(placement.room.open.len(), BTreeMap::new);
     for volume in &placement.volumes {
-        let nodes = match &volume.copies {
-            Some(VolumeCopies::Whole(nodes)) => nodes.as_slice(),
-            Some(VolumeCopies::Local(node)) => std::slice::from_ref(node),
-            Some(VolumeCopies::Parts) | None => &[],
-        };
+        let nodes = volume.nodes();
         let pod = placement.pods[volume.workload][volume.number];
+        if let Some(node) = pod.filter(|_| volume.copies == Some(VolumeCopies::NoRoom)) {
+            found[node].entry(volume.workload).or_default().idle += 1;
+        }
         for node in nodes {
-            let here = found[*node].entry(volume.workload).or_insert(CopiesHere {
-                fewest: nodes.len(),
-                last: [0; 2],
-            });
-            here.fewest = here.fewest.min(nodes.len());
+            let here = found[*node].entry(volume.workload).or_default();
+            here.fewest = Some(here.fewest.unwrap_or(usize::MAX).min(nodes.len()));
             if nodes.len() == 1 {
                 here.last[usize::from(pod != Some(*node))] += 1;
             }

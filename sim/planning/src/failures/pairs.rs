@@ -7,6 +7,7 @@ use super::loss::LossAnalysis;
 use super::{ClusterImpact, LossRow};
 use crate::design::{Design, DomainKind};
 use crate::failures::impact::{ImpactLevel, RemainingQuorum};
+use crate::placement::RemainingMonitors;
 
 /// At most so many pairs are evaluated, the largest domains first.
 const MOST: usize = 2_000;
@@ -83,8 +84,7 @@ fn affects_cluster(impact: &ClusterImpact, whole: &ClusterImpact) -> bool {
 /// A node and a provider are not paired: two nodes, or two providers, tell more.
 fn are_comparable(design: &Design, a: usize, b: usize) -> bool {
     let [a, b] = [a, b].map(|at| design.domains[at].kind);
-    let shared = |kind| matches!(kind, DomainKind::Group | DomainKind::Dns);
-    (a == DomainKind::Node) == (b == DomainKind::Node) || shared(a) || shared(b)
+    (a == DomainKind::Node) == (b == DomainKind::Node) || !a.is_place() || !b.is_place()
 }
 
 fn are_disjoint(design: &Design, a: usize, b: usize) -> bool {
@@ -119,6 +119,7 @@ fn impact_levels(impact: &ClusterImpact) -> Vec<ImpactLevel> {
         .chain(entries)
         .chain(workloads)
         .chain(volumes)
+        .chain(impact.ceph_monitors.map(RemainingMonitors::level))
         .collect()
 }
 

@@ -105,7 +105,7 @@ fn data_loss_cell(row: &LossRow) -> TableCell {
         .impact
         .volumes
         .iter()
-        .filter(|kept| kept.gone > 0)
+        .filter(|kept| kept.data_lost)
         .map(|kept| {
             let volumes = count_text(kept.gone as usize, "volume");
             format!("{volumes} of {}", kept.workload)
@@ -117,6 +117,7 @@ fn data_loss_cell(row: &LossRow) -> TableCell {
     }
     let back = match row.of[0].kind {
         DomainKind::Node => "if the machine never comes back",
+        DomainKind::Spot => "if they are taken back",
         _ => "if it never comes back",
     };
     let for_good = (!all.is_empty()).then(|| format!("{}, {back}", all.join(", ")));

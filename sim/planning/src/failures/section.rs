@@ -3,6 +3,7 @@
 use super::impact::{EntryPointImpact, ImpactLevel};
 use super::recovery_table::recovery_table;
 use super::{ClusterImpact, FailureTable, LossRow, VolumeImpact, WorkloadImpact, loss_name};
+use crate::placement::RemainingMonitors;
 use quorate_report::{PageBlock, PageSection, PageTable, TableCell, TableColumn, Tone};
 
 impl From<ImpactLevel> for Tone {
@@ -99,6 +100,9 @@ fn parts_down(impact: &ClusterImpact) -> Vec<String> {
         .iter()
         .filter(|w| w.level == ImpactLevel::Down);
     gone.extend(workloads.map(|w| w.workload.clone()));
+    if impact.ceph_monitors.map(RemainingMonitors::level) == Some(ImpactLevel::Down) {
+        gone.push("Ceph's monitors".to_owned());
+    }
     let volumes = impact
         .volumes
         .iter()
@@ -149,7 +153,7 @@ fn impact_table(id: &'static str, caption: &str, rows: &[LossRow]) -> PageTable 
             entries(&impact.ingress),
             cluster_dns(impact.cluster_dns),
             workloads(&impact.workloads),
-            volumes(&impact.volumes),
+            volumes(impact),
             acts,
         ]);
     }
@@ -206,6 +210,10 @@ fn workloads(workloads: &[WorkloadImpact]) -> TableCell {
             0 => String::new(),
             moved => format!(", {moved} moved"),
         };
+        let moved = match served.stuck {
+            0 => moved,
+            stuck => format!("{moved}, {stuck} stuck on lost nodes"),
+        };
         let rng = match served.placed_at_best {
             best if best > served.placed => format!(" to {best}"),
             _ => String::new(),
@@ -228,20 +236,40 @@ fn workloads(workloads: &[WorkloadImpact]) -> TableCell {
     TableCell::text(text).toned(worst.into())
 }
 
-fn volumes(volumes: &[VolumeImpact]) -> TableCell {
-    let Some(worst) = volumes.iter().map(|kept| kept.level).max() else {
+fn volumes(impact: &ClusterImpact) -> TableCell {
+    let levels = impact.volumes.iter().map(|kept| kept.level);
+    let monitors = impact.ceph_monitors;
+    let Some(worst) = levels.chain(monitors.map(RemainingMonitors::level)).max() else {
         return TableCell::text("none");
     };
-    let text = volumes.iter().map(|kept| {
-        let state = match (kept.gone, kept.unwritable) {
-            (0, 0) => String::new(),
-            (0, unwritable) => format!(", {unwritable} not writable"),
-            (gone, _) => format!(", {gone} lost"),
+    let monitors = monitors.map(|it| {
+        let best = match it.left_at_best {
+            best if best > it.left => format!(" to {best}"),
+            _ => String::new(),
         };
-        format!(
-            "{}: {} of {} replicas{state}",
-            kept.workload, kept.fewest, kept.replicas
-        )
+        format!("Ceph's monitors: {}{best} of {}", it.left, it.monitors)
     });
+    let text = impact.volumes.iter().map(volume_text).chain(monitors);
     TableCell::text(text.collect::<Vec<_>>().join("; ")).toned(worst.into())
+}
+
+fn volume_text(kept: &VolumeImpact) -> String {
+    let (name, volumes) = (&kept.workload, kept.volumes);
+    if kept.without_room > 0 {
+        let lost = if kept.data_lost { ", data lost" } else { "" };
+        return format!(
+            "{name}: {} of {volumes} fit no disk{lost}",
+            kept.without_room
+        );
+    }
+    let state = match (kept.gone, kept.unwritable) {
+        (0, 0) => String::new(),
+        (0, unwritable) => format!(", {unwritable} not writable"),
+        (gone, _) if kept.data_lost => format!(", {gone} lost"),
+        (gone, _) => return format!("{name}: {} of {volumes} volumes left", volumes - gone),
+    };
+    format!(
+        "{name}: {} of {} replicas{state}",
+        kept.fewest, kept.replicas
+    )
 }

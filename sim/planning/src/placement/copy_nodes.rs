@@ -1,5 +1,5 @@
 //! Which nodes get copies of volumes: those in places without a copy first, of these the least
-//! filled.
+//! filled that has room.
 //!
 //! Nodes are kept in order, because a cluster has thousands of them and of volumes.
 
@@ -9,6 +9,8 @@ use std::collections::{BTreeMap, BTreeSet};
 pub(super) struct CopyNodes {
     /// Bytes on each node.
     stored: Vec<u64>,
+    /// Bytes that each node can hold.
+    rooms: Vec<u64>,
     /// The place of each node that keeps copies apart; none: it takes no copy.
     place_of: Vec<Option<usize>>,
     /// The nodes of each place, by the bytes on them.
@@ -18,7 +20,12 @@ pub(super) struct CopyNodes {
 }
 
 impl CopyNodes {
-    pub(super) fn new(stored: Vec<u64>, place_of: Vec<Option<usize>>, may_share: bool) -> Self {
+    pub(super) fn new(
+        stored: Vec<u64>,
+        rooms: Vec<u64>,
+        place_of: Vec<Option<usize>>,
+        may_share: bool,
+    ) -> Self {
         let mut places = BTreeMap::<usize, BTreeSet<(u64, usize)>>::new();
         for (node, place) in place_of.iter().enumerate() {
             if let Some(place) = place {
@@ -28,14 +35,22 @@ impl CopyNodes {
         }
         Self {
             stored,
+            rooms,
             place_of,
             places,
             may_share,
         }
     }
 
-    /// Puts a copy of so many bytes on a node.
-    pub(super) fn store(&mut self, node: usize, bytes: u64) {
+    fn has_room(&self, node: usize, bytes: u64) -> bool {
+        self.place_of[node].is_some() && bytes <= self.rooms[node] - self.stored[node]
+    }
+
+    /// Puts a copy of so many bytes on a node, and says whether it had room.
+    pub(super) fn store(&mut self, node: usize, bytes: u64) -> bool {
+        if !self.has_room(node, bytes) {
+            return false;
+        }
         let before = self.stored[node];
         self.stored[node] += bytes;
         let nodes = self.place_of[node].and_then(|place| self.places.get_mut(&place));
@@ -43,6 +58,7 @@ impl CopyNodes {
             nodes.remove(&(before, node));
             nodes.insert((before + bytes, node));
         }
+        true
     }
 
     /// Chooses nodes for `missing` further copies of a volume that has copies on these nodes; fewer
@@ -52,7 +68,7 @@ impl CopyNodes {
         let mut used = have.to_vec();
         let mut chosen = Vec::new();
         for _ in 0..missing {
-            let Some(node) = self.best(&used) else {
+            let Some(node) = self.best(&used, bytes) else {
                 break;
             };
             self.store(node, bytes);
@@ -62,12 +78,13 @@ impl CopyNodes {
         chosen
     }
 
-    fn best(&self, used: &[usize]) -> Option<usize> {
+    fn best(&self, used: &[usize], bytes: u64) -> Option<usize> {
         let taken: Vec<_> = used.iter().map(|node| self.place_of[*node]).collect();
         let best = self.places.iter().filter_map(|(place, nodes)| {
             let shared = taken.contains(&Some(*place));
             let mut nodes = nodes.iter().filter(|_| self.may_share || !shared);
-            let (stored, node) = nodes.find(|(_, node)| !used.contains(node))?;
+            let (stored, node) =
+                nodes.find(|(_, node)| !used.contains(node) && self.has_room(*node, bytes))?;
             Some((shared, *stored, *node))
         });
         best.min().map(|(.., node)| node)

@@ -3,7 +3,7 @@
 
 use crate::design::Design;
 use quorate_engine::manifest::{
-    Domain, Resources, Role, Spread, Storage, WhenUnsatisfiable, Workload,
+    Domain, Resources, Role, Spread, Storage, StorageEngine, WhenUnsatisfiable, Workload,
 };
 use quorate_sim::kube::NodeSpec;
 use std::collections::{BTreeMap, BTreeSet};
@@ -27,6 +27,10 @@ pub(crate) struct SchedulerNode {
     pub(crate) capacity: Resources,
     pub(crate) takes_pods: bool,
     pub(crate) avoided: bool,
+    /// Copies of volumes can be on it.
+    pub(crate) stores: bool,
+    /// Its bytes for them; the largest number if they are not known.
+    pub(crate) volume_room: u64,
     pub(crate) provider: usize,
     /// By [`Domain`]: the number of its place, from Kubernetes' labels.
     pub(crate) labels: [usize; 4],
@@ -114,6 +118,9 @@ impl SchedulerInput {
         let mut providers = NameNumbers::default();
         let mut labels = NameNumbers::default();
         let pools = &design.manifest.spec.node_pools;
+        let cluster = &design.manifest.spec;
+        let disks = |pool| (cluster.stores_volumes(pool), cluster.volume_room(pool));
+        let disks: Vec<_> = pools.iter().map(disks).collect();
         let mut nodes = Vec::new();
         for (at, node) in design.nodes().iter().enumerate() {
             let spec = NodeSpec {
@@ -131,6 +138,8 @@ impl SchedulerInput {
                 capacity: spec.capacity,
                 takes_pods: spec.takes_pods(),
                 avoided: spec.avoided(),
+                stores: disks[node.pool].0,
+                volume_room: disks[node.pool].1.bytes().unwrap_or(u64::MAX),
                 provider,
                 labels: [at, labels.of(&node.zone), labels.of(&node.region), provider],
             });
@@ -157,6 +166,13 @@ impl SchedulerInput {
             providers: providers.0.len(),
             nodes,
         })
+    }
+
+    /// Whether the pods of a workload stay on a lost node. Kubernetes replaces no pod of a StatefulSet
+    /// that may still run; only Longhorn deletes such pods itself.
+    pub(crate) fn pods_stay(&self, workload: usize) -> bool {
+        let engine = self.storage.as_ref().map(|storage| storage.engine);
+        self.requests[workload].data.is_some() && engine != Some(StorageEngine::Longhorn)
     }
 
     /// The groups for a spread over this kind of places.

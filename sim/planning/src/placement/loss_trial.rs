@@ -36,6 +36,7 @@ impl<'a> LossTrial<'a> {
         );
         let mut on_node = vec![Vec::new(); placement.input.nodes.len()];
         let workloads = placement.pods.iter().enumerate();
+        let workloads = workloads.filter(|(workload, _)| !placement.pods_stay(*workload));
         for (workload, pods) in workloads.filter(|(_, pods)| !is_any_pending(pods)) {
             for node in pods.iter().flatten() {
                 on_node[*node].push(workload);

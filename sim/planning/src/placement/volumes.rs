@@ -1,17 +1,15 @@
 //! Copies of volumes: where the storage system puts them, what a loss leaves, and what is rebuilt.
 //!
 //! Longhorn puts each volume's copies on different nodes: the first beside the pod (best-effort
-//! data locality), the others in places without a copy, the least filled node first. Ceph divides
-//! all volumes into placement groups over all nodes, so every volume has some groups with the worst
-//! case of a loss. Knows neither how long a rebuild takes nor how full disks are.
+//! data locality), the others in places without a copy, the least filled node first. A local volume
+//! is on its pod's first node. `ceph` has what differs for Ceph. Does not know how long a rebuild takes.
 
 use super::copy_nodes::CopyNodes;
-use super::{PodPlacement, SchedulerInput};
+use super::{PodPlacement, RemainingMonitors, SchedulerInput};
 use crate::design::{Design, LostParts};
 use quorate_engine::manifest::{Domain, StorageEngine};
 use schemars::JsonSchema;
 use serde::Serialize;
-use std::collections::BTreeMap;
 
 /// A pod's volume.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, JsonSchema)]
@@ -38,6 +36,19 @@ pub enum VolumeCopies {
     Parts,
     /// Without replicated storage: on its pod's first node only.
     Local(usize),
+    /// No disk has room for it.
+    NoRoom,
+}
+
+impl PlacedVolume {
+    /// The nodes with a whole copy.
+    pub(crate) fn nodes(&self) -> &[usize] {
+        match &self.copies {
+            Some(VolumeCopies::Whole(nodes)) => nodes,
+            Some(VolumeCopies::Local(node)) => std::slice::from_ref(node),
+            Some(VolumeCopies::Parts | VolumeCopies::NoRoom) | None => &[],
+        }
+    }
 }
 
 /// The state of a volume after a loss.
@@ -49,6 +60,8 @@ pub struct VolumeState {
     pub replicas: u32,
     /// Copies that are left; for divided volumes, of the worst placement group.
     pub left: u32,
+    /// Whether a disk had room for it.
+    pub fits: bool,
     /// Whether it can be read.
     pub readable: bool,
     /// Whether it can be written.
@@ -69,19 +82,7 @@ pub struct VolumeRebuild {
     pub homeless: u32,
 }
 
-/// A place that keeps copies apart: its nodes with storage, and how many are lost.
-#[derive(Debug, Clone, Copy, Default)]
-struct CopyPlace {
-    nodes: u32,
-    lost: u32,
-}
-
 impl SchedulerInput {
-    /// Whether the storage system uses the node: its DaemonSets have no tolerations.
-    fn stores(&self, node: usize) -> bool {
-        self.nodes[node].takes_pods
-    }
-
     /// The place that keeps copies apart, by the label that the storage system reads. If only nodes
     /// have to differ, Longhorn still prefers another zone.
     fn copy_place(&self, node: usize, apart: Domain) -> usize {
@@ -91,27 +92,6 @@ impl SchedulerInput {
         };
         self.nodes[node].labels[scale as usize]
     }
-
-    /// For Ceph: the nodes of each place that keeps copies apart, and how many places have to lose
-    /// a node until a volume cannot be written.
-    pub(crate) fn ceph_tolerance(&self) -> Option<(Vec<Vec<usize>>, u32)> {
-        let storage = self.storage.as_ref();
-        let storage = storage.filter(|storage| storage.engine == StorageEngine::RookCeph)?;
-        let mut places = BTreeMap::<usize, Vec<usize>>::new();
-        for node in (0..self.nodes.len()).filter(|node| self.stores(*node)) {
-            let label = self.nodes[node].labels[storage.spread as usize];
-            places.entry(label).or_default().push(node);
-        }
-        let copies = storage.replicas.min(places.len() as u32);
-        let fatal = (copies + 1).saturating_sub(ceph_min_size(storage.replicas).max(1));
-        Some((places.into_values().collect(), fatal))
-    }
-}
-
-/// The fewest copies with which Ceph still accepts writes: `osd_pool_default_min_size`, by default
-/// `size - size / 2` (<https://docs.ceph.com/en/reef/rados/configuration/pool-pg-config-ref/>).
-const fn ceph_min_size(size: u32) -> u32 {
-    size - size / 2
 }
 
 impl PodPlacement {
@@ -127,17 +107,19 @@ impl PodPlacement {
         Some(found)
     }
 
-    /// The state of every volume after a further loss, before anything is rebuilt.
+    /// The state of every volume after a further loss, before anything is rebuilt, and of Ceph's monitors.
     #[must_use]
-    pub fn volumes_after(&self, design: &Design, lost: &LostParts) -> Vec<VolumeState> {
+    pub fn volumes_after(
+        &self,
+        design: &Design,
+        lost: &LostParts,
+    ) -> (Vec<VolumeState>, Option<RemainingMonitors>) {
         assert_eq!(design.nodes().len(), self.input.nodes.len(), "one design");
         let mut then = self.clone();
         then.lost.nodes.extend(&lost.nodes);
-        then.count_copy_places();
-        then.volumes
-            .iter()
-            .map(|volume| then.state(volume))
-            .collect()
+        then.ceph = then.input.ceph_after(&then.lost);
+        let states = then.volumes.iter().map(|volume| then.state(volume));
+        (states.collect(), then.ceph.map(|ceph| ceph.monitors))
     }
 
     /// Creates volumes for pods that have a node for the first time.
@@ -162,108 +144,93 @@ impl PodPlacement {
         };
         if made.iter().any(|volume| new_node(volume).is_some()) {
             let mut nodes = self.copy_nodes(&made);
+            // When Ceph is full, no volume takes writes.
+            let bytes = made.iter().map(|volume| volume.bytes);
+            let ceph_holds = self.input.ceph_holds(bytes.fold(0, u64::saturating_add));
             for volume in &mut made {
                 if let Some(node) = new_node(volume) {
-                    volume.copies = Some(self.place_copies(volume.bytes, node, &mut nodes));
+                    volume.copies =
+                        Some(self.place_copies(volume.bytes, node, &mut nodes, ceph_holds));
                 }
             }
         }
         self.volumes = made;
-        self.count_copy_places();
-    }
-
-    fn count_copy_places(&mut self) {
-        let places = self.copy_places();
-        self.copy_places = places.len() as u32;
-        self.broken_copy_places = places.values().filter(|place| place.lost > 0).count() as u32;
+        self.ceph = self.input.ceph_after(&self.lost);
     }
 
     /// The remaining nodes with storage, and what these volumes have there.
     fn copy_nodes(&self, volumes: &[PlacedVolume]) -> CopyNodes {
         let mut stored = vec![0; self.input.nodes.len()];
         for volume in volumes {
-            if let Some(VolumeCopies::Whole(nodes)) = &volume.copies {
-                for node in nodes {
-                    stored[*node] += volume.bytes;
-                }
+            for node in volume.nodes() {
+                stored[*node] += volume.bytes;
             }
         }
         let storage = self.input.storage.as_ref();
         let spread = storage.map_or(Domain::Node, |storage| storage.spread);
         let place = |node: usize| {
-            let there = self.input.stores(node) && self.lost.leaves(node);
+            let there = self.input.nodes[node].stores && self.lost.leaves(node);
             there.then(|| self.input.copy_place(node, spread))
         };
         let places = (0..stored.len()).map(place).collect();
-        CopyNodes::new(stored, places, spread == Domain::Node)
+        let rooms = self.input.nodes.iter().map(|node| node.volume_room);
+        CopyNodes::new(stored, rooms.collect(), places, spread == Domain::Node)
     }
 
-    fn place_copies(&self, bytes: u64, beside: usize, nodes: &mut CopyNodes) -> VolumeCopies {
-        let Some(storage) = &self.input.storage else {
-            return VolumeCopies::Local(beside);
-        };
-        match storage.engine {
-            StorageEngine::RookCeph => VolumeCopies::Parts,
-            StorageEngine::Longhorn => {
+    fn place_copies(
+        &self,
+        bytes: u64,
+        beside: usize,
+        nodes: &mut CopyNodes,
+        ceph_holds: bool,
+    ) -> VolumeCopies {
+        let placed = match &self.input.storage {
+            None => nodes
+                .store(beside, bytes)
+                .then_some(VolumeCopies::Local(beside)),
+            Some(storage) if storage.engine == StorageEngine::RookCeph => {
+                ceph_holds.then_some(VolumeCopies::Parts)
+            }
+            Some(storage) => {
                 let mut copies = Vec::new();
-                if storage.replicas > 0 && self.input.stores(beside) {
+                if storage.replicas > 0 && nodes.store(beside, bytes) {
                     copies.push(beside);
-                    nodes.store(beside, bytes);
                 }
                 let missing = storage.replicas as usize - copies.len();
                 let further = nodes.choose(&copies, missing, bytes);
                 copies.extend(further);
-                VolumeCopies::Whole(copies)
+                (!copies.is_empty()).then_some(VolumeCopies::Whole(copies))
             }
-        }
-    }
-
-    /// The places that keep Ceph's copies apart.
-    fn copy_places(&self) -> BTreeMap<usize, CopyPlace> {
-        let mut places = BTreeMap::<usize, CopyPlace>::new();
-        let ceph = self
-            .input
-            .storage
-            .as_ref()
-            .filter(|storage| storage.engine == StorageEngine::RookCeph);
-        for node in (0..self.input.nodes.len()).filter(|node| self.input.stores(*node)) {
-            if let Some(storage) = ceph {
-                let label = self.input.nodes[node].labels[storage.spread as usize];
-                let place = places.entry(label).or_default();
-                place.nodes += 1;
-                place.lost += u32::from(!self.lost.leaves(node));
-            }
-        }
-        places
+        };
+        placed.unwrap_or(VolumeCopies::NoRoom)
     }
 
     /// The state of a volume, before anything is rebuilt.
     #[must_use]
     pub fn state(&self, volume: &PlacedVolume) -> VolumeState {
-        let replicas = self
-            .input
-            .storage
-            .as_ref()
-            .map_or(1, |storage| storage.replicas);
-        let (left, needed) = match &volume.copies {
-            None => (0, 1),
-            Some(VolumeCopies::Local(node)) => (u32::from(self.lost.leaves(*node)), 1),
-            Some(VolumeCopies::Whole(nodes)) => {
-                let left = nodes.iter().filter(|node| self.lost.leaves(**node));
-                (left.count() as u32, 1)
-            }
-            Some(VolumeCopies::Parts) => {
-                let whole = replicas.min(self.copy_places);
-                let left = whole.saturating_sub(self.broken_copy_places);
-                (left, ceph_min_size(replicas).max(1))
-            }
+        let storage = self.input.storage.as_ref();
+        let left = match self
+            .ceph
+            .filter(|_| volume.copies == Some(VolumeCopies::Parts))
+        {
+            Some(ceph) => ceph.copies_left,
+            None => volume
+                .nodes()
+                .iter()
+                .filter(|node| self.lost.leaves(**node))
+                .count() as u32,
         };
+        let has_quorum = self
+            .ceph
+            .is_none_or(|ceph| ceph.monitors.left >= ceph.monitors.needed);
+        let works = has_quorum && left >= storage.map_or(1, |storage| storage.copies_to_write());
         VolumeState {
             workload: volume.workload,
-            replicas,
+            replicas: storage.map_or(1, |storage| storage.replicas),
             left,
-            readable: left >= needed,
-            writable: left >= needed,
+            fits: volume.copies != Some(VolumeCopies::NoRoom),
+            readable: works,
+            writable: works,
         }
     }
 
@@ -275,10 +242,11 @@ impl PodPlacement {
             return Vec::new();
         };
         let mut nodes_left = self.copy_nodes(&self.volumes);
-        let (surviving, target) = self.surviving_copies(storage.replicas);
+        let (surviving, target) = self.input.surviving_copies(&self.lost, storage.replicas);
+        let is_damaged = self.ceph.is_some_and(|ceph| ceph.is_damaged);
         let remaining = || {
             let nodes = 0..self.input.nodes.len();
-            nodes.filter(|node| self.input.stores(*node) && self.lost.leaves(*node))
+            nodes.filter(|node| self.input.nodes[*node].stores && self.lost.leaves(*node))
         };
         let mut rebuilds = Vec::new();
         for (at, volume) in self.volumes.iter().enumerate() {
@@ -294,12 +262,17 @@ impl PodPlacement {
                     let copied = onto.len() as u32;
                     (volume.bytes * u64::from(copied), onto, missing - copied)
                 }
-                Some(VolumeCopies::Parts) if state.left > 0 && self.broken_copy_places > 0 => {
+                Some(VolumeCopies::Parts) if state.left > 0 && is_damaged => {
                     let share = (f64::from(target) - surviving).max(0.0);
                     let bytes = libm::round(volume.bytes as f64 * share) as u64;
                     (bytes, remaining().collect(), storage.replicas - target)
                 }
-                Some(VolumeCopies::Whole(_) | VolumeCopies::Parts | VolumeCopies::Local(_))
+                Some(
+                    VolumeCopies::Whole(_)
+                    | VolumeCopies::Parts
+                    | VolumeCopies::Local(_)
+                    | VolumeCopies::NoRoom,
+                )
                 | None => continue,
             };
             rebuilds.push(VolumeRebuild {
@@ -310,30 +283,5 @@ impl PodPlacement {
             });
         }
         rebuilds
-    }
-
-    /// For divided volumes: the surviving copies as a share of a volume's size, and the number of
-    /// copies that the remaining nodes can hold. CRUSH fills places by their weight, each with at
-    /// most one copy of anything.
-    fn surviving_copies(&self, replicas: u32) -> (f64, u32) {
-        let places = self.copy_places();
-        let all = replicas.min(places.len() as u32);
-        let alive = places.values().filter(|place| place.lost < place.nodes);
-        let target = replicas.min(alive.count() as u32);
-        let mut by_weight: Vec<&CopyPlace> = places.values().collect();
-        by_weight.sort_by_key(|place| std::cmp::Reverse(place.nodes));
-        let (mut copies, mut weight) = (f64::from(all), 0.0);
-        for place in &by_weight {
-            weight += f64::from(place.nodes);
-        }
-        let mut surviving = 0.0;
-        for place in by_weight {
-            let nodes = f64::from(place.nodes);
-            let share = (copies * nodes / weight).min(1.0);
-            copies -= share;
-            weight -= nodes;
-            surviving += share * f64::from(place.nodes - place.lost) / nodes;
-        }
-        (surviving, target)
     }
 }

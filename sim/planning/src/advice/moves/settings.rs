@@ -86,7 +86,8 @@ pub(super) fn storage(manifest: &Manifest, moves: &mut Vec<ManifestChange>) {
 pub(super) fn workloads(manifest: &Manifest, moves: &mut Vec<ManifestChange>) {
     for (at, workload) in manifest.spec.workloads.iter().enumerate() {
         let path = format!("/spec/workloads/{at}");
-        if workload.replicas == 1 {
+        // A second pod with data would have an empty volume of its own.
+        if workload.replicas == 1 && !workload.is_stateful() {
             moves.push(ManifestChange::new(
                 ChangedPart::setting(
                     format!("pods of {}", workload.name),

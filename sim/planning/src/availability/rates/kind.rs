@@ -8,6 +8,7 @@ use quorate_engine::manifest::ProviderKind;
 pub(super) enum FailureKind {
     Node,
     Spot,
+    AllSpot,
     Site,
     Zone,
     Region,
@@ -21,6 +22,7 @@ impl FailureKind {
         match self {
             Self::Node => "node.failures",
             Self::Spot => "node.spot.failures",
+            Self::AllSpot => "spot.outages",
             Self::Site => "site.outages",
             Self::Zone => "zone.outages",
             Self::Region => "region.outages",
@@ -71,6 +73,7 @@ pub(super) fn class(
         (DomainKind::Region, false) => FailureKind::Region,
         (DomainKind::Provider, false) => FailureKind::Provider,
         (DomainKind::Dns, _) => FailureKind::Dns,
+        (DomainKind::Spot, _) => FailureKind::AllSpot,
         (DomainKind::Group, _) => FailureKind::Group,
     };
     let vendor = vendor(provider.kind);
@@ -79,7 +82,11 @@ pub(super) fn class(
         FailureKind::Zone | FailureKind::Region | FailureKind::Provider | FailureKind::Dns => {
             Some(vendor)
         }
-        FailureKind::Node | FailureKind::Spot | FailureKind::Site | FailureKind::Group => None,
+        FailureKind::Node
+        | FailureKind::Spot
+        | FailureKind::AllSpot
+        | FailureKind::Site
+        | FailureKind::Group => None,
     };
     Some((kind, key, whose))
 }

@@ -1,0 +1,114 @@
+//! When the volumes of a workload are down, and its pods with them, each as a formula.
+
+use super::subjects::{DesignFormulas, SubjectFormula, SubjectKind};
+use crate::design::DomainKind;
+use crate::placement::{PlacedVolume, VolumeCopies};
+use crate::reliability::FailureFormula;
+use quorate_engine::manifest::{CEPH_MONITORS, Domain, Storage, Workload};
+use std::collections::BTreeSet;
+
+impl DesignFormulas<'_> {
+    /// When the data of a workload cannot be written; none: it has no data.
+    pub(super) fn volume(&self, number: usize, workload: &Workload) -> Option<SubjectFormula> {
+        workload.data?;
+        let own = || self.volumes_of(number).map(|it| self.volume_down(it));
+        let (down, note) = match (self.ceph_down(), &self.design.manifest.spec.storage) {
+            _ if self
+                .volumes_of(number)
+                .all(|it| it.copies == Some(VolumeCopies::NoRoom)) =>
+            {
+                (
+                    FailureFormula::All(own().collect()),
+                    Some("no disk has room for it".to_owned()),
+                )
+            }
+            (Some(down), _) => (down, None),
+            (None, _) if workload.is_database() => (FailureFormula::All(own().collect()), None),
+            (None, None) => (FailureFormula::Any(own().collect()), None),
+            (None, Some(storage)) => self.typical_volume(workload, storage),
+        };
+        (workload.replicas > 0).then(|| SubjectFormula {
+            kind: SubjectKind::Volume,
+            name: workload.name.clone(),
+            down,
+            note,
+        })
+    }
+
+    /// Too many pods are down with their nodes, if they stay there.
+    pub(super) fn bound_pods_down(&self, number: usize, needed: u32) -> Option<FailureFormula> {
+        self.input.pods_stay(number).then(|| {
+            let nodes = self.placement().pods[number].iter().flatten();
+            let gone: Vec<_> = nodes.map(|node| self.gone[*node].clone()).collect();
+            FailureFormula::AtLeast((gone.len() as u32 + 1).saturating_sub(needed), gone)
+        })
+    }
+
+    fn volumes_of(&self, workload: usize) -> impl Iterator<Item = &PlacedVolume> {
+        let volumes = self.placement().volumes.iter();
+        volumes.filter(move |volume| volume.workload == workload)
+    }
+
+    /// All nodes with a whole copy are down. That always holds for a volume without one.
+    fn volume_down(&self, volume: &PlacedVolume) -> FailureFormula {
+        self.all_down(volume.nodes().iter().copied())
+    }
+
+    /// Ceph has too few copies of a placement group, or no quorum of monitors.
+    fn ceph_down(&self) -> Option<FailureFormula> {
+        let (places, fatal) = self.input.ceph_tolerance()?;
+        let gone = |nodes: Vec<usize>| nodes.into_iter().map(|at| self.gone[at].clone()).collect();
+        let damaged = places.into_iter().map(gone).map(FailureFormula::Any);
+        let monitors = self.input.typical_monitors();
+        let starts = monitors.len() == CEPH_MONITORS as usize;
+        Some(FailureFormula::Any(vec![
+            FailureFormula::AtLeast(fatal, damaged.collect()),
+            FailureFormula::AtLeast(
+                u32::from(starts) * CEPH_MONITORS.div_ceil(2),
+                gone(monitors),
+            ),
+        ]))
+    }
+
+    /// No replica of a volume is left, with a note if they are too close. Replicas are placed on the first
+    /// worker of one domain after the other, beginning where the workload prefers to be; once every domain
+    /// has one, a domain gets a second.
+    fn typical_volume(
+        &self,
+        workload: &Workload,
+        storage: &Storage,
+    ) -> (FailureFormula, Option<String>) {
+        let nodes = self.design.nodes();
+        let size = workload.data.map_or(0, |data| data.size.0);
+        let holds = |at: &usize| {
+            let node = &self.input.nodes[*at];
+            node.stores && node.volume_room >= size
+        };
+        let mut free: Vec<usize> = (0..nodes.len()).filter(holds).collect();
+        let prefer = workload.prefer.as_ref().map(|prefer| &prefer.provider);
+        free.sort_by_key(|at| Some(&nodes[*at].provider) != prefer);
+        let mut chosen: Vec<usize> = Vec::new();
+        let mut used: Vec<BTreeSet<String>> = Vec::new();
+        while chosen.len() < storage.replicas as usize && !free.is_empty() {
+            let of = |at: usize| nodes[at].domain(storage.spread);
+            let round = used
+                .iter()
+                .position(|taken| free.iter().any(|at| !taken.contains(&of(*at))));
+            let round = round.unwrap_or_else(|| {
+                used.push(BTreeSet::new());
+                used.len() - 1
+            });
+            let next = free.iter().position(|at| !used[round].contains(&of(*at)));
+            let at = free.remove(next.unwrap_or(0));
+            used[round].insert(of(at));
+            chosen.push(at);
+        }
+        let apart = used.len() <= 1 || storage.spread == Domain::Node;
+        let count = chosen.len();
+        let note = (!apart || count < storage.replicas as usize).then(|| {
+            let kind = DomainKind::from(storage.spread).word();
+            format!("its {count} replicas do not each have a {kind} of their own")
+        });
+        (self.all_down(chosen), note)
+    }
+}

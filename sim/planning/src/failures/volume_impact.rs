@@ -1,0 +1,62 @@
+//! The impact of a loss on the volumes of each workload, and on Ceph's monitors.
+
+use super::VolumeImpact;
+use super::impact::ImpactLevel;
+use crate::placement::{RemainingMonitors, VolumeState};
+use quorate_engine::manifest::Workload;
+
+impl RemainingMonitors {
+    /// Whether Ceph works, in the worst case.
+    #[must_use]
+    pub fn level(self) -> ImpactLevel {
+        match self.left {
+            left if left < self.needed => ImpactLevel::Down,
+            left if left < self.monitors => ImpactLevel::Degraded,
+            _ => ImpactLevel::Unaffected,
+        }
+    }
+
+    /// Whether it depends on the monitors' nodes if a quorum is left.
+    #[must_use]
+    pub fn is_uncertain(self) -> bool {
+        self.left < self.needed && self.needed <= self.left_at_best
+    }
+}
+
+/// For the workloads with data, from the states of all volumes.
+pub(super) fn volume_impacts(workloads: &[Workload], states: &[VolumeState]) -> Vec<VolumeImpact> {
+    let of = |(at, workload): (usize, &Workload)| {
+        workload.data?;
+        let own: Vec<&VolumeState> = states.iter().filter(|state| state.workload == at).collect();
+        let fewest = own.iter().map(|state| state.left).min()?;
+        let replicas = own.iter().map(|state| state.replicas).max()?;
+        let count = |test: fn(&VolumeState) -> bool| own.iter().filter(|s| test(s)).count() as u32;
+        let volumes = own.len() as u32;
+        let unwritable = count(|state| !state.writable);
+        let without_room = count(|state| !state.fits);
+        let gone = count(|state| state.fits && state.left == 0);
+        // Each volume of a database has all its data.
+        let spare = if workload.is_database() {
+            volumes - 1
+        } else {
+            0
+        };
+        let level = match (unwritable, fewest < replicas) {
+            (0, false) => ImpactLevel::Unaffected,
+            _ if unwritable <= spare => ImpactLevel::Degraded,
+            _ => ImpactLevel::Down,
+        };
+        Some(VolumeImpact {
+            workload: workload.name.clone(),
+            volumes,
+            replicas,
+            fewest,
+            unwritable,
+            without_room,
+            gone,
+            data_lost: gone > 0 && gone + without_room > spare,
+            level,
+        })
+    };
+    workloads.iter().enumerate().filter_map(of).collect()
+}
