@@ -2,14 +2,17 @@
 //! costs.
 //!
 //! The plan is the one that `quorate plan` shows for a healthy cluster of the old manifest.
-//! `plan_risk` follows etcd's members along the steps; `simulated` carries the plan out in the
-//! simulated world with live traffic.
+//! `plan_risk` follows etcd's members along the steps, and `data` the volumes; `simulated` carries the
+//! plan out in the simulated world with live traffic.
 
+mod data;
+mod data_section;
 mod plan_risk;
 mod planned;
 mod section;
 mod simulated;
 
+pub use data::{DataForecast, VolumeTolerance};
 pub use simulated::SimulatedChange;
 
 use crate::availability;
@@ -45,6 +48,8 @@ pub struct ChangeForecast {
     pub bare_minutes: f64,
     /// The probability that etcd loses its quorum during the change, by the assumed failure rates.
     pub quorum_risk: f64,
+    /// What it does to the data of workloads.
+    pub data: DataForecast,
     /// The additional cost of running both meanwhile, as far as prices are known.
     pub double_running: f64,
     /// Whether that is all of it: nothing without a price runs in addition.
@@ -79,6 +84,12 @@ pub struct ForecastStep {
     /// How many etcd members may fail while it runs.
     #[serde(rename = "slack")]
     pub failure_tolerance: Option<i64>,
+    /// The failure tolerance of replicated volumes after it, if its machine has copies.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub data_tolerance: Option<VolumeTolerance>,
+    /// Claims that lose their data by it.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub loses: Vec<String>,
 }
 
 /// Forecasts a change; `seeds` runs of it are simulated.
@@ -111,6 +122,7 @@ pub fn forecast_change(
     let seeds = if problems.is_empty() { seeds } else { 0 };
     let expected = critical_path(&plan.steps);
     let hours = expected.0 as f64 / 3.6e12;
+    let volumes = DataForecast::of(&plan);
     Ok(ChangeForecast {
         steps: walked.steps,
         held: plan
@@ -129,7 +141,8 @@ pub fn forecast_change(
         monthly_unpriced: unpriced,
         currency,
         unpriced: unpriced.0.max(unpriced.1),
-        simulated: simulated::simulate_change(old, new, seeds, progress),
+        simulated: simulated::simulate_change((old, new), volumes.copy_minutes, seeds, progress),
+        data: volumes,
     })
 }
 

@@ -30,6 +30,7 @@ use serde::Serialize;
 
 pub(crate) use loss_name::loss_name;
 pub(crate) use recovery_table::{duration_text, recovery_cell};
+pub(crate) use section::parts_down;
 
 /// The failure table.
 #[derive(Debug, Clone, PartialEq, Serialize, JsonSchema)]
@@ -114,7 +115,7 @@ pub struct WorkloadImpact {
     pub needs: u32,
     /// Pods that have a node in the worst case: where room is short, it depends on the order in
     /// which lost nodes are noticed. For up to four nodes with pods all orders are tried, for more
-    /// some.
+    /// some. Without a quorum of etcd, no pod of a database counts if its primary may be lost.
     pub placed: u32,
     /// Pods that have a node in the best case.
     #[serde(rename = "placed_with_luck")]
@@ -151,7 +152,10 @@ pub struct VolumeImpact {
     pub fewest: u32,
     /// Volumes that cannot be written.
     pub unwritable: u32,
-    /// Of these, volumes for which no disk has room, whatever is lost.
+    /// Whether they take writes again when Ceph has rebuilt their copies. The table does not know how long
+    /// that takes, and counts them as down.
+    pub until_rebuilt: bool,
+    /// Volumes for which no disk has room, whatever is lost.
     pub without_room: u32,
     /// Volumes without a replica: lost if the domain never comes back.
     pub gone: u32,

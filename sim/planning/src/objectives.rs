@@ -8,7 +8,7 @@ mod two_losses;
 use crate::availability::{Availability, AvailabilitySubject, SubjectKind};
 use crate::design::{Design, DomainKind};
 use crate::failures::impact::ImpactLevel;
-use crate::failures::{FailureTable, LossRow};
+use crate::failures::{ClusterImpact, FailureTable, LossRow, parts_down};
 use crate::recovery::LostEtcdData;
 use crate::reliability::YEAR_MINUTES;
 use quorate_engine::manifest::Domain;
@@ -56,7 +56,7 @@ pub fn loss_objectives(design: &Design, failures: &FailureTable) -> Vec<Objectiv
     let rows = rows_of(&survived);
     let mut objectives = Vec::new();
     if resilience.survive.is_some() {
-        objectives.push(survival_result(up_to, &rows));
+        objectives.push(survival_result(up_to, &failures.whole, &rows));
     }
     objectives.extend(failures.any_two.as_ref().map(two_losses::two_losses_result));
     if let Some(rto) = resilience.rto {
@@ -110,7 +110,7 @@ pub fn availability_objective(
     })
 }
 
-fn survival_result(domain: Domain, rows: &[&LossRow]) -> ObjectiveResult {
+fn survival_result(domain: Domain, whole: &ClusterImpact, rows: &[&LossRow]) -> ObjectiveResult {
     let word = DomainKind::from(domain).word();
     let fatal = rows
         .iter()
@@ -124,6 +124,9 @@ fn survival_result(domain: Domain, rows: &[&LossRow]) -> ObjectiveResult {
         shortfall: fatal.len() as f64,
         given: match fatal.is_empty() {
             true => format!("none of {} losses takes anything down", rows.len()),
+            false if whole.level() == ImpactLevel::Down => {
+                format!("down even without a loss: {}", parts_down(whole).join(", "))
+            }
             false => format!("these losses take something down: {}", fatal.join(", ")),
         },
     }

@@ -5,12 +5,12 @@
 //! meanwhile, because the failure table counts without it, too.
 
 mod answers;
+mod volumes;
 
 use crate::design::{DomainKind, FailureDomain};
 use crate::failures::LossRow;
 use crate::failures::impact::ImpactLevel;
-use crate::placement::RemainingMonitors;
-use answers::{expected_answers, uses_volumes};
+use answers::expected_answers;
 use quorate_engine::manifest::{LbKind, Manifest, NodePool, Workload};
 use quorate_report::count_text;
 use quorate_sim::outcome::{RunOutcome, Verdict};
@@ -20,6 +20,7 @@ use schemars::JsonSchema;
 use serde::Serialize;
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};
+use volumes::{is_uncertain, uses_volumes};
 
 /// The comparison of one row with the simulated world.
 #[derive(Debug, Clone, PartialEq, Serialize, JsonSchema)]
@@ -84,7 +85,7 @@ pub fn simulate_loss(
         seen.compare_claim("the run", true, false, &why.join("; "));
         return seen.proof;
     }
-    seen.compare(row);
+    seen.compare(row, is_uncertain(manifest, domain, &row.impact));
     let cost = run.series.costs.first();
     let felt = cost.and_then(|cost| cost.clients.iter().find(|felt| felt.of == API));
     let seconds = |span: quorate_engine::time::Span| span.0 as f64 / 1e9;
@@ -129,7 +130,7 @@ impl LossComparison<'_> {
         held.value
     }
 
-    fn compare(&mut self, row: &LossRow) {
+    fn compare(&mut self, row: &LossRow, is_storage_uncertain: bool) {
         let (impact, all) = (&row.impact, &self.manifest.spec.workloads);
         if let Some(writes) = self.measured_value(ScenarioMeasure::Availability, API) {
             let level = impact.api.iter().map(|entry| entry.level).min();
@@ -138,9 +139,8 @@ impl LossComparison<'_> {
         }
         for (at, served) in impact.workloads.iter().enumerate() {
             let name = &served.workload;
-            let monitors = impact.ceph_monitors;
-            if monitors.is_some_and(RemainingMonitors::is_uncertain) && uses_volumes(all, at) {
-                continue; // it hangs on which workers have the monitors
+            if is_storage_uncertain && uses_volumes(all, at) {
+                continue;
             }
             if let Some(requests) =
                 self.measured_value(ScenarioMeasure::Availability, &population_of(name))

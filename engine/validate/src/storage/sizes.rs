@@ -58,8 +58,8 @@ fn one_volume(view: ManifestView<'_>, path: &Path, workload: &Workload) -> Optio
     };
     let hard = is_too_few(view, storage, workload, places(DiskRoom::at_most));
     let message = format!(
-        "a volume of `{name}` has {size}, and workers with a disk that large are in {fitting} of \
-         the {copies} {}s that its copies need",
+        "a volume of `{name}` has {size}, and only {fitting} of its {copies} copies find a {} with \
+         a disk that large",
         domain_name(spread)
     );
     let finding = error_or_warning(hard, "volume-exceeds-disks", &path, message)
@@ -96,8 +96,8 @@ fn all_volumes(view: ManifestView<'_>) -> Option<Finding> {
             Bytes(data)
         ),
         _ => format!(
-            "all volumes have {}, and the workers' disks cannot hold {copies} copies of that, each \
-             in another {}",
+            "all volumes have {}, and the workers' disks cannot hold {copies} copies of that, spread \
+             by {}",
             Bytes(data),
             domain_name(spread)
         ),
@@ -105,7 +105,7 @@ fn all_volumes(view: ManifestView<'_>) -> Option<Finding> {
     let path = view.spec_path("workloads");
     let finding = Finding::warning("volumes-exceed-capacity", &path, message)
         .why("when disks are full, volumes lack copies or take no writes")
-        .fix(format!("add workers, {FIX}"));
+        .fix(format!("add workers, or {FIX}"));
     Some(finding)
 }
 

@@ -4,6 +4,7 @@ use super::is_too_few;
 use crate::view::{ManifestView, domain_name, error_or_warning, join_with_and};
 use quorate_engine::diagnostic::Finding;
 use quorate_engine::manifest::{Domain, NodePool, Role, Storage, Workload};
+use quorate_engine::text::count_text;
 
 pub(super) fn taints(view: ManifestView<'_>, storage: &Storage, found: &mut Vec<Finding>) {
     let workers = || view.pools_with_role(Role::Worker);
@@ -17,18 +18,17 @@ pub(super) fn taints(view: ManifestView<'_>, storage: &Storage, found: &mut Vec<
     let tainted = pool_names(workers().filter(|pool| !pool.takes_pods()));
     let what = domain_name(storage.spread);
     let message = format!(
-        "{} copies need as many {what}s with workers, and without the tainted ones of {tainted} \
-         there are {places}",
+        "the workers of {tainted} have a taint, which leaves {} for {} copies",
+        count_text(places as usize, what),
         storage.replicas
     );
     let path = view.spec_path("storage").field("replicas");
     found.push(
         error_or_warning(hard, "storage-on-tainted-workers", &path, message)
             .why("the storage's pods tolerate no taint, so such a worker keeps no copy")
-            .fix(format!(
-                "remove the taint, give it the effect PreferNoSchedule, or add workers without one \
-                 in another {what}"
-            )),
+            .fix(
+                "remove the taint, give it the effect PreferNoSchedule, or add workers without one",
+            ),
     );
 }
 

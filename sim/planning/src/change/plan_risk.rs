@@ -1,9 +1,9 @@
 //! etcd's members along the steps of a plan: how many may fail, and the risk that too many do.
 
-use super::ForecastStep;
+use super::{ForecastStep, VolumeTolerance};
 use crate::design::{Design, DomainKind};
 use quorate_engine::manifest::Role;
-use quorate_engine::plan::{Plan, WaitCondition};
+use quorate_engine::plan::{Plan, Step, WaitCondition};
 use quorate_engine::quorum::MemberChange;
 use quorate_engine::resource::ResourceId;
 use quorate_engine::seam::Verb;
@@ -44,6 +44,7 @@ pub(super) fn plan_risk(plan: &Plan, designs: &[&Design; 2], rates: &[Vec<f64>])
         .max();
     let end = end.unwrap_or(Span::ZERO);
     let domains = member_domains(designs, rates);
+    let copying = copy_times(plan);
     // Thousands of steps leave the members as they are.
     let mut known = BTreeMap::<(BTreeSet<ResourceId>, i64), f64>::new();
     for (turn, at) in order.iter().enumerate() {
@@ -78,25 +79,46 @@ pub(super) fn plan_risk(plan: &Plan, designs: &[&Design; 2], rates: &[Vec<f64>])
             walked.risk += *per_year * stretch / YEAR_MINUTES;
             from = until;
         }
-        if !reads(step.verb) {
-            walked.steps.push(ForecastStep {
-                title: step.title(),
-                reason: step.reason.clone(),
-                begins: minutes(begins[*at]),
-                lasts: minutes(step.expected),
-                reversible: step.reversible.to_string(),
-                failure_tolerance: slack,
-            });
+        if !reads(step) {
+            let takes = step.expected + copying.get(at).copied().unwrap_or_default();
+            walked.steps.push(forecast_step(step, begin, takes, slack));
         }
     }
     walked
 }
 
-fn reads(verb: Verb) -> bool {
-    matches!(verb, Verb::List | Verb::Await | Verb::Probe)
+fn forecast_step(step: &Step, begin: Span, takes: Span, tolerance: Option<i64>) -> ForecastStep {
+    let data = step.data.as_deref();
+    ForecastStep {
+        title: step.title(),
+        reason: step.reason.clone(),
+        begins: minutes(begin),
+        lasts: minutes(takes),
+        reversible: step.reversible.to_string(),
+        failure_tolerance: tolerance,
+        data_tolerance: data.and_then(|data| data.tolerance.as_ref().map(VolumeTolerance::from)),
+        loses: data.map_or_else(Vec::new, |data| data.lost.clone()),
+    }
 }
 
-fn minutes(span: Span) -> f64 {
+/// For each step that begins an evacuation: how long the plan then waits for the copies.
+fn copy_times(plan: &Plan) -> BTreeMap<usize, Span> {
+    let waits = plan.steps.iter();
+    let waits = waits.filter(|step| step.until == Some(WaitCondition::Evacuated));
+    let before = waits.flat_map(|wait| wait.after.iter().map(|at| (*at as usize, wait.expected)));
+    before
+        .filter(|(at, _)| plan.steps[*at].verb == Verb::Evacuate)
+        .collect()
+}
+
+fn reads(step: &Step) -> bool {
+    matches!(
+        step.verb,
+        Verb::List | Verb::Await | Verb::Probe | Verb::Read
+    )
+}
+
+pub(super) fn minutes(span: Span) -> f64 {
     span.0 as f64 / 60e9
 }
 
@@ -114,7 +136,7 @@ fn earliest_starts(plan: &Plan) -> Vec<Span> {
     begins
 }
 
-fn length(step: &quorate_engine::plan::Step) -> Span {
+fn length(step: &Step) -> Span {
     match step.until {
         Some(WaitCondition::Elapsed(span)) => span.max(step.expected),
         _ => step.expected,
@@ -213,7 +235,7 @@ fn fatal_failures_per_year(
 mod tests {
     use super::*;
     use crate::placement::tests::design;
-    use quorate_engine::plan::{Reversibility, Step};
+    use quorate_engine::plan::Reversibility;
     use quorate_engine::resource::Kind;
     use quorate_engine::seam::AdapterId;
     use serde_json::{Value, json};

@@ -1,5 +1,6 @@
 //! The forecast of a change as a section of a report.
 
+use super::data_section::machines;
 use super::{ChangeForecast, SimulatedChange};
 use crate::failures::{duration_text, recovery_cell};
 use crate::price::price_cell;
@@ -8,12 +9,16 @@ use quorate_report::{PageBlock, PageSection, PageTable, TableCell, TableColumn, 
 /// Steps shown; `quorate plan` shows all.
 const SHOWN: usize = 60;
 
+/// In the table of steps: beside the failure tolerance of etcd.
+const VOLUMES_COLUMN: usize = 4;
+
 impl ChangeForecast {
     /// The section.
     #[must_use]
     pub fn section(&self) -> PageSection {
         let mut blocks = vec![PageBlock::Table(self.figures_table())];
         blocks.extend(self.problems.iter().cloned().map(PageBlock::Caution));
+        blocks.extend(self.data.cautions());
         blocks.push(PageBlock::Table(self.steps_table()));
         if self.steps.len() > SHOWN {
             let more = self.steps.len() - SHOWN;
@@ -37,7 +42,8 @@ impl ChangeForecast {
             return match (self.problems.is_empty(), self.held.is_empty()) {
                 (false, _) => "This change is refused, see below.".to_owned(),
                 (true, false) => {
-                    "Nothing is done: what differs is left alone, see below.".to_owned()
+                    let data = self.data.held_sentence().unwrap_or_default();
+                    format!("Nothing is done: what differs is left alone, see below.{data}")
                 }
                 (true, true) => "There is nothing to do.".to_owned(),
             };
@@ -59,9 +65,10 @@ impl ChangeForecast {
         };
         let clients = self.simulated.as_ref().map(SimulatedChange::requests_text);
         format!(
-            "{}. Usual length: {}{slack}.{}",
+            "{}. Usual length: {}{slack}.{}{}",
             count_text(self.steps.len(), "step"),
             duration_text(self.expected_minutes * 60.0),
+            self.data.lead(),
             clients.unwrap_or_default()
         )
     }
@@ -96,6 +103,9 @@ impl ChangeForecast {
         };
         let risk = TableCell::figure(self.quorum_risk, risk).in_unit("probability");
         row("risk of losing the quorum meanwhile", risk);
+        for (what, cell) in self.data.figures() {
+            row(what, cell);
+        }
         row("cost of running both meanwhile", self.double_running_cell());
         let month = |price: f64, unpriced: usize| {
             price_cell(price, self.currency).at_least_if(unpriced > 0)
@@ -115,7 +125,7 @@ impl ChangeForecast {
     }
 
     fn steps_table(&self) -> PageTable {
-        let columns = vec![
+        let mut columns = vec![
             TableColumn::words("step"),
             TableColumn::figures("begins"),
             TableColumn::figures("lasts"),
@@ -123,6 +133,10 @@ impl ChangeForecast {
             TableColumn::words("can be taken back"),
             TableColumn::words("why"),
         ];
+        let has_volumes = self.data.tolerance.is_some();
+        if has_volumes {
+            columns.insert(VOLUMES_COLUMN, TableColumn::figures("tolerance of volumes"));
+        }
         let mut table = PageTable::new(
             "steps",
             "Steps that change something, in the order in which they begin",
@@ -136,14 +150,31 @@ impl ChangeForecast {
                     members(slack).toned(tone)
                 }
             };
-            table.push(vec![
+            let why = match step.loses.as_slice() {
+                [] => TableCell::text(&step.reason),
+                claims => {
+                    let text = format!(
+                        "{}; the data of {} are lost",
+                        step.reason,
+                        claims.join(", ")
+                    );
+                    TableCell::text(text).toned(Tone::Bad)
+                }
+            };
+            let mut cells = vec![
                 TableCell::text(&step.title),
                 minutes(step.begins),
                 minutes(step.lasts),
                 slack,
                 TableCell::text(&step.reversible),
-                TableCell::text(&step.reason),
-            ]);
+                why,
+            ];
+            if has_volumes {
+                let tolerance = step.data_tolerance.as_ref();
+                let cell = tolerance.map_or(TableCell::text("-"), |it| machines(it.writable));
+                cells.insert(VOLUMES_COLUMN, cell);
+            }
+            table.push(cells);
         }
         table
     }
@@ -162,10 +193,11 @@ impl SimulatedChange {
             ..10.0 => format!("{percent:.2} %"),
             _ => format!("{percent:.0} %"),
         };
-        format!(
-            " In the simulated world {share} of the requests failed within two hours from its \
-             begin."
-        )
+        let when = match self.copies_move {
+            true => "while it lasted",
+            false => "within two hours from its begin",
+        };
+        format!(" In the simulated world {share} of the requests failed {when}.")
     }
 
     fn table(&self) -> PageTable {
@@ -177,6 +209,16 @@ impl SimulatedChange {
         let tone = if all { Tone::Good } else { Tone::Bad };
         let done = count(self.done, format!("{} of {}", self.done, self.runs), "runs");
         row("finished".to_owned(), done.toned(tone));
+        if !all {
+            row("time allowed".to_owned(), minutes(self.limit_minutes));
+        }
+        if self.unsafe_runs > 0 {
+            let runs = count(self.unsafe_runs, self.unsafe_runs.to_string(), "runs");
+            row(
+                "runs that broke a safety rule".to_owned(),
+                runs.toned(Tone::Bad),
+            );
+        }
         for (what, times) in [
             ("it took", self.took),
             ("without a leader", self.leaderless),
@@ -206,7 +248,7 @@ fn duration(seconds: f64) -> TableCell {
     TableCell::figure(seconds, duration_text(seconds)).in_unit("s")
 }
 
-fn minutes(minutes: f64) -> TableCell {
+pub(super) fn minutes(minutes: f64) -> TableCell {
     TableCell::figure(minutes, duration_text(minutes * 60.0)).in_unit("min")
 }
 

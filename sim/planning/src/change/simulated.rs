@@ -13,8 +13,14 @@ use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-/// A change that takes longer counts as not finished.
-const LIMIT: Span = Span::from_secs(2 * 3_600);
+/// A change that moves no copies and takes longer counts as not finished.
+const LIMIT_MINUTES: u64 = 120;
+
+/// Copies get so many times their usual time in addition: between providers they move more slowly.
+const COPY_ALLOWANCE: f64 = 6.0;
+
+/// No change gets more than a week.
+const LONGEST_MINUTES: u64 = 7 * 24 * 60;
 
 /// The result of the simulated runs.
 #[derive(Debug, Clone, PartialEq, Serialize, JsonSchema)]
@@ -22,8 +28,12 @@ const LIMIT: Span = Span::from_secs(2 * 3_600);
 pub struct SimulatedChange {
     /// Runs, each with another seed.
     pub runs: u64,
-    /// Runs in which the change was finished within two hours.
+    /// Runs in which the change was finished in the time allowed.
     pub done: u64,
+    /// That time: two hours, and more if copies of data move.
+    pub limit_minutes: f64,
+    /// Whether copies of data move. Then a run ends with the change, and else after two hours.
+    pub copies_move: bool,
     /// How long it took, in seconds.
     pub took: Option<RecoveryTimes>,
     /// The longest time without a leader of etcd, in seconds.
@@ -39,17 +49,21 @@ pub struct SimulatedChange {
     pub unsafe_runs: u64,
 }
 
-/// Simulates the change with seeds 1 to `seeds`; none for 0.
+/// Simulates the change with seeds 1 to `seeds`; none for 0. Its copies usually need `copy_minutes`.
 pub(super) fn simulate_change(
-    old: &Arc<Manifest>,
-    new: &Arc<Manifest>,
+    (old, new): (&Arc<Manifest>, &Arc<Manifest>),
+    copy_minutes: f64,
     seeds: u64,
     progress: &mut ReportProgress<'_>,
 ) -> Option<SimulatedChange> {
     if seeds == 0 {
         return None;
     }
-    let scenario = scenario(old);
+    let for_copies = libm::ceil(copy_minutes * COPY_ALLOWANCE) as u64;
+    let limit = for_copies
+        .saturating_add(LIMIT_MINUTES)
+        .min(LONGEST_MINUTES);
+    let scenario = scenario(old, limit);
     let manifests = BTreeMap::from([
         ("old".to_owned(), old.as_ref().clone()),
         ("new".to_owned(), new.as_ref().clone()),
@@ -60,11 +74,13 @@ pub(super) fn simulate_change(
         progress("change", seed as usize - 1, seeds as usize);
         runs.push(prepared.run(seed));
     }
-    Some(summarise(&scenario, &runs))
+    Some(summarise(&scenario, limit, &runs))
 }
 
-/// A minute without changes, then the change, with clients at every entry point.
-fn scenario(old: &Manifest) -> Scenario {
+/// A minute without changes, then the change, with clients at every entry point. `limit` is in minutes.
+fn scenario(old: &Manifest, limit: u64) -> Scenario {
+    let until = (limit > LIMIT_MINUTES).then_some("converged");
+    let limit = format!("{limit}m");
     let mut clients: Vec<Value> = Vec::new();
     for balancer in &old.spec.load_balancers {
         for role in &balancer.roles {
@@ -78,8 +94,8 @@ fn scenario(old: &Manifest) -> Scenario {
         }
     }
     let mut expect = vec![
-        json!({"measure": "converged", "in": "change", "atMost": "2h"}),
-        json!({"measure": "leaderless", "atMost": "2h"}),
+        json!({"measure": "converged", "in": "change", "atMost": limit}),
+        json!({"measure": "leaderless", "atMost": limit}),
         json!({"measure": "lost-writes", "atMost": 0}),
     ];
     let served = clients
@@ -90,13 +106,13 @@ fn scenario(old: &Manifest) -> Scenario {
         "apiVersion": "quorate.dev/v1", "kind": "Scenario", "name": "change", "manifest": "old",
         "clients": clients,
         "phases": [{"name": "before", "for": "1m"},
-                   {"name": "change", "for": "2h", "changes": [{"apply": "new"}]}],
+                   {"name": "change", "for": limit, "until": until, "changes": [{"apply": "new"}]}],
         "expect": expect,
     });
     serde_json::from_value(text).expect("a valid scenario")
 }
 
-fn summarise(scenario: &Scenario, runs: &[RunOutcome]) -> SimulatedChange {
+fn summarise(scenario: &Scenario, limit: u64, runs: &[RunOutcome]) -> SimulatedChange {
     let value = |run: &RunOutcome, measure: ScenarioMeasure| {
         find_outcome(run, scenario, measure, None)?.value
     };
@@ -104,7 +120,7 @@ fn summarise(scenario: &Scenario, runs: &[RunOutcome]) -> SimulatedChange {
         let values = runs.iter().filter_map(|run| value(run, measure));
         values
             .map(Span::from_ms)
-            .filter(|span| *span < LIMIT)
+            .filter(|span| *span < Span::from_secs(limit * 60))
             .collect()
     };
     let took = spans(ScenarioMeasure::Converged);
@@ -125,6 +141,8 @@ fn summarise(scenario: &Scenario, runs: &[RunOutcome]) -> SimulatedChange {
     SimulatedChange {
         runs: runs.len() as u64,
         done: took.len() as u64,
+        limit_minutes: limit as f64,
+        copies_move: limit > LIMIT_MINUTES,
         took: RecoveryTimes::of(took),
         leaderless: RecoveryTimes::of(spans(ScenarioMeasure::Leaderless)),
         least_failure_tolerance: tolerance.min(),

@@ -20,6 +20,10 @@ pub(super) fn cluster_impact(
         impact::remaining_quorum(design, lost).is_none_or(|etcd| etcd.level() != ImpactLevel::Down);
     let all = &design.manifest.spec.workloads;
     let workloads = all.iter().enumerate().map(|(at, workload)| {
+        let replication = workload.data.and_then(|data| data.replication);
+        let nodes = before.pods[at].iter().flatten();
+        let hit = nodes.filter(|node| !lost.leaves(**node)).count() as u32;
+        let failover = replication.filter(|_| hit > 0);
         let (placed, placed_at_best, moved) = match reacts {
             true => {
                 let ways = || afters.iter().map(|after| pods_after(before, after, at));
@@ -27,9 +31,9 @@ pub(super) fn cluster_impact(
                 (placed, ways().max().map_or(placed, |(best, _)| best), moved)
             }
             false => {
-                // Without writes to etcd no pod moves.
+                // Without writes to etcd no pod moves, and no replica takes the place of a lost primary.
                 let stay = before.pods_left(afters[0], lost, at);
-                (stay, stay, 0)
+                (stay * u32::from(failover.is_none()), stay, 0)
             }
         };
         let through = workload
@@ -40,9 +44,6 @@ pub(super) fn cluster_impact(
             .iter()
             .find(|entry| Some(entry.name.as_str()) == through);
         let needs = workload.needed_pods(all);
-        let replication = workload.data.and_then(|data| data.replication);
-        let nodes = before.pods[at].iter().flatten();
-        let hit = nodes.filter(|node| !lost.leaves(**node)).count() as u32;
         let own = match placed {
             placed if placed < needs => ImpactLevel::Down,
             placed if placed < workload.replicas => ImpactLevel::Degraded,
@@ -58,7 +59,7 @@ pub(super) fn cluster_impact(
             stuck: hit * u32::from(before.pods_stay(at)),
             reachable: entry.is_none_or(|entry| entry.level != ImpactLevel::Down),
             lacks: Vec::new(),
-            failover: replication.filter(|_| hit > 0),
+            failover,
             level: entry.map_or(own, |entry| own.max(entry.level)),
         }
     });

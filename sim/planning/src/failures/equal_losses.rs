@@ -101,9 +101,10 @@ mod tests {
     proptest! {
         #![proptest_config(ProptestConfig::with_cases(150))]
         #[test]
-        fn nodes_of_one_kind_have_equal_impact(seed in any::<u64>(), replicas in 0u32..=3) {
+        fn nodes_of_one_kind_have_equal_impact(seed in any::<u64>(), replicas in 0u32..=4) {
             let storage = match replicas {
                 0 => Value::Null,
+                4 => json!({"engine": "rook-ceph", "spread": "node"}),
                 _ => json!({"engine": "longhorn", "replicas": replicas, "spread": "node"}),
             };
             let (design, _) = any_design(seed, &storage);

@@ -58,6 +58,12 @@ impl FailureTable {
     /// The result in a sentence or two: which losses take something down.
     #[must_use]
     pub fn lead(&self) -> String {
+        if self.whole.level() == ImpactLevel::Down {
+            return format!(
+                "Down even without a loss: {}.",
+                parts_down(&self.whole).join(", ")
+            );
+        }
         let fatal: Vec<String> = self
             .domains
             .iter()
@@ -78,7 +84,7 @@ impl FailureTable {
 }
 
 /// The parts that are down.
-fn parts_down(impact: &ClusterImpact) -> Vec<String> {
+pub(crate) fn parts_down(impact: &ClusterImpact) -> Vec<String> {
     let mut gone = Vec::new();
     if impact
         .etcd
@@ -264,6 +270,9 @@ fn volume_text(kept: &VolumeImpact) -> String {
     }
     let state = match (kept.gone, kept.unwritable) {
         (0, 0) => String::new(),
+        (0, unwritable) if kept.until_rebuilt => {
+            format!(", {unwritable} not writable until rebuilt")
+        }
         (0, unwritable) => format!(", {unwritable} not writable"),
         (gone, _) if kept.data_lost => format!(", {gone} lost"),
         (gone, _) => return format!("{name}: {} of {volumes} volumes left", volumes - gone),

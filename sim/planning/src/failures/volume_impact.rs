@@ -52,6 +52,7 @@ pub(super) fn volume_impacts(workloads: &[Workload], states: &[VolumeState]) -> 
             replicas,
             fewest,
             unwritable,
+            until_rebuilt: own.iter().any(|state| state.awaits_rebuild),
             without_room,
             gone,
             data_lost: gone > 0 && gone + without_room > spare,

@@ -31,6 +31,8 @@ pub(super) struct CephState {
     pub(super) monitors: RemainingMonitors,
     /// The copies that the worst placement group has left.
     pub(super) copies_left: u32,
+    /// Whether it can copy that group often enough for writes, on the remaining nodes.
+    pub(super) can_rebuild: bool,
     /// Whether a node with disks is lost.
     pub(super) is_damaged: bool,
 }
@@ -115,9 +117,14 @@ impl SchedulerInput {
         let places = self.ceph_places(lost, |node| node.stores);
         let damaged = places.iter().filter(|place| place.lost > 0).count() as u32;
         let whole = storage.replicas.min(places.len() as u32);
+        let alive = places
+            .iter()
+            .filter(|place| place.lost < place.nodes)
+            .count() as u32;
         Some(CephState {
             monitors: remaining_monitors(&self.ceph_places(lost, |node| node.takes_pods)),
             copies_left: whole.saturating_sub(damaged),
+            can_rebuild: damaged < whole && alive >= storage.copies_to_write(),
             is_damaged: damaged > 0,
         })
     }

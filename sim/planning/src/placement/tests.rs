@@ -23,9 +23,15 @@ pub(crate) fn design(pools: &[PoolOf<'_>], workloads: &Value, storage: &Value) -
         }
     }
     let names: BTreeSet<&str> = pools.iter().map(|pool| pool.1).collect();
+    // Own servers are assumed to have an empty disk for Ceph.
+    let kind = if storage["engine"] == "rook-ceph" {
+        "static"
+    } else {
+        "hetzner"
+    };
     let providers: Vec<Value> = names
         .iter()
-        .map(|name| json!({"name": name, "type": "hetzner"}))
+        .map(|name| json!({"name": name, "type": kind}))
         .collect();
     let first = pools[0].1;
     let mut all = vec![json!({

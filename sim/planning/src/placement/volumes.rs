@@ -66,6 +66,8 @@ pub struct VolumeState {
     pub readable: bool,
     /// Whether it can be written.
     pub writable: bool,
+    /// Whether it cannot, but can again when the storage has rebuilt its copies.
+    pub awaits_rebuild: bool,
 }
 
 /// What the storage system copies again after it has given up the lost copies.
@@ -231,6 +233,10 @@ impl PodPlacement {
             fits: volume.copies != Some(VolumeCopies::NoRoom),
             readable: works,
             writable: works,
+            awaits_rebuild: !works
+                && has_quorum
+                && left > 0
+                && self.ceph.is_some_and(|ceph| ceph.can_rebuild),
         }
     }
 

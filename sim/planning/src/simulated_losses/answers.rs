@@ -39,12 +39,3 @@ pub(super) fn expected_answers(
     };
     (at_worst == at_best).then_some((at_worst, enough))
 }
-
-/// Whether a workload has volumes, or calls one that has.
-pub(super) fn uses_volumes(all: &[Workload], at: usize) -> bool {
-    let needs = all[at].all_needs(all);
-    let mut called = all
-        .iter()
-        .filter(|other| needs.iter().any(|need| other.is(*need)));
-    all[at].is_stateful() || called.any(Workload::is_stateful)
-}

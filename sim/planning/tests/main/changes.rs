@@ -18,7 +18,7 @@ use serde_json::json;
 use std::collections::BTreeSet;
 use std::sync::{Arc, LazyLock};
 
-fn forecast(old: &Arc<Manifest>, new: &Arc<Manifest>) -> ChangeForecast {
+pub(super) fn forecast(old: &Arc<Manifest>, new: &Arc<Manifest>) -> ChangeForecast {
     static DATA: LazyLock<PlanningData> = LazyLock::new(PlanningData::built_in);
     forecast_with(&DATA, old, new)
 }
@@ -127,7 +127,7 @@ fn forecast_has_the_steps_of_the_plan_for_random_manifests() {
         let new = Arc::new(changed(&old, number));
         let (forecast, preview) = (forecast(&old, &new), preview(&old, &new));
         let changes = preview.plan.steps.iter();
-        let changes = changes.filter(|step| !matches!(step.verb, Verb::Await));
+        let changes = changes.filter(|step| !matches!(step.verb, Verb::Await | Verb::Read));
         let mut planned: Vec<_> = changes
             .map(|step| (step.title(), step.reason.clone()))
             .collect();
@@ -183,7 +183,10 @@ fn another_machine_type_replaces_the_machine() {
 }
 
 /// The cells of a row of the change's first table: text, value, unit, lower bound.
-fn figure(change: &ChangeForecast, what: &str) -> (String, Option<f64>, Option<String>, bool) {
+pub(super) fn figure(
+    change: &ChangeForecast,
+    what: &str,
+) -> (String, Option<f64>, Option<String>, bool) {
     let section = change.section();
     let table = section.tables().next().expect("a table of figures");
     let row = table.rows.iter().find(|row| row[0].text == what);
@@ -230,6 +233,8 @@ fn headline_names_the_share_of_failed_requests() {
         change.simulated = Some(SimulatedChange {
             runs: 3,
             done: 3,
+            limit_minutes: 120.0,
+            copies_move: false,
             took: None,
             leaderless: None,
             least_failure_tolerance: None,

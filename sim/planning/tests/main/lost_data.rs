@@ -57,10 +57,14 @@ fn etcd_is_restored_from_a_snapshot_only_if_there_are_any() {
 fn ceph_writes_with_two_of_three_copies() {
     let pool = |name: &str, provider: &str, region: &str, role: &str| {
         json!({"name": name, "provider": provider, "region": region, "machineType": "any", "count": 1,
-               "image": "debian-12", "roles": [role], "capacity": {"cpu": 4, "memory": "8Gi"}})
+               "image": "debian-12", "roles": [role], "capacity": {"cpu": 4, "memory": "8Gi"},
+               "disks": [{"size": "100Gi"}]})
     };
     let design = small_cluster(&json!({
-        "nodePools": [pool("cp", "htz", "fsn1", "control-plane"), pool("w-h", "htz", "fsn1", "worker"),
+        "providers": [{"name": "az", "type": "azure"}, {"name": "aws", "type": "aws"},
+                      {"name": "gcp", "type": "gcp"}],
+        "nodePools": [pool("cp", "az", "westeurope", "control-plane"),
+                      pool("w-z", "az", "westeurope", "worker"),
                       pool("w-a", "aws", "eu-central-1", "worker"),
                       pool("w-g", "gcp", "europe-west3", "worker")],
         "storage": {"engine": "rook-ceph", "replicas": 3, "spread": "node"},

@@ -1,6 +1,7 @@
 //! Reports of whole designs.
 
 mod availability;
+mod changed_data;
 mod changes;
 mod check_findings;
 mod cluster_dns;
@@ -17,5 +18,6 @@ mod recovery_times;
 mod reliability;
 mod simulated_losses;
 mod small_cluster;
+mod storage;
 mod tables;
 mod worked_prices;

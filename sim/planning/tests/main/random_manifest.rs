@@ -3,6 +3,7 @@
 //!
 //! `QUORATE_MANIFESTS=2000 cargo test -p quorate-planning --test main random_manifests` takes so many.
 
+use quorate_engine::diagnostic::{Finding, Severity};
 use quorate_engine::manifest::Manifest;
 use quorate_engine::random::{Seed, SeededRng};
 use serde_json::{Value, json};
@@ -92,6 +93,30 @@ pub(super) fn random_manifest(number: u64) -> Manifest {
     judged(number, manifest)
 }
 
+/// The same manifest with data in its first workload: on local disks, in Longhorn or in Ceph. Some pools are
+/// spot machines. None if `check` refuses what was drawn.
+pub(super) fn random_manifest_with_data(number: u64) -> Option<Manifest> {
+    let mut rng = Seed(number).stream("manifest", "data");
+    let mut manifest = serde_json::to_value(random_manifest(number)).expect("plain data");
+    let spec = &mut manifest["spec"];
+    if let Some(engine) = [None, Some("longhorn"), Some("rook-ceph")][(number % 3) as usize] {
+        let spread = ["node", "provider"][rng.below(2) as usize];
+        spec["storage"] = json!({"engine": engine, "replicas": 2 + rng.below(2), "spread": spread});
+    }
+    let pools = spec["nodePools"].as_array_mut().expect("a list");
+    for pool in pools.iter_mut().filter(|pool| pool["roles"][0] == "worker") {
+        pool["disks"] = json!([{"size": "100Gi"}]);
+        pool["spot"] = json!(pool["provider"] != "htz" && rng.chance(0.3));
+    }
+    let workload = &mut spec["workloads"][0];
+    workload["data"] = json!({"size": "1Gi"});
+    if workload["replicas"] != 1 && rng.chance(0.5) {
+        workload["data"]["replication"] = json!({"lag": "0s", "failover": "30s"});
+    }
+    let manifest = serde_json::from_value(manifest).expect("a valid manifest");
+    errors(&manifest).is_empty().then_some(manifest)
+}
+
 /// Some workloads call the next one, or the API, or etcd.
 fn add_needs(workloads: &mut [Value], number: u64) {
     let mut rng = Seed(number).stream("manifest", "needs");
@@ -109,12 +134,15 @@ fn add_needs(workloads: &mut [Value], number: u64) {
 /// Random manifests may miss objectives, but are valid.
 fn judged(number: u64, manifest: Value) -> Manifest {
     let manifest: Manifest = serde_json::from_value(manifest).expect("a valid manifest");
-    let errors: Vec<_> = quorate_validate::validate(&manifest)
-        .into_iter()
-        .filter(|f| f.severity == quorate_engine::diagnostic::Severity::Error)
-        .collect();
+    let errors = errors(&manifest);
     assert!(errors.is_empty(), "manifest {number}: {errors:?}");
     manifest
+}
+
+fn errors(manifest: &Manifest) -> Vec<Finding> {
+    let mut found = quorate_validate::validate(manifest);
+    found.retain(|finding| finding.severity == Severity::Error);
+    found
 }
 
 fn machine(kind: &str) -> &'static str {

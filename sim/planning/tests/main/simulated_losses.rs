@@ -1,14 +1,15 @@
 //! Compares the failure table with the simulated world: failure domains of random manifests are lost,
 //! each in a scenario of its own.
 
-use crate::random_manifest::{drawn, numbers, random_manifest};
+use crate::random_manifest::{drawn, numbers, random_manifest, random_manifest_with_data};
 use crate::random_tables::{is_short, random_tables};
-use quorate_engine::manifest::Manifest;
+use quorate_engine::manifest::{Manifest, Role};
 use quorate_engine::random::Seed;
 use quorate_planning::design::{Design, DomainKind, FailureDomain};
 use quorate_planning::failures::failure_table_for_search;
 use quorate_planning::recovery::Elections;
 use quorate_planning::simulated_losses::{IntactCluster, simulate_loss};
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 const MANIFESTS: u64 = 30;
@@ -56,6 +57,39 @@ fn failure_table_equals_simulated_losses_of_random_manifests() {
     println!("{losses} losses, {claims} claims, {found} differences");
     assert!(claims > losses, "hardly anything was compared");
     assert!(differences.is_empty(), "{}", differences.join("\n"));
+}
+
+#[test]
+fn failure_table_equals_simulated_losses_of_random_manifests_with_data() {
+    let (mut engines, mut differences) = (BTreeSet::new(), Vec::new());
+    for number in numbers(MANIFESTS) {
+        let Some(manifest) = random_manifest_with_data(number) else {
+            continue;
+        };
+        let design = Design::of(&Arc::new(with_few_heartbeats(&manifest))).expect("it has room");
+        let table =
+            failure_table_for_search(&design, Seed(1), &mut Elections::default(), &mut |_, _| ());
+        let has_workers = |domain: &&FailureDomain| {
+            let mut nodes = domain.nodes.iter();
+            nodes.any(|at| design.nodes()[*at].has_role(Role::Worker))
+        };
+        let domains: Vec<&FailureDomain> = design.domains.iter().filter(has_workers).collect();
+        let Some(domain) = drawn(number, &domains).filter(|_| !is_short(&table.whole)) else {
+            continue;
+        };
+        let row = table.row_of(domain).expect("every domain has a row");
+        let mut cluster = IntactCluster::with_seed(1);
+        let proof = simulate_loss(&design.manifest, domain, row, &mut cluster);
+        engines.insert(format!("{:?}", manifest.spec.storage.map(|it| it.engine)));
+        let named = |difference| format!("manifest {number}, {difference}");
+        differences.extend(proof.differences.into_iter().map(named));
+    }
+    assert!(differences.is_empty(), "{}", differences.join("\n"));
+    assert_eq!(
+        engines.len(),
+        3,
+        "local disks, Longhorn and Ceph: {engines:?}"
+    );
 }
 
 #[test]

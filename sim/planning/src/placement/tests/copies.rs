@@ -96,7 +96,8 @@ fn local_volume_stays_on_the_first_node() {
     assert_eq!(placed.volumes[0].copies, Some(VolumeCopies::Local(node)));
     assert_eq!(placed.pod_counts(0).running, 1);
     let after = placed.after_loss(&design, &lost(&design, "a"));
-    assert_eq!(after.pod_counts(0).without_data, 1);
+    assert_eq!(after.pods[0], [None], "it runs on no other node");
+    assert_eq!(after.state(&after.volumes[0]).left, 0);
 }
 
 #[test]
@@ -108,7 +109,9 @@ fn ceph_is_writable_down_to_min_size() {
         (3, vec!["a"], true, 2, 75, 0),
         (3, vec!["a", "b"], false, 1, 50, 1),
         (2, vec!["a"], true, 1, 50, 0),
-        (4, vec!["a", "b"], true, 2, 0, 2),
+        // Two of the three monitors may have been there.
+        (4, vec!["a", "b"], false, 2, 0, 2),
+        (4, vec!["a"], true, 3, 0, 1),
         (4, vec!["a", "b", "c"], false, 1, 0, 3),
         (3, vec!["shop/w1/1"], true, 2, 38, 0),
     ] {

@@ -159,7 +159,9 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(400))]
     #[test]
     fn placement_equals_the_simulated_scheduler(seed in any::<u64>()) {
-        let (design, lost) = any_design(seed, &Value::Null);
+        // Only with Longhorn do pods with volumes leave a lost node.
+        let storage = json!({"engine": "longhorn", "spread": "node"});
+        let (design, lost) = any_design(seed, &storage);
         let mut loops = Loops::of(&design);
         let before = PodPlacement::scheduled(&design, &LostParts::default());
         for (at, workload) in design.manifest.spec.workloads.iter().enumerate() {

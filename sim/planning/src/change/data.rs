@@ -1,0 +1,80 @@
+//! What a change does to data: their failure tolerance, what is lost or stays, and how long copies move.
+
+use super::plan_risk::minutes;
+use quorate_engine::copies::DataTolerance;
+use quorate_engine::plan::{DataEffect, HeldResource, Plan, WaitCondition};
+use schemars::JsonSchema;
+use serde::Serialize;
+use std::collections::BTreeSet;
+
+/// The data during a change. Each pod of a workload with `data` is assumed to have a full volume.
+#[derive(Debug, Clone, PartialEq, Serialize, JsonSchema)]
+pub struct DataForecast {
+    /// The failure tolerance of replicated volumes before the change; none without any.
+    pub tolerance: Option<VolumeTolerance>,
+    /// The lowest during the change.
+    pub least_tolerance: Option<VolumeTolerance>,
+    /// Claims that lose their data, as `spec.volumes.mayLose` allows.
+    pub lost: Vec<String>,
+    /// Claims that take no writes for a while, as the manifest allows.
+    pub interrupted: Vec<String>,
+    /// Machines that the plan leaves alone for their data. The change's `held` has the reasons.
+    pub held_machines: Vec<String>,
+    /// The usual time in which copies move away from machines, one after the other, in minutes.
+    pub copy_minutes: f64,
+}
+
+/// How many more machines with copies may fail.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, JsonSchema)]
+pub struct VolumeTolerance {
+    /// So many before a volume takes no writes. Negative: one takes none.
+    pub writable: i32,
+    /// So many before data are lost. Negative: a volume has no good copy.
+    pub durable: i32,
+    /// The volume with the lowest tolerance.
+    pub weakest: String,
+}
+
+impl From<&DataTolerance> for VolumeTolerance {
+    fn from(tolerance: &DataTolerance) -> Self {
+        Self {
+            writable: tolerance.writable,
+            durable: tolerance.durable,
+            weakest: tolerance.weakest.clone(),
+        }
+    }
+}
+
+impl DataForecast {
+    pub(super) fn of(plan: &Plan) -> Self {
+        let effects = || plan.steps.iter().filter_map(|step| step.data.as_deref());
+        let claims = |of: fn(&DataEffect) -> &Vec<String>| {
+            let claims: BTreeSet<&String> = effects().flat_map(of).collect();
+            claims.into_iter().cloned().collect()
+        };
+        let later = effects().filter_map(|effect| effect.tolerance.as_ref());
+        let tolerances = || plan.data_tolerance.iter().chain(later.clone());
+        let least = tolerances().min_by_key(|tolerance| tolerance.writable);
+        let durable = tolerances().map(|tolerance| tolerance.durable).min();
+        let held = plan.held.iter().filter(|held| is_for_data(held));
+        let held: BTreeSet<String> = held.map(|it| it.resource.machine().to_string()).collect();
+        let steps = plan.steps.iter();
+        let copying = steps.filter(|step| step.until == Some(WaitCondition::Evacuated));
+        Self {
+            tolerance: plan.data_tolerance.as_ref().map(VolumeTolerance::from),
+            least_tolerance: least.zip(durable).map(|(least, durable)| VolumeTolerance {
+                durable,
+                ..least.into()
+            }),
+            lost: claims(|effect| &effect.lost),
+            interrupted: claims(|effect| &effect.interrupted),
+            held_machines: held.into_iter().collect(),
+            copy_minutes: copying.fold(0.0, |sum, step| sum + minutes(step.expected)),
+        }
+    }
+}
+
+/// Each refusal of the guard for copies names the field that overrides it.
+fn is_for_data(held: &HeldResource) -> bool {
+    held.reason.contains("spec.volumes.may")
+}

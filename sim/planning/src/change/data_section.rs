@@ -1,0 +1,105 @@
+//! What the section of a change says about data.
+
+use super::DataForecast;
+use super::section::minutes;
+use crate::failures::duration_text;
+use quorate_engine::copies::list_names;
+use quorate_report::{PageBlock, TableCell, Tone, count_text};
+
+impl DataForecast {
+    /// Sentences for the lead, the worst first, each with a space before it.
+    pub(super) fn lead(&self) -> String {
+        let mut lead = String::new();
+        if !self.lost.is_empty() {
+            lead += &format!(" The data of {} are lost.", short_list(&self.lost));
+        }
+        lead.extend(self.held_sentence());
+        if self.copy_minutes > 0.0 {
+            let takes = duration_text(self.copy_minutes * 60.0);
+            lead += &format!(" Copies of data need {takes} to move.");
+        }
+        lead.extend(self.least_tolerance.iter().map(|least| {
+            let weakest = &least.weakest;
+            match least.writable {
+                ..0 => format!(" For a while nothing can be written to {weakest}."),
+                0 => format!(" At times the loss of one more machine would stop {weakest}."),
+                more => format!(
+                    " At every step volumes tolerate the loss of {}.",
+                    count_text(more.unsigned_abs() as usize, "more machine")
+                ),
+            }
+        }));
+        lead
+    }
+
+    /// The one of them that names held machines.
+    pub(super) fn held_sentence(&self) -> Option<String> {
+        let machines = short_list(&self.held_machines);
+        (!machines.is_empty()).then(|| format!(" Held because of data: {machines}."))
+    }
+
+    /// Rows for the table of figures; none if the change concerns no data.
+    pub(super) fn figures(&self) -> Vec<(&'static str, TableCell)> {
+        let mut rows = Vec::new();
+        if let Some(least) = &self.least_tolerance {
+            let (writable, durable) = (machines(least.writable), machines(least.durable));
+            rows.push(("lowest failure tolerance of writes to volumes", writable));
+            rows.push(("lowest failure tolerance of the data in volumes", durable));
+        }
+        if self.copy_minutes > 0.0 {
+            rows.push(("time that copies need to move", minutes(self.copy_minutes)));
+        }
+        for (what, names, unit, tone) in [
+            (
+                "claims that lose their data",
+                &self.lost,
+                "claims",
+                Tone::Bad,
+            ),
+            (
+                "claims whose writes stop",
+                &self.interrupted,
+                "claims",
+                Tone::Warn,
+            ),
+            (
+                "machines held for their data",
+                &self.held_machines,
+                "machines",
+                Tone::Warn,
+            ),
+        ] {
+            let count = TableCell::figure(names.len() as f64, names.len().to_string());
+            rows.extend((!names.is_empty()).then(|| (what, count.in_unit(unit).toned(tone))));
+        }
+        rows
+    }
+
+    /// Every claim that the manifest gives up or interrupts.
+    pub(super) fn cautions(&self) -> impl Iterator<Item = PageBlock> {
+        let harms = [
+            ("lose their data", &self.lost),
+            ("take no writes for a while", &self.interrupted),
+        ];
+        let harms = harms.into_iter().filter(|(_, claims)| !claims.is_empty());
+        harms.map(|(harm, claims)| {
+            let claims = claims.join(", ");
+            PageBlock::Caution(format!("As `spec.volumes` allows, these {harm}: {claims}."))
+        })
+    }
+}
+
+/// A failure tolerance of data.
+pub(super) fn machines(tolerance: i32) -> TableCell {
+    let tone = match tolerance {
+        ..0 => Tone::Bad,
+        0 => Tone::Warn,
+        1.. => Tone::Good,
+    };
+    let cell = TableCell::figure(tolerance.into(), tolerance.to_string());
+    cell.in_unit("machines").toned(tone)
+}
+
+fn short_list(names: &[String]) -> String {
+    list_names(&names.iter().cloned().collect())
+}

@@ -1,0 +1,121 @@
+//! What the forecast of a change says about data.
+
+use crate::changes::{figure, forecast};
+use quorate_engine::manifest::Manifest;
+use quorate_planning::change::forecast_change;
+use quorate_planning::data::PlanningData;
+use quorate_report::PageBlock;
+use serde_json::{Value, json};
+use std::sync::Arc;
+
+/// Three workers of this type, and a pod with a volume of so many GB.
+fn cluster(machine_type: &str, gb: u32, storage: &Value, volumes: &Value) -> Arc<Manifest> {
+    let pool = |name: &str, machine_type: &str, role: &str, count: u32| {
+        json!({"name": name, "provider": "htz", "region": "fsn1", "count": count,
+               "machineType": machine_type, "image": "ubuntu-24.04", "roles": [role]})
+    };
+    let manifest = json!({
+        "apiVersion": "quorate.dev/v1", "kind": "Cluster", "metadata": {"name": "shop"},
+        "spec": {"kubernetes": {"version": "1.35.2"},
+                 "providers": [{"name": "htz", "type": "hetzner"}],
+                 "nodePools": [pool("cp", "cx33", "control-plane", 1),
+                               pool("w", machine_type, "worker", 3)],
+                 "storage": storage, "volumes": volumes,
+                 "workloads": [{"name": "db", "data": {"size": format!("{gb}G")}}]}
+    });
+    Arc::new(serde_json::from_value(manifest).expect("a valid manifest"))
+}
+
+fn longhorn(machine_type: &str, gb: u32) -> Arc<Manifest> {
+    let storage = json!({"engine": "longhorn", "replicas": 3, "spread": "node"});
+    cluster(machine_type, gb, &storage, &json!({}))
+}
+
+#[test]
+fn copies_of_replaced_workers_move_one_after_the_other() {
+    let change = forecast(&longhorn("cx33", 60), &longhorn("cx43", 60));
+    let data = &change.data;
+    // Three times 60 GB at 125 MB/s, and some seconds each.
+    assert!((24.0..25.0).contains(&data.copy_minutes), "{data:?}");
+    assert!(change.expected_minutes > data.copy_minutes);
+    let least = data.least_tolerance.as_ref().expect("it has volumes");
+    assert_eq!((least.writable, least.durable), (2, 2));
+    assert!(data.lost.is_empty() && data.held_machines.is_empty());
+    let steps = change.steps.iter();
+    let moves: Vec<_> = steps
+        .filter(|it| it.title.starts_with("evacuate"))
+        .collect();
+    assert_eq!(moves.len(), 3);
+    for pair in moves.windows(2) {
+        assert!(pair[0].lasts > 8.0 && pair[0].begins + pair[0].lasts < pair[1].begins);
+    }
+    let lead = change.section().lead;
+    assert!(
+        lead.contains("Copies of data need 24m30s to move."),
+        "{lead}"
+    );
+    let tolerance = figure(&change, "lowest failure tolerance of writes to volumes");
+    assert_eq!(
+        (tolerance.1, tolerance.2.as_deref()),
+        (Some(2.0), Some("machines"))
+    );
+}
+
+#[test]
+fn upgrade_takes_one_copy_at_a_time() {
+    let old = longhorn("cx33", 60);
+    let mut new = Manifest::clone(&old);
+    new.spec
+        .kubernetes
+        .as_mut()
+        .expect("it has Kubernetes")
+        .version = "1.36.1".to_owned();
+    let data = forecast(&old, &Arc::new(new)).data;
+    let tolerances = [data.tolerance, data.least_tolerance].map(|it| it.map(|it| it.writable));
+    assert_eq!((tolerances, data.copy_minutes), ([Some(2), Some(1)], 0.0));
+}
+
+#[test]
+fn local_volume_holds_its_machine_until_it_is_given_up() {
+    let local = |machine_type, volumes: Value| cluster(machine_type, 10, &Value::Null, &volumes);
+    let old = local("cx33", json!({}));
+    let held = forecast(&old, &local("cx43", json!({})));
+    assert_eq!(held.data.held_machines, ["shop/w/1"]);
+    assert!(held.data.lost.is_empty());
+    assert!(
+        held.section()
+            .lead
+            .contains("Held because of data: shop/w/1.")
+    );
+
+    let claim = "default/data-db-0";
+    let lost = forecast(&old, &local("cx43", json!({"mayLose": [claim]})));
+    assert_eq!(
+        (&lost.data.lost[..], lost.data.held_machines.len()),
+        (&[claim.to_owned()][..], 0)
+    );
+    let losing = lost.steps.iter().filter(|step| !step.loses.is_empty());
+    assert_eq!(
+        losing.map(|step| &step.title).collect::<Vec<_>>(),
+        ["delete shop/w/1"]
+    );
+    let section = lost.section();
+    let warns = |block: &PageBlock| matches!(block, PageBlock::Caution(it) if it.contains(claim));
+    assert!(section.lead.contains(claim) && section.blocks.iter().any(warns));
+}
+
+#[test]
+fn simulated_change_gets_the_time_that_its_copies_need() {
+    // Three times 310 GB take more than the two hours of other changes.
+    let (old, new) = (longhorn("cx53", 310), longhorn("cpx52", 310));
+    let data = PlanningData::built_in();
+    let change = forecast_change(&old, &new, &data, 1, &mut |_, _, _| ()).expect("a forecast");
+    let played = change.simulated.expect("one run");
+    assert_eq!((played.done, played.unsafe_runs), (1, 0), "{played:?}");
+    let minutes = played.took.expect("it ended").p50 / 60.0;
+    assert!(
+        minutes > change.data.copy_minutes && minutes > 120.0,
+        "{minutes}"
+    );
+    assert!(minutes < change.expected_minutes * 1.25, "{minutes}");
+}

@@ -1,0 +1,271 @@
+//! Designs that cannot keep their data: the failure table, the objectives and `check` say so alike, and
+//! so does the simulated world.
+
+use crate::small_cluster::small_cluster;
+use quorate_engine::diagnostic::Severity;
+use quorate_engine::random::Seed;
+use quorate_planning::availability::{SubjectKind, availability, workload_losses};
+use quorate_planning::data::PlanningData;
+use quorate_planning::design::{Design, DomainKind};
+use quorate_planning::failures::impact::ImpactLevel;
+use quorate_planning::failures::{FailureTable, LossRow, failure_table};
+use quorate_planning::objectives::loss_objectives;
+use quorate_planning::simulated_losses::{IntactCluster, simulate_loss};
+use serde_json::{Value, json};
+
+/// A design with a control plane at each of three clouds, and its failure table.
+struct Judged(Design, FailureTable);
+
+fn pool(name: &str, provider: &str, role: &str, count: u32) -> Value {
+    let (region, machine) = match provider {
+        "aws" => ("eu-central-1", "t3.large"),
+        "gcp" => ("europe-west3", "e2-standard-2"),
+        _ => ("westeurope", "Standard_D4s_v5"),
+    };
+    json!({"name": name, "provider": provider, "region": region, "machineType": machine,
+           "image": "debian-12", "count": count, "roles": [role], "disks": [{"size": "100Gi"}]})
+}
+
+fn workers(counts: &[u32]) -> Vec<Value> {
+    let of = |(at, count): (&str, &u32)| pool(&format!("w-{at}"), at, "worker", *count);
+    ["aws", "gcp", "az"]
+        .into_iter()
+        .zip(counts)
+        .map(of)
+        .collect()
+}
+
+fn stateful(replicas: u32, size: &str) -> Value {
+    json!({"name": "db", "replicas": replicas, "requests": {"cpu": "100m", "memory": "128Mi"},
+           "data": {"size": size}, "spread": {"across": "provider"}})
+}
+
+fn database(replicas: u32) -> Value {
+    let mut database = stateful(replicas, "10Gi");
+    database["data"]["replication"] = json!({"lag": "0s", "failover": "30s"});
+    database
+}
+
+impl Judged {
+    fn new(mut pools: Vec<Value>, storage: Value, workload: Value, resilience: Value) -> Self {
+        let control = |at| pool(&format!("cp-{at}"), at, "control-plane", 1);
+        pools.extend(["aws", "gcp", "az"].map(control));
+        pools.extend(["aws", "gcp"].map(|at| pool(&format!("lb-{at}"), at, "load-balancer", 1)));
+        let design = small_cluster(&json!({
+            "kubernetes": {"version": "1.35.2", "etcd": {"heartbeat": "300ms"}},
+            "providers": [{"name": "aws", "type": "aws"}, {"name": "gcp", "type": "gcp"},
+                          {"name": "az", "type": "azure"}, {"name": "cf", "type": "cloudflare"}],
+            "nodePools": pools, "storage": storage, "workloads": [workload],
+            "loadBalancers": [{"name": "api", "pools": ["lb-aws", "lb-gcp"],
+                               "roles": [{"name": "api", "kind": "api", "port": 6443}]}],
+            "dns": [{"provider": "cf", "zone": "example.com", "hostname": "api", "loadBalancer": "api",
+                     "healthCheck": {"interval": "10s", "threshold": 3, "timeout": "2s"}}],
+            "resilience": resilience}));
+        let table = failure_table(&design, Seed(1), &mut |_, _| ());
+        Self(design, table)
+    }
+
+    fn row(&self, kind: DomainKind, name: &str) -> &LossRow {
+        let at = self.0.domain(kind, name).expect("the domain");
+        self.1.row_of(&self.0.domains[at]).expect("its row")
+    }
+
+    fn met(&self) -> Vec<bool> {
+        let objectives = loss_objectives(&self.0, &self.1);
+        objectives.iter().map(|objective| objective.met).collect()
+    }
+
+    fn errors(&self) -> Vec<&'static str> {
+        let found = quorate_validate::validate(&self.0.manifest).into_iter();
+        let errors = found.filter(|finding| finding.severity == Severity::Error);
+        errors.map(|finding| finding.code).collect()
+    }
+
+    fn cell(&self, lost: &str, column: usize) -> String {
+        let section = self.1.section();
+        let table = section.tables().next().expect("the table of losses");
+        let row = table.rows.iter().find(|row| row[0].text.starts_with(lost));
+        row.expect("the row")[column].text.clone()
+    }
+
+    fn assert_simulation_agrees(&self, kind: DomainKind) {
+        let mut cluster = IntactCluster::with_seed(1);
+        let mut claims = 0;
+        for domain in self.0.domains.iter().filter(|domain| domain.kind == kind) {
+            let row = self.row(kind, &domain.name);
+            let proof = simulate_loss(&self.0.manifest, domain, row, &mut cluster);
+            assert_eq!(proof.differences, Vec::<String>::new());
+            claims += proof.claims;
+        }
+        assert!(claims > 0, "nothing was compared");
+    }
+}
+
+const WORKLOADS: usize = 6;
+const VOLUMES: usize = 7;
+
+fn ceph(replicas: u32) -> Value {
+    json!({"engine": "rook-ceph", "replicas": replicas})
+}
+
+fn survive() -> Value {
+    json!({"survive": "provider", "rpo": "0s"})
+}
+
+#[test]
+fn monitors_at_two_providers_have_no_quorum_without_one() {
+    let judged = Judged::new(workers(&[2, 1]), ceph(2), stateful(2, "10Gi"), survive());
+    assert_eq!(judged.errors(), ["ceph-monitors-in-two-places"]);
+    assert_eq!(judged.met(), [false, true], "it stops, and loses nothing");
+    let level = |name| judged.row(DomainKind::Provider, name).impact.workloads[0].level;
+    assert_eq!(level("aws"), ImpactLevel::Down);
+    assert_eq!(level("gcp"), ImpactLevel::Degraded);
+    assert_eq!(
+        judged.cell("provider aws", VOLUMES),
+        "db: 1 of 2 replicas, 2 not writable; Ceph's monitors: 1 of 3"
+    );
+    judged.assert_simulation_agrees(DomainKind::Provider);
+
+    let third = Judged::new(workers(&[2, 1, 1]), ceph(2), stateful(2, "10Gi"), survive());
+    assert_eq!((third.errors(), third.met()), (vec![], vec![true, true]));
+}
+
+#[test]
+fn ceph_below_min_size_takes_no_writes_until_it_has_rebuilt() {
+    let mut pools = workers(&[2, 1, 1]);
+    pools[2]["disks"] = json!([]);
+    let judged = Judged::new(
+        pools,
+        ceph(3),
+        stateful(1, "10Gi"),
+        json!({"survive": "node"}),
+    );
+    assert_eq!(judged.met(), [false]);
+    let volumes = |node| &judged.row(DomainKind::Node, node).impact.volumes[0];
+    // Only aws has another worker for the second copy.
+    for (node, unwritable, until_rebuilt) in [
+        ("shop/w-aws/2", 1, true),
+        ("shop/w-gcp/1", 1, false),
+        ("shop/w-az/1", 0, false),
+    ] {
+        let found = (volumes(node).unwritable, volumes(node).until_rebuilt);
+        assert_eq!(found, (unwritable, until_rebuilt), "{node}");
+    }
+}
+
+#[test]
+fn pod_with_a_volume_moves_with_longhorn_and_not_with_ceph() {
+    let mut single = stateful(1, "10Gi");
+    single["prefer"] = json!({"provider": "aws"});
+    for (engine, survives, text) in [
+        ("longhorn", true, "db 1 of 1, 1 moved"),
+        ("rook-ceph", false, "db 0 of 1, 1 stuck on lost nodes"),
+    ] {
+        let storage = json!({"engine": engine});
+        let judged = Judged::new(workers(&[1, 1, 1]), storage, single.clone(), survive());
+        assert_eq!(judged.met(), [survives, true], "{engine}");
+        assert_eq!(judged.cell("provider aws", WORKLOADS), text);
+        let actions = &judged.row(DomainKind::Provider, "aws").actions;
+        let taints = actions.iter().any(|act| act.contains("out-of-service"));
+        assert_eq!(taints, !survives, "{actions:?}");
+        judged.assert_simulation_agrees(DomainKind::Provider);
+    }
+}
+
+#[test]
+fn database_on_local_disks_survives_with_its_other_pods() {
+    let objectives = json!({"survive": "provider", "rto": "5m", "rpo": "0s"});
+    let judged = Judged::new(workers(&[2, 2, 2]), Value::Null, database(3), objectives);
+    assert_eq!((judged.errors(), judged.met()), (vec![], vec![true; 3]));
+    assert_eq!(
+        judged.cell("provider aws", VOLUMES),
+        "db: 2 of 3 volumes left"
+    );
+    judged.assert_simulation_agrees(DomainKind::Provider);
+
+    // A replica takes over through the API.
+    let mut pairs = judged.1.pairs.iter().map(|row| &row.impact);
+    let pair = pairs.find(|it| !it.has_quorum() && it.workloads[0].failover.is_some());
+    let served = &pair.expect("two members and a pod are lost").workloads[0];
+    assert_eq!((served.placed, served.level), (0, ImpactLevel::Down));
+    assert!(served.placed_at_best > 0, "the primary may be left");
+
+    // Without replication each volume has data of its own.
+    let plain = Judged::new(
+        workers(&[2, 2, 2]),
+        Value::Null,
+        stateful(3, "10Gi"),
+        survive(),
+    );
+    assert_eq!(plain.errors(), ["data-without-storage"]);
+    assert_eq!(plain.met(), [false, false]);
+
+    let down = |judged: &Judged| {
+        let mut options = crate::availability::few();
+        options.workload_losses = workload_losses(&judged.0, &judged.1);
+        let found = availability(&judged.0, &PlanningData::built_in(), &options);
+        crate::availability::subject(&found, SubjectKind::Volume, "db").unavailability
+    };
+    assert!(down(&judged) > 0.0 && down(&judged) * 1_000.0 < down(&plain));
+}
+
+#[test]
+fn loss_of_all_spot_machines_counts_for_lost_data_only() {
+    let judged = |spot_pools: usize| {
+        let mut pools = workers(&[1, 1, 1]);
+        for pool in &mut pools[..spot_pools] {
+            pool["spot"] = json!(true);
+        }
+        let storage = json!({"engine": "longhorn"});
+        Judged::new(pools, storage, stateful(2, "10Gi"), survive())
+    };
+    let all = judged(3);
+    assert_eq!(all.errors(), ["storage-on-spot"]);
+    assert_eq!(all.met(), [true, false]);
+    let lost = "spot pools w-aws, w-az and w-gcp";
+    assert_eq!(all.cell(lost, VOLUMES), "db: 0 of 3 replicas, 2 lost");
+    all.assert_simulation_agrees(DomainKind::Spot);
+    let found = availability(
+        &all.0,
+        &PlanningData::built_in(),
+        &crate::availability::few(),
+    );
+    assert!(found.rates.iter().any(|rate| rate.name == "spot.outages"));
+
+    let some = judged(2);
+    assert_eq!((some.errors(), some.met()), (vec![], vec![true, true]));
+    assert!(
+        judged(0)
+            .0
+            .domains
+            .iter()
+            .all(|it| it.kind != DomainKind::Spot)
+    );
+}
+
+#[test]
+fn volumes_that_fit_no_disk_meet_no_objective() {
+    // Each of three workers has 100Gi.
+    let longhorn = json!({"engine": "longhorn"});
+    for (storage, size, without_room, fewest) in [
+        (&longhorn, "50Gi", 0, 3),
+        (&longhorn, "51Gi", 1, 0),
+        (&longhorn, "101Gi", 2, 0),
+        (&ceph(3), "50Gi", 0, 3),
+        (&ceph(3), "51Gi", 2, 0),
+        (&Value::Null, "101Gi", 2, 0),
+    ] {
+        let workload = stateful(2, size);
+        let judged = Judged::new(workers(&[1, 1, 1]), storage.clone(), workload, survive());
+        let whole = &judged.1.whole.volumes[0];
+        let found = (whole.without_room, whole.fewest, whole.gone);
+        assert_eq!(found, (without_room, fewest, 0), "{storage} {size}");
+        let fits = without_room == 0;
+        assert_eq!(judged.met(), [fits, fits], "{storage} {size}");
+        let never_works = judged.1.lead().starts_with("Down even without a loss");
+        assert_eq!(never_works, !fits, "{storage} {size}");
+        let found = quorate_validate::validate(&judged.0.manifest);
+        let said = found.iter().any(|it| it.code.starts_with("volume"));
+        assert_eq!(said, !fits, "{storage} {size}");
+    }
+}
