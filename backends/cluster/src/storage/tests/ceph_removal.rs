@@ -178,7 +178,7 @@ async fn delete_purges_a_lost_machine_when_its_osd_is_down() {
         &[1, 2],
     );
     lab.groups(&[degraded.clone(), empty_far("stale+active+clean")]);
-    assert_eq!(lab.change(Verb::Delete, 3).await, Ok(Reply::Done));
+    assert!(lab.busy(Verb::Delete, 3).await.contains("restarts"));
     let expected = [
         "ceph mon remove c",
         "ceph osd pool rm replicated-far replicated-far",
@@ -190,6 +190,7 @@ async fn delete_purges_a_lost_machine_when_its_osd_is_down() {
     assert_eq!(lab.api.get(OPERATOR), None, "it is restarted");
     assert!(lab.api.get(&pool_path(FAR)).is_some(), "Rook makes it anew");
 
+    assert!(lab.busy(Verb::Delete, 3).await.contains("does not run"));
     lab.ready_pod("rook-ceph", "rook-ceph-operator");
     lab.osds(&[1, 2, 4], &[], &[]);
     lab.monitors("ab", "ab");
@@ -213,6 +214,6 @@ async fn delete_ends_the_evacuation_for_a_successor() {
     lab.remove(&node_path(3));
     lab.osds(&ALL, &[3], &[3]);
     assert!(lab.data().await.node(&worker(3)).unwrap().evacuating);
-    lab.change(Verb::Delete, 3).await.unwrap();
+    lab.busy(Verb::Delete, 3).await;
     assert!(lab.data().await.nodes.iter().all(|node| !node.evacuating));
 }
