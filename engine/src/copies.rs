@@ -203,8 +203,17 @@ impl<'a> Copies<'a> {
     /// Whether the storage has a copy of a volume from which it can make others, for an evacuation of
     /// this machine.
     fn has_source(&self, index: usize, machine: &ResourceId) -> bool {
-        self.serves(&self.data.volumes[index], machine)
-            || self.count(index, Some(machine), CopyState::Good) > 0
+        self.serves(&self.data.volumes[index], machine) || self.survives(index, machine)
+    }
+
+    /// Whether a volume has a good copy on another machine that works. A drain leaves its disk as it is.
+    fn survives(&self, index: usize, machine: &ResourceId) -> bool {
+        let mut copies = self.data.volumes[index].copies.iter();
+        self.moved[index] > 0
+            || copies.any(|copy| {
+                let works = matches!(self.service(&copy.machine), Service::Up | Service::Drained);
+                works && copy.state == CopyState::Good && copy.machine != *machine
+            })
     }
 
     /// The copies of a volume in this state on machines that work, without the one on `besides`.

@@ -109,6 +109,8 @@ pub struct Executor {
     turn: Option<u32>,
     turn_queue: BTreeSet<QueuePosition>,
     disrupted: DisruptedMachines,
+    /// A wait for data ends early while a machine is broken.
+    yields_to_repairs: bool,
     /// The next wake-up that was asked for.
     wake: Option<Time>,
     /// The number of steps that have not ended.
@@ -186,6 +188,7 @@ impl Executor {
             turn: None,
             turn_queue: BTreeSet::new(),
             disrupted: DisruptedMachines::default(),
+            yields_to_repairs: false,
             wake: None,
             replies: BTreeMap::new(),
             summary: PlanSummary::default(),

@@ -114,7 +114,7 @@ pub enum Notice {
         /// What it waits for, and how much is left.
         reason: String,
     },
-    /// A step has used up its time while data were moving. That is no failure: the next plan goes on
+    /// A step has used up its time while data were moving, or a machine is broken. That is no failure: the next plan goes on
     /// waiting, and repairs what has broken meanwhile.
     Postponed {
         /// Its title.

@@ -56,6 +56,8 @@ struct TrackedStep {
     step: Step,
     begun: Option<Time>,
     retry: Option<(ApiError, Time)>,
+    /// What it waits for in the storage.
+    data_wait: Option<String>,
     end: Option<Result<Span, ApiError>>,
 }
 
@@ -86,6 +88,12 @@ impl PlanProgress {
     #[must_use]
     pub fn calls(&self) -> &[RunningCall] {
         &self.calls
+    }
+
+    /// The steps that wait for data or the storage: the title of each, and what it waits for.
+    pub fn data_waits(&self) -> impl Iterator<Item = (String, &str)> {
+        let open = self.steps.iter().filter(|part| part.end.is_none());
+        open.filter_map(|part| Some((part.step.title(), part.data_wait.as_deref()?)))
     }
 
     /// How many plans were started so far.
@@ -171,6 +179,7 @@ impl PlanProgress {
             step: step.clone(),
             begun: None,
             retry: None,
+            data_wait: None,
             end: None,
         };
         self.steps = plan.steps.iter().map(part).collect();
@@ -220,9 +229,21 @@ impl PlanProgress {
                     (part.retry, part.end) = (None, Some(Err(error.clone())));
                 }
             }
+            Notice::Waiting {
+                step,
+                index,
+                reason,
+            } => {
+                if let Some(part) = self.part(*index, step) {
+                    part.data_wait = Some(reason.clone());
+                }
+            }
+            Notice::Postponed { step, index } => {
+                if let Some(part) = self.part(*index, step) {
+                    part.data_wait = None;
+                }
+            }
             Notice::Forced { .. }
-            | Notice::Waiting { .. }
-            | Notice::Postponed { .. }
             | Notice::Planned { .. }
             | Notice::Converged
             | Notice::Scaled { .. }
@@ -237,6 +258,17 @@ impl RunObserver for PlanProgress {
             RunNews::Plan(plan) => self.begin(plan),
             RunNews::Notice(notice) => self.notice(now, notice),
             RunNews::Called(running) => {
+                // The guard has let a step go on.
+                let call = &running.call;
+                let own = |part: &&mut TrackedStep| {
+                    call.verb.mutates()
+                        && (part.step.verb, &part.step.resource) == (call.verb, &call.target)
+                };
+                let waiting = self
+                    .steps
+                    .iter_mut()
+                    .filter(|part| part.data_wait.is_some());
+                waiting.filter(own).for_each(|part| part.data_wait = None);
                 if let Some(part) = self.retried(&running.call) {
                     part.retry = None;
                 }

@@ -104,6 +104,7 @@ impl Copies<'_> {
         let good = self.count(index, Some(machine), CopyState::Good);
         let coming = self.count(index, Some(machine), CopyState::Rebuilding);
         let serves = self.serves(volume, machine);
+        let survives = self.survives(index, machine);
         let is_quorum = volume.system == VolumeSystem::CephMonitors;
         let disruption = match (disruption, volume.system) {
             // The storage makes new copies before it drops this one, if it has one to copy from.
@@ -112,7 +113,7 @@ impl Copies<'_> {
             }
             // A provider can be wrong about a machine, and what the storage has forgotten is lost.
             (Disruption::Forget, _) => {
-                let is_last = good == 0 && volume.system != VolumeSystem::Local;
+                let is_last = !survives && volume.system != VolumeSystem::Local;
                 return is_last.then_some(Harm::LastCopy);
             }
             // Nothing moves a local volume, and a monitor stops before its successor starts.
@@ -123,8 +124,7 @@ impl Copies<'_> {
         };
         let destroys = disruption == Disruption::Destroy;
         // Monitors without a quorum cannot add another: each of them may be the one that it lacks.
-        let least = if is_quorum { volume.needed.max(1) } else { 1 };
-        if destroys && (good == 0 || (!serves && good < least)) {
+        if destroys && (!survives || (is_quorum && !serves && good < volume.needed)) {
             return Some(Harm::LastCopy);
         }
         if !destroys && (!serves || volume.needed == 0) {

@@ -84,7 +84,8 @@ fn guard_decides_for_the_first_worker() {
         (Longhorn, (3, 1), "GRx", ["wait", "yes", "last"]),
         (Longhorn, (3, 1), "Gxx", ["unwritable", "yes", "last"]),
         (Longhorn, (3, 1), "GUU", ["unwritable", "yes", "last"]),
-        (Longhorn, (3, 1), "Gdd", ["unwritable", "yes", "last"]),
+        (Longhorn, (3, 1), "Gdd", ["unwritable", "yes", "unwritable"]),
+        (Longhorn, (3, 1), "xdx", ["yes", "yes", "yes"]),
         (Longhorn, (3, 1), "ddx", ["yes", "yes", "yes"]),
         (Longhorn, (3, 1), "dxx", ["unwritable", "yes", "last"]),
         (Longhorn, (3, 1), "xxx", ["yes", "last", "last"]),
@@ -127,6 +128,7 @@ fn storage_forgets_no_last_copy_of_its_own() {
     };
     assert_eq!(forget(Longhorn, "xxx"), "last");
     assert_eq!(forget(Longhorn, "xGR"), "yes");
+    assert_eq!(forget(Longhorn, "xdx"), "yes");
     assert_eq!(forget(Local, "x"), "yes");
 }
 

@@ -239,7 +239,7 @@ impl Engine {
             guard: planned.guard,
             ..self.task.limits.clone()
         };
-        let executor = Executor::new(ExecutorSetup {
+        let mut executor = Executor::new(ExecutorSetup {
             plan: Arc::new(planned.plan),
             limits,
             addresses,
@@ -247,6 +247,9 @@ impl Engine {
             run: self.journal.runs + 1,
             first_call: self.next_call,
         });
+        if matches!(self.task.mode, Mode::Keep { .. }) {
+            executor.yield_to_repairs();
+        }
         self.phase = EnginePhase::Changing(Box::new(executor));
         self.input(now, ExecutorInput::Begin, out);
     }

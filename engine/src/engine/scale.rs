@@ -85,9 +85,8 @@ impl Scaling {
                 .into_iter()
                 .collect();
         }
-        let (copies, consent) = (Copies::of(cluster), &manifest.spec.volumes);
-        let may_go = |id: &ResourceId| copies.allow(id, Disruption::Evacuate, consent).is_ok();
-        self.shrink(now, &nodes, manifest, may_go)
+        let copies = Copies::of(cluster);
+        self.shrink(now, &nodes, manifest, &copies)
             .into_iter()
             .collect()
     }
@@ -131,8 +130,15 @@ impl Scaling {
         now: Time,
         nodes: &[&NodeView],
         manifest: &Manifest,
-        may_go: impl Fn(&ResourceId) -> bool,
+        copies: &Copies<'_>,
     ) -> Option<Notice> {
+        let may_go = |id| {
+            copies
+                .allow(id, Disruption::Evacuate, &manifest.spec.volumes)
+                .is_ok()
+        };
+        // Of idle nodes, one without copies goes first: nothing has to be moved.
+        let has_copies = |id| copies.volumes_on(id).next().is_some();
         for (pool, min, _) in bounds(manifest) {
             let size = self.sizes[&pool];
             let prefix = format!("{}/{pool}/", manifest.metadata.name);
@@ -141,7 +147,14 @@ impl Scaling {
                 .iter()
                 .filter(able)
                 .filter(|n| may_go(&n.machine))
-                .min_by_key(|n| (n.load_permille, &n.machine));
+                .min_by_key(|n| {
+                    (
+                        n.load_permille > LOAD_MAX_PERMILLE,
+                        has_copies(&n.machine),
+                        n.load_permille,
+                        &n.machine,
+                    )
+                });
             let Some(least) = least.filter(|least| size > min && fits_elsewhere(least, nodes))
             else {
                 self.idle_since
@@ -194,16 +207,24 @@ mod tests {
     use std::sync::Arc;
 
     #[test]
-    fn pool_shrinks_by_a_node_without_a_local_volume() {
-        // The volume is on the first worker, which would go first.
-        let mut manifest = with_data(None, &[("w", 3)]);
+    fn pool_shrinks_by_a_node_without_copies_and_never_by_one_with_a_local_volume() {
+        assert_eq!(
+            retired(with_data(Some("longhorn"), &[("w", 4)])),
+            [ResourceId::new("shop/w/4")].into()
+        );
+        let mut local = with_data(None, &[("w", 3)]);
+        local.spec.workloads[0].replicas = 3;
+        assert_eq!(retired(local), [].into());
+    }
+
+    fn retired(mut manifest: Manifest) -> BTreeSet<ResourceId> {
         let topology = Topology::resolve(&Arc::new(manifest.clone()), &TopologyInputs::default());
         let observed = Observation::as_desired(&Desired::of(Arc::new(topology.unwrap())));
-        let bounds = serde_json::json!({"min": 1, "max": 3});
+        let bounds = serde_json::json!({"min": 1, "max": 4});
         manifest.spec.node_pools[1].autoscale = serde_json::from_value(bounds).unwrap();
         let mut scaling = Scaling::of(&manifest);
         scaling.adjust(Time::ZERO, &observed, &manifest);
         scaling.adjust(Time::ZERO + IDLE_BEFORE_REMOVAL, &observed, &manifest);
-        assert_eq!(scaling.retired(), [ResourceId::new("shop/w/2")].into());
+        scaling.retired()
     }
 }

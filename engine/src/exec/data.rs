@@ -15,6 +15,9 @@ use std::collections::BTreeMap;
 /// The longest time between two questions while data move.
 const SLOWEST_POLL: Span = Span::from_secs(30);
 
+/// How long a step waits for data while another machine is broken, if the engine would repair that.
+const WAIT_BESIDE_REPAIRS: Span = Span::from_secs(60);
+
 /// Machines that this run has drained, rebooted or deleted. The cluster may show their copies as good for a
 /// while, and two steps that are each allowed could together take all copies away.
 #[derive(Debug, Clone, Default)]
@@ -52,6 +55,12 @@ pub(super) struct DataWait {
 }
 
 impl Executor {
+    /// Lets waits for data end early while a node or a member of etcd is broken: nothing is repaired while a plan
+    /// runs, and the data may be waiting for just that. Only for an engine that never ends.
+    pub fn yield_to_repairs(&mut self) {
+        self.yields_to_repairs = true;
+    }
+
     /// Whether a step reads the cluster and asks the guard for copies before its call. Nothing has to be known
     /// about a machine that the manifest gives up.
     pub(super) fn guards_copies(&self, step: &Step) -> bool {
@@ -174,6 +183,11 @@ impl Executor {
         }
         state.last_error = Some(ApiError::new(class, reason));
         let waited = context.now.since(state.begun.unwrap_or(context.now));
+        let is_broken = view.nodes.iter().any(|node| !node.ready)
+            || view.members.iter().any(|member| !member.healthy);
+        if self.yields_to_repairs && is_broken && waited >= WAIT_BESIDE_REPAIRS {
+            return self.postpone(step, context);
+        }
         let span = Span(waited.0 / 4).clamp(Span::from_secs(2), SLOWEST_POLL);
         self.wait(step, request, span, context);
     }

@@ -26,6 +26,8 @@ pub(super) fn progress_lines(board: &PlanProgress, now: Time, indent: usize) -> 
     if more > 0 {
         list.push((format!("and {more} more"), String::new()));
     }
+    let waits = board.data_waits().take(WAITING_SHOWN);
+    list.extend(waits.map(|(title, why)| (title, format!("waits: {why}"))));
     list.extend(waiting_steps(board, now));
     let lengths = list.iter().map(|(title, _)| title.chars().count());
     let width = lengths.max().unwrap_or_default();
@@ -45,6 +47,9 @@ pub(super) fn progress_line(board: &PlanProgress, now: Time) -> String {
     }
     if calls.len() > WAITING_SHOWN {
         let _ = write!(text, " and {} more", calls.len() - WAITING_SHOWN);
+    }
+    if let Some((title, why)) = board.data_waits().next() {
+        let _ = write!(text, "; {title} waits: {why}");
     }
     text
 }
@@ -164,6 +169,17 @@ spec:
             progress_line(&board, at(5)),
             "0 of 6 steps done, about 2m left; running: create shop/w/1/host"
         );
+
+        let (step, reason) = (first.title(), "2 GiB left to copy".to_owned());
+        board.notify(
+            at(6),
+            RunNews::Notice(&Notice::Waiting {
+                step,
+                index,
+                reason,
+            }),
+        );
+        assert!(progress_line(&board, at(60)).ends_with("/host waits: 2 GiB left to copy"));
     }
 
     #[test]

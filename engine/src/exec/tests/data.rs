@@ -168,6 +168,27 @@ fn wait_for_moving_data_is_postponed_and_one_without_progress_fails() {
 }
 
 #[test]
+fn service_ends_a_wait_for_data_when_a_node_breaks() {
+    let steps = plan(vec![evacuated(1)]);
+    let mut world = TestWorld::new(|_, _| fine());
+    world.cluster = Box::new(|now| {
+        ceph(
+            if Span(now.0).as_secs() < 300 {
+                "GGGR"
+            } else {
+                "GGGx"
+            },
+            1,
+        )
+    });
+    let mut executor = executor(&steps, &limits(), 1, &initialised());
+    executor.yield_to_repairs();
+    assert!(world.drive(&mut executor, &steps, &limits(), None));
+    assert!(executor.finished().unwrap().postponed);
+    assert!((300..340).contains(&Span(world.now.0).as_secs()));
+}
+
+#[test]
 fn plan_waits_until_the_storage_can_make_a_volume() {
     let wait = Step {
         until: Some(WaitCondition::StorageUsable),

@@ -168,12 +168,13 @@ impl PlanBuilder<'_> {
         for step in &earlier.rerouted {
             self.draft.after_end(last, *step);
         }
-        self.take_turn((machine, Disruption::Destroy), first.unwrap_or(last), last);
+        let first = first.unwrap_or(last);
         if let RemovalMethod::Delete(provider) = how {
             last = self.await_deletion((machine, provider), last);
             self.draft.register(Milestone::Gone(machine.clone()), last);
         }
-        self.forget_storage_node(machine, &[last]);
+        let last = self.forget_storage_node(machine, &[last]).unwrap_or(last);
+        self.take_turn((machine, Disruption::Destroy), first, last);
     }
 
     /// Lets a step that moves pods or data away wait for the steps in `before`, and until new nodes have joined.

@@ -80,7 +80,7 @@ fn storage_workers_leave_one_after_the_other_and_their_copies_first() {
             ("drain shop/w/1/worker", "read shop/w/1/storage"),
             ("delete shop/w/1", "drain shop/w/1/worker"),
             ("delete shop/w/1/storage", "delete shop/w/1"),
-            ("evacuate shop/w/2/storage", "delete shop/w/1"),
+            ("evacuate shop/w/2/storage", "delete shop/w/1/storage"),
             ("evacuate shop/w/3/storage", "delete shop/w/2"),
         ] {
             assert_requires(&plan, step, earlier);
