@@ -126,7 +126,7 @@ pub struct ClusterView {
     pub storage: Option<u64>,
     /// Where its data are.
     #[serde(default, skip_serializing_if = "DataView::is_empty")]
-    pub data: DataView,
+    pub data: Box<DataView>,
     /// Its CoreDNS. None: it has none, or its release cannot have one on each node.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub dns: Option<ClusterDns>,

@@ -103,7 +103,7 @@ fn cluster(topology: &Topology) -> Option<ClusterView> {
     let kubernetes = topology.manifest.spec.kubernetes.as_ref()?;
     let mut cluster = ClusterView {
         network: Some(ClusterNetwork::of(kubernetes)),
-        data: assumed_data(topology),
+        data: Box::new(assumed_data(topology)),
         ..ClusterView::default()
     };
     for node in &topology.nodes {

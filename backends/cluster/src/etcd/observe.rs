@@ -94,7 +94,7 @@ impl<R: JobRunner> ClusterAccess<R> {
             nodes: kubernetes.nodes,
             pending_pods: kubernetes.pending_pods,
             storage: kubernetes.storage,
-            data: kubernetes.data,
+            data: Box::new(kubernetes.data),
             dns: kubernetes.dns,
             network: kubernetes.network,
             ca,

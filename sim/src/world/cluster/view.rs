@@ -25,7 +25,7 @@ impl SimWorld {
             nodes,
             pending_pods: self.pending_pods(),
             storage: self.storage.pool().map(|pool| pool.fingerprint),
-            data: self.data_view(),
+            data: Box::new(self.data_view()),
             dns,
             network: None,
             ca: None,
