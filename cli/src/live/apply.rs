@@ -223,11 +223,12 @@ async fn run(
     let converged = matches!(&ended, Ok(ended) if ended.ending == EngineExit::Converged);
     let seen = ended.as_ref().ok().filter(|_| converged);
     let seen = seen.and_then(|ended| ended.engine.observation());
-    let unready = seen.map(unready_nodes::text).unwrap_or_default();
+    let notes =
+        seen.map(|seen| unready_nodes::text(seen) + &crate::live::status::data::degraded(seen));
     let exit = summary::print_summary(wanted, ended, took, store.place(), &counts, &views);
     if !wanted.json {
         terminal::eprint(&mesh::warnings(&views, wanted.manifest.spec.mesh.port));
-        terminal::eprint(&unready);
+        terminal::eprint(&notes.unwrap_or_default());
     }
     if converged && wanted.mode == Mode::Apply {
         backup::after_apply(world, store).await;

@@ -2,7 +2,7 @@
 
 mod certificates;
 mod cluster_dns;
-mod data;
+pub(crate) mod data;
 pub(crate) mod mesh;
 
 use crate::args::StatusArgs as Args;

@@ -145,7 +145,7 @@ pub struct ClusterView {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ClusterDns {
     /// Machines with a ready pod of it, in order.
-    pub machines: Vec<ResourceId>,
+    pub machines: Box<[ResourceId]>,
     /// Every node gets a pod with kubeadm's current settings, and asks it first.
     pub on_each_node: bool,
 }

@@ -15,7 +15,7 @@ use crate::resource::{Kind, ResourceId};
 use crate::seam::{Effect, EngineExit};
 use crate::time::{Span, Time};
 use crate::topology::static_hosts;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 /// How long an observation waits for one answer, retries included.
@@ -174,6 +174,11 @@ impl Engine {
         machines.extend(static_hosts(&self.task.manifest).map(|(id, _, _)| id));
         // A machine may answer although its provider does not.
         machines.extend(self.journal.prepared.iter().cloned());
+        // The address that a stopped machine has given back may be a stranger's by now.
+        let listed = observed.listed().map(|(_, listed)| listed);
+        let stopped = listed.filter(|it| it.state == MachineState::Stopped && it.address.is_none());
+        let unreachable: BTreeSet<_> = stopped.map(|listed| &listed.id).collect();
+        machines.retain(|machine| !unreachable.contains(machine));
         machines.sort_unstable();
         machines.dedup();
         let steps = machines.into_iter().map(probe).collect();

@@ -155,7 +155,7 @@ fn condition(
                     MachineCondition::Held(outage.clone())
                 }
                 (MachineState::Error, _) => {
-                    MachineCondition::Lost("it failed to come up".to_owned())
+                    MachineCondition::Lost("it has failed, or is being deleted".to_owned())
                 }
                 (MachineState::Building | MachineState::Running, _) if !prepared => {
                     MachineCondition::Unprepared

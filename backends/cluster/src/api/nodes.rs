@@ -84,7 +84,7 @@ impl<R: JobRunner> ClusterAccess<R> {
             storage: mark?.as_ref().map(marked_fingerprint),
             data: data.unwrap_or_default(),
             dns: dns?.map(|on_each_node| ClusterDns {
-                machines: dns_machines(self.cluster(), &pods),
+                machines: dns_machines(self.cluster(), &pods).into(),
                 on_each_node,
             }),
             network,

@@ -25,6 +25,8 @@ use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 /// A little longer than the longest call may take (a drain).
 const CALL_TIMEOUT_MAX: Duration = Duration::from_secs(1000);
 
+const CERTIFICATES_END: &str =
+    "When the first certificate of a control plane ends; 0 if that is not known yet";
 const BACKUP_AT: &str = "When a snapshot of etcd was last copied to the bucket; 0 if none was";
 
 #[derive(Debug, Clone, PartialEq, Eq, Hash, EncodeLabelSet)]
@@ -90,7 +92,6 @@ impl ServiceMetrics {
         let snapshots = Family::default();
         let help = "Snapshots of etcd on schedule, by outcome";
         registry.register("etcd_snapshots", help, snapshots.clone());
-        let data = DataMetrics::new(&mut registry);
         let mut new = |name: &str, help: &str| {
             let gauge = Gauge::default();
             registry.register(name, help, gauge.clone());
@@ -117,10 +118,7 @@ impl ServiceMetrics {
             nodes: new("nodes", "Nodes of Kubernetes"),
             ready: new("ready_nodes", "Nodes of Kubernetes that are ready"),
             pending: new("pending_pods", "Pods that fit on no node"),
-            certificates_end: new(
-                "certificate_expiration_timestamp_seconds",
-                "When the first certificate of a control plane ends; 0 if that is not known yet",
-            ),
+            certificates_end: new("certificate_expiration_timestamp_seconds", CERTIFICATES_END),
             snapshot_at: new(
                 "etcd_snapshot_timestamp_seconds",
                 "When the newest snapshot of etcd was taken; 0 if there is none",
@@ -134,7 +132,7 @@ impl ServiceMetrics {
                 "Size of the last snapshot that was taken on schedule",
             ),
             backup_at: new("etcd_backup_timestamp_seconds", BACKUP_AT),
-            data,
+            data: DataMetrics::new(&mut registry),
             snapshots,
             calls,
             took,

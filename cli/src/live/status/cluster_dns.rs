@@ -41,7 +41,7 @@ mod tests {
             let view = ClusterView {
                 nodes: machines.iter().map(node).collect(),
                 dns: ready.map(|ready| ClusterDns {
-                    machines: machines[..ready].to_vec(),
+                    machines: machines[..ready].into(),
                     on_each_node: true,
                 }),
                 ..ClusterView::default()

@@ -50,6 +50,16 @@ pub(super) fn text(seen: &Observation) -> String {
     format!("{}\n\n", lines.join("\n"))
 }
 
+/// A note for the end of `apply`, if a volume lacks copies.
+pub(crate) fn degraded(seen: &Observation) -> String {
+    let tolerance = Copies::observed(seen).and_then(|copies| copies.tolerance());
+    let degraded = tolerance.filter(|tolerance| tolerance.good < tolerance.wanted);
+    degraded.map_or_else(String::new, |tolerance| {
+        let words = tolerance.in_words();
+        format!("Data: {}.\n  The storage makes the missing copies by itself; `quorate status` shows them.\n\n", plain(&words))
+    })
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -82,6 +92,7 @@ mod tests {
              shop/w/1 is being evacuated: copies of Ceph's pool replicated have to move\n\
              Only on shop/w/2: db/data-0\n\n"
         );
+        assert!(degraded(&seen).starts_with("Data: 2/3, tolerates 0"));
         assert_eq!(text(&Observation::default()), "");
     }
 }

@@ -29,6 +29,20 @@ fn apply_starts_stopped_machines_and_waits_while_they_boot() {
 }
 
 #[test]
+fn stopped_machine_is_not_asked_at_the_address_that_it_gave_back() {
+    let manifest = manifest(2, &[]);
+    let mut cluster = TestCluster::built(&manifest);
+    let stopped = cluster
+        .resources
+        .get_mut(&ResourceId::new("shop/w/1"))
+        .unwrap();
+    (stopped.state, stopped.address) = (MachineState::Stopped, None);
+    let (engine, _) = cluster.run(&manifest, Mode::Observe, None);
+    let asked: Vec<_> = engine.observation().unwrap().machines.keys().collect();
+    assert_eq!(asked, [&ResourceId::new("shop/w/2")]);
+}
+
+#[test]
 fn machine_that_was_stopped_at_the_adoption_is_started() {
     let manifest = manifest(2, &[]);
     let mut cluster = TestCluster::built(&manifest);
