@@ -19,6 +19,7 @@ mod replicas;
 #[cfg(test)]
 mod tests;
 mod view;
+mod volumes;
 
 pub use env::{NodeCondition, StorageEnv, StorageNote, VolumeId, VolumeUse};
 pub use losses::{DiskLoss, LostData};
@@ -28,9 +29,10 @@ pub use replicas::COMPARED;
 use ceph::SimCeph;
 use nodes::StorageNodes;
 use quorate_engine::manifest::{DataSet, Domain, StorageEngine};
-use quorate_engine::time::{Span, Time};
+use quorate_engine::time::Span;
 use replicas::ReplicaSet;
 use std::collections::BTreeMap;
+use volumes::{Backing, ClaimTemplate, SimVolume};
 
 /// How often the model has to observe the world.
 pub const INTERVAL: Span = Span::from_secs(2);
@@ -46,44 +48,6 @@ pub struct StoragePool {
     pub spread: Domain,
     /// The fingerprint of its resource.
     pub fingerprint: u64,
-}
-
-/// What each pod of a workload claims.
-#[derive(Debug, Clone)]
-struct ClaimTemplate {
-    workload: String,
-    data: DataSet,
-    /// What keeps the volumes; `None`: the node of the pod.
-    engine: Option<StorageEngine>,
-}
-
-impl ClaimTemplate {
-    /// Bytes that a pod writes in one interval.
-    fn written(&self) -> u64 {
-        // Rates are in thousandths per second.
-        let writes = self.data.writes.map_or(0, |rate| rate.0);
-        let per_second = writes.saturating_mul(self.data.bytes_per_write().0) / 1_000;
-        per_second.saturating_mul(INTERVAL.as_secs())
-    }
-}
-
-/// Where the data of a volume are.
-#[derive(Debug, Clone)]
-enum Backing {
-    Local(ReplicaSet),
-    Longhorn(ReplicaSet),
-    /// In all placement groups of the pool.
-    Ceph,
-}
-
-#[derive(Debug, Clone)]
-struct SimVolume {
-    backing: Backing,
-    /// A pod has it.
-    is_attached: bool,
-    is_writable: bool,
-    /// Since when the writes of its pod wait.
-    stalled_since: Option<Time>,
 }
 
 /// All volumes of a cluster, and the disks that hold them.
@@ -177,90 +141,11 @@ impl SimStorage {
         notes
     }
 
-    /// Makes the volume of a pod that has a node, if there is room for it.
-    fn provision(&mut self, env: &impl StorageEnv, claimed: &VolumeUse) {
-        let Some(machine) = claimed.machine else {
-            return;
-        };
-        let template = &self.templates[&claimed.id.workload];
-        let bytes = template.data.size.0;
-        let backing = match template.engine {
-            None => local::create(&mut self.nodes, bytes, machine).map(Backing::Local),
-            Some(StorageEngine::Longhorn) => {
-                let wanted = self.pool.map_or(1, |pool| pool.replicas);
-                let mut set = ReplicaSet::new(claimed.id.number(), bytes, wanted);
-                let is_placed = set.create(env.now(), &mut self.nodes, Some(machine));
-                is_placed.then_some(Backing::Longhorn(set))
-            }
-            Some(StorageEngine::RookCeph) => self.ceph.has_quorum().then(|| {
-                self.ceph.add_image(bytes);
-                Backing::Ceph
-            }),
-        };
-        let volume = backing.map(|backing| SimVolume {
-            backing,
-            is_attached: false,
-            is_writable: true,
-            stalled_since: None,
-        });
-        self.volumes.extend(volume.map(|it| (claimed.id, it)));
-    }
-
-    fn observe_volume(
-        &mut self,
-        env: &impl StorageEnv,
-        claimed: &VolumeUse,
-        notes: &mut Vec<StorageNote>,
-    ) {
-        let Some(volume) = self.volumes.get_mut(&claimed.id) else {
-            return;
-        };
-        let nodes = &mut self.nodes;
-        let user = claimed.machine.filter(|machine| env.node(*machine).runs);
-        let (is_served, patience) = match &mut volume.backing {
-            Backing::Local(set) => {
-                notes.extend(local::refill(set, nodes, claimed, user));
-                (local::serves(set, nodes, user), Span::ZERO)
-            }
-            Backing::Longhorn(set) => {
-                let written = self.templates[&claimed.id.workload].written();
-                notes.extend(longhorn::repair(set, nodes, env, claimed, written));
-                (longhorn::serves(set, nodes, env, user), longhorn::TIMEOUT)
-            }
-            Backing::Ceph => (self.ceph.serves(nodes, env, user), ceph::GRACE),
-        };
-        let now = env.now();
-        let since = volume.stalled_since.unwrap_or(now);
-        volume.stalled_since = (!is_served).then_some(since);
-        volume.is_attached = claimed.machine.is_some();
-        let is_writable = is_served || (claimed.is_written && now.since(since) < patience);
-        if std::mem::replace(&mut volume.is_writable, is_writable) != is_writable {
-            notes.push(StorageNote::Writable(claimed.id, is_writable));
-        }
-    }
-
     /// Bytes that are being copied, or wait for their turn.
     #[must_use]
     pub fn bytes_to_copy(&self) -> u64 {
         let sets = all_sets(&self.volumes, &self.ceph);
         sets.map(ReplicaSet::bytes_to_copy).sum()
-    }
-}
-
-impl SimVolume {
-    /// Its copies, unless it shares them with other volumes.
-    fn own_set(&self) -> Option<&ReplicaSet> {
-        match &self.backing {
-            Backing::Local(set) | Backing::Longhorn(set) => Some(set),
-            Backing::Ceph => None,
-        }
-    }
-
-    fn own_set_mut(&mut self) -> Option<&mut ReplicaSet> {
-        match &mut self.backing {
-            Backing::Local(set) | Backing::Longhorn(set) => Some(set),
-            Backing::Ceph => None,
-        }
     }
 }
 

@@ -200,6 +200,15 @@ impl SimStorage {
         nodes.list(at);
     }
 
+    /// A worker that stores nothing, because Longhorn still knows a lost disk by its name.
+    #[must_use]
+    pub fn blocked_successor(&self) -> Option<&ResourceId> {
+        let nodes = self.nodes.iter().map(|(_, node)| node);
+        let unlisted = nodes.filter(|it| it.spec.takes_pods && !it.is_wiped && !it.is_listed);
+        let mut names = unlisted.map(|node| &node.spec.id);
+        names.find(|id| !self.nodes.listed_as(id).is_empty())
+    }
+
     /// Moves all copies away from a machine from this time on; `None`: no longer.
     ///
     /// # Errors

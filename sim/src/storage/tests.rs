@@ -6,6 +6,7 @@ mod longhorn;
 use super::*;
 use quorate_engine::call::{CopyState, DataView, VolumeSystem};
 use quorate_engine::resource::ResourceId;
+use quorate_engine::time::Time;
 use quorate_engine::units::Bytes;
 use std::collections::BTreeSet;
 

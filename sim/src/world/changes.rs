@@ -181,6 +181,14 @@ impl SimWorld {
                 if !self.has_role(machine, Role::ControlPlane) {
                     self.note_worker(machine);
                 }
+                // Nodes are known by name: the pods of a predecessor do not outlast its successor's join.
+                for old in self
+                    .endpoints_of(machine)
+                    .into_iter()
+                    .filter(|it| *it != endpoint)
+                {
+                    self.with_kube(|kube, env| kube.remove_node(env, old));
+                }
                 self.with_kube(|kube, env| kube.add_node(env, endpoint, &node));
                 self.add_storage_node(machine, endpoint, &node);
                 if self

@@ -321,7 +321,7 @@ impl SimWorld {
     }
 
     /// All endpoints that a machine with this id has ever had.
-    fn endpoints_of(&self, machine: &ResourceId) -> Vec<u16> {
+    pub(super) fn endpoints_of(&self, machine: &ResourceId) -> Vec<u16> {
         let is = |(_, known): &(usize, &Option<super::shared::SimMachine>)| {
             known.as_ref().is_some_and(|known| known.id == *machine)
         };

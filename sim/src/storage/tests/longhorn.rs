@@ -63,12 +63,14 @@ fn successor_of_the_same_name_stores_nothing_until_the_old_node_is_forgotten() {
     fixture.join(3, 2, 'b', None);
     fixture.run(3_600);
     assert_eq!(copies(&fixture, Good), [1]);
+    assert_eq!(fixture.storage.blocked_successor(), Some(&id(2)));
     assert_eq!(
         fixture.storage.forget(fixture.env.now, &id(2)),
         Ok(Vec::new())
     );
     fixture.run(100);
     assert_eq!(copies(&fixture, Good), [1, 2]);
+    assert_eq!(fixture.storage.blocked_successor(), None);
     assert!(fixture.storage.forget(fixture.env.now, &id(2)).is_err());
 }
 

@@ -20,6 +20,7 @@ impl SimWorld {
                 self.check_owned();
                 self.check_pool_sizes();
                 self.check_former_hosts();
+                self.check_storage_nodes();
                 self.check_journal();
                 self.check_mesh();
             }

@@ -1,4 +1,4 @@
-//! The invariant of data: the orchestrator destroys no last copy.
+//! Invariants of data: the orchestrator destroys no last copy, and leaves no worker unable to store one.
 
 use crate::storage::LostData;
 use crate::world::SimWorld;
@@ -12,6 +12,14 @@ use quorate_engine::time::Span;
 const UNSEEN: Span = Span::from_secs(60);
 
 impl SimWorld {
+    /// With nothing left to do, the storage has forgotten the predecessor of each worker.
+    pub(in crate::world) fn check_storage_nodes(&mut self) {
+        if let Some(blocked) = self.storage.blocked_successor().map(label) {
+            let text = format!("{blocked} stores nothing: Longhorn still knows its predecessor");
+            self.violate(Invariant::Owned, text);
+        }
+    }
+
     /// The orchestrator has destroyed the last copy of these data with a machine. It may if the cluster is
     /// destroyed, or if the manifest names the machine or the data.
     pub(in crate::world) fn check_last_copy(&mut self, machine: &ResourceId, lost: &LostData) {

@@ -1,0 +1,125 @@
+//! Single volumes: when they are made, where their data are, and whether they take writes.
+
+use super::replicas::ReplicaSet;
+use super::{INTERVAL, SimStorage, StorageEnv, StorageNote, VolumeUse, ceph, local, longhorn};
+use quorate_engine::manifest::{DataSet, StorageEngine};
+use quorate_engine::time::{Span, Time};
+
+/// What each pod of a workload claims.
+#[derive(Debug, Clone)]
+pub(super) struct ClaimTemplate {
+    pub(super) workload: String,
+    pub(super) data: DataSet,
+    /// What keeps the volumes; `None`: the node of the pod.
+    pub(super) engine: Option<StorageEngine>,
+}
+
+impl ClaimTemplate {
+    /// Bytes that a pod writes in one interval.
+    pub(super) fn written(&self) -> u64 {
+        // Rates are in thousandths per second.
+        let writes = self.data.writes.map_or(0, |rate| rate.0);
+        let per_second = writes.saturating_mul(self.data.bytes_per_write().0) / 1_000;
+        per_second.saturating_mul(INTERVAL.as_secs())
+    }
+}
+
+/// Where the data of a volume are.
+#[derive(Debug, Clone)]
+pub(super) enum Backing {
+    Local(ReplicaSet),
+    Longhorn(ReplicaSet),
+    /// In all placement groups of the pool.
+    Ceph,
+}
+
+#[derive(Debug, Clone)]
+pub(super) struct SimVolume {
+    pub(super) backing: Backing,
+    /// A pod has it.
+    pub(super) is_attached: bool,
+    pub(super) is_writable: bool,
+    /// Since when the writes of its pod wait.
+    stalled_since: Option<Time>,
+}
+
+impl SimVolume {
+    /// Its copies, unless it shares them with other volumes.
+    pub(super) fn own_set(&self) -> Option<&ReplicaSet> {
+        match &self.backing {
+            Backing::Local(set) | Backing::Longhorn(set) => Some(set),
+            Backing::Ceph => None,
+        }
+    }
+
+    pub(super) fn own_set_mut(&mut self) -> Option<&mut ReplicaSet> {
+        match &mut self.backing {
+            Backing::Local(set) | Backing::Longhorn(set) => Some(set),
+            Backing::Ceph => None,
+        }
+    }
+}
+
+impl SimStorage {
+    /// Makes the volume of a pod that has a node, if there is room for it.
+    pub(super) fn provision(&mut self, env: &impl StorageEnv, claimed: &VolumeUse) {
+        let Some(machine) = claimed.machine else {
+            return;
+        };
+        let template = &self.templates[&claimed.id.workload];
+        let bytes = template.data.size.0;
+        let backing = match template.engine {
+            None => local::create(&mut self.nodes, bytes, machine).map(Backing::Local),
+            Some(StorageEngine::Longhorn) => {
+                let wanted = self.pool.map_or(1, |pool| pool.replicas);
+                let mut set = ReplicaSet::new(claimed.id.number(), bytes, wanted);
+                let is_placed = set.create(env.now(), &mut self.nodes, Some(machine));
+                is_placed.then_some(Backing::Longhorn(set))
+            }
+            Some(StorageEngine::RookCeph) => self.ceph.has_quorum().then(|| {
+                self.ceph.add_image(bytes);
+                Backing::Ceph
+            }),
+        };
+        let volume = backing.map(|backing| SimVolume {
+            backing,
+            is_attached: false,
+            is_writable: true,
+            stalled_since: None,
+        });
+        self.volumes.extend(volume.map(|it| (claimed.id, it)));
+    }
+
+    pub(super) fn observe_volume(
+        &mut self,
+        env: &impl StorageEnv,
+        claimed: &VolumeUse,
+        notes: &mut Vec<StorageNote>,
+    ) {
+        let Some(volume) = self.volumes.get_mut(&claimed.id) else {
+            return;
+        };
+        let nodes = &mut self.nodes;
+        let user = claimed.machine.filter(|machine| env.node(*machine).runs);
+        let (is_served, patience) = match &mut volume.backing {
+            Backing::Local(set) => {
+                notes.extend(local::refill(set, nodes, claimed, user));
+                (local::serves(set, nodes, user), Span::ZERO)
+            }
+            Backing::Longhorn(set) => {
+                let written = self.templates[&claimed.id.workload].written();
+                notes.extend(longhorn::repair(set, nodes, env, claimed, written));
+                (longhorn::serves(set, nodes, env, user), longhorn::TIMEOUT)
+            }
+            Backing::Ceph => (self.ceph.serves(nodes, env, user), ceph::GRACE),
+        };
+        let now = env.now();
+        let since = volume.stalled_since.unwrap_or(now);
+        volume.stalled_since = (!is_served).then_some(since);
+        volume.is_attached = claimed.machine.is_some();
+        let is_writable = is_served || (claimed.is_written && now.since(since) < patience);
+        if std::mem::replace(&mut volume.is_writable, is_writable) != is_writable {
+            notes.push(StorageNote::Writable(claimed.id, is_writable));
+        }
+    }
+}
