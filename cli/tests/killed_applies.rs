@@ -4,7 +4,7 @@
 //!
 //! Machines refuse every login, so an `apply` ends with them. `QUORATE_KILLS=200` sets the number of kills.
 
-mod clouds;
+pub(crate) mod clouds;
 
 use crate::simulated_cluster::text;
 use clouds::SimulatedClouds;

@@ -6,13 +6,14 @@ use serde_json::Value;
 use std::collections::BTreeMap;
 use std::io::{BufRead as _, BufReader, Read as _, Write as _};
 use std::net::TcpStream;
+use std::path::Path;
 use std::process::{Child, Command, Stdio};
 
 /// As `quorate sim serve` calls them.
 const VENDORS: [&str; 3] = ["aws", "gcp", "azure"];
 
 /// Machines in the manifest.
-pub(super) const MACHINES: usize = 3;
+pub(crate) const MACHINES: usize = 3;
 
 const MANIFEST: &str = r#"
 apiVersion: quorate.dev/v1
@@ -52,7 +53,7 @@ const CHANGES: [&str; 7] = [
 ];
 
 /// A file of faults. Times are those of the clouds: lists are late by up to two real seconds.
-pub(super) fn faults() -> String {
+pub(crate) fn faults() -> String {
     let mut file = "faults:\n\
         - { do: provider.stale-list, lag: 2000s }\n\
         - { do: provider.lost-reply, share: 0.5% }\n\
@@ -77,14 +78,22 @@ struct CloudServer {
 }
 
 impl CloudServer {
-    /// What the server itself knows: `things`, or `faults`.
-    fn ask(&self, what: &str) -> Vec<Value> {
+    /// The body of the answer to a request, which has to succeed. `request` is a method and a path.
+    fn send(&self, request: &str, authorization: &str, body: &str) -> String {
         let mut stream = TcpStream::connect(&self.address).unwrap();
-        write!(stream, "GET /_quorate/{what} HTTP/1.0\r\n\r\n").unwrap();
+        let length = body.len();
+        let head = format!("authorization: {authorization}\r\ncontent-length: {length}");
+        write!(stream, "{request} HTTP/1.0\r\n{head}\r\n\r\n{body}").unwrap();
         let mut answer = String::new();
         stream.read_to_string(&mut answer).unwrap();
-        let (_, body) = answer.split_once("\r\n\r\n").unwrap();
-        let mut body: Value = serde_json::from_str(body).unwrap();
+        assert!(answer.starts_with("HTTP/1.0 2"), "{request}: {answer}");
+        answer.split_once("\r\n\r\n").unwrap().1.to_owned()
+    }
+
+    /// What the server itself knows: `things`, or `faults`.
+    fn ask(&self, what: &str) -> Vec<Value> {
+        let body = self.send(&format!("GET /_quorate/{what}"), "none", "");
+        let mut body: Value = serde_json::from_str(&body).unwrap();
         serde_json::from_value(body[what].take()).unwrap()
     }
 }
@@ -96,7 +105,7 @@ impl Drop for CloudServer {
     }
 }
 
-pub(super) struct SimulatedClouds {
+pub(crate) struct SimulatedClouds {
     dir: tempfile::TempDir,
     servers: Vec<CloudServer>,
     /// With these variables clients find the servers.
@@ -105,7 +114,7 @@ pub(super) struct SimulatedClouds {
 
 impl SimulatedClouds {
     /// All clouds, with the same seed and faults.
-    pub(super) fn start(seed: u64, faults: &str) -> Self {
+    pub(crate) fn start(seed: u64, faults: &str) -> Self {
         let mut clouds = Self {
             dir: tempfile::tempdir().unwrap(),
             servers: Vec::new(),
@@ -149,7 +158,7 @@ impl SimulatedClouds {
         self.servers.push(CloudServer { process, address });
     }
 
-    pub(super) fn command(&self, args: &[&str]) -> Command {
+    pub(crate) fn command(&self, args: &[&str]) -> Command {
         let dir = self.dir.path();
         let mut command = Command::new(env!("CARGO_BIN_EXE_quorate"));
         command
@@ -163,8 +172,36 @@ impl SimulatedClouds {
         command
     }
 
+    /// The directory of all commands.
+    pub(crate) fn dir(&self) -> &Path {
+        self.dir.path()
+    }
+
+    /// Where each cloud listens.
+    pub(crate) fn addresses(&self) -> impl Iterator<Item = &str> {
+        self.servers.iter().map(|server| server.address.as_str())
+    }
+
+    /// Sends a request to one vendor, as its owner would. `request` is a method and a path.
+    pub(crate) fn send(&self, vendor: &str, request: &str, body: &str) -> String {
+        let authorization = match vendor {
+            "aws" => "AWS4-HMAC-SHA256 Credential=owner/20260101/eu-central-1/ec2/aws4_request",
+            _ => "Bearer owner",
+        };
+        let at = VENDORS.iter().position(|known| *known == vendor).unwrap();
+        self.servers[at].send(request, authorization, body)
+    }
+
+    /// The id and the state of each machine, in the order of [`VENDORS`].
+    pub(crate) fn machines(&self) -> Vec<(u64, String)> {
+        let all = self.servers.iter().flat_map(|server| server.ask("things"));
+        let all = all.filter(|it| it["kind"] == "instance" || it["kind"] == "virtualMachine");
+        let shown = |it: Value| Some((it["id"].as_u64()?, it["state"].as_str()?.to_owned()));
+        all.filter_map(shown).collect()
+    }
+
     /// Everything at all clouds, without the numbers that Azure's adapter puts behind names.
-    pub(super) fn things(&self) -> Vec<String> {
+    pub(crate) fn things(&self) -> Vec<String> {
         let mut all = Vec::new();
         for (vendor, server) in VENDORS.iter().zip(&self.servers) {
             for thing in server.ask("things") {
@@ -181,7 +218,7 @@ impl SimulatedClouds {
     }
 
     /// How often each kind of fault struck.
-    pub(super) fn strikes(&self) -> BTreeMap<String, u64> {
+    pub(crate) fn strikes(&self) -> BTreeMap<String, u64> {
         let mut struck = BTreeMap::<String, u64>::new();
         for fault in self.servers.iter().flat_map(|server| server.ask("faults")) {
             let kind = fault["fault"]["do"].as_str().unwrap().to_owned();

@@ -1,0 +1,153 @@
+//! The owner switches off all machines at AWS, Google Cloud and Azure. `apply` starts them and deletes none.
+//!
+//! The clouds are simulated, and a script stands in for ssh and the machines.
+
+use crate::killed_applies::clouds::SimulatedClouds;
+use crate::simulated_cluster::text;
+use std::io::{BufRead as _, BufReader};
+use std::process::{Command, Stdio};
+use std::time::Duration;
+
+const MACHINES: [&str; 3] = ["shop_a_1", "shop_g_1", "shop_z_1"];
+const RUNNING: [&str; 3] = ["running", "RUNNING", "Succeeded"];
+const OFF: [&str; 3] = ["stopped", "TERMINATED", "deallocated"];
+
+const AZURE_MACHINES: &str = "/subscriptions/5ca1ab1e-0000-4000-8000-000000000001/providers/\
+    Microsoft.Compute/virtualMachines";
+
+fn apply(clouds: &SimulatedClouds) -> Command {
+    let mut apply = clouds.command(&["apply", "shop.yaml", "--yes"]);
+    // No machine asks for the mesh agent. The digest of the whole program would take long.
+    apply.args(["--agent", "clouds"]);
+    apply
+}
+
+/// Clouds with three machines in a mesh.
+fn converged() -> SimulatedClouds {
+    let clouds = SimulatedClouds::start(1, "faults: []");
+    let dir = clouds.dir();
+    quorate_testing::write_program(
+        &dir.join("bin/ssh"),
+        include_str!("stopped_machines/ssh.sh"),
+    );
+    let addresses: Vec<_> = clouds.addresses().collect();
+    std::fs::write(dir.join("clouds"), addresses.join("\n")).unwrap();
+    let made = apply(&clouds).output().unwrap();
+    assert!(made.status.success(), "{}", text(&made));
+    clouds
+}
+
+/// The ids and the states of all machines.
+fn machines(clouds: &SimulatedClouds) -> (Vec<u64>, Vec<String>) {
+    clouds.machines().into_iter().unzip()
+}
+
+/// The path of the only machine in a vendor's list, from `begin` on.
+fn path_in(list: &str, begin: &str, name: &str) -> String {
+    let end = format!("/{name}");
+    let mut links = list.split('"').filter(|text| text.ends_with(&end));
+    let link =
+        links.find(|link| link.contains("/instances/") || link.contains("/virtualmachines/"));
+    let link = link.unwrap_or_else(|| panic!("{list}"));
+    link[link.find(begin).unwrap()..].to_owned()
+}
+
+/// Switches all machines off, and returns the path of the request that starts the one at Google.
+fn switch_off(clouds: &SimulatedClouds) -> String {
+    let instance = machines(clouds).0[0];
+    let stop = format!("Action=StopInstances&Version=2016-11-15&InstanceId.1=i-{instance:017x}");
+    clouds.send("aws", "POST /", &stop);
+    let list = clouds.send(
+        "gcp",
+        "GET /compute/v1/projects/lab/aggregated/instances",
+        "",
+    );
+    let google = path_in(&list, "/projects/", "shop-g-1");
+    clouds.send("gcp", &format!("POST /compute/v1{google}/stop"), "");
+    let version = "api-version=2026-04-01";
+    let list = clouds.send("azure", &format!("GET {AZURE_MACHINES}?{version}"), "");
+    let azure = path_in(&list, "/subscriptions/", "shop-z-1");
+    clouds.send("azure", &format!("POST {azure}/deallocate?{version}"), "");
+    assert!(reach(clouds, OFF), "{:?}", machines(clouds));
+    format!("{google}/start")
+}
+
+/// Whether the machines get these states within a minute.
+fn reach(clouds: &SimulatedClouds, states: [&str; 3]) -> bool {
+    (0..1_200).any(|_| {
+        std::thread::sleep(Duration::from_millis(50));
+        machines(clouds).1 == states
+    })
+}
+
+/// A file that the stand-in keeps for each machine.
+fn stored(clouds: &SimulatedClouds, file: &str) -> [String; 3] {
+    let machines = clouds.dir().join("machines");
+    let read = |name| std::fs::read_to_string(machines.join(name).join(file)).unwrap();
+    MACHINES.map(|name| read(name).trim().to_owned())
+}
+
+#[test]
+fn apply_starts_all_machines_and_tells_the_mesh_their_new_addresses() {
+    let clouds = converged();
+    let (ids, things) = (machines(&clouds).0, clouds.things());
+    let [before, pins, keys] = ["address", "pin", "key"].map(|file| stored(&clouds, file));
+    switch_off(&clouds);
+
+    let started = apply(&clouds).output().unwrap();
+    let printed = text(&started);
+    assert!(started.status.success(), "{printed}");
+    assert_eq!(
+        machines(&clouds),
+        (ids, RUNNING.map(String::from).into()),
+        "{printed}"
+    );
+    assert_eq!(clouds.things(), things);
+    assert_eq!(
+        [stored(&clouds, "pin"), stored(&clouds, "key")],
+        [pins, keys]
+    );
+    let after = stored(&clouds, "address");
+    let moved = [0, 1, 2].map(|at| before[at] != after[at]);
+    assert_eq!(moved, [true, true, false], "{printed}");
+    for (own, links) in stored(&clouds, "links").iter().enumerate() {
+        for other in (0..3).filter(|other| *other != own) {
+            let endpoint = format!(" {}:", after[other]);
+            assert!(
+                links.contains(&endpoint),
+                "{endpoint} in {links}\n{printed}"
+            );
+        }
+    }
+}
+
+#[test]
+fn without_the_permission_a_machine_stays_off_and_the_others_start() {
+    let clouds = converged();
+    let ids = machines(&clouds).0;
+    let start = switch_off(&clouds);
+    let forbidden = format!(
+        "faults: [{{ do: provider.api-error, status: 403, code: forbidden, requests: {{ path: {start} }} }}]"
+    );
+    clouds.send("gcp", "POST /_quorate/faults", &forbidden);
+
+    let mut refused = apply(&clouds).stderr(Stdio::piped()).spawn().unwrap();
+    let printed = BufReader::new(refused.stderr.take().unwrap()).lines();
+    let mut printed = printed.map_while(Result::ok);
+    let reason = printed.find(|line| line.contains("shop/g/1 is left as it is"));
+    let others_run = reach(&clouds, [RUNNING[0], OFF[1], RUNNING[2]]);
+    refused.kill().unwrap();
+    refused.wait().unwrap();
+    let reason = reason.expect("apply says why");
+    assert!(reason.contains("`compute.instances.start`"), "{reason}");
+    assert!(others_run, "{:?}", machines(&clouds));
+    assert_eq!(machines(&clouds).0, ids);
+    for command in [
+        &["providers", "test", "shop.yaml"][..],
+        &["destroy", "shop.yaml", "--yes"],
+    ] {
+        let output = clouds.command(command).output().unwrap();
+        assert!(output.status.success(), "{}", text(&output));
+    }
+    assert_eq!(clouds.machines(), []);
+}
