@@ -5,7 +5,7 @@ use super::MachineCondition;
 use crate::call::MachineState;
 use crate::copies::{Copies, CopyRefusal, Disruption};
 use crate::graph::Desired;
-use crate::manifest::Role;
+use crate::manifest::{Role, StorageEngine};
 use crate::observation::{Observation, ProviderView, Revival};
 use crate::plan::index::ObservationIndex;
 use crate::resource::ResourceId;
@@ -110,14 +110,21 @@ pub(super) fn reason_to_keep_copies(
     (observed, index): (&Observation, &ObservationIndex<'_>),
     copies: Option<&Copies<'_>>,
 ) -> Option<String> {
-    let consent = &desired.topology.manifest.spec.volumes;
+    let spec = &desired.topology.manifest.spec;
+    let consent = &spec.volumes;
     let exists = index.is_listed(&node.id);
     let Some(copies) = copies else {
-        let may_have_data = observed.history.initialised
-            && exists
-            && node.has_role(Role::Worker)
-            && observed.history.prepared.contains(&node.id)
-            && !Copies::is_given_up(&node.id, consent);
+        let history = &observed.history;
+        if !history.initialised || !node.has_role(Role::Worker) {
+            return None;
+        }
+        if !exists {
+            // It could not join now, and the storage would take it for an earlier machine of its name.
+            let why = "it is made once the cluster answers, and says what its storage knows";
+            return spec.storage.is_some().then(|| why.to_owned());
+        }
+        let may_have_data =
+            history.prepared.contains(&node.id) && !Copies::is_given_up(&node.id, consent);
         let why = "the cluster does not answer, so it may have the last copy of a volume";
         return may_have_data.then(|| why.to_owned());
     };
@@ -127,8 +134,12 @@ pub(super) fn reason_to_keep_copies(
     };
     match copies.allow(&node.id, disruption, consent) {
         Ok(_) => None,
-        // The storage may need the new machine before it can be read again.
-        Err(CopyRefusal::Unread(_)) if !exists => None,
+        // Rook's operator may need the new machine before Ceph can be read again.
+        Err(CopyRefusal::Unread(_))
+            if !exists && copies.data().engine == Some(StorageEngine::RookCeph) =>
+        {
+            None
+        }
         Err(refusal) => {
             let what = match exists {
                 true => "it is not replaced",

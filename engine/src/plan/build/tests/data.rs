@@ -222,6 +222,19 @@ fn storage_keeps_the_last_copies_of_machines_that_are_not_listed() {
 }
 
 #[test]
+fn worker_is_not_made_again_before_longhorn_can_forget_it() {
+    let manifest = with_data(Some("longhorn"), &[("w", 3)]);
+    let mut observed = built(&manifest);
+    break_machine(&mut observed, "w/1", None);
+    view(&mut observed).data.unread = Some("no answer".to_owned());
+    assert_eq!(titles(&planned(&manifest, &observed)), [""; 0]);
+    observed.cluster = Some(Err(ApiError::new(ErrorClass::Retryable, "no leader")));
+    let plan = planned(&manifest, &observed);
+    assert_eq!(titles(&plan), [""; 0]);
+    assert!(held(&plan, "shop/w/1").starts_with("it is made once the cluster answers"));
+}
+
+#[test]
 fn interrupted_removal_is_finished_or_undone_in_the_storage() {
     let four = with_data(Some("longhorn"), &[("w", 4)]);
     let mut observed = built(&four);
