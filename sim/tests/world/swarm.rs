@@ -86,6 +86,9 @@ fn runs_with_volumes_that_once_failed_hold() {
     ] {
         assert_holds(&ceph, seed, what);
     }
+    let longhorn = Arc::new(data::cluster(&[data::LONGHORN]));
+    let what = "the only good copies are on a cordoned node";
+    assert_holds(&longhorn, "3000000023.355", what);
     let local = Arc::new(data::cluster(&data::LOCAL));
     let what = "a successor joins before the node of its name is deleted";
     assert_holds(&local, "1000000012.181.185.189", what);

@@ -10,20 +10,7 @@ use std::collections::BTreeMap;
 impl SimWorld {
     pub(super) fn on_notice(&mut self, notice: &Notice) {
         match notice {
-            Notice::Converged => {
-                self.monitor.note_converged(self.shared.now());
-                if self.driver.converged_at.is_none() {
-                    self.driver.converged_at = Some(self.shared.now());
-                    self.shared
-                        .note(TimelineTrack::Engine, "converged: nothing to do");
-                }
-                self.check_owned();
-                self.check_pool_sizes();
-                self.check_former_hosts();
-                self.check_storage_nodes();
-                self.check_journal();
-                self.check_mesh();
-            }
+            Notice::Converged => self.on_converged(),
             Notice::Planned { steps: 0, held } if held.is_empty() => {}
             Notice::Planned { steps, held } => {
                 self.driver.converged_at = None;
@@ -86,6 +73,21 @@ impl SimWorld {
                 self.shared.note(TimelineTrack::Check, text);
             }
         }
+    }
+
+    fn on_converged(&mut self) {
+        self.monitor.note_converged(self.shared.now());
+        if self.driver.converged_at.is_none() {
+            self.driver.converged_at = Some(self.shared.now());
+            self.shared
+                .note(TimelineTrack::Engine, "converged: nothing to do");
+        }
+        self.check_owned();
+        self.check_pool_sizes();
+        self.check_former_hosts();
+        self.check_storage_nodes();
+        self.check_journal();
+        self.check_mesh();
     }
 
     fn on_plan(&mut self, steps: u32, held: &[String]) {
