@@ -183,7 +183,8 @@ class Operator:
             connection = rados.Rados(conffile=str(CONFIG), conf=patience)
             connection.connect()
             self.connection = connection
-        code, output, text = self.connection.mon_command(json.dumps({"prefix": prefix, "format": "json"} | arguments), b"")
+        command = json.dumps({"prefix": prefix, "format": "json"} | arguments)
+        code, output, text = self.connection.mon_command(command, b"")
         if code != 0:
             raise CephError(f"{prefix}: {code} {text}")
         return json.loads(output) if output.strip() else None
@@ -208,7 +209,8 @@ class Operator:
         stored = listed(f"{CORE}/configmaps?fieldSelector=metadata.name={ENDPOINTS}").get(ENDPOINTS)
         if stored is None:
             first = {"monitors": {}, "made": 0, "disks": [], "draining": ""}
-            stored = api("POST", f"{CORE}/configmaps", {"metadata": {"name": ENDPOINTS}, "data": {"lab": json.dumps(first)}})
+            data = {"lab": json.dumps(first)}
+            stored = api("POST", f"{CORE}/configmaps", {"metadata": {"name": ENDPOINTS}, "data": data})
         self.state = json.loads(stored["data"]["lab"])
         CONFIG.parent.mkdir(exist_ok=True)
         self.write_config()
