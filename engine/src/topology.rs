@@ -97,7 +97,7 @@ pub struct Topology {
 pub struct TopologyInputs {
     /// Existing machines: they keep their numbers.
     pub existing: BTreeSet<ResourceId>,
-    /// Those of them that their provider no longer lists. They are the first to go if a pool has too many.
+    /// Those of them that are gone or have failed for good. They are the first to go if a pool has too many.
     pub gone: BTreeSet<ResourceId>,
     /// Machines that have to be replaced: their numbers are not used again.
     pub retired: BTreeSet<ResourceId>,

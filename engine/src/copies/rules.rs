@@ -2,7 +2,7 @@
 
 use super::consent::{names_machine, names_volume};
 use super::refusal::{CopyRefusal, describe_volume, list_names};
-use super::{Copies, Disruption};
+use super::{Copies, Disruption, Service};
 use crate::call::{CopyState, VolumeSystem, VolumeView};
 use crate::manifest::VolumeConsent;
 use crate::resource::ResourceId;
@@ -158,8 +158,10 @@ impl Copies<'_> {
         let copies =
             (!left.is_empty()).then(|| format!("copies of {} have to move", list_names(&left)));
         let in_use = self.data.node(machine).and_then(|node| node.in_use.clone());
-        // The storage never lets go of a copy that it cannot move. The guard decides about that one.
-        match (copies, in_use.filter(|_| stranded.is_empty())) {
+        // The storage never lets go of what it cannot move, such as an empty pool on a dead machine. The guard
+        // decides about that.
+        let may_let_go = stranded.is_empty() && self.service(machine) != Service::Down;
+        match (copies, in_use.filter(|_| may_let_go)) {
             (Some(copies), Some(in_use)) => Some(format!("{copies}; {in_use}")),
             (copies, in_use) => copies.or(in_use),
         }

@@ -220,6 +220,8 @@ fn evacuation_ends_with_all_copies_elsewhere_and_the_word_of_the_storage() {
     assert_eq!(left(&moved), None);
     moved.data.nodes[0].in_use = Some("osd.0 is not safe to destroy".to_owned());
     assert_eq!(left(&moved), moved.data.nodes[0].in_use);
+    moved.nodes[0].ready = false;
+    assert_eq!(left(&moved), None);
 }
 
 #[test]

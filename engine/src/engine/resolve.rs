@@ -4,7 +4,7 @@
 //! Used by the engine and by commands that only show a plan.
 
 use super::surge::surge;
-use crate::call::ProviderResource;
+use crate::call::{MachineState, ProviderResource};
 use crate::graph::Desired;
 use crate::manifest::{Manifest, Role};
 use crate::observation::Observation;
@@ -72,18 +72,18 @@ impl ResolvedCluster {
     }
 }
 
-/// Machines that we have prepared, and of which nothing is left.
+/// Machines that we have prepared, and that are gone or have failed for good.
 fn gone_machines(observed: &Observation) -> BTreeSet<ResourceId> {
-    let silent = observed
-        .history
-        .prepared
-        .iter()
-        .filter(|id| !observed.answers(id));
-    let is_listed = |id: &ResourceId| observed.listed().any(|(_, listed)| listed.id == *id);
-    silent
-        .filter(|id| observed.is_off(id) && !is_listed(id))
-        .cloned()
-        .collect()
+    let prepared = observed.history.prepared.iter();
+    let off = prepared.filter(|id| observed.is_off(id));
+    let gone = off.filter(|id| may_run(observed).all(|listed| listed.id != **id));
+    gone.cloned().collect()
+}
+
+/// Listed machines that run, or can be started. What is left of others may lack its labels.
+fn may_run(observed: &Observation) -> impl Iterator<Item = &ProviderResource> {
+    let listed = observed.listed().map(|(_, listed)| listed);
+    listed.filter(|listed| listed.kind == Kind::Machine && listed.state != MachineState::Error)
 }
 
 /// Machines whose spec differs from the desired one. One that is stopped must not take the place of its successor.
@@ -92,10 +92,7 @@ fn outdated_machines(desired: &Desired, observed: &Observation) -> Vec<ResourceI
         let wanted = desired.with_fingerprint(&machine.id);
         wanted.is_some_and(|(_, wanted)| wanted != machine.fingerprint)
     };
-    let machines = observed.listed().map(|(_, listed)| listed);
-    let machines = machines
-        .filter(|listed| listed.kind == Kind::Machine)
-        .filter(differs);
+    let machines = may_run(observed).filter(differs);
     machines.map(|machine| machine.id.clone()).collect()
 }
 

@@ -88,7 +88,7 @@ pub struct ForecastStep {
     #[serde(skip_serializing_if = "Option::is_none")]
     pub data_tolerance: Option<VolumeTolerance>,
     /// Claims that lose their data by it.
-    #[serde(skip_serializing_if = "Vec::is_empty")]
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub loses: Vec<String>,
 }
 

@@ -230,6 +230,9 @@ fn cluster_scripts_parse_as_posix_sh() {
     let mut count = 0;
     for entry in folder.read_dir().unwrap() {
         let path = entry.unwrap().path();
+        if path.extension().is_some_and(|ending| ending == "py") {
+            continue;
+        }
         let status = Command::new("sh").arg("-n").arg(&path).status().unwrap();
         assert!(status.success(), "{}", path.display());
         count += 1;

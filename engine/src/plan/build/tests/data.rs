@@ -342,6 +342,22 @@ fn another_storage_engine_is_refused() {
 }
 
 #[test]
+fn remains_of_a_machine_are_replaced_under_its_name() {
+    let manifest = with_data(Some("longhorn"), &[("w", 3)]);
+    let mut observed = built(&manifest);
+    break_machine(&mut observed, "w/1", Some(MachineState::Error));
+    let listed = observed.providers.values_mut().flatten().flatten();
+    listed
+        .filter(|it| it.state == MachineState::Error)
+        .for_each(|it| it.fingerprint = 0);
+    assert_requires(
+        &planned(&manifest, &observed),
+        "create shop/w/1",
+        "delete shop/w/1/storage",
+    );
+}
+
+#[test]
 fn successor_stays_when_an_old_machine_stops_or_is_gone() {
     let old = with_data(Some("longhorn"), &[("w", 3)]);
     let new = with_other_machines(&old);
