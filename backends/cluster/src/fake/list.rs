@@ -35,9 +35,15 @@ pub(super) fn list(store: &FakeObjects, path: &str, query: &str) -> Response {
             node.is_none_or(|node| object["spec"]["nodeName"] == node)
         };
         let labels = &object["metadata"]["labels"];
-        let has_label = |selector: &String| match selector.split_once('=') {
-            Some((key, value)) => labels[key] == value,
-            None => labels[selector].is_string(),
+        let has_label = |selector: &String| {
+            if let Some((key, values)) = selector.split_once(" in (") {
+                let mut values = values.trim_end_matches(')').split(',');
+                return values.any(|value| labels[key] == value);
+            }
+            match selector.split_once('=') {
+                Some((key, value)) => labels[key] == value,
+                None => labels[selector].is_string(),
+            }
         };
         parameter(query, "fieldSelector").iter().all(on_node)
             && parameter(query, "labelSelector").iter().all(has_label)
