@@ -278,6 +278,11 @@ class Operator:
             if name in monitors and not monitors[name].get("joined"):
                 monitors[name]["joined"] = True
                 self.save()
+        # A monitor that was replaced starts again on a new machine with the name of its node.
+        if len(monitors) > count and all(name in quorum for name in monitors):
+            nodes = [one["node"] for one in monitors.values()]
+            self.remove_monitor(max(monitors, key=lambda name: nodes.count(monitors[name]["node"])))
+            return
         self.out_since = {name: self.out_since.get(name, time.monotonic()) for name in monitors if name not in quorum}
         timeout = self.health_setting("mon", "timeout", "10m")
         for name, since in self.out_since.items():
