@@ -40,6 +40,9 @@ pub struct History {
     /// Machines that have not answered for half of that time, and what was done about them.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub revivals: BTreeMap<ResourceId, Revival>,
+    /// Stopped machines that their provider has lately refused to start, with its reason.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub refused_starts: BTreeMap<ResourceId, String>,
     /// Resources that we have created and not removed since.
     #[serde(default)]
     #[serde(rename = "made")]

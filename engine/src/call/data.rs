@@ -56,6 +56,9 @@ pub struct VolumeView {
     /// The good copies that it needs to stay writable. 0: nothing writes to it, or it is bound to one
     /// node, where the disruption budget of its pod decides.
     pub needed: u32,
+    /// Quorate has made it unasked and no claim is in it, but the storage cannot say now that it is empty.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub unused: bool,
     /// Its copies, one for each machine at most, in order.
     pub copies: Vec<CopyView>,
 }

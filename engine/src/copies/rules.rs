@@ -111,10 +111,11 @@ impl Copies<'_> {
             (Disruption::Evacuate, VolumeSystem::Longhorn | VolumeSystem::Ceph) => {
                 return (!self.has_source(index, machine)).then_some(Harm::LastCopy);
             }
-            // A provider can be wrong about a machine, and what the storage has forgotten is lost.
+            // A provider can be wrong about a machine, and what the storage has forgotten is lost. That doubt
+            // does not keep a cluster without its machine for a volume that nobody is known to have used.
             (Disruption::Forget, _) => {
                 let is_last = !survives && volume.system != VolumeSystem::Local;
-                return is_last.then_some(Harm::LastCopy);
+                return (is_last && !volume.unused).then_some(Harm::LastCopy);
             }
             // Nothing moves a local volume, and a monitor stops before its successor starts.
             (Disruption::Evacuate, VolumeSystem::Local | VolumeSystem::CephMonitors) => {

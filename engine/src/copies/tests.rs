@@ -56,6 +56,7 @@ pub(crate) fn cluster(
         bytes: 1 << 30,
         wanted,
         needed,
+        unused: false,
         copies,
     });
     view
@@ -130,6 +131,15 @@ fn storage_forgets_no_last_copy_of_its_own() {
     assert_eq!(forget(Longhorn, "xGR"), "yes");
     assert_eq!(forget(Longhorn, "xdx"), "yes");
     assert_eq!(forget(Local, "x"), "yes");
+}
+
+#[test]
+fn unused_volume_of_unknown_size_keeps_a_machine_that_exists_and_none_that_is_gone() {
+    let mut view = cluster(Ceph, (1, 1), "x");
+    view.data.volumes[0].unused = true;
+    let found = [Destroy, Forget].map(|step| verdict(&view, step, &VolumeConsent::default()));
+    assert_eq!(found, ["last", "yes"]);
+    assert_eq!(Copies::of(&view).tolerance(), None);
 }
 
 /// Whatever the copies are: a destruction that is allowed leaves a good copy on a working node, and a step that is

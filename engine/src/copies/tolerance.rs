@@ -52,7 +52,7 @@ impl Copies<'_> {
     #[must_use]
     pub fn tolerance(&self) -> Option<DataTolerance> {
         let volumes = self.data.volumes.iter().enumerate();
-        let replicated = volumes.filter(|(_, volume)| volume.system != VolumeSystem::Local);
+        let replicated = volumes.filter(|(_, it)| it.system != VolumeSystem::Local && !it.unused);
         let counted: Vec<_> = replicated
             .map(|(index, volume)| {
                 let good = self.count(index, None, CopyState::Good).min(volume.wanted);

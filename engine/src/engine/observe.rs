@@ -198,6 +198,7 @@ impl Engine {
         observed.history = History {
             lost: self.silent.lost(now, patience),
             revivals: self.silent.revivals(now, patience),
+            refused_starts: self.silent.refused_starts(now),
             prepared,
             created: self.journal.created.clone(),
             peers: self.journal.peers.clone(),

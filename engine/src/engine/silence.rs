@@ -12,17 +12,22 @@ use crate::resource::ResourceId;
 use crate::time::{Span, Time};
 use std::collections::{BTreeMap, BTreeSet};
 
+/// How long a refusal to start a machine is believed. Then somebody may have granted the permission.
+const REFUSAL_LASTS: Span = Span::from_secs(300);
+
 /// The silent machines.
 #[derive(Debug, Clone, Default)]
 pub(super) struct SilentMachines(BTreeMap<ResourceId, Silence>);
 
-#[derive(Debug, Clone, Copy)]
+#[derive(Debug, Clone)]
 struct Silence {
     since: Time,
     /// Until then it may be booting.
     boots_until: Time,
     /// A restart was tried.
     restarted: bool,
+    /// When the provider has refused to start it, and why.
+    refused_start: Option<(Time, String)>,
 }
 
 impl Silence {
@@ -31,6 +36,7 @@ impl Silence {
             since: now,
             boots_until: now,
             restarted: false,
+            refused_start: None,
         }
     }
 }
@@ -65,7 +71,11 @@ impl SilentMachines {
             };
             let mut failed = summary.failed.iter();
             let error = failed.find(|(title, _)| *title == step.title());
-            match (step.verb, error.map(|(_, error)| error.class)) {
+            let error = error.map(|(_, error)| error);
+            match (step.verb, error.map(|error| error.class)) {
+                (Verb::Start, Some(ErrorClass::Auth | ErrorClass::Invalid)) => {
+                    silence.refused_start = error.map(|error| (now, error.detail.clone()));
+                }
                 (Verb::Start, None) => {
                     *silence = Silence::begins(now);
                     silence.boots_until = now + boot;
@@ -108,6 +118,15 @@ impl SilentMachines {
         machines
             .filter_map(|(id, silence)| Some((id.clone(), revival(silence)?)))
             .collect()
+    }
+
+    /// Those that their provider has lately refused to start, with its reason.
+    pub(super) fn refused_starts(&self, now: Time) -> BTreeMap<ResourceId, String> {
+        let refused = self.0.iter().filter_map(|(id, silence)| {
+            let (at, why) = silence.refused_start.as_ref()?;
+            (now.since(*at) < REFUSAL_LASTS).then(|| (id.clone(), why.clone()))
+        });
+        refused.collect()
     }
 
     /// Whether a machine that was switched on may still be booting, so that waiting makes sense.

@@ -38,6 +38,7 @@ pub(super) fn assumed_data(topology: &Topology) -> DataView {
                 bytes: data.size.0,
                 wanted,
                 needed,
+                unused: false,
                 copies: place(&workers, volumes.len(), wanted, spread),
             });
         }
@@ -55,6 +56,7 @@ pub(super) fn assumed_data(topology: &Topology) -> DataView {
             bytes: 0,
             wanted: CEPH_MONITORS,
             needed: quorum(CEPH_MONITORS),
+            unused: false,
             copies,
         });
     }

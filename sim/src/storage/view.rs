@@ -65,6 +65,7 @@ impl SimStorage {
             bytes: set.bytes,
             wanted: set.wanted,
             needed,
+            unused: false,
             copies,
         })
     }
@@ -130,6 +131,7 @@ impl SimStorage {
                     bytes: group.bytes,
                     wanted: group.wanted,
                     needed: min_size(group.wanted),
+                    unused: false,
                     copies,
                 }),
             }
@@ -153,6 +155,7 @@ impl SimStorage {
             bytes: 0,
             wanted: MONITORS as u32,
             needed: monitors.majority() as u32,
+            unused: false,
             copies: self.by_machine(copies),
         }
     }

@@ -16,8 +16,8 @@ use std::collections::{BTreeMap, BTreeSet};
 /// The label of Longhorn's instance managers. Each has a budget that lets no pod go, and Longhorn deletes
 /// it when the node is cordoned, unless a last replica runs there. The guard for copies reports that.
 const INSTANCE_MANAGER: (&str, &str) = ("longhorn.io/component", "instance-manager");
-/// The beginning of the names of Rook's budgets for OSDs. They let no pod go only until Ceph is clean.
-const OSD_BUDGETS: &str = "rook-ceph-osd";
+/// The beginnings of the names of Rook's budgets. They let no pod go only until Ceph is whole again.
+const ROOK_BUDGETS: [&str; 2] = ["rook-ceph-osd", "rook-ceph-mon-pdb"];
 
 /// A PodDisruptionBudget and the labels of its pods.
 pub(super) struct Budget {
@@ -88,7 +88,8 @@ impl Budget {
         if spared && !is_ready(pod) {
             return None;
         }
-        let for_now = self.object.name_any().starts_with(OSD_BUDGETS);
+        let name = self.object.name_any();
+        let for_now = ROOK_BUDGETS.iter().any(|begin| name.starts_with(begin));
         let never = needed > 0 && needed >= status.expected_pods && !for_now;
         Some(match never {
             true => BudgetCause::Never,
@@ -198,6 +199,8 @@ mod tests {
             blocking("rook-ceph-osd-zone-a", zone),
             [BudgetCause::Unhealthy]
         );
+        let monitors = blocking("rook-ceph-mon-pdb", json!({"app": "rook-ceph-mon"}));
+        assert_eq!(monitors, [BudgetCause::Unhealthy]);
     }
 
     #[tokio::test]

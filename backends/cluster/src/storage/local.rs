@@ -29,6 +29,7 @@ pub(super) fn volumes(places: &Places, all: &[PersistentVolume], pods: &[Pod]) -
             bytes: u64::try_from(size / 1000).unwrap_or(u64::MAX),
             wanted: 1,
             needed: 0,
+            unused: false,
             copies: places.copies([(node, state)]),
         }));
     }

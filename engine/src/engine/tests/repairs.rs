@@ -67,10 +67,19 @@ fn stopped_machine_stays_if_the_account_may_not_start_it() {
     let machine = ResourceId::new("shop/w/1");
     cluster.resources.get_mut(&machine).unwrap().state = MachineState::Stopped;
     cluster.without_power = true;
+    let EngineExit::Incomplete(undone) = cluster.run(&manifest, Mode::Apply, None).1 else {
+        panic!("the machine is off");
+    };
+    assert_eq!(cluster.mutations(), ["start shop/w/1"]);
+    let (held, reason) = &undone[0];
+    assert_eq!(held, "shop/w/1");
+    assert!(reason.detail.contains("switched off"), "{reason}");
+
+    // It asks again every five minutes.
     cluster.cancel_at = Some(cluster.now + Span::from_secs(3_600));
     let interval = Span::from_secs(30);
     cluster.run(&manifest, Mode::Keep { interval }, None);
-    assert!(cluster.mutations().len() > 10);
+    assert!((10..=13).contains(&cluster.mutations().len()));
     assert!(
         cluster
             .mutations()

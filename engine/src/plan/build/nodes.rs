@@ -51,6 +51,9 @@ impl PlanBuilder<'_> {
 
     /// Switches a stopped machine on, and waits until it runs.
     pub(super) fn start_machine(&mut self, (machine, provider): (&ResourceId, &str), why: &str) {
+        if let Some(refusal) = self.observed.history.refused_starts.get(machine) {
+            return self.draft.hold(machine, format!("{why}; {refusal}"));
+        }
         let mut step = |verb, why| match self.desired.get(machine) {
             Some(resource) => self.draft.step(verb, resource, why),
             None => (self.draft).step_without_spec(verb, (machine, Kind::Machine, provider), why),

@@ -1,7 +1,7 @@
 //! The fields of Ceph's answers that Quorate reads. A missing field is an error, never "no data".
 
 use serde::Deserialize;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// All that Ceph says about itself.
 pub(super) struct CephState {
@@ -96,6 +96,18 @@ impl OsdTree {
         self.nodes.iter().filter(|item| item.r#type == "host")
     }
 
+    /// The OSDs under a bucket. None if there is no bucket of this name.
+    pub(super) fn osds_under(&self, bucket: &str) -> Option<BTreeSet<i64>> {
+        let mut below = vec![self.nodes.iter().find(|item| item.name == bucket)?];
+        let mut seen = BTreeSet::new();
+        while let Some(item) = below.pop() {
+            let children = self.nodes.iter();
+            below.extend(children.filter(|it| item.children.contains(&it.id) && seen.insert(it.id)));
+        }
+        // Buckets have negative numbers.
+        Some(seen.split_off(&0))
+    }
+
     /// None if the OSD is not in the CRUSH map.
     pub(super) fn weight(&self, osd: i64) -> Option<f64> {
         self.nodes.iter().find(|item| item.id == osd)?.crush_weight
@@ -162,6 +174,11 @@ impl PlacementGroup {
     /// Whether it is in one of these states.
     pub(super) fn is_any(&self, states: &[&str]) -> bool {
         self.state.split('+').any(|state| states.contains(&state))
+    }
+
+    /// Whether its OSDs have agreed on its history. Until then its counts say nothing.
+    pub(super) fn has_peered(&self) -> bool {
+        self.is_any(&["active", "peered"])
     }
 
     pub(super) fn misses_nothing_on(&self, osd: i64) -> bool {

@@ -74,7 +74,7 @@ impl NodeChange<'_> {
         }
         self.write_record(&record).await?;
         self.label_node(json!("true")).await?;
-        self.shrink_unused_pools(state).await?;
+        self.shrink_empty_pools(state).await?;
         for osd in state.osds_on(self.node) {
             let name = format!("osd.{}", osd.osd);
             if state.tree.weight(osd.osd) > Some(0.0) {

@@ -36,8 +36,8 @@ impl Osds {
     /// The OSDs that have a copy of a group, or may have one. An OSD may be named twice.
     pub(super) fn copies(&self, pool: &Pool, group: &PlacementGroup) -> Vec<(i64, CopyState)> {
         let unknown = |osd: &i64| (*osd, CopyState::Unknown);
-        // Until its OSDs have agreed on its history, any OSD may have the last writes.
-        if !group.is_any(&["active", "peered"]) {
+        // Any OSD may have the last writes.
+        if !group.has_peered() {
             return self.up.iter().chain(&self.down).map(unknown).collect();
         }
         // The OSD that reported it is down, and no other has taken over.

@@ -22,8 +22,7 @@ impl NodeChange<'_> {
         for monitor in self.monitors(state) {
             ceph.run(&["mon", "remove", monitor]).await?;
         }
-        self.remove_lost_unused_pools(state, &ceph).await?;
-        self.shrink_unused_pools(state).await?;
+        self.remove_lost_pools(state, &ceph).await?;
         for osd in state.osds_on(node) {
             let (name, sure) = (format!("osd.{}", osd.osd), "--yes-i-really-mean-it");
             ceph.run(&["osd", "purge", &name, "--force", sure]).await?;

@@ -2,6 +2,7 @@
 
 use super::answers::{CephState, Pool};
 use super::groups::{Osds, bytes_to_copy};
+use super::pools::UnusedPool;
 use super::{Ceph, pools};
 use crate::objects::CEPH_POOL;
 use crate::storage::places::Places;
@@ -49,8 +50,10 @@ impl Ceph {
         let osds = Osds::of(state);
         let mut volumes = Vec::new();
         for pool in &state.map.pools {
-            if pools::unused(pool, (&self.rook, state), all).is_none() {
+            let unused = UnusedPool::of(pool, (&self.rook, state), all);
+            if unused.as_ref().is_none_or(|it| !it.is_empty) {
                 let claims = claims(pools::volumes_in(pool, &self.rook, all));
+                let pool = (pool, unused.as_ref());
                 volumes.extend(pool_volumes(pool, &claims, (state, &osds), places));
             }
         }
@@ -97,6 +100,7 @@ impl Ceph {
             bytes: 0,
             wanted: self.rook.wanted_monitors,
             needed: members.len() as u32 / 2 + 1,
+            unused: false,
             copies: places.copies(copies),
         }
     }
@@ -162,7 +166,7 @@ impl Ceph {
 
 /// One entry for the placement groups of a pool that have the same copies.
 fn pool_volumes(
-    pool: &Pool,
+    (pool, unused): (&Pool, Option<&UnusedPool<'_>>),
     claims: &[String],
     (state, osds): (&CephState, &Osds),
     places: &Places,
@@ -170,7 +174,9 @@ fn pool_volumes(
     let mut by_copies = BTreeMap::new();
     for group in state.groups_of(pool) {
         let on_node = |(osd, worth)| Some((state.osd_nodes.get(&osd)?.as_str(), worth));
-        let copies = places.copies(osds.copies(pool, group).into_iter().filter_map(on_node));
+        let mut copies = osds.copies(pool, group);
+        copies.retain(|(osd, _)| unused.is_none_or(|it| it.osds.contains(osd)));
+        let copies = places.copies(copies.into_iter().filter_map(on_node));
         let key: Vec<_> = copies
             .iter()
             .map(|it| (it.machine.clone(), it.state))
@@ -182,6 +188,7 @@ fn pool_volumes(
             bytes: 0,
             wanted: pool.size,
             needed: pool.min_size,
+            unused: unused.is_some(),
             copies,
         });
         volume.bytes += u64::try_from(group.stat_sum.num_bytes).unwrap_or(0);

@@ -49,6 +49,7 @@ impl Longhorn {
                 bytes: parts.volume.status.actual_size,
                 wanted: parts.volume.spec.number_of_replicas,
                 needed: u32::from(!parts.volume.is_detached()),
+                unused: false,
                 copies: places.copies(states),
             });
         }

@@ -6,7 +6,7 @@ use crate::fake::FakeProgram;
 pub(super) const CLUSTER: &str =
     "/apis/ceph.rook.io/v1/namespaces/rook-ceph/cephclusters/rook-ceph";
 pub(super) const OPERATOR: &str = "/api/v1/namespaces/rook-ceph/pods/rook-ceph-operator-x";
-/// The pool that keeps its one copy at the provider `far`.
+/// The pool that keeps its one copy at the provider `far`, which has worker 3.
 pub(super) const FAR: &str = "replicated-far";
 
 pub(super) fn deployment_path(name: &str) -> String {
@@ -37,6 +37,16 @@ pub(super) fn empty_far(state: &str) -> Value {
     merge_json(
         &mut group,
         &json!({"stat_sum": {"num_bytes": 19, "num_objects": 1}}),
+    );
+    group
+}
+
+/// The same as a manager shows it that has never heard of it.
+pub(super) fn unknown_far() -> Value {
+    let mut group = group("2.0", "unknown", &[], &[], &[]);
+    merge_json(
+        &mut group,
+        &json!({"stat_sum": {"num_bytes": 0, "num_objects": 0}}),
     );
     group
 }
@@ -109,9 +119,10 @@ impl Lab {
                 json!({"id": id, "name": format!("osd.{id}"), "type": "osd", "crush_weight": weight}),
             ]
         });
+        let far = json!({"id": -9, "name": "far", "type": "region", "children": [-4]});
         self.ceph_says(
             "osd tree",
-            json!({"nodes": items.collect::<Vec<_>>(), "stray": []}),
+            json!({"nodes": items.chain([far]).collect::<Vec<_>>(), "stray": []}),
         );
     }
 

@@ -1,5 +1,5 @@
 use super::ceph_objects::{
-    CLUSTER, FAR, OPERATOR, clean, deployment_path, empty_far, group, pool_path,
+    CLUSTER, FAR, OPERATOR, clean, deployment_path, empty_far, group, pool_path, unknown_far,
 };
 use super::*;
 use crate::fake::FakeProgram;
@@ -128,8 +128,9 @@ async fn evacuate_changes_nothing_while_the_monitor_cannot_move() {
 #[tokio::test]
 #[ignore = "needs openssl"]
 async fn evacuate_deletes_the_pool_of_a_former_provider_only_if_it_is_unused() {
-    let uses: [(Change, bool); 4] = [
+    let uses: [(Change, bool); 5] = [
         (|_| {}, false),
+        (|lab| lab.groups(&[unknown_far()]), true),
         (|lab| lab.ceph_volume("near", FAR), true),
         (|lab| lab.groups(&[clean("2.0", &[3])]), true),
         (
@@ -204,6 +205,24 @@ async fn delete_purges_a_lost_machine_when_its_osd_is_down() {
         data.volumes.iter().all(|it| copies(it) == "1:Good 2:Good"),
         "{data:?}"
     );
+}
+
+#[tokio::test]
+#[ignore = "needs openssl"]
+async fn delete_removes_an_unknown_pool_only_with_the_machine_that_had_it_and_without_a_volume() {
+    for (lost, has_volume, is_removed) in [(3, false, true), (4, false, false), (3, true, false)] {
+        let Some(lab) = start().await else { return };
+        lab.remove(&node_path(lost));
+        lab.osds(&ALL, &[3, 4], &[]);
+        lab.groups(&[unknown_far()]);
+        if has_volume {
+            lab.ceph_volume("near", FAR);
+        }
+        lab.busy(Verb::Delete, lost).await;
+        let changes = lab.ceph_changes();
+        let removed = changes.iter().any(|it| it.contains("pool rm"));
+        assert_eq!(removed, is_removed, "{changes:?}");
+    }
 }
 
 #[tokio::test]

@@ -1,4 +1,4 @@
-use super::ceph_objects::{CLUSTER, FAR, OPERATOR, clean, deployment_path, empty_far, group};
+use super::ceph_objects::{CLUSTER, FAR, OPERATOR, clean, deployment_path, empty_far, group, unknown_far};
 use super::*;
 use crate::fake::FakeProgram;
 use quorate_engine::seam::VolumeSystem;
@@ -116,6 +116,19 @@ async fn pool_of_a_provider_counts_with_a_volume_or_with_data() {
     let data = lab.data().await;
     assert_eq!(copies_of(&data, FAR), ["3:Good"]);
     assert_eq!(data.volumes[0].claims, ["default/near"]);
+}
+
+#[tokio::test]
+#[ignore = "needs openssl"]
+async fn pool_of_a_provider_that_has_not_reported_its_size_counts_at_that_provider() {
+    let Some(lab) = start().await else { return };
+    lab.osds(&[1, 2, 3, 4], &[3], &[]);
+    lab.groups(&[unknown_far()]);
+    let data = lab.data().await;
+    assert_eq!(copies_of(&data, FAR), ["3:Unknown"]);
+    assert!(data.volumes[0].unused);
+    lab.ceph_volume("near", FAR);
+    assert!(!lab.data().await.volumes[0].unused);
 }
 
 #[tokio::test]
