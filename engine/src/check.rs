@@ -10,6 +10,7 @@ mod copies;
 mod membership;
 mod reboots;
 mod renewals;
+mod serving;
 mod upgrades;
 
 use crate::call::{AdapterId, NodeView, Verb};
@@ -65,6 +66,7 @@ pub fn check(
         check.renewal(at, step);
         check.reboot(at, step);
         check.authorities(at, step);
+        check.serving(at, step);
     }
     check.membership(version, policy);
     check.copies();
@@ -120,9 +122,15 @@ impl PlanCheck<'_> {
         }
     }
 
-    /// No change is made twice.
+    /// No change is made twice. An update may follow another one that has succeeded, with another spec.
     fn duplicates(&mut self, at: usize, step: &Step) {
-        let same = |other: &usize| *other < at && self.plan.steps[*other].verb == step.verb;
+        let same = |other: &usize| {
+            let earlier = &self.plan.steps[*other];
+            let follows = step.verb == Verb::Update
+                && earlier.desired != step.desired
+                && step.after.contains(&(*other as u32));
+            *other < at && earlier.verb == step.verb && !follows
+        };
         let twice = step.verb.mutates() && self.by_resource[&step.resource].iter().any(same);
         if twice {
             self.report(at, format!("{} is in the plan twice", step.title()));
@@ -193,6 +201,16 @@ impl PlanCheck<'_> {
         false
     }
 
+    /// All steps that have succeeded when this one begins.
+    fn required_by(&self, step: usize) -> BTreeSet<usize> {
+        let (mut open, mut known) = (vec![step], BTreeSet::new());
+        while let Some(next) = open.pop() {
+            let before = self.plan.steps[next].after.iter().map(|it| *it as usize);
+            open.extend(before.filter(|before| known.insert(*before)));
+        }
+        known
+    }
+
     /// A machine is deleted or reset only after its etcd member is removed, and after a drain if its
     /// node is ready and its provider has not seen it stop.
     fn removal(&mut self, at: usize, step: &Step) {
@@ -233,8 +251,8 @@ impl PlanCheck<'_> {
         }
     }
 
-    /// No step uses a provider that did not answer, or changes a machine that is left alone. Its links may
-    /// change: while it stays, it has to reach new machines.
+    /// No step uses a provider that did not answer, or changes a machine that is left alone. Its links and its
+    /// API proxy may change: while it stays, it has to reach new machines.
     fn targets(&mut self, at: usize, step: &Step) {
         if let AdapterId::Provider(name) = &step.adapter
             && let Some(Err(error)) = self.observed.providers.get(&**name)
@@ -246,7 +264,8 @@ impl PlanCheck<'_> {
             );
         }
         let host = step.resource.machine();
-        let changes = step.adapter == AdapterId::Machines && step.kind != Kind::Links;
+        let changes = step.adapter == AdapterId::Machines
+            && !matches!(step.kind, Kind::Links | Kind::ApiProxy);
         if changes && self.held.contains(&host) {
             self.report(
                 at,

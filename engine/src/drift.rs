@@ -72,6 +72,15 @@ pub fn is_only_closed(spec: &ResourceSpec, resource: &ProviderResource) -> bool 
     rules.is_some_and(|(wanted, seen)| seen != wanted && seen.is_within(&wanted))
 }
 
+/// The TCP ports, as `tcp 22`, that a firewall has open on all machines, and its spec has not.
+#[must_use]
+pub fn closed_ports(spec: &ResourceSpec, resource: &ProviderResource) -> Vec<String> {
+    let rules = rules(spec, resource);
+    rules.map_or_else(Vec::new, |(wanted, seen)| {
+        seen.tcp_ports_missing_in(&wanted)
+    })
+}
+
 /// The rules of a firewall as its spec has them and as its provider shows them, if it does.
 fn rules(
     spec: &ResourceSpec,

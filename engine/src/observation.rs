@@ -181,6 +181,17 @@ impl Observation {
         }
     }
 
+    /// Whether prepared machines run at a provider, and none of them answers.
+    #[must_use]
+    pub fn is_silent_at(&self, provider: &str) -> bool {
+        let listed = self.providers.get(provider).into_iter().flatten().flatten();
+        let running = listed.filter(|it| it.state == MachineState::Running);
+        let mut prepared = running
+            .filter(|it| self.history.prepared.contains(&it.id))
+            .peekable();
+        prepared.peek().is_some() && !prepared.any(|machine| self.answers(&machine.id))
+    }
+
     /// The fingerprint of what is installed on a machine.
     #[must_use]
     pub fn installed(&self, machine: &ResourceId, kind: Kind) -> Option<u64> {

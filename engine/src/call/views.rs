@@ -173,6 +173,17 @@ impl ClusterNetwork {
     }
 }
 
+impl ClusterView {
+    /// The machines with an API server that works: a control plane, and a healthy voter of etcd.
+    pub fn api_servers(&self) -> impl Iterator<Item = &ResourceId> {
+        let voters = self.members.iter().filter(|it| it.healthy && !it.learner);
+        voters.map(|member| &member.machine).filter(|machine| {
+            let mut nodes = self.nodes.iter();
+            nodes.any(|node| node.control_plane && node.machine == **machine)
+        })
+    }
+}
+
 /// A member of etcd.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct MemberView {

@@ -16,6 +16,7 @@ mod losses;
 mod random;
 mod reboots;
 mod renewals;
+mod serving;
 mod surge;
 mod timing;
 mod upgrades;

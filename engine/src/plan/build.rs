@@ -4,9 +4,11 @@
 //! earlier one is passed to it. Pure: it does not know the time, nor how steps are carried out.
 
 mod authorities;
+mod backends;
 mod certificates;
 mod cluster_services;
 mod data;
+mod drains;
 mod filters;
 mod maintenance;
 mod members;
@@ -33,7 +35,9 @@ use crate::graph::Desired;
 use crate::observation::Observation;
 use crate::quorum::{FailureTolerance, MemberChange};
 use crate::resource::{Resource, ResourceId};
+use backends::Rerouting;
 use data::DataPlan;
+use drains::WorkerTurns;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
@@ -51,11 +55,12 @@ pub fn plan(desired: &Desired, observed: &Observation) -> Plan {
     build.find_needed_copies();
     build.machines();
     build.storage_nodes();
+    build.left_nodes();
     build.links();
 
-    // The steps that lead traffic to new machines and away from old ones: no machine is removed
-    // before.
-    let mut rerouted = build.api_proxies();
+    // Traffic is led to new machines first, and away from old ones when the new ones work.
+    let mut rerouting = Rerouting::default();
+    build.api_proxies(&mut rerouting);
 
     // One control plane starts the cluster, the others join it, and workers follow.
     let init = build.initialise_cluster();
@@ -63,16 +68,17 @@ pub fn plan(desired: &Desired, observed: &Observation) -> Plan {
     build.renew_certificates(control_planes.last_update);
     build.workers(init, control_planes.last_update);
 
-    rerouted.extend(build.load_balancers());
+    build.load_balancers(&mut rerouting);
     build.records();
+    build.second_lists(&mut rerouting, &control_planes.joined);
     build.remove_old_records();
     build.storage(init);
     build.cluster_dns();
 
     // A machine is removed last: after its successor is ready, its data and pods have moved and
     // traffic avoids it.
-    build.remove_surplus_members(&control_planes.joined, &rerouted);
-    build.remove_machines(rerouted);
+    build.remove_surplus_members(&control_planes.joined, &rerouting.updates);
+    build.remove_machines(rerouting.updates);
     build.remove_unused_networks();
 
     // New certificate authorities and reboots come when nothing else is to be done.
@@ -97,6 +103,7 @@ struct PlanBuilder<'a> {
     /// updated.
     version_refusal: Option<String>,
     data: DataPlan<'a>,
+    turns: WorkerTurns,
     draft: PlanDraft,
 }
 
@@ -114,6 +121,7 @@ impl<'a> PlanBuilder<'a> {
             observed,
             conditions: conditions(desired, (observed, &index), copies.as_ref()),
             data: DataPlan::new(copies),
+            turns: WorkerTurns::default(),
             successors: BTreeMap::new(),
             renumbered: renumbered.collect(),
             needed_members: BTreeMap::new(),
@@ -126,6 +134,7 @@ impl<'a> PlanBuilder<'a> {
             (build.version_refusal.take()).or_else(|| build.undrainable_control_plane());
         build.hold_new_nodes();
         build.successors = build.find_successors();
+        build.count_workers();
         build
     }
 
@@ -193,6 +202,12 @@ impl<'a> PlanBuilder<'a> {
         for need in self.desired.needs(id) {
             self.after_creation(step, need);
         }
+    }
+
+    /// The step that creates a resource, and does not only update it.
+    fn join_of(&self, id: &ResourceId) -> Option<StepRef> {
+        let step = self.draft.creating_step(id);
+        step.filter(|step| self.draft.get(*step).verb == Verb::Create)
     }
 
     /// Lets a step wait for the creation of a resource, if this plan creates it.

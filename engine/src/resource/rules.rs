@@ -95,6 +95,17 @@ impl FirewallRules {
             .map(|(name, here, there)| (name.as_str(), words(here), words(there)))
     }
 
+    /// The names of their rules for a TCP port of all machines that `other` does not have.
+    pub(crate) fn tcp_ports_missing_in(&self, other: &Self) -> Vec<String> {
+        let is_port = |name: &str| {
+            name.strip_prefix("tcp ")
+                .is_some_and(|it| it.parse::<u16>().is_ok())
+        };
+        let names = self.0.keys();
+        let missing = names.filter(|name| is_port(name) && !other.0.contains_key(*name));
+        missing.cloned().collect()
+    }
+
     /// Whether they let in nothing that `other` keeps out.
     #[must_use]
     pub fn is_within(&self, other: &Self) -> bool {

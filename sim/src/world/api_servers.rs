@@ -6,6 +6,7 @@ use super::shared::{ORCHESTRATOR, ProcessState, SharedState, SimMachine};
 use crate::etcd::SimEtcd;
 use crate::kube::ApiCaller;
 use crate::scenario::FaultProcess;
+use quorate_engine::resource::ResourceSpec;
 use quorate_engine::time::Time;
 
 impl SharedState {
@@ -57,7 +58,7 @@ pub(super) fn api_writable(etcd: Option<&SimEtcd>, shared: &SharedState, from: A
         {
             false
         }
-        ApiCaller::Node(node) => pod_reaches_api(etcd, shared, node),
+        ApiCaller::Node(node) => proxy_reaches_api(etcd, shared, node),
         ApiCaller::ControlPlane(endpoint) => {
             shared.api_up(endpoint)
                 && has_leader(etcd, shared, endpoint)
@@ -84,14 +85,28 @@ pub(super) fn api_answers(
         && shared.reaches(from, endpoint)
 }
 
-/// Whether a write of a pod on this machine to the API would succeed now.
+/// Whether a write of a pod on this machine to the API would succeed now. Its Service has all API servers.
 pub(super) fn pod_reaches_api(etcd: Option<&SimEtcd>, shared: &SharedState, node: u16) -> bool {
     let mut servers = shared.api_servers();
-    servers.any(|endpoint| {
-        shared.api_up(endpoint)
-            && has_leader(etcd, shared, endpoint)
-            && is_near(shared, node, endpoint)
-    })
+    servers.any(|server| takes_writes_of(etcd, shared, node, server))
+}
+
+/// The same for the kubelet and for kubeadm, which know only the servers in the list of their node's proxy.
+pub(super) fn proxy_reaches_api(etcd: Option<&SimEtcd>, shared: &SharedState, node: u16) -> bool {
+    let proxy = shared.machine(node).and_then(|it| it.proxy.as_ref());
+    let Some(ResourceSpec::ApiProxy { servers, .. }) = proxy.map(|proxy| &proxy.spec) else {
+        return false;
+    };
+    let is_listed = |server: u16| {
+        let machine = shared.machine(server);
+        machine.is_some_and(|machine| servers.iter().any(|it| it.machine == machine.id))
+    };
+    let mut servers = shared.api_servers();
+    servers.any(|server| takes_writes_of(etcd, shared, node, server) && is_listed(server))
+}
+
+fn takes_writes_of(etcd: Option<&SimEtcd>, shared: &SharedState, node: u16, server: u16) -> bool {
+    shared.api_up(server) && has_leader(etcd, shared, server) && is_near(shared, node, server)
 }
 
 /// Whether packets of pods pass from one machine to another and back.

@@ -176,6 +176,9 @@ impl SimWorld {
         };
         match &resource.spec {
             ResourceSpec::LoadBalancer { .. } => self.configure_load_balancer(endpoint, resource),
+            ResourceSpec::ApiProxy { .. } => {
+                self.shared.machine_mut(endpoint).proxy = Some(Arc::clone(resource));
+            }
             ResourceSpec::Worker { place, .. } => {
                 let node = self.node_spec(machine, place.taints.clone(), false);
                 if !self.has_role(machine, Role::ControlPlane) {
@@ -209,7 +212,6 @@ impl SimWorld {
             | ResourceSpec::Machine { .. }
             | ResourceSpec::EtcdMember { .. }
             | ResourceSpec::ControlPlane { .. }
-            | ResourceSpec::ApiProxy { .. }
             | ResourceSpec::RecordSet { .. }
             | ResourceSpec::StoragePool { .. } => {}
         }
@@ -272,6 +274,7 @@ impl SimWorld {
                 self.shared.machine_mut(endpoint).authorities = None;
                 self.with_kube(|kube, env| kube.remove_node(env, endpoint));
             }
+            Kind::ApiProxy => self.shared.machine_mut(endpoint).proxy = None,
             Kind::LoadBalancer => self.remove_load_balancer(endpoint),
             Kind::Peer | Kind::Links => self.mesh_changed(machine, endpoint),
             Kind::Host => {
@@ -283,7 +286,6 @@ impl SimWorld {
             | Kind::Machine
             | Kind::EtcdMember
             | Kind::ControlPlane
-            | Kind::ApiProxy
             | Kind::RecordSet
             | Kind::StoragePool
             | Kind::ClusterDns

@@ -20,9 +20,10 @@ use crate::scenario::FaultProcess;
 use quorate_engine::catalog::{Distances, csv_line};
 use quorate_engine::manifest::{Distance, Maintenance, Manifest};
 use quorate_engine::random::{Seed, SeededRng, hash_name};
-use quorate_engine::resource::ResourceId;
+use quorate_engine::resource::{Resource, ResourceId};
 use quorate_engine::time::{Span, Time};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::sync::Arc;
 
 /// The endpoint of the orchestrator.
 pub(crate) const ORCHESTRATOR: u16 = 0;
@@ -51,6 +52,8 @@ pub(crate) struct SimMachine {
     /// When its API server begins to serve; `None`: it has no API server. Changed by
     /// [`SharedState::set_api_from`].
     pub(crate) api_from: Option<Time>,
+    /// Its API proxy, if it is a node.
+    pub(super) proxy: Option<Arc<Resource>>,
     /// Its mesh state.
     pub(crate) mesh: MeshEnd,
     /// Its etcd member.
@@ -232,6 +235,7 @@ impl SharedState {
             alive: true,
             paused: false,
             api_from: None,
+            proxy: None,
             mesh: MeshEnd::default(),
             member: None,
             member_from: None,

@@ -1,64 +1,14 @@
-//! What leads traffic to the nodes, and what the cluster has as a whole: API proxies, load
-//! balancers, storage, cluster DNS.
+//! What the cluster has as a whole: storage and cluster DNS.
 
 use super::PlanBuilder;
 use crate::call::Verb;
 use crate::manifest::Role;
 use crate::plan::draft::StepRef;
 use crate::plan::{WaitCondition, expected_duration};
-use crate::resource::{Kind, ResourceId, ResourceSpec};
-use std::collections::BTreeSet;
+use crate::resource::{Kind, ResourceId};
 use std::sync::Arc;
 
 impl PlanBuilder<'_> {
-    /// Installs and updates the API proxy of every node. Returns the updates: machines are removed
-    /// only after them, when no proxy leads to them any more. A proxy may already name API servers
-    /// that do not run yet, because it finds out itself which of them answer.
-    pub(super) fn api_proxies(&mut self) -> Vec<StepRef> {
-        let topology = Arc::clone(&self.desired.topology);
-        let mut updates = Vec::new();
-        for node in &topology.nodes {
-            let id = node.id.child("api-proxy");
-            if self.desired.get(&id).is_none() {
-                continue;
-            }
-            let step = self.install(&id, None);
-            updates.extend(step.filter(|step| self.draft.get(*step).verb == Verb::Update));
-        }
-        updates
-    }
-
-    /// Installs and updates load balancers. Returns the updates, as [`Self::api_proxies`] does. An
-    /// update waits until its new backends have joined or failed: a lost backend must not delay the
-    /// others.
-    pub(super) fn load_balancers(&mut self) -> Vec<StepRef> {
-        let topology = Arc::clone(&self.desired.topology);
-        let mut updates = Vec::new();
-        for node in topology.with_role(Role::LoadBalancer) {
-            let id = node.id.child("balancer");
-            let Some(step) = self.install(&id, None) else {
-                continue;
-            };
-            if self.draft.get(step).verb == Verb::Update {
-                for backend in self.backends(&id) {
-                    for part in ["control-plane", "worker"] {
-                        self.after_attempt(step, &backend.child(part));
-                    }
-                }
-                updates.push(step);
-            }
-        }
-        updates
-    }
-
-    fn backends(&self, balancer: &ResourceId) -> BTreeSet<ResourceId> {
-        let ResourceSpec::LoadBalancer { forwards } = &self.desired(balancer).spec else {
-            panic!("{balancer} is a load balancer")
-        };
-        let backends = forwards.iter().flat_map(|forward| &forward.backends);
-        backends.map(|backend| backend.machine.clone()).collect()
-    }
-
     /// Lets a step wait for the end of the creation of a resource, whether it succeeds or fails.
     pub(super) fn after_attempt(&mut self, later: StepRef, id: &ResourceId) {
         if let Some(creation) = self.draft.creating_step(id) {

@@ -183,6 +183,19 @@ impl PlanBuilder<'_> {
         }
     }
 
+    /// Deletes the other Node objects of machines that are gone and not desired. Until then the pods of
+    /// StatefulSets stay on them.
+    pub(super) fn left_nodes(&mut self) {
+        for node in self.cluster().map_or(&[][..], |view| &view.nodes) {
+            if !node.ready
+                && !self.data.is_storage_node(&node.machine)
+                && self.has_left(&node.machine)
+            {
+                self.delete_node(&node.machine, "its machine no longer exists");
+            }
+        }
+    }
+
     /// Whether a machine of this cluster is neither desired nor anywhere to be found.
     fn has_left(&self, machine: &ResourceId) -> bool {
         let history = &self.observed.history;

@@ -2,7 +2,7 @@
 
 use super::PlanBuilder;
 use crate::call::{ProviderResource, Verb};
-use crate::drift::{drift, is_only_closed};
+use crate::drift::{closed_ports, drift, is_only_closed};
 use crate::graph::{machines_in, provider_network};
 use crate::observation::ProviderView;
 use crate::plan::draft::Milestone;
@@ -34,7 +34,8 @@ impl PlanBuilder<'_> {
     }
 
     fn existing_network(&mut self, resource: &Arc<Resource>, listed: &ProviderResource) {
-        if let Some(reason) = self.other_range(resource, listed) {
+        let reason = self.other_range(resource, listed);
+        if let Some(reason) = reason.or_else(|| self.locks_out(resource, listed)) {
             self.draft.hold(&resource.id, reason);
             return;
         }
@@ -81,6 +82,20 @@ impl PlanBuilder<'_> {
                 }
             }
         }
+    }
+
+    /// Why a firewall is left alone that would close a port while its machines do not answer: their ssh may listen
+    /// only there.
+    fn locks_out(&self, resource: &Resource, listed: &ProviderResource) -> Option<String> {
+        let port = closed_ports(&resource.spec, listed).into_iter().next()?;
+        let (provider, ssh) = (&resource.provider, &self.desired.topology.manifest.spec.ssh);
+        self.observed.is_silent_at(provider).then(|| {
+            format!(
+                "it would close {port}, and no machine at {provider} answers at port {}: Quorate does not move \
+                 sshd, so set spec.ssh.port back, or keep both ports open with spec.firewall.ports",
+                ssh.port
+            )
+        })
     }
 
     /// Why a network is left alone that has another range than desired: no provider changes the

@@ -8,7 +8,7 @@ use crate::observation::ProviderView;
 use crate::plan::WaitCondition;
 use crate::plan::condition::MachineCondition;
 use crate::plan::draft::{Milestone, StepRef};
-use crate::resource::{Kind, ResourceId, ResourceSpec};
+use crate::resource::{Kind, Resource, ResourceId, ResourceSpec};
 use crate::topology::Node;
 use std::sync::Arc;
 
@@ -125,7 +125,16 @@ impl PlanBuilder<'_> {
     /// Installs or updates something on a machine, after `before`. None if it is as desired, or
     /// must not be changed now.
     pub(super) fn install(&mut self, id: &ResourceId, before: Option<StepRef>) -> Option<StepRef> {
-        let (resource, wanted) = self.with_fingerprint(id);
+        self.install_as(self.with_fingerprint(id), before)
+    }
+
+    /// The same for a resource with the fingerprint of its spec.
+    pub(super) fn install_as(
+        &mut self,
+        (resource, wanted): (&Arc<Resource>, u64),
+        before: Option<StepRef>,
+    ) -> Option<StepRef> {
+        let id = &resource.id;
         let kubernetes = match &resource.spec {
             ResourceSpec::Host { kubernetes, .. } => !kubernetes.is_empty(),
             spec => matches!(spec.kind(), Kind::ControlPlane | Kind::Worker),
@@ -142,7 +151,11 @@ impl PlanBuilder<'_> {
             return None;
         }
         let (verb, why) = match installed {
-            Some(fingerprint) if fingerprint == wanted => return None,
+            Some(fingerprint) if fingerprint == wanted => {
+                let why = "it was left drained, and takes pods again";
+                self.is_left_drained(id)
+                    .then(|| (Verb::Update, why.to_owned()))?
+            }
             Some(_) => (Verb::Update, self.difference(id, &resource.spec)),
             None => {
                 let closed = self.closed_ports(&id.machine(), &resource.spec);
@@ -208,6 +221,7 @@ impl PlanBuilder<'_> {
                 continue;
             }
             let Some(step) = self.install(&id, None) else {
+                self.await_version(&id);
                 continue;
             };
             if let Some(init) = init {

@@ -35,8 +35,14 @@ impl PlanBuilder<'_> {
                 _ => "its addresses or settings differ",
             };
             let step = self.draft.step(verb, resource, why);
-            for machine in machines {
-                self.after_attempt(step, &machine.child("balancer"));
+            let has_balancer = |id| self.observed.installed(id, Kind::LoadBalancer).is_some();
+            // Without one that works, the old addresses are better than those of machines that have failed.
+            let has_only_new = verb == Verb::Update && !machines.iter().any(has_balancer);
+            for balancer in machines.iter().map(|machine| machine.child("balancer")) {
+                match has_only_new {
+                    true => self.after_creation(step, &balancer),
+                    false => self.after_attempt(step, &balancer),
+                }
             }
         }
     }
@@ -105,12 +111,8 @@ impl PlanBuilder<'_> {
             let view = self.index.provider_view(&name.provider, &name.id);
             matches!(view, ProviderView::Unreachable(_))
         });
-        let steps = names
-            .iter()
-            .filter_map(|name| self.draft.creating_step(&name.id));
-        let created: Vec<StepRef> = steps
-            .filter(|step| self.draft.get(*step).verb == Verb::Create)
-            .collect();
+        let created = names.iter().filter_map(|name| self.join_of(&name.id));
+        let created: Vec<StepRef> = created.collect();
         for (provider, old) in self.old_records() {
             if uncertain {
                 let why = "it stays until the providers of all names answer";

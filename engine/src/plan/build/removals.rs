@@ -111,10 +111,12 @@ impl PlanBuilder<'_> {
         } else {
             let needed = self.needed_members.get(machine).copied();
             let kept = self.cluster_keeps(machine).or(needed);
-            kept.or_else(|| self.names_keep(machine)).or_else(|| {
+            let kept = kept.or_else(|| self.names_keep(machine));
+            let kept = kept.or_else(|| {
                 let waits = "it stays until the machine that takes its place can be prepared";
                 self.lacks_successor(machine).then_some(waits)
-            })
+            });
+            kept.or_else(|| self.lacks_room(machine))
         }
     }
 
@@ -215,6 +217,11 @@ impl PlanBuilder<'_> {
             .draft
             .step_without_spec(Verb::Drain, (&id, kind, ""), why);
         self.after_arrivals(drain, before, earlier);
+        if self.index.node(machine).is_some_and(|node| node.pods > 0) {
+            self.after_room(drain);
+            // A pod that its budget keeps on one node must not keep all other nodes.
+            self.in_turn((drain, drain), StepEdge::Settled);
+        }
         self.draft.after(delete, drain);
         Some((drain, delete))
     }

@@ -4,7 +4,6 @@
 //! Members of etcd have stricter rules: see `members`.
 
 use super::PlanBuilder;
-use crate::call::Verb;
 use crate::plan::condition::MachineCondition;
 use crate::plan::draft::StepRef;
 use crate::resource::{Kind, ResourceId};
@@ -106,9 +105,8 @@ impl PlanBuilder<'_> {
             return Vec::new();
         };
         let parts = ["links", "balancer", "worker"].into_iter();
-        let steps = parts.filter_map(|part| self.draft.creating_step(&new.child(part)));
-        steps
-            .filter(|step| self.draft.get(*step).verb == Verb::Create)
+        parts
+            .filter_map(|part| self.join_of(&new.child(part)))
             .collect()
     }
 }

@@ -3,7 +3,7 @@
 
 use super::PlanBuilder;
 use super::members::NO_QUORUM;
-use crate::call::{MemberView, Verb};
+use crate::call::{ClusterView, MemberView, Verb};
 use crate::manifest::Role;
 use crate::plan::draft::{Milestone, StepRef};
 use crate::quorum::quorum;
@@ -20,7 +20,7 @@ impl<'a> PlanBuilder<'a> {
     }
 
     /// Those of them that are not desired, the unhealthy ones first: without these the others have more to spare.
-    fn surplus_members(&self) -> Vec<&'a MemberView> {
+    pub(super) fn surplus_members(&self) -> Vec<&'a MemberView> {
         let is_surplus =
             |member: &&MemberView| self.desired.get(&member.machine.child("etcd")).is_none();
         let mut surplus: Vec<_> = self.living_members().filter(is_surplus).collect();
@@ -58,12 +58,15 @@ impl<'a> PlanBuilder<'a> {
         let mut left = voters.len() as u32;
         let mut unhealthy = voters.iter().filter(|member| !member.healthy).count() as u32;
         let replaced = surplus.len().saturating_sub(self.missing_members(&voters));
+        let last = surplus.len().saturating_sub(1);
         for (at, member) in surplus.into_iter().enumerate() {
             let why = if !member.healthy {
                 unhealthy -= 1;
                 None
             } else if at >= replaced {
                 Some("to be removed once the member in its place can join etcd")
+            } else if let Some(why) = self.needs_old_api_server().filter(|_| at == last) {
+                Some(why)
             } else {
                 let breaks = unhealthy > 0 && left - 1 - unhealthy < quorum(left - 1);
                 breaks.then_some(
@@ -77,8 +80,44 @@ impl<'a> PlanBuilder<'a> {
         }
     }
 
+    /// Why one of the old control planes has to stay: a node may know no other API server.
+    fn needs_old_api_server(&self) -> Option<&'static str> {
+        let can_join = self.stuck_learner().is_none() && self.version_refusal.is_none();
+        let will_serve = |id: &ResourceId| {
+            let installed = self.installed(self.condition(id), id, Kind::ControlPlane);
+            self.serves_api(id) || (can_join && !self.is_held(id) && installed.is_none())
+        };
+        let mut desired = self.desired.topology.with_role(Role::ControlPlane);
+        if !desired.any(|node| will_serve(&node.id)) {
+            return Some("to be removed once another control plane has an API server");
+        }
+        let mut workers = self
+            .cluster()?
+            .nodes
+            .iter()
+            .filter(|it| it.ready && !it.control_plane);
+        let is_silent = |id| !self.observed.answers(id) && !self.observed.is_off(id);
+        let why =
+            "to be removed once every ready worker answers, and its proxy gets the new API servers";
+        workers.any(|node| is_silent(&node.machine)).then_some(why)
+    }
+
+    /// Whether a machine has an API server that works.
+    pub(super) fn serves_api(&self, machine: &ResourceId) -> bool {
+        let mut servers = self
+            .cluster()
+            .into_iter()
+            .flat_map(ClusterView::api_servers);
+        servers.any(|server| server == machine) && !self.observed.is_off(machine)
+    }
+
     /// Removes surplus members once new ones have joined and traffic avoids them. Leadership moves away first.
     pub(super) fn remove_surplus_members(&mut self, joined: &[StepRef], rerouted: &[StepRef]) {
+        let keeps_api_server = self.living_members().any(|member| {
+            let machine = &member.machine;
+            let is_desired = self.desired.get(&machine.child("etcd")).is_some();
+            (is_desired || self.needed_members.contains_key(machine)) && self.serves_api(machine)
+        });
         for member in self.surplus_members() {
             let (machine, id) = (&member.machine, member.machine.child("etcd"));
             if !self.has_quorum() {
@@ -96,7 +135,11 @@ impl<'a> PlanBuilder<'a> {
                 self.draft.after(move_leader, *step);
             }
             for step in rerouted {
-                self.draft.after_end(move_leader, *step);
+                // A node whose proxy has only the old API servers would lose them all.
+                match !keeps_api_server && self.draft.get(*step).kind == Kind::ApiProxy {
+                    true => self.draft.after(move_leader, *step),
+                    false => self.draft.after_end(move_leader, *step),
+                }
             }
             self.draft.serialise(move_leader);
             let remove = self.remove_member(machine, "not in the manifest");

@@ -11,6 +11,7 @@ use crate::time::Span;
 use crate::topology::{Topology, TopologyInputs, tests::manifest as small_manifest};
 use std::sync::Arc;
 
+mod backends;
 mod cluster_dns;
 mod data;
 mod drains;

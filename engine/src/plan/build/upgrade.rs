@@ -59,7 +59,7 @@ impl PlanBuilder<'_> {
             let (resource, wanted) = self.with_fingerprint(&id);
             let spec = &resource.spec;
             match self.observed.installed(machine, spec.kind()) {
-                Some(installed) if installed == wanted => {}
+                Some(installed) if installed == wanted && !self.is_left_drained(&id) => {}
                 Some(_) => self.update_component(&id, steps),
                 // An API server that never ran can be installed without care for the others.
                 None if spec.kind() == Kind::ControlPlane => {
@@ -169,8 +169,45 @@ impl PlanBuilder<'_> {
         let machine = id.machine();
         let is_due =
             *self.condition(&machine) == MachineCondition::Fine && self.changes_version(id);
-        let why = is_due.then(|| self.reason_not_to_drain(&machine))??;
-        Some(format!("it is not drained for the upgrade: {why}"))
+        match is_due.then(|| self.reason_not_to_drain(&machine))? {
+            Some(why) => Some(format!("it is not drained for the upgrade: {why}")),
+            None => (self.would_pass_api_servers(&machine))
+                .or_else(|| self.lacks_room(&machine))
+                .map(str::to_owned),
+        }
+    }
+
+    /// Why a worker keeps its minor version: this plan leaves a control plane at an older one.
+    fn would_pass_api_servers(&self, machine: &ResourceId) -> Option<&'static str> {
+        let topology = &self.desired.topology;
+        let wanted = major_minor(&topology.manifest.spec.kubernetes.as_ref()?.version);
+        let is_older = |id: &ResourceId| {
+            let runs = self
+                .index
+                .node(id)
+                .and_then(|node| major_minor(&node.version));
+            runs.is_some() && runs < wanted
+        };
+        let stays = |id: &ResourceId| {
+            self.draft
+                .creating_step(&id.child("control-plane"))
+                .is_none()
+        };
+        let mut control_planes = topology.with_role(Role::ControlPlane);
+        let waits = is_older(machine) && control_planes.any(|it| is_older(&it.id) && stays(&it.id));
+        waits
+            .then_some("it is upgraded after all control planes: no kubelet may be newer than they")
+    }
+
+    /// Holds a worker that is upgraded, while its node shows the old version: the surge nodes go only after that.
+    pub(super) fn await_version(&mut self, id: &ResourceId) {
+        let settings = self.desired.topology.manifest.spec.kubernetes.as_ref();
+        let has_surge = settings.is_some_and(|it| it.upgrade.max_surge > 0);
+        let is_upgraded = self.version_refusal.is_none() && !self.is_held(&id.machine());
+        if has_surge && is_upgraded && self.changes_version(id) {
+            self.draft
+                .hold(id, "it is upgraded, and its node does not show that yet");
+        }
     }
 
     /// Drains a control plane if its update needs that. The update ends the drain.
@@ -211,36 +248,26 @@ impl PlanBuilder<'_> {
         steps: &[StepRef],
         last_control_plane_update: Option<StepRef>,
     ) {
-        let mut pools: BTreeMap<String, PoolRollout> = BTreeMap::new();
+        let mut joins: BTreeMap<String, Vec<StepRef>> = BTreeMap::new();
         for step in steps {
             if let Some(last) = last_control_plane_update {
                 self.draft.after(*step, last);
             }
             if self.draft.get(*step).verb == Verb::Create {
                 let pool = self.pool_of(*step);
-                pools.entry(pool).or_default().joins.push(*step);
+                joins.entry(pool).or_default().push(*step);
             }
         }
         for step in steps {
             if self.draft.get(*step).verb != Verb::Update {
                 continue;
             }
-            let rollout = pools.entry(self.pool_of(*step)).or_default();
             if self.changes_version(&self.draft.get(*step).resource) {
-                self.upgrade_worker(*step, rollout, last_control_plane_update);
+                let joins = joins.entry(self.pool_of(*step)).or_default();
+                self.upgrade_worker(*step, joins, last_control_plane_update);
             } else if self.changes_kubelet(*step) {
-                self.in_turn(*step, rollout);
-                rollout.upgrades.push(*step);
+                self.in_turn((*step, *step), StepEdge::After);
             }
-        }
-    }
-
-    /// Lets a step wait until fewer than `maxUnavailable` workers of its pool are updated.
-    fn in_turn(&mut self, step: StepRef, rollout: &PoolRollout) {
-        let settings = self.desired.topology.manifest.spec.kubernetes.as_ref();
-        let most = settings.map_or(1, |k| k.upgrade.max_unavailable.max(1)) as usize;
-        if let Some(before) = rollout.upgrades.len().checked_sub(most) {
-            self.draft.after(step, rollout.upgrades[before]);
         }
     }
 
@@ -263,13 +290,12 @@ impl PlanBuilder<'_> {
         })
     }
 
-    /// Drains a worker before its upgrade. Only `maxUnavailable` workers of a pool are upgraded at
-    /// a time, each after another one has succeeded: if one fails, the others keep running. Those with
-    /// copies of data take turns across all pools.
+    /// Drains a worker before its upgrade, after the `joins` of its pool. Each worker waits until another one has
+    /// succeeded: if one fails, the others keep running.
     fn upgrade_worker(
         &mut self,
         step: StepRef,
-        rollout: &mut PoolRollout,
+        joins: &mut Vec<StepRef>,
         last_control_plane_update: Option<StepRef>,
     ) {
         let id = self.draft.get(step).resource.clone();
@@ -282,23 +308,14 @@ impl PlanBuilder<'_> {
         self.after_host(drain, &id);
         self.draft.after(step, drain);
         let why = "all new workers of the pool have joined";
-        self.draft.gather(&mut rollout.joins, StepEdge::After, why);
-        for join in &rollout.joins {
+        self.draft.gather(joins, StepEdge::After, why);
+        for join in joins {
             self.draft.after(drain, *join);
         }
-        self.in_turn(drain, rollout);
+        self.after_room(drain);
+        self.in_turn((drain, step), StepEdge::After);
         self.take_turn((&id.machine(), Disruption::Interrupt), drain, step);
-        rollout.upgrades.push(step);
     }
-}
-
-/// The steps of one pool's workers.
-#[derive(Debug, Default)]
-struct PoolRollout {
-    /// New workers.
-    joins: Vec<StepRef>,
-    /// Updates of existing workers that restart their kubelet, in order.
-    upgrades: Vec<StepRef>,
 }
 
 /// Whether two Kubernetes versions are equal, with or without a leading `v`.

@@ -6,6 +6,7 @@ use crate::etcd::{
     ConfigChange, MemberId, MembershipError as EtcdRefusal, MembershipRequest,
     MembershipResult as EtcdOutcome, MembershipView, SimEtcd,
 };
+use crate::world::api_servers::proxy_reaches_api;
 use quorate_engine::engine::etcd_version;
 use quorate_engine::resource::ResourceId;
 use quorate_engine::seam::{ErrorClass, Reply, Verb};
@@ -32,6 +33,10 @@ impl SimWorld {
         if let Some(voter) = self.voter_without_tunnel(endpoint) {
             let why = format!("no tunnel to {voter} yet");
             return self.refuse(number, ErrorClass::Busy, &why);
+        }
+        if !proxy_reaches_api(self.etcd.as_ref(), &self.shared, endpoint) {
+            let why = "its proxy reaches no API server";
+            return self.refuse(number, ErrorClass::Busy, why);
         }
         // An earlier request may still take effect. etcd accepts no second member with the same address.
         let earlier = self.shared.member_at(endpoint).filter(is_new);

@@ -102,7 +102,8 @@ impl OsdTree {
         let mut seen = BTreeSet::new();
         while let Some(item) = below.pop() {
             let children = self.nodes.iter();
-            below.extend(children.filter(|it| item.children.contains(&it.id) && seen.insert(it.id)));
+            below
+                .extend(children.filter(|it| item.children.contains(&it.id) && seen.insert(it.id)));
         }
         // Buckets have negative numbers.
         Some(seen.split_off(&0))

@@ -1,4 +1,6 @@
-use super::ceph_objects::{CLUSTER, FAR, OPERATOR, clean, deployment_path, empty_far, group, unknown_far};
+use super::ceph_objects::{
+    CLUSTER, FAR, OPERATOR, clean, deployment_path, empty_far, group, unknown_far,
+};
 use super::*;
 use crate::fake::FakeProgram;
 use quorate_engine::seam::VolumeSystem;

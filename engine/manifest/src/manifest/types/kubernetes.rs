@@ -85,7 +85,7 @@ pub fn major_minor(version: &str) -> Option<(u32, u32)> {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields, default)]
 pub struct Upgrade {
-    /// So many workers of a pool at a time.
+    /// So many workers of the cluster are drained at a time, in upgrades and when they leave; never all.
     pub max_unavailable: u32,
     /// So many nodes more than usual in a pool of workers while its nodes are upgraded: pods that
     /// are led away have room. Existing hosts cannot be more than there are.

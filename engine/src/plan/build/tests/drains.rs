@@ -173,3 +173,127 @@ fn dependencies_grow_no_faster_than_the_machines_that_are_replaced() {
     let (some, twice) = (dependencies(110), dependencies(220));
     assert!(twice < some * 5 / 2, "{some}, then {twice}");
 }
+
+/// A cluster with a worker at each of three providers, each with pods.
+fn three_pools() -> (Manifest, Observation) {
+    let cluster = small_manifest(&[
+        ("cp", "a", 3, &["control-plane"]),
+        ("x", "a", 1, &["worker"]),
+        ("y", "b", 1, &["worker"]),
+        ("z", "c", 1, &["worker"]),
+    ]);
+    let mut observed = built(&cluster);
+    nodes(&mut observed).iter_mut().for_each(|it| it.pods = 2);
+    (Manifest::clone(&cluster), observed)
+}
+
+fn nodes(observed: &mut Observation) -> &mut [crate::call::NodeView] {
+    &mut observed.cluster.as_mut().unwrap().as_mut().unwrap().nodes
+}
+
+#[test]
+fn upgrade_drains_few_workers_of_all_pools_and_never_all() {
+    let (old, observed) = three_pools();
+    let mut new = with_version(&old, "1.35.3");
+    let plan = planned(&new, &observed);
+    assert_requires(&plan, "drain shop/y/1/worker", "update shop/x/1/worker");
+    assert_requires(&plan, "drain shop/z/1/worker", "update shop/y/1/worker");
+
+    new.spec
+        .kubernetes
+        .as_mut()
+        .unwrap()
+        .upgrade
+        .max_unavailable = 5;
+    let plan = planned(&new, &observed);
+    assert_requires(&plan, "drain shop/z/1/worker", "update shop/x/1/worker");
+    let second = &plan.steps[at(&plan, "drain shop/y/1/worker")];
+    assert!(
+        !second
+            .after
+            .contains(&(at(&plan, "update shop/x/1/worker") as u32))
+    );
+}
+
+#[test]
+fn workers_that_leave_are_drained_one_after_the_other() {
+    let (old, observed) = three_pools();
+    let plan = planned(&with_other_machines(&old), &observed);
+    let [x, y, z] = ["x", "y", "z"].map(|pool| at(&plan, &format!("drain shop/{pool}/1/worker")));
+    assert!(plan.steps[y].settled.contains(&(x as u32)));
+    assert!(plan.steps[z].settled.contains(&(y as u32)));
+}
+
+#[test]
+fn last_worker_that_works_is_neither_upgraded_nor_removed() {
+    let (old, mut observed) = three_pools();
+    for at in [4, 5] {
+        let node = &mut nodes(&mut observed)[at];
+        node.ready = false;
+        let machine = node.machine.clone();
+        observed.machines.remove(&machine);
+    }
+    let mut smaller = old.clone();
+    smaller.spec.node_pools.remove(1);
+    for new in [with_version(&old, "1.35.3"), smaller] {
+        let plan = planned(&new, &observed);
+        assert_eq!(drains(&plan), [""; 0]);
+        let mut held = plan.held.iter();
+        assert!(held.any(|held| held.reason.contains("another worker can take its pods")));
+    }
+}
+
+#[test]
+fn node_that_was_left_drained_takes_pods_again() {
+    for (at, update) in [
+        (0, "update shop/cp/1/control-plane"),
+        (3, "update shop/x/1/worker"),
+    ] {
+        let (cluster, mut observed) = three_pools();
+        let node = &mut nodes(&mut observed)[at];
+        (node.schedulable, node.drained) = (false, true);
+        let plan = planned(&cluster, &observed);
+        assert_eq!(titles(&plan).last().map(String::as_str), Some(update));
+    }
+}
+
+#[test]
+fn workers_keep_their_minor_version_while_a_control_plane_does() {
+    let (old, mut observed) = three_pools();
+    let cluster = observed.cluster.as_mut().unwrap().as_mut().unwrap();
+    cluster.members[2].healthy = false;
+    assert_eq!(
+        drains(&planned(&with_version(&old, "1.36.0"), &observed)),
+        [""; 0]
+    );
+    assert_eq!(
+        drains(&planned(&with_version(&old, "1.35.3"), &observed)).len(),
+        3
+    );
+}
+
+#[test]
+fn surge_is_not_the_end_while_a_node_shows_its_old_version() {
+    let mut cluster = Manifest::clone(&small_manifest(&[
+        ("cp", "a", 1, &["control-plane"]),
+        ("w", "a", 2, &["worker"]),
+    ]));
+    let mut observed = built(&cluster);
+    nodes(&mut observed)[1].version = "v1.35.1".to_owned();
+    cluster.spec.node_pools[1].count = Some(1);
+    cluster.spec.kubernetes.as_mut().unwrap().upgrade.max_surge = 1;
+    let plan = planned(&cluster, &observed);
+    assert_eq!(titles(&plan), [""; 0]);
+    assert_eq!(plan.held[0].resource.as_str(), "shop/w/1/worker");
+}
+
+#[test]
+fn node_of_a_machine_that_is_gone_and_not_desired_is_deleted() {
+    let (mut cluster, mut observed) = three_pools();
+    cluster.spec.node_pools.pop();
+    nodes(&mut observed)[5].ready = false;
+    observed.machines.remove(&ResourceId::new("shop/z/1"));
+    observed.providers.insert("c".to_owned(), Ok(Vec::new()));
+    let plan = planned(&cluster, &observed);
+    assert!(titles(&plan).contains(&"delete shop/z/1/worker".to_owned()));
+}

@@ -1,0 +1,91 @@
+//! The check finds plans with a state that does not serve.
+
+use super::*;
+use crate::engine::Preview;
+use crate::manifest::Role;
+
+/// The plan that replaces all machines of these roles that a provider makes, and the observation before.
+fn replacement(roles: &[Role]) -> (Plan, Observation) {
+    let mut old = Manifest::clone(&three_clouds());
+    old.spec.node_pools.retain(|pool| pool.hosts.is_empty());
+    (old.spec.storage, old.spec.workloads) = (None, Vec::new());
+    let mut new = old.clone();
+    let mut observed = Observation::as_desired(&desired(&Arc::new(old)));
+    let cluster = observed.cluster.as_mut().unwrap().as_mut().unwrap();
+    cluster.nodes.iter_mut().for_each(|node| node.pods = 1);
+    for pool in &mut new.spec.node_pools {
+        if roles.iter().any(|role| pool.roles.contains(role)) {
+            pool.image = Some("newer".to_owned());
+        }
+    }
+    let preview = Preview::of(&Arc::new(new), &observed).unwrap();
+    assert_eq!(preview.problems, []);
+    (preview.plan, observed)
+}
+
+fn assert_problem(plan: &Plan, observed: &Observation, text: &str) {
+    let problems = check(plan, observed, VERSION, &POLICY);
+    assert!(
+        problems.iter().any(|it| it.text.contains(text)),
+        "{text}: {problems:#?}"
+    );
+}
+
+/// The same plan, in which steps of this kind go on after a failure.
+fn careless(plan: &Plan, (verb, kind): (Verb, Kind)) -> Plan {
+    let mut plan = plan.clone();
+    let steps = plan.steps.iter_mut();
+    for step in steps.filter(|step| (step.verb, step.kind) == (verb, kind)) {
+        let after = std::mem::take(&mut step.after);
+        step.settled.extend(after);
+    }
+    plan
+}
+
+#[test]
+fn proxy_needs_an_api_server_in_each_state() {
+    let (plan, mut observed) = replacement(&[Role::ControlPlane]);
+    let early = careless(&plan, (Verb::Update, Kind::ApiProxy));
+    assert_problem(&early, &observed, "leads to no API server");
+    let hasty = careless(&plan, (Verb::MoveLeader, Kind::EtcdMember));
+    assert_problem(&hasty, &observed, "takes the last API server away");
+
+    observed
+        .machines
+        .remove(&ResourceId::new("shop/workers-htz/1"));
+    assert_problem(
+        &plan,
+        &observed,
+        "proxy of shop/workers-htz/1 without an API server",
+    );
+}
+
+#[test]
+fn port_needs_a_backend_and_drained_pods_a_worker() {
+    let (plan, observed) = replacement(&[Role::Worker]);
+    let early = careless(&plan, (Verb::Update, Kind::LoadBalancer));
+    assert_problem(&early, &observed, "without a backend that works");
+    let hasty = careless(&plan, (Verb::Drain, Kind::Worker));
+    assert_problem(&hasty, &observed, "its pods without a worker");
+}
+
+#[test]
+fn name_needs_a_load_balancer() {
+    let (plan, observed) = replacement(&[Role::LoadBalancer]);
+    let early = careless(&plan, (Verb::Update, Kind::RecordSet));
+    assert_problem(&early, &observed, "without a load balancer that works");
+}
+
+#[test]
+fn upgrade_may_not_drain_all_workers_at_once() {
+    let old = three_clouds();
+    let mut new = Manifest::clone(&old);
+    new.spec.kubernetes.as_mut().unwrap().version = "1.35.3".to_owned();
+    let mut observed = Observation::as_desired(&desired(&old));
+    let cluster = observed.cluster.as_mut().unwrap().as_mut().unwrap();
+    cluster.nodes.iter_mut().for_each(|node| node.pods = 1);
+    let plan = Preview::of(&Arc::new(new), &observed).unwrap().plan;
+    assert_eq!(check(&plan, &observed, VERSION, &POLICY), []);
+    let hasty = careless(&plan, (Verb::Drain, Kind::Worker));
+    assert_problem(&hasty, &observed, "its pods without a worker");
+}

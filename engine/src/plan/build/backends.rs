@@ -1,0 +1,293 @@
+//! The lists of backends of API proxies and load balancers. An old backend stays in a list until its successor
+//! works.
+//!
+//! So a proxy can get two lists in one plan: first one with old and new backends, and after the joins one without
+//! the old ones. A list may name backends that do not run yet, because a proxy finds out which of them answer.
+
+use super::PlanBuilder;
+use crate::call::Verb;
+use crate::manifest::Role;
+use crate::plan::draft::StepRef;
+use crate::resource::{ForwardedPort, Kind, ProxyBackend, Resource, ResourceId, ResourceSpec};
+use std::sync::Arc;
+
+/// The steps that lead traffic away from old machines.
+#[derive(Default)]
+pub(super) struct Rerouting {
+    /// Updates of lists: no machine is removed before they have ended.
+    pub(super) updates: Vec<StepRef>,
+    /// The lists that follow once new backends work.
+    second_lists: Vec<SecondList>,
+}
+
+struct SecondList {
+    resource: Arc<Resource>,
+    /// The step that installs the first list, unless the machine has that.
+    first: Option<StepRef>,
+    /// The workers that have to join before.
+    joins: Vec<StepRef>,
+    /// Whether it drops API servers, so that all new control planes have to join before.
+    drops_api_servers: bool,
+}
+
+/// The old backends of a list.
+#[derive(Default)]
+struct OldBackends {
+    /// They stay in this plan.
+    kept: Vec<ProxyBackend>,
+    /// They go after their successors have joined.
+    replaced: Vec<ProxyBackend>,
+}
+
+impl OldBackends {
+    /// The first list and the last one, each in order of machine.
+    fn lists(&self, desired: &[ProxyBackend]) -> [Vec<ProxyBackend>; 2] {
+        let last = [desired, &self.kept].concat();
+        [[&last[..], &self.replaced].concat(), last].map(|mut list| {
+            list.sort_by(|a, b| a.machine.cmp(&b.machine));
+            list
+        })
+    }
+}
+
+impl PlanBuilder<'_> {
+    /// Installs and updates the API proxy of every node, also of those that leave: a drain needs their kubelet.
+    pub(super) fn api_proxies(&mut self, rerouting: &mut Rerouting) {
+        let nodes = self.desired.topology.nodes.iter();
+        let ids = nodes.map(|node| node.id.child("api-proxy"));
+        let mut proxies: Vec<_> = ids
+            .filter_map(|id| self.desired.get(&id).cloned())
+            .collect();
+        let Some(ResourceSpec::ApiProxy {
+            name,
+            port,
+            servers,
+        }) = proxies.first().map(|proxy| proxy.spec.clone())
+        else {
+            return;
+        };
+        let [first, last] = self.old_api_servers().lists(&servers).map(|servers| {
+            let name = name.clone();
+            ResourceSpec::ApiProxy {
+                name,
+                port,
+                servers,
+            }
+        });
+        proxies.extend(self.leaving_proxies(&first));
+        let (fingerprint, is_blind) = (first.fingerprint(), self.may_miss_an_api_server());
+        for proxy in proxies {
+            let machine = proxy.id.machine();
+            let installed = self.observed.installed(&machine, Kind::ApiProxy);
+            if is_blind && installed.is_some_and(|installed| installed != fingerprint) {
+                let why =
+                    "it is changed once the cluster answers, and says which API servers it has";
+                self.draft.hold(&proxy.id, why);
+                continue;
+            }
+            let step = self.install_as((&with_spec(&proxy, &first), fingerprint), None);
+            rerouting.updates.extend(self.if_update(step));
+            if first != last && !self.is_held(&machine) {
+                rerouting.second_lists.push(SecondList {
+                    resource: with_spec(&proxy, &last),
+                    first: step,
+                    joins: Vec::new(),
+                    drops_api_servers: true,
+                });
+            }
+        }
+    }
+
+    /// Installs and updates load balancers. An update waits until its new backends have joined or failed: a lost
+    /// backend must not delay the others.
+    pub(super) fn load_balancers(&mut self, rerouting: &mut Rerouting) {
+        let topology = Arc::clone(&self.desired.topology);
+        for node in topology.with_role(Role::LoadBalancer) {
+            if !self.is_held(&node.id) {
+                self.load_balancer(self.desired(&node.id.child("balancer")), rerouting);
+            }
+        }
+    }
+
+    fn load_balancer(&mut self, desired: &Arc<Resource>, rerouting: &mut Rerouting) {
+        let ResourceSpec::LoadBalancer { forwards } = &desired.spec else {
+            panic!("{} is a load balancer", desired.id)
+        };
+        let (mut first, mut last) = (forwards.clone(), forwards.clone());
+        let (mut joins, mut drops_api_servers) = (Vec::new(), false);
+        for (at, forward) in forwards.iter().enumerate() {
+            let old = match forward.api {
+                true => self.old_api_servers(),
+                false => self.old_workers(forward, &mut joins),
+            };
+            drops_api_servers |= forward.api && !old.replaced.is_empty();
+            [first[at].backends, last[at].backends] = old.lists(&forward.backends);
+        }
+        let with = |forwards: &[ForwardedPort]| {
+            let forwards = forwards.to_vec();
+            with_spec(desired, &ResourceSpec::LoadBalancer { forwards })
+        };
+        let resource = with(&first);
+        let fingerprint = resource.spec.fingerprint();
+        let machine = desired.id.machine();
+        let installed = self.observed.installed(&machine, Kind::LoadBalancer);
+        let mut needed = Vec::new();
+        if installed.is_some_and(|installed| installed != fingerprint) {
+            for forward in first.iter().filter(|it| self.has_only_new_backends(it)) {
+                let joins = self.joins_of(forward);
+                if joins.is_empty() {
+                    let why = format!("it is changed once a backend of {} works", forward.role);
+                    return self.draft.hold(&desired.id, why);
+                }
+                needed.extend(joins);
+            }
+        }
+        let step = self.install_as((&resource, fingerprint), None);
+        if let Some(update) = self.if_update(step) {
+            let attempts: Vec<_> = forwards.iter().flat_map(|it| self.joins_of(it)).collect();
+            for join in attempts {
+                self.draft.after_end(update, join);
+            }
+            for join in needed {
+                self.draft.after(update, join);
+            }
+            rerouting.updates.push(update);
+        }
+        if first != last {
+            rerouting.second_lists.push(SecondList {
+                resource: with(&last),
+                first: step,
+                joins,
+                drops_api_servers,
+            });
+        }
+    }
+
+    /// Takes old backends out of the lists, after their successors have joined. `control_planes` are the steps by
+    /// which those join.
+    pub(super) fn second_lists(&mut self, rerouting: &mut Rerouting, control_planes: &[StepRef]) {
+        for list in std::mem::take(&mut rerouting.second_lists) {
+            let why = "the new backends work, so the old ones leave its list";
+            let step = self.draft.step(Verb::Update, &list.resource, why);
+            let api_servers = control_planes.iter().filter(|_| list.drops_api_servers);
+            for earlier in list.first.iter().chain(&list.joins).chain(api_servers) {
+                self.draft.after(step, *earlier);
+            }
+            rerouting.updates.push(step);
+        }
+    }
+
+    /// The control planes that are no longer desired, and still members of etcd.
+    fn old_api_servers(&self) -> OldBackends {
+        let mut old = OldBackends::default();
+        if self.cluster().is_none() {
+            let is_server =
+                |id: &&ResourceId| self.observed.installed(id, Kind::ControlPlane).is_some();
+            let servers = self.undesired_peers().filter(is_server);
+            old.kept = servers.filter_map(|id| self.backend(id)).collect();
+            return old;
+        }
+        let mut desired = self.desired.topology.with_role(Role::ControlPlane);
+        let has_successors = desired.any(|node| !self.serves_api(&node.id));
+        for member in self.surplus_members() {
+            let backend = self.backend(&member.machine);
+            if !self.has_quorum() || self.needed_members.contains_key(&member.machine) {
+                old.kept.extend(backend);
+            } else if has_successors {
+                old.replaced.extend(backend);
+            }
+        }
+        old
+    }
+
+    /// The workers whose successors are backends of this port. Adds the steps by which those join to `joins`.
+    fn old_workers(&self, forward: &ForwardedPort, joins: &mut Vec<StepRef>) -> OldBackends {
+        let mut old = OldBackends::default();
+        for (machine, successor) in &self.successors {
+            let backends = &forward.backends;
+            let is_backend = backends.binary_search_by(|it| it.machine.cmp(successor));
+            let is_node = self.cluster().is_none() || self.index.works(machine);
+            if is_backend.is_err() || !is_node {
+                continue;
+            }
+            match self.join_of(&successor.child("worker")) {
+                None => old.kept.extend(self.backend(machine)),
+                Some(join) => {
+                    old.replaced.extend(self.backend(machine));
+                    joins.push(join);
+                }
+            }
+        }
+        old
+    }
+
+    /// Whether a port would lead to no backend that works, because its backends are new.
+    fn has_only_new_backends(&self, forward: &ForwardedPort) -> bool {
+        let machines = || forward.backends.iter().map(|backend| &backend.machine);
+        self.cluster().is_some()
+            && machines().any(|machine| self.index.node(machine).is_none())
+            && !machines().any(|machine| self.index.works(machine))
+    }
+
+    /// The steps by which backends of a port join.
+    fn joins_of(&self, forward: &ForwardedPort) -> Vec<StepRef> {
+        let part = if forward.api {
+            "control-plane"
+        } else {
+            "worker"
+        };
+        let backends = forward.backends.iter();
+        let joins = backends.filter_map(|backend| self.join_of(&backend.machine.child(part)));
+        joins.collect()
+    }
+
+    /// The proxies of nodes that are no longer desired, and answer.
+    fn leaving_proxies(&self, spec: &ResourceSpec) -> Vec<Arc<Resource>> {
+        let nodes = self.undesired_peers().filter(|machine| {
+            self.observed.installed(machine, Kind::ApiProxy).is_some()
+                && !self.renumbered.contains(machine)
+        });
+        let proxy = |machine: &ResourceId| Resource {
+            id: machine.child("api-proxy"),
+            provider: String::new(),
+            spec: spec.clone(),
+        };
+        nodes.map(proxy).map(Arc::new).collect()
+    }
+
+    /// Whether nothing says if a machine that is no longer desired has an API server.
+    fn may_miss_an_api_server(&self) -> bool {
+        let is_unknown = |id: &ResourceId| !self.observed.answers(id) && !self.observed.is_off(id);
+        self.observed.history.initialised
+            && self.cluster().is_none()
+            && self.undesired_peers().any(is_unknown)
+    }
+
+    fn undesired_peers(&self) -> impl Iterator<Item = &ResourceId> {
+        let peers = self.observed.history.peers.keys();
+        peers.filter(|machine| self.desired.get(machine).is_none())
+    }
+
+    fn backend(&self, machine: &ResourceId) -> Option<ProxyBackend> {
+        let peer = self.observed.history.peers.get(machine)?;
+        Some(ProxyBackend {
+            machine: machine.clone(),
+            address: peer.address,
+        })
+    }
+
+    fn if_update(&self, step: Option<StepRef>) -> Option<StepRef> {
+        step.filter(|step| self.draft.get(*step).verb == Verb::Update)
+    }
+}
+
+fn with_spec(resource: &Arc<Resource>, spec: &ResourceSpec) -> Arc<Resource> {
+    if resource.spec == *spec {
+        return Arc::clone(resource);
+    }
+    Arc::new(Resource {
+        id: resource.id.clone(),
+        provider: resource.provider.clone(),
+        spec: spec.clone(),
+    })
+}

@@ -1,0 +1,119 @@
+//! Old backends stay in the lists of proxies until their successors work.
+
+use super::*;
+use crate::resource::{FirewallRules, ResourceId};
+
+/// The plan that gives all machines of a cluster with a load balancer another type.
+fn replacement(change: impl FnOnce(&mut Observation)) -> Plan {
+    let mut old = Manifest::clone(&small_manifest(&[
+        ("cp", "a", 3, &["control-plane"]),
+        ("lb", "a", 1, &["load-balancer"]),
+        ("w", "a", 1, &["worker"]),
+        ("x", "a", 1, &["worker"]),
+    ]));
+    let roles = serde_json::json!([{"name": "in", "pools": ["lb"], "roles": [
+        {"name": "api", "kind": "api", "port": 6443},
+        {"name": "web", "kind": "ingress", "port": 443, "targetPools": ["w"]},
+    ]}]);
+    old.spec.load_balancers = serde_json::from_value(roles).unwrap();
+    let (mut new, mut observed) = (old.clone(), built(&old));
+    for pool in [0, 2] {
+        new.spec.node_pools[pool].machine_type = Some("cx53".to_owned());
+    }
+    change(&mut observed);
+    planned(&new, &observed)
+}
+
+/// The lists that a plan gives a proxy, one after the other.
+fn lists(plan: &Plan, id: &str) -> Vec<String> {
+    let steps = plan.steps.iter().filter(|it| it.resource.as_str() == id);
+    let list = |step: &Step| {
+        let backends = match &step.desired.as_ref().unwrap().spec {
+            ResourceSpec::ApiProxy { servers, .. } => servers.clone(),
+            ResourceSpec::LoadBalancer { forwards } => {
+                forwards.iter().flat_map(|it| it.backends.clone()).collect()
+            }
+            other => panic!("{other:?}"),
+        };
+        let names = backends
+            .iter()
+            .map(|it| it.machine.as_str().replace("shop/", ""));
+        names.collect::<Vec<_>>().join(" ")
+    };
+    steps.map(list).collect()
+}
+
+#[test]
+fn every_proxy_has_old_and_new_control_planes_until_the_new_ones_have_joined() {
+    let plan = replacement(|_| {});
+    let expected = ["cp/1 cp/2 cp/3 cp/4 cp/5 cp/6", "cp/4 cp/5 cp/6"];
+    for machine in ["x/1", "w/1", "w/2", "cp/1", "cp/4"] {
+        assert_eq!(lists(&plan, &format!("shop/{machine}/api-proxy")), expected);
+    }
+    assert_eq!(
+        lists(&plan, "shop/lb/1/balancer"),
+        [
+            "cp/1 cp/2 cp/3 cp/4 cp/5 cp/6 w/1 w/2",
+            "cp/4 cp/5 cp/6 w/2"
+        ]
+    );
+    assert_requires(
+        &plan,
+        "remove-member shop/cp/3/etcd",
+        "update shop/x/1/api-proxy",
+    );
+}
+
+#[test]
+fn an_old_control_plane_stays_for_a_worker_whose_proxy_cannot_be_changed() {
+    let plan = replacement(|observed| drop(observed.machines.remove(&ResourceId::new("shop/x/1"))));
+    assert!(!titles(&plan).contains(&"remove-member shop/cp/3/etcd".to_owned()));
+    assert_eq!(lists(&plan, "shop/w/2/api-proxy")[1], "cp/3 cp/4 cp/5 cp/6");
+}
+
+#[test]
+fn proxies_keep_the_old_control_planes_while_the_cluster_does_not_answer() {
+    let silent = || Some(Err(ApiError::new(ErrorClass::Retryable, "no answer")));
+    let plan = replacement(|observed| observed.cluster = silent());
+    assert_eq!(
+        lists(&plan, "shop/x/1/api-proxy"),
+        ["cp/1 cp/2 cp/3 cp/4 cp/5 cp/6"]
+    );
+
+    let plan = replacement(|observed| {
+        observed.cluster = silent();
+        observed
+            .machines
+            .retain(|id, _| !id.as_str().contains("/cp/"));
+    });
+    assert_eq!(lists(&plan, "shop/x/1/api-proxy"), [""; 0]);
+}
+
+#[test]
+fn firewall_keeps_its_port_for_ssh_until_a_machine_answers_at_the_new_one() {
+    let old = small_manifest(&[("cp", "a", 1, &["control-plane"])]);
+    let mut observed = built(&old);
+    let topology = Topology::resolve(&old, &TopologyInputs::default()).unwrap();
+    let desired = Desired::of(Arc::new(topology));
+    for listed in observed.providers.values_mut().flatten().flatten() {
+        let rules = FirewallRules::of(&desired.get(&listed.id).unwrap().spec);
+        listed
+            .fields
+            .extend(rules.map(|it| (crate::drift::RULES.to_owned(), it.to_text())));
+    }
+    let mut new = Manifest::clone(&old);
+    new.spec.ssh.port = 2222;
+    assert_eq!(
+        titles(&planned(&new, &observed)),
+        ["update shop/firewall.a/fsn1"]
+    );
+
+    observed.machines.clear();
+    let plan = planned(&new, &observed);
+    assert_eq!(titles(&plan), [""; 0]);
+    assert!(
+        plan.held
+            .iter()
+            .any(|it| it.reason.contains("would close tcp 22"))
+    );
+}
