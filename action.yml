@@ -17,6 +17,9 @@ inputs:
   code-scanning:
     description: Whether to show what fails at its line; needs the permission `security-events` `write`
     default: "false"
+  fail-on-irreversible:
+    description: Whether to fail if the change cannot be undone, is refused, does not finish, or misses an objective
+    default: "false"
   token:
     description: The token to download a release and to comment with
     default: ${{ github.token }}
@@ -25,7 +28,7 @@ outputs:
     description: A directory with summary.md, change.md, quorate.sarif and quorate.xml (JUnit)
     value: ${{ steps.chaos.outputs.reports }}
   code:
-    description: The exit code of `quorate chaos`
+    description: The exit code of `quorate chaos`, or 1 because of `fail-on-irreversible`
     value: ${{ steps.chaos.outputs.code }}
 runs:
   using: composite
@@ -57,18 +60,22 @@ runs:
         MANIFEST: ${{ inputs.manifest }}
         ARGUMENTS: ${{ inputs.arguments }}
         BASE: ${{ github.event.pull_request.base.sha }}
+        STRICT: ${{ inputs.fail-on-irreversible }}
       run: |
-        reports=$RUNNER_TEMP/quorate-reports base=()
+        reports=$RUNNER_TEMP/quorate-reports base=() strict=() change=0
+        [ "$STRICT" != true ] || strict=(--fail-on-irreversible)
         mkdir -p "$reports"
         rm -f "$reports"/*
         if [ -n "$BASE" ] && git fetch --quiet --depth 1 origin "$BASE" \
           && git show "$BASE:./$MANIFEST" >"$reports/before.yaml"; then
           base=(--base "$reports/before.yaml")
-          # Exit code 1: the change is refused, or the design misses an objective. The comment says so.
-          quorate report --change "$reports/before.yaml" "$MANIFEST" --no-progress \
-            --comment "$reports/change.md" || [ $? = 1 ]
+          # Exit code 1: the change is refused or does not finish, or the design misses an objective. The comment says so.
+          quorate report --change "$reports/before.yaml" "$MANIFEST" --no-progress "${strict[@]}" \
+            --comment "$reports/change.md" || change=$?
+          [ "$change" -le 1 ]
         fi
         code=0
+        [ "$STRICT" != true ] || code=$change
         # shellcheck disable=SC2086 # words
         quorate chaos "$MANIFEST" $ARGUMENTS "${base[@]}" --no-progress --md "$reports/summary.md" \
           --sarif "$reports/quorate.sarif" --junit "$reports/quorate.xml" || code=$?

@@ -14,6 +14,9 @@ spec:
     arguments:
       description: More arguments for `quorate chaos`, such as `--seeds 20`, or scenarios
       default: ""
+    fail-on-irreversible:
+      description: Whether to fail if the change cannot be undone, is refused, does not finish, or misses an objective
+      default: "false"
     stage:
       default: test
     image:
@@ -34,6 +37,7 @@ quorate:
   variables:
     MANIFEST: $[[ inputs.manifest ]]
     ARGUMENTS: $[[ inputs.arguments ]]
+    STRICT: $[[ inputs.fail-on-irreversible ]]
     RELEASE: $[[ inputs.release ]]
     ARCHIVE: $[[ inputs.archive ]]
     REPORTS: quorate-reports
@@ -52,17 +56,20 @@ quorate:
       fi
   script:
     - |
-      before=
+      before= strict= change=0
+      [ "$STRICT" != true ] || strict=--fail-on-irreversible
       if [ -n "$CI_MERGE_REQUEST_DIFF_BASE_SHA" ] \
         && git fetch --quiet --depth 1 origin "$CI_MERGE_REQUEST_DIFF_BASE_SHA" \
         && git show "$CI_MERGE_REQUEST_DIFF_BASE_SHA:./$MANIFEST" >"$REPORTS/before.yaml"; then
         before="--base $REPORTS/before.yaml"
-        # Exit code 1: the change is refused, or the design misses an objective. The note says so.
-        quorate report --change "$REPORTS/before.yaml" "$MANIFEST" --no-progress \
-          --comment "$REPORTS/change.md" || [ $? = 1 ]
+        # Exit code 1: the change is refused or does not finish, or the design misses an objective. The note says so.
+        quorate report --change "$REPORTS/before.yaml" "$MANIFEST" --no-progress $strict \
+          --comment "$REPORTS/change.md" || change=$?
+        [ "$change" -le 1 ]
       fi
     - |
       code=0
+      [ -z "$strict" ] || code=$change
       # shellcheck disable=SC2086 # words
       quorate chaos "$MANIFEST" $ARGUMENTS $before --no-progress --md "$REPORTS/summary.md" \
         --sarif "$REPORTS/quorate.sarif" --junit "$REPORTS/quorate.xml" || code=$?

@@ -1,5 +1,6 @@
 //! `quorate plan`: shows the steps that change what exists into what the manifest describes.
 
+mod consequences;
 mod dot;
 mod json;
 #[cfg(test)]
@@ -7,7 +8,7 @@ mod sample;
 mod source;
 mod table;
 
-pub(crate) use source::{PlanSource, refuse_fixed_settings};
+pub(crate) use source::refuse_fixed_settings;
 
 use crate::args::PlanArgs as Args;
 use crate::diagnostics;
@@ -15,6 +16,7 @@ use crate::exit::Exit;
 use crate::input;
 use crate::read_manifest::read_manifest;
 use crate::terminal;
+use consequences::Consequences;
 use quorate_engine::manifest::{Manifest, NodePool};
 use quorate_engine::observation::Observation;
 use quorate_engine::plan::{Plan, critical_path};
@@ -23,8 +25,9 @@ use quorate_engine::seam::{CertificateReport, Verb};
 use quorate_engine::time::Span;
 use quorate_engine::timing::EtcdTiming;
 use quorate_sim::report::plain;
-use source::{PlanInput, from, from_world};
+use source::{PlanInput, PlanSource, from, from_world};
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 /// A plan with the information that is shown beside its steps.
 struct ShownPlan {
@@ -33,6 +36,7 @@ struct ShownPlan {
     timing: Option<EtcdTiming>,
     source: PlanSource,
     plan: Plan,
+    consequences: Consequences,
     /// The certificates of the control planes, if they were observed.
     certificates: Option<CertificateReport>,
     /// Pools whose new machines do not get the disks of the manifest.
@@ -86,22 +90,34 @@ pub(crate) fn run(args: &Args) -> Exit {
     }
 }
 
-/// The plan as a table, for other commands.
+impl ShownPlan {
+    /// `former` are the manifests of earlier runs, the newest first.
+    fn new(
+        (manifest, former): (&Arc<Manifest>, &[Arc<Manifest>]),
+        source: PlanSource,
+        mut plan: Plan,
+        observed: &Observation,
+    ) -> Self {
+        Self {
+            cluster: manifest.metadata.name.clone(),
+            timing: timing(manifest),
+            source,
+            consequences: Consequences::explain(&mut plan, (manifest, former), observed),
+            diskless: unsupported_disks(manifest, source, &plan),
+            without_adapter: without_adapter(manifest),
+            certificates: observed.certificates(),
+            plan,
+        }
+    }
+}
+
+/// The plan for the real world as a table, for other commands.
 pub(crate) fn plan_text(
-    manifest: &Manifest,
-    source: PlanSource,
+    manifests: (&Arc<Manifest>, &[Arc<Manifest>]),
     plan: Plan,
-    certificates: Option<CertificateReport>,
+    observed: &Observation,
 ) -> String {
-    let planned = ShownPlan {
-        cluster: manifest.metadata.name.clone(),
-        timing: timing(manifest),
-        source,
-        diskless: unsupported_disks(manifest, source, &plan),
-        without_adapter: without_adapter(manifest),
-        certificates,
-        plan,
-    };
+    let planned = ShownPlan::new(manifests, PlanSource::World, plan, observed);
     table::table(&planned, false, terminal::list_width())
 }
 
@@ -117,7 +133,6 @@ fn planned(args: &Args) -> Result<ShownPlan, Exit> {
         args.cluster.as_deref(),
         args.live.data.as_deref(),
     )?;
-    let cluster = manifest.metadata.name.clone();
     let input = match (&args.observed, args.offline) {
         (Some(file), _) => {
             let coloured = terminal::stderr_coloured();
@@ -130,12 +145,7 @@ fn planned(args: &Args) -> Result<ShownPlan, Exit> {
         (None, true) => from(PlanSource::Nothing, &manifest, &Observation::default())?,
         (None, false) => from_world(args, &manifest)?,
     };
-    let PlanInput {
-        source,
-        plan,
-        problems,
-        certificates,
-    } = input;
+    let PlanInput { shown, problems } = input;
     if !problems.is_empty() {
         let exit = refused("the plan failed its independent check:");
         for problem in &problems {
@@ -143,15 +153,7 @@ fn planned(args: &Args) -> Result<ShownPlan, Exit> {
         }
         return Err(exit);
     }
-    Ok(ShownPlan {
-        cluster,
-        timing: timing(&manifest),
-        source,
-        diskless: unsupported_disks(&manifest, source, &plan),
-        without_adapter: without_adapter(&manifest),
-        certificates,
-        plan,
-    })
+    Ok(shown)
 }
 
 /// Pools whose new machines lack their disks, because the adapter of their provider creates none. Simulated

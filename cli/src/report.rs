@@ -66,9 +66,16 @@ fn report_options(args: &Args) -> Result<Exit, Exit> {
     let page = page(args, &manifests, &document);
     write_reports(args, &page, &document)?;
     let change = document.change.as_ref();
-    let sound = change.is_none_or(|change| change.problems.is_empty());
+    let sound =
+        change.is_none_or(|change| change.problems.is_empty() && change.trouble().is_none());
     let met = document.reports.iter().all(PlanningReport::holds);
-    Ok(if met && sound {
+    let irreversible = change.map_or(0, |change| change.irreversible_steps().count());
+    let is_forbidden = args.fail_on_irreversible && irreversible > 0;
+    if is_forbidden {
+        let steps = quorate_report::count_text(irreversible, "step");
+        terminal::error(&format!("{steps} of the change cannot be undone"));
+    }
+    Ok(if met && sound && !is_forbidden {
         Exit::Fine
     } else {
         Exit::Failed

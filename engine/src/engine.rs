@@ -15,12 +15,14 @@
 
 mod adopt;
 mod decide;
+mod earlier;
 mod first_filters;
 mod fixed_settings;
 mod forget;
 mod journal_updates;
 mod observe;
 mod preview;
+mod renames;
 mod resolve;
 mod rounds;
 mod scale;
@@ -30,6 +32,7 @@ mod task;
 mod unreachable_providers;
 
 pub use decide::Preview;
+pub use earlier::earlier_states;
 pub use fixed_settings::{FixedSetting, changed_fixed_settings, changed_observed_settings};
 pub use forget::{ForgetRefusal, forget_machine};
 pub use resolve::{quorum_policy, resolve_desired};

@@ -7,13 +7,17 @@ mod build;
 mod condition;
 mod data_effects;
 mod destroy;
+mod differences;
 mod draft;
 mod durations;
 mod index;
+mod overview;
 mod types;
 
 pub use build::plan;
 pub(crate) use build::{same_version, upgrade_refusal};
 pub use destroy::destroy;
+pub use differences::name_differences;
 pub use durations::{copy_duration, critical_path, deadline, expected_duration, reversibility};
+pub use overview::{MachineGroup, PlanOverview};
 pub use types::*;

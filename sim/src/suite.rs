@@ -11,6 +11,7 @@ mod objectives;
 mod operations;
 mod pairs;
 mod providers;
+mod replacements;
 mod scenario;
 mod storage;
 #[cfg(test)]
@@ -83,6 +84,7 @@ pub fn suite(manifest: &Arc<Manifest>, path: &str) -> Result<Vec<SuiteFailure>, 
         providers::failures(manifest),
         operations::failures(&topology),
         storage::failures(&topology),
+        replacements::failures(&manifest.spec),
     ]
     .concat();
     let seeds = (RUNS / failures.len().max(1)).clamp(SEEDS.0, SEEDS.1);

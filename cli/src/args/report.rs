@@ -14,6 +14,9 @@ pub(crate) struct ReportArgs {
     /// Number of simulated runs of the change; 0 simulates nothing
     #[arg(long, value_name = "N", default_value_t = 5, requires = "change")]
     pub(crate) seeds: u64,
+    /// End with exit code 1 if the change has a step that cannot be undone, such as a machine's deletion
+    #[arg(long, requires = "change")]
+    pub(crate) fail_on_irreversible: bool,
     /// Find the cheapest change of the manifest that meets its objectives
     #[arg(long)]
     pub(crate) advice: bool,

@@ -61,6 +61,8 @@ pub(crate) struct LiveWorld {
     /// What the manifest changes, although the living cluster has to keep it. Commands that plan
     /// changes refuse such a manifest; others can use it.
     pub(crate) refusals: Vec<PreflightProblem>,
+    /// The last manifests of earlier runs, the newest first.
+    pub(crate) former: Vec<Arc<Manifest>>,
     uid: u64,
 }
 
@@ -165,6 +167,8 @@ impl LiveWorld {
         }
         let initial = store.map_or(Ok(None), |store| initial_manifest(store, &journal));
         let initial = initial.map_err(|error| vec![problem(&error)])?;
+        let former = store.map_or(Ok(Vec::new()), former::recent_manifests);
+        let former = former.map_err(|error| vec![problem(&error)])?;
         let kubernetes = manifest.spec.kubernetes.as_ref();
         let cluster = kubernetes.is_some().then(|| {
             let dir = store.map(local_dir_of);
@@ -183,6 +187,7 @@ impl LiveWorld {
             hosts,
             journal,
             refusals: initial.map_or_else(Vec::new, |living| refusals(&living, manifest)),
+            former,
             uid,
         })
     }

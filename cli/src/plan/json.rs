@@ -2,7 +2,9 @@
 
 use super::{PlanSource, PlanTotals, ShownPlan};
 use quorate_engine::copies::DataTolerance;
-use quorate_engine::plan::{DataEffect, HeldResource, Reversibility, Step, WaitCondition};
+use quorate_engine::plan::{
+    DataEffect, HeldResource, PlanOverview, Reversibility, Step, WaitCondition,
+};
 use quorate_engine::quorum::FailureTolerance;
 use quorate_engine::resource::{Kind, Resource};
 use quorate_engine::seam::{AdapterId, BlockingBudget, CertificateReport, Verb};
@@ -18,6 +20,8 @@ struct PlanJson<'a> {
     /// 16 hexadecimal digits. Two plans have the same ones if they have the same steps in the same
     /// order.
     fingerprint: String,
+    /// Machines that come and go, data that are concerned, and irreversible steps.
+    overview: &'a PlanOverview,
     etcd: Option<EtcdJson>,
     /// The failure tolerance of the replicated volumes, if there are any.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -99,6 +103,7 @@ pub(super) fn json(planned: &ShownPlan) -> String {
         observed: planned.source != PlanSource::Nothing,
         changes: !plan.is_empty(),
         fingerprint: format!("{:016x}", plan.fingerprint()),
+        overview: &planned.consequences.overview,
         etcd: plan.tolerance.map(etcd),
         data: plan.data_tolerance.as_ref(),
         timing: planned.timing.as_ref().map(|timing| EtcdTimingJson {

@@ -68,6 +68,7 @@ pub(super) fn planned() -> ShownPlan {
         ..Plan::default()
     };
     ShownPlan {
+        consequences: super::Consequences::default(),
         timing: None,
         cluster: "shop".to_owned(),
         source: PlanSource::Saved,
@@ -134,6 +135,7 @@ pub(super) fn long(steps: u32) -> ShownPlan {
         ..Plan::default()
     };
     ShownPlan {
+        consequences: super::Consequences::default(),
         timing: None,
         cluster: "shop".to_owned(),
         source: PlanSource::Nothing,

@@ -1,6 +1,6 @@
 //! Makes a plan from nothing, a saved observation or the real world.
 
-use super::refused;
+use super::{ShownPlan, refused};
 use crate::args::PlanArgs as Args;
 use crate::exit::Exit;
 use crate::terminal;
@@ -8,14 +8,12 @@ use quorate_engine::check::Problem;
 use quorate_engine::engine::Preview;
 use quorate_engine::manifest::Manifest;
 use quorate_engine::observation::Observation;
-use quorate_engine::plan::Plan;
-use quorate_engine::seam::CertificateReport;
 use quorate_sim::report::plain;
 use std::sync::Arc;
 
 /// The state of the world from which a plan starts.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum PlanSource {
+pub(super) enum PlanSource {
     /// Nothing exists.
     Nothing,
     /// A saved observation.
@@ -26,10 +24,8 @@ pub(crate) enum PlanSource {
 
 /// A plan, and what is needed to judge and show it.
 pub(super) struct PlanInput {
-    pub(super) source: PlanSource,
-    pub(super) plan: Plan,
+    pub(super) shown: ShownPlan,
     pub(super) problems: Vec<Problem>,
-    pub(super) certificates: Option<CertificateReport>,
 }
 
 pub(super) fn from(
@@ -40,10 +36,8 @@ pub(super) fn from(
     let preview = Preview::of(manifest, seen).map_err(|full| refused(&full.to_string()))?;
     refuse_fixed_settings(&preview)?;
     Ok(PlanInput {
-        source,
-        plan: preview.plan,
+        shown: ShownPlan::new((manifest, &[]), source, preview.plan, seen),
         problems: preview.problems,
-        certificates: seen.certificates(),
     })
 }
 
@@ -71,11 +65,11 @@ pub(super) fn from_world(args: &Args, manifest: &Arc<Manifest>) -> Result<PlanIn
     let preview = engine.preview(quorate_engine::engine::Mode::Apply);
     let preview = preview.map_err(|full| refused(&full.to_string()))?;
     refuse_fixed_settings(&preview)?;
+    let (manifests, observed) = ((manifest, &world.former[..]), engine.observation());
+    let observed = observed.expect("it has observed");
     Ok(PlanInput {
-        source: PlanSource::World,
-        plan: preview.plan,
+        shown: ShownPlan::new(manifests, PlanSource::World, preview.plan, observed),
         problems: preview.problems,
-        certificates: engine.observation().and_then(Observation::certificates),
     })
 }
 

@@ -45,6 +45,9 @@ pub(super) fn table(planned: &ShownPlan, full: bool, width: Width) -> String {
         );
     } else {
         let _ = writeln!(out, "Plan for cluster {cluster}, starting from {world}");
+        for sentence in planned.consequences.sentences() {
+            let _ = writeln!(out, "{}", plain(&sentence));
+        }
         if let Some(tolerance) = plan.tolerance {
             let _ = writeln!(out, "etcd now: {tolerance}");
         }

@@ -86,6 +86,7 @@ pub(super) fn translate(
         kind: ManifestKind::Cluster,
         metadata: Metadata {
             name: as_label(&target.cluster.name),
+            previous_name: None,
         },
         spec: cluster,
     };
@@ -174,6 +175,7 @@ fn providers(
     let mut out = Vec::new();
     let plain = |name: &str, kind| Provider {
         name: name.to_owned(),
+        previous_name: None,
         kind,
         credentials: None,
         network_cidr: None,

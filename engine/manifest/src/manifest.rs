@@ -4,6 +4,7 @@
 
 mod disks;
 mod load;
+mod previous_names;
 mod types;
 
 pub use disks::{DiskRoom, copies_fit};

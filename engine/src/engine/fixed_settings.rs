@@ -6,6 +6,7 @@
 
 use super::Engine;
 use super::decide::PlanCandidate;
+use super::renames::{renamed_cluster, renamed_pools};
 use crate::call::ClusterNetwork;
 use crate::graph::pod_subnet;
 use crate::manifest::{CniName, Manifest, StorageEngine};
@@ -26,6 +27,8 @@ pub struct FixedSetting {
     pub living: String,
     /// Its value in the manifest.
     pub wanted: String,
+    /// What the user can do, if that is not a second cluster.
+    pub(super) way_out: Option<String>,
 }
 
 impl FixedSetting {
@@ -33,10 +36,12 @@ impl FixedSetting {
     #[must_use]
     pub fn fix(&self) -> String {
         let Self { living, wanted, .. } = self;
-        format!(
-            "set it back to {living}; for {wanted}, create a second cluster with another name and \
-             move the workloads there"
-        )
+        self.way_out.clone().unwrap_or_else(|| {
+            format!(
+                "set it back to {living}; for {wanted}, create a second cluster with another name and \
+                 move the workloads there"
+            )
+        })
     }
 }
 
@@ -47,6 +52,7 @@ impl fmt::Display for FixedSetting {
             field,
             living,
             wanted,
+            ..
         } = self;
         write!(
             f,
@@ -61,6 +67,7 @@ impl fmt::Display for FixedSetting {
 pub fn changed_fixed_settings(living: &Manifest, wanted: &Manifest) -> Vec<FixedSetting> {
     let network = living.spec.kubernetes.as_ref().map(ClusterNetwork::of);
     let mut settings = changed_network(network.as_ref(), wanted);
+    settings.extend(renamed_cluster(&living.metadata.name, wanted));
     let storage = living.spec.storage.as_ref();
     settings.extend(changed_storage(
         storage.map(|storage| storage.engine),
@@ -81,6 +88,12 @@ pub fn changed_observed_settings(observed: &Observation, wanted: &Manifest) -> V
     let mut settings = changed_network(network, wanted);
     let engine = observed.cluster().and_then(|view| view.data.engine);
     settings.extend(changed_storage(engine, wanted));
+    let mut machines = observed.history.prepared.iter();
+    let cluster = machines.find_map(|id| id.as_str().split('/').next());
+    match cluster.and_then(|living| renamed_cluster(living, wanted)) {
+        Some(refusal) => settings.push(refusal),
+        None => settings.extend(renamed_pools(observed, wanted)),
+    }
     let mut peers = observed.history.peers.values();
     if let Some(peer) = peers.find(|peer| !keeps_address(peer, wanted)) {
         let range = format!("a range with {}", peer.address);
@@ -116,6 +129,7 @@ fn changed_network(living: Option<&ClusterNetwork>, wanted: &Manifest) -> Vec<Fi
             field,
             living: living?,
             wanted,
+            way_out: None,
         })
     });
     known
@@ -134,6 +148,7 @@ fn changed_storage(living: Option<StorageEngine>, wanted: &Manifest) -> Option<F
         field: "spec.storage.engine",
         living: name(living),
         wanted: name(wanted),
+        way_out: None,
     })
 }
 
@@ -142,6 +157,7 @@ fn changed_mesh(living: String, wanted: &Manifest) -> FixedSetting {
         field: "spec.mesh.cidr",
         living,
         wanted: wanted.spec.mesh.cidr.trunc().to_string(),
+        way_out: None,
     }
 }
 

@@ -86,13 +86,27 @@ fn may_run(observed: &Observation) -> impl Iterator<Item = &ProviderResource> {
     listed.filter(|listed| listed.kind == Kind::Machine && listed.state != MachineState::Error)
 }
 
-/// Machines whose spec differs from the desired one. One that is stopped must not take the place of its successor.
+/// Machines whose spec or provider differs from the desired one. One that is stopped must not take the place of its successor.
 fn outdated_machines(desired: &Desired, observed: &Observation) -> Vec<ResourceId> {
     let differs = |machine: &&ProviderResource| {
         let wanted = desired.with_fingerprint(&machine.id);
         wanted.is_some_and(|(_, wanted)| wanted != machine.fingerprint)
     };
-    let machines = may_run(observed).filter(differs);
+    let at_provider = |(provider, it): &(&str, &ProviderResource)| {
+        desired
+            .topology
+            .node(&it.id)
+            .map(|node| node.provider == *provider)
+    };
+    let moved = observed
+        .listed()
+        .filter(|it| at_provider(it) == Some(false));
+    // Two providers may be the same account, and list the same machines.
+    let moved = moved.map(|(_, machine)| machine).filter(|machine| {
+        let mut listed = observed.listed();
+        !listed.any(|it| it.1.id == machine.id && at_provider(&it) == Some(true))
+    });
+    let machines = may_run(observed).filter(differs).chain(moved);
     machines.map(|machine| machine.id.clone()).collect()
 }
 

@@ -112,7 +112,13 @@ fn condition(
 ) -> MachineCondition {
     let existing = node.existing.as_deref();
     if let Some(other) = existing.and_then(|address| index.hosts.other_at(&node.id, address)) {
-        let number = other.as_str().rsplit('/').next().unwrap_or_default();
+        let (pool, number) = other.as_str().rsplit_once('/').unwrap_or_default();
+        if !node.id.as_str().starts_with(&format!("{pool}/")) {
+            return MachineCondition::Held(format!(
+                "its address is that of {other}: to move a server to another pool, first apply the \
+                 manifest without it"
+            ));
+        }
         return MachineCondition::Held(format!(
             "its address is that of {other}: hosts go by their order in the list, or by their \
              numbers, so give this one `number: {number}`"

@@ -68,7 +68,7 @@ pub fn deadline(verb: Verb, kind: Kind) -> Span {
 pub fn reversibility(verb: Verb, kind: Kind) -> Reversibility {
     match (verb, kind) {
         (Verb::List | Verb::Await | Verb::Probe | Verb::Read, _) => Reversibility::ReadOnly,
-        (Verb::Delete, Kind::Machine | Kind::StoragePool | Kind::StorageNode) => {
+        (Verb::Delete, Kind::Machine | Kind::Host | Kind::StoragePool | Kind::StorageNode) => {
             Reversibility::Irreversible
         }
         (Verb::Init, _) => Reversibility::Irreversible,

@@ -9,10 +9,12 @@ mod data;
 mod data_section;
 mod plan_risk;
 mod planned;
+mod prices;
 mod section;
 mod simulated;
 
 pub use data::{DataForecast, VolumeTolerance};
+pub use prices::price_sentence;
 pub use simulated::SimulatedChange;
 
 use crate::availability;
@@ -22,7 +24,7 @@ use crate::price::{PriceOptions, normal_month};
 use crate::report::ReportProgress;
 use planned::{PlannedChange, planned_change};
 use quorate_engine::manifest::Manifest;
-use quorate_engine::plan::critical_path;
+use quorate_engine::plan::{Reversibility, critical_path};
 use quorate_engine::topology::MeshFull;
 use schemars::JsonSchema;
 use serde::Serialize;
@@ -32,6 +34,8 @@ use std::sync::Arc;
 #[derive(Debug, Clone, PartialEq, Serialize, JsonSchema)]
 #[schemars(rename = "Change")]
 pub struct ChangeForecast {
+    /// What it does, in sentences: machines that come and go, data, and steps that cannot be undone.
+    pub overview: Vec<String>,
     /// Steps that change something, in the plan's order.
     pub steps: Vec<ForecastStep>,
     /// Differences that the plan leaves alone, and why.
@@ -92,6 +96,39 @@ pub struct ForecastStep {
     pub loses: Vec<String>,
 }
 
+impl ChangeForecast {
+    /// The steps that cannot be undone.
+    pub fn irreversible_steps(&self) -> impl Iterator<Item = &ForecastStep> {
+        self.steps.iter().filter(|step| step.is_irreversible())
+    }
+
+    /// What went wrong in the simulated world, as a sentence.
+    #[must_use]
+    pub fn trouble(&self) -> Option<String> {
+        let SimulatedChange {
+            runs,
+            done,
+            unsafe_runs,
+            ..
+        } = *self.simulated.as_ref()?;
+        if unsafe_runs > 0 {
+            return Some(format!(
+                "This change breaks a safety rule in {unsafe_runs} of {runs} simulated runs."
+            ));
+        }
+        let unfinished = runs - done;
+        (unfinished > 0).then(|| {
+            format!("This change does not finish in {unfinished} of {runs} simulated runs.")
+        })
+    }
+}
+
+impl ForecastStep {
+    fn is_irreversible(&self) -> bool {
+        self.reversible == Reversibility::Irreversible.to_string()
+    }
+}
+
 /// Forecasts a change; `seeds` runs of it are simulated.
 ///
 /// # Errors
@@ -106,6 +143,7 @@ pub fn forecast_change(
     let before = Design::of(old)?;
     let PlannedChange {
         plan,
+        overview,
         problems,
         design: planned,
     } = planned_change(&before, new)?;
@@ -124,6 +162,7 @@ pub fn forecast_change(
     let hours = expected.0 as f64 / 3.6e12;
     let volumes = DataForecast::of(&plan);
     Ok(ChangeForecast {
+        overview: overview.sentences(),
         steps: walked.steps,
         held: plan
             .held

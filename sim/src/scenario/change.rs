@@ -29,6 +29,9 @@ pub struct ScenarioChange {
     /// The manifest asks for a newer image in these pools, so all their machines are replaced.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub replace: Vec<String>,
+    /// The manifest moves all pools of this provider to a new one: a second account at the same vendor.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub leave: Option<String>,
     /// A person restores from backups the volumes that have lost their last copy, if there are any.
     #[serde(default, skip_serializing_if = "is_false")]
     pub restore_volumes: bool,
@@ -54,6 +57,7 @@ impl ScenarioChange {
             ("upgrade", self.upgrade.is_some()),
             ("resize", self.resize.is_some()),
             ("replace", !self.replace.is_empty()),
+            ("leave", self.leave.is_some()),
             ("restore", self.restore.is_some()),
             ("restoreVolumes", self.restore_volumes),
         ];

@@ -52,7 +52,7 @@ pub(super) enum FailureCourse {
     Repaired,
     /// Users notice nothing.
     Unnoticed,
-    /// The same while data move, which may take so long.
+    /// The same while machines are replaced and data move, which may take so long.
     Moved(Span),
     /// The cluster repairs itself, and has all its data. Users may wait for that.
     Kept,
@@ -140,10 +140,11 @@ impl ScenarioParts<'_> {
 
     fn expectations(&self, failure: &Failure) -> Vec<Value> {
         let rto = Duration(self.objectives.rto).to_string();
-        let drains = failure
-            .changes
-            .iter()
-            .any(|change| change.get("upgrade").or(change.get("replace")).is_some());
+        let drains = failure.changes.iter().any(|change| {
+            ["upgrade", "replace", "leave"]
+                .iter()
+                .any(|it| change.get(it).is_some())
+        });
         let switches_over =
             |one: &Workload| drains && one.data.is_some_and(|data| data.replication.is_some());
         let share = |of: &Value| {

@@ -1,9 +1,9 @@
-//! Failures of the workers with data: they lose their disks, are stopped, are taken back, or are replaced.
+//! Failures of the workers with data: they lose their disks, are stopped, or are taken back.
 
 use super::domains::short_name;
 use super::scenario::{Failure, FailureCourse};
 use crate::storage::{COMPARED, COPY_RATE};
-use quorate_engine::manifest::{Cluster, NodePool, Role};
+use quorate_engine::manifest::{Cluster, NodePool, Role, Workload};
 use quorate_engine::time::Span;
 use quorate_engine::topology::Topology;
 use serde_json::{Value, json};
@@ -14,7 +14,7 @@ const LONGEST_MOVE: Span = Span::from_secs(6 * 3_600);
 /// Copies between distant regions take so many times as long as the disks allow.
 const SLOWER: u64 = 4;
 
-/// So long a worker may take to leave, beside the time for its copies.
+/// So long a machine may take to leave, beside the time for its copies.
 const LEAVING: Span = Span::from_secs(900);
 
 pub(super) fn failures(topology: &Topology) -> Vec<Failure> {
@@ -45,7 +45,6 @@ pub(super) fn failures(topology: &Topology) -> Vec<Failure> {
         "node.destroy",
         &spot,
     ));
-    failures.extend(replaced(cluster, &pools));
     failures
 }
 
@@ -91,16 +90,12 @@ pub(super) fn catching_up(cluster: &Cluster) -> Span {
     Span::from_secs(seconds - seconds % 600).min(LONGEST_MOVE)
 }
 
-/// Only replicated storage can move data: a machine with a local volume is held.
-fn replaced(cluster: &Cluster, pools: &[&NodePool]) -> Option<Failure> {
-    let copying = copying(cluster)?;
-    let machines: u64 = pools.iter().map(|pool| pool.node_range().0).sum();
-    let names: Vec<&str> = pools.iter().map(|pool| pool.name.as_str()).collect();
-    (copying < LONGEST_MOVE && !names.is_empty()).then(|| Failure {
-        name: "workers-replaced".to_owned(),
-        title: "all workers replaced, and their data moved".to_owned(),
-        course: FailureCourse::Moved(copying.times(SLOWER) + LEAVING.times(machines + 1)),
-        faults: Vec::new(),
-        changes: vec![json!({"at": "5s", "replace": names})],
-    })
+/// The time in which so many machines may leave with their data. None if the data cannot move, as those of local
+/// volumes, or would take too long.
+pub(super) fn leaving_time(cluster: &Cluster, has_pods: bool, machines: u64) -> Option<Span> {
+    let copying = match has_pods && cluster.workloads.iter().any(Workload::is_stateful) {
+        true => copying(cluster).filter(|copying| *copying < LONGEST_MOVE)?,
+        false => Span::ZERO,
+    };
+    Some(copying.times(SLOWER) + LEAVING.times(machines + 1))
 }

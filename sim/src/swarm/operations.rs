@@ -28,7 +28,7 @@ pub(super) fn next_manifests(manifest: &Manifest, world: u64) -> BTreeMap<String
     next.into_iter().collect()
 }
 
-/// A pool gets another name, so new machines take the place of its own.
+/// A pool gets another name and a newer image, so new machines take the place of its own.
 fn with_new_pool(
     manifest: &Manifest,
     role: Role,
@@ -40,6 +40,7 @@ fn with_new_pool(
     let pool = pick(pools.collect(), rng)?;
     let new = format!("{}-2", pool.name);
     let old = std::mem::replace(&mut pool.name, new.clone());
+    pool.image.get_or_insert_default().push_str("-newer");
     for balancer in &mut next.spec.load_balancers {
         let roles = balancer.roles.iter_mut();
         let targets = roles.flat_map(|role| &mut role.target_pools);

@@ -5,10 +5,9 @@ use crate::exit::Exit;
 use crate::live::adopt;
 use crate::live::ask_again;
 use crate::live::world::{self, LiveWorld};
-use crate::plan::{self, PlanSource};
+use crate::plan;
 use crate::terminal;
 use quorate_engine::engine::{Engine, Preview};
-use quorate_engine::observation::Observation;
 use quorate_engine::resource::Resource;
 use quorate_engine::seam::Verb;
 use quorate_providers::PreflightProblem;
@@ -60,10 +59,9 @@ async fn show_plan(
     }
     plan::refuse_fixed_settings(preview)?;
     if !wanted.json {
-        let plan = preview.plan.clone();
-        let certificates = engine.observation().and_then(Observation::certificates);
-        let manifest = &wanted.manifest;
-        let text = plan::plan_text(manifest, PlanSource::World, plan, certificates);
+        let observed = engine.observation().expect("it has observed");
+        let manifests = (&world.manifest, &world.former[..]);
+        let text = plan::plan_text(manifests, preview.plan.clone(), observed);
         terminal::eprint(&text);
     }
     if !preview.problems.is_empty() {

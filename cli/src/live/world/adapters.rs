@@ -190,7 +190,8 @@ pub(super) fn abandoned_providers(
              not name it"
         ),
         fix: format!(
-            "keep `{name}` under `providers`, without pools, until its machines are deleted"
+            "if it was renamed, give it `previousName: {name}`; else keep `{name}` under `providers`, without \
+             pools, until its machines are deleted"
         ),
     };
     left.into_iter().map(problem).collect()

@@ -5,6 +5,10 @@ use quorate_engine::journal::{JournalEntry, JournalState};
 use quorate_engine::manifest::{Dns, Manifest};
 use quorate_engine::seam::Verb;
 use quorate_live::{RunRecord, StateStore, StoreError};
+use std::sync::Arc;
+
+/// After so many changes that did not end, a plan no longer knows the old values of a machine.
+const RECENT: usize = 5;
 
 /// The manifest of the last run in a state. Older ones are never used instead, because they may
 /// lack machines that were created later.
@@ -29,6 +33,13 @@ pub(super) fn former_manifests(store: &StateStore) -> Result<Vec<Manifest>, Stor
     let runs = store.runs()?;
     let understood = runs.iter().rev().filter_map(|run| manifest_of(run).ok());
     Ok(understood.collect())
+}
+
+/// The last of them that differ.
+pub(super) fn recent_manifests(store: &StateStore) -> Result<Vec<Arc<Manifest>>, StoreError> {
+    let mut manifests = former_manifests(store)?;
+    manifests.dedup();
+    Ok(manifests.into_iter().take(RECENT).map(Arc::new).collect())
 }
 
 /// DNS entries of earlier manifests with names that still exist. A provider has to know their zones

@@ -215,7 +215,7 @@ fn read_cluster(
         );
     }
     let (manifest, found) = match document::read_node::<Manifest>(chosen.root, &[]) {
-        Ok((manifest, warnings)) => (Some(manifest), warnings),
+        Ok((manifest, warnings)) => (Some(manifest.under_previous_names()), warnings),
         Err(mistakes) => (None, mistakes),
     };
     diagnostics.extend(found);

@@ -75,6 +75,9 @@ pub enum ManifestKind {
 pub struct Metadata {
     /// A DNS label of at most 28 characters: it begins the name of every machine.
     pub name: String,
+    /// The name with which the cluster was created, if it was renamed. Its machines and its state keep that one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub previous_name: Option<String>,
 }
 
 /// The cluster itself.

@@ -3,6 +3,7 @@
 use super::PlanBuilder;
 use crate::call::Verb;
 use crate::manifest::Role;
+use crate::plan::differences::DIFFERS;
 use crate::plan::draft::StepRef;
 use crate::plan::{WaitCondition, expected_duration};
 use crate::resource::{Kind, ResourceId};
@@ -25,7 +26,7 @@ impl PlanBuilder<'_> {
         };
         let change = match self.cluster().and_then(|cluster| cluster.storage) {
             Some(storage) if storage == resource.spec.fingerprint() => None,
-            Some(_) => Some((Verb::Update, "differs from the manifest")),
+            Some(_) => Some((Verb::Update, DIFFERS)),
             None => Some((Verb::Create, "absent")),
         };
         let install = change.map(|(verb, why)| self.draft.step(verb, resource, why));

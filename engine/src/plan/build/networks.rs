@@ -5,9 +5,10 @@ use crate::call::{ProviderResource, Verb};
 use crate::drift::{closed_ports, drift, is_only_closed};
 use crate::graph::{machines_in, provider_network};
 use crate::observation::ProviderView;
+use crate::plan::differences::DIFFERS;
 use crate::plan::draft::Milestone;
 use crate::plan::index::unreachable_provider;
-use crate::resource::{Kind, Resource, ResourceSpec};
+use crate::resource::{Kind, Resource, ResourceId, ResourceSpec};
 use std::sync::Arc;
 
 impl PlanBuilder<'_> {
@@ -46,8 +47,8 @@ impl PlanBuilder<'_> {
         if listed.fingerprint != resource.spec.fingerprint() {
             // Says what opens and what closes.
             let why = match firewall && !drift.is_empty() {
-                true => format!("differs from the manifest: {fields}"),
-                false => "differs from the manifest".to_owned(),
+                true => format!("{DIFFERS}: {fields}"),
+                false => DIFFERS.to_owned(),
             };
             self.draft.step(Verb::Update, resource, &why);
         } else if is_only_closed(&resource.spec, listed) {
@@ -71,6 +72,11 @@ impl PlanBuilder<'_> {
             .map(|(provider, listed)| (provider.to_owned(), listed.clone()))
             .collect();
         for (provider, resource) in &unused {
+            if let Some(machine) = self.machine_that_stays(provider) {
+                let why = format!("it stays while {machine} may use it");
+                self.draft.hold(&resource.id, why);
+                continue;
+            }
             let target = (&resource.id, resource.kind, provider.as_str());
             let why = "not in the manifest";
             let delete = self.draft.step_without_spec(Verb::Delete, target, why);
@@ -82,6 +88,17 @@ impl PlanBuilder<'_> {
                 }
             }
         }
+    }
+
+    /// A machine at a provider that is not desired, and that this plan does not delete.
+    fn machine_that_stays(&self, provider: &str) -> Option<ResourceId> {
+        let mut undesired = self.machines_to_delete().into_iter();
+        let is_deleted = |id: &ResourceId| {
+            self.draft
+                .step_reaching(&Milestone::Gone(id.clone()))
+                .is_some()
+        };
+        undesired.find_map(|(at, id)| (at == provider && !is_deleted(&id)).then_some(id))
     }
 
     /// Why a firewall is left alone that would close a port while its machines do not answer: their ssh may listen

@@ -9,6 +9,7 @@ use super::PlanBuilder;
 use crate::call::{ProviderResource, Verb};
 use crate::observation::ProviderView;
 use crate::plan::condition::MachineCondition;
+use crate::plan::differences::DIFFERS;
 use crate::plan::draft::{Milestone, StepRef};
 use crate::plan::index::unreachable_provider;
 use crate::resource::{Kind, Resource, ResourceId, ResourceSpec};
@@ -32,7 +33,7 @@ impl PlanBuilder<'_> {
             };
             let why = match verb {
                 Verb::Create => "absent",
-                _ => "its addresses or settings differ",
+                _ => DIFFERS,
             };
             let step = self.draft.step(verb, resource, why);
             let has_balancer = |id| self.observed.installed(id, Kind::LoadBalancer).is_some();

@@ -1,6 +1,7 @@
 //! Settings of Kubernetes on a living cluster: which ones an update changes, and which it may not.
 
 use super::PlanBuilder;
+use crate::plan::differences::DIFFERS;
 use crate::plan::draft::StepRef;
 use crate::resource::{Kind, ResourceId, ResourceSpec};
 
@@ -18,7 +19,7 @@ impl PlanBuilder<'_> {
         let settings = self.changed_settings(&machine, spec);
         let changes = settings.or_else(|| self.closed_ports(&machine, spec));
         let changes = changes.map_or_else(String::new, |changes| format!(": {changes}"));
-        format!("differs from the manifest{changes}")
+        format!("{DIFFERS}{changes}")
     }
 
     fn changed_settings(&self, machine: &ResourceId, spec: &ResourceSpec) -> Option<String> {

@@ -15,6 +15,7 @@ mod backends;
 mod cluster_dns;
 mod data;
 mod drains;
+mod explanations;
 mod filters;
 mod random_data;
 mod repairs;

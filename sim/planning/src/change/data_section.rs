@@ -10,9 +10,6 @@ impl DataForecast {
     /// Sentences for the lead, the worst first, each with a space before it.
     pub(super) fn lead(&self) -> String {
         let mut lead = String::new();
-        if !self.lost.is_empty() {
-            lead += &format!(" The data of {} are lost.", short_list(&self.lost));
-        }
         lead.extend(self.held_sentence());
         if self.copy_minutes > 0.0 {
             let takes = duration_text(self.copy_minutes * 60.0);

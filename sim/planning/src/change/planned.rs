@@ -4,11 +4,11 @@
 //! cluster from their state.
 
 use crate::design::Design;
-use quorate_engine::engine::{Preview, changed_fixed_settings};
+use quorate_engine::engine::{FixedSetting, Preview, changed_fixed_settings};
 use quorate_engine::graph::Desired;
 use quorate_engine::manifest::Manifest;
 use quorate_engine::observation::Observation;
-use quorate_engine::plan::Plan;
+use quorate_engine::plan::{Plan, PlanOverview, name_differences};
 use quorate_engine::topology::{MeshFull, Topology};
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -17,6 +17,7 @@ use std::sync::Arc;
 pub(super) struct PlannedChange {
     /// Without steps if the change is refused.
     pub(super) plan: Plan,
+    pub(super) overview: PlanOverview,
     /// Why it would not be carried out.
     pub(super) problems: Vec<String>,
     /// The nodes afterwards. Machines that are replaced have new numbers.
@@ -28,31 +29,40 @@ pub(super) fn planned_change(
     before: &Design,
     new: &Arc<Manifest>,
 ) -> Result<PlannedChange, MeshFull> {
+    let refused = |problems| PlannedChange {
+        plan: Plan::default(),
+        overview: PlanOverview::default(),
+        problems,
+        design: before.clone(),
+    };
     let refusals = refusals(before, new);
     if !refusals.is_empty() {
-        return Ok(PlannedChange {
-            plan: Plan::default(),
-            problems: refusals,
-            design: before.clone(),
-        });
+        return Ok(refused(refusals));
     }
-    let existing = Desired::of(Arc::new(before.topology.clone()));
-    let preview = Preview::of(new, &Observation::as_desired(&existing))?;
+    let existing = [Desired::of(Arc::new(before.topology.clone()))];
+    let observed = Observation::as_desired(&existing[0]);
+    let mut preview = Preview::of(new, &observed)?;
+    if !preview.refused.is_empty() {
+        return Ok(refused(preview.refused.iter().map(with_fix).collect()));
+    }
+    name_differences(&mut preview.plan, &existing, &observed);
     let desired = preview.desired;
     let desired = desired.expect("only a plan to destroy a cluster has none");
     Ok(PlannedChange {
+        overview: PlanOverview::of(&preview.plan, &existing, &observed),
         plan: preview.plan,
         problems: preview.problems.iter().map(ToString::to_string).collect(),
         design: Design::of_topology(Topology::clone(&desired.topology)),
     })
 }
 
+fn with_fix(setting: &FixedSetting) -> String {
+    format!("{setting}: {}", setting.fix())
+}
+
 fn refusals(before: &Design, new: &Manifest) -> Vec<String> {
     let fixed = changed_fixed_settings(&before.manifest, new);
-    let mut refusals: Vec<_> = fixed
-        .iter()
-        .map(|setting| format!("{setting}: {}", setting.fix()))
-        .collect();
+    let mut refusals: Vec<_> = fixed.iter().map(with_fix).collect();
     let created = before.nodes().iter().filter(|node| node.existing.is_none());
     let providers: BTreeSet<&str> = created.map(|node| node.provider.as_str()).collect();
     let named = |name: &str| new.spec.providers.iter().any(|one| one.name == name);
@@ -60,7 +70,8 @@ fn refusals(before: &Design, new: &Manifest) -> Vec<String> {
     refusals.extend(abandoned.map(|name| {
         format!(
             "provider {name} still has machines of this cluster, but the new manifest does not \
-             name it: keep `{name}` under `providers`, without pools, until they are deleted"
+             name it: if it was renamed, give it `previousName: {name}`; else keep `{name}` under \
+             `providers`, without pools, until they are deleted"
         )
     }));
     refusals

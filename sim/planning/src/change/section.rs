@@ -1,12 +1,12 @@
 //! The forecast of a change as a section of a report.
 
 use super::data_section::machines;
-use super::{ChangeForecast, SimulatedChange};
+use super::{ChangeForecast, ForecastStep, SimulatedChange, prices};
 use crate::failures::{duration_text, recovery_cell};
 use crate::price::price_cell;
 use quorate_report::{PageBlock, PageSection, PageTable, TableCell, TableColumn, Tone, count_text};
 
-/// Steps shown; `quorate plan` shows all.
+/// The first steps are shown, and as many irreversible ones after them; `quorate plan` shows all.
 const SHOWN: usize = 60;
 
 /// In the table of steps: beside the failure tolerance of etcd.
@@ -20,8 +20,7 @@ impl ChangeForecast {
         blocks.extend(self.problems.iter().cloned().map(PageBlock::Caution));
         blocks.extend(self.data.cautions());
         blocks.push(PageBlock::Table(self.steps_table()));
-        if self.steps.len() > SHOWN {
-            let more = self.steps.len() - SHOWN;
+        if let more @ 1.. = self.steps.len() - self.shown_steps().count() {
             blocks.push(PageBlock::Text(format!(
                 "and {}: `quorate plan` shows all.",
                 count_text(more, "further step")
@@ -35,6 +34,12 @@ impl ChangeForecast {
             blocks.push(PageBlock::Table(played.table()));
         }
         PageSection::new("change", "The change", self.lead(), blocks)
+    }
+
+    fn shown_steps(&self) -> impl Iterator<Item = &ForecastStep> {
+        let (first, later) = self.steps.split_at(SHOWN.min(self.steps.len()));
+        let irreversible = later.iter().filter(|step| step.is_irreversible());
+        first.iter().chain(irreversible.take(SHOWN))
     }
 
     fn lead(&self) -> String {
@@ -64,8 +69,12 @@ impl ChangeForecast {
             }
         };
         let clients = self.simulated.as_ref().map(SimulatedChange::requests_text);
+        let ((old, new), unpriced) = (self.monthly, self.monthly_unpriced);
+        let price = prices::sentence(Some((old, unpriced.0)), (new, unpriced.1), self.currency);
+        let first = self.trouble().into_iter().chain(self.overview.clone());
         format!(
-            "{}. Usual length: {}{slack}.{}{}",
+            "{} {price} {}. Usual length: {}{slack}.{}{}",
+            first.collect::<Vec<_>>().join(" "),
             count_text(self.steps.len(), "step"),
             duration_text(self.expected_minutes * 60.0),
             self.data.lead(),
@@ -142,7 +151,7 @@ impl ChangeForecast {
             "Steps that change something, in the order in which they begin",
             columns,
         );
-        for step in self.steps.iter().take(SHOWN) {
+        for step in self.shown_steps() {
             let slack = match step.failure_tolerance {
                 None => TableCell::text("-"),
                 Some(slack) => {

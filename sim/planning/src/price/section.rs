@@ -21,7 +21,7 @@ fn amount(line: Option<&PriceLine>) -> TableCell {
 
 /// An amount with its currency.
 pub(crate) fn price_cell(amount: f64, currency: Currency) -> TableCell {
-    let text = format!("{amount:.2} {currency}");
+    let text = format!("{:.2} {currency}", amount + 0.0); // not -0.00
     TableCell::figure(amount, text).in_unit(currency.to_string())
 }
 

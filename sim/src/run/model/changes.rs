@@ -3,7 +3,7 @@
 use super::ModelRun;
 use crate::outcome::TimelineTrack;
 use crate::scenario::{PoolSize, ScenarioChange};
-use quorate_engine::manifest::Manifest;
+use quorate_engine::manifest::{Manifest, Provider};
 use std::sync::Arc;
 
 impl ModelRun<'_> {
@@ -24,6 +24,10 @@ impl ModelRun<'_> {
         if !change.replace.is_empty() {
             let manifest = Arc::new(with_newer_image(&self.manifest, &change.replace));
             self.apply(format!("replace {}", change.replace.join(", ")), manifest);
+        }
+        if let Some(provider) = &change.leave {
+            let manifest = Arc::new(without_machines_at(&self.manifest, provider));
+            self.apply(format!("leave {provider}"), manifest);
         }
         if change.restore_volumes {
             self.world.restore_volumes();
@@ -60,6 +64,31 @@ fn with_newer_image(manifest: &Manifest, names: &[String]) -> Manifest {
     for pool in pools.filter(|pool| names.contains(&pool.name)) {
         pool.image.get_or_insert_default().push_str("-newer");
     }
+    next
+}
+
+/// The provider stays in the manifest, because its machines have to be deleted.
+fn without_machines_at(manifest: &Manifest, provider: &str) -> Manifest {
+    let mut next = manifest.clone();
+    let (spec, mut name) = (&mut next.spec, format!("{provider}-2"));
+    while spec.providers.iter().any(|other| other.name == name) {
+        name.push_str("-2");
+    }
+    let old = spec
+        .providers
+        .iter()
+        .find(|it| it.name == provider)
+        .cloned();
+    spec.providers.extend(old.map(|old| Provider {
+        name: name.clone(),
+        ..old
+    }));
+    let pools = spec.node_pools.iter_mut().map(|pool| &mut pool.provider);
+    let preferences = spec.workloads.iter_mut().flat_map(|it| &mut it.prefer);
+    let named = pools.chain(preferences.map(|prefer| &mut prefer.provider));
+    named
+        .filter(|it| *it == provider)
+        .for_each(|it| it.clone_from(&name));
     next
 }
 

@@ -9,9 +9,9 @@ impl ScenarioValidator<'_> {
     pub(super) fn change(&mut self, change: &ScenarioChange, path: &Path) {
         if change.given().count() != 1 {
             let message = "a change does one thing: it applies a manifest, scales a workload, upgrades \
-                           Kubernetes, resizes or replaces pools, or restores etcd or volumes";
-            let fix = "give exactly one of `apply`, `scale`, `upgrade`, `resize`, `replace`, `restore` \
-                       and `restoreVolumes`";
+                           Kubernetes, resizes or replaces pools, leaves a provider, or restores etcd or volumes";
+            let fix = "give exactly one of `apply`, `scale`, `upgrade`, `resize`, `replace`, `leave`, \
+                       `restore` and `restoreVolumes`";
             self.error("bad-change", path, message, fix);
         }
         if let Some(scale) = &change.scale {
@@ -30,6 +30,23 @@ impl ScenarioValidator<'_> {
         for (at, pool) in change.replace.iter().enumerate() {
             let path = path.field("replace").index(at);
             self.created_pool(pool, &path, "they cannot be replaced");
+        }
+        if let Some(provider) = &change.leave {
+            let pools = self
+                .manifest
+                .spec
+                .node_pools
+                .iter()
+                .filter(|it| it.hosts.is_empty());
+            let mut names: Vec<&str> = pools.map(|pool| pool.provider.as_str()).collect();
+            names.sort_unstable();
+            names.dedup();
+            self.require_known_name(
+                &path.field("leave"),
+                "provider that makes machines",
+                provider,
+                &names,
+            );
         }
         if change.restore.is_some() && self.manifest.spec.kubernetes.is_none() {
             let message = "the manifest has no Kubernetes, so there is no etcd to restore";
@@ -98,6 +115,7 @@ mod tests {
             "restore: disk",
             "upgrade: 1.35.3",
             "replace: [workers-htz, workers-aws]",
+            "leave: htz",
             "restoreVolumes: true",
             "resize: {pool: workers-htz, nodes: 3}",
         ] {
@@ -117,6 +135,7 @@ mod tests {
             ("upgrade: 1.35.3, apply: n", "bad-change"),
             ("upgrade: soon", "bad-change"),
             ("replace: [rack]", "bad-change"),
+            ("leave: rack", "unknown-name"),
             ("replace: [workers]", "unknown-name"),
             ("resize: {pool: rack, nodes: 3}", "bad-change"),
             ("resize: {pool: workers, nodes: 3}", "unknown-name"),

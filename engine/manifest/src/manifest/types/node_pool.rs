@@ -13,6 +13,9 @@ use std::num::NonZeroU32;
 pub struct NodePool {
     /// A DNS label of at most 20 characters.
     pub name: String,
+    /// The name with which the pool was created, if it was renamed. Its machines and nodes keep that one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub previous_name: Option<String>,
     /// The provider's name.
     pub provider: String,
     /// The provider's region; required except for static hosts.

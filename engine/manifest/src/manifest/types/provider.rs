@@ -13,6 +13,9 @@ use std::net::{Ipv4Addr, SocketAddr};
 pub struct Provider {
     /// How the rest of the manifest refers to it; a DNS label of at most 15 characters.
     pub name: String,
+    /// The name with which it was first used, if it was renamed. Networks, labels and storage classes keep that one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub previous_name: Option<String>,
     /// What it is.
     #[serde(rename = "type")]
     pub kind: ProviderKind,

@@ -117,3 +117,24 @@ fn firewall_keeps_its_port_for_ssh_until_a_machine_answers_at_the_new_one() {
             .any(|it| it.reason.contains("would close tcp 22"))
     );
 }
+
+#[test]
+fn network_stays_with_a_machine_that_stays() {
+    let old = small_manifest(&[
+        ("cp", "a", 1, &["control-plane"]),
+        ("lb", "b", 1, &["load-balancer"]),
+    ]);
+    let new = small_manifest(&[
+        ("cp", "a", 1, &["control-plane"]),
+        ("in", "c", 1, &["load-balancer"]),
+    ]);
+    let mut observed = built(&old);
+    assert_requires(
+        &planned(&new, &observed),
+        "delete shop/network.b/fsn1",
+        "delete shop/lb/1",
+    );
+    let error = ApiError::new(ErrorClass::Retryable, "503");
+    observed.providers.insert("c".to_owned(), Err(error));
+    assert_eq!(titles(&planned(&new, &observed)), [""; 0]);
+}

@@ -1,0 +1,62 @@
+//! What a plan means for its cluster, as far as the state of the cluster can say.
+
+use quorate_engine::engine::earlier_states;
+use quorate_engine::graph::Desired;
+use quorate_engine::manifest::Manifest;
+use quorate_engine::observation::Observation;
+use quorate_engine::plan::{Plan, PlanOverview, name_differences};
+use std::sync::Arc;
+
+/// What stands before the steps of a plan.
+#[derive(Debug, Default)]
+pub(super) struct Consequences {
+    pub(super) overview: PlanOverview,
+    /// The price of a month, before and after, if machines come or go.
+    pub(super) price: Option<String>,
+}
+
+impl Consequences {
+    /// Also names the fields that updates change. `former` are the manifests of earlier runs, the newest first.
+    pub(super) fn explain(
+        plan: &mut Plan,
+        (manifest, former): (&Arc<Manifest>, &[Arc<Manifest>]),
+        observed: &Observation,
+    ) -> Self {
+        if plan.is_empty() {
+            return Self::default();
+        }
+        let earlier = earlier_states(former, observed);
+        name_differences(plan, &earlier, observed);
+        let overview = PlanOverview::of(plan, &earlier, observed);
+        let has_machines = !(overview.created.is_empty() && overview.deleted.is_empty());
+        // A plan that destroys the cluster has no desired resource.
+        let after = plan.steps.iter().any(|step| step.desired.is_some());
+        let before = earlier
+            .first()
+            .filter(|_| !observed.history.prepared.is_empty());
+        Self {
+            price: price(before, after.then_some(manifest)).filter(|_| has_machines),
+            overview,
+        }
+    }
+
+    pub(super) fn sentences(&self) -> impl Iterator<Item = String> {
+        self.overview
+            .sentences()
+            .into_iter()
+            .chain(self.price.clone())
+    }
+}
+
+#[cfg(feature = "reports")]
+fn price(before: Option<&Desired>, after: Option<&Arc<Manifest>>) -> Option<String> {
+    let before = before.map(|state| &state.topology.manifest);
+    let data = quorate_planning::data::PlanningData::built_in();
+    quorate_planning::change::price_sentence(before, after?, &data)
+}
+
+/// A build without reports has no prices.
+#[cfg(not(feature = "reports"))]
+fn price(_: Option<&Desired>, _: Option<&Arc<Manifest>>) -> Option<String> {
+    None
+}

@@ -1,0 +1,47 @@
+//! What earlier manifests desired of the machines that exist. Machines and providers keep only fingerprints, so
+//! old values can be found only this way.
+
+use super::resolve_desired;
+use crate::graph::Desired;
+use crate::manifest::Manifest;
+use crate::observation::Observation;
+use crate::topology::TopologyInputs;
+use std::cmp::Reverse;
+use std::sync::Arc;
+
+/// The desired resources of each manifest, first those that fit the existing machines best. Equal ones keep their
+/// order.
+#[must_use]
+pub fn earlier_states(manifests: &[Arc<Manifest>], observed: &Observation) -> Vec<Desired> {
+    let history = &observed.history;
+    let mut inputs = TopologyInputs {
+        existing: history.prepared.clone(),
+        addresses: history
+            .peers
+            .values()
+            .map(|it| (it.machine.clone(), it.address))
+            .collect(),
+        ..TopologyInputs::default()
+    };
+    for pool in history
+        .prepared
+        .iter()
+        .filter_map(|id| id.as_str().split('/').nth(1))
+    {
+        *inputs.sizes.entry(pool.to_owned()).or_default() += 1;
+    }
+    let resolve = |manifest| resolve_desired(manifest, inputs.clone(), observed).ok();
+    let mut states: Vec<_> = manifests.iter().filter_map(resolve).collect();
+    states.sort_by_key(|state| {
+        let nodes = state.topology.nodes.iter();
+        let fit = nodes.map(|node| {
+            if history.prepared.contains(&node.id) {
+                1
+            } else {
+                -1
+            }
+        });
+        Reverse(fit.sum::<i64>())
+    });
+    states
+}

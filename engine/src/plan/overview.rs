@@ -1,0 +1,159 @@
+//! What a person has to know of a plan before its steps: machines, data, and what cannot be undone.
+
+use super::{Plan, Reversibility, Step};
+use crate::call::Verb;
+use crate::copies::list_names;
+use crate::graph::Desired;
+use crate::observation::Observation;
+use crate::resource::{Kind, ResourceId, ResourceSpec};
+use serde::Serialize;
+use std::collections::{BTreeMap, BTreeSet};
+
+/// The consequences of a plan.
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize)]
+pub struct PlanOverview {
+    /// Machines that it creates.
+    pub created: Vec<MachineGroup>,
+    /// Machines that it deletes, with their disks.
+    pub deleted: Vec<MachineGroup>,
+    /// The user's own servers from which it removes the cluster.
+    pub reset: BTreeSet<String>,
+    /// Machines whose copies of data move to others.
+    pub evacuated: BTreeSet<String>,
+    /// Claims that lose their data.
+    pub lost: BTreeSet<String>,
+    /// Claims that take no writes for a while.
+    pub interrupted: BTreeSet<String>,
+    /// The steps that cannot be undone.
+    pub irreversible: BTreeSet<String>,
+}
+
+/// Equal machines.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+pub struct MachineGroup {
+    /// Their pool.
+    pub pool: String,
+    /// Their type; none if no known manifest describes them.
+    pub machine_type: Option<String>,
+    /// Their number.
+    pub count: usize,
+}
+
+impl PlanOverview {
+    /// The overview of a plan. The types of old machines are found in `earlier` states.
+    #[must_use]
+    pub fn of(plan: &Plan, earlier: &[Desired], observed: &Observation) -> Self {
+        let steps = |verb, kind| {
+            plan.steps
+                .iter()
+                .filter(move |it| (it.verb, it.kind) == (verb, kind))
+        };
+        let machines = |verb, kind| steps(verb, kind).map(|it| it.resource.machine().to_string());
+        let new_type = |step: &Step| machine_type(&step.desired.as_ref()?.spec);
+        let listed: BTreeMap<_, _> = observed
+            .listed()
+            .map(|(_, it)| (&it.id, it.fingerprint))
+            .collect();
+        let old_type = |step: &Step| {
+            let mut specs = earlier
+                .iter()
+                .filter_map(|it| it.with_fingerprint(&step.resource));
+            let (old, _) = specs.find(|(_, spec)| listed.get(&step.resource) == Some(spec))?;
+            machine_type(&old.spec)
+        };
+        let effects = || plan.steps.iter().filter_map(|step| step.data.as_deref());
+        let all = plan.steps.iter();
+        let irreversible = all.filter(|step| step.reversible == Reversibility::Irreversible);
+        Self {
+            created: groups(
+                steps(Verb::Create, Kind::Machine).map(|it| (&it.resource, new_type(it))),
+            ),
+            deleted: groups(
+                steps(Verb::Delete, Kind::Machine).map(|it| (&it.resource, old_type(it))),
+            ),
+            reset: machines(Verb::Delete, Kind::Host).collect(),
+            evacuated: machines(Verb::Evacuate, Kind::StorageNode).collect(),
+            lost: effects().flat_map(|it| it.lost.clone()).collect(),
+            interrupted: effects().flat_map(|it| it.interrupted.clone()).collect(),
+            irreversible: irreversible.map(Step::title).collect(),
+        }
+    }
+
+    /// The same in sentences: machines, data, and what cannot be undone.
+    #[must_use]
+    pub fn sentences(&self) -> Vec<String> {
+        let machines = |verb: &str, groups: &[MachineGroup]| {
+            let count = counted(groups.iter().map(|group| group.count).sum(), "machine");
+            let named: Vec<_> = groups.iter().map(MachineGroup::text).collect();
+            (!named.is_empty()).then(|| format!("{verb} {count}: {}.", named.join(", ")))
+        };
+        let about = |names: &BTreeSet<String>, before: &str, after: &str| {
+            (!names.is_empty()).then(|| format!("{before}{}{after}.", list_names(names)))
+        };
+        let has_machines = !(self.created.is_empty() && self.deleted.is_empty());
+        let has_data =
+            !(self.lost.is_empty() && self.interrupted.is_empty() && self.evacuated.is_empty());
+        let irreversible = format!(
+            "{} cannot be undone: ",
+            counted(self.irreversible.len(), "step")
+        );
+        let sentences = [
+            machines("Creates", &self.created),
+            machines("Deletes", &self.deleted),
+            (!has_machines).then(|| "Creates and deletes no machine.".to_owned()),
+            about(&self.reset, "Removes the cluster from your servers ", ""),
+            about(&self.lost, "The data of ", " are lost"),
+            about(
+                &self.interrupted,
+                "For a while nothing can be written to ",
+                "",
+            ),
+            about(&self.evacuated, "Copies of data move away from ", ""),
+            (!has_data && !self.deleted.is_empty())
+                .then(|| "All that is on their disks is deleted with them.".to_owned()),
+            about(&self.irreversible, &irreversible, ""),
+            self.irreversible
+                .is_empty()
+                .then(|| "No step is irreversible.".to_owned()),
+        ];
+        sentences.into_iter().flatten().collect()
+    }
+}
+
+impl MachineGroup {
+    /// `2 cx43 in workers`.
+    fn text(&self) -> String {
+        let Self { pool, count, .. } = self;
+        match &self.machine_type {
+            Some(machine_type) => format!("{count} {machine_type} in {pool}"),
+            None => format!("{count} in {pool}"),
+        }
+    }
+}
+
+fn groups<'a>(
+    machines: impl Iterator<Item = (&'a ResourceId, Option<String>)>,
+) -> Vec<MachineGroup> {
+    let mut counts: BTreeMap<_, usize> = BTreeMap::new();
+    for (machine, machine_type) in machines {
+        let pool = machine.as_str().split('/').nth(1).unwrap_or_default();
+        *counts.entry((pool, machine_type)).or_default() += 1;
+    }
+    let group = |((pool, machine_type), count): ((&str, _), _)| MachineGroup {
+        pool: pool.to_owned(),
+        machine_type,
+        count,
+    };
+    counts.into_iter().map(group).collect()
+}
+
+fn machine_type(spec: &ResourceSpec) -> Option<String> {
+    match spec {
+        ResourceSpec::Machine { machine_type, .. } => Some(machine_type.clone()),
+        _ => None,
+    }
+}
+
+fn counted(count: usize, what: &str) -> String {
+    format!("{count} {what}{}", if count == 1 { "" } else { "s" })
+}

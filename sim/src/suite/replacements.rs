@@ -1,0 +1,75 @@
+//! Many machines are replaced on purpose, in one change: all control planes, all workers, or all at one provider.
+
+use super::scenario::{Failure, FailureCourse};
+use super::storage::leaving_time;
+use quorate_engine::manifest::{Cluster, NodePool, Role, Workload};
+use serde_json::{Value, json};
+
+pub(super) fn failures(cluster: &Cluster) -> Vec<Failure> {
+    // No provider can replace a machine that exists already.
+    let is_created = |pool: &&NodePool| pool.hosts.is_empty() && pool.node_range().0 > 0;
+    let created = || cluster.node_pools.iter().filter(is_created);
+    let control_planes: Vec<_> = created()
+        .filter(|it| it.roles.contains(&Role::ControlPlane))
+        .collect();
+    let workers: Vec<_> = created().filter(|pool| pool.takes_pods()).collect();
+    let replace = |pools: &[&NodePool]| {
+        let names: Vec<&str> = pools.iter().map(|pool| pool.name.as_str()).collect();
+        json!({"at": "5s", "replace": names})
+    };
+    let moves = match cluster.workloads.iter().any(Workload::is_stateful) {
+        true => ", and their data moved",
+        false => "",
+    };
+    let mut failures = vec![
+        failure(
+            (cluster, &control_planes),
+            (
+                "control-planes-replaced",
+                "all control planes replaced".to_owned(),
+            ),
+            replace(&control_planes),
+        ),
+        failure(
+            (cluster, &workers),
+            ("workers-replaced", format!("all workers replaced{moves}")),
+            replace(&workers),
+        ),
+    ];
+    // The provider with the most kinds of machines.
+    let at = |provider: &str| {
+        created()
+            .filter(|it| it.provider == provider)
+            .collect::<Vec<_>>()
+    };
+    let providers = created().rev().map(|pool| pool.provider.as_str());
+    failures.extend(providers.max_by_key(|it| at(it).len()).map(|provider| {
+        failure(
+            (cluster, &at(provider)),
+            (
+                "provider-left",
+                format!("{provider} left for another provider"),
+            ),
+            json!({"at": "5s", "leave": provider}),
+        )
+    }));
+    failures.into_iter().flatten().collect()
+}
+
+/// None without pools, and if their data cannot move.
+fn failure(
+    (cluster, pools): (&Cluster, &[&NodePool]),
+    (name, title): (&str, String),
+    change: Value,
+) -> Option<Failure> {
+    let machines: u64 = pools.iter().map(|pool| pool.node_range().0).sum();
+    let has_pods = pools.iter().any(|pool| pool.takes_pods());
+    let limit = leaving_time(cluster, has_pods, machines).filter(|_| machines > 0)?;
+    Some(Failure {
+        name: name.to_owned(),
+        title,
+        course: FailureCourse::Moved(limit),
+        faults: Vec::new(),
+        changes: vec![change],
+    })
+}
