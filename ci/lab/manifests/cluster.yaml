@@ -55,10 +55,10 @@ spec:
       endpoint: @NAMES@
   mesh: { cidr: 10.88.0.0/24 }
   nodePools:
-    @IN_A@- { name: cp-a, provider: a, region: lab, machineType: 2x2GiB, image: @NODE@, count: 1, roles: [control-plane] }
-    @IN_D@- { name: cp-d, provider: d, region: lab, machineType: 2x2GiB, image: @NODE@, count: 1, roles: [control-plane] }
-    - { name: cp-b, provider: b, region: lab, machineType: 2x2GiB, image: @NODE@, count: 1, roles: [control-plane] }
-    - { name: cp-c, provider: c, region: lab, machineType: 2x2GiB, image: @NODE@, count: 1, roles: [control-plane] }
+    @IN_A@- { name: cp-a, provider: a, region: lab, machineType: @TYPE_CP@, image: @NODE@, count: 1, roles: [control-plane] }
+    @IN_D@- { name: cp-d, provider: d, region: lab, machineType: @TYPE_CP@, image: @NODE@, count: 1, roles: [control-plane] }
+    - { name: cp-b, provider: b, region: lab, machineType: @TYPE_CP@, image: @NODE@, count: 1, roles: [control-plane] }
+    - { name: cp-c, provider: c, region: lab, machineType: @TYPE_CP@, image: @NODE@, count: 1, roles: [control-plane] }
     - { name: w-a, provider: a, region: lab, machineType: 1x1GiB, image: @NODE@, count: 1, roles: [worker] }
     - { name: w-b, provider: b, region: lab, machineType: 1x1GiB, image: @NODE@, count: 1, roles: [worker] }
     - { name: lb-a, provider: a, region: lab, machineType: 1x512MiB, image: @IMAGE@, count: 1, roles: [load-balancer] }

@@ -6,7 +6,7 @@
 
 use super::Engine;
 use super::decide::PlanCandidate;
-use super::renames::{renamed_cluster, renamed_pools};
+use super::renames::{renamed_cluster, renamed_name_providers, renamed_pools};
 use crate::call::ClusterNetwork;
 use crate::graph::pod_subnet;
 use crate::manifest::{CniName, Manifest, StorageEngine};
@@ -92,7 +92,10 @@ pub fn changed_observed_settings(observed: &Observation, wanted: &Manifest) -> V
     let cluster = machines.find_map(|id| id.as_str().split('/').next());
     match cluster.and_then(|living| renamed_cluster(living, wanted)) {
         Some(refusal) => settings.push(refusal),
-        None => settings.extend(renamed_pools(observed, wanted)),
+        None => {
+            settings.extend(renamed_pools(observed, wanted));
+            settings.extend(renamed_name_providers(observed, wanted));
+        }
     }
     let mut peers = observed.history.peers.values();
     if let Some(peer) = peers.find(|peer| !keeps_address(peer, wanted)) {

@@ -1,8 +1,8 @@
-//! A cluster or a pool that has another name in the manifest than in the world. Such a manifest is refused: it
+//! A cluster, a pool or a DNS provider that has another name in the manifest than in the world. Such a manifest is refused: it
 //! would replace machines that nobody has meant to replace.
 
 use super::fixed_settings::FixedSetting;
-use crate::graph::Desired;
+use crate::graph::{Desired, record_ids};
 use crate::manifest::{Manifest, NodePool};
 use crate::observation::{HostAddresses, Observation};
 use crate::resource::ResourceId;
@@ -80,6 +80,40 @@ fn renamed_pool((previous, pool): (&str, &NodePool)) -> FixedSetting {
             "to keep its machines, write `previousName: {previous}` in the pool {name}; {otherwise}"
         )),
     }
+}
+
+/// Providers of names that the manifest no longer has, while it gives these names to another one. Their records
+/// could be neither changed nor deleted.
+pub(super) fn renamed_name_providers(
+    observed: &Observation,
+    wanted: &Manifest,
+) -> Vec<FixedSetting> {
+    let created = &observed.history.created;
+    let is_gone = |name: &str| wanted.spec.providers.iter().all(|it| it.name != name);
+    let mut renamed = BTreeMap::new();
+    for record in record_ids(wanted).filter(|id| !created.contains(id)) {
+        let Some((provider, name)) = record_parts(&record) else {
+            continue;
+        };
+        let mut old = created.iter().filter_map(record_parts);
+        let previous = old.find(|(at, old)| *old == name && is_gone(at));
+        renamed.extend(previous.map(|(previous, _)| (previous, provider.to_owned())));
+    }
+    let refusal = |(previous, name): (&str, String)| FixedSetting {
+        field: "the name of a DNS provider",
+        living: previous.to_owned(),
+        way_out: Some(format!(
+            "if it is the same one, give {name} `previousName: {previous}`; else keep {previous} under \
+             `providers` until its records are deleted"
+        )),
+        wanted: name,
+    };
+    renamed.into_iter().map(refusal).collect()
+}
+
+/// The provider and the name of a record set.
+fn record_parts(id: &ResourceId) -> Option<(&str, &str)> {
+    id.as_str().split_once("/dns.")?.1.split_once('/')
 }
 
 fn pool_of(machine: &ResourceId) -> Option<&str> {

@@ -21,6 +21,10 @@ use std::sync::Arc;
 /// minute (Route 53: "usually within 60 seconds"), and so may secondary name servers.
 const PUBLICATION: Span = Span::from_secs(60);
 
+/// How long an old load balancer stays at least. Of 8,524 resolvers, 8.74 % kept answers longer than their TTL
+/// (Bhowmick and others, PAM 2023). The study gives no single time; ten minutes is our assumption.
+const EXTENDED_TTL: Span = Span::from_secs(600);
+
 impl PlanBuilder<'_> {
     /// Creates and updates DNS records, after the load balancers that they lead to.
     pub(super) fn records(&mut self) {
@@ -175,8 +179,8 @@ impl PlanBuilder<'_> {
         asked.any(|asked| asked.is_some()).then_some(why)
     }
 
-    /// Waits until resolvers have forgotten the address of a load balancer: a TTL after its records
-    /// have changed or are deleted.
+    /// Waits until resolvers have forgotten the address of a load balancer, after its records have changed or
+    /// are deleted.
     pub(super) fn leave_dns(&mut self, machine: &ResourceId) -> Vec<StepRef> {
         let balancer = self.observed.installed(machine, Kind::LoadBalancer);
         if balancer.is_none() {
@@ -199,8 +203,8 @@ impl PlanBuilder<'_> {
         }
         let mut waits = Vec::new();
         for (id, provider, ttl, change) in changes {
-            let why = "resolvers keep the old answer for one TTL";
-            let wait = self.await_forgotten(&id, &provider, ttl, why);
+            let why = "resolvers keep the old answer for one TTL, and some for ten minutes";
+            let wait = self.await_forgotten(&id, &provider, ttl.max(EXTENDED_TTL), why);
             self.draft.after(wait, change);
             waits.push(wait);
         }

@@ -2,6 +2,7 @@
 
 mod availability;
 mod changed_data;
+mod changed_fields;
 mod changes;
 mod check_findings;
 mod cluster_dns;

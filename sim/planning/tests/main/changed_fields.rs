@@ -1,0 +1,228 @@
+//! Each field of the manifest is changed on a living simulated cluster, alone and in pairs. A change is refused
+//! with a way out before anything is done, or it converges while clients are served.
+
+mod edits;
+
+use edits::{Edit, Schema, edited};
+use quorate_engine::diagnostic::Severity;
+use quorate_engine::manifest::{self, Manifest, schema_of_manifest};
+use quorate_engine::random::Seed;
+use quorate_engine::topology::static_hosts;
+use quorate_planning::change::forecast_change;
+use quorate_planning::data::PlanningData;
+use quorate_sim::outcome::Verdict;
+use quorate_sim::run::PreparedScenario;
+use serde_json::{Value, json};
+use std::collections::BTreeMap;
+use std::sync::{Arc, LazyLock};
+
+/// The number of random pairs.
+const PAIRS: usize = 30;
+
+static DATA: LazyLock<PlanningData> = LazyLock::new(PlanningData::built_in);
+
+static CHANGES: LazyLock<Vec<FieldChange>> = LazyLock::new(changes);
+
+/// A field, and the value that it gets at a pointer.
+type FieldChange = (String, Option<(String, Value)>);
+
+fn living() -> Value {
+    let pool = |name: &str, count: u32, role: &str| {
+        json!({"name": name, "provider": "htz", "region": "fsn1", "machineType": "cx33",
+               "image": "ubuntu-24.04", "count": count, "roles": [role]})
+    };
+    json!({
+        "apiVersion": "quorate.dev/v1", "kind": "Cluster", "metadata": {"name": "shop"},
+        "spec": {
+            "kubernetes": {"version": "1.35.2", "cni": {"name": "flannel"}},
+            "providers": [
+                {"name": "htz", "type": "hetzner", "networkCidr": "10.10.0.0/16"},
+                {"name": "htz-b", "type": "hetzner", "networkCidr": "10.20.0.0/16"},
+                {"name": "cf", "type": "cloudflare"},
+                {"name": "rack", "type": "static"},
+            ],
+            "nodePools": [
+                pool("cp", 3, "control-plane"), pool("w", 2, "worker"), pool("lb", 2, "load-balancer"),
+                {"name": "own", "provider": "rack", "hosts": [{"address": "203.0.113.11"}], "roles": ["worker"],
+                 "capacity": {"cpu": 8, "memory": "16Gi"}},
+            ],
+            "mesh": {"port": 51_820},
+            "loadBalancers": [{"name": "in", "pools": ["lb"], "roles": [
+                {"name": "api", "kind": "api", "port": 6443},
+                {"name": "web", "kind": "ingress", "port": 443, "targetPort": 30443},
+            ]}],
+            "dns": [{"provider": "cf", "zone": "example.com", "hostname": "shop", "loadBalancer": "in",
+                     "healthCheck": {}}],
+            "storage": {"engine": "longhorn", "replicas": 2, "spread": "node"},
+            "workloads": [
+                {"name": "web", "replicas": 3, "traffic": {"rate": "2/s", "through": "in/web"}},
+                {"name": "db", "data": {"size": "1Gi"}},
+            ],
+            "resilience": {"survive": "node", "rto": "15m"},
+        },
+    })
+}
+
+/// How far a manifest gets.
+enum Read {
+    Malformed,
+    Invalid,
+    Valid(Arc<Manifest>),
+}
+
+fn read(manifest: &Value) -> Read {
+    let Some(manifest) = manifest::load(manifest.to_string().as_bytes(), None).manifest else {
+        return Read::Malformed;
+    };
+    let mut findings = quorate_validate::validate(&manifest).into_iter();
+    match findings.find(|finding| finding.severity == Severity::Error) {
+        Some(_) => Read::Invalid,
+        None => Read::Valid(Arc::new(manifest)),
+    }
+}
+
+fn valid(manifest: &Value) -> Option<Arc<Manifest>> {
+    match read(manifest) {
+        Read::Valid(manifest) => Some(manifest),
+        Read::Malformed | Read::Invalid => None,
+    }
+}
+
+/// For each field the first value that makes another valid manifest. Without one, `check` refuses each change.
+fn changes() -> Vec<FieldChange> {
+    let (schema, living) = (Schema(schema_of_manifest()), living());
+    let old = valid(&living).expect("the living manifest is valid");
+    let change = |Edit { field, values }: Edit| {
+        let mut is_formed = values.is_empty();
+        let value = values.into_iter().find(|value| {
+            let read = read(&edited(&living, value).expect("its parent exists"));
+            is_formed |= !matches!(read, Read::Malformed);
+            matches!(read, Read::Valid(new) if new != old)
+        });
+        assert!(
+            is_formed,
+            "no value has the form of {field}: add one to TEXTS"
+        );
+        (field, value)
+    };
+    schema
+        .edits(&schema.0, "", Some(&living))
+        .into_iter()
+        .map(change)
+        .collect()
+}
+
+/// What becomes of a change. An error says what users would have noticed.
+fn outcome(old: &Arc<Manifest>, new: &Arc<Manifest>) -> Result<&'static str, String> {
+    let forecast =
+        forecast_change(old, new, &DATA, 0, &mut |_, _, _| {}).expect("the mesh has room");
+    if let Some(problem) = forecast.problems.iter().find(|it| it.starts_with("step ")) {
+        return Err(format!("the plan fails its check: {problem}"));
+    }
+    // No simulated server answers at another address.
+    let hosts = |it: &Manifest| {
+        static_hosts(it)
+            .map(|(id, _, host)| (id, host.address.clone()))
+            .collect::<BTreeMap<_, _>>()
+    };
+    let (before, after) = (hosts(old), hosts(new));
+    let is_silent = after
+        .iter()
+        .any(|(id, at)| before.get(id).is_some_and(|old| old != at));
+    let is_held = is_silent || !forecast.held.is_empty();
+    match (forecast.steps.is_empty(), is_held) {
+        (true, false) if forecast.problems.is_empty() => Ok("nothing to do"),
+        (true, _) => Ok("refused"),
+        (false, true) => played(old, new, false).map(|()| "held in part"),
+        (false, false) => played(old, new, true).map(|()| "converges"),
+    }
+}
+
+/// Clients use the roles that both manifests have under a name: who removes one means that.
+fn played(old: &Manifest, new: &Manifest, converges: bool) -> Result<(), String> {
+    let has = |name: &str| {
+        let balancers = new.spec.load_balancers.iter().filter(|it| it.name == "in");
+        let mut roles = balancers.flat_map(|it| &it.roles);
+        !new.spec.dns.is_empty() && roles.any(|role| role.name == name)
+    };
+    let roles = [("api", "write", "99%"), ("web", "read", "99.9%")];
+    let (mut clients, mut expect) = (Vec::new(), Vec::new());
+    for (name, asks, share) in roles.into_iter().filter(|(name, ..)| has(name)) {
+        clients.push(
+            json!({"name": name, "through": format!("in/{name}"), "rate": "4/s", "asks": asks,
+                            "connectTimeout": "3s"}),
+        );
+        expect.push(json!({"measure": "availability", "of": name, "atLeast": share}));
+    }
+    expect.extend(["lost-writes", "lost-volumes"].map(|it| json!({"measure": it, "atMost": 0})));
+    let scenario = json!({
+        "apiVersion": "quorate.dev/v1", "kind": "Scenario", "name": "change", "manifest": "old",
+        "clients": clients, "expect": expect,
+        "phases": [
+            {"name": "change", "for": if converges { "1h" } else { "15m" }, "changes": [{"apply": "new"}],
+             "until": converges.then_some("converged")},
+            {"name": "after", "for": "2m"},
+        ],
+    });
+    let manifests = BTreeMap::from([
+        ("old".to_owned(), old.clone()),
+        ("new".to_owned(), new.clone()),
+    ]);
+    let scenario = serde_json::from_value(scenario).expect("a valid scenario");
+    let run = PreparedScenario::new(scenario, &manifests).run(1);
+    if run.verdict == Verdict::Pass {
+        return Ok(());
+    }
+    let missed = run
+        .expectations
+        .iter()
+        .filter(|it| it.verdict != Verdict::Pass);
+    Err(format!("{:?}", missed.collect::<Vec<_>>()))
+}
+
+#[test]
+fn each_field_changes_without_an_interruption_or_is_refused() {
+    let (living, mut wrong) = (living(), Vec::new());
+    let old = valid(&living).expect("it is valid");
+    let mut table = String::new();
+    for (field, value) in CHANGES.iter() {
+        let new = value
+            .as_ref()
+            .and_then(|value| valid(&edited(&living, value)?));
+        match new.map_or(Ok("invalid"), |new| outcome(&old, &new)) {
+            Ok(outcome) => table.extend([field.as_str(), ": ", outcome, "\n"]),
+            Err(why) => wrong.push(format!("{value:?}: {why}")),
+        }
+    }
+    assert!(wrong.is_empty(), "{}", wrong.join("\n"));
+    insta::assert_snapshot!(table);
+}
+
+#[test]
+fn random_pairs_of_fields_change_without_an_interruption_or_are_refused() {
+    let (living, mut wrong) = (living(), Vec::new());
+    let old = valid(&living).expect("it is valid");
+    let has_steps = |value: &(String, Value)| {
+        let new = edited(&living, value)
+            .and_then(|it| valid(&it))
+            .expect("it was valid");
+        let forecast = forecast_change(&old, &new, &DATA, 0, &mut |_, _, _| {});
+        !forecast.expect("the mesh has room").steps.is_empty()
+    };
+    let values = CHANGES.iter().filter_map(|(_, value)| value.clone());
+    let values: Vec<_> = values.filter(has_steps).collect();
+    let mut rng = Seed(1).stream("fields", "pairs");
+    let pairs = std::iter::repeat_with(|| {
+        [(); 2].map(|()| &values[rng.below(values.len() as u64) as usize])
+    });
+    let changed = pairs
+        .filter_map(|pair| Some((pair, valid(&edited(&edited(&living, pair[0])?, pair[1])?)?)));
+    for (pair, new) in changed.take(PAIRS) {
+        wrong.extend(
+            outcome(&old, &new)
+                .err()
+                .map(|why| format!("{pair:?}: {why}")),
+        );
+    }
+    assert!(wrong.is_empty(), "{}", wrong.join("\n"));
+}
