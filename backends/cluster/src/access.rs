@@ -27,10 +27,10 @@ pub(crate) use route::ControlPlaneRoute;
 use crate::etcd::{EtcdGateway, HealthySince, MemberStatus, SnapshotDir};
 use quorate_engine::manifest::{Manifest, Role};
 use quorate_engine::resource::ResourceId;
-use quorate_engine::seam::{ApiError, ClusterNetwork, ErrorClass};
+use quorate_engine::seam::{ApiError, ClusterNetwork, ErrorClass, Verb};
 use quorate_hosts::{JobOutput, JobRunner, MachineAdapter, MachineJob, SshTunnel};
 use route::MACHINE_TIMEOUT;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::net::{Ipv4Addr, SocketAddrV4};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
@@ -52,6 +52,8 @@ pub struct ClusterAccess<R> {
     hosts: Arc<MachineAdapter<R>>,
     pub(crate) manifest: Arc<Manifest>,
     pub(crate) snapshots: Option<SnapshotDir>,
+    /// Changes of etcd's membership that were tried, with the member's id.
+    pub(crate) tried: Mutex<BTreeSet<(Verb, u64)>>,
     /// The cluster's network, once it is read.
     pub(crate) network: OnceCell<ClusterNetwork>,
     known: KnownCluster,
@@ -78,6 +80,7 @@ impl<R: JobRunner> ClusterAccess<R> {
             hosts,
             manifest,
             snapshots: None,
+            tried: Mutex::default(),
             network: OnceCell::new(),
             known: KnownCluster::default(),
             ca: Mutex::default(),

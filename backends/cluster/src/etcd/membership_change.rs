@@ -2,12 +2,13 @@
 //! etcd's own message. A change that was made before counts as done.
 
 use super::observe::{MachinesByAddress, Membership, machine_of};
+use super::snapshot::ChangeAttempt;
 use super::{EtcdError, EtcdGateway, ListedMember, STATUS_TIMEOUT};
 use crate::ClusterAccess;
 use crate::access::{ControlPlaneRoute, PublicAddresses};
 use crate::api::Scope;
 use quorate_engine::resource::ResourceId;
-use quorate_engine::seam::{ApiError, Call, CallResult, ErrorClass, Reply};
+use quorate_engine::seam::{ApiError, Call, CallResult, ErrorClass, Reply, Verb};
 use quorate_hosts::JobRunner;
 
 impl<R: JobRunner> ClusterAccess<R> {
@@ -33,7 +34,8 @@ impl<R: JobRunner> ClusterAccess<R> {
         if !member.learner {
             return Ok(Reply::Done);
         }
-        self.snapshot_before(&gateway).await?;
+        let attempt = self.attempt(Verb::Promote, member.id);
+        self.snapshot_before(&gateway, attempt).await?;
         match gateway.promote(member.id).await {
             Ok(()) => Ok(Reply::Done),
             Err(refusal) if is_voter(&refusal) => Ok(Reply::Done),
@@ -104,7 +106,8 @@ impl<R: JobRunner> ClusterAccess<R> {
         let Some(member) = self.member_of(machine, &members, addresses).await? else {
             return Ok(Reply::Done);
         };
-        self.remove_with_snapshot(&gateway, member).await?;
+        let attempt = self.attempt(Verb::RemoveMember, member.id);
+        self.remove_with_snapshot(&gateway, member, attempt).await?;
         Ok(Reply::Done)
     }
 
@@ -130,8 +133,10 @@ impl<R: JobRunner> ClusterAccess<R> {
         let theirs = |member: &&ListedMember| {
             voteless(member) && machine_of(self.cluster(), member, &machines) == *machine
         };
+        // The join is tried again, and each attempt leaves a member with another id.
+        let attempt = ChangeAttempt::Again;
         match members.iter().find(theirs) {
-            Some(member) => self.remove_with_snapshot(&gateway, member).await,
+            Some(member) => self.remove_with_snapshot(&gateway, member, attempt).await,
             None => Ok(()),
         }
     }
@@ -140,6 +145,7 @@ impl<R: JobRunner> ClusterAccess<R> {
         &self,
         gateway: &EtcdGateway,
         member: &ListedMember,
+        attempt: ChangeAttempt,
     ) -> Result<(), ApiError> {
         let asked = gateway
             .status(STATUS_TIMEOUT)
@@ -149,7 +155,7 @@ impl<R: JobRunner> ClusterAccess<R> {
             let message = "only the member that is to be removed answers";
             return Err(ApiError::new(ErrorClass::Retryable, message));
         }
-        self.snapshot_before(gateway).await?;
+        self.snapshot_before(gateway, attempt).await?;
         match gateway.remove(member.id).await {
             Ok(()) => Ok(()),
             Err(refusal) if refusal.is_absent() => Ok(()),

@@ -12,7 +12,7 @@ use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use k8s_openapi::jiff::{SignedDuration, Timestamp};
 use quorate_engine::resource::ResourceId;
-use quorate_engine::seam::{ApiError, ErrorClass};
+use quorate_engine::seam::{ApiError, ErrorClass, Verb};
 use quorate_hosts::JobRunner;
 use serde::Deserialize;
 use serde_json::json;
@@ -21,15 +21,18 @@ use std::fs;
 use std::io::{self, Write as _};
 use std::os::unix::fs::{DirBuilderExt as _, OpenOptionsExt as _};
 use std::path::{Path, PathBuf};
+use std::sync::PoisonError;
 use std::time::Duration;
 
-/// Long enough for 8 GB, etcd's largest recommended size, at 70 MB/s.
-const SNAPSHOT_TIMEOUT: Duration = Duration::from_secs(120);
+/// Long enough for 8 GB, etcd's largest recommended size, at 20 Mb/s.
+const SNAPSHOT_TIMEOUT: Duration = Duration::from_secs(3_600);
+/// How long the stream may stand still.
+const SILENCE_TIMEOUT: Duration = Duration::from_secs(60);
 /// How long a join waits for its snapshot: 100 MB at 40 Mb/s. Most are taken before the join has
 /// its token.
 const JOIN_SNAPSHOT_TIMEOUT: Duration = Duration::from_secs(20);
-/// A join uses an existing snapshot up to this age.
-const JOIN_SNAPSHOT_AGE: SignedDuration = SignedDuration::from_hours(1);
+/// A join, and a change of membership that is tried again, use an existing snapshot up to this age.
+const RECENT: SignedDuration = SignedDuration::from_hours(1);
 /// Twice etcd's largest recommended size: a machine must not fill the disk here.
 const MAX_SNAPSHOT_BYTES: u64 = 16 << 30;
 /// A line normally has 32 kB. A much longer one is an error.
@@ -44,6 +47,13 @@ pub struct TakenSnapshot {
     pub revision: u64,
     /// Its size.
     pub bytes: u64,
+}
+
+/// Whether a change of membership was tried before.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum ChangeAttempt {
+    First,
+    Again,
 }
 
 impl<R: JobRunner> ClusterAccess<R> {
@@ -62,12 +72,32 @@ impl<R: JobRunner> ClusterAccess<R> {
         take_snapshot(&gateway, self.cluster(), to).await
     }
 
-    /// Takes the snapshot before a change of membership, if there is a directory for it.
-    pub(super) async fn snapshot_before(&self, gateway: &EtcdGateway) -> Result<(), ApiError> {
+    /// Takes the snapshot before a change of membership, if there is a directory for it. Only the first
+    /// attempt needs a new one: each would push an older snapshot out, and attempts follow within seconds.
+    pub(super) async fn snapshot_before(
+        &self,
+        gateway: &EtcdGateway,
+        attempt: ChangeAttempt,
+    ) -> Result<(), ApiError> {
         match &self.snapshots {
+            Some(to) if attempt == ChangeAttempt::Again && self.has_recent(to) => Ok(()),
             Some(to) => take_snapshot(gateway, self.cluster(), to).await.map(drop),
             None => Ok(()),
         }
+    }
+
+    /// Notes an attempt to change a member, and returns which one it is.
+    pub(super) fn attempt(&self, verb: Verb, member: u64) -> ChangeAttempt {
+        let mut tried = self.tried.lock().unwrap_or_else(PoisonError::into_inner);
+        match tried.insert((verb, member)) {
+            true => ChangeAttempt::First,
+            false => ChangeAttempt::Again,
+        }
+    }
+
+    fn has_recent(&self, dir: &SnapshotDir) -> bool {
+        let newest = dir.newest(self.cluster()).ok().flatten();
+        newest.is_some_and(|taken| Timestamp::now().duration_since(taken) < RECENT)
     }
 
     /// Takes the snapshot before a control plane joins. A join risks no data and may restore
@@ -79,8 +109,7 @@ impl<R: JobRunner> ClusterAccess<R> {
         joins: &ResourceId,
     ) {
         let Some(to) = &self.snapshots else { return };
-        let newest = to.newest(self.cluster()).ok().flatten();
-        if newest.is_some_and(|taken| Timestamp::now().duration_since(taken) < JOIN_SNAPSHOT_AGE) {
+        if self.has_recent(to) {
             return;
         }
         let taken = async {
@@ -112,13 +141,12 @@ async fn take_snapshot(
         .join(snapshot_name(cluster, Timestamp::now(), revision));
     let mut file = PartialFile::new(&path).map_err(|error| write_error(&path, &error))?;
     let body = json!({});
-    let answer = gateway
-        .open("maintenance/snapshot", &body, SNAPSHOT_TIMEOUT)
-        .await;
+    let answer = gateway.open("maintenance/snapshot", &body, SNAPSHOT_TIMEOUT);
+    let answer = unless_silent(answer).await?;
     let mut answer = answer.map_err(|e| e.api_error(false))?;
     let mut stream = SnapshotStream::default();
     loop {
-        let chunk = answer.chunk().await;
+        let chunk = unless_silent(answer.chunk()).await?;
         let chunk = chunk.map_err(|error| gateway.transport_error(&error).api_error(false))?;
         let Some(chunk) = chunk else { break };
         let pieces = stream.push(&chunk).map_err(|e| e.api_error(false))?;
@@ -134,6 +162,11 @@ async fn take_snapshot(
         revision,
         bytes: stream.bytes,
     })
+}
+
+async fn unless_silent<T>(read: impl Future<Output = T>) -> Result<T, ApiError> {
+    let read = tokio::time::timeout(SILENCE_TIMEOUT, read).await;
+    read.map_err(|_| damaged("etcd stopped sending it").api_error(false))
 }
 
 fn write_error(path: &Path, error: &io::Error) -> ApiError {

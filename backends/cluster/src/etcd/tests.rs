@@ -142,7 +142,7 @@ async fn membership_changes_are_idempotent() {
     }
     let (mut etcd, _api, _lab, access) = start_lab(3).await;
     let folder = tempfile::tempdir().unwrap();
-    let kept = SnapshotDir::new(folder.path().join("snapshots"), 2);
+    let kept = SnapshotDir::new(folder.path().join("snapshots"), 14);
     let access = access.with_snapshots(kept.clone());
 
     // The leader hands over. The second time there is nothing to do.
@@ -205,7 +205,7 @@ async fn membership_changes_are_idempotent() {
     let view = observe(&access, 4).await;
     assert_eq!(view.members.len(), 3, "{view:?}");
 
-    // There was a snapshot before each change, and the newest two are kept.
+    // There was one snapshot before each change, however often it was tried.
     assert_eq!(kept.files_of("shop").unwrap().len(), 2);
 }
 
@@ -315,6 +315,9 @@ async fn remove_voteless_clears_an_interrupted_join() {
         return;
     }
     let (mut etcd, _api, _lab, access) = start_lab(1).await;
+    let folder = tempfile::tempdir().unwrap();
+    let kept = SnapshotDir::new(folder.path(), 14);
+    let access = access.with_snapshots(kept.clone());
     let addresses = call(Verb::Read, &control_plane(1), &known(2)).addresses;
     for started in [false, true] {
         etcd.add_learner(2);
@@ -335,6 +338,11 @@ async fn remove_voteless_clears_an_interrupted_join() {
             assert_eq!(observe(&access, 1).await.members.len(), left, "{machine}");
         }
     }
+    assert_eq!(
+        kept.files_of("shop").unwrap().len(),
+        1,
+        "one for all attempts"
+    );
     let only = known(1);
     let remove = call(Verb::RemoveMember, &control_plane(1), &only);
     let error = access
