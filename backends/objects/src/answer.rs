@@ -70,8 +70,9 @@ pub(crate) fn refusal(what: &str, status: u16, body: &str) -> ObjectError {
             text.push_str(&format!(": {said}"));
         }
     }
-    // 409: another request for the same object was under way.
+    // 409: another request for the same object was under way. 501: the store lacks a feature.
     match status {
+        501 => ObjectError::Refused(text),
         408 | 409 | 425 | 429 | 500.. => ObjectError::Unanswered(text),
         _ => ObjectError::Refused(text),
     }
@@ -119,7 +120,13 @@ mod tests {
         let refused = refusal("GET a", 403, body);
         let text = "GET a: the object store answers 403: AccessDenied: No.";
         assert_eq!(refused, ObjectError::Refused(text.to_owned()));
-        for (status, again) in [(400, false), (404, false), (409, true), (503, true)] {
+        for (status, again) in [
+            (400, false),
+            (404, false),
+            (409, true),
+            (501, false),
+            (503, true),
+        ] {
             let error = refusal("GET a", status, "");
             assert_eq!(
                 matches!(error, ObjectError::Unanswered(_)),

@@ -9,7 +9,7 @@ mod request;
 use crate::answer::{KeyPage, code, refusal};
 use crate::{ObjectError, ObjectStore};
 use async_trait::async_trait;
-use request::{S3Request, next_part, text};
+use request::{S3Request, next_part, text, too_long};
 use reqwest::{Body, Client, Response, StatusCode};
 use rusty_s3::{Bucket, Credentials, Method};
 use std::fmt;
@@ -19,8 +19,12 @@ use tokio::io::AsyncWriteExt as _;
 
 /// Stops a list that never ends.
 const PAGES_MAX: usize = 10_000;
+/// The most that is read into memory: one object, or all pages of a list.
+const MEMORY_BYTES_MAX: u64 = 1 << 30;
+/// The most that is written into a file: more than any snapshot of etcd.
+const FILE_BYTES_MAX: u64 = 20 << 30;
 
-/// A place in a bucket, with credentials from the environment.
+/// A place in a bucket, with its credentials.
 pub struct S3Bucket {
     client: Client,
     bucket: Bucket,
@@ -57,7 +61,12 @@ impl S3Bucket {
             return Ok(false);
         };
         let mut file = File::create_new(path).await.map_err(unwritable)?;
+        let mut bytes = 0;
         while let Some(part) = next_part(key, &mut answer).await? {
+            bytes += part.len() as u64;
+            if bytes > FILE_BYTES_MAX {
+                return Err(too_long(key, FILE_BYTES_MAX));
+            }
             file.write_all(&part).await.map_err(unwritable)?;
         }
         file.sync_all().await.map_err(unwritable)?;
@@ -113,14 +122,14 @@ impl ObjectStore for S3Bucket {
 
     async fn get(&self, key: &str) -> Result<Option<Vec<u8>>, ObjectError> {
         match self.read(key).await? {
-            Some(answer) => Ok(Some(request::body(key, answer).await?)),
+            Some(answer) => Ok(Some(request::body(key, answer, MEMORY_BYTES_MAX).await?)),
             None => Ok(None),
         }
     }
 
     async fn list(&self, prefix: &str) -> Result<Vec<String>, ObjectError> {
         let whole = format!("{}{prefix}", self.prefix);
-        let (mut keys, mut next) = (Vec::new(), None::<String>);
+        let (mut keys, mut next, mut bytes) = (Vec::new(), None::<String>, 0);
         for _ in 0..PAGES_MAX {
             let mut query = Vec::new();
             if let Some(next) = &next {
@@ -130,6 +139,10 @@ impl ObjectStore for S3Bucket {
             let answer = self.send(S3Request::list(&query)).await?;
             let status = answer.status();
             let body = text(prefix, answer).await?;
+            bytes += body.len() as u64;
+            if bytes > MEMORY_BYTES_MAX {
+                return Err(too_long(prefix, MEMORY_BYTES_MAX));
+            }
             let page = KeyPage::parse(&body).filter(|_| status.is_success());
             let page = page.ok_or_else(|| refusal(prefix, status.as_u16(), &body))?;
             let ours = page.keys.iter();

@@ -1,4 +1,4 @@
-//! `s3://BUCKET/PREFIX`.
+//! `s3://BUCKET/PREFIX`, and after a `?` what this bucket does not share with others.
 
 use std::fmt;
 use std::path::Path;
@@ -12,12 +12,19 @@ pub struct BucketUrl {
     pub bucket: String,
     /// The beginning of all keys there, without a slash at its end; may be empty.
     pub prefix: String,
+    /// The URL of the object store, in place of the one in the environment.
+    pub endpoint: Option<String>,
+    /// The region, likewise.
+    pub region: Option<String>,
+    /// The profile with the access key, in the files of AWS's tools.
+    pub profile: Option<String>,
 }
 
 /// A text that is not such a URL.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error(
-    "`{0}` is not a place in a bucket: write `s3://BUCKET/PREFIX` with letters, digits, `-`, `_` and `.`"
+    "`{0}` is not a place in a bucket: write `s3://BUCKET/PREFIX` with letters, digits, `-`, `_` and `.`; \
+     `?endpoint=https://HOST&region=NAME&profile=NAME` may follow, or a part of that"
 )]
 pub struct InvalidBucketUrl(String);
 
@@ -36,6 +43,7 @@ impl BucketUrl {
     pub fn parse(text: &str) -> Result<Self, InvalidBucketUrl> {
         let wrong = || InvalidBucketUrl(text.to_owned());
         let rest = text.strip_prefix(SCHEME).ok_or_else(wrong)?;
+        let (rest, options) = rest.split_once('?').unwrap_or((rest, ""));
         let (bucket, prefix) = rest.split_once('/').unwrap_or((rest, ""));
         let prefix = prefix.trim_end_matches('/');
         let plain = |text: &str| {
@@ -43,19 +51,55 @@ impl BucketUrl {
             !text.is_empty() && text != "." && text != ".." && text.bytes().all(allowed)
         };
         let fits = plain(bucket) && (prefix.is_empty() || prefix.split('/').all(plain));
-        fits.then(|| Self {
+        let place = fits.then(|| Self {
             bucket: bucket.to_owned(),
             prefix: prefix.to_owned(),
-        })
-        .ok_or_else(wrong)
+            endpoint: None,
+            region: None,
+            profile: None,
+        });
+        let place = place.and_then(|place| place.with_options(options));
+        place.ok_or_else(wrong)
+    }
+
+    /// None if an option is unknown, empty or given twice. No value has an `@`: the URL is printed, so it
+    /// must not contain a password.
+    fn with_options(mut self, options: &str) -> Option<Self> {
+        for option in options.split_terminator('&') {
+            let (name, value) = option.split_once('=')?;
+            let slot = match name {
+                "endpoint" => &mut self.endpoint,
+                "region" => &mut self.region,
+                "profile" => &mut self.profile,
+                _ => return None,
+            };
+            let allowed = |byte: u8| byte.is_ascii_alphanumeric() || b"-_.:/[]".contains(&byte);
+            let fits = !value.is_empty() && value.bytes().all(allowed);
+            if !fits || slot.replace(value.to_owned()).is_some() {
+                return None;
+            }
+        }
+        Some(self)
     }
 }
 
 impl fmt::Display for BucketUrl {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Self { bucket, prefix } = self;
+        let Self { bucket, prefix, .. } = self;
         let slash = if prefix.is_empty() { "" } else { "/" };
-        write!(f, "{SCHEME}{bucket}{slash}{prefix}")
+        write!(f, "{SCHEME}{bucket}{slash}{prefix}")?;
+        let mut before = '?';
+        for (name, value) in [
+            ("endpoint", &self.endpoint),
+            ("region", &self.region),
+            ("profile", &self.profile),
+        ] {
+            if let Some(value) = value {
+                write!(f, "{before}{name}={value}")?;
+                before = '&';
+            }
+        }
+        Ok(())
     }
 }
 
@@ -70,6 +114,12 @@ mod tests {
             ("s3://b/", "b", "", "s3://b"),
             ("s3://b.c-d/shop", "b.c-d", "shop", "s3://b.c-d/shop"),
             ("s3://b/a_1/shop/", "b", "a_1/shop", "s3://b/a_1/shop"),
+            (
+                "s3://b/shop/?profile=p&endpoint=https://host:9000",
+                "b",
+                "shop",
+                "s3://b/shop?endpoint=https://host:9000&profile=p",
+            ),
         ] {
             let url = BucketUrl::parse(text).unwrap();
             assert_eq!((&*url.bucket, &*url.prefix), (bucket, prefix), "{text}");
@@ -84,6 +134,9 @@ mod tests {
             "s3://b/../x",
             "s3://b/a b",
             "s3://b?x=1",
+            "s3://b?region=",
+            "s3://b?region=a&region=b",
+            "s3://b?endpoint=https://me:secret@host",
             "S3://b",
         ] {
             assert!(BucketUrl::parse(text).is_err(), "{text}");

@@ -27,7 +27,7 @@ mod subnets;
 #[cfg(test)]
 mod tests;
 
-pub use credentials::key;
+pub use credentials::{UserKey, key, user_key};
 pub use signature::{AwsKey, AwsSignature};
 
 use crate::cloud::{

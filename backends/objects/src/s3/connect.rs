@@ -1,43 +1,47 @@
-//! Where a bucket is, and whose credentials sign the requests: AWS's environment variables say it.
+//! Where a bucket is, and whose credentials sign the requests: its URL says it, or the settings of AWS's
+//! tools.
 
 use super::S3Bucket;
 use crate::answer::unanswered;
 use crate::{BucketUrl, ObjectError};
+use quorate_providers::UserEnvironment;
+use quorate_providers::aws::{UserKey, user_key};
 use reqwest::redirect::Policy;
 use reqwest::{Client, Url};
 use rusty_s3::{Bucket, Credentials, UrlStyle};
-use std::env;
 use std::net::Ipv4Addr;
 use std::time::Duration;
 
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
 
+const ENDPOINT: [&str; 2] = ["AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL"];
+const REGION: [&str; 2] = ["AWS_REGION", "AWS_DEFAULT_REGION"];
+
 impl S3Bucket {
-    /// Uses the environment variables of AWS's own tools: `AWS_ACCESS_KEY_ID`,
-    /// `AWS_SECRET_ACCESS_KEY`, `AWS_SESSION_TOKEN`, `AWS_REGION` and, for other vendors,
-    /// `AWS_ENDPOINT_URL`. Sends nothing yet.
+    /// Finds the access key as the adapter for AWS does. What the URL says comes first. Sends nothing yet.
     ///
     /// # Errors
-    /// If one of them is missing or wrong, or this machine has no root certificates.
+    /// If a setting is missing or wrong, or this machine has no root certificates.
     pub fn from_env(place: &BucketUrl) -> Result<Self, ObjectError> {
-        let set = |names: &[&str]| {
-            let mut values = names.iter().filter_map(|name| env::var(name).ok());
-            values.find(|value| !value.is_empty())
+        Self::of_user(place, &UserEnvironment::of_process())
+    }
+
+    fn of_user(place: &BucketUrl, user: &UserEnvironment) -> Result<Self, ObjectError> {
+        if let Some(endpoint) = place.endpoint.as_ref().filter(|it| is_unencrypted(it)) {
+            return Err(ObjectError::Refused(format!(
+                "{endpoint} would get signed requests unencrypted: use `https://`"
+            )));
+        }
+        let UserKey { key, region } = access_key(place, user)?;
+        let (id, secret) = (key.id, key.secret.reveal());
+        let credentials = match &key.session {
+            Some(token) => Credentials::new_with_token(id, secret, token.reveal()),
+            None => Credentials::new(id, secret),
         };
-        let secret = set(&["AWS_ACCESS_KEY_ID"]).zip(set(&["AWS_SECRET_ACCESS_KEY"]));
-        let (key, secret) = secret.ok_or_else(|| {
-            ObjectError::Refused(format!(
-                "{place} needs credentials: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY (`aws \
-                 configure export-credentials --format env` prints those of a profile)"
-            ))
-        })?;
-        let credentials = match set(&["AWS_SESSION_TOKEN"]) {
-            Some(token) => Credentials::new_with_token(key, secret, token),
-            None => Credentials::new(key, secret),
-        };
-        let region = set(&["AWS_REGION", "AWS_DEFAULT_REGION"]);
+        let region = place.region.clone().or(region);
+        let region = region.or_else(|| user.first(&REGION));
         let region = region.unwrap_or_else(|| "us-east-1".to_owned());
-        let endpoint = set(&["AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL"]);
+        let endpoint = place.endpoint.clone().or_else(|| user.first(&ENDPOINT));
         Self::new(place, endpoint.as_deref(), region, credentials)
     }
 
@@ -56,7 +60,7 @@ impl S3Bucket {
         let vendor = || format!("https://s3.{region}.amazonaws.com");
         let endpoint = endpoint.map_or_else(vendor, str::to_owned);
         let wrong = || {
-            let why = format!("AWS_ENDPOINT_URL: `{endpoint}` is not a URL like `https://host`");
+            let why = format!("the endpoint `{endpoint}` is not a URL like `https://host`");
             ObjectError::Refused(why)
         };
         let url = Url::parse(&endpoint).map_err(|_| wrong())?;
@@ -87,9 +91,107 @@ impl S3Bucket {
     }
 }
 
+impl BucketUrl {
+    /// The endpoint that the environment gives this bucket, if requests to it cross a network unencrypted.
+    #[must_use]
+    pub fn unencrypted_endpoint(&self) -> Option<String> {
+        let endpoint = UserEnvironment::of_process().first(&ENDPOINT);
+        endpoint.filter(|endpoint| self.endpoint.is_none() && is_unencrypted(endpoint))
+    }
+}
+
+fn access_key(place: &BucketUrl, user: &UserEnvironment) -> Result<UserKey, ObjectError> {
+    let mut user = UserEnvironment {
+        variables: user.variables.clone(),
+        home: user.home.clone(),
+    };
+    if let Some(profile) = &place.profile {
+        // These are for the machines at AWS, or for another bucket.
+        let others = |name: &str| name == "AWS_ACCESS_KEY_ID" || REGION.contains(&name);
+        user.variables.retain(|name, _| !others(name));
+        user.variables.insert("AWS_PROFILE".into(), profile.clone());
+    }
+    let why = match (user_key(&user), &place.profile) {
+        (Ok(Some(key)), _) => return Ok(key),
+        (Err(problem), _) => format!("{}; {}", problem.what, problem.fix),
+        (Ok(None), Some(profile)) => format!("~/.aws/credentials has no key for `{profile}`"),
+        (Ok(None), None) => {
+            "set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or give an access key in \
+                             ~/.aws/credentials"
+                .to_owned()
+        }
+    };
+    let text = format!("the bucket needs credentials: {why}");
+    Err(ObjectError::Refused(text))
+}
+
+fn is_unencrypted(endpoint: &str) -> bool {
+    Url::parse(endpoint).is_ok_and(|url| url.scheme() == "http" && !is_loopback(&url))
+}
+
 /// Whether the URL leads to this machine, which a proxy cannot reach.
 fn is_loopback(url: &Url) -> bool {
     let host = url.host_str().unwrap_or_default();
     let address = host.parse::<Ipv4Addr>();
     host == "localhost" || host == "[::1]" || address.is_ok_and(|it| it.is_loopback())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const PROFILES: &str = "[default]\naws_access_key_id = usual\naws_secret_access_key = a\n\
+        [other]\naws_access_key_id = other\naws_secret_access_key = b\nregion = nbg1\n";
+    const MACHINES: [(&str, &str); 4] = [
+        ("AWS_ACCESS_KEY_ID", "machines"),
+        ("AWS_SECRET_ACCESS_KEY", "c"),
+        ("AWS_REGION", "eu-west-1"),
+        ("AWS_ENDPOINT_URL_S3", "http://store.test"),
+    ];
+
+    /// The key's id, the region and the URL. Nothing is sent.
+    fn opened(place: &str, variables: &[(&str, &str)]) -> Result<String, String> {
+        let home = tempfile::tempdir().unwrap();
+        std::fs::create_dir(home.path().join(".aws")).unwrap();
+        std::fs::write(home.path().join(".aws/credentials"), PROFILES).unwrap();
+        let variables = variables.iter();
+        let variables = variables.map(|(name, value)| ((*name).to_owned(), (*value).to_owned()));
+        let user = UserEnvironment {
+            variables: variables.collect(),
+            home: Some(home.path().to_owned()),
+        };
+        let opened = S3Bucket::of_user(&BucketUrl::parse(place).unwrap(), &user);
+        let S3Bucket {
+            bucket,
+            credentials,
+            ..
+        } = opened.map_err(|error| error.to_string())?;
+        let (key, region) = (credentials.key(), bucket.region());
+        Ok(format!("{key} {region} {}", bucket.base_url()))
+    }
+
+    #[test]
+    fn bucket_uses_the_settings_of_aws_s_tools() {
+        let of_file = "usual us-east-1 https://b.s3.us-east-1.amazonaws.com/";
+        assert_eq!(opened("s3://b", &[]).unwrap(), of_file);
+        let of_variables = "machines eu-west-1 http://store.test/b/";
+        assert_eq!(opened("s3://b", &MACHINES).unwrap(), of_variables);
+    }
+
+    #[test]
+    fn url_gives_a_bucket_its_own_endpoint_region_and_key() {
+        let own = opened("s3://b?endpoint=https://own.test&profile=other", &MACHINES);
+        assert_eq!(own.unwrap(), "other nbg1 https://own.test/b/");
+        let region = opened("s3://b?region=auto", &MACHINES);
+        assert_eq!(region.unwrap(), "machines auto http://store.test/b/");
+        let error = opened("s3://b?profile=none", &MACHINES).unwrap_err();
+        assert!(error.contains("no key for `none`"), "{error}");
+    }
+
+    #[test]
+    fn endpoint_of_a_url_is_encrypted_or_on_this_machine() {
+        let error = opened("s3://b?endpoint=http://own.test", &[]).unwrap_err();
+        assert!(error.contains("use `https://`"), "{error}");
+        assert!(opened("s3://b?endpoint=http://127.0.0.1:8333", &[]).is_ok());
+    }
 }

@@ -19,6 +19,8 @@ const REQUEST_TIMEOUT: Duration = Duration::from_secs(60);
 const SLOWEST: u64 = 100_000;
 /// How long a signature is valid, in seconds. It is checked when a request begins.
 const SIGNATURE_LIFETIME: u64 = 900;
+/// A page of a list has 1,000 keys, in less than 2 MB.
+const TEXT_BYTES_MAX: u64 = 8 << 20;
 
 /// One request.
 pub(super) struct S3Request<'a> {
@@ -78,18 +80,33 @@ pub(super) async fn next_part(
     Ok(part.map(|bytes| bytes.to_vec()))
 }
 
-/// The whole body of an answer.
-pub(super) async fn body(what: &str, mut answer: Response) -> Result<Vec<u8>, ObjectError> {
+/// The error for an answer with more than `most` bytes.
+pub(super) fn too_long(what: &str, most: u64) -> ObjectError {
+    ObjectError::Refused(format!(
+        "{what}: the answer is longer than {} MiB",
+        most >> 20
+    ))
+}
+
+/// The whole body of an answer, if it has at most so many bytes.
+pub(super) async fn body(
+    what: &str,
+    mut answer: Response,
+    most: u64,
+) -> Result<Vec<u8>, ObjectError> {
     let mut all = Vec::new();
     while let Some(part) = next_part(what, &mut answer).await? {
+        if (all.len() + part.len()) as u64 > most {
+            return Err(too_long(what, most));
+        }
         all.extend(part);
     }
     Ok(all)
 }
 
-/// The same as text.
+/// The text of an error, or of a page of a list.
 pub(super) async fn text(what: &str, answer: Response) -> Result<String, ObjectError> {
-    let body = body(what, answer).await?;
+    let body = body(what, answer, TEXT_BYTES_MAX).await?;
     Ok(String::from_utf8_lossy(&body).into_owned())
 }
 

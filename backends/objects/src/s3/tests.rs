@@ -155,6 +155,16 @@ async fn errors_name_the_cause_and_no_signature() {
     assert!(!text.contains("X-Amz"), "{text}");
 }
 
+#[tokio::test]
+async fn list_refuses_an_answer_that_is_too_long() {
+    let server = SharedServer::default();
+    let key = format!("/bucket/shop/log/{}", "a".repeat(9 << 20));
+    server.lock().unwrap().objects.insert(key, Vec::new());
+    let listed = bucket(&server, "bucket").await.list("log/").await;
+    let error = listed.map(drop).unwrap_err();
+    assert!(error.to_string().contains("longer than 8 MiB"), "{error}");
+}
+
 /// The time-out passes at once, because nothing else happens.
 #[tokio::test(start_paused = true)]
 async fn get_ends_although_the_server_never_answers() {

@@ -89,6 +89,27 @@ pub fn key(instance: &ProviderInstance) -> Result<AwsKey, PreflightProblem> {
     Ok(AwsAccess::of(instance)?.key())
 }
 
+/// An access key of the user's own settings.
+#[derive(Debug)]
+pub struct UserKey {
+    /// The key.
+    pub key: AwsKey,
+    /// The region, if these settings name one.
+    pub region: Option<String>,
+}
+
+/// The access key that a provider without `credentials` uses; none if the user has none.
+///
+/// # Errors
+/// The profile is one whose keys AWS's own program has to fetch.
+pub fn user_key(user: &UserEnvironment) -> Result<Option<UserKey>, PreflightProblem> {
+    let access = find_access(None, user)?;
+    Ok(access.map(|access| UserKey {
+        key: access.key(),
+        region: access.region,
+    }))
+}
+
 /// The names and values of one profile.
 type Settings = BTreeMap<String, String>;
 
@@ -97,6 +118,14 @@ pub(super) fn find(
     named: Option<String>,
     user: &UserEnvironment,
 ) -> Result<Option<String>, PreflightProblem> {
+    let text = |access| serde_json::to_string(&access).expect("texts are plain data");
+    Ok(find_access(named, user)?.map(text))
+}
+
+fn find_access(
+    named: Option<String>,
+    user: &UserEnvironment,
+) -> Result<Option<AwsAccess>, PreflightProblem> {
     let profile = user.first(&["AWS_PROFILE", "AWS_DEFAULT_PROFILE"]);
     let profile = profile.unwrap_or_else(|| "default".to_owned());
     let config = profile_in(&file(user, "AWS_CONFIG_FILE", ".aws/config"), &profile);
@@ -125,8 +154,7 @@ pub(super) fn find(
     let region = user.first(&["AWS_REGION", "AWS_DEFAULT_REGION"]);
     let region = region.or_else(|| access.region.take());
     access.region = region.or_else(|| config.get("region").cloned());
-    let text = serde_json::to_string(access).expect("texts are plain data");
-    Ok(Some(text))
+    Ok(found)
 }
 
 /// Settings of profiles whose keys AWS's own program has to fetch.
