@@ -65,9 +65,10 @@ impl ObjectServer {
             }),
         };
         let begun = Instant::now();
-        // The server accepts a bucket some seconds before it can store an object.
-        let text = ["--data", "text"];
-        while !server.accepts("states", &[]) || !server.accepts("states/first", &text) {
+        // The server accepts a bucket some seconds before it can store an object, and may refuse
+        // again after the first one.
+        let stores = |path| server.accepts(path, &["--data", "text"]);
+        while !(server.accepts("states", &[]) && stores("states/1") && stores("states/2")) {
             assert!(begun.elapsed() < Duration::from_secs(90), "it starts");
             std::thread::sleep(Duration::from_millis(500));
         }

@@ -11,8 +11,10 @@ const REQUEST_TIMEOUT: Duration = Duration::from_millis(2_500);
 pub(super) const RETRY: Duration = Duration::from_millis(300);
 /// How often a request is sent that no lease limits.
 pub(super) const TRIES: u32 = 8;
+/// The key of the object with which conditional writes are tested.
+const PROBE: &str = "probe";
 
-/// The object store. Every request is one try, except for `read`.
+/// The object store. Every request is one try, except for `read` and `creates_once`.
 #[derive(Clone)]
 pub(super) struct Requests(Arc<dyn ObjectStore>);
 
@@ -61,13 +63,26 @@ impl Requests {
         key: &str,
         bytes: usize,
     ) -> Result<Option<Vec<u8>>, ObjectError> {
-        for _ in 1..TRIES {
-            let answer = self.get(key, bytes).await;
-            if !matches!(answer, Err(ObjectError::Unanswered(_))) {
-                return answer;
-            }
-            sleep(RETRY).await;
-        }
-        self.get(key, bytes).await
+        repeated(|| self.get(key, bytes)).await
     }
+
+    /// Whether the store refuses to create an object that exists. Some accept the request and ignore its
+    /// condition.
+    pub(super) async fn creates_once(&self) -> Result<bool, ObjectError> {
+        let create = || repeated(|| self.create(PROBE, b"created once"));
+        Ok(!create().await? || !create().await?)
+    }
+}
+
+async fn repeated<T, F>(request: impl Fn() -> F) -> Result<T, ObjectError>
+where
+    F: Future<Output = Result<T, ObjectError>>,
+{
+    for _ in 1..TRIES {
+        match request().await {
+            Err(ObjectError::Unanswered(_)) => sleep(RETRY).await,
+            answer => return answer,
+        }
+    }
+    request().await
 }

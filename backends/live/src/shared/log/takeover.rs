@@ -7,6 +7,7 @@ use crate::lock::LockHolder;
 use crate::shared::lease::{BEAT, Lease, TAKEOVER};
 use crate::shared::record::{self, Term};
 use crate::shared::requests::{RETRY, TRIES};
+use quorate_objects::ObjectError;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::sleep;
@@ -15,6 +16,13 @@ use tokio::time::sleep;
 const POLL: Duration = Duration::from_secs(1);
 /// What stands in place of a sign of life after the holder has ended.
 const DONE: &[u8] = b"done";
+/// After a takeover that took longer, the process begins another term, to have a whole lease.
+const SLOW_TAKEOVER: Duration = Duration::from_secs(3);
+/// How many terms it begins at most.
+const TERMS_MAX: u32 = 3;
+
+const NO_CONDITIONS: &str = "the object store ignores `If-None-Match`, so two commands could change the \
+    cluster at the same time: use one that supports conditional writes";
 
 /// What to do if another process has the lock.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -47,40 +55,61 @@ impl SharedLog {
         holder: &LockHolder,
         if_held: IfHeld,
     ) -> Result<Lease, LogError> {
-        let mut watch = None;
+        if !self.requests.creates_once().await? {
+            return Err(ObjectError::Refused(NO_CONDITIONS.to_owned()).into());
+        }
+        let (mut watch, mut terms) = (None, 0);
         loop {
             self.catch_up().await?;
-            if if_held != IfHeld::Force {
+            // In a term of its own, this process has done nothing yet.
+            let own = self.term.as_ref().is_some_and(|term| term.writer == writer);
+            if if_held != IfHeld::Force && !own {
                 self.await_end_of_term(&mut watch, if_held).await?;
             }
-            let before = self.term_number();
-            let term = Term {
-                number: before + 1,
-                writer: writer.to_owned(),
-                holder: holder.clone(),
-            };
             let sent = (self.clock)();
-            let record = record::encode(&term, Some(&self.file), &self.file);
-            let mut tries = 0;
-            let again = || {
-                tries += 1;
-                tries < TRIES
-            };
-            if !self.create_next(&record, again).await? {
+            if !self.begin_term(writer, holder).await? {
                 continue;
             }
-            self.prunes_from = (self.clock)() + TAKEOVER;
-            self.before = self.term.replace(term).map(|term| term.holder);
-            if before > 0 {
-                // Only to tidy up: nobody watches it any more.
-                drop(self.requests.delete(&lease_key(before)).await);
+            terms += 1;
+            // The lease counts from before the first try, so a slow answer leaves little of it.
+            if (self.clock)() > sent + SLOW_TAKEOVER && terms < TERMS_MAX {
+                continue;
             }
             let lease = Lease::new(Arc::clone(&self.clock), sent);
             if !lease.is_valid() {
+                self.release().await;
                 return Err(LogError::LeaseOver);
             }
             return Ok(lease);
         }
+    }
+
+    /// Writes the record that begins the next term; false if another process has written first.
+    async fn begin_term(&mut self, writer: &str, holder: &LockHolder) -> Result<bool, LogError> {
+        let before = self.term_number();
+        let term = Term {
+            number: before + 1,
+            writer: writer.to_owned(),
+            holder: holder.clone(),
+        };
+        let record = record::encode(&term, Some(&self.file), &self.file);
+        let mut tries = 0;
+        let again = || {
+            tries += 1;
+            tries < TRIES
+        };
+        if !self.create_next(&record, again).await? {
+            return Ok(false);
+        }
+        self.prunes_from = (self.clock)() + TAKEOVER;
+        if let Some(other) = self.term.replace(term).filter(|term| term.writer != writer) {
+            self.before = Some(other.holder);
+        }
+        if before > 0 {
+            // Only to tidy up: nobody watches it any more.
+            drop(self.requests.delete(&lease_key(before)).await);
+        }
+        Ok(true)
     }
 
     /// Waits until the holder of the last term has ended, or has shown no sign of life for long

@@ -1,6 +1,7 @@
 //! Several runners share a state in a simulated object store that delays, loses and repeats, while
 //! they crash, freeze and come back. Every run depends on its seed only.
 
+mod first_use;
 mod world;
 
 use super::*;

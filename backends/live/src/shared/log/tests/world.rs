@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 use tokio::sync::oneshot;
-use tokio::time::sleep;
+use tokio::time::{Instant, sleep, sleep_until};
 
 /// The object store, the clouds, and what has happened there.
 pub(super) struct TestWorld {
@@ -14,6 +14,10 @@ pub(super) struct TestWorld {
     pub(super) rng: SeededRng,
     /// Whether requests get lost and late.
     faults: bool,
+    /// Whether it replaces an object that is only to be created.
+    pub(super) ignores_conditions: bool,
+    /// Until then it takes no record, as a server that has just started.
+    pub(super) warm_at: Option<Instant>,
     pub(super) done: BTreeSet<usize>,
     /// The newest term that has begun to work.
     pub(super) working: u64,
@@ -28,6 +32,8 @@ impl SharedWorld {
             objects: BTreeMap::new(),
             rng: Seed(seed).stream("world", "shared-state"),
             faults,
+            ignores_conditions: false,
+            warm_at: None,
             done: BTreeSet::new(),
             working: 0,
         })))
@@ -84,8 +90,15 @@ impl SharedWorld {
 impl ObjectStore for SharedWorld {
     async fn create(&self, key: &str, bytes: &[u8]) -> Result<bool, ObjectError> {
         let (key, bytes) = (key.to_owned(), bytes.to_vec());
+        let (ignores, warm_at) = {
+            let world = self.lock();
+            (world.ignores_conditions, world.warm_at)
+        };
+        if let Some(at) = warm_at.filter(|_| key.starts_with("log/")) {
+            sleep_until(at).await;
+        }
         self.request(move |objects| {
-            let absent = !objects.contains_key(&key);
+            let absent = ignores || !objects.contains_key(&key);
             if absent {
                 objects.insert(key, bytes);
             }

@@ -1,0 +1,35 @@
+//! The first use of an object store that is slow, or unfit.
+
+use super::*;
+
+#[test]
+fn take_refuses_a_store_that_ignores_conditions() {
+    let world = SharedWorld::new(1, false);
+    world.lock().ignores_conditions = true;
+    simulated(1, async {
+        let taken = new_log(&world).take("a", &holder("a"), IfHeld::Force).await;
+        let error = taken.map(drop).unwrap_err().to_string();
+        assert!(error.contains("ignores `If-None-Match`"), "{error}");
+        assert!(world.list("log/").await.unwrap().is_empty());
+    });
+}
+
+/// After 8 s the first lease would be valid, but end before the first sign of life.
+#[test]
+fn lease_survives_a_slow_first_write() {
+    for slow in [8, 15] {
+        let world = SharedWorld::new(1, false);
+        simulated(1, async {
+            let warm_at = Instant::now() + Duration::from_secs(slow);
+            world.lock().warm_at = Some(warm_at);
+            let mut log = new_log(&world);
+            let lease = log.take("a", &holder("a"), IfHeld::Refuse).await.unwrap();
+            assert!(warm_at.elapsed() < BEAT, "it does not wait for itself");
+            assert_eq!(log.before(), None);
+            let lease = Arc::new(lease);
+            tokio::spawn(log.keep_alive(Arc::clone(&lease)));
+            sleep(TAKEOVER).await;
+            log.append(vec![1], &lease).await.unwrap();
+        });
+    }
+}
