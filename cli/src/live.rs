@@ -21,6 +21,7 @@ mod restore;
 mod run;
 mod runtime;
 mod sim_serve;
+mod snapshot_folder;
 mod state;
 mod status;
 mod systemd_unit;

@@ -11,11 +11,13 @@ mod names;
 mod objects;
 mod program;
 mod providers;
+mod recover;
 mod report;
 mod review;
 mod search;
 mod shared_state;
 mod simulated_cluster;
+mod standby;
 mod stopped_machines;
 mod suite;
 

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::io::{BufRead as _, BufReader, Read as _, Write as _};
 use std::net::{TcpListener, TcpStream};
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};
 use std::{io, thread};
 
@@ -10,24 +11,33 @@ type Objects = Arc<Mutex<BTreeMap<String, Vec<u8>>>>;
 
 /// Serves buckets until the test ends, and returns the URL.
 pub(crate) fn serve() -> String {
+    serve_unless(&Arc::default())
+}
+
+/// The same, but closes each connection without an answer while `away` is set.
+pub(crate) fn serve_unless(away: &Arc<AtomicBool>) -> String {
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
     let endpoint = format!("http://{}", listener.local_addr().unwrap());
-    let objects = Objects::default();
+    let (objects, away) = (Objects::default(), Arc::clone(away));
     thread::spawn(move || {
         for stream in listener.incoming().map_while(Result::ok) {
-            let objects = Arc::clone(&objects);
+            let (objects, away) = (Arc::clone(&objects), Arc::clone(&away));
             // An error is a program that was killed.
-            thread::spawn(move || drop(serve_connection(&stream, &objects)));
+            thread::spawn(move || drop(serve_connection(&stream, &objects, &away)));
         }
     });
     endpoint
 }
 
-fn serve_connection(mut stream: &TcpStream, objects: &Objects) -> io::Result<()> {
+fn serve_connection(
+    mut stream: &TcpStream,
+    objects: &Objects,
+    away: &AtomicBool,
+) -> io::Result<()> {
     let mut reader = BufReader::new(stream);
     loop {
         let mut first = String::new();
-        if reader.read_line(&mut first)? == 0 {
+        if reader.read_line(&mut first)? == 0 || away.load(Ordering::SeqCst) {
             return Ok(());
         }
         let (mut length, mut creates) = (0, false);

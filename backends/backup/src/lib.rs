@@ -2,20 +2,18 @@
 //! encrypted to the user's own keys.
 //!
 //! Nothing but standard formats: `age -d -i key.txt COPY | tar xz` opens one without Quorate. This
-//! crate does not know what a snapshot is, nor which keys belong to it. Reading order: this file (what
-//! is in the bucket), `seal` (one copy).
+//! crate does not know what a snapshot is, nor which keys belong to it. Reading order: this file (the
+//! bucket), `copy` (whose a copy is), `seal` (what is in it).
 
+mod copy;
 mod seal;
 
+pub use copy::BackupCopy;
 pub use seal::{OpenedBackup, Recipients, SecretFile};
 
 use quorate_objects::{BucketUrl, ObjectError, ObjectStore as _, S3Bucket};
 use std::io;
 use std::path::{Path, PathBuf};
-
-/// Everything under it belongs to backups, so it can share a bucket with a state.
-const FOLDER: &str = "backup";
-const SUFFIX: &str = ".tar.gz.age";
 
 /// Why a copy cannot be stored or opened.
 #[derive(Debug, thiserror::Error)]
@@ -49,7 +47,7 @@ pub enum BackupError {
     },
 }
 
-/// The copies of one cluster's snapshots in a bucket.
+/// The copies in a bucket of all clusters with one name.
 #[derive(Debug)]
 pub struct BackupBucket {
     bucket: S3Bucket,
@@ -74,33 +72,23 @@ impl BackupBucket {
         })
     }
 
-    fn key(&self, name: &str) -> String {
-        format!("{FOLDER}/{}/{name}{SUFFIX}", self.cluster)
-    }
-
     fn failed(&self, source: ObjectError) -> BackupError {
         let place = self.place.to_string();
         BackupError::Objects { place, source }
     }
 
-    /// The names of the copied snapshots, oldest first: their names have the time.
+    /// The copies of all clusters with this name. Those of one cluster are together, oldest first.
     ///
     /// # Errors
     /// If the bucket does not answer.
-    pub async fn list(&self) -> Result<Vec<String>, BackupError> {
-        let folder = format!("{FOLDER}/{}/", self.cluster);
-        let keys = self.bucket.list(&folder).await;
+    pub async fn list(&self) -> Result<Vec<BackupCopy>, BackupError> {
+        let keys = self.bucket.list(&copy::folder(&self.cluster)).await;
         let keys = keys.map_err(|error| self.failed(error))?;
-        let name = |key: &String| {
-            let name = key.strip_prefix(&folder)?.strip_suffix(SUFFIX)?;
-            // It becomes the name of a file.
-            (!name.contains('/')).then(|| name.to_owned())
-        };
-        Ok(keys.iter().filter_map(name).collect())
+        Ok(BackupCopy::all_at(&self.cluster, &keys))
     }
 
     /// Stores a copy of a snapshot with the files that belong to it, and deletes all but the newest
-    /// `keep` copies. `name` sorts after those of older snapshots.
+    /// `keep` copies of the cluster with this `uid`. `name` sorts after those of older snapshots.
     ///
     /// # Errors
     /// If the snapshot cannot be read, or the bucket does not take it.
@@ -109,7 +97,7 @@ impl BackupBucket {
     /// If `keep` is 0.
     pub async fn store(
         &self,
-        name: &str,
+        (uid, name): (u64, &str),
         snapshot: &Path,
         beside: Vec<SecretFile>,
         recipients: &Recipients,
@@ -117,11 +105,15 @@ impl BackupBucket {
     ) -> Result<(), BackupError> {
         assert!(keep > 0, "the new copy is kept");
         let sealed = seal::seal(name, snapshot, beside, recipients).await?;
-        let put = self.bucket.put_file(&self.key(name), sealed.path()).await;
+        let copy = BackupCopy {
+            uid: Some(uid),
+            name: name.to_owned(),
+        };
+        let key = copy.key(&self.cluster);
+        let put = self.bucket.put_file(&key, sealed.path()).await;
         put.map_err(|error| self.failed(error))?;
-        let all = self.list().await?;
-        for old in &all[..all.len().saturating_sub(keep)] {
-            let deleted = self.bucket.delete(&self.key(old)).await;
+        for old in copy::surplus(self.list().await?, uid, keep) {
+            let deleted = self.bucket.delete(&old.key(&self.cluster)).await;
             deleted.map_err(|error| self.failed(error))?;
         }
         Ok(())
@@ -134,7 +126,7 @@ impl BackupBucket {
     /// If the copy does not exist, no key fits, or it is damaged.
     pub async fn fetch(
         &self,
-        name: &str,
+        copy: &BackupCopy,
         identity: &Path,
         folder: &Path,
     ) -> Result<OpenedBackup, BackupError> {
@@ -142,9 +134,10 @@ impl BackupBucket {
             path: folder.to_owned(),
             source,
         };
+        let (name, key) = (&copy.name, copy.key(&self.cluster));
         let download = tempfile::tempdir_in(folder).map_err(local)?;
         let sealed = download.path().join("copy.age");
-        let got = self.bucket.get_file(&self.key(name), &sealed).await;
+        let got = self.bucket.get_file(&key, &sealed).await;
         if !got.map_err(|error| self.failed(error))? {
             return Err(BackupError::Sealed {
                 name: name.to_owned(),

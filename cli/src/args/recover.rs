@@ -17,6 +17,9 @@ pub(crate) struct RecoverArgs {
     /// The copy to use, by its name [default: the newest]
     #[arg(long, value_name = "NAME")]
     pub(crate) snapshot: Option<String>,
+    /// The uid of the cluster (16 hexadecimal digits), if the bucket has copies of several with this name
+    #[arg(long, value_name = "UID", value_parser = |text: &str| u64::from_str_radix(text, 16))]
+    pub(crate) uid: Option<u64>,
     /// `encryption.yaml` of an old control plane, if the copy lacks the keys for its Secrets
     #[arg(long, value_name = "FILE")]
     pub(crate) encryption_keys: Option<PathBuf>,

@@ -1,6 +1,7 @@
 //! Copies the newest snapshot of etcd to the bucket that the manifest or the command line names, with
 //! the keys that a cluster needs to come back as itself.
 
+use crate::live::snapshot_folder;
 use crate::live::world::{self, LiveWorld};
 use crate::terminal;
 use quorate_backup::{BackupBucket, Recipients, SecretFile};
@@ -20,19 +21,21 @@ pub(crate) struct SnapshotCopies {
     recipients: Recipients,
     keep: usize,
     cluster: String,
+    uid: u64,
 }
 
 impl SnapshotCopies {
     /// As the manifest says; none if it says nothing.
-    pub(crate) fn of(manifest: &Manifest) -> Result<Option<Self>, String> {
+    pub(crate) fn of(manifest: &Manifest, uid: u64) -> Result<Option<Self>, String> {
         let copies = backup_of(manifest);
         copies
-            .map(|copies| Self::new(copies, &manifest.metadata.name))
+            .map(|copies| Self::new(copies, &manifest.metadata.name, uid))
             .transpose()
     }
 
-    pub(crate) fn new(copies: &EtcdBackup, cluster: &str) -> Result<Self, String> {
+    pub(crate) fn new(copies: &EtcdBackup, cluster: &str, uid: u64) -> Result<Self, String> {
         let place = BucketUrl::parse(&copies.to).map_err(|error| error.to_string())?;
+        world::warn_if_unencrypted(&copies.to);
         let wrong = |error: quorate_backup::BackupError| error.to_string();
         Ok(Self {
             bucket: BackupBucket::open(&place, cluster).map_err(wrong)?,
@@ -40,7 +43,15 @@ impl SnapshotCopies {
             // Validation already refuses 0.
             keep: copies.keep.max(1) as usize,
             cluster: cluster.to_owned(),
+            uid,
         })
+    }
+
+    /// The names of this cluster's copies.
+    async fn own(&self) -> Result<Vec<String>, String> {
+        let all = self.bucket.list().await.map_err(|e| e.to_string())?;
+        let own = all.into_iter().filter(|copy| copy.uid == Some(self.uid));
+        Ok(own.map(|copy| copy.name).collect())
     }
 
     /// Copies the newest snapshot of this directory, unless the bucket has it already. Returns its
@@ -55,8 +66,7 @@ impl SnapshotCopies {
             return Ok(None);
         };
         let name = path.file_name().unwrap_or_default().to_string_lossy();
-        let there = self.bucket.list().await.map_err(|e| e.to_string())?;
-        if there.iter().any(|known| **known == *name) {
+        if self.own().await?.iter().any(|known| **known == *name) {
             return Ok(Some(path));
         }
         let authorities = cluster.authorities(addresses).await;
@@ -72,25 +82,35 @@ impl SnapshotCopies {
         }
         let stored = self
             .bucket
-            .store(&name, &path, beside, &self.recipients, self.keep)
+            .store(
+                (self.uid, &name),
+                &path,
+                beside,
+                &self.recipients,
+                self.keep,
+            )
             .await;
         stored.map_err(|error| error.to_string())?;
         Ok(Some(path))
     }
 }
 
-/// Copies a snapshot after a successful apply, if the manifest wants copies. The first one is taken
-/// here, so that a cluster can be recovered from its first day on.
+/// Copies a snapshot after a successful apply, if the manifest wants copies. It is a new one if the
+/// apply has changed something or the cluster has no copy yet: an older one may be of a cluster that was
+/// incomplete, or was destroyed since.
 pub(crate) async fn after_apply(world: &LiveWorld, store: &StateStore) {
     let done = async {
-        let (Some(copies), Some(cluster)) = (SnapshotCopies::of(&world.manifest)?, &world.cluster)
-        else {
+        let Some(cluster) = &world.cluster else {
             return Ok(());
         };
-        let folder = world::snapshots(&world::local_dir_of(store));
+        let folder = snapshot_folder::claim(&world::local_dir_of(store), world.uid);
+        let Some(copies) = SnapshotCopies::of(&world.manifest, world.uid)? else {
+            return Ok(());
+        };
         let from = SnapshotDir::new(folder, world::kept(&world.manifest));
         let addresses = world.addresses(store);
-        if newest(&from, &copies.cluster).is_none() {
+        let changed = store.journal().map_err(|e| e.to_string())?.len() > world.journal.len();
+        if changed || newest(&from, &copies.cluster).is_none() || copies.own().await?.is_empty() {
             let taken = cluster.snapshot(&addresses, &from).await;
             taken.map_err(|error| error.to_string())?;
         }

@@ -3,8 +3,8 @@
 use crate::args::{ClusterArgs, EtcdSnapshotArgs, EtcdSnapshotsArgs, KubeconfigArgs};
 use crate::exit::Exit;
 use crate::live::backup::{SnapshotCopies, backup_of};
-use crate::live::runtime;
 use crate::live::world::{self, LiveWorld};
+use crate::live::{runtime, snapshot_folder};
 use crate::read_manifest::read_manifest_of;
 use crate::terminal;
 use quorate_cluster::{ClusterAdapter, SnapshotDir, StoredSnapshot, UserCertificate};
@@ -96,7 +96,8 @@ fn write(path: &Path, text: &str) -> std::io::Result<()> {
 /// Takes a snapshot of etcd.
 pub(crate) fn snapshot(args: &EtcdSnapshotArgs) -> Exit {
     let answer = ask_cluster(&args.wanted, async |context| {
-        let folder = args.to.clone().unwrap_or_else(|| context.snapshots.clone());
+        let own = || snapshot_folder::claim(&context.local_dir, context.uid);
+        let folder = args.to.clone().unwrap_or_else(own);
         let keep = args.keep.map_or(context.keep, usize::from);
         let to = SnapshotDir::new(folder, keep);
         let taken = context.cluster.snapshot(&context.addresses, &to).await?;
@@ -121,7 +122,7 @@ async fn copy(
     from: &SnapshotDir,
 ) -> Result<(), String> {
     let copies = match &args.backup {
-        None => SnapshotCopies::of(&context.manifest)?,
+        None => SnapshotCopies::of(&context.manifest, context.uid)?,
         Some(to) => {
             let wanted = EtcdBackup {
                 to: to.clone(),
@@ -131,6 +132,7 @@ async fn copy(
             Some(SnapshotCopies::new(
                 &wanted,
                 &context.manifest.metadata.name,
+                context.uid,
             )?)
         }
     };
@@ -147,7 +149,7 @@ pub(crate) fn snapshots(args: &EtcdSnapshotsArgs) -> Exit {
     };
     let name = &manifest.metadata.name;
     let dir = world::state_dir(args.wanted.live.state.as_deref(), name);
-    let own = || world::snapshots(&world::local_dir(&dir, name));
+    let own = || snapshot_folder::of(&world::local_dir(&dir, name), world::uid_at(&dir));
     let folder = args.from.clone().unwrap_or_else(own);
     let list = match SnapshotDir::new(&folder, 1).list(name) {
         Ok(list) => list,
@@ -215,7 +217,8 @@ struct ClusterCommand {
     manifest: Arc<Manifest>,
     cluster: Arc<ClusterAdapter<SshRunner>>,
     addresses: Vec<(quorate_engine::resource::ResourceId, Ipv4Addr)>,
-    snapshots: std::path::PathBuf,
+    uid: u64,
+    local_dir: std::path::PathBuf,
     keep: usize,
 }
 
@@ -239,7 +242,8 @@ fn ask_cluster<T>(
         manifest: Arc::clone(&manifest),
         cluster,
         addresses: world.addresses(&store),
-        snapshots: world::snapshots(&world::local_dir_of(&store)),
+        uid: world.uid,
+        local_dir: world::local_dir_of(&store),
         keep: world::kept(&manifest),
     };
     let answer = runtime::runtime().block_on(question(&context));

@@ -5,14 +5,17 @@
 //! A file remembers which snapshot was chosen and whether it is restored, so the same command
 //! continues after an interruption.
 
+mod choice;
+
 use crate::args::{EtcdRestoreArgs, RecoverArgs};
 use crate::exit::Exit;
 use crate::live::backup::backup_of;
 use crate::live::world;
-use crate::live::{adopt, apply, restore, runtime};
+use crate::live::{adopt, apply, restore, runtime, snapshot_folder};
 use crate::read_manifest::read_manifest_of;
 use crate::terminal;
-use quorate_backup::{BackupBucket, BackupError, OpenedBackup};
+use choice::CopyWish;
+use quorate_backup::{BackupBucket, BackupCopy, BackupError, OpenedBackup};
 use quorate_cluster::{
     ClusterAuthorities, EncryptionKeys, RestoreProgress, StoredSnapshot, check_keys,
 };
@@ -44,11 +47,21 @@ pub(crate) fn run(args: &RecoverArgs) -> Exit {
 struct RecoveryProgress {
     /// The name of the copy.
     snapshot: String,
+    /// The identity of the copy's cluster; none for a copy of an earlier release.
+    #[serde(default)]
+    uid: Option<u64>,
     /// Whether the first control plane has its data.
     restored: bool,
 }
 
 impl RecoveryProgress {
+    fn copy(&self) -> BackupCopy {
+        BackupCopy {
+            uid: self.uid,
+            name: self.snapshot.clone(),
+        }
+    }
+
     fn file(dir: &Path) -> PathBuf {
         dir.join("recover.json")
     }
@@ -84,14 +97,21 @@ fn recover(args: &RecoverArgs) -> Result<Exit, String> {
     if !adopt::adopt_remains(&args.wanted) {
         return Ok(Exit::Failed);
     }
-    let founded = is_founded(&place)?;
+    let known = known_cluster(&place)?;
+    let founded = known.initialised;
     let mut progress = match RecoveryProgress::under_way(&dir).map_err(unusable)? {
         Some(begun) if founded => begun,
         None if founded => return Err(cluster_exists(args, &place)),
-        Some(_) | None => RecoveryProgress {
-            snapshot: choose(args, &manifest)?,
-            restored: false,
-        },
+        begun => {
+            // A recovery that has begun has given the state an identity of its own.
+            let uid = known.uid.filter(|_| begun.is_none());
+            let BackupCopy { uid, name } = choose(args, &manifest, uid)?;
+            RecoveryProgress {
+                snapshot: name,
+                uid,
+                restored: false,
+            }
+        }
     };
     if !progress.restored {
         let exit = restore_data(args, &manifest, &dir, &mut progress, founded)?;
@@ -120,16 +140,17 @@ fn restore_data(
         snapshot,
         mut authorities,
         keys,
-    } = fetch(args, manifest, dir, &progress.snapshot)?;
+    } = fetch(args, manifest, dir, &progress.copy())?;
     check_keys(manifest, &snapshot.path, keys.as_ref())
         .map_err(|why| format!("{} cannot be restored: {why}", progress.snapshot))?;
     if !founded {
         terminal::eprint(&format!(
-            "{} is made anew from the snapshot of {:.0}, revision {}. Everything that was written \
-             later is lost.\n",
+            "{} is made anew from the snapshot of {:.0}, revision {} ({}). Everything that was \
+             written later is lost.\n",
             plain(&manifest.metadata.name),
             snapshot.taken,
-            snapshot.revision
+            snapshot.revision,
+            choice::whose(progress.uid)
         ));
         if authorities.remove_ended(SystemTime::now()) {
             terminal::eprint(
@@ -164,12 +185,12 @@ fn restore_data(
     Ok(exit)
 }
 
-/// Whether the state knows a cluster of which etcd was initialised.
-fn is_founded(place: &Path) -> Result<bool, String> {
+/// What the state knows of the cluster; nothing if there is no state.
+fn known_cluster(place: &Path) -> Result<JournalState, String> {
     let store = world::journal_state(place).map_err(|error| error.to_string())?;
-    let Some(store) = store else { return Ok(false) };
-    let journal = store.journal().map_err(|error| error.to_string())?;
-    Ok(JournalState::replay(&journal).initialised)
+    let journal = store.map_or(Ok(Vec::new()), |store| store.journal());
+    let journal = journal.map_err(|error| error.to_string())?;
+    Ok(JournalState::replay(&journal))
 }
 
 fn cluster_exists(args: &RecoverArgs, place: &Path) -> String {
@@ -190,23 +211,20 @@ fn bucket(args: &RecoverArgs, manifest: &Manifest) -> Result<BackupBucket, Strin
     BackupBucket::open(&from, &manifest.metadata.name).map_err(|error| error.to_string())
 }
 
-/// The name of the copy that the user wants, or of the newest one.
-fn choose(args: &RecoverArgs, manifest: &Manifest) -> Result<String, String> {
+/// The copy that the user wants. `known` is the identity that the state has.
+fn choose(
+    args: &RecoverArgs,
+    manifest: &Manifest,
+    known: Option<u64>,
+) -> Result<BackupCopy, String> {
     let all = runtime::block_on(bucket(args, manifest)?.list());
-    let mut all = all.map_err(|error| error.to_string())?;
-    let Some(wanted) = &args.snapshot else {
-        let cluster = &manifest.metadata.name;
-        return all
-            .pop()
-            .ok_or_else(|| format!("the bucket has no snapshot of the cluster {cluster}"));
+    let wish = CopyWish {
+        cluster: &manifest.metadata.name,
+        uid: args.uid,
+        snapshot: args.snapshot.as_deref(),
+        known,
     };
-    match all.contains(wanted) {
-        true => Ok(wanted.clone()),
-        false => Err(format!(
-            "there is no copy {wanted}; there are: {}",
-            all.join(", ")
-        )),
-    }
+    wish.choose(&all.map_err(|error| error.to_string())?)
 }
 
 /// What a copy has.
@@ -222,14 +240,15 @@ fn fetch(
     args: &RecoverArgs,
     manifest: &Manifest,
     dir: &Path,
-    name: &str,
+    copy: &BackupCopy,
 ) -> Result<FetchedCopy, String> {
+    let name = &copy.name;
     let given = args.encryption_keys.as_deref().map(restore::read_keys);
     let given = given.transpose()?;
-    let folder = world::snapshots(dir);
+    let folder = snapshot_folder::of(dir, copy.uid);
     make_private_dir(&folder).map_err(|error| format!("{}: {error}", folder.display()))?;
     let bucket = bucket(args, manifest)?;
-    let fetched = runtime::block_on(bucket.fetch(name, &args.identity, &folder));
+    let fetched = runtime::block_on(bucket.fetch(copy, &args.identity, &folder));
     let OpenedBackup { snapshot, beside } = fetched.map_err(|e: BackupError| e.to_string())?;
     let authorities = ClusterAuthorities::read(|path| {
         let file = beside.iter().find(|file| file.path == path);

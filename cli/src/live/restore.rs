@@ -14,6 +14,7 @@ pub(crate) use keys::read_keys;
 use crate::args::EtcdRestoreArgs;
 use crate::exit::Exit;
 use crate::live::runtime;
+use crate::live::snapshot_folder;
 use crate::live::world::{self, LiveWorld};
 use crate::read_manifest::read_manifest_of;
 use crate::terminal;
@@ -57,8 +58,10 @@ struct RestoreContext {
     planes: BTreeMap<ResourceId, Ipv4Addr>,
     /// Locked until the end, so no other process changes the cluster.
     store: StateStore,
-    /// The directory for the progress and for snapshots.
+    /// The directory for the progress.
     state: PathBuf,
+    /// The folder of the cluster's local snapshots.
+    snapshots: PathBuf,
     name: String,
 }
 
@@ -86,6 +89,7 @@ pub(crate) fn restored(
         addresses: world.addresses(&store),
         planes: control_planes(&manifest, &world),
         state: world::local_dir_of(&store),
+        snapshots: snapshot_folder::of(&world::local_dir_of(&store), Some(world.uid)),
         store,
         name,
     };

@@ -5,6 +5,7 @@
 
 mod metrics;
 mod snapshots;
+mod standby;
 mod unit;
 mod web;
 
@@ -21,9 +22,8 @@ use quorate_engine::manifest::Manifest;
 use quorate_engine::seam::EngineExit;
 use quorate_engine::time::Span;
 use quorate_live::{
-    DriveError, LockError, RunResult, StateStore, StopRequest, StoreError, drive, process_signals,
+    DriveError, RunResult, StateStore, StopRequest, StoreError, drive, process_signals,
 };
-use quorate_objects::BucketUrl;
 use quorate_providers::PreflightProblem;
 use quorate_sim::report::plain;
 use std::path::Path;
@@ -64,26 +64,7 @@ pub(crate) fn run(args: &RunArgs) -> Exit {
         Ok(manifest) => manifest,
         Err(exit) => return exit,
     };
-    let name = &manifest.metadata.name;
-    let dir = world::state_dir(args.wanted.live.state.as_deref(), name);
-    let store = match open_state(&dir, name) {
-        Ok(store) => store,
-        Err(error) => return refuse(&error.to_string()),
-    };
-    runtime::runtime().block_on(serve(args, manifest, store))
-}
-
-/// Opens the state. If another service uses a state in a bucket, this one waits, and takes over when
-/// that one ends or dies.
-fn open_state(place: &Path, name: &str) -> Result<StateStore, StoreError> {
-    match StateStore::open(place, name, COMMAND) {
-        Err(StoreError::Lock(held @ LockError::Held { .. })) if BucketUrl::is_meant(place) => {
-            let text = plain(&held.to_string());
-            terminal::eprint(&format!("{text}\nThis service takes over after that.\n"));
-            StateStore::open_after_others(place, name, COMMAND)
-        }
-        done => done,
-    }
+    runtime::runtime().block_on(standby::serve(args, manifest))
 }
 
 fn refuse(text: &str) -> Exit {
@@ -93,31 +74,6 @@ fn refuse(text: &str) -> Exit {
 
 fn read(args: &RunArgs) -> Result<Arc<Manifest>, Exit> {
     read_manifest_of(&args.wanted)
-}
-
-async fn serve(args: &RunArgs, manifest: Arc<Manifest>, store: StateStore) -> Exit {
-    let metrics = Arc::new(ServiceMetrics::new(Duration::from_secs(args.interval)));
-    let address = match web::serve(args.listen, Arc::clone(&metrics)).await {
-        Ok(address) => address,
-        Err(error) => return refuse(&format!("{}: {error}", args.listen)),
-    };
-    terminal::eprint(&format!(
-        "keeping {} as its manifest describes it; metrics, health and readiness are at \
-         http://{address}\n",
-        manifest.metadata.name
-    ));
-    let requests = match watch_requests(&args.wanted.file) {
-        Ok(requests) => requests,
-        Err(error) => return refuse(&format!("cannot listen for signals: {error}")),
-    };
-    let service = Service {
-        args,
-        manifest,
-        store,
-        metrics,
-        requests,
-    };
-    service.keep().await
 }
 
 /// Signals, and changes of the manifest's file.
@@ -185,6 +141,8 @@ struct Service<'a> {
     store: StateStore,
     metrics: Arc<ServiceMetrics>,
     requests: UnboundedReceiver<ServiceRequest>,
+    /// Set if the service has ended because the bucket with its state does not answer.
+    lost: Option<StoreError>,
 }
 
 /// Why a run of the driver ended.
@@ -214,7 +172,7 @@ async fn open(
 }
 
 impl Service<'_> {
-    async fn keep(mut self) -> Exit {
+    async fn keep(&mut self) -> Exit {
         loop {
             let opened = tokio::select! {
                 opened = open(self.args, &self.manifest, &self.store) => opened,
@@ -270,11 +228,11 @@ impl Service<'_> {
         let mut stopping = false;
         let state = self.store.path().parent().map(Path::to_owned);
         let state = state.expect("a store is in a directory");
-        let folder = world::snapshots(&world::local_dir_of(&self.store));
+        let local = world::local_dir_of(&self.store);
         let metrics = Arc::clone(&self.metrics);
         let _watching = world.watch();
         let ended = {
-            let snapshots = snapshots::take_when_due(world, &state, folder, &metrics);
+            let snapshots = snapshots::take_when_due(world, &state, &local, &metrics);
             tokio::pin!(snapshots);
             let run = drive(
                 task,
@@ -333,6 +291,10 @@ impl Service<'_> {
                     plain(&in_flight.join(", "))
                 ));
                 DriverEnd::Exit(Exit::Stopped)
+            }
+            Err(DriveError::Store(error)) if standby::is_of_bucket(&error) && !stopping => {
+                self.lost = Some(error);
+                DriverEnd::Exit(Exit::Failed)
             }
             Err(
                 error @ (DriveError::Store(_)

@@ -12,6 +12,7 @@ mod ssh_access;
 pub(crate) use former::last_manifest;
 pub(crate) use opened::OpenedProviders;
 
+use crate::live::snapshot_folder;
 use crate::terminal;
 use adapters::adapters_for;
 use former::initial_manifest;
@@ -61,7 +62,8 @@ pub(crate) struct LiveWorld {
     /// What the manifest changes, although the living cluster has to keep it. Commands that plan
     /// changes refuse such a manifest; others can use it.
     pub(crate) refusals: Vec<PreflightProblem>,
-    uid: u64,
+    /// The cluster's identity; a new one if the state has none yet.
+    pub(crate) uid: u64,
 }
 
 /// The place of a cluster's state: a directory, or a bucket.
@@ -87,9 +89,10 @@ pub(crate) fn local_dir_of(store: &StateStore) -> PathBuf {
     local_dir(place, store.cluster())
 }
 
-/// The directory of etcd snapshots, next to the state.
-pub(crate) fn snapshots(state: &Path) -> PathBuf {
-    state.join("snapshots")
+/// The identity of the cluster that the state at this place knows. None if it cannot be read, too.
+pub(crate) fn uid_at(place: &Path) -> Option<u64> {
+    let store = StateStore::open_read_only(place).ok()?;
+    JournalState::replay(&store.journal().ok()?).uid
 }
 
 /// How many snapshots are kept.
@@ -100,6 +103,18 @@ pub(crate) fn kept(manifest: &Manifest) -> usize {
     schedule.keep.max(1) as usize
 }
 
+/// Warns if this place is a bucket that is reached without encryption.
+pub(crate) fn warn_if_unencrypted(place: impl AsRef<Path>) {
+    let place = BucketUrl::parse(&place.as_ref().to_string_lossy()).ok();
+    if let Some(endpoint) = place.and_then(|place| place.unencrypted_endpoint()) {
+        terminal::eprint(&format!(
+            "warning: {} gets signed requests unencrypted, and others can repeat them\n  fix: use \
+             `https://`\n",
+            plain(&endpoint)
+        ));
+    }
+}
+
 /// Opens the state for changes, and says so if that takes long: the last user of a state in a bucket may
 /// have died, and then its lease has to end first.
 pub(crate) fn open_state(
@@ -107,6 +122,7 @@ pub(crate) fn open_state(
     cluster: &str,
     command: &str,
 ) -> Result<StateStore, StoreError> {
+    warn_if_unencrypted(place);
     let (opened, waiting) = mpsc::channel::<()>();
     if BucketUrl::is_meant(place) {
         let shown = place.display().to_string();
@@ -167,10 +183,10 @@ impl LiveWorld {
         let initial = initial.map_err(|error| vec![problem(&error)])?;
         let kubernetes = manifest.spec.kubernetes.as_ref();
         let cluster = kubernetes.is_some().then(|| {
-            let dir = store.map(local_dir_of);
+            let folder = store.map(|store| snapshot_folder::of(&local_dir_of(store), Some(uid)));
             let settings = quorate_cluster::ClusterSettings {
                 manifest: Arc::clone(manifest),
-                snapshots: dir.map(|dir| SnapshotDir::new(snapshots(&dir), kept(manifest))),
+                snapshots: folder.map(|folder| SnapshotDir::new(folder, kept(manifest))),
                 known: KnownCluster::of(&state),
             };
             Arc::new(ClusterAdapter::new(Arc::clone(&hosts), settings))

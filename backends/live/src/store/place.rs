@@ -128,6 +128,13 @@ impl StateStore {
         }
     }
 
+    /// Gives the lock back. What is left can be read, and shows the state as this process has left it.
+    #[must_use]
+    pub fn give_up(mut self) -> Self {
+        (self.shared, self.lock) = (None, None);
+        self
+    }
+
     /// Whether this process still has the state for itself, for commands that change machines
     /// without a driver.
     ///

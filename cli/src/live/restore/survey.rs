@@ -3,7 +3,6 @@
 use super::choice::{RestoreRequest, RestoreSources, choose};
 use super::{RestoreContext, say};
 use crate::args::EtcdRestoreArgs;
-use crate::live::world;
 use quorate_cluster::{RestoreProgress, SnapshotDir, StoredSnapshot, SurveyedMachine};
 use quorate_engine::resource::ResourceId;
 use quorate_live::random_u64;
@@ -68,7 +67,7 @@ impl RestoreContext {
     /// The given snapshot, or all local ones, oldest first. Each file is read completely.
     fn snapshots(&self, given: Option<&Path>) -> Result<Vec<StoredSnapshot>, String> {
         let Some(path) = given else {
-            let kept = SnapshotDir::new(world::snapshots(&self.state), 1).list(&self.name);
+            let kept = SnapshotDir::new(&self.snapshots, 1).list(&self.name);
             return match kept {
                 Err(error) if error.kind() == std::io::ErrorKind::NotFound => Ok(Vec::new()),
                 kept => kept.map_err(|error| format!("snapshots: {error}")),

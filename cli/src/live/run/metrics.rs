@@ -2,11 +2,14 @@
 //!
 //! Knows their names, but not how they are served. `news` updates them from the news of runs.
 
+mod access;
 mod data;
 mod news;
 
+pub(super) use access::StateAccess;
 pub(super) use news::NewsWatcher;
 
+use access::AccessMetrics;
 use data::DataMetrics;
 use prometheus_client::encoding::EncodeLabelSet;
 use prometheus_client::encoding::text::encode;
@@ -27,7 +30,8 @@ const CALL_TIMEOUT_MAX: Duration = Duration::from_secs(1000);
 
 const CERTIFICATES_END: &str =
     "When the first certificate of a control plane ends; 0 if that is not known yet";
-const BACKUP_AT: &str = "When a snapshot of etcd was last copied to the bucket; 0 if none was";
+const BACKUP_AT: &str =
+    "When the last snapshot of etcd that the bucket got was taken; 0 if it got none";
 
 #[derive(Debug, Clone, PartialEq, Eq, Hash, EncodeLabelSet)]
 struct CallLabels {
@@ -56,6 +60,7 @@ pub(super) struct ServiceMetrics {
     healthy: Gauge,
     slack: Gauge,
     data: DataMetrics,
+    access: AccessMetrics,
     nodes: Gauge,
     ready: Gauge,
     pending: Gauge,
@@ -133,6 +138,7 @@ impl ServiceMetrics {
             ),
             backup_at: new("etcd_backup_timestamp_seconds", BACKUP_AT),
             data: DataMetrics::new(&mut registry),
+            access: AccessMetrics::new(&mut registry),
             snapshots,
             calls,
             took,
@@ -161,6 +167,10 @@ impl ServiceMetrics {
 
     /// Why the service does not do its work, if so.
     pub(super) fn stuck(&self) -> Option<String> {
+        if self.access.is_standby() {
+            // Waiting is its work, and a restart would end its health checks.
+            return None;
+        }
         let (last_news, blocked) = *self
             .last_news
             .lock()
@@ -171,6 +181,13 @@ impl ServiceMetrics {
         }
         let most = self.interval.saturating_mul(3).max(CALL_TIMEOUT_MAX);
         (since > most).then(|| format!("nothing has happened for {} s", since.as_secs()))
+    }
+
+    /// Records whether the service has its state.
+    pub(super) fn has_access(&self, access: StateAccess) {
+        self.count_news(false);
+        self.converged.set(0);
+        self.access.set(access);
     }
 
     /// Records that the world cannot be opened.
@@ -205,9 +222,9 @@ impl ServiceMetrics {
         }
     }
 
-    /// Records that a snapshot was copied to the bucket.
-    pub(super) fn has_backup(&self) {
-        self.backup_at.set(unix(SystemTime::now()));
+    /// Records when the newest snapshot in the bucket was taken.
+    pub(super) fn has_backup(&self, taken: Option<SystemTime>) {
+        self.backup_at.set(taken.map_or(0, unix));
     }
 
     fn count_news(&self, blocked: bool) {

@@ -4,6 +4,7 @@
 
 use super::metrics::ServiceMetrics;
 use crate::live::backup::{self, SnapshotCopies};
+use crate::live::snapshot_folder;
 use crate::live::world::{self, LiveWorld};
 use crate::terminal;
 use quorate_cluster::SnapshotDir;
@@ -24,7 +25,7 @@ const RETRY_AFTER: Duration = Duration::from_secs(300);
 pub(super) async fn take_when_due(
     world: &LiveWorld,
     state: &Path,
-    folder: PathBuf,
+    local_dir: &Path,
     metrics: &ServiceMetrics,
 ) {
     let kubernetes = world.manifest.spec.kubernetes.as_ref();
@@ -34,6 +35,7 @@ pub(super) async fn take_when_due(
     };
     let every = Duration::from_nanos(schedule.every.0.0);
     let name = &world.manifest.metadata.name;
+    let folder = snapshot_folder::claim(local_dir, world.uid);
     let dir = SnapshotDir::new(folder, world::kept(&world.manifest));
     let mut failed = None;
     let mut copying = CopyingToBucket::new(world);
@@ -86,7 +88,7 @@ struct CopyingToBucket {
 impl CopyingToBucket {
     /// None if the manifest wants no copies.
     fn new(world: &LiveWorld) -> Option<Self> {
-        match SnapshotCopies::of(&world.manifest) {
+        match SnapshotCopies::of(&world.manifest, world.uid) {
             Ok(copies) => copies.map(|copies| Self {
                 copies,
                 copied: None,
@@ -115,6 +117,7 @@ impl CopyingToBucket {
         if waits || newest == self.copied {
             return;
         }
+        let taken = from.newest(&world.manifest.metadata.name).ok().flatten();
         let copied = match addresses(world, state) {
             Ok(addresses) => self.copies.copy_newest(cluster, &addresses, from).await,
             Err(why) => Err(why),
@@ -122,7 +125,7 @@ impl CopyingToBucket {
         match copied {
             Ok(copied) => {
                 (self.copied, self.failed) = (copied, None);
-                metrics.has_backup();
+                metrics.has_backup(taken.map(SystemTime::from));
             }
             Err(why) => {
                 self.failed = Some(Instant::now());

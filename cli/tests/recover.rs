@@ -1,0 +1,43 @@
+//! Which copy `quorate recover` takes from a bucket that has those of several clusters.
+
+use crate::memory_bucket;
+use crate::simulated_cluster::{SimulatedCluster, manifest, text};
+use std::io::{Read as _, Write as _};
+use std::net::TcpStream;
+
+fn put(endpoint: &str, key: &str) {
+    let mut stream = TcpStream::connect(endpoint.trim_start_matches("http://")).unwrap();
+    let request = format!("PUT /copies/backup/shop/{key}.tar.gz.age HTTP/1.1");
+    write!(stream, "{request}\r\nContent-Length: 1\r\n\r\nx").unwrap();
+    stream.read_exact(&mut [0]).unwrap();
+}
+
+#[test]
+fn recover_asks_which_cluster_is_meant() {
+    let endpoint = memory_bucket::serve();
+    let cluster = SimulatedCluster::new();
+    let roles = "count: 1, roles: [control-plane, worker]";
+    let pools = manifest(1, "cx23").replace("count: 1", roles);
+    cluster.write(&format!("{pools}  kubernetes: {{ version: 1.35.3 }}\n"));
+    std::fs::write(cluster.dir.path().join("age.txt"), "").unwrap();
+    let recover = |more: &[&str]| {
+        let mut command = cluster.command(&["recover", "shop.yaml", "--identity=age.txt"]);
+        command.arg(format!("--from=s3://copies?endpoint={endpoint}"));
+        command.envs([("AWS_ACCESS_KEY_ID", "a"), ("AWS_SECRET_ACCESS_KEY", "b")]);
+        text(&command.args(more).output().unwrap())
+    };
+    // The copies are not encrypted files, so the error names the one that was downloaded.
+    let takes = |more: &[&str], name: &str| {
+        let printed = recover(more);
+        let damaged = printed.contains(&format!("{name} cannot be opened"));
+        assert!(damaged && !printed.contains("is not in"), "{printed}");
+    };
+    put(&endpoint, "old.db");
+    takes(&[], "old.db");
+    put(&endpoint, "00000000000000a7/production.db");
+    put(&endpoint, "00000000000000a8/rehearsal.db");
+    let asked = recover(&[]);
+    assert!(asked.contains("choose one with `--uid UID`"), "{asked}");
+    takes(&["--uid=00000000000000a7"], "production.db");
+    takes(&["--snapshot=old.db"], "old.db");
+}
