@@ -136,18 +136,27 @@ pub(crate) fn scenario(
 
 /// Reads a large file, and returns its name and content.
 pub(crate) fn large(file: &Path) -> Result<(String, Vec<u8>), String> {
+    bytes_up_to(file, OBSERVED_BYTES)
+}
+
+fn bytes_up_to(file: &Path, limit: usize) -> Result<(String, Vec<u8>), String> {
     let message = |checked: CheckedInput| checked.diagnostics[0].finding.message.clone();
-    file::read_up_to(file, OBSERVED_BYTES).map_err(message)
+    file::read_up_to(file, limit).map_err(message)
 }
 
 /// Reads a text file without parsing it.
 pub(crate) fn text(file: &Path) -> Result<String, String> {
-    let (name, bytes) = large(file)?;
-    let text = String::from_utf8(bytes).map_err(|_| format!("{name} is not UTF-8 text"))?;
-    Ok(text
-        .strip_prefix(BYTE_ORDER_MARK)
-        .unwrap_or(&text)
-        .to_owned())
+    text_up_to(file, OBSERVED_BYTES)
+}
+
+/// The same with another size limit.
+pub(crate) fn text_up_to(file: &Path, limit: usize) -> Result<String, String> {
+    let (name, bytes) = bytes_up_to(file, limit)?;
+    let mut text = String::from_utf8(bytes).map_err(|_| format!("{name} is not UTF-8 text"))?;
+    if text.starts_with(BYTE_ORDER_MARK) {
+        text.remove(0);
+    }
+    Ok(text)
 }
 
 /// Reads the faults to inject into a simulated cloud.

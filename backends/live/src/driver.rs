@@ -107,8 +107,9 @@ pub async fn drive(
     let mode = task.mode;
     let engine = Engine::new(task, &store.journal()?);
     let clock = EngineClock::after(store.latest()?);
-    let run = store.begin_run(form)?;
-    let recorder = RunRecorder::of_run(store, run);
+    let service = matches!(mode, Mode::Keep { .. });
+    let run = store.begin_run(form, service)?;
+    let recorder = RunRecorder::of_run(store, run, service);
     let driver = LiveDriver::new((engine, mode), clock, Some(recorder), adapters, observer);
     driver.run(signals).await
 }

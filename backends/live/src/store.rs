@@ -29,7 +29,7 @@ pub use place::make_private_dir;
 pub use runs::{RunRecord, unix_ms};
 
 pub(crate) use inventory::MachineObservation;
-pub(crate) use runs::TraceLine;
+pub(crate) use runs::{MAX_TRACE_BYTES, PROGRAM, TraceLine};
 pub(crate) use transaction::WriteTransaction;
 
 use crate::lock::StateLock;

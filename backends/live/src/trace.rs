@@ -10,7 +10,7 @@ mod task;
 pub use replay::{ReplayDifference, ReplayResult, ReplayVerdict, replay};
 pub(crate) use task::TaskForm;
 
-use crate::store::TraceLine;
+use crate::store::{MAX_TRACE_BYTES, TraceLine};
 use quorate_engine::random::hash_name;
 use quorate_engine::seam::{CallId, CallResult, Effect, Event};
 use quorate_engine::time::Time;
@@ -57,6 +57,8 @@ pub(crate) struct TraceRecorder {
     run: u64,
     seq: u64,
     chain: u64,
+    /// Of all lines so far.
+    bytes: usize,
     waiting: Vec<TraceLine>,
 }
 
@@ -67,23 +69,32 @@ impl TraceRecorder {
             run,
             seq: 0,
             chain: chain_start(run),
+            bytes: 0,
             waiting: Vec::new(),
         }
     }
 
-    /// Adds a line.
+    /// Adds a line. A trace that gets too long ends with the last line that was written.
     pub(crate) fn line(&mut self, now: Time, event: &Event, effects: &[Effect]) {
+        if self.bytes > MAX_TRACE_BYTES {
+            return;
+        }
         let event = text(&EventForm::from(event));
         self.seq += 1;
         self.chain = next_chain(self.chain, now, &event, effects);
-        self.waiting.push(TraceLine {
+        let line = TraceLine {
             run: self.run,
             seq: self.seq,
             at: now.0,
             event,
             effects: effect_lines(effects).join("\n"),
             chain: format!("{:016x}", self.chain),
-        });
+        };
+        self.bytes += line.bytes();
+        self.waiting.push(line);
+        if self.bytes > MAX_TRACE_BYTES {
+            self.waiting = Vec::new();
+        }
     }
 
     /// Lines that are not written yet.
@@ -141,4 +152,24 @@ fn effect_line(effect: &Effect) -> String {
 
 fn effect_lines(effects: &[Effect]) -> Vec<String> {
     effects.iter().map(effect_line).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use quorate_engine::seam::{ApiError, ErrorClass};
+
+    #[test]
+    fn trace_ends_at_its_limit() {
+        let error = ApiError::new(ErrorClass::Retryable, "x".repeat(MAX_TRACE_BYTES / 4));
+        let event = Event::Answer {
+            call: CallId(1),
+            outcome: Err(error),
+        };
+        let mut recorder = TraceRecorder::of_run(1);
+        for waiting in [1, 2, 3, 0, 0] {
+            recorder.line(Time(1), &event, &[]);
+            assert_eq!(recorder.waiting().len(), waiting);
+        }
+    }
 }

@@ -19,8 +19,23 @@ pub(crate) fn replay_runs(state: &Path, most: usize) -> Exit {
     for line in replayed.lines.iter().take(most) {
         terminal::print(&format!("{}\n", plain(line)));
     }
+    for (run, program) in &replayed.of_other_releases {
+        terminal::print(&format!(
+            "run {run} is left out: another release made it ({}), and decided otherwise\n",
+            plain(program)
+        ));
+    }
+    for run in &replayed.incomplete {
+        terminal::print(&format!(
+            "run {run} is replayed in part: its trace reached the size limit\n"
+        ));
+    }
     let (runs, events) = (replayed.runs, replayed.events);
     match replayed.verdict {
+        ReplayVerdict::Same if runs == 0 => {
+            terminal::print("the state has no run that this release can replay\n");
+            Exit::Fine
+        }
         ReplayVerdict::Same => {
             terminal::print(&format!(
                 "\n{runs} runs, {events} events: the same decisions in the same order\n"

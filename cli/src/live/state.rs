@@ -13,6 +13,9 @@ use serde_json::json;
 use std::fmt::Write as _;
 use std::path::Path;
 
+/// Size limit of an export. Those of earlier releases have up to 1 GB of traces.
+const EXPORT_BYTES: usize = 1_800 << 20;
+
 /// Runs a command on the state.
 pub(crate) fn run(command: &StateCommand) -> Exit {
     let done = match command {
@@ -125,7 +128,7 @@ fn export(dir: &StateDirArgs) -> Result<String, String> {
 }
 
 fn import(dir: &StateDirArgs, file: &Path, force: bool) -> Result<String, String> {
-    let text = input::text(file)?;
+    let text = input::text_up_to(file, EXPORT_BYTES)?;
     let document = StateDocument::parse(&text).map_err(|error| error.to_string())?;
     let store = StateStore::import(&dir.state, &document, "quorate state import", force);
     let store = store.map_err(|error| error.to_string())?;

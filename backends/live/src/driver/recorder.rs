@@ -2,6 +2,9 @@
 //!
 //! Each event that has journal entries costs one synced transaction, whatever their number. Lines
 //! of the trace and observations of machines wait for the next such transaction.
+//!
+//! A service writes lines only together with journal entries, so the state does not grow while the
+//! cluster is at rest. A replay needs every line up to a change, so they wait in memory.
 
 use crate::store::{MachineObservation, StateStore, StoreError};
 use crate::trace::TraceRecorder;
@@ -9,24 +12,29 @@ use quorate_engine::journal::JournalEntry;
 use quorate_engine::seam::{Call, CallResult, Effect, Event};
 use quorate_engine::time::Time;
 
-/// Lines of the trace that may wait in memory. They are about reads only: lines about changes are
-/// written together with their journal entries.
-const MAX_WAITING_LINES: usize = 256;
+/// After so many events without a journal entry, what waits is written nevertheless.
+const MAX_WAITING_EVENTS: usize = 256;
 
 /// Writes one run into the state.
 pub(super) struct RunRecorder<'a> {
     store: &'a mut StateStore,
     run: u64,
+    /// Whether the run goes on when the cluster matches its manifest.
+    service: bool,
+    /// Events since the last write.
+    events: usize,
     recorder: TraceRecorder,
     observations: Vec<MachineObservation>,
 }
 
 impl<'a> RunRecorder<'a> {
     /// For a run that starts.
-    pub(super) fn of_run(store: &'a mut StateStore, run: u64) -> Self {
+    pub(super) fn of_run(store: &'a mut StateStore, run: u64, service: bool) -> Self {
         Self {
             store,
             run,
+            service,
+            events: 0,
             recorder: TraceRecorder::of_run(run),
             observations: Vec::new(),
         }
@@ -62,14 +70,15 @@ impl<'a> RunRecorder<'a> {
                 Effect::Call { .. } | Effect::WakeAt(_) | Effect::Notify(_) => {}
             }
         }
-        let few = self.recorder.waiting().len() < MAX_WAITING_LINES;
+        self.events += 1;
+        let few = self.events < MAX_WAITING_EVENTS;
         if entries.is_empty() && ending.is_none() && few {
             return Ok(());
         }
         self.write(&entries, ending.as_deref())
     }
 
-    /// Ends the run before the engine is done, and writes all that waits.
+    /// Ends the run before the engine is done.
     pub(super) fn stop(&mut self, why: &str) -> Result<(), StoreError> {
         self.write(&[], Some(why))
     }
@@ -81,7 +90,9 @@ impl<'a> RunRecorder<'a> {
     }
 
     fn write(&mut self, entries: &[JournalEntry], ending: Option<&str>) -> Result<(), StoreError> {
-        let (run, lines, observations) = (self.run, self.recorder.waiting(), &self.observations);
+        let (run, observations) = (self.run, &self.observations);
+        let rests = self.service && entries.is_empty();
+        let lines = if rests { &[] } else { self.recorder.waiting() };
         self.store.write("record in", |writing| {
             writing.append(entries)?;
             for line in lines {
@@ -90,7 +101,10 @@ impl<'a> RunRecorder<'a> {
             writing.record_observations(observations)?;
             ending.map_or(Ok(()), |ending| writing.end_run(run, ending))
         })?;
-        self.recorder.written();
+        if !rests {
+            self.recorder.written();
+        }
+        self.events = 0;
         self.observations.clear();
         Ok(())
     }

@@ -8,11 +8,12 @@ use super::error::StoreError;
 use super::inventory::Inventory;
 use super::journal::JournalTip;
 use super::pins::PinnedKeys;
-use super::runs::{RunRecord, TraceLine};
+use super::runs::{NO_RUN, RunRecord, TraceLine, oldest_kept};
 use super::{STATE_FILE, StateStore, create, schema};
 use crate::shared::IfHeld;
 use quorate_engine::journal::{JournalEntry, JournalState};
 use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
 use std::path::Path;
 
 /// Identifies such a document.
@@ -41,6 +42,13 @@ pub struct StateDocument {
     trace: Vec<TraceLine>,
 }
 
+/// What every version of the document has. Reading it takes no memory for the rest.
+#[derive(Default, Deserialize)]
+struct DocumentHead {
+    format: String,
+    version: u64,
+}
+
 impl StateDocument {
     /// Reads a document.
     ///
@@ -48,25 +56,30 @@ impl StateDocument {
     /// If it is not an export, comes from a newer version, or was changed.
     pub fn parse(text: &str) -> Result<Self, StoreError> {
         let wrong = |message: String| StoreError::Document(message);
-        let raw: serde_json::Value = serde_json::from_str(text)
-            .map_err(|error| wrong(format!("it is not valid JSON, or incomplete: {error}")))?;
-        if raw["format"] != FORMAT {
+        let head = match serde_json::from_str(text) {
+            Ok(head) => head,
+            Err(error) if error.is_data() => DocumentHead::default(),
+            Err(error) => {
+                return Err(wrong(format!(
+                    "it is not valid JSON, or incomplete: {error}"
+                )));
+            }
+        };
+        if head.format != FORMAT {
             let message = "it is not an export of Quorate's state (`quorate state export`)";
             return Err(wrong(message.to_owned()));
         }
-        if raw["version"]
-            .as_u64()
-            .is_some_and(|v| v > u64::from(schema::VERSION))
-        {
+        if head.version > u64::from(schema::VERSION) {
             let message = format!(
                 "it has version {}, and this program knows {} and older: use a newer program",
-                raw["version"],
+                head.version,
                 schema::VERSION
             );
             return Err(wrong(message));
         }
-        let document: Self = serde_json::from_value(raw)
+        let mut document: Self = serde_json::from_str(text)
             .map_err(|error| wrong(format!("it has an invalid part: {error}")))?;
+        document.drop_old_traces();
         if document.chain != format!("{:016x}", document.tip().chain) {
             let message = "its journal was changed after the export: the checksum does not match";
             return Err(wrong(message.to_owned()));
@@ -81,6 +94,16 @@ impl StateDocument {
         text + "\n"
     }
 
+    /// Earlier releases kept and exported traces of any size.
+    fn drop_old_traces(&mut self) {
+        let mut sizes = BTreeMap::new();
+        for line in &self.trace {
+            *sizes.entry(line.run).or_default() += line.bytes();
+        }
+        let oldest = oldest_kept(&sizes);
+        self.trace.retain(|line| line.run >= oldest);
+    }
+
     fn tip(&self) -> JournalTip {
         let text = |entry| serde_json::to_string(entry).expect("an entry is plain data");
         let first = JournalTip::first(&self.lineage);
@@ -91,7 +114,7 @@ impl StateDocument {
 }
 
 impl StateStore {
-    /// The whole state.
+    /// The whole state, without the traces that the next run would delete.
     ///
     /// # Errors
     /// If it cannot be read.
@@ -106,7 +129,7 @@ impl StateStore {
             journal: self.journal()?,
             runs: self.runs()?,
             inventory: self.inventory()?,
-            trace: self.trace()?,
+            trace: self.trace(self.oldest_kept_trace()?..=NO_RUN)?,
         })
     }
 

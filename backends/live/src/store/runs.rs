@@ -5,10 +5,21 @@ use super::error::{ErrorContext, StoreError};
 use super::{StateStore, WriteTransaction};
 use rusqlite::{Row, params};
 use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
+use std::ops::RangeInclusive;
 use std::time::{SystemTime, UNIX_EPOCH};
 
+/// What runs record as their program. Builds of one version can have different engines.
+pub(crate) const PROGRAM: &str = concat!(env!("CARGO_PKG_VERSION"), "+", env!("ENGINE_CHECKSUM"));
+
 /// How many runs keep their traces; older ones keep only the record.
-const MAX_TRACES: u64 = 50;
+const MAX_TRACES: usize = 50;
+/// The most bytes in the trace of one run, and in those of all earlier runs together.
+pub(crate) const MAX_TRACE_BYTES: usize = 32 << 20;
+/// A file with more unused bytes than this is rewritten without them.
+const MAX_UNUSED_BYTES: u64 = 16 << 20;
+/// After every run, and still a number of SQLite.
+pub(super) const NO_RUN: u64 = i64::MAX as u64;
 
 /// One run of the driver.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -17,7 +28,7 @@ pub struct RunRecord {
     pub id: u64,
     /// The command, such as `quorate apply`.
     pub command: String,
-    /// The version of the program.
+    /// The version of the program; later ones add a checksum of their engine after a `+`.
     pub program: String,
     /// Its process id.
     pub pid: u32,
@@ -50,6 +61,24 @@ pub(crate) struct TraceLine {
     pub(crate) chain: String,
 }
 
+impl TraceLine {
+    /// About what it takes in the file.
+    pub(crate) fn bytes(&self) -> usize {
+        self.event.len() + self.effects.len() + self.chain.len()
+    }
+}
+
+/// The oldest run whose trace is kept, from the bytes of each trace by its run.
+pub(super) fn oldest_kept(sizes: &BTreeMap<u64, usize>) -> u64 {
+    let mut sum = 0;
+    let newest = sizes.iter().rev().take(MAX_TRACES);
+    let kept = newest.take_while(|(_, bytes)| {
+        sum += **bytes;
+        sum <= MAX_TRACE_BYTES
+    });
+    kept.last().map_or(NO_RUN, |(run, _)| *run)
+}
+
 /// Milliseconds since the Unix epoch.
 #[must_use]
 pub fn unix_ms() -> u64 {
@@ -80,10 +109,23 @@ impl StateStore {
         })
     }
 
-    /// All lines of all traces, in order.
-    pub(crate) fn trace(&self) -> Result<Vec<TraceLine>, StoreError> {
-        let sql = "SELECT run, seq, at, event, effects, chain FROM trace ORDER BY run, seq";
-        self.query_all(sql, |row| {
+    /// The oldest run whose trace outlives the start of the next one.
+    pub(super) fn oldest_kept_trace(&self) -> Result<u64, StoreError> {
+        let sql = "SELECT run, sum(octet_length(event) + octet_length(effects) + length(chain))
+                   FROM trace GROUP BY run";
+        let sizes = self.query_all(sql, |row| Ok((row.get(0)?, row.get(1)?)))?;
+        Ok(oldest_kept(&sizes.into_iter().collect()))
+    }
+
+    /// The lines of the traces of these runs, in order.
+    pub(crate) fn trace(&self, runs: RangeInclusive<u64>) -> Result<Vec<TraceLine>, StoreError> {
+        let sql = format!(
+            "SELECT run, seq, at, event, effects, chain FROM trace
+             WHERE run BETWEEN {} AND {} ORDER BY run, seq",
+            runs.start(),
+            runs.end()
+        );
+        self.query_all(&sql, |row| {
             Ok(TraceLine {
                 run: row.get(0)?,
                 seq: row.get(1)?,
@@ -101,13 +143,16 @@ impl StateStore {
         Ok(self.query_all(sql, |row| row.get(0))?.pop().unwrap_or(0))
     }
 
-    /// Records the start of a run and returns its number.
-    pub(crate) fn begin_run(&mut self, task: String) -> Result<u64, StoreError> {
-        let id = self.runs()?.last().map_or(1, |run| run.id + 1);
+    /// Records the start of a run and returns its number. A run of a `service` takes the place of the
+    /// last one if that had the same task and changed nothing.
+    pub(crate) fn begin_run(&mut self, task: String, service: bool) -> Result<u64, StoreError> {
+        let last = self.runs()?.pop();
+        let id = last.as_ref().map_or(1, |run| run.id + 1);
+        let idle = last.filter(|run| service && run.task == task && run.journal == self.length());
         let run = RunRecord {
             id,
             command: self.command().to_owned(),
-            program: env!("CARGO_PKG_VERSION").to_owned(),
+            program: PROGRAM.to_owned(),
             pid: std::process::id(),
             began_ms: unix_ms(),
             ended_ms: None,
@@ -115,12 +160,29 @@ impl StateStore {
             journal: self.length(),
             task,
         };
+        let oldest = self.oldest_kept_trace()?;
         self.write("begin a run in", |writing| {
-            writing.put_run(&run)?;
-            let sql = "DELETE FROM trace WHERE run <= ?1";
-            writing.run(sql, [id.saturating_sub(MAX_TRACES)])?;
-            Ok(id)
-        })
+            if let Some(idle) = idle {
+                writing.run("DELETE FROM runs WHERE id = ?1", [idle.id])?;
+            }
+            writing.run("DELETE FROM trace WHERE run < ?1", [oldest])?;
+            writing.put_run(&run)
+        })?;
+        self.compact()?;
+        Ok(id)
+    }
+
+    /// Lets the file shrink after much was deleted: each command reads all of a state in a bucket.
+    fn compact(&mut self) -> Result<(), StoreError> {
+        let sql = "SELECT freelist_count * page_size FROM pragma_freelist_count, pragma_page_size";
+        let unused: Vec<u64> = self.query_all(sql, |row| row.get(0))?;
+        if unused.iter().all(|bytes| *bytes <= MAX_UNUSED_BYTES) {
+            return Ok(());
+        }
+        let _gate = super::gate();
+        // It needs space for a copy. Without that the file stays as it is.
+        drop(self.connection.execute_batch("VACUUM"));
+        self.share()
     }
 
     pub(super) fn query_all<T>(

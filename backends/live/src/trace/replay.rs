@@ -1,9 +1,10 @@
 //! Replay: a new engine gets the events of an old run and must produce the same effects.
 //!
-//! Stops at the first difference and shows both sides. Makes no call and writes nothing.
+//! Stops at the first difference and shows both sides. Another release may decide otherwise, so its runs
+//! are only named then. Makes no call and writes nothing.
 
 use super::{EventForm, TaskForm, chain_start, effect_lines, next_chain};
-use crate::store::{RunRecord, StateStore, StoreError, TraceLine};
+use crate::store::{PROGRAM, RunRecord, StateStore, StoreError, TraceLine};
 use quorate_engine::engine::Engine;
 use quorate_engine::journal::JournalEntry;
 use quorate_engine::seam::{Effect, Event};
@@ -14,12 +15,16 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 /// The result of a replay.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ReplayResult {
-    /// How many runs were replayed: all that still have a trace.
+    /// How many runs were replayed: all that still have a trace, but for those in `of_other_releases`.
     pub runs: u32,
     /// How many events were replayed.
     pub events: u64,
     /// Events and effects in order, for people.
     pub lines: Vec<String>,
+    /// Runs in which another release has decided otherwise, with its version.
+    pub of_other_releases: Vec<(u64, String)>,
+    /// Runs that have changed something after the end of their trace.
+    pub incomplete: Vec<u64>,
     /// Whether the effects were the same.
     pub verdict: ReplayVerdict,
 }
@@ -69,27 +74,42 @@ impl fmt::Display for ReplayDifference {
 /// If the state cannot be read.
 pub fn replay(store: &StateStore) -> Result<ReplayResult, StoreError> {
     let journal = store.journal()?;
-    let trace = store.trace()?;
+    let runs = store.runs()?;
     let mut replayed = ReplayResult {
         runs: 0,
         events: 0,
         lines: Vec::new(),
+        of_other_releases: Vec::new(),
+        incomplete: Vec::new(),
         verdict: ReplayVerdict::Same,
     };
-    for run in store.runs()? {
-        let lines: Vec<&TraceLine> = trace.iter().filter(|line| line.run == run.id).collect();
+    for (at, run) in runs.iter().enumerate() {
+        let lines = store.trace(run.id..=run.id)?;
         if lines.is_empty() {
             continue;
         }
-        replayed.runs += 1;
+        let before = (replayed.events, replayed.lines.len());
         let mut again = RunReplay {
-            run: &run,
+            run,
             journal: &journal,
+            end: runs
+                .get(at + 1)
+                .map_or(journal.len(), |next| next.journal as usize),
             replayed: &mut replayed,
         };
-        if let Err(difference) = again.run(&lines) {
-            replayed.verdict = ReplayVerdict::Different(difference);
-            break;
+        match again.run(&lines) {
+            Ok(()) => replayed.runs += 1,
+            Err(_) if run.program != PROGRAM => {
+                replayed.events = before.0;
+                replayed.lines.truncate(before.1);
+                let other = (run.id, run.program.clone());
+                replayed.of_other_releases.push(other);
+            }
+            Err(difference) => {
+                replayed.runs += 1;
+                replayed.verdict = ReplayVerdict::Different(difference);
+                break;
+            }
         }
     }
     Ok(replayed)
@@ -99,11 +119,13 @@ pub fn replay(store: &StateStore) -> Result<ReplayResult, StoreError> {
 struct RunReplay<'a> {
     run: &'a RunRecord,
     journal: &'a [JournalEntry],
+    /// The number of journal entries when the next run began.
+    end: usize,
     replayed: &'a mut ReplayResult,
 }
 
 impl RunReplay<'_> {
-    fn run(&mut self, lines: &[&TraceLine]) -> Result<(), Box<ReplayDifference>> {
+    fn run(&mut self, lines: &[TraceLine]) -> Result<(), Box<ReplayDifference>> {
         let id = self.run.id;
         self.replayed
             .lines
@@ -161,6 +183,13 @@ impl RunReplay<'_> {
             }
             self.replayed.events += 1;
             self.tell(line, &now);
+        }
+        let later = self.journal.get(entries..self.end).unwrap_or_default();
+        if later
+            .iter()
+            .any(|entry| matches!(entry, JournalEntry::Started { .. }))
+        {
+            self.replayed.incomplete.push(id);
         }
         Ok(())
     }

@@ -2,6 +2,7 @@
 
 mod cancel;
 mod crash;
+mod growth;
 mod outcomes;
 mod progress;
 mod replay;

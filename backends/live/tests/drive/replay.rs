@@ -132,3 +132,29 @@ fn replay_reports_a_changed_trace() {
         "the file is restored"
     );
 }
+
+#[test]
+fn run_of_another_release_is_no_difference() {
+    let dir = tempdir().unwrap();
+    eventful(dir.path());
+    let file = Connection::open(dir.path().join("state.db")).unwrap();
+    let earlier = "UPDATE runs SET program = '0.1.0' WHERE id <= 2;
+                   UPDATE trace SET effects = 'wake at 1' WHERE run = 2 AND seq = 3";
+    file.execute_batch(earlier).unwrap();
+    let found = replayed(dir.path());
+    assert_eq!(found.of_other_releases, [(2, "0.1.0".to_owned())]);
+    assert_eq!((found.verdict, found.runs), (ReplayVerdict::Same, 3));
+    let later = "UPDATE trace SET effects = 'wake at 1' WHERE run = 3 AND seq = 3";
+    assert_eq!(tampered(dir.path(), later).run, 3);
+}
+
+#[test]
+fn replay_names_a_trace_that_ends_early() {
+    let dir = tempdir().unwrap();
+    eventful(dir.path());
+    assert!(replayed(dir.path()).incomplete.is_empty());
+    let file = Connection::open(dir.path().join("state.db")).unwrap();
+    file.execute_batch("DELETE FROM trace WHERE run = 2 AND seq > 3")
+        .unwrap();
+    assert_eq!(replayed(dir.path()).incomplete, [2]);
+}

@@ -121,6 +121,7 @@ fn parse_refuses_a_changed_document() {
     let cases = [
         (text[..text.len() / 2].to_owned(), "incomplete"),
         ("{}".to_owned(), "not an export"),
+        ("[0, 0, 0]".to_owned(), "not an export"),
         (
             text.replace("\"version\": 2", "\"version\": 3"),
             "use a newer program",

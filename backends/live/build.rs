@@ -1,0 +1,33 @@
+//! Computes a checksum of the engine's sources, so that a replay can tell whether a run had this engine.
+
+use std::hash::{DefaultHasher, Hasher as _};
+use std::path::Path;
+use std::{fs, io};
+
+/// All that decides what the engine does.
+const SOURCES: [&str; 3] = ["src", "data", "manifest/src"];
+
+fn add(path: &Path, sum: &mut DefaultHasher) -> io::Result<()> {
+    if !path.is_dir() {
+        sum.write(&fs::read(path)?);
+        return Ok(());
+    }
+    let entries = fs::read_dir(path)?.map(|entry| Ok(entry?.path()));
+    let mut paths = entries.collect::<io::Result<Vec<_>>>()?;
+    paths.sort();
+    paths.iter().try_for_each(|path| add(path, sum))
+}
+
+fn main() -> io::Result<()> {
+    let mut sum = DefaultHasher::new();
+    for folder in SOURCES {
+        let folder = Path::new("../../engine").join(folder);
+        println!("cargo::rerun-if-changed={}", folder.display());
+        add(&folder, &mut sum)?;
+    }
+    println!(
+        "cargo::rustc-env=ENGINE_CHECKSUM={:08x}",
+        sum.finish() >> 32
+    );
+    Ok(())
+}

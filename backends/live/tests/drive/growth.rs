@@ -1,0 +1,93 @@
+//! The size of a state: at rest, and with the traces of an earlier release.
+
+use super::world::{CallFate, SharedProviders, run, run_driver, tempdir, world};
+use quorate_engine::engine::Mode;
+use quorate_engine::seam::Notice;
+use quorate_engine::time::Span;
+use quorate_live::{ReplayVerdict, RunNews, StateDocument, StateStore, StopRequest, replay};
+use rusqlite::Connection;
+use std::path::Path;
+use tokio::sync::mpsc::unbounded_channel;
+
+/// Runs a service until it has found the cluster converged so many times.
+fn serve(dir: &Path, world: &SharedProviders, rounds: u32, mut each: impl FnMut(u32) + Send) {
+    let (stop, signals) = unbounded_channel();
+    let mut round = 0;
+    let observer = |_, news: RunNews<'_>| {
+        if matches!(news, RunNews::Notice(Notice::Converged)) {
+            round += 1;
+            each(round);
+            if round == rounds {
+                stop.send(StopRequest::Terminate).unwrap();
+            }
+        }
+    };
+    let interval = Span::from_secs(30);
+    let ended = run_driver(dir, world, Mode::Keep { interval }, observer, Some(signals));
+    ended.unwrap().unwrap();
+}
+
+fn size(dir: &Path) -> u64 {
+    std::fs::metadata(dir.join("state.db")).unwrap().len()
+}
+
+#[test]
+fn state_does_not_grow_at_rest() {
+    let (dir, world) = (tempdir().unwrap(), world(|_, _| CallFate::Fine));
+    run(dir.path(), &world, Mode::Apply).unwrap();
+    serve(dir.path(), &world, 1, drop);
+    serve(dir.path(), &world, 1, drop);
+    let before = size(dir.path());
+    for _ in 0..5 {
+        serve(dir.path(), &world, 100, drop);
+    }
+    assert_eq!(size(dir.path()), before);
+    let runs = StateStore::open_read_only(dir.path()).unwrap().runs();
+    let ids: Vec<_> = runs.unwrap().iter().map(|run| run.id).collect();
+    assert_eq!(ids, [1, 8]);
+}
+
+#[test]
+fn repair_after_a_rest_is_replayed() {
+    let (dir, world) = (tempdir().unwrap(), world(|_, _| CallFate::Fine));
+    run(dir.path(), &world, Mode::Apply).unwrap();
+    serve(dir.path(), &world, 102, |round| {
+        if round == 100 {
+            world.lock().unwrap().lose("shop/right/1");
+        }
+    });
+    serve(dir.path(), &world, 1, drop);
+    let replayed = replay(&StateStore::open_read_only(dir.path()).unwrap()).unwrap();
+    assert_eq!((replayed.verdict, replayed.runs), (ReplayVerdict::Same, 2));
+    assert!(replayed.incomplete.is_empty());
+    let of_service = replayed
+        .lines
+        .iter()
+        .skip_while(|line| !line.starts_with("run 2"));
+    let calls = of_service.filter(|line| line.contains("create shop/right/1 on b"));
+    assert_eq!(calls.count(), 1);
+}
+
+#[test]
+fn long_traces_of_an_earlier_release_are_dropped() {
+    let (dir, world) = (tempdir().unwrap(), world(|_, _| CallFate::Fine));
+    for _ in 0..2 {
+        run(dir.path(), &world, Mode::Apply).unwrap();
+    }
+    let aged = "UPDATE trace SET effects = hex(zeroblob(17000000)) WHERE run = 1 AND seq = 1";
+    let file = Connection::open(dir.path().join("state.db")).unwrap();
+    assert_eq!(file.execute(aged, []), Ok(1));
+    drop(file);
+    let store = StateStore::open_read_only(dir.path()).unwrap();
+    let exported = store.export().unwrap().to_text();
+    assert!(exported.len() < 1 << 20 && exported.contains("\"run\": 2,\n      \"seq\""));
+    let line = format!(
+        r#""trace": [{{"run": 1, "seq": 1, "at": 1, "event": "", "chain": "", "effects": "{}"}},"#,
+        "0".repeat(34_000_000)
+    );
+    let old = StateDocument::parse(&exported.replace("\"trace\": [", &line));
+    assert!(old.unwrap() == store.export().unwrap());
+    drop(store);
+    run(dir.path(), &world, Mode::Apply).unwrap();
+    assert!(size(dir.path()) < 1 << 20, "{}", size(dir.path()));
+}
