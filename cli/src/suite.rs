@@ -15,8 +15,10 @@ pub(crate) use retry::holds_with;
 use crate::input::{CheckedInput, ManifestInput};
 use crate::scenario_world::{RunnableScenario, fingerprint};
 use quorate_engine::diagnostic::{Finding, Path, nearest};
-use quorate_sim::run::PreparedScenario;
+use quorate_engine::manifest::Manifest;
+use quorate_sim::run::{PreparedScenario, validate};
 use quorate_sim::suite::{SuiteFailure, suite};
+use quorate_validate::limits::TOO_LARGE;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
@@ -52,7 +54,26 @@ pub(crate) fn failures(
         }
     }
     failures.retain(|failure| names.is_empty() || names.contains(&failure.scenario.name));
-    Ok(failures)
+    match failures
+        .iter()
+        .find_map(|failure| too_large(failure, &manifest))
+    {
+        Some(finding) => Err(input.checked.clone().with_error(finding)),
+        None => Ok(failures),
+    }
+}
+
+/// Where pods answer a limited number of requests, a failure sends all that the manifest names.
+fn too_large(failure: &SuiteFailure, manifest: &Manifest) -> Option<Finding> {
+    let found = validate(&failure.scenario, manifest);
+    let found = found.iter().find(|one| one.code == TOO_LARGE)?;
+    let name = &failure.scenario.name;
+    let message = format!(
+        "the failure `{name}` cannot be simulated: {}",
+        found.message
+    );
+    let fix = "divide `traffic.rate` and `perPod` of all workloads by the same number";
+    Some(Finding::error(TOO_LARGE, &Path::root(), message).fix(fix))
 }
 
 /// Prepares the failures to run with models of everything.

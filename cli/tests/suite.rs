@@ -125,3 +125,22 @@ fn names_at_two_providers_survive_the_loss_of_each() {
         "{output:?}"
     );
 }
+
+#[test]
+fn chaos_refuses_more_load_than_it_can_simulate() {
+    let dir = tempfile::tempdir().unwrap();
+    let file = dir.path().join("shop.yaml");
+    let text = include_str!("../../scenarios/manifests/three-clouds.yaml");
+    let text = text.replace("rate: 40/s", "rate: 900000/s, perPod: 300000/s");
+    std::fs::write(&file, text).unwrap();
+    let file = file.to_str().unwrap();
+    assert_eq!(quorate(&["check", file]).status.code(), Some(0));
+    // Without the refusal, `--write` ends all the same.
+    let to = dir.path().join("suite");
+    let refused = quorate(&["chaos", file, "--write", to.to_str().unwrap()]);
+    assert!(
+        err(&refused).contains("error[too-large]"),
+        "{}",
+        err(&refused)
+    );
+}

@@ -29,6 +29,7 @@ pub(crate) struct MeshRunArgs {
     #[arg(long, value_name = "BYTES", default_value_t = 1420)]
     pub(crate) mtu: u16,
     /// Number of threads [default: the number of processors]
-    #[arg(long, value_name = "N")]
+    #[arg(long, value_name = "N",
+          value_parser = clap::builder::RangedU64ValueParser::<usize>::new().range(..=1024))]
     pub(crate) threads: Option<usize>,
 }

@@ -12,7 +12,8 @@ pub(crate) struct ReportArgs {
     #[arg(long)]
     pub(crate) change: bool,
     /// Number of simulated runs of the change; 0 simulates nothing
-    #[arg(long, value_name = "N", default_value_t = 5, requires = "change")]
+    #[arg(long, value_name = "N", default_value_t = 5, requires = "change",
+          value_parser = clap::value_parser!(u64).range(0..=10_000))]
     pub(crate) seeds: u64,
     /// Find the cheapest change of the manifest that meets its objectives
     #[arg(long)]

@@ -13,6 +13,7 @@ mod dns_names;
 mod etcd;
 mod kubernetes;
 mod labels;
+pub mod limits;
 mod load_balancers;
 mod logins;
 mod machine_types;
@@ -117,6 +118,9 @@ pub const CODES: &[&str] = &[
     "zero",
     // amounts
     "unit-missing",
+    // limits
+    "too-large",
+    "too-often",
     // ports
     "port-zero",
     "load-balancer-over-udp",
@@ -286,6 +290,7 @@ pub fn validate(manifest: &Manifest) -> Vec<Finding> {
         name_servers::validate,
         pools::validate,
         amounts::validate,
+        limits::validate,
         ports::validate,
         logins::validate,
         load_balancers::validate,

@@ -94,7 +94,7 @@ pub(super) fn assert_codes(cases: Vec<RuleCase>) {
     }
 }
 
-fn edit(document: &mut Value, path: &str, value: Value) {
+pub(super) fn edit(document: &mut Value, path: &str, value: Value) {
     let (parent, last) = path.rsplit_once('/').expect("a pointer has a slash");
     let parent = document
         .pointer_mut(parent)
@@ -149,6 +149,7 @@ fn each_code_has_a_case() {
         super::name_servers::tests::cases(),
         super::pools::tests::cases(),
         super::amounts::tests::cases(),
+        super::limits::tests::cases(),
         super::ports::tests::cases(),
         super::logins::tests::cases(),
         super::load_balancers::tests::cases(),

@@ -4,6 +4,9 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
 use std::fmt;
 use std::str::FromStr;
 
+/// A merge names each shard that is missing.
+const SHARDS_MAX: u64 = 100_000;
+
 /// `3/10`: every tenth run, beginning with the third. The last one may also be called `0/10`, as jobs of
 /// Kubernetes count.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -46,7 +49,7 @@ impl fmt::Display for CampaignShard {
 
 /// A text that names no shard.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[error("write the number of the shard and how many there are, like `1/10`")]
+#[error("write the number of the shard and how many there are, like `1/10`; at most {SHARDS_MAX}")]
 pub struct InvalidShard;
 
 impl FromStr for CampaignShard {
@@ -56,7 +59,7 @@ impl FromStr for CampaignShard {
         let (number, of) = text.split_once('/').ok_or(InvalidShard)?;
         let parse = |part: &str| part.parse::<u64>().map_err(|_| InvalidShard);
         let (number, of) = (parse(number)?, parse(of)?);
-        match of > 0 && number <= of {
+        match (1..=SHARDS_MAX).contains(&of) && number <= of {
             true => Ok(Self {
                 number: number % of,
                 of,

@@ -5,6 +5,7 @@ mod changes;
 mod clients;
 mod faults;
 mod judgeable;
+mod limits;
 mod manifest;
 mod quiet_time;
 mod replication;
@@ -28,6 +29,7 @@ pub fn validate(scenario: &Scenario, manifest: &Manifest) -> Vec<Finding> {
     };
     rules.phases();
     rules.clients();
+    limits::validate(scenario, &mut rules.found);
     for (at, expected) in scenario.expect.iter().enumerate() {
         rules.expectation(expected, &Path::root().field("expect").index(at));
     }

@@ -1,10 +1,8 @@
 //! The number of nodes in a pool: given once, possible, and fixed where it must be.
 
+use crate::limits::NODES_MAX;
 use quorate_engine::diagnostic::{Finding, Path};
 use quorate_engine::manifest::{NodePool, Role};
-
-/// More nodes than any published Kubernetes cluster has: a typing mistake.
-const NODES_MAX: u64 = 20_000;
 
 pub(super) fn size(path: &Path, pool: &NodePool, found: &mut Vec<Finding>) {
     let hosts = !pool.hosts.is_empty();

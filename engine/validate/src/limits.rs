@@ -1,0 +1,154 @@
+//! Counts, rates, sizes and durations far beyond real use. They are typing mistakes, and a simulation of
+//! them would overflow, exhaust the memory or never end. The rules for scenarios use the same limits.
+
+use super::view::{ManifestView, with_paths};
+use quorate_engine::diagnostic::{Finding, Path};
+use quorate_engine::manifest::Resources;
+use quorate_engine::time::Span;
+use quorate_engine::units::{Bytes, Cpu, Duration, Rate};
+use std::fmt::Display;
+
+/// The code of a value above its limit.
+pub const TOO_LARGE: &str = "too-large";
+
+/// More nodes than any published Kubernetes cluster has.
+pub const NODES_MAX: u64 = 20_000;
+/// The most pods that Kubernetes supports in a cluster.
+pub const PODS_MAX: u64 = 150_000;
+/// The longest round trip.
+pub const RTT_MAX: Duration = Duration(Span::from_secs(60));
+/// The longest that anything waits for an answer.
+pub const WAIT_MAX: Duration = Duration(Span::from_secs(86_400));
+/// The longest of all durations: 100 years.
+pub const DURATION_MAX: Duration = Duration(WAIT_MAX.0.times(36_500));
+
+const RATE_MAX: Rate = Rate(100_000_000 * 1_000);
+const CPU_MAX: Cpu = Cpu(100_000 * 1_000);
+/// For memory, and for one answer or write.
+const MEMORY_MAX: Bytes = Bytes(256 << 40);
+const DISK_MAX: Bytes = Bytes(1 << 50);
+const DNS_CHECK_MIN: Duration = Duration(Span::from_ms(100));
+const BACKEND_CHECK_MIN: Duration = Duration(Span::from_ms(10));
+
+/// Compares values with their limits, and collects the errors.
+pub struct LimitCheck<'a>(pub &'a mut Vec<Finding>);
+
+impl LimitCheck<'_> {
+    /// The value of `field` under `path`, if it is given, must not be above `most`.
+    pub fn at_most<T: PartialOrd + Display>(
+        &mut self,
+        (path, field): (&Path, &str),
+        value: impl Into<Option<T>>,
+        most: T,
+    ) {
+        if let Some(value) = value.into().filter(|value| *value > most) {
+            let message = format!("{value} is far beyond real use");
+            let finding = Finding::error(TOO_LARGE, &path.field(field), message);
+            self.0.push(finding.fix(format!("write at most {most}")));
+        }
+    }
+
+    /// The `interval` under `path` must not be below `least`. Zero is checked where it stands.
+    pub fn interval(&mut self, path: &Path, value: Duration, least: Duration) {
+        if value.0 > Span::ZERO && value < least {
+            let message = format!("every {value} is too often");
+            let finding = Finding::error("too-often", &path.field("interval"), message);
+            self.0.push(finding.fix(format!("write at least {least}")));
+        }
+    }
+
+    /// What several values add up to must not be above `most`. `what` follows the number.
+    pub fn total(&mut self, path: &Path, (sum, what): (u64, &str), most: u64) {
+        if sum > most {
+            let message = format!("{sum} {what} are too many");
+            let finding = Finding::error(TOO_LARGE, path, message);
+            self.0.push(finding.fix(format!("stay within {most}")));
+        }
+    }
+
+    fn resources(&mut self, path: &Path, resources: Resources) {
+        self.at_most((path, "cpu"), resources.cpu, CPU_MAX);
+        self.at_most((path, "memory"), resources.memory, MEMORY_MAX);
+    }
+
+    fn pools(&mut self, view: ManifestView<'_>) {
+        let mut nodes = 0;
+        for (path, pool) in view.pools() {
+            // One pool that is too large has an error of its own.
+            nodes += Some(pool.node_range().1)
+                .filter(|most| *most <= NODES_MAX)
+                .unwrap_or(0);
+            if let Some(capacity) = pool.capacity {
+                self.resources(&path.field("capacity"), capacity);
+            }
+            for (path, disk) in with_paths(path.field("disks"), &pool.disks) {
+                self.at_most((&path, "size"), disk.size, DISK_MAX);
+            }
+        }
+        let path = view.spec_path("nodePools");
+        self.total(&path, (nodes, "nodes in all pools"), NODES_MAX);
+    }
+
+    fn workloads(&mut self, view: ManifestView<'_>) {
+        let (all, mut pods) = (view.spec_path("workloads"), 0);
+        for (path, workload) in with_paths(all.clone(), &view.spec.workloads) {
+            let replicas = u64::from(workload.replicas);
+            self.at_most((&path, "replicas"), replicas, PODS_MAX);
+            pods += Some(replicas).filter(|own| *own <= PODS_MAX).unwrap_or(0);
+            self.resources(&path.field("requests"), workload.requests);
+            if let Some(traffic) = &workload.traffic {
+                let path = path.field("traffic");
+                self.at_most((&path, "rate"), traffic.rate, RATE_MAX);
+                self.at_most((&path, "perPod"), traffic.per_pod, RATE_MAX);
+                self.at_most((&path, "response"), traffic.response, MEMORY_MAX);
+            }
+            let (Some(data), path) = (workload.data, path.field("data")) else {
+                continue;
+            };
+            self.at_most((&path, "size"), data.size, DISK_MAX);
+            self.at_most((&path, "writes"), data.writes, RATE_MAX);
+            self.at_most((&path, "writeSize"), data.write_size, MEMORY_MAX);
+            if let Some(replication) = data.replication {
+                let path = path.field("replication");
+                self.at_most((&path, "lag"), replication.lag, DURATION_MAX);
+                self.at_most((&path, "failover"), replication.failover, DURATION_MAX);
+            }
+        }
+        self.total(&all, (pods, "pods in all workloads"), PODS_MAX);
+    }
+
+    fn health_checks(&mut self, view: ManifestView<'_>) {
+        let balancers = with_paths(view.spec_path("loadBalancers"), &view.spec.load_balancers);
+        for (path, balancer) in balancers {
+            let (path, check) = (path.field("healthCheck"), balancer.health_check);
+            self.interval(&path, check.interval, BACKEND_CHECK_MIN);
+            self.at_most((&path, "interval"), check.interval, WAIT_MAX);
+            self.at_most((&path, "timeout"), check.timeout, WAIT_MAX);
+            self.at_most((&path, "connectTimeout"), check.connect_timeout, WAIT_MAX);
+        }
+        for (path, dns) in with_paths(view.spec_path("dns"), &view.spec.dns) {
+            if let Some(check) = dns.health_check {
+                let path = path.field("healthCheck");
+                self.interval(&path, check.interval, DNS_CHECK_MIN);
+                self.at_most((&path, "interval"), check.interval, WAIT_MAX);
+            }
+        }
+    }
+}
+
+pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
+    let mut check = LimitCheck(found);
+    check.pools(view);
+    check.workloads(view);
+    check.health_checks(view);
+    for (path, distance) in with_paths(view.spec_path("distances"), &view.spec.distances) {
+        check.at_most((&path, "rtt"), distance.rtt, RTT_MAX);
+        check.at_most((&path, "jitter"), distance.jitter, RTT_MAX);
+    }
+    let (path, resilience) = (view.spec_path("resilience"), &view.spec.resilience);
+    check.at_most((&path, "rto"), resilience.rto, DURATION_MAX);
+    check.at_most((&path, "rpo"), resilience.rpo, DURATION_MAX);
+}
+
+#[cfg(test)]
+pub(crate) mod tests;
