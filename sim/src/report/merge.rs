@@ -35,6 +35,7 @@ struct ScenarioEntry {
     title: String,
     file: String,
     manifest: String,
+    runs: usize,
     data: Option<String>,
     failure: Option<DemandEntry>,
     never: Option<Vec<Sometimes>>,
@@ -56,6 +57,8 @@ pub fn read_report(text: &str) -> Result<ChaosCampaign, String> {
     let report: ReportFile = serde_json::from_str(text).map_err(|error| {
         format!("it is no JSON report of `quorate chaos`, or one of an older release: {error}")
     })?;
+    let summed = report.summary.scenarios.iter();
+    let summed: Vec<usize> = summed.map(|entry| entry.runs).collect();
     let suites = report.summary.scenarios.into_iter().map(|entry| {
         let manifest = u64::from_str_radix(&entry.manifest, 16);
         Ok(ScenarioRuns {
@@ -79,6 +82,14 @@ pub fn read_report(text: &str) -> Result<ChaosCampaign, String> {
         let own = own.find(|suite| suite.file == file && suite.scenario == run.scenario);
         let own = own.ok_or_else(|| format!("{} is not in its summary", run.scenario))?;
         own.runs.push(run);
+    }
+    // Runs that are missing would look like runs that hold.
+    let mut counts = suites.iter().zip(summed);
+    if let Some((suite, summed)) = counts.find(|(suite, summed)| suite.runs.len() != *summed) {
+        let (name, has) = (&suite.scenario, suite.runs.len());
+        return Err(format!(
+            "it has {has} runs of {name}, and its summary counts {summed}"
+        ));
     }
     Ok(ChaosCampaign {
         version: report.version,
@@ -249,6 +260,11 @@ mod tests {
         assert_eq!(refused(&[1, 2]), "these shards are missing: 3/3");
         assert!(refused(&[1, 2, 3, 3]).contains("is in two reports"));
         assert!(read_report("{}").unwrap_err().contains("no JSON report"));
+        let mut emptied: serde_json::Value = serde_json::from_str(&shard(1)).unwrap();
+        emptied["runs"] = serde_json::json!([]);
+        let error = read_report(&emptied.to_string()).unwrap_err();
+        assert!(error.starts_with("it has 0 runs of "), "{error}");
+        assert!("1/4000000000".parse::<CampaignShard>().is_err());
         let other = ChaosCampaign {
             version: "9".to_owned(),
             ..ChaosCampaign::default()
