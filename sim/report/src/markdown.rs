@@ -112,8 +112,9 @@ fn table(out: &mut String, table: &PageTable) {
     }
 }
 
-/// Text that stays text: nothing in it starts emphasis, code, a link, a tag, an entity, a column or,
-/// at its beginning, a heading, a quote or a list.
+/// Text that stays text: nothing in it starts emphasis, code, a link with a title, a tag, an entity, a
+/// column or, at its beginning, a heading, a quote, a list or a command of GitLab. It mentions nobody and
+/// no issue.
 fn inline(text: &str) -> String {
     let text = plain(text);
     let text = text.trim();
@@ -125,7 +126,7 @@ fn inline(text: &str) -> String {
         let means = match c {
             '\\' | '`' | '*' | '[' | ']' | '<' | '>' | '|' | '~' | '&' | '$' => true,
             '_' => at == 0 || !inside(at - 1) || !inside(at + 1),
-            '#' | '+' | '-' | '=' => at == 0,
+            '#' | '+' | '-' | '=' | '/' => at == 0,
             '.' | ')' => {
                 number > 0 && at == number && letters.get(at + 1).is_none_or(|c| *c == ' ')
             }
@@ -135,8 +136,20 @@ fn inline(text: &str) -> String {
             out.push('\\');
         }
         out.push(c);
+        // GitHub and GitLab look for these after escapes are resolved. A word joiner is invisible.
+        let number_follows = letters.get(at + 1).is_some_and(char::is_ascii_digit);
+        let refers = (c == '@' && inside(at + 1)) || (matches!(c, '#' | '!') && number_follows);
+        if refers && !is_in_url(&out) {
+            out.push_str("&#8288;");
+        }
     }
     out
+}
+
+/// Whether the last word is a URL. That stays a link: reports name their sources so.
+fn is_in_url(text: &str) -> bool {
+    let word = text.rsplit(' ').next().unwrap_or_default();
+    word.starts_with("https://") || word.starts_with("http://")
 }
 
 #[cfg(test)]
@@ -154,6 +167,12 @@ mod tests {
             ("<script>", r"\<script\>"),
             ("&lt;", r"\&lt;"),
             ("[a](https://b)", r"\[a\](https://b)"),
+            ("/close", r"\/close"),
+            ("https://b.test/@c#1", "https://b.test/@c#1"),
+            (
+                "by @team in #1, !2",
+                "by @&#8288;team in #&#8288;1, !&#8288;2",
+            ),
             ("# a", r"\# a"),
             ("- a", r"\- a"),
             ("1. a", r"1\. a"),
