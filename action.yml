@@ -89,7 +89,11 @@ runs:
       run: |
         cd "$REPORTS"
         { echo "$MARK"; cat summary.md; [ ! -s change.md ] || { echo; cat change.md; }; } >comment.md
-        ours='.[] | select(.body | startswith(env.MARK)) | "comments/\(.id)"'
+        # Anybody can write the mark. The token of a workflow or an app is no user, and writes as a bot.
+        AUTHOR=$(gh api user --jq .login 2>/dev/null) || AUTHOR=''
+        export AUTHOR
+        ours='.[] | select(if env.AUTHOR == "" then .user.type == "Bot" else .user.login == env.AUTHOR end)'
+        ours+=' | select(.body | startswith(env.MARK)) | "comments/\(.id)"'
         ours=$(gh api --paginate "$COMMENTS/$NUMBER/comments" --jq "$ours" | head -1) || true
         method=PATCH
         [ -n "$ours" ] || method=POST ours=$NUMBER/comments

@@ -74,7 +74,10 @@ quorate:
         { echo "<!-- $mark-->"; cat "$REPORTS/summary.md"; } >"$REPORTS/note.md"
         [ ! -s "$REPORTS/change.md" ] || { echo; cat "$REPORTS/change.md"; } >>"$REPORTS/note.md"
         gitlab() { curl --fail --silent --show-error --header "PRIVATE-TOKEN: $QUORATE_TOKEN" "$@"; }
-        known=$(gitlab "$notes?per_page=100" | grep -o '"id":[0-9]*,\("type":[^,]*,\)\?"body":"[^"]*' \
+        # Anybody can write the mark, so the author counts, too.
+        me=$(gitlab "$CI_API_V4_URL/user" | sed -n 's/^{"id":\([0-9]*\),.*/\1/p' || true)
+        note='"id":[0-9]+,("type":[^,]*,)?"body":"([^"\\]|\\.)*",("attachment":[^,]*,)?"author":\{"id":'
+        known=$(gitlab "$notes?per_page=100" | grep -oE "$note$me," \
           | grep -F -e "$mark" | head -1 | sed 's/^"id":\([0-9]*\).*/\1/' || true)
         method=POST
         [ -z "$known" ] || method=PUT notes=$notes/$known
