@@ -42,7 +42,11 @@ pub(crate) fn start(args: &LogArgs) -> Result<(), Exit> {
         events.with(lines).init();
         return Ok(());
     };
-    let file = OpenOptions::new().create(true).append(true).open(path);
+    let mut options = OpenOptions::new();
+    // It has all addresses and firewall rules.
+    #[cfg(unix)]
+    std::os::unix::fs::OpenOptionsExt::mode(&mut options, 0o600);
+    let file = options.create(true).append(true).open(path);
     let file = file.map_err(|error| {
         terminal::unwritable(path, &error);
         Exit::Failed

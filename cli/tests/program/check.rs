@@ -101,3 +101,13 @@ fn check_validates_the_meaning_of_a_scenario() {
         out(&output)
     );
 }
+
+#[test]
+fn only_the_owner_can_read_the_log() {
+    use std::os::unix::fs::PermissionsExt as _;
+    let dir = tempfile::tempdir().unwrap();
+    let log = dir.path().join("log");
+    quorate(&["check", GOOD, "--log", log.to_str().unwrap()]);
+    let mode = std::fs::metadata(log).unwrap().permissions().mode();
+    assert_eq!(mode & 0o777, 0o600);
+}
