@@ -40,7 +40,7 @@ mod surface;
 pub(crate) use chaos::{ChaosArgs, ReplayArgs, ScenarioWorld};
 #[cfg(feature = "live")]
 pub(crate) use cluster::{
-    AdoptArgs, ApplyArgs, DestroyArgs, ForgetArgs, KubeconfigArgs, RunArgs, StatusArgs,
+    AdoptArgs, ApplyArgs, ConsentArgs, DestroyArgs, ForgetArgs, KubeconfigArgs, RunArgs, StatusArgs,
 };
 #[cfg(feature = "reports")]
 pub(crate) use data::{DataCommand, DataShowArgs, DataUpdateArgs};

@@ -16,6 +16,7 @@ mod review;
 mod search;
 mod shared_state;
 mod simulated_cluster;
+mod slips;
 mod stopped_machines;
 mod suite;
 

@@ -111,6 +111,7 @@ fn set_address(adapter: &Builtin, verb: Verb, address: [u8; 4]) {
         key: IdempotencyKey(1),
         addresses: vec![(machine, Ipv4Addr::from(address))],
         peers: PeerTable::default(),
+        serial: None,
     };
     let runtime = tokio::runtime::Runtime::new().unwrap();
     let done = runtime.block_on(adapter.call(&call));

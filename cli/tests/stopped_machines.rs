@@ -15,7 +15,7 @@ const OFF: [&str; 3] = ["stopped", "TERMINATED", "deallocated"];
 const AZURE_MACHINES: &str = "/subscriptions/5ca1ab1e-0000-4000-8000-000000000001/providers/\
     Microsoft.Compute/virtualMachines";
 
-fn apply(clouds: &SimulatedClouds) -> Command {
+pub(crate) fn apply(clouds: &SimulatedClouds) -> Command {
     let mut apply = clouds.command(&["apply", "shop.yaml", "--yes"]);
     // No machine asks for the mesh agent. The digest of the whole program would take long.
     apply.args(["--agent", "clouds"]);
@@ -23,7 +23,7 @@ fn apply(clouds: &SimulatedClouds) -> Command {
 }
 
 /// Clouds with three machines in a mesh.
-fn converged() -> SimulatedClouds {
+pub(crate) fn converged() -> SimulatedClouds {
     let clouds = SimulatedClouds::start(1, "faults: []");
     let dir = clouds.dir();
     quorate_testing::write_program(

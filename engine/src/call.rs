@@ -88,6 +88,19 @@ pub struct Call {
     /// For [`Kind::Links`]: all peers of the mesh.
     #[serde(with = "crate::mesh::as_list")]
     pub peers: PeerTable,
+    /// For a change on a machine: the machine stores it, and reports it from then on.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub serial: Option<StateSerial>,
+}
+
+/// How far a state had come when it changed a machine. A state that does not have this run is older, or
+/// another copy.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct StateSerial {
+    /// The number of the run.
+    pub run: u32,
+    /// The fingerprint of its plan.
+    pub plan: u64,
 }
 
 /// What a call does.

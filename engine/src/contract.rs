@@ -165,6 +165,10 @@ impl Contract {
             | JournalEntry::CaPinned { .. }
             | JournalEntry::CaAnnounced { .. }
             | JournalEntry::CaForgotten
+            | JournalEntry::RunsAdopted { .. }
+            | JournalEntry::Vanished { .. }
+            | JournalEntry::ProtectionChanged { .. }
+            | JournalEntry::RemovalsAllowed { .. }
             | JournalEntry::RunEnded { .. } => return,
         };
         self.announced.insert(resource.clone(), announced);

@@ -11,7 +11,8 @@
 //! `adopt`, `forget` and `unreachable_providers`
 //! answer commands about the last observation, and `preview` plans for one from elsewhere.
 //! `fixed_settings` names what no plan can change, and `first_filters` what a service must not
-//! close.
+//! close. `withhold` has the guards against slips of people: `mismatch` (another account or state),
+//! `removals` (what a manifest takes away) and `settling` (a file that is being written).
 
 mod adopt;
 mod decide;
@@ -19,21 +20,28 @@ mod first_filters;
 mod fixed_settings;
 mod forget;
 mod journal_updates;
+mod mismatch;
 mod observe;
 mod preview;
+mod removals;
 mod resolve;
 mod rounds;
 mod scale;
+mod settling;
 mod silence;
 mod surge;
 mod task;
 mod unreachable_providers;
+mod withhold;
 
 pub use decide::Preview;
 pub use fixed_settings::{FixedSetting, changed_fixed_settings, changed_observed_settings};
 pub use forget::{ForgetRefusal, forget_machine};
+pub use mismatch::StateMismatch;
+pub use removals::Removals;
 pub use resolve::{quorum_policy, resolve_desired};
-pub use task::{Mode, Task};
+pub use settling::SettlingFile;
+pub use task::{Mode, Safeguards, Task};
 
 #[cfg(test)]
 mod tests;
@@ -53,7 +61,7 @@ use observe::ObservationRun;
 use resolve::ResolvedCluster;
 use scale::Scaling;
 use silence::SilentMachines;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 /// Makes a cluster as desired, and keeps it so.
@@ -83,6 +91,12 @@ pub struct Engine {
     /// A created resource was not listed, and the engine has observed again in case the list was
     /// late.
     list_checked_again: bool,
+    /// Where the last observation contradicts the journal.
+    mismatches: Vec<StateMismatch>,
+    /// Removals that were announced, and since when. After a crash the notice begins again.
+    announced: Option<(BTreeSet<ResourceId>, Time)>,
+    /// How many surge nodes this engine has added to each pool since the last convergence.
+    surged: BTreeMap<String, u32>,
 }
 
 #[derive(Debug, Clone)]
@@ -115,6 +129,9 @@ impl Engine {
             idle_plan: None,
             last_plan: None,
             list_checked_again: false,
+            mismatches: Vec::new(),
+            announced: None,
+            surged: BTreeMap::new(),
         }
     }
 
@@ -221,7 +238,11 @@ impl Engine {
                 }
             }
             EnginePhase::Changing(executor) => {
+                let first = out.len();
                 executor.handle(now, input, &mut self.journal, out);
+                if self.task.safeguards.is_some() {
+                    mismatch::add_serial(&mut out[first..], &self.journal);
+                }
                 if executor.finished().is_some() {
                     self.plan_ended(now, out);
                 }

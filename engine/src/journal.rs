@@ -4,14 +4,17 @@
 //! running engine updates it entry by entry, and a restarted one replays the whole journal. Knows
 //! neither how entries are stored nor what a run is for.
 
+mod protection;
 mod state;
 
+pub use protection::Protection;
 pub use state::{InvalidEntry, JournalState};
 
 use crate::call::{ApiError, ClusterCa, IdempotencyKey, Verb};
 use crate::mesh::MeshPeer;
 use crate::resource::ResourceId;
 use serde::{Deserialize, Serialize};
+use std::collections::BTreeSet;
 use std::net::Ipv4Addr;
 
 /// One entry of the journal.
@@ -79,6 +82,26 @@ pub enum JournalEntry {
     },
     /// A user declared that the cluster has new certificate authorities. The next ones are pinned.
     CaForgotten,
+    /// The machines of an adopted cluster know runs of the lost state. They count as this one's.
+    RunsAdopted {
+        /// The number of the last one.
+        last: u32,
+    },
+    /// A user declared that resources are gone, whose provider lists nothing any more.
+    Vanished {
+        /// The resources.
+        resources: BTreeSet<ResourceId>,
+    },
+    /// The manifest has protected machines, or has lifted their protection.
+    ProtectionChanged {
+        /// What is protected now.
+        protection: Protection,
+    },
+    /// Removals were confirmed, or announced for long enough; or they are done, or no longer wanted.
+    RemovalsAllowed {
+        /// All machines, members of etcd and names that plans may remove now.
+        resources: BTreeSet<ResourceId>,
+    },
     /// A mutating call is about to start.
     Started {
         /// The run.
@@ -144,6 +167,10 @@ impl JournalEntry {
             Self::CaPinned { .. } => "pinned the certificate authorities".to_owned(),
             Self::CaAnnounced { .. } => "announced new certificate authorities".to_owned(),
             Self::CaForgotten => "forgot the certificate authorities".to_owned(),
+            Self::RunsAdopted { last } => format!("adopted {last} runs"),
+            Self::Vanished { resources } => format!("{} resources vanished", resources.len()),
+            Self::ProtectionChanged { .. } => "changed the protection".to_owned(),
+            Self::RemovalsAllowed { resources } => format!("allowed {} removals", resources.len()),
             Self::Started { resource, verb, .. } => format!("started {verb} {resource}"),
             Self::Finished { resource, verb, .. } => format!("finished {verb} {resource}"),
             Self::Confirmed { resource, verb } => format!("confirmed {verb} {resource}"),

@@ -139,6 +139,12 @@ impl Observation {
         })
     }
 
+    /// Providers that gave no list, each with its error.
+    pub fn silent_providers(&self) -> impl Iterator<Item = (&str, &ApiError)> {
+        let providers = self.providers.iter();
+        providers.filter_map(|(name, list)| Some((name.as_str(), list.as_ref().err()?)))
+    }
+
     /// What a provider says about one resource. None if the provider was not asked.
     #[must_use]
     pub fn provider_view(&self, provider: &str, id: &ResourceId) -> Option<ProviderView<'_>> {

@@ -157,6 +157,27 @@ pub enum Notice {
         /// The problems.
         problems: Vec<String>,
     },
+    /// The engine has observed everything, and changes nothing in this round.
+    Withheld {
+        /// What it waits for.
+        cause: WithheldFor,
+        /// The same for people, with what they can do.
+        why: String,
+    },
+}
+
+/// Why an engine changes nothing.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum WithheldFor {
+    /// Machines know a state that is not this one.
+    OtherState,
+    /// The manifest says `paused`.
+    Pause,
+    /// The plan removes protected machines, and no person has confirmed it.
+    Confirmation,
+    /// The plan removes machines, and begins after this time.
+    Notice(Span),
 }
 
 /// How an engine ended.

@@ -200,6 +200,7 @@ pub(crate) fn call(verb: Verb, machine: &ResourceId, known: &[ResourceId]) -> Ca
         key: IdempotencyKey(1),
         addresses: known.iter().map(address).collect(),
         peers: PeerTable::default(),
+        serial: None,
     }
 }
 

@@ -104,12 +104,14 @@ certificates() {
 }
 
 # lock [FOLDER]: lets only one script at a time change the machine, or what belongs to the folder. A
-# script whose connection broke may still be running.
+# script whose connection broke may still be running. Q_SERIAL, if it is given, says which state makes the
+# change. It is stored first, so that no change is without it.
 lock() {
     mkdir -p "${1:-$var}"
     chmod 0700 "${1:-$var}"
     exec 9>"${1:-$var}/lock"
     flock -w 10 9 || fail 75 "another run is working on this machine"
+    [ -z "${Q_SERIAL:-}" ] || echo "$Q_SERIAL" | write_file "$var/serial"
 }
 
 # Ends the script if the machine belongs to another cluster.

@@ -1,6 +1,7 @@
 # Prints the actual state of a machine, one fact a line. Changes nothing.
 
 [ ! -e "$etc/owner" ] || echo "owner $(cat "$etc/owner")"
+[ ! -e "$var/serial" ] || echo "serial $(cat "$var/serial")"
 if [ -e "$var/host" ] && has wg && has ip; then
     echo "host $(cat "$var/host") $(cat /proc/sys/net/ipv4/ip_forward)"
 fi

@@ -157,7 +157,10 @@ impl<R: JobRunner> MachineAdapter<R> {
     /// during a change. `Retryable`: everything else.
     pub async fn call(&self, call: &Call) -> CallResult {
         let machine = call.target.machine();
-        let at = self.machine(&machine, &call.addresses)?;
+        let at = RemoteMachine {
+            serial: call.serial,
+            ..self.machine(&machine, &call.addresses)?
+        };
         match call.verb {
             Verb::Probe => {
                 let parts = [ACCESS, HAPROXY_LIB, UPDATES, PROBE];
@@ -250,6 +253,7 @@ impl<R: JobRunner> MachineAdapter<R> {
             owner: format!("{} {:016x} {machine}", self.cluster, self.uid),
             machine: machine.clone(),
             destination,
+            serial: None,
             distribution: self.distribution.as_ref(),
             notes: Mutex::default(),
         })

@@ -3,7 +3,7 @@
 use crate::packages::PackageTar;
 use crate::{JobOutput, JobRunner, MachineJob, SshDestination};
 use quorate_engine::resource::ResourceId;
-use quorate_engine::seam::ApiError;
+use quorate_engine::seam::{ApiError, StateSerial};
 use std::sync::{Mutex, PoisonError};
 
 /// One machine and how to reach it.
@@ -13,6 +13,8 @@ pub(crate) struct RemoteMachine<'a, R> {
     pub(crate) destination: SshDestination,
     /// The mark of a machine that belongs to this cluster.
     pub(crate) owner: String,
+    /// What its jobs leave on it.
+    pub(crate) serial: Option<StateSerial>,
     /// See [`MachineAdapter`].
     pub(crate) distribution: Option<&'a PackageTar>,
     /// Notes for people from the jobs so far.
@@ -22,7 +24,10 @@ pub(crate) struct RemoteMachine<'a, R> {
 impl<R: JobRunner> RemoteMachine<'_, R> {
     /// Runs a job and keeps its notes.
     pub(crate) async fn run(&self, job: MachineJob<'_>) -> Result<JobOutput, ApiError> {
-        let job = job.with("Q_OWNER", self.owner.clone());
+        let mut job = job.with("Q_OWNER", self.owner.clone());
+        if let Some(StateSerial { run, plan }) = self.serial {
+            job = job.with("Q_SERIAL", format!("{run} {plan:016x}"));
+        }
         let output = self
             .runner
             .run(&self.machine, &self.destination, &job)

@@ -4,7 +4,7 @@
 
 use crate::links::{self, LivePeer};
 use quorate_engine::resource::{Kind, NodeSettings};
-use quorate_engine::seam::MachineReport;
+use quorate_engine::seam::{MachineReport, StateSerial};
 use std::collections::BTreeMap;
 
 /// More settings than a manifest has, and longer lines than it leads to, are not from Quorate.
@@ -19,6 +19,7 @@ pub(crate) fn parse_probe(probe: &str, owner: &str) -> MachineReport {
         return view;
     }
     view.marked = true;
+    view.serial = facts.first("serial").and_then(parse_serial).map(Box::new);
     if let Some(host) = facts.first("host") {
         let fingerprint = if facts.kubernetes_is_sound() {
             host_print(host)
@@ -62,6 +63,15 @@ pub(crate) fn cluster_identity(probe: &str, cluster: &str) -> Option<u64> {
     u64::from_str_radix(uid, 16)
         .ok()
         .filter(|_| name == cluster)
+}
+
+/// From a line with the number of a run, and the fingerprint of its plan.
+fn parse_serial(fact: &str) -> Option<StateSerial> {
+    let (run, plan) = fact.split_once(' ')?;
+    Some(StateSerial {
+        run: run.parse().ok()?,
+        plan: u64::from_str_radix(plan, 16).ok()?,
+    })
 }
 
 /// From a line with the fingerprint, and whether the kernel forwards packets.

@@ -29,6 +29,7 @@ fn call(verb: Verb, spec: Option<ResourceSpec>, kind: Kind, peers: &[MeshPeer]) 
         key: CallKey(1),
         addresses: Vec::new(),
         peers: peers.iter().cloned().collect(),
+        serial: None,
     }
 }
 

@@ -247,6 +247,7 @@ impl PlanProgress {
             | Notice::Planned { .. }
             | Notice::Converged
             | Notice::Scaled { .. }
+            | Notice::Withheld { .. }
             | Notice::Refused { .. } => {}
         }
     }

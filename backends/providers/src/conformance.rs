@@ -129,6 +129,7 @@ impl ConformanceRun<'_> {
             key,
             addresses: self.sample.addresses.clone(),
             peers: PeerTable::default(),
+            serial: None,
         };
         self.send(provider, call).await
     }
@@ -159,6 +160,7 @@ impl ConformanceRun<'_> {
             key,
             addresses: Vec::new(),
             peers: PeerTable::default(),
+            serial: None,
         };
         match self.send(provider, call).await {
             Ok(Reply::List(list)) => list,

@@ -18,6 +18,8 @@ pub(crate) struct ApplyArgs {
     /// since
     #[arg(long, value_name = "FILE")]
     pub(crate) plan: Option<PathBuf>,
+    #[command(flatten)]
+    pub(crate) consent: ConsentArgs,
     /// Allow etcd membership changes that break quorate's own rules; etcd's rules still apply
     #[arg(long)]
     pub(crate) force_quorum: bool,
@@ -27,6 +29,17 @@ pub(crate) struct ApplyArgs {
     /// Do not show progress
     #[arg(long)]
     pub(crate) no_progress: bool,
+}
+
+/// What a person says to pass a safeguard.
+#[derive(Debug, Clone, Default, Args)]
+pub(crate) struct ConsentArgs {
+    /// Confirm the one plan with this code, which removes what `protect` covers
+    #[arg(long, value_name = "CODE", value_parser = |code: &str| u64::from_str_radix(code, 16))]
+    pub(crate) confirm: Option<u64>,
+    /// Everything at this provider is really gone, so its empty list is not that of another account
+    #[arg(long, value_name = "NAME")]
+    pub(crate) lost_provider: Vec<String>,
 }
 
 #[derive(Debug, Args)]
@@ -41,6 +54,10 @@ pub(crate) struct RunArgs {
     #[arg(long, value_name = "SECONDS", default_value_t = 600,
           value_parser = clap::value_parser!(u64).range(30..=604_800))]
     pub(crate) patience: u64,
+    /// Announce for this many seconds that a changed manifest removes machines or names, before its plan begins
+    #[arg(long, value_name = "SECONDS", default_value_t = 300,
+          value_parser = clap::value_parser!(u64).range(0..=604_800))]
+    pub(crate) notice: u64,
     /// Address on which to serve /metrics, /healthz and /readyz; port 0 picks a free port
     #[arg(long, value_name = "ADDR", default_value = "127.0.0.1:9466")]
     pub(crate) listen: SocketAddr,
@@ -80,6 +97,8 @@ pub(crate) struct DestroyArgs {
     /// Do not ask for confirmation
     #[arg(long)]
     pub(crate) yes: bool,
+    #[command(flatten)]
+    pub(crate) consent: ConsentArgs,
     /// Print the result as JSON; needs `--yes`
     #[arg(long, requires = "yes")]
     pub(crate) json: bool,

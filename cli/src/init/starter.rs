@@ -90,6 +90,9 @@ kind: Cluster
 metadata:
   name: {}
 spec:
+  # No machine is removed until a person confirms the plan. Only `false` lifts this.
+  protect: true
+
   kubernetes:
     version: {KUBERNETES}
     cni: {{ name: flannel }}
@@ -236,6 +239,7 @@ mod tests {
             .manifest
             .unwrap_or_else(|| panic!("{text}\n{found:#?}"));
         assert!(found.is_empty(), "{text}\n{found:#?}");
+        assert_eq!(manifest.spec.protect, Some(true));
         let found = quorate_validate::validate(&manifest);
         let errors = found.iter().filter(|one| one.severity == Severity::Error);
         assert_eq!(errors.count(), 0, "{text}\n{found:#?}");

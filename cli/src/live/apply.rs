@@ -6,13 +6,14 @@ mod change_counts;
 mod confirmation;
 mod files;
 mod mesh;
+mod preflight;
 mod progress;
 mod progress_text;
 mod recovery;
 mod saved_plan;
 mod summary;
 
-use crate::args::{self, ApplyArgs, DestroyArgs};
+use crate::args::{self, ApplyArgs, ConsentArgs, DestroyArgs};
 use crate::exit::Exit;
 use crate::live::backup;
 use crate::live::runtime;
@@ -20,6 +21,7 @@ use crate::live::unready_nodes;
 use crate::live::world::{self, LiveWorld};
 use crate::read_manifest::{read_manifest, read_manifest_of};
 use crate::terminal;
+pub(crate) use preflight::preflight;
 use progress::Progress;
 pub(crate) use progress::is_read_step;
 use quorate_cluster::ClusterAuthorities;
@@ -46,6 +48,7 @@ struct ApplyRequest<'a> {
     /// Of a lost cluster: then the run ends when the first control plane has them.
     recovers: Option<Arc<ClusterAuthorities>>,
     yes: bool,
+    consent: ConsentArgs,
     force: bool,
     json: bool,
     progress: bool,
@@ -76,6 +79,7 @@ pub(crate) fn apply(args: &ApplyArgs) -> Exit {
         agreed,
         recovers: None,
         yes: args.yes || agreed.is_some(),
+        consent: args.consent.clone(),
         force: args.force_quorum,
         json: args.json,
         progress: !args.no_progress,
@@ -88,6 +92,7 @@ pub(crate) fn apply_confirmed(wanted: &args::ClusterArgs) -> Exit {
         wanted: wanted.clone(),
         yes: true,
         plan: None,
+        consent: ConsentArgs::default(),
         force_quorum: false,
         json: false,
         no_progress: false,
@@ -115,6 +120,7 @@ pub(crate) fn apply_until_initialised(
         agreed: None,
         recovers: Some(Arc::new(authorities)),
         yes,
+        consent: ConsentArgs::default(),
         force: false,
         json: false,
         progress: true,
@@ -141,6 +147,7 @@ pub(crate) fn destroy(args: &DestroyArgs) -> Exit {
         agreed: None,
         recovers: None,
         yes: args.yes,
+        consent: args.consent.clone(),
         force: false,
         json: args.json,
         progress: !args.no_progress,
@@ -174,13 +181,19 @@ fn execute(wanted: &ApplyRequest<'_>) -> Exit {
         Ok(store) => store,
         Err(error) => return refuse(&error.to_string()),
     };
-    let world = match LiveWorld::open(&wanted.manifest, Some(&store), wanted.agent) {
+    let mut world = match LiveWorld::open(&wanted.manifest, Some(&store), wanted.agent) {
         Ok(world) => world,
         Err(problems) => {
             world::print_problems(&problems);
             return Exit::Failed;
         }
     };
+    let ConsentArgs {
+        confirm,
+        lost_provider,
+    } = &wanted.consent;
+    world.safeguards.confirmed = *confirm;
+    world.safeguards.lost_providers = lost_provider.iter().cloned().collect();
     if wanted.mode == Mode::Apply && !world.refusals.is_empty() {
         world::print_problems(&world.refusals);
         return Exit::Failed;

@@ -1,4 +1,5 @@
-//! One observation of the real world, for commands that change nothing.
+//! One observation of the real world, for commands that change nothing; and whether it is the world of the
+//! state.
 
 use super::adopt;
 use super::runtime::until_stopped;
@@ -6,36 +7,80 @@ use super::world::{LiveWorld, journal_state, print_problems, state_dir};
 use crate::args::LiveArgs;
 use crate::exit::Exit;
 use crate::terminal;
-use quorate_engine::engine::Engine;
+use quorate_engine::engine::{Engine, StateMismatch};
 use quorate_engine::manifest::Manifest;
+use quorate_providers::PreflightProblem;
 use quorate_sim::report::plain;
 use std::sync::Arc;
+
+/// How often the world is observed while another process changes it.
+const ATTEMPTS: u32 = 3;
 
 /// Observes the real world, or prints why it cannot.
 pub(crate) fn observe_or_complain(
     manifest: &Arc<Manifest>,
     args: &LiveArgs,
 ) -> Result<(Engine, LiveWorld), Exit> {
+    let mut world = open(manifest, args)?;
+    let mut attempts = 1..ATTEMPTS;
+    loop {
+        let (engine, problems) = until_stopped(async {
+            let engine = world.observe().await?;
+            let problems = contradictions(&world, &engine).await;
+            Ok((engine, problems))
+        })?
+        .map_err(|text: String| refuse(&text))?;
+        if problems.is_empty() {
+            return Ok((engine, world));
+        }
+        // These commands take no lock, so the state may have gone on since it was read.
+        let entries = world.journal.len();
+        world = open(manifest, args)?;
+        if world.journal.len() == entries || attempts.next().is_none() {
+            print_problems(&problems);
+            return Err(Exit::Failed);
+        }
+    }
+}
+
+fn open(manifest: &Arc<Manifest>, args: &LiveArgs) -> Result<LiveWorld, Exit> {
     let dir = state_dir(args.state.as_deref(), &manifest.metadata.name);
-    let refuse = |text: &str| {
-        terminal::eprint(&format!("error: {}\n", plain(text)));
-        Exit::Failed
-    };
     let store = journal_state(&dir).map_err(|error| refuse(&error.to_string()))?;
     let world = LiveWorld::open(manifest, store.as_ref(), args.agent.as_deref());
-    let world = world.map_err(|problems| {
+    world.map_err(|problems| {
         print_problems(&problems);
         Exit::Failed
-    })?;
-    let observed = until_stopped(async {
-        let engine = world.observe().await?;
-        let unknown = adopt::unknown_clusters(&world, engine.observation()).await;
-        Ok((engine, unknown))
-    })?;
-    let (engine, unknown) = observed.map_err(|text: String| refuse(&text))?;
+    })
+}
+
+fn refuse(text: &str) -> Exit {
+    terminal::eprint(&format!("error: {}\n", plain(text)));
+    Exit::Failed
+}
+
+/// Why the state is not that of the observed world: it is lost or old, or an account is another one.
+pub(crate) async fn contradictions(world: &LiveWorld, engine: &Engine) -> Vec<PreflightProblem> {
+    let unknown = adopt::unknown_clusters(world, engine.observation()).await;
     if !unknown.is_empty() {
-        print_problems(&unknown);
-        return Err(Exit::Failed);
+        return unknown;
     }
-    Ok((engine, world))
+    engine.mismatches().iter().map(problem).collect()
+}
+
+/// Ends a command that changes machines without a plan, if they know another state. Providers do not
+/// matter to such commands.
+pub(crate) fn require_current_state(world: &LiveWorld) -> Result<(), Exit> {
+    let engine = until_stopped(world.observe())?.map_err(|text| refuse(&text))?;
+    let Some(mismatch) = engine.mismatches().iter().find(|it| it.is_other_state()) else {
+        return Ok(());
+    };
+    print_problems(&[problem(mismatch)]);
+    Err(Exit::Failed)
+}
+
+fn problem(mismatch: &StateMismatch) -> PreflightProblem {
+    PreflightProblem {
+        what: mismatch.to_string(),
+        fix: mismatch.fix(),
+    }
 }

@@ -81,6 +81,7 @@ pub(crate) fn restored(
     let Some(cluster) = world.cluster.clone() else {
         return Err("the manifest has no `spec.kubernetes`".to_owned());
     };
+    crate::live::observe::require_current_state(&world).map_err(|_| String::new())?;
     let context = RestoreContext {
         cluster,
         addresses: world.addresses(&store),

@@ -4,13 +4,14 @@
 //! changed manifest, ignores one with mistakes, and reports its state over HTTP.
 
 mod metrics;
+mod opening;
+mod requests;
 mod snapshots;
 mod unit;
 mod web;
 
 use crate::args::RunArgs;
 use crate::exit::Exit;
-use crate::live::adopt;
 use crate::live::runtime;
 use crate::live::world::{self, LiveWorld};
 use crate::read_manifest::read_manifest_of;
@@ -20,24 +21,24 @@ use quorate_engine::engine::{Mode, Task};
 use quorate_engine::manifest::Manifest;
 use quorate_engine::seam::EngineExit;
 use quorate_engine::time::Span;
-use quorate_live::{
-    DriveError, LockError, RunResult, StateStore, StopRequest, StoreError, drive, process_signals,
-};
+use quorate_live::{DriveError, LockError, RunResult, StateStore, StopRequest, StoreError, drive};
 use quorate_objects::BucketUrl;
-use quorate_providers::PreflightProblem;
 use quorate_sim::report::plain;
+use requests::{ServiceRequest, watch_requests};
 use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
-use tokio::signal::unix::{SignalKind, signal};
-use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
+use tokio::sync::mpsc::{UnboundedReceiver, unbounded_channel};
 use tokio::time::Instant;
 
 /// What others are told about the process that has the state.
 const COMMAND: &str = "quorate run";
 
-/// The time between two checks of the manifest's file.
-const FILE_CHECK_INTERVAL: Duration = Duration::from_secs(5);
+/// The time between two checks whether a run that should end has nothing left to do.
+const REST_CHECK_INTERVAL: Duration = Duration::from_secs(5);
+
+/// After this time a changed manifest is tried again that could not be used.
+const RETRY_MANIFEST_AFTER: Duration = Duration::from_secs(300);
 
 /// After this time, a run without changes to make ends and another one begins. The state keeps
 /// traces per run, and only those of the last runs.
@@ -45,12 +46,6 @@ const TRACE_MAX_AGE: Duration = Duration::from_secs(6 * 3600);
 
 /// The pause before the next try to open the world.
 const REOPEN_INTERVAL: Duration = Duration::from_secs(30);
-
-/// A request to the service from outside.
-enum ServiceRequest {
-    Stop(StopRequest),
-    Reload,
-}
 
 /// Runs the service.
 pub(crate) fn run(args: &RunArgs) -> Exit {
@@ -120,42 +115,6 @@ async fn serve(args: &RunArgs, manifest: Arc<Manifest>, store: StateStore) -> Ex
     service.keep().await
 }
 
-/// Signals, and changes of the manifest's file.
-fn watch_requests(file: &Path) -> std::io::Result<UnboundedReceiver<ServiceRequest>> {
-    let (sender, requests) = unbounded_channel();
-    let mut stops = process_signals()?;
-    let mut hangups = signal(SignalKind::hangup())?;
-    let stopping: UnboundedSender<ServiceRequest> = sender.clone();
-    tokio::spawn(async move {
-        while let Some(signal) = stops.recv().await {
-            if stopping.send(ServiceRequest::Stop(signal)).is_err() {
-                return;
-            }
-        }
-    });
-    let file = file.to_owned();
-    tokio::spawn(async move {
-        let mut known = tokio::fs::read(&file).await.ok();
-        loop {
-            tokio::select! {
-                _ = hangups.recv() => {}
-                () = tokio::time::sleep(FILE_CHECK_INTERVAL) => {
-                    // A file that is being replaced may be away for an instant.
-                    let now = tokio::fs::read(&file).await.ok();
-                    if now.is_none() || now == known {
-                        continue;
-                    }
-                    known = now;
-                }
-            }
-            if sender.send(ServiceRequest::Reload).is_err() {
-                return;
-            }
-        }
-    });
-    Ok(requests)
-}
-
 /// Reads the manifest again. Returns whether it has changed. One with mistakes is ignored.
 fn reload(args: &RunArgs, metrics: &ServiceMetrics, manifest: &mut Arc<Manifest>) -> bool {
     let refused = |why: &str| {
@@ -194,30 +153,13 @@ enum DriverEnd {
     Exit(Exit),
 }
 
-/// Opens the world. Fails if it has a cluster of this name that the state does not know.
-async fn open(
-    args: &RunArgs,
-    manifest: &Arc<Manifest>,
-    store: &StateStore,
-) -> Result<LiveWorld, Vec<PreflightProblem>> {
-    let agent = args.wanted.live.agent.as_deref();
-    let world = LiveWorld::open(manifest, Some(store), agent)?;
-    if !world.refusals.is_empty() {
-        return Err(world.refusals);
-    }
-    let unknown = adopt::unknown_clusters(&world, None).await;
-    if unknown.is_empty() {
-        Ok(world)
-    } else {
-        Err(unknown)
-    }
-}
-
 impl Service<'_> {
     async fn keep(mut self) -> Exit {
+        let mut carried_out = None;
         loop {
+            let manifests = (&self.manifest, carried_out.as_ref());
             let opened = tokio::select! {
-                opened = open(self.args, &self.manifest, &self.store) => opened,
+                opened = opening::open(self.args, manifests, &self.store, &self.metrics) => opened,
                 // The next turn of this loop opens the world with the changed manifest.
                 request = self.requests.recv() => match request {
                     Some(ServiceRequest::Reload) => {
@@ -238,7 +180,12 @@ impl Service<'_> {
                     }
                 }
             };
-            match self.drive(&world).await {
+            let mut observer = metrics::NewsWatcher::new(Arc::clone(&self.metrics));
+            let end = self.drive(&world, &mut observer).await;
+            if observer.has_planned() {
+                carried_out = Some(Arc::clone(&world.manifest));
+            }
+            match end {
                 DriverEnd::Again => {}
                 DriverEnd::Exit(exit) => return exit,
             }
@@ -259,14 +206,13 @@ impl Service<'_> {
         }
     }
 
-    async fn drive(&mut self, world: &LiveWorld) -> DriverEnd {
+    async fn drive(&mut self, world: &LiveWorld, observer: &mut metrics::NewsWatcher) -> DriverEnd {
         let interval = Span::from_secs(self.args.interval);
         let task = Task {
             patience: Span::from_secs(self.args.patience),
             ..world.task(Mode::Keep { interval }, None, false)
         };
         let (stop, mut signals) = unbounded_channel();
-        let mut observer = metrics::NewsWatcher::new(Arc::clone(&self.metrics));
         let mut stopping = false;
         let state = self.store.path().parent().map(Path::to_owned);
         let state = state.expect("a store is in a directory");
@@ -276,15 +222,12 @@ impl Service<'_> {
         let ended = {
             let snapshots = snapshots::take_when_due(world, &state, folder, &metrics);
             tokio::pin!(snapshots);
-            let run = drive(
-                task,
-                &mut self.store,
-                &world.ports,
-                &mut observer,
-                &mut signals,
-            );
+            let run = drive(task, &mut self.store, &world.ports, observer, &mut signals);
             tokio::pin!(run);
-            let renew = tokio::time::sleep(TRACE_MAX_AGE);
+            let renew = tokio::time::sleep(match world.manifest == self.manifest {
+                true => TRACE_MAX_AGE,
+                false => RETRY_MANIFEST_AFTER,
+            });
             tokio::pin!(renew);
             let mut renewed = false;
             loop {
@@ -311,7 +254,7 @@ impl Service<'_> {
                             renewed = true;
                             let _ended = stop.send(StopRequest::Terminate);
                         } else {
-                            renew.as_mut().reset(Instant::now() + FILE_CHECK_INTERVAL);
+                            renew.as_mut().reset(Instant::now() + REST_CHECK_INTERVAL);
                         }
                     }
                 }

@@ -243,7 +243,8 @@ fn text(cluster: &str, rows: &[StatusRow], tables: &str, preview: &Preview, plan
         );
     }
     let _ = match preview.plan.steps.len() {
-        0 => writeln!(out, "Nothing to do."),
+        0 if preview.plan.held.is_empty() => writeln!(out, "Nothing to do."),
+        0 => writeln!(out, "Nothing can be done now."),
         1 => writeln!(out, "1 step to do: `{plan}` shows it."),
         many => writeln!(out, "{many} steps to do: `{plan}` shows them."),
     };

@@ -16,7 +16,9 @@ use crate::terminal;
 use adapters::adapters_for;
 use former::initial_manifest;
 use quorate_cluster::{ClusterAdapter, KnownCluster, SnapshotDir};
-use quorate_engine::engine::{Engine, Mode, Task, changed_fixed_settings, etcd_version};
+use quorate_engine::engine::{
+    Engine, Mode, Safeguards, Task, changed_fixed_settings, etcd_version,
+};
 use quorate_engine::exec::{QuorumRules, RunLimits};
 use quorate_engine::journal::{JournalEntry, JournalState};
 use quorate_engine::manifest::{Manifest, SnapshotSchedule};
@@ -61,6 +63,8 @@ pub(crate) struct LiveWorld {
     /// What the manifest changes, although the living cluster has to keep it. Commands that plan
     /// changes refuse such a manifest; others can use it.
     pub(crate) refusals: Vec<PreflightProblem>,
+    /// Those of its engines.
+    pub(crate) safeguards: Safeguards,
     uid: u64,
 }
 
@@ -182,6 +186,7 @@ impl LiveWorld {
             cluster,
             hosts,
             journal,
+            safeguards: Safeguards::default(),
             refusals: initial.map_or_else(Vec::new, |living| refusals(&living, manifest)),
             uid,
         })
@@ -248,6 +253,7 @@ impl LiveWorld {
             seed: Seed(self.uid),
             uid: self.uid,
             agreed,
+            safeguards: Some(self.safeguards.clone()),
         }
     }
 }

@@ -39,6 +39,7 @@ pub(super) fn from(
 ) -> Result<PlanInput, Exit> {
     let preview = Preview::of(manifest, seen).map_err(|full| refused(&full.to_string()))?;
     refuse_fixed_settings(&preview)?;
+    refuse_blind_plan(&preview.plan, seen)?;
     Ok(PlanInput {
         source,
         plan: preview.plan,
@@ -60,6 +61,18 @@ pub(crate) fn refuse_fixed_settings(preview: &Preview) -> Result<(), Exit> {
     }
 }
 
+/// Ends the command if a plan has no steps while a provider gives no list: that is not "no changes".
+fn refuse_blind_plan(plan: &Plan, seen: &Observation) -> Result<(), Exit> {
+    let mut verdict = Ok(());
+    for (name, error) in seen.silent_providers().filter(|_| plan.is_empty()) {
+        verdict = Err(refused(&format!(
+            "what provider {name} has is unknown, and so is the plan: {error}"
+        )));
+        terminal::eprint("  fix: check its credentials, and that it can be reached from here\n");
+    }
+    verdict
+}
+
 /// Observes the real world, and changes nothing.
 #[cfg(feature = "live")]
 pub(super) fn from_world(args: &Args, manifest: &Arc<Manifest>) -> Result<PlanInput, Exit> {
@@ -71,11 +84,19 @@ pub(super) fn from_world(args: &Args, manifest: &Arc<Manifest>) -> Result<PlanIn
     let preview = engine.preview(quorate_engine::engine::Mode::Apply);
     let preview = preview.map_err(|full| refused(&full.to_string()))?;
     refuse_fixed_settings(&preview)?;
+    let seen = engine.observation().expect("the world was observed");
+    refuse_blind_plan(&preview.plan, seen)?;
+    if let Some(what) = preview.removals.unconfirmed() {
+        let (what, code) = (plain(&what), preview.removals.code);
+        terminal::eprint(&format!(
+            "warning: {what}; the code that confirms it is {code:016x}\n"
+        ));
+    }
     Ok(PlanInput {
         source: PlanSource::World,
         plan: preview.plan,
         problems: preview.problems,
-        certificates: engine.observation().and_then(Observation::certificates),
+        certificates: seen.certificates(),
     })
 }
 

@@ -1,7 +1,7 @@
 //! A plan for people: one line for each step, then the totals.
 
 use super::{PlanSource, PlanTotals, ShownPlan};
-use quorate_engine::plan::Step;
+use quorate_engine::plan::{Plan, Step};
 use quorate_engine::seam::{CertificateReport, Verb};
 use quorate_report::terminal::Width;
 use quorate_report::{PageTable, count_text, plain};
@@ -39,10 +39,7 @@ pub(super) fn table(planned: &ShownPlan, full: bool, width: Width) -> String {
     };
     let cluster = plain(&planned.cluster);
     if plan.is_empty() {
-        let _ = writeln!(
-            out,
-            "Plan for cluster {cluster}, starting from {world}: nothing to do"
-        );
+        out.push_str(&without_steps(&cluster, world, plan));
     } else {
         let _ = writeln!(out, "Plan for cluster {cluster}, starting from {world}");
         if let Some(tolerance) = plan.tolerance {
@@ -261,6 +258,15 @@ fn totals(out: &mut String, planned: &ShownPlan) {
             drain.deadline
         );
     }
+}
+
+/// The first line of a plan without steps.
+fn without_steps(cluster: &str, world: &str, plan: &Plan) -> String {
+    let what = match plan.held.is_empty() {
+        true => "nothing to do",
+        false => "nothing can be done now",
+    };
+    format!("Plan for cluster {cluster}, starting from {world}: {what}\n")
 }
 
 #[cfg(test)]

@@ -25,6 +25,8 @@ if [ -n "${name:-}" ]; then
   runs "$name" || { echo 'ssh: connect to host: Connection timed out' >"$log"; exit 255; }
   mkdir -p "$HOME/machines/$name"
   echo "$word" >"$HOME/machines/$name/address"
+  # To a state without its host key, a machine shows the one that it has had.
+  [ -s "${socket%/*}/known_hosts" ] || cp "$HOME/machines/$name/pin" "${socket%/*}/known_hosts"
   cp "${socket%/*}/known_hosts" "$HOME/machines/$name/pin"
   echo "$name" >"$socket"
   exit 0
@@ -33,6 +35,7 @@ fi
 cd "$HOME/machines/$(cat "$socket")"
 # A job begins with its arguments.
 eval "$(sed '/^quorate_job() {$/,$d')"
+[ -z "${Q_SERIAL:-}" ] || echo "serial $Q_SERIAL" >serial
 if [ -n "${Q_LINKS:-}" ]; then
   printf '%s\n' "$Q_LINKS" >links
 elif [ -n "${Q_ADDRESS:-}" ]; then
@@ -44,7 +47,7 @@ elif [ -n "${Q_ADDRESS:-}" ]; then
 elif [ -n "${Q_PRINT:-}" ]; then
   printf '%s\n' "owner $Q_OWNER" "host $Q_PRINT 1" >host
 elif [ -n "${Q_UPDATES+set}" ]; then
-  cat host peer 2>/dev/null || true
+  cat host serial peer 2>/dev/null || true
   [ ! -e links ] || awk '
     { print "links " $0 }
     NR > 1 {

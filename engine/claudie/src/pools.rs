@@ -46,6 +46,7 @@ pub(super) fn node_pool(
     }
     let mut pool = NodePool {
         name: instance.name.clone(),
+        protect: None,
         provider: target.pool_provider_name(&instance.pool),
         region: None,
         zone: None,

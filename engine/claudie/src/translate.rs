@@ -64,6 +64,9 @@ pub(super) fn translate(
     });
     let node_pools = pools.collect();
     let cluster = Cluster {
+        protect: None,
+        confirm: None,
+        paused: false,
         kubernetes: Some(kubernetes_settings(target.cluster)),
         ssh: Ssh::default(),
         firewall: None,

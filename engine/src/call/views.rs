@@ -1,6 +1,6 @@
 //! What providers, machines and the cluster answer about themselves.
 
-use super::{AuthorityReport, BlockingBudget, CertificateReport, ClusterCa, DataView};
+use super::{AuthorityReport, BlockingBudget, CertificateReport, ClusterCa, DataView, StateSerial};
 use crate::manifest::{CniName, Kubernetes};
 use crate::mesh::MeshKey;
 use crate::resource::{Kind, NodeSettings, ResourceId};
@@ -82,6 +82,9 @@ pub struct MachineReport {
     /// The mesh address it was given, if any.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub mesh_address: Option<Ipv4Addr>,
+    /// The state that changed it last. None if only an earlier release has changed it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub serial: Option<Box<StateSerial>>,
     /// The certificates of its control plane, if it has one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub certificates: Option<CertificateReport>,

@@ -15,6 +15,7 @@ fn call(id: u64, verb: Verb, deadline: u64) -> Effect {
         key: IdempotencyKey(5),
         addresses: Vec::new(),
         peers: PeerTable::default(),
+        serial: None,
     };
     Effect::Call {
         id: CallId(id),

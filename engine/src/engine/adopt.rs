@@ -49,6 +49,11 @@ fn observed_entries(observed: &Observation) -> Vec<JournalEntry> {
     let created: BTreeSet<&ResourceId> = observed.listed().map(|(_, thing)| &thing.id).collect();
     let ids = created.iter().map(|id| (*id).clone());
     let mut entries: Vec<_> = ids.map(|id| confirmed(id, Verb::Create)).collect();
+    let serials = observed.machines.values().flatten();
+    let last = serials
+        .filter_map(|report| Some(report.serial.as_ref()?.run))
+        .max();
+    entries.extend(last.map(|last| JournalEntry::RunsAdopted { last }));
     // One that is switched off was not asked, and may have data.
     let listed = observed.listed().map(|(_, thing)| thing);
     let stopped = listed.filter(|thing| thing.state == MachineState::Stopped);

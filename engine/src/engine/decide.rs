@@ -1,11 +1,11 @@
 //! From an observation to a plan that is carried out.
 //!
-//! Makes the plan, compares it with the one that the user agreed to, and has it checked. Knows neither
+//! Makes the plan, asks whether it may begin (`withhold`), and has it checked. Knows neither
 //! how the observation was made nor how steps are carried out.
 
 use super::fixed_settings::{FixedSetting, changed_observed_settings};
-use super::rounds::ROUNDS_MAX;
-use super::{Engine, EnginePhase, Mode, etcd_version, quorum_policy};
+use super::unreachable_providers::hold_silent_providers;
+use super::{Engine, EnginePhase, Mode, Removals, etcd_version, quorum_policy};
 use crate::check::{Problem, check};
 use crate::exec::{Executor, ExecutorInput, ExecutorSetup, QuorumRules, RunLimits};
 use crate::graph::Desired;
@@ -32,6 +32,8 @@ pub struct Preview {
     /// Settings that the manifest changes, although the cluster has to keep them. Then the plan has
     /// no steps.
     pub refused: Vec<FixedSetting>,
+    /// What it takes away because of the manifest.
+    pub removals: Removals,
 }
 
 impl Engine {
@@ -44,49 +46,43 @@ impl Engine {
     /// Before the first observation: see [`Mode::Observe`].
     pub fn preview(&self, mode: Mode) -> Result<Preview, MeshFull> {
         let mut observed = self.observation.clone().expect("the engine has observed");
-        let mut engine = self.clone();
-        engine.task.mode = mode;
-        let mut discarded = Vec::new();
-        let planned = engine.make_plan(Time::ZERO, &mut observed, &mut discarded)?;
+        let (planned, removals) = self.plan_on_copy(Time::ZERO, mode, &mut observed)?;
         Ok(Preview {
             problems: planned.problems(&observed),
             desired: planned.desired,
             plan: planned.plan,
             refused: planned.refused,
+            removals,
         })
+    }
+
+    /// Plans without an effect on the journal, or on the sizes of pools.
+    pub(super) fn plan_on_copy(
+        &self,
+        now: Time,
+        mode: Mode,
+        observed: &mut Observation,
+    ) -> Result<(PlanCandidate, Removals), MeshFull> {
+        let mut engine = self.clone();
+        engine.task.mode = mode;
+        let planned = engine.make_plan(now, observed, &mut Vec::new())?;
+        let removals = engine.removals(&planned, observed);
+        Ok((planned, removals))
     }
 
     /// Plans for a complete observation, checks the plan, and carries it out.
     pub(super) fn decide(&mut self, now: Time, mut observed: Observation, out: &mut Vec<Effect>) {
-        match self.task.mode {
-            Mode::Observe => {
-                self.observation = Some(observed);
-                return self.finish(EngineExit::Converged, out);
-            }
-            Mode::Destroy if self.misses_created_resources(&observed) => {
-                self.list_checked_again = true;
-                return self.rest(now + self.task.limits.provider.settle, out);
-            }
-            Mode::Apply | Mode::Keep { .. } | Mode::Destroy => {}
+        if self.lists_may_be_late(&observed) {
+            self.list_checked_again = true;
+            return self.rest(now + self.task.limits.provider.settle, out);
         }
-        // Compare with the agreed plan on a copy, before anything is recorded.
-        if let Some(shown) = self.task.agreed
-            && let Ok(planned) = self
-                .clone()
-                .make_plan(now, &mut observed.clone(), &mut Vec::new())
-        {
-            let found = planned.plan.fingerprint();
-            if shown != found {
-                // A plan also differs while a provider does not answer. Then nothing may have
-                // changed.
-                let unreachable = observed.providers.values().any(Result::is_err);
-                if unreachable && self.rounds + 1 < ROUNDS_MAX {
-                    return self.next_round(now, out);
-                }
-                self.observation = Some(observed);
-                return self.finish(EngineExit::Stale { shown, found }, out);
-            }
-            self.task.agreed = None;
+        if self.task.mode == Mode::Observe {
+            self.observation = Some(observed);
+            return self.finish(EngineExit::Converged, out);
+        }
+        if !self.may_plan(now, &observed, out) {
+            self.observation = Some(observed);
+            return;
         }
         let planned = match self.make_plan(now, &mut observed, out) {
             Ok(planned) => planned,
@@ -107,6 +103,7 @@ impl Engine {
         }
         let problems: Vec<_> = planned.problems(&observed);
         let addresses = self.reachable_at(&observed);
+        self.count_surge_nodes(plan, &observed);
         self.observation = Some(observed);
         if !problems.is_empty() {
             let texts: Vec<_> = problems.iter().map(ToString::to_string).collect();
@@ -117,6 +114,17 @@ impl Engine {
         self.carry_out(now, planned, addresses, out);
     }
 
+    /// Whether to observe once more before the lists of providers count. Other modes have further rounds
+    /// for that.
+    fn lists_may_be_late(&self, observed: &Observation) -> bool {
+        let is_missing = match self.task.mode {
+            Mode::Destroy => self.misses_created_resources(observed),
+            Mode::Observe => self.mismatches.iter().any(|it| !it.is_other_state()),
+            Mode::Apply | Mode::Keep { .. } => false,
+        };
+        is_missing && !self.list_checked_again
+    }
+
     /// Whether a resource that we created is not listed: it is gone, or so new that the provider
     /// does not show it yet.
     fn misses_created_resources(&self, observed: &Observation) -> bool {
@@ -124,7 +132,7 @@ impl Engine {
         let complete = observed.providers.values().all(Result::is_ok);
         // Providers do not list what is installed on machines.
         let mut created = self.journal.created.iter().filter(|id| id.at_provider());
-        !self.list_checked_again && complete && created.any(|id| !listed.contains(id))
+        complete && created.any(|id| !listed.contains(id))
     }
 
     /// Adds what only the journal knows to the observation, and makes a plan.
@@ -177,7 +185,8 @@ impl Engine {
         {
             return plan.clone();
         }
-        let plan = plan(desired, observed);
+        let mut plan = plan(desired, observed);
+        hold_silent_providers(&mut plan, observed);
         self.idle_plan = plan.is_empty().then(|| (desired.clone(), plan.clone()));
         plan
     }

@@ -204,6 +204,7 @@ impl Engine {
             first_control_plane: self.journal.first_control_plane.clone(),
             initialised: self.journal.initialised,
         };
+        self.find_mismatches(&mut observed);
         self.decide(now, observed, out);
     }
 }

@@ -35,6 +35,7 @@ impl Preview {
             seed: Seed(0),
             uid: 0,
             agreed: None,
+            safeguards: None,
         };
         let mut engine = Engine::new(task, &[]);
         engine.journal = journal_behind(observed);

@@ -71,6 +71,7 @@ impl Engine {
         out.push(Effect::Notify(Notice::Converged));
         self.rounds = 0;
         self.last_plan = None;
+        self.surged.clear();
         if self.task.mode == Mode::Destroy {
             self.record(JournalEntry::Destroyed, out);
         }

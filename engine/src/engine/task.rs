@@ -4,6 +4,8 @@ use crate::exec::RunLimits;
 use crate::manifest::Manifest;
 use crate::random::Seed;
 use crate::time::Span;
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 /// What an engine is to do.
@@ -25,6 +27,20 @@ pub struct Task {
     /// Fingerprint of the plan that the user agreed to. If the first plan differs, the engine ends
     /// without a change.
     pub agreed: Option<u64>,
+    /// None if state, accounts and manifest are right by construction, as in a scenario: then nothing
+    /// waits for a person, and `protect` and `paused` have no effect.
+    pub safeguards: Option<Safeguards>,
+}
+
+/// Guards against the slips of people, and what a person has said to pass them.
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
+pub struct Safeguards {
+    /// How long a service announces the removal of machines before it begins.
+    pub notice: Span,
+    /// The code of a plan that a person has confirmed: see [`super::Removals::code`].
+    pub confirmed: Option<u64>,
+    /// Providers that have really lost all resources of the cluster.
+    pub lost_providers: BTreeSet<String>,
 }
 
 /// What an engine does, and when it ends.

@@ -4,6 +4,8 @@ mod adopt;
 mod first_filters;
 mod forget;
 mod lifecycle;
+mod mismatch;
+mod removals;
 mod repairs;
 mod test_cluster;
 mod years;
@@ -30,6 +32,7 @@ fn task(manifest: Arc<Manifest>, mode: Mode) -> Task {
         seed: Seed(1),
         uid: 7,
         agreed: None,
+        safeguards: None,
     }
 }
 

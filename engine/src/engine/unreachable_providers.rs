@@ -4,7 +4,9 @@
 
 use super::{Engine, Preview};
 use crate::call::{ApiError, ErrorClass};
-use crate::resource::Resource;
+use crate::observation::Observation;
+use crate::plan::{HeldResource, Plan};
+use crate::resource::{Resource, ResourceId};
 use std::sync::Arc;
 
 impl Engine {
@@ -30,4 +32,17 @@ impl Engine {
         let misconfigured = !silent && !wanted.is_empty() && !wanted.iter().any(known);
         misconfigured.then_some((error, wanted))
     }
+}
+
+/// A provider at which nothing is desired may still have something. So no plan says that all is done while
+/// one does not answer.
+pub(super) fn hold_silent_providers(plan: &mut Plan, observed: &Observation) {
+    if !plan.is_empty() || !plan.held.is_empty() {
+        return;
+    }
+    let silent = observed.silent_providers();
+    plan.held.extend(silent.map(|(name, error)| HeldResource {
+        resource: ResourceId::new(format!("provider.{name}")),
+        reason: format!("its API does not answer ({error}): what is there is unknown"),
+    }));
 }

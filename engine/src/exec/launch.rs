@@ -154,6 +154,7 @@ impl Executor {
             resource,
             addresses,
             peers,
+            serial: None,
         }
     }
 

@@ -1,8 +1,9 @@
 //! What all entries of a journal together say, and which entry may follow which.
 
 mod calls;
+mod serials;
 
-use super::JournalEntry;
+use super::{JournalEntry, Protection};
 use crate::call::{ClusterCa, Verb};
 use crate::mesh::{MeshPeer, PeerTable};
 use crate::resource::ResourceId;
@@ -16,6 +17,8 @@ pub struct JournalState {
     pub uid: Option<u64>,
     /// The number of runs started.
     pub runs: u32,
+    /// The fingerprint of each run's plan. Adopted runs have none.
+    pub plans: BTreeMap<u32, u64>,
     /// The last run has not ended, or was interrupted by a crash.
     pub running: bool,
     /// Mesh addresses, which machines keep forever.
@@ -40,6 +43,12 @@ pub struct JournalState {
     pub ca: Option<ClusterCa>,
     /// Those that are about to replace them.
     pub next_ca: Option<ClusterCa>,
+    /// Created resources that we have tried to delete. They may be gone, whatever the answer was.
+    pub deleting: BTreeSet<ResourceId>,
+    /// Machines that are removed only after a person's confirmation.
+    pub protection: Protection,
+    /// Machines, members of etcd and names whose removal needs no further notice or confirmation.
+    pub allowed_removals: BTreeSet<ResourceId>,
 }
 
 /// An entry that cannot follow the ones before it.
@@ -104,13 +113,8 @@ impl JournalState {
         })?;
         match entry {
             JournalEntry::Initialised { uid } => self.initialise(*uid)?,
-            JournalEntry::RunStarted { run, .. } => {
-                ensure(self.runs.checked_add(1) == Some(*run), || {
-                    format!("runs are numbered without a gap: {run} after {}", self.runs)
-                })?;
-                self.runs = *run;
-                self.running = true;
-            }
+            JournalEntry::RunStarted { run, plan, .. } => self.start_run(*run, *plan)?,
+            JournalEntry::RunsAdopted { last } => self.adopt_runs(*last),
             JournalEntry::Allocated { machine, address } => {
                 self.allocate_address(machine, *address)?
             }
@@ -131,6 +135,13 @@ impl JournalState {
                 self.next_ca = Some(*ca);
             }
             JournalEntry::CaForgotten => (self.ca, self.next_ca) = (None, None),
+            JournalEntry::Vanished { resources } => {
+                self.created.retain(|id| !resources.contains(id));
+            }
+            JournalEntry::ProtectionChanged { protection } => self.protection = protection.clone(),
+            JournalEntry::RemovalsAllowed { resources } => {
+                self.allowed_removals = resources.clone();
+            }
             JournalEntry::Started {
                 run,
                 resource,
@@ -250,12 +261,13 @@ impl JournalState {
         Ok(())
     }
 
-    /// Keeps only what idempotency keys need: if the cluster is created again, its keys must
-    /// differ.
+    /// Keeps only the runs, and what idempotency keys need: if the cluster is created again, its keys
+    /// must differ.
     fn reset_after_destroy(&mut self) {
         *self = Self {
             uid: self.uid,
             runs: self.runs,
+            plans: std::mem::take(&mut self.plans),
             incarnations: std::mem::take(&mut self.incarnations),
             ..Self::default()
         };

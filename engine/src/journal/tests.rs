@@ -236,6 +236,7 @@ fn destroyed_journal_keeps_only_used_keys() {
     let rest = JournalState {
         uid: Some(7),
         runs: 1,
+        plans: [(1, 1)].into(),
         incarnations,
         ..JournalState::default()
     };
@@ -342,6 +343,7 @@ fn forgotten_machine_keeps_only_its_address_and_used_keys() {
     let rest = JournalState {
         uid: Some(7),
         runs: 1,
+        plans: [(1, 1)].into(),
         running: true,
         addresses: before.addresses.clone(),
         in_flight: BTreeMap::from([(neighbour, Verb::Create)]),
@@ -377,4 +379,22 @@ fn forgotten_machine_keeps_only_its_address_and_used_keys() {
 #[should_panic(expected = "only a known machine can be forgotten")]
 fn apply_refuses_to_forget_an_unknown_machine() {
     fresh().apply(&forgotten());
+}
+
+#[test]
+fn entries_of_the_safeguards_keep_their_encoding() {
+    let stored = [
+        r#"{"entry":"founded","uid":7}"#,
+        r#"{"entry":"runs-adopted","last":12}"#,
+        r#"{"entry":"vanished","resources":["shop/network.a/fsn1"]}"#,
+        r#"{"entry":"protection-changed","protection":{"cluster":true,"pools":{"web":false}}}"#,
+        r#"{"entry":"removals-allowed","resources":["shop/db/3"]}"#,
+    ];
+    let entries = stored.map(|text| serde_json::from_str::<JournalEntry>(text).unwrap());
+    let written = entries.iter().map(|it| serde_json::to_string(it).unwrap());
+    assert_eq!(written.collect::<Vec<_>>(), stored);
+    let state = JournalState::replay(&entries);
+    let [db, web] = ["shop/db/3", "shop/web/1"].map(ResourceId::new);
+    assert!(state.protection.covers(&db) && !state.protection.covers(&web));
+    assert_eq!((state.runs, state.allowed_removals), (12, [db].into()));
 }

@@ -121,6 +121,12 @@ impl ResourceId {
         self.0.matches('/').count() == 2
     }
 
+    /// The pool of a machine or of its part: `htz-cp` for `shop/htz-cp/1`.
+    #[must_use]
+    pub fn pool(&self) -> &str {
+        self.0.split('/').nth(1).unwrap_or_default()
+    }
+
     /// The machine of a resource: `shop/htz-cp/1` for `shop/htz-cp/1/etcd` and for itself.
     #[must_use]
     pub fn machine(&self) -> Self {

@@ -228,6 +228,7 @@ fn call(lane: &str, verb: Verb, resource: &Arc<Resource>) -> Call {
         key: IdempotencyKey(hash_name(resource.id.as_str())),
         addresses: Vec::new(),
         peers: PeerTable::default(),
+        serial: None,
     }
 }
 

@@ -183,5 +183,6 @@ fn task(settings: &WorldSettings) -> Task {
         seed: settings.seed,
         uid: settings.seed.stream("cluster", "uid").bits(),
         agreed: None,
+        safeguards: None,
     }
 }

@@ -24,6 +24,7 @@ mod processes;
 mod quiet_time;
 mod raft_oracle;
 mod restore;
+mod safeguards;
 mod started;
 mod suite;
 mod surge;

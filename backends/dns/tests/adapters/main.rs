@@ -118,5 +118,6 @@ fn call(verb: Verb, resource: &Arc<Resource>, told: bool) -> Call {
         key: IdempotencyKey(77),
         addresses: addresses(),
         peers: PeerTable::default(),
+        serial: None,
     }
 }

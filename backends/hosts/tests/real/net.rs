@@ -311,5 +311,6 @@ pub(crate) fn ask(
         key: IdempotencyKey(1),
         addresses: Vec::new(),
         peers: peers.iter().cloned().collect(),
+        serial: None,
     }
 }

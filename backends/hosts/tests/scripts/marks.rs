@@ -1,13 +1,17 @@
-//! `scripts/probe.sh` on a machine that release 0.1 has set up: the marks that it left are read.
+//! `scripts/probe.sh` reads the marks on a machine, also those that release 0.1 has left.
 
 use quorate_testing::write_program;
 use std::fs;
+use std::path::Path;
 use std::process::Command;
 
-const SCRIPT: &str = concat!(
+const BEGIN: &str = concat!(
     include_str!("../../scripts/common.sh"),
     // Nothing of this machine's own.
     "\netc=$SANDBOX/etc\nvar=$SANDBOX/var\nmesh=$var/mesh\nsystemd() { false; }\n",
+);
+
+const PROBE: &str = concat!(
     include_str!("../../scripts/haproxy_lib.sh"),
     include_str!("../../scripts/probe.sh"),
 );
@@ -53,6 +57,30 @@ const MARKS: [(&str, &str, &str); 9] = [
     ),
 ];
 
+/// Runs a script with the files of a machine in a folder, and returns its output.
+fn output_of(script: &str, sandbox: &Path) -> String {
+    let path = std::env::var("PATH").expect("there is a PATH");
+    let output = Command::new("sh")
+        .args(["-c", &format!("{BEGIN}{script}")])
+        .env("PATH", format!("{}/bin:{path}", sandbox.display()))
+        .env("SANDBOX", sandbox)
+        .output()
+        .expect("there is a shell");
+    String::from_utf8(output.stdout).unwrap()
+}
+
+#[test]
+fn change_leaves_its_serial_for_the_probe() {
+    let folder = tempfile::tempdir().unwrap();
+    assert_eq!(output_of(PROBE, folder.path()), "");
+    // A change without a serial leaves the last one.
+    for change in ["Q_SERIAL='12 00000000000000ab'; lock", "lock"] {
+        output_of(change, folder.path());
+        let facts = output_of(PROBE, folder.path());
+        assert_eq!(facts, "serial 12 00000000000000ab\n");
+    }
+}
+
 #[test]
 fn probe_script_reads_the_marks_of_release_0_1() {
     let folder = tempfile::tempdir().unwrap();
@@ -65,14 +93,7 @@ fn probe_script_reads_the_marks_of_release_0_1() {
         fs::create_dir_all(path.parent().unwrap()).unwrap();
         fs::write(path, format!("{text}\n")).unwrap();
     }
-    let path = std::env::var("PATH").expect("there is a PATH");
-    let output = Command::new("sh")
-        .args(["-c", SCRIPT])
-        .env("PATH", format!("{}/bin:{path}", sandbox.display()))
-        .env("SANDBOX", sandbox)
-        .output()
-        .expect("there is a shell");
-    let facts = String::from_utf8(output.stdout).unwrap();
+    let facts = output_of(PROBE, sandbox);
     for (path, _, fact) in MARKS {
         let read = facts.lines().any(|line| line.starts_with(fact));
         assert!(read, "{path}: {facts}");

@@ -278,6 +278,7 @@ mod tests {
             seed: Seed(1),
             uid: 1,
             agreed: None,
+            safeguards: None,
         };
         // Every call fails, so the engine repeats it.
         let error = ApiError::new(ErrorClass::Retryable, "unreachable");

@@ -111,6 +111,7 @@ mod tests {
             key: IdempotencyKey(1),
             addresses: Vec::new(),
             peers: PeerTable::default(),
+            serial: None,
         };
         let new = |id| RunningCall::new(CallId(id), Arc::new(call.clone()), Time(1), Time(9));
         let mut running = RunningCalls::default();

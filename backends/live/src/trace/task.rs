@@ -2,7 +2,7 @@
 //!
 //! The driver itself uses the task after writing and reading it, so that both are equal.
 
-use quorate_engine::engine::{Mode, Task};
+use quorate_engine::engine::{Mode, Safeguards, Task};
 use quorate_engine::exec::{AdapterLimits, QuorumRules, RunLimits};
 use quorate_engine::manifest::Manifest;
 use quorate_engine::quorum::{EtcdVersion, Policy};
@@ -22,6 +22,8 @@ pub(crate) struct TaskForm {
     seed: u64,
     uid: u64,
     agreed: Option<u64>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    safeguards: Option<Safeguards>,
 }
 
 #[derive(Debug, Serialize, Deserialize)]
@@ -82,6 +84,7 @@ impl TaskForm {
             seed,
             uid,
             agreed,
+            safeguards,
         } = task;
         let form = Self {
             manifest: Arc::clone(manifest),
@@ -96,6 +99,7 @@ impl TaskForm {
             seed: seed.0,
             uid: *uid,
             agreed: *agreed,
+            safeguards: safeguards.clone(),
         };
         let text = serde_json::to_string(&form).expect("a task is plain data");
         let again = Self::task(&text).expect("what was written can be read");
@@ -118,6 +122,7 @@ impl TaskForm {
             seed: Seed(form.seed),
             uid: form.uid,
             agreed: form.agreed,
+            safeguards: form.safeguards,
         })
     }
 }

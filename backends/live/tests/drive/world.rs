@@ -397,6 +397,7 @@ pub(crate) fn task(manifest: Arc<Manifest>, mode: Mode) -> Task {
         seed: Seed(11),
         uid: 7,
         agreed: None,
+        safeguards: None,
     }
 }
 

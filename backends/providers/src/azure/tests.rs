@@ -139,6 +139,7 @@ async fn ask(adapter: &AzureAdapter, verb: Verb, resource: &Arc<Resource>) {
         key: IdempotencyKey(7),
         addresses: Vec::new(),
         peers: PeerTable::default(),
+        serial: None,
     };
     for _ in 0..3 {
         match adapter.call(&call).await {

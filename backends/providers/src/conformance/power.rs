@@ -33,6 +33,7 @@ impl ConformanceRun<'_> {
             key: self.key(),
             addresses: Vec::new(),
             peers: PeerTable::default(),
+            serial: None,
         };
         let since = Instant::now();
         loop {

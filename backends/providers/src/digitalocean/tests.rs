@@ -147,6 +147,7 @@ async fn all_requests() -> Vec<ReceivedRequest> {
             key: IdempotencyKey(7),
             addresses: Vec::new(),
             peers: PeerTable::default(),
+            serial: None,
         };
         let answer = adapter.call(&call).await;
         answer.unwrap_or_else(|error| panic!("{verb} {}: {error}", resource.id));

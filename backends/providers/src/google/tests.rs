@@ -271,6 +271,7 @@ async fn all_exchanges() -> Exchanges {
             key: IdempotencyKey(7),
             addresses: Vec::new(),
             peers: PeerTable::default(),
+            serial: None,
         };
         // The firewalls of single roles come first; then the call is repeated.
         for _ in 0..5 {

@@ -305,6 +305,7 @@ pub(super) fn call(verb: Verb, resource: &Arc<Resource>) -> Call {
         key: IdempotencyKey(7),
         addresses: Vec::new(),
         peers: PeerTable::default(),
+        serial: None,
     }
 }
 

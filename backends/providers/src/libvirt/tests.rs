@@ -87,6 +87,7 @@ pub(super) fn call(verb: Verb, resource: &Arc<Resource>, key: u64) -> Call {
         key: IdempotencyKey(key),
         addresses: Vec::new(),
         peers: PeerTable::default(),
+        serial: None,
     }
 }
 
@@ -100,6 +101,7 @@ pub(super) fn list_of(cluster: &str) -> Call {
         key: IdempotencyKey(0),
         addresses: Vec::new(),
         peers: PeerTable::default(),
+        serial: None,
     }
 }
 

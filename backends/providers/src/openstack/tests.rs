@@ -282,6 +282,7 @@ async fn created_server() -> (Value, Value) {
             key: IdempotencyKey(7),
             addresses: Vec::new(),
             peers: PeerTable::default(),
+            serial: None,
         };
         let answer = adapter.call(&call).await;
         assert!(matches!(answer, Ok(Reply::Exists(_))), "{answer:?}");

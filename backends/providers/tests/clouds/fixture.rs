@@ -391,6 +391,7 @@ pub(crate) fn call(verb: Verb, resource: &Arc<Resource>) -> Call {
         key: IdempotencyKey(1),
         addresses: Vec::new(),
         peers: PeerTable::default(),
+        serial: None,
     }
 }
 

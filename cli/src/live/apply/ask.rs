@@ -1,15 +1,14 @@
 //! Asks for confirmation before a change.
 
 use crate::terminal;
-use quorate_engine::engine::Mode;
 use std::io::{self, BufRead as _, IsTerminal as _};
 use std::thread;
 use tokio::sync::oneshot;
 
 /// Asks whether to continue. Without a terminal the answer is no, with a hint to use `--yes`.
-pub(super) async fn confirm(mode: Mode) -> bool {
-    let question = if mode == Mode::Destroy {
-        "This deletes all resources above and the data stored on them. Continue?"
+pub(super) async fn confirm(deletes: bool) -> bool {
+    let question = if deletes {
+        "This deletes the resources above and the data stored on them. Continue?"
     } else {
         "Continue?"
     };
@@ -17,12 +16,12 @@ pub(super) async fn confirm(mode: Mode) -> bool {
     // Nothing waits for this thread, so the program can end before the user answers.
     thread::spawn(move || answer.send(ask(question)));
     let line = answered.await.ok().flatten();
-    line.is_some_and(|line| means_yes(&line, mode))
+    line.is_some_and(|line| means_yes(&line, deletes))
 }
 
 /// Asks about something that cannot be undone: only the full word `yes` confirms it.
 pub(crate) fn confirm_in_full(question: &str) -> bool {
-    ask(question).is_some_and(|line| means_yes(&line, Mode::Destroy))
+    ask(question).is_some_and(|line| means_yes(&line, true))
 }
 
 fn ask(question: &str) -> Option<String> {
@@ -39,10 +38,10 @@ fn ask(question: &str) -> Option<String> {
 }
 
 /// Deleting needs the full word `yes`.
-fn means_yes(line: &str, mode: Mode) -> bool {
+fn means_yes(line: &str, deletes: bool) -> bool {
     match line.trim() {
         "yes" => true,
-        "y" => mode != Mode::Destroy,
+        "y" => !deletes,
         _ => false,
     }
 }
@@ -60,8 +59,8 @@ mod tests {
             ("no\n", false, false),
             ("yes please", false, false),
         ] {
-            assert_eq!(means_yes(line, Mode::Apply), apply, "{line:?}");
-            assert_eq!(means_yes(line, Mode::Destroy), destroy, "{line:?}");
+            assert_eq!(means_yes(line, false), apply, "{line:?}");
+            assert_eq!(means_yes(line, true), destroy, "{line:?}");
         }
     }
 }

@@ -168,6 +168,7 @@ mod tests {
             key: IdempotencyKey(1),
             addresses: Vec::new(),
             peers: PeerTable::default(),
+            serial: None,
         };
         let flight = RunningCall {
             id: CallId(1),

@@ -1,18 +1,15 @@
 //! What happens before the first change: observe, show the plan, report problems and ask.
 
-use super::{ApplyRequest, ask, files, refuse, summary};
+use super::{ApplyRequest, ask, preflight, refuse, summary};
 use crate::exit::Exit;
-use crate::live::adopt;
-use crate::live::ask_again;
+use crate::live::observe;
 use crate::live::world::{self, LiveWorld};
 use crate::plan::{self, PlanSource};
 use crate::terminal;
-use quorate_engine::engine::{Engine, Preview};
+use quorate_engine::engine::{Engine, Mode, Preview};
 use quorate_engine::observation::Observation;
-use quorate_engine::resource::Resource;
-use quorate_engine::seam::Verb;
 use quorate_providers::PreflightProblem;
-use std::sync::Arc;
+use quorate_sim::report::plain;
 
 /// Observes, shows the plan and asks for confirmation. Returns the fingerprint of the plan if no
 /// other plan may be executed. After an error the command ends, and nothing was changed.
@@ -28,15 +25,43 @@ pub(super) async fn confirm_plan(
     if let Some(shown) = wanted.agreed.filter(|shown| *shown != found) {
         return Err(summary::explain_stale_plan(shown, found));
     }
-    if !preview.plan.is_empty() && !wanted.yes && !ask::confirm(wanted.mode).await {
-        terminal::eprint("Nothing was changed.\n");
-        return Err(Exit::Stopped);
-    }
+    ask_if_needed(wanted, &engine, &preview).await?;
     Ok(binding_fingerprint(
         found,
         wanted.agreed.is_some(),
         wanted.yes,
     ))
+}
+
+/// Asks the user, unless nothing is at stake or the command line has the answer.
+async fn ask_if_needed(
+    wanted: &ApplyRequest<'_>,
+    engine: &Engine,
+    preview: &Preview,
+) -> Result<(), Exit> {
+    let protected = preview.removals.unconfirmed();
+    if let Some(what) = &protected {
+        // Jobs give `--yes` and `--plan` for every plan, so neither is a person's word on this one.
+        if wanted.yes {
+            let code = preview.removals.code;
+            world::print_problems(&[PreflightProblem {
+                what: what.clone(),
+                fix: format!("if you mean it, repeat the command with `--confirm {code:016x}`"),
+            }]);
+            return Err(Exit::Failed);
+        }
+        terminal::eprint(&format!("\nwarning: {}\n", plain(what)));
+    }
+    let destroys = wanted.mode == Mode::Destroy;
+    // Even without a step, the state forgets the cluster.
+    let forgets = destroys && !engine.journal_state().created.is_empty();
+    let is_grave = protected.is_some() || destroys;
+    let matters = !preview.plan.is_empty() || protected.is_some() || forgets;
+    if matters && !wanted.yes && !ask::confirm(is_grave).await {
+        terminal::eprint("Nothing was changed.\n");
+        return Err(Exit::Stopped);
+    }
+    Ok(())
 }
 
 /// A plan that the user has seen is executed as it was shown, or not at all. `--yes` without a
@@ -53,9 +78,9 @@ async fn show_plan(
     engine: &Engine,
     preview: &Preview,
 ) -> Result<(), Exit> {
-    let unknown = adopt::unknown_clusters(world, engine.observation()).await;
-    if !unknown.is_empty() {
-        world::print_problems(&unknown);
+    let contradictions = observe::contradictions(world, engine).await;
+    if !contradictions.is_empty() {
+        world::print_problems(&contradictions);
         return Err(Exit::Failed);
     }
     plan::refuse_fixed_settings(preview)?;
@@ -73,42 +98,12 @@ async fn show_plan(
             list.join("; ")
         )));
     }
-    let mut problems = preflight(world, engine, preview).await;
-    problems.extend(files::missing_files(&wanted.manifest, &preview.plan).await);
+    let problems = preflight(world, engine, preview).await;
     if !problems.is_empty() {
         world::print_problems(&problems);
         return Err(Exit::Failed);
     }
     Ok(())
-}
-
-/// Problems that can be found before the first change.
-async fn preflight(world: &LiveWorld, engine: &Engine, preview: &Preview) -> Vec<PreflightProblem> {
-    let created = preview.plan.steps.iter();
-    let created = created.filter(|step| step.verb == Verb::Create && step.kind.at_provider());
-    let created: Vec<Arc<Resource>> = created.filter_map(|step| step.desired.clone()).collect();
-    let mut problems = Vec::new();
-    for (name, adapter) in &world.adapters {
-        let here = created
-            .iter()
-            .filter(|resource| *resource.provider == **name);
-        let here: Vec<_> = here.cloned().collect();
-        if !here.is_empty() {
-            problems.extend(ask_again::preflight(&**adapter, &here).await);
-        } else if let Some((fault, wanted)) = engine.unreachable_provider(name, preview) {
-            let found = adapter.preflight(&wanted).await;
-            problems.extend(if found.is_empty() {
-                vec![PreflightProblem {
-                    what: format!("provider {name}: {fault}"),
-                    fix: "make sure that it can be reached from here, and run the command again"
-                        .to_owned(),
-                }]
-            } else {
-                found
-            });
-        }
-    }
-    problems
 }
 
 #[cfg(test)]

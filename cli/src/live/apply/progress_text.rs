@@ -151,6 +151,7 @@ spec:
                 key: IdempotencyKey(1),
                 addresses: Vec::new(),
                 peers: PeerTable::default(),
+                serial: None,
             }),
             since: at(0),
             deadline: at(600),

@@ -5,6 +5,7 @@
 
 use crate::args::MeshRotateArgs as Args;
 use crate::exit::Exit;
+use crate::live::observe;
 use crate::live::runtime;
 use crate::live::world::{self, LiveWorld};
 use crate::read_manifest::read_manifest_of;
@@ -39,6 +40,9 @@ pub(crate) fn run(args: &Args) -> Exit {
         Ok(machines) => machines,
         Err(text) => return refuse(&text),
     };
+    if let Err(exit) = observe::require_current_state(&world) {
+        return exit;
+    }
     runtime::runtime().block_on(async {
         let mut all_well = true;
         for machine in &machines {

@@ -119,6 +119,7 @@ async fn test_provider(
         key: IdempotencyKey(0),
         addresses: Vec::new(),
         peers: PeerTable::default(),
+        serial: None,
     };
     let mut seen = Observation::default();
     let mut unlisted = None;

@@ -4,6 +4,7 @@
 
 mod data;
 mod news;
+mod withheld;
 
 pub(super) use news::NewsWatcher;
 
@@ -21,6 +22,7 @@ use quorate_engine::time::Time;
 use quorate_live::RunningCall;
 use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
+use withheld::WithheldMetric;
 
 /// A little longer than the longest call may take (a drain).
 const CALL_TIMEOUT_MAX: Duration = Duration::from_secs(1000);
@@ -56,6 +58,7 @@ pub(super) struct ServiceMetrics {
     healthy: Gauge,
     slack: Gauge,
     data: DataMetrics,
+    withheld: WithheldMetric,
     nodes: Gauge,
     ready: Gauge,
     pending: Gauge,
@@ -134,6 +137,7 @@ impl ServiceMetrics {
             backup_at: new("etcd_backup_timestamp_seconds", BACKUP_AT),
             data: DataMetrics::new(&mut registry),
             snapshots,
+            withheld: WithheldMetric::new(&mut registry),
             calls,
             took,
             steps,
@@ -169,6 +173,9 @@ impl ServiceMetrics {
         if blocked {
             return Some("the service cannot start its work: read its log".to_owned());
         }
+        if self.withheld.has_other_state() {
+            return Some("machines know another state than this one: read the log".to_owned());
+        }
         let most = self.interval.saturating_mul(3).max(CALL_TIMEOUT_MAX);
         (since > most).then(|| format!("nothing has happened for {} s", since.as_secs()))
     }
@@ -183,6 +190,11 @@ impl ServiceMetrics {
     pub(super) fn reloaded(&self, taken: bool) {
         let outcome = if taken { "taken" } else { "refused" }.to_owned();
         self.reloads.get_or_create(&StepLabels { outcome }).inc();
+    }
+
+    /// Records whether a changed manifest is not used because it needs a confirmation.
+    pub(super) fn awaits_confirmation(&self, waits: bool) {
+        self.withheld.set_for_manifest(waits);
     }
 
     /// Whether a cluster was observed.

@@ -12,6 +12,7 @@ pub(super) fn print(args: &RunArgs) -> Exit {
         wanted,
         interval,
         patience,
+        notice,
         listen,
         unit: _,
     } = args;
@@ -26,6 +27,7 @@ pub(super) fn print(args: &RunArgs) -> Exit {
         systemd_unit::absolute(file),
         format!("--interval={interval}"),
         format!("--patience={patience}"),
+        format!("--notice={notice}"),
         format!("--listen={listen}"),
     ];
     for (option, path) in [("state", state), ("agent", agent), ("data", data)] {

@@ -81,6 +81,16 @@ pub struct Metadata {
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct Cluster {
+    /// `true`: no machine or DNS name is removed until a person confirms the plan; repairs and autoscaling
+    /// need no confirmation. The state remembers it: only `false` lifts it, and leaving it out does not.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub protect: Option<bool>,
+    /// Confirms one plan with removals, by the code that Quorate prints for it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub confirm: Option<String>,
+    /// `quorate run` changes and repairs nothing. Snapshots, health checks and metrics go on.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub paused: bool,
     /// Kubernetes, its network plugin and its etcd. Without it: machines joined by a mesh, and
     /// nothing on them.
     #[serde(default, skip_serializing_if = "Option::is_none")]

@@ -6,7 +6,7 @@ use crate::call::{
     AdapterId, ApiError, Call, CallResult, ErrorClass, MachineReport, MachineState,
     ProviderResource, Reply, Verb,
 };
-use crate::engine::{Engine, Mode};
+use crate::engine::{Engine, Mode, Safeguards};
 use crate::journal::JournalEntry;
 use crate::manifest::Manifest;
 use crate::mesh::{MeshKey, links_fingerprint};
@@ -63,6 +63,8 @@ pub(super) struct TestCluster {
     pub(super) without_power: bool,
     /// The next engine is cancelled when it wakes at this time or later.
     pub(super) cancel_at: Option<Time>,
+    /// Those of its engines.
+    pub(super) safeguards: Option<Safeguards>,
     /// When the machine that was started last answers.
     booted_at: Time,
     /// Deleted resources, and until when they are listed.
@@ -81,6 +83,31 @@ impl TestCluster {
         cluster
     }
 
+    /// The same by engines with safeguards, which announce removals for five minutes.
+    pub(super) fn guarded(manifest: &Arc<Manifest>) -> Self {
+        let mut cluster = Self {
+            safeguards: Some(Safeguards {
+                notice: Span::from_secs(300),
+                ..Safeguards::default()
+            }),
+            ..Self::default()
+        };
+        assert_eq!(cluster.apply(manifest), EngineExit::Converged);
+        cluster
+    }
+
+    pub(super) fn apply(&mut self, manifest: &Arc<Manifest>) -> EngineExit {
+        self.run(manifest, Mode::Apply, None).1
+    }
+
+    /// Runs a service for so many seconds, and returns its changes.
+    pub(super) fn keep(&mut self, manifest: &Arc<Manifest>, seconds: u64) -> Vec<String> {
+        self.cancel_at = Some(self.now + Span::from_secs(seconds));
+        let interval = Span::from_secs(30);
+        self.run(manifest, Mode::Keep { interval }, None);
+        self.mutations()
+    }
+
     /// Runs a new engine on the journal, from its start to its end.
     pub(super) fn run(
         &mut self,
@@ -92,6 +119,7 @@ impl TestCluster {
         self.notices.clear();
         let task = crate::engine::Task {
             agreed,
+            safeguards: self.safeguards.clone(),
             ..task(Arc::clone(manifest), mode)
         };
         let mut engine = Engine::new(task, &self.journal);
@@ -226,6 +254,7 @@ impl TestCluster {
     fn on_host(&mut self, call: &Call) -> Reply {
         let machine = call.target.machine();
         let view = self.hosts.entry(machine.clone()).or_default();
+        view.serial = call.serial.map(Box::new).or(view.serial.take());
         match call.verb {
             Verb::Probe => Reply::Machine(view.clone()),
             Verb::Delete => {

@@ -23,6 +23,9 @@ impl JournalState {
             format!("the key of {verb} {resource} is {expected}, not {key}")
         })?;
         self.in_flight.insert(resource.clone(), verb);
+        if verb == Verb::Delete && self.created.contains(resource) {
+            self.deleting.insert(resource.clone());
+        }
         if verb == Verb::Init {
             self.first_control_plane = Some(resource.machine());
         }
@@ -65,6 +68,7 @@ impl JournalState {
             self.created.remove(resource);
         }
         self.in_flight.remove(resource);
+        self.deleting.remove(resource);
         let machine = resource.machine();
         match verb {
             Verb::Init => {

@@ -53,6 +53,7 @@ fn observe(manifest: &Arc<Manifest>, journal: &[JournalEntry], world: &Observati
         seed: Seed(1),
         uid: 7,
         agreed: None,
+        safeguards: None,
     };
     let mut engine = Engine::new(task, journal);
     let (mut now, mut events, mut wakes) = (Time::ZERO, vec![Event::Start], BTreeSet::new());

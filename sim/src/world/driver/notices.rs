@@ -66,6 +66,11 @@ impl SimWorld {
                     format!("{pool} to {size} nodes: {reason}"),
                 );
             }
+            Notice::Withheld { why, .. } => {
+                self.driver.converged_at = None;
+                self.monitor
+                    .note_once(&mut self.shared, TimelineTrack::Engine, why.clone());
+            }
             Notice::Refused { problems } => {
                 let text = format!("the plan is unsound: {}", problems.join("; "));
                 self.monitor

@@ -2,7 +2,7 @@
 
 use super::DriverTimer;
 use crate::world::{CrashPoint, SimWorld, WorldEvent};
-use quorate_engine::engine::{Engine, Mode};
+use quorate_engine::engine::{Engine, Mode, Safeguards};
 use quorate_engine::journal::JournalEntry;
 use quorate_engine::manifest::Manifest;
 use quorate_engine::seam::EngineExit;
@@ -30,6 +30,11 @@ impl SimWorld {
         );
         self.driver.task.mode = mode;
         self.driver.converged_at = None;
+    }
+
+    /// Gives the orchestrator the safeguards of a real one, from its next start on.
+    pub fn set_safeguards(&mut self, safeguards: Safeguards) {
+        self.driver.task.safeguards = Some(safeguards);
     }
 
     /// Stops the orchestrator at once; its journal stays.

@@ -2,8 +2,9 @@
 
 use super::{ServiceMetrics, unix};
 use crate::live::apply::is_read_step;
+use crate::live::run::requests::TIME_TO_TAKE;
 use crate::terminal;
-use quorate_engine::seam::{CertificateReport, Notice, Reply};
+use quorate_engine::seam::{CertificateReport, Notice, Reply, WithheldFor};
 use quorate_engine::time::Time;
 use quorate_live::{RunNews, RunObserver, RunningCall};
 use quorate_sim::report::plain;
@@ -16,6 +17,9 @@ pub(in crate::live::run) struct NewsWatcher {
     metrics: Arc<ServiceMetrics>,
     /// Held resources that are in the log already, because each plan repeats them.
     logged_held: BTreeSet<String>,
+    has_planned: bool,
+    /// Why the last round has changed nothing. It is in the log already.
+    withheld: Option<String>,
     /// Notes about machines that are in the log already.
     noted: BTreeSet<String>,
     /// The certificates of the control planes that have answered since the last plan.
@@ -27,9 +31,16 @@ impl NewsWatcher {
         Self {
             metrics,
             logged_held: BTreeSet::new(),
+            has_planned: false,
+            withheld: None,
             noted: BTreeSet::new(),
             certificates: None,
         }
+    }
+
+    /// Whether a plan of this run has passed the safeguards.
+    pub(in crate::live::run) fn has_planned(&self) -> bool {
+        self.has_planned
     }
 
     /// Logs each note once, with the first machine that it is about.
@@ -41,27 +52,54 @@ impl NewsWatcher {
         }
     }
 
+    /// An observation is complete: the certificates of all control planes have been seen.
+    fn observed(&mut self) {
+        if let Some(certificates) = self.certificates.take() {
+            self.metrics
+                .certificates_end
+                .set(certificates.expires_s as i64);
+        }
+    }
+
+    fn planned(&mut self, steps: u32, held: &[String]) {
+        self.observed();
+        let metrics = &self.metrics;
+        metrics.planned.set(i64::from(steps));
+        metrics.held.set(held.len() as i64);
+        metrics.withheld.set(None);
+        (self.has_planned, self.withheld) = (true, None);
+        if steps > 0 || !held.is_empty() {
+            metrics.converged.set(0);
+        }
+        if steps > 0 {
+            log(&format!("the plan has {steps} steps"));
+        }
+        let now: BTreeSet<String> = held.iter().cloned().collect();
+        for held in now.difference(&self.logged_held) {
+            log(&format!("left alone: {held}"));
+        }
+        self.logged_held = now;
+    }
+
+    fn withheld(&mut self, cause: WithheldFor, why: &str) {
+        self.observed();
+        self.metrics.converged.set(0);
+        self.metrics.withheld.set(Some(cause));
+        if self.withheld.replace(why.to_owned()).as_deref() == Some(why) {
+            return;
+        }
+        match cause {
+            WithheldFor::Notice(left) => log(&format!("in {} {why}", left - TIME_TO_TAKE)),
+            WithheldFor::OtherState => log(&format!("nothing is changed: {why}")),
+            WithheldFor::Pause | WithheldFor::Confirmation => log(why),
+        }
+    }
+
     fn notice(&mut self, notice: &Notice) {
         let metrics = &self.metrics;
         match notice {
-            Notice::Planned { steps, held } => {
-                metrics.planned.set(i64::from(*steps));
-                metrics.held.set(held.len() as i64);
-                if let Some(certificates) = self.certificates.take() {
-                    metrics.certificates_end.set(certificates.expires_s as i64);
-                }
-                if *steps > 0 || !held.is_empty() {
-                    metrics.converged.set(0);
-                }
-                if *steps > 0 {
-                    log(&format!("the plan has {steps} steps"));
-                }
-                let now: BTreeSet<String> = held.iter().cloned().collect();
-                for held in now.difference(&self.logged_held) {
-                    log(&format!("left alone: {held}"));
-                }
-                self.logged_held = now;
-            }
+            Notice::Planned { steps, held } => self.planned(*steps, held),
+            Notice::Withheld { cause, why } => self.withheld(*cause, why),
             Notice::Converged => {
                 if metrics.converged.get() == 0 {
                     log("the cluster matches the manifest");

@@ -13,6 +13,9 @@ use std::num::NonZeroU32;
 pub struct NodePool {
     /// A DNS label of at most 20 characters.
     pub name: String,
+    /// As `spec.protect`, for the machines of this pool. It counts before that of the cluster.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub protect: Option<bool>,
     /// The provider's name.
     pub provider: String,
     /// The provider's region; required except for static hosts.

@@ -1,0 +1,44 @@
+//! Asks providers whether they can make what a plan needs, and looks for the files that it needs.
+
+use super::files;
+use crate::live::ask_again;
+use crate::live::world::LiveWorld;
+use quorate_engine::engine::{Engine, Preview};
+use quorate_engine::resource::Resource;
+use quorate_engine::seam::Verb;
+use quorate_providers::PreflightProblem;
+use std::sync::Arc;
+
+/// Problems that can be found before the first change.
+pub(crate) async fn preflight(
+    world: &LiveWorld,
+    engine: &Engine,
+    preview: &Preview,
+) -> Vec<PreflightProblem> {
+    let created = preview.plan.steps.iter();
+    let created = created.filter(|step| step.verb == Verb::Create && step.kind.at_provider());
+    let created: Vec<Arc<Resource>> = created.filter_map(|step| step.desired.clone()).collect();
+    let mut problems = Vec::new();
+    for (name, adapter) in &world.adapters {
+        let here = created
+            .iter()
+            .filter(|resource| *resource.provider == **name);
+        let here: Vec<_> = here.cloned().collect();
+        if !here.is_empty() {
+            problems.extend(ask_again::preflight(&**adapter, &here).await);
+        } else if let Some((fault, wanted)) = engine.unreachable_provider(name, preview) {
+            let found = adapter.preflight(&wanted).await;
+            problems.extend(if found.is_empty() {
+                vec![PreflightProblem {
+                    what: format!("provider {name}: {fault}"),
+                    fix: "make sure that it can be reached from here, and run the command again"
+                        .to_owned(),
+                }]
+            } else {
+                found
+            });
+        }
+    }
+    problems.extend(files::missing_files(&world.manifest, &preview.plan).await);
+    problems
+}

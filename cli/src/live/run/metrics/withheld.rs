@@ -1,0 +1,61 @@
+//! The metric that says why a plan waits.
+
+use prometheus_client::metrics::family::Family;
+use prometheus_client::metrics::gauge::Gauge;
+use prometheus_client::registry::Registry;
+use quorate_engine::seam::WithheldFor;
+use std::sync::atomic::{AtomicBool, Ordering};
+
+const OTHER_STATE: &str = "other-state";
+const CONFIRMATION: &str = "confirmation";
+const PAUSE: &str = "pause";
+const NOTICE: &str = "notice";
+
+/// One gauge for each cause.
+#[derive(Default)]
+pub(super) struct WithheldMetric {
+    gauges: Family<[(&'static str, &'static str); 1], Gauge>,
+    /// A manifest that the engine does not have yet waits for a confirmation.
+    has_unconfirmed_manifest: AtomicBool,
+}
+
+impl WithheldMetric {
+    pub(super) fn new(registry: &mut Registry) -> Self {
+        let metric = Self::default();
+        let help = "1 while a plan is not carried out, by cause";
+        registry.register("withheld", help, metric.gauges.clone());
+        metric.set(None);
+        metric
+    }
+
+    /// Sets what the engine waits for. None: it carries out its plans.
+    pub(super) fn set(&self, cause: Option<WithheldFor>) {
+        let current = cause.map(|cause| match cause {
+            WithheldFor::OtherState => OTHER_STATE,
+            WithheldFor::Confirmation => CONFIRMATION,
+            WithheldFor::Pause => PAUSE,
+            WithheldFor::Notice(_) => NOTICE,
+        });
+        let unconfirmed = self.has_unconfirmed_manifest.load(Ordering::Relaxed);
+        for cause in [OTHER_STATE, CONFIRMATION, PAUSE, NOTICE] {
+            let holds = current == Some(cause) || (unconfirmed && cause == CONFIRMATION);
+            self.gauge(cause).set(i64::from(holds));
+        }
+    }
+
+    /// Sets whether a changed manifest waits for a confirmation.
+    pub(super) fn set_for_manifest(&self, waits: bool) {
+        let unconfirmed = &self.has_unconfirmed_manifest;
+        unconfirmed.store(waits, Ordering::Relaxed);
+        self.gauge(CONFIRMATION).set(i64::from(waits));
+    }
+
+    /// Whether machines know another state.
+    pub(super) fn has_other_state(&self) -> bool {
+        self.gauge(OTHER_STATE).get() == 1
+    }
+
+    fn gauge(&self, cause: &'static str) -> Gauge {
+        self.gauges.get_or_create(&[("cause", cause)]).clone()
+    }
+}

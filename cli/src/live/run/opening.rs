@@ -1,0 +1,103 @@
+//! Opens the world for the service. A changed manifest has to pass what `apply` checks before its first step,
+//! and may need a confirmation. Until then the service goes on with the last one, and so do its repairs.
+
+use super::metrics::ServiceMetrics;
+use super::requests::TIME_TO_TAKE;
+use crate::args::RunArgs;
+use crate::live::world::{self, LiveWorld};
+use crate::live::{adopt, apply};
+use crate::terminal;
+use quorate_engine::engine::{Mode, Removals};
+use quorate_engine::journal::JournalState;
+use quorate_engine::manifest::Manifest;
+use quorate_engine::time::Span;
+use quorate_live::StateStore;
+use quorate_providers::PreflightProblem;
+use std::sync::Arc;
+
+type Opened = Result<LiveWorld, Vec<PreflightProblem>>;
+
+/// Opens the world with the newest manifest, or else with the last one whose plans were carried out.
+pub(super) async fn open(
+    args: &RunArgs,
+    (newest, last): (&Arc<Manifest>, Option<&Arc<Manifest>>),
+    store: &StateStore,
+    metrics: &ServiceMetrics,
+) -> Opened {
+    metrics.awaits_confirmation(false);
+    let Some(last) = last else {
+        let world = open_with(args, newest, store).await?;
+        let (problems, _) = try_plan(&world).await;
+        if !problems.is_empty() && JournalState::replay(&world.journal).created_nothing() {
+            return Err(problems);
+        }
+        // A cluster that exists needs its repairs and snapshots all the same.
+        world::print_problems(&problems);
+        return Ok(world);
+    };
+    // A pause takes effect whatever else its manifest says.
+    let mut last = Manifest::clone(last);
+    last.spec.paused = newest.spec.paused;
+    if last != **newest {
+        match open_changed(args, newest, store, metrics).await {
+            Ok(world) => return Ok(world),
+            Err(problems) => world::print_problems(&problems),
+        }
+        terminal::eprint(
+            "the changed manifest is not used: the service continues with the last one\n",
+        );
+        metrics.reloaded(false);
+    }
+    open_with(args, &Arc::new(last), store).await
+}
+
+async fn open_changed(
+    args: &RunArgs,
+    manifest: &Arc<Manifest>,
+    store: &StateStore,
+    metrics: &ServiceMetrics,
+) -> Opened {
+    let world = open_with(args, manifest, store).await?;
+    let (mut problems, removals) = try_plan(&world).await;
+    if let Some(what) = removals.unconfirmed() {
+        metrics.awaits_confirmation(true);
+        let fix = removals.fix_in_manifest();
+        problems.push(PreflightProblem { what, fix });
+    }
+    if problems.is_empty() {
+        Ok(world)
+    } else {
+        Err(problems)
+    }
+}
+
+/// Fails if the world has a cluster of this name that the state does not know.
+async fn open_with(args: &RunArgs, manifest: &Arc<Manifest>, store: &StateStore) -> Opened {
+    let agent = args.wanted.live.agent.as_deref();
+    let mut world = LiveWorld::open(manifest, Some(store), agent)?;
+    if !world.refusals.is_empty() {
+        return Err(world.refusals);
+    }
+    if args.notice > 0 {
+        // A change that is taken back in the last second of the notice has to count.
+        world.safeguards.notice = Span::from_secs(args.notice) + TIME_TO_TAKE;
+    }
+    let unknown = adopt::unknown_clusters(&world, None).await;
+    if unknown.is_empty() {
+        Ok(world)
+    } else {
+        Err(unknown)
+    }
+}
+
+/// What would fail in the first plan, and what it removes. If there can be no plan, the engine says why.
+async fn try_plan(world: &LiveWorld) -> (Vec<PreflightProblem>, Removals) {
+    let interval = Span::ZERO;
+    if let Ok(engine) = world.observe().await
+        && let Ok(preview) = engine.preview(Mode::Keep { interval })
+    {
+        let problems = apply::preflight(world, &engine, &preview).await;
+        return (problems, preview.removals);
+    }
+    Default::default()
+}

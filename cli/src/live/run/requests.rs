@@ -1,0 +1,60 @@
+//! Requests to the service from outside: signals, and changes of the manifest's file.
+
+use quorate_engine::engine::SettlingFile;
+use quorate_engine::time::{Span, Time};
+use quorate_live::{StopRequest, process_signals};
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+use tokio::signal::unix::{Signal, SignalKind, signal};
+use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
+use tokio::time::Instant;
+
+/// The time between two reads of the manifest's file.
+const FILE_CHECK_INTERVAL: Duration = Duration::from_secs(1);
+
+/// At most so long after its last change a file is taken.
+pub(super) const TIME_TO_TAKE: Span = Span(SettlingFile::QUIET.0 + Span::from_secs(5).0);
+
+/// A request to the service from outside.
+pub(super) enum ServiceRequest {
+    Stop(StopRequest),
+    Reload,
+}
+
+/// Listens for signals, and watches the manifest's file.
+pub(super) fn watch_requests(file: &Path) -> std::io::Result<UnboundedReceiver<ServiceRequest>> {
+    let (sender, requests) = unbounded_channel();
+    let mut stops = process_signals()?;
+    let hangups = signal(SignalKind::hangup())?;
+    tokio::spawn(watch_file(file.to_owned(), hangups, sender.clone()));
+    tokio::spawn(async move {
+        while let Some(signal) = stops.recv().await {
+            if sender.send(ServiceRequest::Stop(signal)).is_err() {
+                return;
+            }
+        }
+    });
+    Ok(requests)
+}
+
+/// Asks for a reload when the file has changed and then stopped changing. With SIGHUP its writer says that it is
+/// complete.
+async fn watch_file(path: PathBuf, mut hangups: Signal, sender: UnboundedSender<ServiceRequest>) {
+    let read = async || tokio::fs::read(&path).await.ok();
+    let begun = Instant::now();
+    let mut file = SettlingFile::new(read().await);
+    loop {
+        tokio::select! {
+            _ = hangups.recv() => file = SettlingFile::new(read().await),
+            () = tokio::time::sleep(FILE_CHECK_INTERVAL) => {
+                let now = Time(begun.elapsed().as_nanos() as u64);
+                if !file.is_settled(now, read().await) {
+                    continue;
+                }
+            }
+        }
+        if sender.send(ServiceRequest::Reload).is_err() {
+            return;
+        }
+    }
+}

@@ -1,0 +1,151 @@
+//! `quorate run` while its manifest changes.
+
+use super::{code_after, edit};
+use crate::killed_applies::clouds::SimulatedClouds;
+use crate::stopped_machines::converged;
+use std::io::{BufRead as _, BufReader, Read as _, Write as _};
+use std::net::TcpStream;
+use std::process::{Child, Command, Stdio};
+use std::sync::mpsc::{Receiver, channel};
+use std::time::Duration;
+
+/// Only a test that fails waits so long for a line.
+const PATIENCE: Duration = Duration::from_secs(180);
+
+struct RunningService {
+    process: Child,
+    log: Receiver<String>,
+    address: String,
+}
+
+impl RunningService {
+    fn start(clouds: &SimulatedClouds) -> Self {
+        let mut command = clouds.command(&["run", "shop.yaml", "--agent", "clouds"]);
+        command.args(["--interval=1", "--notice=3600", "--listen=127.0.0.1:0"]);
+        let mut process = command.stderr(Stdio::piped()).spawn().unwrap();
+        let lines = BufReader::new(process.stderr.take().unwrap()).lines();
+        let (sender, log) = channel();
+        std::thread::spawn(move || {
+            lines
+                .map_while(Result::ok)
+                .try_for_each(|it| sender.send(it))
+        });
+        let mut service = Self {
+            process,
+            log,
+            address: String::new(),
+        };
+        let printed = service.until("http://");
+        service.address = printed.rsplit("http://").next().unwrap().trim().to_owned();
+        service.until("the cluster matches the manifest");
+        service
+    }
+
+    /// The next lines of the log, up to one with these words.
+    fn until(&self, words: &str) -> String {
+        let mut printed = String::new();
+        while !printed.contains(words) {
+            let line = self.log.recv_timeout(PATIENCE);
+            printed += &line.unwrap_or_else(|_| panic!("no `{words}` in:\n{printed}"));
+            printed.push('\n');
+        }
+        printed
+    }
+
+    /// Says that the file is complete.
+    fn reload(&self) {
+        let mut kill = Command::new("sh");
+        kill.args(["-c", &format!("kill -HUP {}", self.process.id())]);
+        assert!(kill.status().unwrap().success());
+    }
+
+    fn is_withheld_for(&self, cause: &str) -> bool {
+        let mut stream = TcpStream::connect(&self.address).unwrap();
+        write!(stream, "GET /metrics HTTP/1.0\r\n\r\n").unwrap();
+        let mut metrics = String::new();
+        stream.read_to_string(&mut metrics).unwrap();
+        metrics.contains(&format!("quorate_withheld{{cause=\"{cause}\"}} 1"))
+    }
+}
+
+impl Drop for RunningService {
+    fn drop(&mut self) {
+        self.process.kill().expect("it was started");
+        self.process.wait().expect("it ends");
+    }
+}
+
+#[test]
+fn service_pauses_announces_and_takes_a_confirmation() {
+    let clouds = converged();
+    let service = RunningService::start(&clouds);
+    edit(&clouds, "spec:\n", "spec:\n  paused: true\n");
+    edit(&clouds, "count: 1", "count: 2");
+    // Without a signal it waits until the file has stopped changing.
+    service.until("`spec.paused`");
+    assert!(service.is_withheld_for("pause"));
+    assert_eq!(clouds.machines().len(), 3);
+    edit(&clouds, "  paused: true\n", "");
+    service.reload();
+    service.until("the cluster matches the manifest");
+
+    edit(&clouds, "count: 2", "count: 1");
+    service.reload();
+    let printed = service.until("in 1h00m the plan removes shop/a/2");
+    assert!(service.is_withheld_for("notice") && !service.is_withheld_for("pause"));
+    assert_eq!(clouds.machines().len(), 4);
+    let code = code_after(&printed, "confirm: \"");
+    edit(
+        &clouds,
+        "spec:\n",
+        &format!("spec:\n  confirm: \"{code}\"\n"),
+    );
+    service.reload();
+    service.until("delete shop/a/2");
+}
+
+#[test]
+fn service_keeps_its_manifest_while_a_changed_one_cannot_be_built() {
+    let clouds = converged();
+    let service = RunningService::start(&clouds);
+    edit(&clouds, "ubuntu-2404-lts-amd64", "no-such-image");
+    service.reload();
+    let printed = service.until("the service continues with the last one");
+    assert!(printed.contains("no-such-image"), "{printed}");
+    edit(&clouds, "no-such-image", "ubuntu-2404-lts-amd64");
+    edit(&clouds, "count: 1", "count: 2");
+    service.reload();
+    let printed = service.until("the cluster matches the manifest");
+    assert!(!printed.contains("shop/g/2"), "{printed}");
+    assert_eq!(clouds.machines().len(), 4);
+}
+
+#[test]
+fn service_goes_on_with_its_manifest_while_a_removal_lacks_its_confirmation() {
+    let clouds = converged();
+    edit(&clouds, "spec:\n", "spec:\n  protect: true\n");
+    edit(&clouds, "count: 1", "count: 2");
+    let service = RunningService::start(&clouds);
+    edit(&clouds, "  protect: true\n", "");
+    edit(&clouds, "count: 2", "count: 1");
+    service.reload();
+    let printed = service.until("the service continues with the last one");
+    assert!(printed.contains("removes shop/a/2, which `protect` covers"));
+    assert!(service.is_withheld_for("confirmation"));
+
+    let instance = clouds.machines()[0].0;
+    let stop = format!("Action=StopInstances&Version=2016-11-15&InstanceId.1=i-{instance:017x}");
+    clouds.send("aws", "POST /", &stop);
+    service.until("start shop/a/");
+    service.until("the cluster matches the manifest");
+    assert!(service.is_withheld_for("confirmation"));
+
+    // A wrong code confirms nothing.
+    edit(&clouds, "spec:\n", "spec:\n  confirm: \"0\"\n");
+    service.reload();
+    let code = code_after(&service.until("confirm: \""), "confirm: \"");
+    edit(&clouds, "confirm: \"0\"", &format!("confirm: \"{code}\""));
+    service.reload();
+    service.until("delete shop/a/2");
+    assert!(!service.is_withheld_for("confirmation"));
+}

@@ -1,0 +1,168 @@
+//! What a manifest takes away for good: machines with their disks, members of etcd, and DNS names, whose
+//! absence resolvers remember.
+//!
+//! A repair is no removal, because its machine stays desired. Neither is what the engine gives back by
+//! itself: idle nodes of autoscaled pools, and surge nodes. `withhold` decides when removals may begin.
+
+use super::Engine;
+use super::decide::PlanCandidate;
+use super::surge::surge;
+use crate::call::{MachineState, ProviderResource, Verb};
+use crate::graph::Desired;
+use crate::journal::Protection;
+use crate::observation::Observation;
+use crate::plan::Plan;
+use crate::random::mix;
+use crate::resource::{Kind, ResourceId};
+use crate::topology::TopologyInputs;
+use std::collections::BTreeSet;
+
+/// So many resources are named in a sentence.
+const NAMED_MAX: usize = 8;
+
+/// The removals of a plan, and of the plans that will follow it for the same manifest.
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+pub struct Removals {
+    /// Those that were allowed before.
+    pub allowed: BTreeSet<ResourceId>,
+    /// The others.
+    pub new: BTreeSet<ResourceId>,
+    /// Those of the new ones that need a person's confirmation.
+    pub protected: BTreeSet<ResourceId>,
+    /// What confirms them. It is another one for each plan, cluster and machine, also for a later machine
+    /// of the same name: a confirmation that stays in a manifest confirms nothing else.
+    pub code: u64,
+    /// The task or its manifest has this code.
+    pub is_confirmed: bool,
+}
+
+impl Removals {
+    /// Names the protected ones in a sentence, if a person has yet to confirm them.
+    #[must_use]
+    pub fn unconfirmed(&self) -> Option<String> {
+        (!self.protected.is_empty() && !self.is_confirmed).then(|| {
+            let named = names(&self.protected);
+            format!("the plan removes {named}, which `protect` covers")
+        })
+    }
+
+    /// What the user of a service can do about them.
+    #[must_use]
+    pub fn fix_in_manifest(&self) -> String {
+        let code = self.code;
+        format!("take the change back, or confirm it with `confirm: \"{code:016x}\"` in `spec`")
+    }
+}
+
+/// The first resources, and how many more there are.
+pub(super) fn names(resources: &BTreeSet<ResourceId>) -> String {
+    let first = resources.iter().take(NAMED_MAX).map(ResourceId::as_str);
+    let first = first.collect::<Vec<_>>().join(", ");
+    match resources.len().saturating_sub(NAMED_MAX) {
+        0 => first,
+        more => format!("{first} and {more} more"),
+    }
+}
+
+impl Engine {
+    /// The removals of a plan that this engine has just made.
+    pub(super) fn removals(&self, planned: &PlanCandidate, observed: &Observation) -> Removals {
+        let (plan, desired) = (&planned.plan, planned.desired.as_ref());
+        let leaving = match desired {
+            _ if !planned.refused.is_empty() => BTreeSet::new(),
+            Some(desired) => self.leaving(desired, plan, observed),
+            None => {
+                let removing = plan.steps.iter().filter(|step| step.removes_machine());
+                removing.map(|step| step.resource.machine()).collect()
+            }
+        };
+        let is_complete = observed.silent_providers().next().is_none();
+        let mut allowed = self.journal.allowed_removals.clone();
+        allowed.retain(|id| {
+            let is_desired = desired.is_some_and(|desired| desired.get(id).is_some());
+            !is_desired && (leaving.contains(id) || !is_complete)
+        });
+        let new = &leaving - &allowed;
+        let protection = self.protection();
+        let protected = new.iter().filter(|id| protection.covers(id));
+        let keys = new.iter().map(|id| self.journal.key(id, Verb::Delete));
+        let code = keys.fold(plan.fingerprint(), |code, key| mix(code ^ key.0));
+        let in_manifest = self.task.manifest.spec.confirm.as_deref();
+        let in_manifest = in_manifest.and_then(|text| u64::from_str_radix(text, 16).ok());
+        let in_task = self.task.safeguards.as_ref().and_then(|it| it.confirmed);
+        Removals {
+            protected: protected.cloned().collect(),
+            is_confirmed: [in_manifest, in_task].contains(&Some(code)),
+            allowed,
+            new,
+            code,
+        }
+    }
+
+    /// What the journal and the manifest protect together.
+    pub(super) fn protection(&self) -> Protection {
+        let has_machines = |pool: &str| self.journal.prepared.iter().any(|id| id.pool() == pool);
+        let remembered = &self.journal.protection;
+        remembered.after(&self.task.manifest, has_machines)
+    }
+
+    /// Machines and names that exist and are not desired, also if this plan still holds them; and members of etcd that
+    /// it removes for good.
+    fn leaving(
+        &self,
+        desired: &Desired,
+        plan: &Plan,
+        observed: &Observation,
+    ) -> BTreeSet<ResourceId> {
+        let retired = self.scaling.retired();
+        let listed = observed.listed().map(|(_, listed)| listed);
+        let listed = listed.filter(|it| {
+            it.kind == Kind::RecordSet || (it.kind == Kind::Machine && !self.is_spent(it))
+        });
+        let hosts = self.journal.prepared.difference(&self.journal.created);
+        let existing = listed.map(|it| &it.id).chain(hosts);
+        let unwanted = existing.filter(|id| desired.get(id).is_none() && !retired.contains(id));
+        let mut leaving: BTreeSet<_> = unwanted.cloned().collect();
+        for (pool, surge) in &self.surged {
+            if leaving.iter().filter(|id| id.pool() == pool).count() <= *surge as usize {
+                leaving.retain(|id| id.pool() != pool);
+            }
+        }
+        for step in &plan.steps {
+            let machine = step.resource.machine();
+            if step.verb == Verb::RemoveMember
+                && desired.get(&step.resource).is_none()
+                && !observed.is_off(&machine)
+            {
+                let stays = desired.get(&machine).is_some();
+                leaving.insert(if stays {
+                    step.resource.clone()
+                } else {
+                    machine
+                });
+            }
+        }
+        leaving
+    }
+
+    /// Whether a machine will never run again: it has failed, or the spot market has taken it back.
+    fn is_spent(&self, machine: &ProviderResource) -> bool {
+        let mut pools = self.task.manifest.spec.node_pools.iter();
+        let is_spot = pools.any(|pool| pool.spot && pool.name == machine.id.pool());
+        machine.state == MachineState::Error || (machine.state == MachineState::Stopped && is_spot)
+    }
+
+    /// Notes the surge nodes that a plan adds, so that as many may go again.
+    pub(super) fn count_surge_nodes(&mut self, plan: &Plan, observed: &Observation) {
+        for (pool, most) in surge(&self.task.manifest, &TopologyInputs::default(), observed) {
+            let added = plan.steps.iter().filter(|step| {
+                (step.verb, step.kind) == (Verb::Create, Kind::Machine)
+                    && step.resource.pool() == pool
+                    && !self.journal.prepared.contains(&step.resource)
+            });
+            let added = most.min(added.count() as u32);
+            let known = self.surged.entry(pool).or_default();
+            *known = added.max(*known);
+        }
+    }
+}

@@ -1,0 +1,166 @@
+//! Notice, protection and pause.
+
+use super::test_cluster::{TestCluster, manifest};
+use crate::engine::Mode;
+use crate::manifest::{Cluster, Manifest};
+use crate::resource::ResourceId;
+use crate::seam::{EngineExit, Notice, WithheldFor};
+use std::sync::Arc;
+
+const HOST: [&str; 1] = ["203.0.113.11"];
+const NOTHING: [&str; 0] = [];
+
+fn with(manifest: &Manifest, change: impl FnOnce(&mut Cluster)) -> Arc<Manifest> {
+    let mut changed = manifest.clone();
+    change(&mut changed.spec);
+    Arc::new(changed)
+}
+
+fn protected(manifest: &Manifest) -> Arc<Manifest> {
+    with(manifest, |spec| spec.protect = Some(true))
+}
+
+/// What the last service has waited for in its last round.
+fn waits_for(cluster: &TestCluster) -> Option<WithheldFor> {
+    let mut notices = cluster.notices.iter().rev();
+    notices.find_map(|notice| match notice {
+        Notice::Withheld { cause, .. } => Some(*cause),
+        _ => None,
+    })
+}
+
+fn code(cluster: &mut TestCluster, manifest: &Arc<Manifest>, mode: Mode) -> u64 {
+    let (engine, _) = cluster.run(manifest, Mode::Observe, None);
+    engine.preview(mode).unwrap().removals.code
+}
+
+fn deletes(changes: &[String], id: &str) -> bool {
+    changes.contains(&format!("delete shop/{id}"))
+}
+
+#[test]
+fn service_announces_removals_and_does_nothing_meanwhile() {
+    let whole = manifest(2, &HOST);
+    let other_type = with(&whole, |spec| {
+        spec.node_pools[0].machine_type = Some("cx43".to_owned());
+    });
+    for (changed, id) in [
+        (manifest(1, &HOST), "w/2"),
+        (manifest(2, &[]), "own/1/host"),
+        (other_type, "w/1"),
+    ] {
+        let mut cluster = TestCluster::guarded(&whole);
+        let before = cluster.journal.clone();
+        assert_eq!(cluster.keep(&changed, 290), NOTHING);
+        assert!(matches!(waits_for(&cluster), Some(WithheldFor::Notice(_))));
+        assert_eq!(cluster.keep(&whole, 600), NOTHING);
+        assert_eq!(cluster.journal, before, "taking it back costs nothing");
+        assert!(deletes(&cluster.keep(&changed, 330), id), "{id}");
+    }
+}
+
+#[test]
+fn repairs_and_growth_wait_for_nothing() {
+    let mut cluster = TestCluster::guarded(&protected(&manifest(3, &[])));
+    assert!(!cluster.keep(&manifest(4, &[]), 10).is_empty());
+    assert_eq!(waits_for(&cluster), None);
+    cluster.silent.insert(ResourceId::new("shop/w/1"));
+    assert!(deletes(&cluster.keep(&manifest(4, &[]), 450), "w/1"));
+    assert_eq!(waits_for(&cluster), None);
+}
+
+#[test]
+fn protection_outlasts_a_manifest_that_lacks_it() {
+    let whole = manifest(2, &HOST);
+    let by_pool = with(&whole, |spec| spec.node_pools[1].protect = Some(true));
+    for protecting in [protected(&whole), by_pool] {
+        let mut cluster = TestCluster::guarded(&protecting);
+        let cut_off = manifest(2, &[]);
+        assert_eq!(cluster.keep(&cut_off, 3_600), NOTHING);
+        assert_eq!(waits_for(&cluster), Some(WithheldFor::Confirmation));
+        for mode in [Mode::Apply, Mode::Destroy] {
+            let (_, exit) = cluster.run(&cut_off, mode, None);
+            assert!(matches!(exit, EngineExit::Incomplete(_)), "{exit:?}");
+            assert_eq!(cluster.mutations(), NOTHING);
+        }
+        cluster.apply(&with(&whole, |spec| {
+            spec.node_pools[1].protect = Some(false)
+        }));
+        assert_eq!(cluster.apply(&cut_off), EngineExit::Converged);
+        assert!(deletes(&cluster.mutations(), "own/1/host"));
+    }
+}
+
+#[test]
+fn pool_protects_only_its_own_machines() {
+    let whole = with(&manifest(2, &HOST), |spec| {
+        spec.node_pools[1].protect = Some(true);
+    });
+    let mut cluster = TestCluster::guarded(&whole);
+    assert_eq!(cluster.apply(&manifest(1, &HOST)), EngineExit::Converged);
+}
+
+#[test]
+fn confirmation_is_for_one_plan_and_one_time() {
+    let whole = protected(&manifest(3, &[]));
+    let mut cluster = TestCluster::guarded(&whole);
+    let code = code(&mut cluster, &manifest(2, &[]), Mode::Apply);
+    let confirmed = |machines| {
+        let confirm = Some(format!("{code:016x}"));
+        with(&manifest(machines, &[]), |spec| spec.confirm = confirm)
+    };
+    assert_eq!(cluster.keep(&confirmed(1), 3_600), NOTHING);
+    assert!(deletes(&cluster.keep(&confirmed(2), 10), "w/3"));
+    assert_eq!(cluster.apply(&whole), EngineExit::Converged);
+    assert_eq!(cluster.keep(&confirmed(2), 3_600), NOTHING);
+}
+
+#[test]
+fn commands_are_confirmed_by_the_shown_plan_or_its_code() {
+    let smaller = manifest(1, &[]);
+    for mode in [Mode::Apply, Mode::Destroy] {
+        let mut cluster = TestCluster::guarded(&protected(&manifest(2, &[])));
+        let (engine, _) = cluster.run(&smaller, Mode::Observe, None);
+        let shown = engine.preview(mode).unwrap().plan.fingerprint();
+        let (_, exit) = cluster.run(&smaller, mode, Some(shown));
+        assert_eq!(exit, EngineExit::Converged);
+
+        let mut cluster = TestCluster::guarded(&protected(&manifest(2, &[])));
+        let code = code(&mut cluster, &smaller, mode);
+        cluster.safeguards.as_mut().unwrap().confirmed = Some(code);
+        assert_eq!(cluster.run(&smaller, mode, None).1, EngineExit::Converged);
+    }
+}
+
+#[test]
+fn confirmed_removal_is_continued_until_the_change_is_taken_back() {
+    let (whole, smaller) = (protected(&manifest(1, &HOST)), manifest(1, &[]));
+    for is_taken_back in [false, true] {
+        let mut cluster = TestCluster::guarded(&whole);
+        cluster.silent.insert(ResourceId::new("shop/own/1"));
+        let code = code(&mut cluster, &smaller, Mode::Apply);
+        cluster.safeguards.as_mut().unwrap().confirmed = Some(code);
+        cluster.apply(&smaller);
+        cluster.safeguards.as_mut().unwrap().confirmed = None;
+        cluster.silent.clear();
+        if is_taken_back {
+            cluster.apply(&whole);
+        }
+        let changes = cluster.keep(&smaller, 10);
+        assert_eq!(deletes(&changes, "own/1/host"), !is_taken_back);
+    }
+}
+
+#[test]
+fn pause_stops_the_changes_of_a_service_and_not_its_observations() {
+    let mut cluster = TestCluster::guarded(&manifest(2, &[]));
+    let paused = |machines| with(&manifest(machines, &[]), |spec| spec.paused = true);
+    cluster.keep(&paused(2), 60);
+    assert!(cluster.notices.contains(&Notice::Converged));
+    for machines in [1, 3] {
+        assert_eq!(cluster.keep(&paused(machines), 3_600), NOTHING);
+        assert_eq!(waits_for(&cluster), Some(WithheldFor::Pause));
+        assert!(cluster.calls.len() > 100);
+    }
+    assert_eq!(cluster.apply(&paused(3)), EngineExit::Converged);
+}

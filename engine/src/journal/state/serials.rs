@@ -1,0 +1,36 @@
+//! The runs of a state, by which machines tell it from an older one and from a copy.
+
+use super::{EntryCheck, JournalState, ensure};
+use crate::call::StateSerial;
+
+impl JournalState {
+    pub(super) fn start_run(&mut self, run: u32, plan: u64) -> EntryCheck {
+        ensure(self.runs.checked_add(1) == Some(run), || {
+            format!("runs are numbered without a gap: {run} after {}", self.runs)
+        })?;
+        self.runs = run;
+        self.running = true;
+        self.plans.insert(run, plan);
+        Ok(())
+    }
+
+    pub(super) fn adopt_runs(&mut self, last: u32) {
+        self.runs = self.runs.max(last);
+        self.running = false;
+        self.plans.clear();
+    }
+
+    /// The serial of the last run; none before the first one.
+    #[must_use]
+    pub fn serial(&self) -> Option<StateSerial> {
+        let (&run, &plan) = self.plans.last_key_value()?;
+        Some(StateSerial { run, plan })
+    }
+
+    /// Whether this state has made the run, or has adopted it.
+    #[must_use]
+    pub fn has_run(&self, serial: StateSerial) -> bool {
+        let own = self.plans.get(&serial.run);
+        serial.run <= self.runs && own.is_none_or(|plan| *plan == serial.plan)
+    }
+}

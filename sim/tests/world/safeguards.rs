@@ -1,0 +1,93 @@
+//! An orchestrator with the safeguards of `quorate run` keeps a protected cluster: it waits for a person
+//! only where the manifest takes something away.
+
+use crate::few_heartbeats::with_few_heartbeats;
+use quorate_engine::engine::{Mode, Safeguards};
+use quorate_engine::journal::JournalEntry;
+use quorate_engine::manifest::{self, Manifest};
+use quorate_engine::random::Seed;
+use quorate_engine::time::Span;
+use quorate_sim::world::{SimWorld, WorldSettings};
+use std::sync::Arc;
+
+const THREE_CLOUDS: &str = include_str!("../../../scenarios/manifests/three-clouds.yaml");
+const UPGRADED: &str = include_str!("../../../scenarios/manifests/upgrade-to.yaml");
+
+fn manifest(text: &str) -> Manifest {
+    let loaded = manifest::load(text.as_bytes(), None);
+    with_few_heartbeats(loaded.manifest.expect("the manifest is sound"))
+}
+
+fn converge(world: &mut SimWorld) {
+    let limit = world.now() + Span::from_secs(2 * 3_600);
+    world.run_until(limit, |world| world.converged_at().is_some());
+    assert!(world.converged_at().is_some(), "{:#?}", world.notes());
+    assert_eq!(world.monitor().violations(), []);
+}
+
+fn protected_world() -> SimWorld {
+    let mut manifest = manifest(THREE_CLOUDS);
+    manifest.spec.protect = Some(true);
+    let interval = Span::from_secs(30);
+    let mut world = SimWorld::new(&WorldSettings {
+        manifest: Arc::new(manifest),
+        seed: Seed(1),
+        mode: Mode::Keep { interval },
+        patience: Span::from_secs(300),
+        restart: Span::from_secs(5),
+    });
+    world.set_safeguards(Safeguards {
+        notice: Span::from_secs(300),
+        ..Safeguards::default()
+    });
+    world.start_orchestrator();
+    converge(&mut world);
+    world
+}
+
+#[test]
+fn no_cut_off_manifest_removes_anything_even_after_a_crash() {
+    let cuts: [fn(&mut Manifest); 2] = [
+        |cut| cut.spec.dns.clear(),
+        |cut| cut.spec.node_pools.retain(|it| it.name != "workers-htz"),
+    ];
+    let protected = protected_world();
+    for cut in cuts {
+        let (mut world, mut changed) = (protected.clone(), manifest(THREE_CLOUDS));
+        let before = world.journal().len();
+        cut(&mut changed);
+        world.set_manifest(&Arc::new(changed));
+        world.crash_orchestrator();
+        world.run(world.now() + Span::from_secs(900));
+        assert_eq!(world.converged_at(), None);
+        world.set_manifest(&Arc::new(manifest(THREE_CLOUDS)));
+        converge(&mut world);
+        assert_eq!(world.journal()[before..], []);
+    }
+}
+
+#[test]
+fn surge_nodes_and_idle_nodes_go_without_a_person() {
+    let mut world = protected_world();
+    let usual = world.machines_by_pool();
+    let mut upgraded = manifest(UPGRADED);
+    let kubernetes = upgraded.spec.kubernetes.as_mut().unwrap();
+    kubernetes.upgrade.max_surge = 1;
+    world.set_manifest(&Arc::new(upgraded));
+    converge(&mut world);
+    assert_eq!(world.machines_by_pool(), usual);
+
+    // An autoscaled pool gets a node that nobody needs.
+    let mut large = manifest(UPGRADED);
+    let mut pools = large.spec.node_pools.iter_mut();
+    let pool = pools.find(|pool| pool.autoscale.is_some()).unwrap();
+    pool.autoscale.as_mut().unwrap().min += 1;
+    world.set_manifest(&Arc::new(large));
+    converge(&mut world);
+    assert_ne!(world.machines_by_pool(), usual);
+    world.set_manifest(&Arc::new(manifest(UPGRADED)));
+    world.run(world.now() + Span::from_secs(1_500));
+    assert_eq!(world.machines_by_pool(), usual);
+    let allows = |entry: &JournalEntry| matches!(entry, JournalEntry::RemovalsAllowed { .. });
+    assert!(!world.journal().iter().any(allows));
+}
