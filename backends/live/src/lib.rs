@@ -17,7 +17,7 @@ pub use driver::{
     StopRequest, StopRequests, drive, observe, process_signals,
 };
 pub use lock::{LockError, LockHolder, StateLock, UnlockResult, unlock};
-pub use progress::{PlanProgress, ProgressRow, StepProgress};
+pub use progress::{OverdueStep, PlanProgress, ProgressRow, StepProgress};
 pub use store::{
     HostKeyChanged, Inventory, MachineFacts, PinSource, PinnedKey, PinnedKeys, RunRecord,
     StateDocument, StateStore, StoreError, make_private_dir, random_u64, unix_ms,

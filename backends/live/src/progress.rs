@@ -3,6 +3,10 @@
 //! Knows nothing about terminals. Steps are told apart by their index in the plan: two that wait can
 //! have the same title.
 
+mod overdue;
+
+pub use overdue::OverdueStep;
+
 use crate::driver::{RunNews, RunObserver, RunningCall};
 use quorate_engine::plan::{Plan, Step};
 use quorate_engine::seam::{ApiError, Call, Notice};
@@ -56,6 +60,8 @@ struct TrackedStep {
     step: Step,
     begun: Option<Time>,
     retry: Option<(ApiError, Time)>,
+    /// The error of its last failed attempt, also while the next one runs.
+    last_error: Option<ApiError>,
     /// What it waits for in the storage.
     data_wait: Option<String>,
     end: Option<Result<Span, ApiError>>,
@@ -179,6 +185,7 @@ impl PlanProgress {
             step: step.clone(),
             begun: None,
             retry: None,
+            last_error: None,
             data_wait: None,
             end: None,
         };
@@ -221,6 +228,7 @@ impl PlanProgress {
             } => {
                 if let Some(part) = self.part(*index, step) {
                     part.begun = part.begun.or(Some(now));
+                    part.last_error = Some(error.clone());
                     part.retry = Some((error.clone(), now + *after));
                 }
             }

@@ -3,7 +3,7 @@
 //! Depends only on the progress and a time. Knows no terminal.
 
 use quorate_engine::time::{Span, Time};
-use quorate_live::{PlanProgress, StepProgress};
+use quorate_live::{OverdueStep, PlanProgress, StepProgress};
 use quorate_sim::report::plain;
 use std::fmt::Write as _;
 
@@ -16,6 +16,9 @@ const WAITING_SHOWN: usize = 3;
 /// A line about the plan, and below it one for each running call and for the next steps.
 pub(super) fn progress_lines(board: &PlanProgress, now: Time, indent: usize) -> String {
     let mut text = plan_progress(board, now);
+    for step in board.overdue(now).take(WAITING_SHOWN) {
+        let _ = write!(text, "\n{:indent$}{}", "", plain(&overdue_text(&step)));
+    }
     let mut list: Vec<(String, String)> = Vec::new();
     for call in board.calls().iter().take(CALLS_SHOWN) {
         let since = Span::from_secs(now.since(call.since).as_secs());
@@ -48,13 +51,27 @@ pub(super) fn progress_line(board: &PlanProgress, now: Time) -> String {
     if calls.len() > WAITING_SHOWN {
         let _ = write!(text, " and {} more", calls.len() - WAITING_SHOWN);
     }
-    if let Some((title, why)) = board.data_waits().next() {
+    if let Some(step) = board.overdue(now).next() {
+        let _ = write!(text, "; {}", overdue_text(&step));
+    } else if let Some((title, why)) = board.data_waits().next() {
         let _ = write!(text, "; {title} waits: {why}");
     }
     text
 }
 
-/// `12 of 40 steps done, about 3m left`.
+fn overdue_text(step: &OverdueStep) -> String {
+    let spent = Span::from_secs(step.spent.as_secs());
+    let mut text = format!(
+        "{} is overdue ({spent}, usually {}) and waits for {}",
+        step.title, step.expected, step.waits_for
+    );
+    if let Some(error) = &step.last_error {
+        let _ = write!(text, "; its last error: {error}");
+    }
+    text
+}
+
+/// `12 of 40 steps done, about 3m left`. Without an estimate while a step is overdue.
 fn plan_progress(board: &PlanProgress, now: Time) -> String {
     let rows = board.rows();
     if rows.is_empty() {
@@ -64,7 +81,7 @@ fn plan_progress(board: &PlanProgress, now: Time) -> String {
     let done = rows.iter().filter(|row| done(&row.stage)).count();
     let mut text = format!("{done} of {} steps done", rows.len());
     let left = board.remaining(now);
-    if left > Span::ZERO {
+    if left > Span::ZERO && board.overdue(now).next().is_none() {
         let _ = write!(text, ", about {} left", rounded(left));
     }
     text
@@ -107,7 +124,7 @@ mod tests {
     use quorate_engine::mesh::PeerTable;
     use quorate_engine::observation::Observation;
     use quorate_engine::plan::plan;
-    use quorate_engine::seam::{Call, CallId, IdempotencyKey, Notice};
+    use quorate_engine::seam::{ApiError, Call, CallId, ErrorClass, IdempotencyKey, Notice};
     use quorate_engine::topology::TopologyInputs;
     use quorate_live::{RunNews, RunObserver as _, RunningCall};
     use std::sync::Arc;
@@ -124,8 +141,12 @@ spec:
       hosts: [{address: 192.0.2.1}, {address: 192.0.2.2}]
 ";
 
-    #[test]
-    fn progress_shows_running_and_waiting_steps_and_the_time_left() {
+    fn at(seconds: u64) -> Time {
+        Time(0) + Span::from_secs(seconds)
+    }
+
+    /// A plan whose first step has just made its call, and the title of that step.
+    fn begun() -> (PlanProgress, String) {
         let manifest = Arc::new(load(MANIFEST.as_bytes(), None).manifest.unwrap());
         let seen = Observation::default();
         let plan = plan(
@@ -133,7 +154,6 @@ spec:
             &seen,
         );
         let mut board = PlanProgress::default();
-        let at = |seconds| Time(0) + Span::from_secs(seconds);
         assert_eq!(progress_lines(&board, at(0), 4), "observing the cluster");
 
         board.notify(at(0), RunNews::Plan(&plan));
@@ -158,6 +178,37 @@ spec:
             expected: first.expected,
         };
         board.notify(at(0), RunNews::InFlight(&[&call]));
+        (board, first.title())
+    }
+
+    #[test]
+    fn overdue_step_says_what_it_waits_for_in_place_of_an_estimate() {
+        let (mut board, step) = begun();
+        let retrying = Notice::Retrying {
+            step,
+            index: 0,
+            error: ApiError::new(ErrorClass::Busy, "cloud-init is still running"),
+            after: Span::from_secs(5),
+        };
+        board.notify(at(20), RunNews::Notice(&retrying));
+        assert!(progress_line(&board, at(180)).contains(" left"));
+        let overdue = "create shop/w/1/host is overdue (8m, usually 1m30s) and waits for an answer of \
+                       the machine; its last error: busy: cloud-init is still running";
+        assert_eq!(
+            progress_line(&board, at(480)),
+            format!("0 of 6 steps done; running: create shop/w/1/host; {overdue}")
+        );
+        assert_eq!(
+            progress_lines(&board, at(480), 0).lines().nth(1),
+            Some(overdue)
+        );
+        board.notify(at(480), RunNews::InFlight(&[]));
+        assert!(progress_line(&board, at(480)).contains("waits for its next attempt; its last"));
+    }
+
+    #[test]
+    fn progress_shows_running_and_waiting_steps_and_the_time_left() {
+        let (mut board, step) = begun();
         assert_eq!(
             progress_lines(&board, at(5), 4),
             "0 of 6 steps done, about 2m left\n    \
@@ -171,7 +222,7 @@ spec:
             "0 of 6 steps done, about 2m left; running: create shop/w/1/host"
         );
 
-        let (step, reason) = (first.title(), "2 GiB left to copy".to_owned());
+        let (index, reason) = (0, "2 GiB left to copy".to_owned());
         board.notify(
             at(6),
             RunNews::Notice(&Notice::Waiting {
