@@ -163,7 +163,7 @@ fn unsupported_disks(manifest: &Manifest, source: PlanSource, plan: &Plan) -> Ve
         let mut steps = plan.steps.iter();
         steps.any(|step| {
             let machine = step.verb == Verb::Create && step.kind == Kind::Machine;
-            machine && step.resource.as_str().split('/').nth(1) == Some(&pool.name)
+            machine && step.resource.pool() == pool.name
         })
     };
     let adds_disks = |pool: &NodePool| {

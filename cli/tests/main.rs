@@ -17,6 +17,7 @@ mod review;
 mod search;
 mod shared_state;
 mod simulated_cluster;
+mod slips;
 mod standby;
 mod stopped_machines;
 mod suite;

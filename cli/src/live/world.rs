@@ -17,7 +17,9 @@ use crate::terminal;
 use adapters::adapters_for;
 use former::initial_manifest;
 use quorate_cluster::{ClusterAdapter, KnownCluster, SnapshotDir};
-use quorate_engine::engine::{Engine, Mode, Task, changed_fixed_settings, etcd_version};
+use quorate_engine::engine::{
+    Engine, Mode, Safeguards, Task, changed_fixed_settings, etcd_version,
+};
 use quorate_engine::exec::{QuorumRules, RunLimits};
 use quorate_engine::journal::{JournalEntry, JournalState};
 use quorate_engine::manifest::{Manifest, SnapshotSchedule};
@@ -62,6 +64,8 @@ pub(crate) struct LiveWorld {
     /// What the manifest changes, although the living cluster has to keep it. Commands that plan
     /// changes refuse such a manifest; others can use it.
     pub(crate) refusals: Vec<PreflightProblem>,
+    /// Those of its engines.
+    pub(crate) safeguards: Safeguards,
     /// The last manifests of earlier runs, the newest first.
     pub(crate) former: Vec<Arc<Manifest>>,
     /// The cluster's identity; a new one if the state has none yet.
@@ -202,6 +206,7 @@ impl LiveWorld {
             cluster,
             hosts,
             journal,
+            safeguards: Safeguards::default(),
             refusals: initial.map_or_else(Vec::new, |living| refusals(&living, manifest)),
             former,
             uid,
@@ -269,6 +274,7 @@ impl LiveWorld {
             seed: Seed(self.uid),
             uid: self.uid,
             agreed,
+            safeguards: Some(self.safeguards.clone()),
         }
     }
 }

@@ -47,6 +47,7 @@ pub(super) fn node_pool(
     let mut pool = NodePool {
         name: instance.name.clone(),
         previous_name: None,
+        protect: None,
         provider: target.pool_provider_name(&instance.pool),
         region: None,
         zone: None,

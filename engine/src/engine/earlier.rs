@@ -5,6 +5,7 @@ use super::resolve_desired;
 use crate::graph::Desired;
 use crate::manifest::Manifest;
 use crate::observation::Observation;
+use crate::resource::ResourceId;
 use crate::topology::TopologyInputs;
 use std::cmp::Reverse;
 use std::sync::Arc;
@@ -23,11 +24,7 @@ pub fn earlier_states(manifests: &[Arc<Manifest>], observed: &Observation) -> Ve
             .collect(),
         ..TopologyInputs::default()
     };
-    for pool in history
-        .prepared
-        .iter()
-        .filter_map(|id| id.as_str().split('/').nth(1))
-    {
+    for pool in history.prepared.iter().map(ResourceId::pool) {
         *inputs.sizes.entry(pool.to_owned()).or_default() += 1;
     }
     let resolve = |manifest| resolve_desired(manifest, inputs.clone(), observed).ok();

@@ -31,7 +31,7 @@ pub(super) fn renamed_pools(observed: &Observation, wanted: &Manifest) -> Vec<Fi
         .history
         .prepared
         .iter()
-        .filter_map(pool_of)
+        .map(ResourceId::pool)
         .collect();
     let is_gone = |name: &&str| pools.iter().all(|pool| pool.name != *name);
     if !living.iter().any(is_gone) {
@@ -57,7 +57,7 @@ pub(super) fn renamed_pools(observed: &Observation, wanted: &Manifest) -> Vec<Fi
             .as_ref()
             .and_then(|it| hosts.other_at(&node.id, it));
         let same = equal.map(|(_, machine)| &machine.id).chain(host);
-        if let Some(previous) = same.filter_map(pool_of).find(is_gone) {
+        if let Some(previous) = same.map(ResourceId::pool).find(is_gone) {
             renamed.entry(previous).or_insert(pool);
         }
     }
@@ -114,10 +114,6 @@ pub(super) fn renamed_name_providers(
 /// The provider and the name of a record set.
 fn record_parts(id: &ResourceId) -> Option<(&str, &str)> {
     id.as_str().split_once("/dns.")?.1.split_once('/')
-}
-
-fn pool_of(machine: &ResourceId) -> Option<&str> {
-    machine.as_str().split('/').nth(1)
 }
 
 #[cfg(test)]

@@ -136,7 +136,7 @@ fn groups<'a>(
 ) -> Vec<MachineGroup> {
     let mut counts: BTreeMap<_, usize> = BTreeMap::new();
     for (machine, machine_type) in machines {
-        let pool = machine.as_str().split('/').nth(1).unwrap_or_default();
+        let pool = machine.pool();
         *counts.entry((pool, machine_type)).or_default() += 1;
     }
     let group = |((pool, machine_type), count): ((&str, _), _)| MachineGroup {

@@ -197,7 +197,9 @@ impl SimCloud {
         env.admits(&machine, resource)?;
         let installed = &mut self.runtime(serial).installed;
         let new = InstalledResource::new(resource, call, installed.get(&call.target));
-        if installed.get(&call.target) != Some(&new) {
+        // The update of a worker also ends its drain.
+        let ends_drain = (call.verb, call.kind) == (Verb::Update, Kind::Worker);
+        if ends_drain || installed.get(&call.target) != Some(&new) {
             installed.insert(call.target.clone(), new);
             env.changed(CloudEffect::Installed {
                 machine,

@@ -250,7 +250,7 @@ impl SimWorld {
     }
 
     fn capacity_of(&self, machine: &ResourceId, kind: ProviderKind) -> Option<Resources> {
-        let pool = machine.as_str().split('/').nth(1).unwrap_or_default();
+        let pool = machine.pool();
         let pools = &self.manifest.spec.node_pools;
         let given = pools
             .iter()

@@ -24,7 +24,7 @@ impl PlanBuilder<'_> {
         let mut successors = BTreeMap::new();
         let mut by_pool = self.arriving_machines();
         for machine in &leaving {
-            let same_pool = by_pool.get_mut(pool_of(machine));
+            let same_pool = by_pool.get_mut(machine.pool());
             if let Some((_, new)) = same_pool.and_then(Vec::pop) {
                 successors.insert(machine.clone(), new);
             }
@@ -109,9 +109,4 @@ impl PlanBuilder<'_> {
             .filter_map(|part| self.join_of(&new.child(part)))
             .collect()
     }
-}
-
-/// The pool of a machine: the second part of its path.
-fn pool_of(machine: &ResourceId) -> &str {
-    machine.as_str().split('/').nth(1).unwrap_or_default()
 }

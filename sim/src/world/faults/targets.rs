@@ -56,7 +56,7 @@ impl SimWorld {
         machine: &ResourceId,
         place: &EndpointPlace,
     ) -> bool {
-        let name = machine.as_str().split('/').nth(1).unwrap_or_default();
+        let name = machine.pool();
         let mut pools = self.manifest.spec.node_pools.iter();
         let none = BTreeMap::new();
         target.matches(&TargetCandidate {

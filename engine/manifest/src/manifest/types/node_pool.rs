@@ -16,6 +16,9 @@ pub struct NodePool {
     /// The name with which the pool was created, if it was renamed. Its machines and nodes keep that one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub previous_name: Option<String>,
+    /// As `spec.protect`, for the machines of this pool. It counts before that of the cluster.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub protect: Option<bool>,
     /// The provider's name.
     pub provider: String,
     /// The provider's region; required except for static hosts.
