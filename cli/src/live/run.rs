@@ -71,8 +71,6 @@ fn read(args: &RunArgs) -> Result<Arc<Manifest>, Exit> {
     read_manifest_of(&args.wanted)
 }
 
-}
-
 /// Reads the manifest again. Returns whether it has changed. One with mistakes is ignored.
 fn reload(args: &RunArgs, metrics: &ServiceMetrics, manifest: &mut Arc<Manifest>) -> bool {
     let refused = |why: &str| {

@@ -8,6 +8,7 @@ use quorate_engine::check::Problem;
 use quorate_engine::engine::Preview;
 use quorate_engine::manifest::Manifest;
 use quorate_engine::observation::Observation;
+use quorate_engine::plan::Plan;
 use quorate_sim::report::plain;
 use std::sync::Arc;
 
