@@ -144,6 +144,10 @@ impl Fields {
 
     /// An item with a key is a name in the list, and has fields of its own.
     fn add_item(&mut self, path: &str, item: &Value) {
+        // A label or an annotation.
+        if let Some([Value::String(name), value]) = item.as_array().map(Vec::as_slice) {
+            return self.add(&format!("{path}.{name}"), value);
+        }
         let key = KEYS.iter().find_map(|key| item.get(key));
         let name = text(key.or(item.get("machine")).unwrap_or(item));
         if key.is_some() {

@@ -27,12 +27,12 @@ pub(super) fn numbers(
     (1..=size).for_each(|number| *lacks.entry(zone(number)).or_default() += 1);
     (kept.iter()).for_each(|number| *lacks.entry(zone(*number)).or_default() -= 1);
 
-    // A machine that is gone is not made again in place of one that exists.
+    // A machine that is gone is not made again in place of one that exists, nor in a zone that has enough.
     for (only_gone, only_surplus) in [(true, true), (true, false), (false, true)] {
         for number in kept.clone().into_iter().rev() {
             let lack = lacks.entry(zone(number)).or_default();
             let fits = (!only_gone || gone.contains(&number)) && (!only_surplus || *lack < 0);
-            if fits && kept.len() > size as usize {
+            if fits && (kept.len() > size as usize || (only_gone && only_surplus)) {
                 kept.remove(&number);
                 *lack += 1;
             }
@@ -62,7 +62,7 @@ mod tests {
         };
         let zone = |number: u32| Some(["c", "a", "b"][number as usize % 3]);
         // Size, existing, retired, gone; the result.
-        let cases: [(u32, [&[u32]; 4]); 9] = [
+        let cases: [(u32, [&[u32]; 4]); 10] = [
             (3, [&[], &[], &[], &[1, 2, 3]]),
             (3, [&[1, 2, 3], &[1, 2, 3], &[], &[4, 5, 6]]),
             (4, [&[1, 2, 3, 4], &[1, 2, 3, 4], &[], &[5, 6, 7, 10]]),
@@ -71,6 +71,7 @@ mod tests {
             (3, [&[1, 4, 5, 6], &[], &[], &[1, 5, 6]]),
             (3, [&[1, 4, 5, 6], &[], &[1], &[4, 5, 6]]),
             (3, [&[1, 4, 5, 6], &[], &[1, 5], &[4, 5, 6]]),
+            (3, [&[1, 3, 6], &[], &[6], &[1, 3, 2]]),
             // No machine is replaced for its zone.
             (3, [&[1, 4, 5], &[], &[], &[1, 4, 5]]),
         ];

@@ -14,7 +14,7 @@ pub(crate) fn manifest(pools: &[(&str, &str, u32, &[&str])]) -> Arc<Manifest> {
         .iter()
         .map(|(name, provider, count, roles)| {
             json!({"name": name, "provider": provider, "region": "fsn1", "count": count,
-                   "machineType": "cx33", "image": "debian-12", "roles": roles})
+                   "machineType": "cx33", "image": format!("image-of-{name}"), "roles": roles})
         })
         .collect();
     let text = json!({

@@ -22,7 +22,8 @@ pub struct SafetyViolation {
 /// Checks raft's guarantees from what members do.
 #[derive(Debug, Clone, Default)]
 pub struct SafetyObserver {
-    leaders: BTreeMap<Term, MemberId>,
+    /// Each with the last position that was acknowledged when it began.
+    leaders: BTreeMap<Term, (MemberId, LogIndex)>,
     /// Prefix hashes of committed entries, from position `base + 1` on.
     chosen: VecDeque<u64>,
     base: LogIndex,
@@ -79,11 +80,13 @@ impl SafetyObserver {
     /// `member` became leader.
     pub fn leads(&mut self, at: Time, member: &RaftMember, entries: &EntryTree) {
         let (id, term) = (member.id(), member.term());
-        let first = *self.leaders.entry(term).or_insert(id);
+        let (first, _) = *self.leaders.entry(term).or_insert((id, self.acknowledged));
         if first != id {
             self.report(at, format!("two leaders in term {term}: {first} and {id}"));
         }
-        let acknowledged = self.acknowledged;
+        // Late votes can make a leader after that of a later term. It need not know what that one has committed.
+        let later = self.leaders.range(term + 1..).next();
+        let acknowledged = later.map_or(self.acknowledged, |(_, (_, before))| *before);
         if acknowledged > member.log().last() {
             let last = member.log().last();
             self.report(

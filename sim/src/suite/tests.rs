@@ -110,7 +110,7 @@ fn text_is_written_as_people_write_scenarios() {
     name: api-down-htz
     title: "API of htz down, and a pool grows"
     manifest: m.yaml
-    seeds: 38
+    seeds: 36
 
     clients:
       - { name: web users, through: web/https, rate: 20/s, connectTimeout: 3s }

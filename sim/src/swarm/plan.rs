@@ -163,14 +163,13 @@ impl SwarmPlan {
             "name": "faults", "for": Duration(self.lasts), "faults": faults, "changes": self.changes,
         })];
         if world.is_built {
-            let mut phase = json!({"name": "core healed", "for": RECOVERY, "until": "served"});
-            if has_data(world.manifest()) {
-                // Faults may have taken the last copy, which no orchestrator can bring back.
-                phase["changes"] = json!([{"restoreVolumes": true}]);
-            }
-            phases.push(phase);
+            phases.push(json!({"name": "core healed", "for": RECOVERY, "until": "served"}));
         }
         phases.push(json!({"name": HEALED, "for": REPAIR, "until": "converged"}));
+        if has_data(world.manifest()) || world.manifest().spec.storage.is_some() {
+            // Faults may have taken the last copy or Ceph's monitors, which no orchestrator can bring back.
+            phases[1]["changes"] = json!([{"restoreVolumes": true}]);
+        }
         let mut orchestrator = json!({"patience": PATIENCE});
         if has_moments(world.number)
             || (is_changing(world.number) && world.number.is_multiple_of(2))

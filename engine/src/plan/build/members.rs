@@ -150,7 +150,9 @@ impl<'a> PlanBuilder<'a> {
             None => 2,
         });
         for node in nodes {
-            let member = member_of(&node.id);
+            let removed = Milestone::MemberRemoved(node.id.clone());
+            let member =
+                member_of(&node.id).filter(|_| self.draft.step_reaching(&removed).is_none());
             let initialises =
                 init.is_some_and(|init| self.draft.get(init).resource.machine() == node.id);
             if self.is_held(&node.id) || initialises {
@@ -195,7 +197,6 @@ impl<'a> PlanBuilder<'a> {
         let removed = self
             .draft
             .step_reaching(&Milestone::MemberRemoved(machine.clone()));
-        let member = member.filter(|_| removed.is_none());
         let started = member.is_some_and(|member| member.started);
         let voter = member.is_some_and(|member| !member.learner);
         if member.is_some_and(|member| self.has_lost_its_data(member)) {

@@ -70,7 +70,10 @@ impl PlanBuilder<'_> {
             MachineCondition::Missing | MachineCondition::Unprepared => true,
             MachineCondition::Fine => self.observed.installed(machine, task).is_none(),
             MachineCondition::Stopped | MachineCondition::Silent | MachineCondition::Held(_) => {
-                !self.observed.history.prepared.contains(machine)
+                let has_not_joined = task == Kind::Worker
+                    && self.cluster().is_some()
+                    && self.index.node(machine).is_none();
+                has_not_joined || !self.observed.history.prepared.contains(machine)
             }
             // It is created again under its old name, and replaces only itself.
             MachineCondition::Lost(_) => false,

@@ -66,6 +66,16 @@ fn refusals(before: &Design, new: &Manifest) -> Vec<String> {
     let created = before.nodes().iter().filter(|node| node.existing.is_none());
     let providers: BTreeSet<&str> = created.map(|node| node.provider.as_str()).collect();
     let named = |name: &str| new.spec.providers.iter().any(|one| one.name == name);
+    for old in &before.manifest.spec.providers {
+        let mut same = new.spec.providers.iter().filter(|it| it.name == old.name);
+        if providers.contains(old.name.as_str()) && same.any(|it| it.kind != old.kind) {
+            refusals.push(format!(
+                "provider {} has machines of this cluster, and cannot get another type: add a second provider, \
+                 and move the pools there",
+                old.name
+            ));
+        }
+    }
     let abandoned = providers.into_iter().filter(|name| !named(name));
     refusals.extend(abandoned.map(|name| {
         format!(

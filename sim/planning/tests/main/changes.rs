@@ -127,14 +127,16 @@ fn forecast_has_the_steps_of_the_plan_for_random_manifests() {
         let old = Arc::new(random_manifest(number));
         let new = Arc::new(changed(&old, number));
         let (forecast, preview) = (forecast(&old, &new), preview(&old, &new));
+        // Only the forecast knows the old values.
+        let why = |reason: &str| reason.split(':').next().map(str::to_owned);
         let changes = preview.plan.steps.iter();
         let changes = changes.filter(|step| !matches!(step.verb, Verb::Await | Verb::Read));
         let mut planned: Vec<_> = changes
-            .map(|step| (step.title(), step.reason.clone()))
+            .map(|step| (step.title(), why(&step.reason)))
             .collect();
         let steps = forecast.steps.iter();
         let mut shown: Vec<_> = steps
-            .map(|step| (step.title.clone(), step.reason.clone()))
+            .map(|step| (step.title.clone(), why(&step.reason)))
             .collect();
         planned.sort();
         shown.sort();

@@ -84,7 +84,9 @@ fn old_workers_wait_for_those_in_their_place() {
     let mut world = built();
     let old = ResourceId::new("shop/workers-htz/1");
     let new = ResourceId::new("shop/new/1");
-    world.set_manifest(&with_workers(&world, |pool| pool.name = "new".to_owned()));
+    world.set_manifest(&with_workers(&world, |pool| {
+        (pool.name, pool.image) = ("new".to_owned(), Some("newer".to_owned()));
+    }));
     let calls = |verb: Verb, kind: Kind| {
         move |world: &SimWorld| {
             let mut calls = world.driver.open_calls();

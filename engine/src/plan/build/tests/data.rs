@@ -136,6 +136,7 @@ fn old_workers_that_are_cut_off_keep_their_copies() {
     break_machine(&mut observed, "w/3", Some(MachineState::Stopped));
     let mut new = old.clone();
     new.spec.node_pools[1].name = "big".to_owned();
+    new.spec.node_pools[1].image = Some("newer".to_owned());
     let plan = planned(&new, &observed);
     assert_eq!(removed(&plan), [""; 0]);
     assert!(held(&plan, "shop/w/2").contains("last copy"));

@@ -72,3 +72,27 @@ fn learner_that_lags_is_promoted_once_it_has_caught_up() {
     let promotion = format!("promote {}/etcd", new.machine);
     assert_eq!(titles(&planned(&manifest, &observed)), [promotion]);
 }
+
+#[test]
+fn lost_member_is_not_added_again_beside_a_learner_that_does_not_answer() {
+    let cluster = small_manifest(&[("cp", "a", 4, &["control-plane"])]);
+    let mut observed = built(&cluster);
+    let [lost, learner] = ["shop/cp/1", "shop/cp/4"].map(crate::resource::ResourceId::new);
+    observed
+        .machines
+        .retain(|id, _| ![&lost, &learner].contains(&id));
+    let listed = observed.providers.get_mut("a").unwrap().as_mut().unwrap();
+    listed.retain(|it| it.id != lost);
+    let view = observed.cluster.as_mut().unwrap().as_mut().unwrap();
+    view.nodes
+        .retain(|it| ![&lost, &learner].contains(&&it.machine));
+    (
+        view.members[0].healthy,
+        view.members[0].leader,
+        view.members[1].leader,
+    ) = (false, false, true);
+    (view.members[3].healthy, view.members[3].learner) = (false, true);
+    let titles = titles(&planned(&cluster, &observed));
+    assert!(titles.contains(&"remove-member shop/cp/1/etcd".to_owned()));
+    assert!(!titles.contains(&"add-learner shop/cp/1/etcd".to_owned()));
+}
