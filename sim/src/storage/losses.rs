@@ -83,7 +83,10 @@ impl SimStorage {
     /// # Errors
     /// Why the storage refuses that now.
     pub fn forget(&mut self, now: Time, id: &ResourceId) -> Result<Vec<LostData>, &'static str> {
-        self.takes_orders()?;
+        // A Ceph that has not started knows nothing that it would have to forget.
+        if !self.ceph.monitors.members.is_empty() {
+            self.takes_orders()?;
+        }
         let mut known = self.nodes.listed_as(id);
         let is_in_use = |at: &usize| {
             let node = &self.nodes[*at];

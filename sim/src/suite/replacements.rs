@@ -43,6 +43,8 @@ pub(super) fn failures(cluster: &Cluster) -> Vec<Failure> {
             .collect::<Vec<_>>()
     };
     let providers = created().rev().map(|pool| pool.provider.as_str());
+    let providers =
+        providers.filter(|it| at(it).iter().all(|pool| is_found_by_name(cluster, pool)));
     failures.extend(providers.max_by_key(|it| at(it).len()).map(|provider| {
         failure(
             (cluster, &at(provider)),
@@ -54,6 +56,20 @@ pub(super) fn failures(cluster: &Cluster) -> Vec<Failure> {
         )
     }));
     failures.into_iter().flatten().collect()
+}
+
+/// Whether clients would find new load balancers of this pool. Without a name they have to be told the address.
+fn is_found_by_name(cluster: &Cluster, pool: &NodePool) -> bool {
+    let mut here = cluster
+        .load_balancers
+        .iter()
+        .filter(|it| it.pools.contains(&pool.name));
+    here.all(|balancer| {
+        cluster
+            .dns
+            .iter()
+            .any(|dns| dns.load_balancer == balancer.name)
+    })
 }
 
 /// None without pools, and if their data cannot move.
