@@ -126,17 +126,19 @@ fn forecast_has_the_steps_of_the_plan_for_random_manifests() {
     for number in numbers(200) {
         let old = Arc::new(random_manifest(number));
         let new = Arc::new(changed(&old, number));
-        let (forecast, preview) = (forecast(&old, &new), preview(&old, &new));
-        // Only the forecast knows the old values.
-        let why = |reason: &str| reason.split(':').next().map(str::to_owned);
+        let (forecast, mut preview) = (forecast(&old, &new), preview(&old, &new));
+        let topology = quorate_planning::design::Design::of(&old).unwrap().topology;
+        let earlier = [Desired::of(Arc::new(topology))];
+        let observed = Observation::as_desired(&earlier[0]);
+        quorate_engine::plan::name_differences(&mut preview.plan, &earlier, &observed);
         let changes = preview.plan.steps.iter();
         let changes = changes.filter(|step| !matches!(step.verb, Verb::Await | Verb::Read));
         let mut planned: Vec<_> = changes
-            .map(|step| (step.title(), why(&step.reason)))
+            .map(|step| (step.title(), step.reason.clone()))
             .collect();
         let steps = forecast.steps.iter();
         let mut shown: Vec<_> = steps
-            .map(|step| (step.title.clone(), why(&step.reason)))
+            .map(|step| (step.title.clone(), step.reason.clone()))
             .collect();
         planned.sort();
         shown.sort();
