@@ -22,7 +22,7 @@ use std::sync::Arc;
 const PUBLICATION: Span = Span::from_secs(60);
 
 /// How long an old load balancer stays at least. Of 8,524 resolvers, 8.74 % kept answers longer than their TTL
-/// (Bhowmick and others, PAM 2023). The study gives no single time; ten minutes is our assumption.
+/// (PAM 2023). The study gives no single time; ten minutes is our assumption.
 const EXTENDED_TTL: Span = Span::from_secs(600);
 
 impl PlanBuilder<'_> {
