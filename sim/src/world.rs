@@ -204,6 +204,7 @@ impl SimWorld {
             }
             WorldEvent::Control(event) => self.on_control(event),
             WorldEvent::Boot(endpoint, boot) => self.on_boot(endpoint, boot),
+            WorldEvent::ApiEnds(endpoint) => self.api_server_ended(endpoint),
             WorldEvent::ApiUp(endpoint, boot) => {
                 if self
                     .shared

@@ -11,6 +11,7 @@ mod encryption;
 mod jobs;
 mod join;
 mod kubeconfig;
+mod leave;
 mod release;
 mod user;
 

@@ -169,7 +169,7 @@ impl<R: JobRunner> ClusterAdapter<R> {
             Verb::Create | Verb::Update => Box::pin(self.install(call)).await,
             Verb::Promote => Box::pin(self.access.promote(call, &machine)).await,
             Verb::MoveLeader => Box::pin(self.access.move_leader(call, &machine)).await,
-            Verb::RemoveMember => Box::pin(self.access.remove_member(call, &machine)).await,
+            Verb::RemoveMember => Box::pin(self.leave(call)).await,
             Verb::Drain => Box::pin(self.access.drain(call, &machine)).await,
             Verb::Delete => Box::pin(self.access.delete_node(call, &machine)).await,
             Verb::List

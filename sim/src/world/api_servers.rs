@@ -1,6 +1,6 @@
 //! Which machines have an API server, and whom it answers now.
 //!
-//! Asks for the state of the world and changes nothing but the time at which an API server begins.
+//! Asks for the state of the world and changes nothing but the time at which an API server begins, and who waits for it.
 
 use super::shared::{ORCHESTRATOR, ProcessState, SharedState, SimMachine};
 use crate::etcd::SimEtcd;
@@ -24,6 +24,29 @@ impl SharedState {
         };
     }
 
+    /// The member of etcd beside an API server is gone. The kubelets that are connected to this server, its own
+    /// and its share of the others, keep their connections, and their requests wait.
+    pub(super) fn strand_kubelets(&mut self, server: u16) {
+        let servers = self.api_servers.len() as u64;
+        for node in 0..self.machines.len() as u16 {
+            let connected = match self.api_servers.contains(&node) {
+                true => node == server,
+                false => {
+                    let both = u64::from(node) << 16 | u64::from(server);
+                    self.seed.stream_of(both, "API connection").below(servers) == 0
+                }
+            };
+            if connected && self.machine(node).is_some() {
+                self.machine_mut(node).hangs_on = Some(server);
+            }
+        }
+    }
+
+    fn kubelet_hangs(&self, node: u16) -> bool {
+        let server = self.machine(node).and_then(|it| it.hangs_on);
+        server.is_some_and(|at| self.api_listens(at) && self.member_at(at).is_none())
+    }
+
     /// Whether the machine's API server answers those who have a connection to it.
     pub(crate) fn api_up(&self, endpoint: u16) -> bool {
         self.api_listens(endpoint)
@@ -42,10 +65,12 @@ impl SharedState {
 }
 
 /// Whether the member on a machine runs and knows a leader, and its API server has a connection to
-/// it.
+/// it. A learner serves no API server.
 fn has_leader(etcd: Option<&SimEtcd>, shared: &SharedState, endpoint: u16) -> bool {
-    let member = shared.member_at(endpoint).zip(etcd);
-    member.is_some_and(|(member, etcd)| etcd.status(member).healthy) && shared.keeps_etcd(endpoint)
+    let serves = |(member, etcd): (_, &SimEtcd)| {
+        etcd.status(member).healthy && !etcd.config().learners.contains(member)
+    };
+    shared.member_at(endpoint).zip(etcd).is_some_and(serves) && shared.keeps_etcd(endpoint)
 }
 
 /// Whether a write of this caller to the API would succeed now.
@@ -54,7 +79,8 @@ pub(super) fn api_writable(etcd: Option<&SimEtcd>, shared: &SharedState, from: A
         // A node needs its kubelet.
         ApiCaller::Node(node)
             if shared.process_state(node, FaultProcess::Kubelet) != ProcessState::Running
-                || !shared.is_certified(node, FaultProcess::Kubelet) =>
+                || !shared.is_certified(node, FaultProcess::Kubelet)
+                || shared.kubelet_hangs(node) =>
         {
             false
         }
@@ -112,4 +138,35 @@ fn takes_writes_of(etcd: Option<&SimEtcd>, shared: &SharedState, node: u16, serv
 /// Whether packets of pods pass from one machine to another and back.
 pub(super) fn is_near(shared: &SharedState, from: u16, to: u16) -> bool {
     from == to || (shared.reaches(from, to) && shared.linked(from, to))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::world::mesh::tests::built;
+    use quorate_engine::resource::ResourceId;
+    use quorate_engine::time::Span;
+    use std::sync::Arc;
+
+    #[test]
+    fn kubelets_wait_at_an_api_server_without_a_member_until_it_is_ended() {
+        let mut world = built();
+        let old = ResourceId::new("shop/control-htz/1");
+        let old = world.shared.find(&old).unwrap();
+        let mut manifest = quorate_engine::manifest::Manifest::clone(&world.manifest);
+        let mut pools = manifest.spec.node_pools.iter_mut();
+        let pool = pools.find(|pool| pool.name == "control-htz").unwrap();
+        pool.machine_type = Some("cx53".to_owned());
+        world.set_manifest(&Arc::new(manifest));
+        let until = world.now() + Span::from_secs(1_800);
+        world.run_until(until, |world| world.shared.member_at(old).is_none());
+        let renews = |world: &crate::world::SimWorld| {
+            api_writable(world.etcd.as_ref(), &world.shared, ApiCaller::Node(old))
+        };
+        assert!(!renews(&world));
+        // Without the plan, the machine stays.
+        world.stop_orchestrator();
+        world.run(world.now() + Span::from_secs(2));
+        assert!(renews(&world));
+    }
 }

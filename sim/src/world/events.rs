@@ -23,6 +23,8 @@ pub(crate) enum WorldEvent {
     Boot(u16, u32),
     /// The API server of a machine begins to serve: endpoint, boot.
     ApiUp(u16, u32),
+    /// The API server of a machine is killed, because its member of etcd was removed.
+    ApiEnds(u16),
     /// A dead process restarts: endpoint, process, boot.
     Respawn(u16, FaultProcess, u32),
     /// Killed name servers run again: the number of their provider.

@@ -54,6 +54,8 @@ pub(crate) struct SimMachine {
     pub(crate) api_from: Option<Time>,
     /// Its API proxy, if it is a node.
     pub(super) proxy: Option<Arc<Resource>>,
+    /// Its kubelet has its connection to the API server on this machine, which has lost its member of etcd.
+    pub(super) hangs_on: Option<u16>,
     /// Its mesh state.
     pub(crate) mesh: MeshEnd,
     /// Its etcd member.
@@ -235,6 +237,7 @@ impl SharedState {
             alive: true,
             paused: false,
             api_from: None,
+            hangs_on: None,
             proxy: None,
             mesh: MeshEnd::default(),
             member: None,

@@ -87,6 +87,7 @@ fn kind(event: &WorldEvent) -> usize {
         WorldEvent::Control(_) => 16,
         WorldEvent::Boot(..)
         | WorldEvent::ApiUp(..)
+        | WorldEvent::ApiEnds(_)
         | WorldEvent::Respawn(..)
         | WorldEvent::NameServersUp(_)
         | WorldEvent::PathsChanged

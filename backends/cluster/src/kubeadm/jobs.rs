@@ -34,6 +34,7 @@ const JOIN: &str = include_str!("../../scripts/join.sh");
 const CONTROL_PLANE: &str = include_str!("../../scripts/control_plane.sh");
 const WORKER: &str = include_str!("../../scripts/worker.sh");
 const ETCD_TIMING: &str = include_str!("../../scripts/etcd_timing.sh");
+const STOP_API_SERVER: &str = include_str!("../../scripts/stop_api_server.sh");
 const MARK_NODE: &str = include_str!("../../scripts/mark_node.sh");
 const RENEW_CERTIFICATES: &str = include_str!("../../scripts/renew_certificates.sh");
 
@@ -274,6 +275,12 @@ impl NodeJobs {
             &[("Q_KEY", key.to_string())],
             CHANGE_TIMEOUT,
         )
+    }
+
+    /// Ends the API server of a control plane that has no member of etcd any more.
+    pub(super) fn stop_api_server(&self) -> MachineJob<'static> {
+        let work = [NODE_LIB, STOP_API_SERVER];
+        self.job("stop the API server", &work, &[], SHORT_TIMEOUT)
     }
 
     fn job(

@@ -1,16 +1,23 @@
 //! Changes of etcd's membership: the orchestrator requests them, etcd decides.
 
 use super::rules::{EngineRules, api_error};
-use super::{ClusterCallStage, JOIN, SimWorld};
+use super::{ClusterCallStage, JOIN, SimWorld, WorldEvent};
 use crate::etcd::{
     ConfigChange, MemberId, MembershipError as EtcdRefusal, MembershipRequest,
     MembershipResult as EtcdOutcome, MembershipView, SimEtcd,
 };
 use crate::world::api_servers::proxy_reaches_api;
 use quorate_engine::engine::etcd_version;
-use quorate_engine::resource::ResourceId;
+use quorate_engine::resource::{Kind, ResourceId};
 use quorate_engine::seam::{ErrorClass, Reply, Verb};
+use quorate_engine::time::Span;
 use std::sync::Arc;
+
+/// How long the orchestrator needs to end an API server.
+const OVER_SSH: Span = Span::from_secs(1);
+
+/// When the kubelet ends one that has no etcd: kubeadm's liveness probe may fail eight times, every 10 s.
+const LIVENESS_FAILS: Span = Span::from_secs(80);
 
 impl SimWorld {
     pub(super) fn add_learner(&mut self, number: u64, machine: &ResourceId) {
@@ -180,15 +187,36 @@ impl SimWorld {
         }
     }
 
-    /// The process of a removed member exits.
+    /// The process of a removed member exits, and the orchestrator ends the API server beside it if it can.
     fn retire_member(&mut self, machine: &ResourceId) {
         for endpoint in self.endpoints_of(machine) {
             let Some(member) = self.shared.machine_mut(endpoint).member.take() else {
                 continue;
             };
             self.with_etcd(|etcd, env| etcd.crash(env, member));
+            self.end_api_server(endpoint);
         }
         self.cloud.unmark_installed(machine, &machine.child("etcd"));
+    }
+
+    fn end_api_server(&mut self, endpoint: u16) {
+        if !self.shared.api_listens(endpoint) {
+            // It cannot start without its member.
+            return self.shared.set_api_from(endpoint, None);
+        }
+        self.shared.strand_kubelets(endpoint);
+        let is_reached = self.orchestrator_reaches(endpoint);
+        let ends = if is_reached { OVER_SSH } else { LIVENESS_FAILS };
+        self.shared.after(ends, WorldEvent::ApiEnds(endpoint));
+    }
+
+    /// An API server without a member of etcd is killed.
+    pub(in crate::world) fn api_server_ended(&mut self, endpoint: u16) {
+        if self.shared.member_at(endpoint).is_none() && self.shared.machine(endpoint).is_some() {
+            self.shared.set_api_from(endpoint, None);
+            self.refresh_load_balancers();
+            self.paths_changed();
+        }
     }
 
     pub(super) fn start_added_member(&mut self, number: u64, member: MemberId) {
@@ -198,6 +226,11 @@ impl SimWorld {
             return;
         }
         self.with_etcd(|etcd, env| etcd.start(env, member));
+        // A control plane that joins again gets its API server back.
+        let id = &self.shared.machine(endpoint).expect("it runs").id;
+        if (self.cloud.installed(id)).any(|it| it.spec.kind() == Kind::ControlPlane) {
+            self.shared.set_api_from(endpoint, Some(self.shared.now()));
+        }
         self.join_authorities(endpoint);
         self.issue_certificates(endpoint);
         let call = self

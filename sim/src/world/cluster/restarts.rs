@@ -97,7 +97,12 @@ impl SimWorld {
         self.refresh_load_balancers();
         self.paths_changed();
         if renews {
-            let starts = Span(takes.0 / 2);
+            // The kubelet starts the new pod only after the old one has ended.
+            let etcd = self.etcd.as_ref().zip(member);
+            let stopping = etcd.filter(|(etcd, member)| etcd.status(*member).running);
+            let ends =
+                stopping.map(|(etcd, _)| etcd.options().request_timeout() + Span::from_secs(1));
+            let starts = Span(takes.0 / 2).max(ends.unwrap_or_default());
             self.shared.after(starts, WorldEvent::Boot(endpoint, boot));
         }
     }

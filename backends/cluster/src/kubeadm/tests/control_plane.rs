@@ -541,3 +541,27 @@ fn interrupted_renewal_leaves_its_mark() {
     renew().unwrap();
     assert!(!sandbox.path("lib/quorate/renewing").exists());
 }
+
+#[test]
+fn api_server_without_a_member_is_ended_and_that_of_a_pod_is_not() {
+    let Some(sandbox) = sandbox() else { return };
+    let program = sandbox.path("opt/kube-apiserver");
+    write_program(&program, "#!/bin/sh\nread -r _\n");
+    let server = |address: &str| {
+        let mut command = Command::new(&program);
+        command.arg(format!("--advertise-address={address}"));
+        command.stdin(Stdio::piped()).spawn().unwrap()
+    };
+    // No other process on this computer has this address.
+    let address = format!("test-{}.invalid", std::process::id());
+    let (mut own, mut other) = (server(&address), server(&format!("{address}.other")));
+    let pod = "etc/kubernetes/manifests/kube-apiserver.yaml";
+    sandbox.put(pod, &format!("    - --advertise-address={address}\n"));
+    for _ in 0..2 {
+        sandbox.run(sandbox.jobs().stop_api_server()).unwrap();
+    }
+    assert!(!sandbox.path(pod).exists());
+    // Without its input, a process that still runs ends with a code.
+    let ended = [&mut own, &mut other].map(|server| server.wait().unwrap().code());
+    assert_eq!(ended, [None, Some(1)]);
+}
