@@ -95,9 +95,35 @@ fn old_state_stops_commands_and_adopt_is_the_way_out() {
             "{printed}"
         );
     }
+    let drill = "apiVersion: quorate.dev/v1\nkind: Scenario\nname: rest\nmanifest: shop.yaml\n\
+                 phases: [{ name: rest, for: 1s }]\nexpect: [{ measure: lost-writes, atMost: 0 }]\n";
+    fs::write(clouds.dir().join("rest.yaml"), drill).unwrap();
+    for args in [["forget", "shop/a/1"], ["drill", "rest.yaml"]] {
+        let printed = ends_with(1, clouds.command(&args).args(["--state", "old"]));
+        assert!(printed.contains("this state is old"), "{printed}");
+    }
     assert_eq!(clouds.machines().len(), 4);
     ends_with(0, &mut with_state(&["adopt"], "new"));
     ends_with(0, &mut with_state(&["plan"], "new"));
+}
+
+#[test]
+fn cluster_in_the_place_of_a_destroyed_one_has_another_identity() {
+    let clouds = converged();
+    let uid = || {
+        let show = ["state", "show", "--json", "--state", ".quorate/shop"];
+        let shown = clouds.command(&show).output().unwrap().stdout;
+        let shown: serde_json::Value = serde_json::from_slice(&shown).unwrap();
+        shown["uid"].as_str().unwrap().to_owned()
+    };
+    let first = uid();
+    ends_with(0, &mut clouds.command(&["destroy", "shop.yaml", "--yes"]));
+    assert_eq!(uid(), first);
+    ends_with(0, &mut apply(&clouds));
+    let second = uid();
+    assert_ne!(second, first);
+    ends_with(0, &mut apply(&clouds));
+    assert_eq!(uid(), second);
 }
 
 #[test]

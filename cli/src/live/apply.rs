@@ -181,6 +181,13 @@ fn execute(wanted: &ApplyRequest<'_>) -> Exit {
         Ok(store) => store,
         Err(error) => return refuse(&error.to_string()),
     };
+    // A recovered cluster continues the lost one.
+    if wanted.mode == Mode::Apply
+        && wanted.recovers.is_none()
+        && let Err(error) = world::renew_identity(&mut store)
+    {
+        return refuse(&error.to_string());
+    }
     let mut world = match LiveWorld::open(&wanted.manifest, Some(&store), wanted.agent) {
         Ok(world) => world,
         Err(problems) => {

@@ -17,6 +17,7 @@ use crate::args::DrillArgs as Args;
 use crate::diagnostics;
 use crate::exit::Exit;
 use crate::input::{self, CheckedInput, ScenarioInput};
+use crate::live::observe::require_current_state;
 use crate::live::runtime;
 use crate::measured_data::MeasuredData;
 use crate::read_manifest::read_manifest;
@@ -74,6 +75,8 @@ fn run_drills(args: &Args, file: &Path) -> Result<Exit, String> {
     let reports = report::DrillReportFiles::open(args)?;
     let manifest = Arc::new(input.manifests[&input.document.value.manifest].clone());
     let ready = ready(&manifest, args)?;
+    // An old state may have the address of a machine that is somebody else's by now.
+    require_current_state(&ready.world).map_err(|_| String::new())?;
     let runtime = runtime::runtime();
     let done = runtime.block_on(run_all(args, &input, &ready))?;
     let mut exit = Exit::Stopped;

@@ -4,7 +4,7 @@
 
 use crate::args::ForgetArgs;
 use crate::exit::Exit;
-use crate::live::runtime;
+use crate::live::observe::require_current_state;
 use crate::live::world::{self, LiveWorld};
 use crate::terminal;
 use quorate_engine::engine::{ForgetRefusal, forget_machine};
@@ -108,9 +108,7 @@ fn observe_world(store: &StateStore) -> Result<Observation, Exit> {
         world::print_problems(&problems);
         Exit::Failed
     })?;
-    let engine = runtime::until_stopped(world.observe())?;
-    let engine = engine.map_err(|text| refuse(&text))?;
-    Ok(engine
+    Ok(require_current_state(&world)?
         .observation()
         .expect("the engine has observed")
         .clone())

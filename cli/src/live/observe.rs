@@ -68,11 +68,11 @@ pub(crate) async fn contradictions(world: &LiveWorld, engine: &Engine) -> Vec<Pr
 }
 
 /// Ends a command that changes machines without a plan, if they know another state. Providers do not
-/// matter to such commands.
-pub(crate) fn require_current_state(world: &LiveWorld) -> Result<(), Exit> {
+/// matter to such commands. Returns the engine that has observed.
+pub(crate) fn require_current_state(world: &LiveWorld) -> Result<Engine, Exit> {
     let engine = until_stopped(world.observe())?.map_err(|text| refuse(&text))?;
     let Some(mismatch) = engine.mismatches().iter().find(|it| it.is_other_state()) else {
-        return Ok(());
+        return Ok(engine);
     };
     print_problems(&[problem(mismatch)]);
     Err(Exit::Failed)

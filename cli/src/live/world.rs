@@ -30,7 +30,9 @@ use quorate_engine::resource::ResourceId;
 use quorate_engine::seam::AdapterId;
 use quorate_engine::time::Span;
 use quorate_hosts::MachineAdapter;
-use quorate_live::{Adapters, SilentObserver, StateStore, StoreError, make_private_dir};
+use quorate_live::{
+    Adapters, SilentObserver, StateStore, StoreError, make_private_dir, random_u64,
+};
 use quorate_objects::BucketUrl;
 use quorate_providers::{NoteHandler, PreflightProblem, ProviderAdapter};
 use quorate_sim::report::plain;
@@ -145,6 +147,16 @@ pub(crate) fn open_state(
     let store = StateStore::open(place, cluster, command);
     drop(opened);
     store
+}
+
+/// Gives the state of a destroyed cluster another identity. With the old one, the next cluster would take the old
+/// one's snapshots for its own, and delete them as it makes new ones.
+pub(crate) fn renew_identity(store: &mut StateStore) -> Result<(), StoreError> {
+    if JournalState::replay(&store.journal()?).destroyed {
+        let uid = random_u64();
+        store.append(&[JournalEntry::Initialised { uid }])?;
+    }
+    Ok(())
 }
 
 /// Opens the state for reading. None if there is none yet.

@@ -15,6 +15,8 @@ use std::net::Ipv4Addr;
 pub struct JournalState {
     /// The cluster's identity; none in an empty journal.
     pub uid: Option<u64>,
+    /// The cluster was destroyed, and no run has begun since.
+    pub destroyed: bool,
     /// The number of runs started.
     pub runs: u32,
     /// The fingerprint of each run's plan. Adopted runs have none.
@@ -113,7 +115,10 @@ impl JournalState {
         })?;
         match entry {
             JournalEntry::Initialised { uid } => self.initialise(*uid)?,
-            JournalEntry::RunStarted { run, plan, .. } => self.start_run(*run, *plan)?,
+            JournalEntry::RunStarted { run, plan, .. } => {
+                self.destroyed = false;
+                self.start_run(*run, *plan)?;
+            }
             JournalEntry::RunsAdopted { last } => self.adopt_runs(*last),
             JournalEntry::Allocated { machine, address } => {
                 self.allocate_address(machine, *address)?
@@ -176,7 +181,7 @@ impl JournalState {
     }
 
     fn initialise(&mut self, uid: u64) -> EntryCheck {
-        ensure(self.created_nothing(), || {
+        ensure(self.created_nothing() || self.destroyed, || {
             "the identity is set once, before anything is created".to_owned()
         })?;
         *self = Self {
@@ -266,6 +271,7 @@ impl JournalState {
     fn reset_after_destroy(&mut self) {
         *self = Self {
             uid: self.uid,
+            destroyed: true,
             runs: self.runs,
             plans: std::mem::take(&mut self.plans),
             incarnations: std::mem::take(&mut self.incarnations),

@@ -235,6 +235,7 @@ fn destroyed_journal_keeps_only_used_keys() {
     let incarnations = BTreeMap::from([(machine(), 1)]);
     let rest = JournalState {
         uid: Some(7),
+        destroyed: true,
         runs: 1,
         plans: [(1, 1)].into(),
         incarnations,

@@ -127,7 +127,11 @@ impl Standby<'_> {
                 false => StateStore::open,
             };
             let name = self.manifest.metadata.name.clone();
-            match self.ask(move |place| open(place, &name, COMMAND)).await? {
+            let take = move |place: &Path| {
+                let mut store = open(place, &name, COMMAND)?;
+                world::renew_identity(&mut store).map(|()| store)
+            };
+            match self.ask(take).await? {
                 Ok(store) => {
                     (self.known, self.checks) = (None, None);
                     self.enter(StateAccess::Own);

@@ -31,7 +31,7 @@ pub struct EtcdSettings {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct EtcdBackup {
-    /// `s3://BUCKET/PREFIX`. Credentials come from the environment variables of AWS's own tools.
+    /// `s3://BUCKET/PREFIX`. Credentials are found as for a provider of type `aws`.
     pub to: String,
     /// Public keys from `age-keygen`, `age1...`: the private key of any of them decrypts the copies.
     pub recipients: Vec<String>,
