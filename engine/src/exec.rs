@@ -111,6 +111,8 @@ pub struct Executor {
     disrupted: DisruptedMachines,
     /// A wait for data ends early while a machine is broken.
     yields_to_repairs: bool,
+    /// When a step in the cluster first used up its time. The plan is out of date since then.
+    stale_since: Option<Time>,
     /// The next wake-up that was asked for.
     wake: Option<Time>,
     /// The number of steps that have not ended.
@@ -189,6 +191,7 @@ impl Executor {
             turn_queue: BTreeSet::new(),
             disrupted: DisruptedMachines::default(),
             yields_to_repairs: false,
+            stale_since: None,
             wake: None,
             replies: BTreeMap::new(),
             summary: PlanSummary::default(),

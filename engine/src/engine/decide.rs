@@ -156,6 +156,7 @@ impl Engine {
         if !refused.is_empty() {
             return self.refuse(refused, observed);
         }
+        self.confirm_preparations(observed, out);
         self.confirm_init(observed, out);
         self.pin_ca(observed, out);
         for notice in self.scaling.adjust(now, observed, &self.task.manifest) {

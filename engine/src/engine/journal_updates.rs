@@ -26,6 +26,19 @@ impl Engine {
         }
     }
 
+    /// Machines were prepared by a call without an answer, although a later attempt failed. Unknown to the journal,
+    /// such a machine would count as new when it falls silent, and never be repaired.
+    pub(super) fn confirm_preparations(&mut self, observed: &Observation, out: &mut Vec<Effect>) {
+        for machine in observed.machines.keys() {
+            if self.journal.lacks_preparation(machine)
+                && observed.installed(machine, Kind::Host).is_some()
+            {
+                let (resource, verb) = (machine.child("host"), Verb::Create);
+                self.record(JournalEntry::Confirmed { resource, verb }, out);
+            }
+        }
+    }
+
     /// A `kubeadm init` without an answer has succeeded after all.
     pub(super) fn confirm_init(&mut self, observed: &Observation, out: &mut Vec<Effect>) {
         if observed.cluster().is_none() || self.journal.initialised {

@@ -4,7 +4,7 @@
 
 use super::stage::StepStage;
 use super::{EventContext, Executor, StepTimer};
-use crate::call::{ApiError, ErrorClass};
+use crate::call::{AdapterId, ApiError, ErrorClass};
 use crate::journal::JournalEntry;
 use crate::plan::WaitCondition;
 use crate::seam::Notice;
@@ -64,6 +64,9 @@ impl Executor {
         let wait = self.steps[step as usize].data_wait;
         if wait.is_some_and(|wait| wait.has_progressed) {
             return self.postpone(step, context);
+        }
+        if self.planned(step).adapter == AdapterId::Cluster {
+            self.stale_since.get_or_insert(context.now);
         }
         let limit = self.planned(step).deadline;
         let mut error = match self.steps[step as usize].last_error.take() {

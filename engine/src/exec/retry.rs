@@ -4,12 +4,16 @@
 
 use super::stage::StepRequest;
 use super::{EventContext, Executor};
-use crate::call::{ApiError, CallResult, ErrorClass, MachineState, Reply, Verb};
+use crate::call::{AdapterId, ApiError, CallResult, ErrorClass, MachineState, Reply, Verb};
 use crate::plan::Step;
 use crate::random::mix;
 use crate::resource::Kind;
 use crate::seam::Notice;
 use crate::time::{Span, Time};
+
+/// How long a step in the cluster waits out errors after an earlier one has used up its time. Such steps come one
+/// after the other and mostly wait for the same cause, which only the next plan can repair.
+const STALE_PATIENCE: Span = Span::from_secs(60);
 
 impl Executor {
     /// Waits with exponential back-off and full jitter, up to the limit of attempts. An answer that
@@ -73,6 +77,10 @@ impl Executor {
         error: ApiError,
         context: &mut EventContext<'_>,
     ) {
+        if self.waits_in_vain(step, context.now) {
+            let detail = format!("left to the next plan: {}", error.detail);
+            return self.fail(step, ApiError::new(error.class, detail), context);
+        }
         let span = span.max(error.retry_after.unwrap_or_default());
         let state = &mut self.steps[step as usize];
         let same = |last: &ApiError| last.class == error.class && last.detail == error.detail;
@@ -86,6 +94,13 @@ impl Executor {
         }
         state.last_error = Some(error);
         self.wait(step, request, span, context);
+    }
+
+    fn waits_in_vain(&self, step: u32, now: Time) -> bool {
+        let times = self.stale_since.zip(self.steps[step as usize].begun);
+        self.planned(step).adapter == AdapterId::Cluster
+            && times
+                .is_some_and(|(stale, begun)| begun >= stale && now.since(begun) >= STALE_PATIENCE)
     }
 
     /// A random delay from the step's own stream.

@@ -1,8 +1,9 @@
 //! Stopped and silent machines over several rounds: started, restarted, and only then replaced.
 
 use super::test_cluster::{TestCluster, manifest};
-use crate::call::MachineState;
+use crate::call::{ApiError, ErrorClass, MachineState};
 use crate::engine::Mode;
+use crate::journal::{JournalEntry, JournalState};
 use crate::resource::ResourceId;
 use crate::seam::EngineExit;
 use crate::time::Span;
@@ -109,4 +110,26 @@ fn silent_machine_is_restarted_once_and_replaced_if_that_does_not_help() {
             ["restart shop/w/1", "delete shop/w/1"]
         );
     }
+}
+
+#[test]
+fn machine_that_was_prepared_without_an_answer_is_known_as_prepared() {
+    let manifest = manifest(2, &[]);
+    let mut cluster = TestCluster::built(&manifest);
+    let machine = ResourceId::new("shop/w/2");
+    // The journal has only the failure of a second attempt.
+    for entry in &mut cluster.journal {
+        if let JournalEntry::Finished {
+            resource, outcome, ..
+        } = entry
+            && *resource == machine.child("host")
+        {
+            *outcome = Err(ApiError::new(ErrorClass::Retryable, "no ssh"));
+        }
+    }
+    let is_prepared = |journal| JournalState::replay(journal).prepared.contains(&machine);
+    let before = cluster.journal.clone();
+    assert!(!is_prepared(&before));
+    assert_eq!(cluster.apply(&manifest), EngineExit::Converged);
+    assert!(is_prepared(&cluster.journal));
 }

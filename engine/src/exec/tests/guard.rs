@@ -237,3 +237,22 @@ fn cancel_after_the_guard_skips_the_change() {
     assert_eq!((done, failed.len()), (0, 0));
     assert_eq!((world.calls.len(), world.members.len()), (1, 3));
 }
+
+#[test]
+fn changes_after_one_that_was_refused_to_its_end_wait_for_a_minute_only() {
+    let join = |number: usize| Step {
+        settled: Vec::from_iter((number as u32).checked_sub(4)),
+        deadline: Span::from_secs(600),
+        ..change(Verb::AddLearner, number, &[])
+    };
+    let mut world = TestWorld::new(|_, _| fine());
+    world.members = members(3, 2);
+    let (_, failed) = drive(&mut world, &plan((3..8).map(join).collect()));
+    assert_eq!(failed.len(), 5);
+    assert!(failed[4].1.detail.contains("2 of 3 are"), "{}", failed[4].1);
+    let took = world.now.since(crate::time::Time::ZERO);
+    assert!(
+        (Span::from_secs(840)..Span::from_secs(900)).contains(&took),
+        "{took}"
+    );
+}

@@ -53,12 +53,24 @@ impl JournalState {
 
     /// Ends a call without a certain result. For an adopted cluster no call is known.
     pub(super) fn confirm(&mut self, resource: &ResourceId, verb: Verb) -> EntryCheck {
-        let known = self.incarnations.contains_key(resource);
+        let machine = resource.machine();
+        let prepares = verb == Verb::Create && *resource == machine.child("host");
+        let known = self.incarnations.contains_key(resource)
+            && !(prepares && self.lacks_preparation(&machine));
         if known || self.in_flight.contains_key(resource) {
             return self.finish_call(resource, verb, &Ok(()));
         }
         self.succeed(resource, verb);
         Ok(())
+    }
+
+    /// Whether we have created a machine, and no call has prepared it or may still do so.
+    #[must_use]
+    pub fn lacks_preparation(&self, machine: &ResourceId) -> bool {
+        self.created.contains(machine)
+            && !self.prepared.contains(machine)
+            && !self.in_flight.contains_key(machine)
+            && !self.in_flight.contains_key(&machine.child("host"))
     }
 
     fn succeed(&mut self, resource: &ResourceId, verb: Verb) {

@@ -11,6 +11,7 @@ use crate::manifest::Role;
 use crate::plan::condition::MachineCondition;
 use crate::resource::{AuthorityStep, Kind, ResourceId};
 use crate::topology::Node;
+use std::cmp::Ordering;
 use std::sync::Arc;
 
 /// Why nothing can be done any more.
@@ -53,7 +54,12 @@ impl PlanBuilder<'_> {
         let of_control_planes = of_control_planes.map(|(_, report)| report);
         let issued_s = of_control_planes.clone().map(|report| report.issued_s);
         let issued_s = issued_s.max()?;
-        let stage = |report: AuthorityReport| (report.issued_s == issued_s).then_some(report.stage);
+        let stage = |report: AuthorityReport| match report.issued_s.cmp(&issued_s) {
+            Ordering::Less => None,
+            Ordering::Equal => Some(report.stage),
+            // A worker has joined through the only control plane that had newer ones, and that is lost.
+            Ordering::Greater => Some(AuthorityStage::Alone),
+        };
         Some(KnownAuthorities {
             issued_s,
             age: of_control_planes.map(|report| report.age).max()?,

@@ -2,7 +2,8 @@
 //!
 //! Removing dead members first is never worse. With 2 of 3 voters healthy the guard allows nothing
 //! else. With 4 of 5 healthy both orders tolerate one failure, but etcd up to 3.5.29 refuses to add
-//! a member until the dead one is removed.
+//! a member until the dead one is removed. A member that is only silent is not dead: it may return, and be the
+//! one that the quorum lacks after another loss.
 
 use super::PlanBuilder;
 use crate::call::{ErrorClass, MemberView, Verb};
@@ -15,6 +16,9 @@ use std::sync::Arc;
 
 /// Why members neither join nor leave.
 pub(super) const NO_QUORUM: &str = "etcd has no quorum to change its members";
+
+/// Why a surplus member goes before the others.
+pub(super) const NOT_HEALTHY: &str = "not in the manifest, and not healthy";
 
 /// What the rule for control planes leaves for later ones.
 #[derive(Default)]
@@ -45,8 +49,8 @@ impl<'a> PlanBuilder<'a> {
                 }
                 None if member.learner => "not in the manifest, and has no vote".to_owned(),
                 // One that led is removed like a healthy one, after the next election.
-                None if !member.healthy && !member.leader && !self.observed.answers(machine) => {
-                    "not in the manifest, and not healthy".to_owned()
+                None if !member.healthy && !member.leader && !self.may_save_quorum(member) => {
+                    NOT_HEALTHY.to_owned()
                 }
                 Some(
                     MachineCondition::Fine
@@ -61,12 +65,23 @@ impl<'a> PlanBuilder<'a> {
         }
     }
 
+    /// Whether a voter that is not healthy may return, and the cluster would then survive a loss that it does not
+    /// survive without it. From an even number of voters, a removal lowers the quorum and costs nothing.
+    fn may_save_quorum(&self, member: &MemberView) -> bool {
+        let machine = &member.machine;
+        let is_gone = self.observed.is_off(machine) && !self.index.is_listed(machine);
+        let is_dead = is_gone || self.observed.history.lost.contains(machine);
+        let voters = self.living_members().filter(|it| !it.learner).count();
+        self.observed.answers(machine) || (!is_dead && voters % 2 == 1)
+    }
+
     /// Whether a member's machine answers and has nothing of a control plane: it was created again while the
     /// cluster did not answer, so the member could not be removed first.
     fn has_lost_its_data(&self, member: &MemberView) -> bool {
         let lacks = |kind| self.observed.installed(&member.machine, kind).is_none();
         let is_dead = member.started && !member.healthy;
-        is_dead && lacks(Kind::EtcdMember) && lacks(Kind::ControlPlane)
+        let answers = self.observed.answers(&member.machine);
+        is_dead && answers && lacks(Kind::EtcdMember) && lacks(Kind::ControlPlane)
     }
 
     pub(super) fn remove_member(&mut self, machine: &ResourceId, why: &str) -> StepRef {
@@ -141,13 +156,14 @@ impl<'a> PlanBuilder<'a> {
         let stuck = self.stuck_learner();
         let member_of = |id: &ResourceId| members.iter().find(|member| member.machine == *id);
         // A learner of an earlier run comes first, because etcd accepts only one. Then existing
-        // members are updated, before new ones join with the new version.
+        // members are updated, before new ones join with the new version. Of these, machines that exist come first.
         let topology = Arc::clone(&self.desired.topology);
         let mut nodes: Vec<_> = topology.with_role(Role::ControlPlane).collect();
         nodes.sort_by_key(|node| match member_of(&node.id) {
             Some(member) if member.learner => 0,
             Some(_) => 1,
-            None => 2,
+            None if *self.condition(&node.id) == MachineCondition::Fine => 2,
+            None => 3,
         });
         for node in nodes {
             let removed = Milestone::MemberRemoved(node.id.clone());
@@ -214,6 +230,7 @@ impl<'a> PlanBuilder<'a> {
             if let Some(refusal) = self.version_refusal.clone() {
                 return self.draft.hold(&id, refusal);
             }
+            self.make_way_for(&id);
             let add = self.draft.step(Verb::AddLearner, resource, "absent");
             self.after_needs(add, &id);
             for earlier in [init, steps.last_update, removed].into_iter().flatten() {

@@ -2,7 +2,7 @@
 //! only as long as the others keep a quorum.
 
 use super::PlanBuilder;
-use super::members::NO_QUORUM;
+use super::members::{NO_QUORUM, NOT_HEALTHY};
 use crate::call::{ClusterView, MemberView, Verb};
 use crate::manifest::Role;
 use crate::plan::draft::{Milestone, StepRef};
@@ -11,7 +11,7 @@ use crate::resource::{Kind, ResourceId};
 
 impl<'a> PlanBuilder<'a> {
     /// Members that this plan does not remove as dead.
-    fn living_members(&self) -> impl Iterator<Item = &'a MemberView> {
+    pub(super) fn living_members(&self) -> impl Iterator<Item = &'a MemberView> {
         let members = self.cluster().map_or(&[][..], |view| &view.members);
         members.iter().filter(|member| {
             let removed = Milestone::MemberRemoved(member.machine.clone());
@@ -45,7 +45,7 @@ impl<'a> PlanBuilder<'a> {
             .count()
     }
 
-    /// Finds the healthy surplus members that have to stay: one for each new member that cannot join now, and
+    /// Finds the surplus members that have to stay: one for each new member that cannot join now, and
     /// those without which too few would be healthy. For that, new members do not count: etcd may accept none
     /// while a voter is away.
     pub(super) fn find_needed_members(&mut self) {
@@ -60,7 +60,7 @@ impl<'a> PlanBuilder<'a> {
         let replaced = surplus.len().saturating_sub(self.missing_members(&voters));
         let last = surplus.len().saturating_sub(1);
         for (at, member) in surplus.into_iter().enumerate() {
-            let why = if !member.healthy {
+            let why = if !member.healthy && replaced > 0 {
                 unhealthy -= 1;
                 None
             } else if at >= replaced {
@@ -76,6 +76,18 @@ impl<'a> PlanBuilder<'a> {
             match why {
                 Some(why) => self.needed_members.extend([(&member.machine, why)]),
                 None => left -= 1,
+            }
+        }
+    }
+
+    /// Removes the surplus voters that are not healthy, because etcd may accept no learner beside them. That waits
+    /// until the machine of the new member is ready, so that the cluster is smaller for seconds only.
+    pub(super) fn make_way_for(&mut self, new_member: &ResourceId) {
+        for member in self.surplus_members() {
+            let is_needed = self.needed_members.contains_key(&member.machine);
+            if !member.healthy && !member.leader && !is_needed {
+                let remove = self.remove_member(&member.machine, NOT_HEALTHY);
+                self.after_needs(remove, new_member);
             }
         }
     }

@@ -112,6 +112,51 @@ fn old_machine_waits_for_a_pool_of_another_name() {
     assert!(held.any(|held| held.resource.as_str() == "shop/lb/1"));
 }
 
+#[test]
+fn old_worker_stays_while_its_successor_is_silent_and_has_never_joined() {
+    let pools = |count| {
+        small_manifest(&[
+            ("cp", "a", 1, &["control-plane"]),
+            ("w", "a", count, &["worker"]),
+        ])
+    };
+    let new = with_other_machines(&pools(2));
+    let mut observed = built(&pools(2));
+    let upgraded = built(&with_other_machines(&pools(4)));
+    // w/3 has joined in the place of w/1. w/4 was prepared, and has fallen silent before it could join.
+    let ids = ["shop/w/1", "shop/w/3", "shop/w/4"].map(crate::resource::ResourceId::new);
+    let [old, joined, silent] = &ids;
+    let kept = |id: &_| id != old;
+    let listed = upgraded
+        .listed()
+        .map(|(_, it)| it)
+        .filter(|it| it.id == *joined || it.id == *silent);
+    let list = observed.providers.get_mut("a").unwrap().as_mut().unwrap();
+    list.retain(|it| kept(&it.id));
+    list.extend(listed.cloned());
+    observed.machines.remove(old);
+    observed
+        .machines
+        .insert(joined.clone(), upgraded.machines[joined].clone());
+    let view = observed.cluster.as_mut().unwrap().as_mut().unwrap();
+    let node = view.nodes.iter_mut().find(|it| it.machine == *old).unwrap();
+    node.machine = joined.clone();
+    for known in [
+        &mut observed.history.prepared,
+        &mut observed.history.created,
+    ] {
+        known.remove(old);
+        known.extend([joined.clone(), silent.clone()]);
+    }
+    let plan = planned(&new, &observed);
+    assert!(!titles(&plan).contains(&"delete shop/w/2".to_owned()));
+    let held = plan
+        .held
+        .iter()
+        .find(|it| it.resource.as_str() == "shop/w/2");
+    assert!(held.unwrap().reason.contains("takes its place"), "{held:?}");
+}
+
 /// The same names at another provider.
 fn with_other_name_servers(manifest: &Manifest) -> Manifest {
     let mut new = manifest.clone();

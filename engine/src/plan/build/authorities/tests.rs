@@ -233,3 +233,16 @@ fn ended_authorities_need_a_person() {
         plan.held
     );
 }
+
+#[test]
+fn authorities_that_only_a_worker_knows_are_made_again() {
+    let mut reports = [report(OLD, Alone); 5];
+    for report in &mut reports[..3] {
+        report.age = CertificateAge::Due;
+    }
+    reports[3] = report(NEW, Known);
+    let (manifest, observed) = built(&reports);
+    let made = on(AuthorityStep::Make, &NODES[..1]);
+    let expected = [made, on(AuthorityStep::Trust, &NODES)].concat();
+    assert_eq!(taken(&planned(&manifest, &observed)), expected);
+}

@@ -1,7 +1,10 @@
 //! Members of etcd that are no longer desired, while others are not healthy or cannot join.
 
-use super::{built, planned, small_manifest, titles};
+use super::{assert_requires, at, built, planned, small_manifest, titles};
 use crate::call::{ApiError, ErrorClass};
+use crate::observation::Observation;
+use crate::plan::Plan;
+use crate::resource::ResourceId;
 
 /// The members that a plan from five to three removes, in order. Their machines answer, and `cp/3` leads.
 fn removed(unhealthy: &[&str]) -> Vec<String> {
@@ -77,7 +80,7 @@ fn learner_that_lags_is_promoted_once_it_has_caught_up() {
 fn lost_member_is_not_added_again_beside_a_learner_that_does_not_answer() {
     let cluster = small_manifest(&[("cp", "a", 4, &["control-plane"])]);
     let mut observed = built(&cluster);
-    let [lost, learner] = ["shop/cp/1", "shop/cp/4"].map(crate::resource::ResourceId::new);
+    let [lost, learner] = ["shop/cp/1", "shop/cp/4"].map(ResourceId::new);
     observed
         .machines
         .retain(|id, _| ![&lost, &learner].contains(&id));
@@ -95,4 +98,53 @@ fn lost_member_is_not_added_again_beside_a_learner_that_does_not_answer() {
     let titles = titles(&planned(&cluster, &observed));
     assert!(titles.contains(&"remove-member shop/cp/1/etcd".to_owned()));
     assert!(!titles.contains(&"add-learner shop/cp/1/etcd".to_owned()));
+}
+
+/// A plan that gives all control planes new machines at provider `b`, while `old/2` is silent.
+fn plan_with_silent_member(count: u32, change: impl Fn(&mut Observation, &ResourceId)) -> Plan {
+    let control = |pool, provider| small_manifest(&[(pool, provider, count, &["control-plane"])]);
+    let (mut observed, silent) = (built(&control("old", "a")), ResourceId::new("shop/old/2"));
+    observed.machines.remove(&silent);
+    let view = observed.cluster.as_mut().unwrap().as_mut().unwrap();
+    view.members[1].healthy = false;
+    change(&mut observed, &silent);
+    planned(&control("new", "b"), &observed)
+}
+
+const SILENT_REMOVED: &str = "remove-member shop/old/2/etcd";
+
+#[test]
+fn silent_member_stays_until_a_new_machine_is_ready() {
+    let plan = plan_with_silent_member(3, |_, _| {});
+    assert_requires(&plan, SILENT_REMOVED, "create shop/new/1/links");
+    assert!(at(&plan, SILENT_REMOVED) < at(&plan, "add-learner shop/new/1/etcd"));
+
+    let plan = plan_with_silent_member(3, |observed, _| {
+        let error = ApiError::new(ErrorClass::Retryable, "503");
+        observed.providers.insert("b".to_owned(), Err(error));
+    });
+    assert!(!titles(&plan).contains(&SILENT_REMOVED.to_owned()));
+}
+
+#[test]
+fn member_that_cannot_save_the_quorum_goes_at_once() {
+    let lost = plan_with_silent_member(3, |observed, silent| {
+        observed.history.lost.insert(silent.clone());
+    });
+    let gone = plan_with_silent_member(3, |observed, silent| {
+        let listed = observed.providers.get_mut("a").unwrap().as_mut().unwrap();
+        listed.retain(|it| it.id != *silent);
+    });
+    for plan in [lost, gone, plan_with_silent_member(4, |_, _| {})] {
+        assert_eq!(plan.steps[at(&plan, SILENT_REMOVED)].after, [0u32; 0]);
+    }
+}
+
+#[test]
+fn member_that_is_broken_on_a_living_machine_makes_way_for_the_first_learner() {
+    let control = |pool| small_manifest(&[(pool, "a", 3, &["control-plane"])]);
+    let mut observed = built(&control("old"));
+    observed.cluster.as_mut().unwrap().as_mut().unwrap().members[1].healthy = false;
+    let plan = planned(&control("new"), &observed);
+    assert!(at(&plan, SILENT_REMOVED) < at(&plan, "add-learner shop/new/1/etcd"));
 }
