@@ -3,7 +3,7 @@
 
 mod edits;
 
-use edits::{Edit, Schema, edited};
+use edits::{Edit, Replacement, Schema, edited, with_companions};
 use quorate_engine::diagnostic::Severity;
 use quorate_engine::manifest::{self, Manifest, schema_of_manifest};
 use quorate_engine::random::Seed;
@@ -14,6 +14,7 @@ use quorate_sim::outcome::Verdict;
 use quorate_sim::run::PreparedScenario;
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
+use std::slice::from_ref;
 use std::sync::{Arc, LazyLock};
 
 /// The number of random pairs.
@@ -23,8 +24,8 @@ static DATA: LazyLock<PlanningData> = LazyLock::new(PlanningData::built_in);
 
 static CHANGES: LazyLock<Vec<FieldChange>> = LazyLock::new(changes);
 
-/// A field, and the value that it gets at a pointer.
-type FieldChange = (String, Option<(String, Value)>);
+/// A field, and what changes it.
+type FieldChange = (String, Option<Vec<Replacement>>);
 
 fn living() -> Value {
     let pool = |name: &str, count: u32, role: &str| {
@@ -88,17 +89,23 @@ fn valid(manifest: &Value) -> Option<Arc<Manifest>> {
     }
 }
 
-/// For each field the first value that makes another valid manifest. Without one, `check` refuses each change.
+/// For each field the first value that makes another valid manifest: alone, or else with the other changes that
+/// its user would make. Without one, `check` refuses each change.
 fn changes() -> Vec<FieldChange> {
     let (schema, living) = (Schema(schema_of_manifest()), living());
     let old = valid(&living).expect("the living manifest is valid");
     let change = |Edit { field, values }: Edit| {
-        let mut is_formed = values.is_empty();
-        let value = values.into_iter().find(|value| {
-            let read = read(&edited(&living, value).expect("its parent exists"));
-            is_formed |= !matches!(read, Read::Malformed);
-            matches!(read, Read::Valid(new) if new != old)
-        });
+        let read = |change: &[Replacement]| edited(&living, change).map(|new| read(&new));
+        let mut formed = values.clone();
+        formed.retain(|it| !matches!(read(from_ref(it)), None | Some(Read::Malformed)));
+        let is_formed = values.is_empty() || !formed.is_empty();
+        let alone = formed.iter().map(|it| vec![it.clone()]);
+        let accompanied = formed
+            .iter()
+            .take(8)
+            .flat_map(|it| with_companions(&living, it));
+        let mut all = alone.chain(accompanied);
+        let value = all.find(|it| matches!(read(it), Some(Read::Valid(new)) if new != old));
         assert!(
             is_formed,
             "no value has the form of {field}: add one to TEXTS"
@@ -202,7 +209,7 @@ fn each_field_changes_without_an_interruption_or_is_refused() {
 fn random_pairs_of_fields_change_without_an_interruption_or_are_refused() {
     let (living, mut wrong) = (living(), Vec::new());
     let old = valid(&living).expect("it is valid");
-    let has_steps = |value: &(String, Value)| {
+    let has_steps = |value: &Vec<Replacement>| {
         let new = edited(&living, value)
             .and_then(|it| valid(&it))
             .expect("it was valid");

@@ -4,7 +4,9 @@
 use super::*;
 use crate::etcd::log::{GENESIS, WriteId};
 use crate::etcd::member_id::MemberSet;
+use crate::etcd::safety::SafetyObserver;
 use quorate_engine::random::Seed;
+use quorate_engine::time::Time;
 
 const ME: MemberId = MemberId(0);
 const OLD: MemberId = MemberId(1);
@@ -116,4 +118,25 @@ fn commit_beyond_the_log_marks_it_corrupt() {
         Some(CorruptLog { commit: 5, last: 0 })
     );
     assert!(out.is_empty());
+}
+
+#[test]
+fn leader_has_to_know_what_was_acknowledged_before_any_later_term_began() {
+    let (mut empty, entries) = member();
+    let mut leads = |observer: &mut SafetyObserver, term| {
+        let durable = DurableState {
+            term,
+            ..DurableState::EMPTY
+        };
+        empty.restart(&durable, &entries);
+        let known = observer.violations().len();
+        observer.leads(Time::ZERO, &empty, &entries);
+        observer.violations().len() == known
+    };
+    let mut observer = SafetyObserver::default();
+    assert!(leads(&mut observer, 3));
+    observer.acknowledge(1);
+    assert!(leads(&mut observer, 2), "late votes have elected it");
+    assert!(!leads(&mut observer, 5));
+    assert!(!leads(&mut observer, 4), "term 3 has committed the entry");
 }

@@ -95,3 +95,13 @@ fn any_nodes_of_all_three_zones_have_all_copies_of_some_group() {
     let lost = [4, 5, 6].map(|machine| fixture.destroy(machine).len());
     assert_eq!(lost, [0, 0, 1]);
 }
+
+#[test]
+fn ceph_that_has_not_begun_lets_a_machine_be_forgotten() {
+    let mut fixture = ceph(2, "ab");
+    fixture.destroy(1);
+    assert_eq!(
+        fixture.storage.forget(fixture.env.now(), &id(1)),
+        Ok(vec![])
+    );
+}

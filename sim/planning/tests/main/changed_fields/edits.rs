@@ -22,29 +22,92 @@ const TEXTS: &[&str] = &[
     "cx53",
     "aws",
     "web",
+    "w",
+    "htz",
+    "in/web",
+    "100m",
+    "64Mi",
+    "s3://other/other",
+    "age1qyqszqgpqyqszqgpqyqszqgpqyqszqgpqyqszqgpqyqszqgpqyqs3290gq",
+    "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIAEBAQEBAQEBAQEBAQEBAQEBAQEBAQEBAQEBAQEBAQEB",
 ];
+
+/// A JSON pointer, and the value that replaces what is there. `null` removes it.
+pub(super) type Replacement = (String, Value);
 
 /// The values that one place of a manifest could get.
 pub(super) struct Edit {
     /// As a JSON pointer.
     pub(super) field: String,
-    /// Each replaces what is at the pointer that comes with it, and `null` removes that.
-    pub(super) values: Vec<(String, Value)>,
+    pub(super) values: Vec<Replacement>,
 }
 
-/// A manifest with a value at a pointer, whose parent exists.
-pub(super) fn edited(manifest: &Value, (pointer, value): &(String, Value)) -> Option<Value> {
+/// A manifest with other values. None: the parent of one does not exist.
+pub(super) fn edited(manifest: &Value, change: &[Replacement]) -> Option<Value> {
     let mut manifest = manifest.clone();
-    let (parent, last) = pointer.rsplit_once('/')?;
-    match (manifest.pointer_mut(parent)?, value) {
-        (Value::Object(fields), Value::Null) => drop(fields.remove(last)),
-        (Value::Object(fields), value) => drop(fields.insert(last.to_owned(), value.clone())),
-        (Value::Array(items), value) => {
-            *items.get_mut(last.parse::<usize>().ok()?)? = value.clone()
+    for (pointer, value) in change {
+        let (parent, last) = pointer.rsplit_once('/')?;
+        match (manifest.pointer_mut(parent)?, value) {
+            (Value::Object(fields), Value::Null) => drop(fields.remove(last)),
+            (Value::Object(fields), value) => drop(fields.insert(last.to_owned(), value.clone())),
+            (Value::Array(items), value) => {
+                *items.get_mut(last.parse::<usize>().ok()?)? = value.clone()
+            }
+            _ => return None,
         }
-        _ => return None,
     }
     Some(manifest)
+}
+
+/// A replacement with what may make it valid: a name changes wherever it is used, a field beside it goes, or a
+/// section goes that may depend on it.
+pub(super) fn with_companions(manifest: &Value, first: &Replacement) -> Vec<Vec<Replacement>> {
+    let (pointer, value) = first;
+    let mut others = Vec::new();
+    if let (Some(old), Some(new)) = (
+        manifest.pointer(pointer).and_then(Value::as_str),
+        value.as_str(),
+    ) {
+        let uses = texts(manifest, "").into_iter().filter_map(|(at, text)| {
+            let parts: Vec<_> = text
+                .split('/')
+                .map(|it| if it == old { new } else { it })
+                .collect();
+            (parts.join("/") != text).then(|| (at, json!(parts.join("/"))))
+        });
+        others.push(uses.collect());
+    }
+    let parent = pointer.rsplit_once('/').map_or("", |(parent, _)| parent);
+    for parent in [parent, "/spec"] {
+        let fields = manifest.pointer(parent).and_then(Value::as_object);
+        let pointers = fields
+            .into_iter()
+            .flatten()
+            .map(|(name, _)| format!("{parent}/{name}"));
+        let unrelated = pointers.filter(|other| !pointer.starts_with(other.as_str()));
+        others.extend(unrelated.map(|other| vec![(other, Value::Null)]));
+    }
+    let all = others.into_iter();
+    all.map(|others| [vec![first.clone()], others].concat())
+        .collect()
+}
+
+/// All texts at and below a pointer.
+fn texts<'a>(value: &'a Value, pointer: &str) -> Vec<(String, &'a str)> {
+    let below = |name: &dyn std::fmt::Display, it| texts(it, &format!("{pointer}/{name}"));
+    match value {
+        Value::String(text) => vec![(pointer.to_owned(), text)],
+        Value::Object(fields) => fields
+            .iter()
+            .flat_map(|(name, it)| below(name, it))
+            .collect(),
+        Value::Array(items) => items
+            .iter()
+            .zip(0..)
+            .flat_map(|(it, at)| below(&at, it))
+            .collect(),
+        _ => Vec::new(),
+    }
 }
 
 pub(super) struct Schema(pub(super) Value);
@@ -77,6 +140,12 @@ impl Schema {
                     let others = [&items[..at], &items[at + 1..]].concat();
                     edits.push(edit(&format!("/{at} removed"), vec![others.into()]));
                 }
+                for (name, added) in self.additions(&form["items"], items) {
+                    let lists = added
+                        .into_iter()
+                        .map(|it| [&items[..], &[it]].concat().into());
+                    edits.push(edit(&format!(" gets {name}"), lists.collect()));
+                }
             }
             _ => {
                 let all = self.fresh(schema, now).into_iter();
@@ -88,6 +157,35 @@ impl Schema {
             edits.push(edit(" removed", vec![Value::Null]));
         }
         edits
+    }
+
+    /// Items for a list: each constant that it lacks, or for each item one like it with another name and port.
+    fn additions(&self, schema: &Value, items: &[Value]) -> Vec<(String, Vec<Value>)> {
+        let constants = self
+            .forms(schema)
+            .into_iter()
+            .filter_map(|form| form.get("const").cloned());
+        let lacking = constants.filter(|it| !items.contains(it));
+        let like = items.iter().enumerate().filter(|(_, it)| it.is_object());
+        let like = like.map(|(at, item)| {
+            let changed = |fields: &[&str]| {
+                let mut new = item.clone();
+                for field in fields.iter().filter(|it| item.get(it).is_some()) {
+                    new[field] = match &item[field] {
+                        Value::String(text) => near_texts(text).remove(0),
+                        number => json!(number.as_u64().unwrap_or_default() + 1),
+                    };
+                }
+                new
+            };
+            let names = ["name", "hostname", "address", "port", "targetPort"];
+            let others = [changed(&names), changed(&["name", "count"])];
+            (format!("one like {at}"), others.to_vec())
+        });
+        lacking
+            .map(|it| (it.to_string(), vec![it]))
+            .chain(like)
+            .collect()
     }
 
     /// Values that take the place of `now` as a whole, for each field below them.
