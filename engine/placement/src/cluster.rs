@@ -1,0 +1,258 @@
+//! Nodes with the pods that are bound to them.
+//!
+//! Every change keeps the sums of requests and the counts for selectors up to date, so placing a
+//! pod takes time by the number of nodes, and not by that of pods.
+
+mod catalog;
+mod filter;
+mod node_rules;
+mod pod_groups;
+mod preempt;
+mod questions;
+mod queue;
+mod score;
+mod template;
+mod tie_break;
+mod topology;
+mod trial;
+
+pub use preempt::Preemption;
+pub use queue::ScheduledPods;
+
+use crate::node::Node;
+use crate::pod::PodTemplate;
+use catalog::Catalog;
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use trial::Undo;
+
+/// The number of a node, in order of addition from 0.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub struct NodeId(pub usize);
+
+/// The number of a template, in order of addition from 0.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub struct TemplateId(pub usize);
+
+/// A pod.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Pod {
+    /// Its template.
+    pub template: TemplateId,
+    /// The caller's number for it, unique among the pods of its template.
+    pub id: usize,
+}
+
+/// A pod on a node.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct BoundPod {
+    /// The pod.
+    pub pod: Pod,
+    /// It is being deleted: it counts for requests and affinity, but not for spread constraints.
+    pub terminating: bool,
+}
+
+/// What has become of a node.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum NodeState {
+    /// It is as its [`Node`] says.
+    Present,
+    /// It also has the taints of a silent node. Its domain still counts for a spread constraint that
+    /// ignores taints.
+    Unreachable,
+    /// Its object is deleted: neither it nor its pods count.
+    Deleted,
+}
+
+/// The pods on one node that a counter counts.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+struct PodCount {
+    all: u32,
+    not_terminating: u32,
+}
+
+/// A cluster as the scheduler sees it. Clones share nodes and templates.
+#[derive(Debug, Clone, Default)]
+pub struct Cluster {
+    catalog: Arc<Catalog>,
+    states: Vec<NodeState>,
+    /// By node, the oldest first.
+    pods: Vec<Vec<BoundPod>>,
+    /// By resource, then by node.
+    requested: Vec<Vec<u64>>,
+    /// CPU and memory by node as scores count them: with a default for pods that request none.
+    scored: Vec<[u64; 2]>,
+    /// By counter, then by node.
+    counts: Vec<BTreeMap<usize, PodCount>>,
+    /// The most nodes to score for a pod; none: as many as kube-scheduler does.
+    sample: Option<usize>,
+    /// What takes back the changes of running trials.
+    undo: Option<Vec<Undo>>,
+}
+
+impl Cluster {
+    /// Adds a node without pods.
+    pub fn add_node(&mut self, node: Node) -> NodeId {
+        let id = self.states.len();
+        Arc::make_mut(&mut self.catalog).set_node(id, Arc::new(node));
+        self.states.push(NodeState::Deleted);
+        self.pods.push(Vec::new());
+        self.scored.push([0, 0]);
+        self.grow_sums();
+        self.set_state(NodeId(id), NodeState::Present);
+        NodeId(id)
+    }
+
+    /// Changes a node. Its pods stay.
+    pub fn update_node(&mut self, id: NodeId, node: Node) {
+        if *self.node(id) != node {
+            self.record(Undo::Node(id, Arc::clone(&self.catalog.nodes[id.0])));
+            Arc::make_mut(&mut self.catalog).set_node(id.0, Arc::new(node));
+            self.grow_sums();
+        }
+    }
+
+    /// Changes the state of a node, in constant time. Its pods stay.
+    pub fn set_state(&mut self, node: NodeId, state: NodeState) {
+        let before = std::mem::replace(&mut self.states[node.0], state);
+        self.record(Undo::State(node, before));
+    }
+
+    /// Adds a template, also an equal one.
+    pub fn add_template(&mut self, template: PodTemplate) -> TemplateId {
+        let id = Arc::make_mut(&mut self.catalog).add_template(template);
+        self.grow_sums();
+        let known = self.counts.len();
+        let counters = self.catalog.groups.counters();
+        self.counts.resize(counters, BTreeMap::new());
+        for counter in known..counters {
+            self.count_bound_pods(counter);
+        }
+        TemplateId(id)
+    }
+
+    /// Puts a pod on a node, whether it fits or not.
+    pub fn bind(&mut self, pod: Pod, node: NodeId) {
+        let bound = BoundPod {
+            pod,
+            terminating: false,
+        };
+        self.insert(node, self.pods[node.0].len(), bound);
+    }
+
+    /// Takes a pod from its node.
+    ///
+    /// # Panics
+    /// If it is not there.
+    pub fn unbind(&mut self, pod: Pod, node: NodeId) {
+        self.remove(node, self.position(pod, node));
+    }
+
+    /// Marks a pod as being deleted. On an unreachable node it stays so until the node is deleted.
+    ///
+    /// # Panics
+    /// If it is not there.
+    pub fn terminate(&mut self, pod: Pod, node: NodeId) {
+        let at = self.position(pod, node);
+        self.remove(node, at);
+        let terminating = true;
+        self.insert(node, at, BoundPod { pod, terminating });
+    }
+
+    /// All nodes that are not deleted.
+    pub fn nodes(&self) -> impl Iterator<Item = NodeId> {
+        let all = (0..self.states.len()).map(NodeId);
+        all.filter(|node| self.states[node.0] != NodeState::Deleted)
+    }
+
+    /// A node.
+    #[must_use]
+    pub fn node(&self, node: NodeId) -> &Node {
+        &self.catalog.nodes[node.0]
+    }
+
+    /// The state of a node.
+    #[must_use]
+    pub fn state(&self, node: NodeId) -> NodeState {
+        self.states[node.0]
+    }
+
+    /// A template.
+    #[must_use]
+    pub fn template(&self, template: TemplateId) -> &PodTemplate {
+        &self.catalog.templates[template.0].source
+    }
+
+    /// The pods on a node, the oldest first.
+    #[must_use]
+    pub fn pods_on(&self, node: NodeId) -> &[BoundPod] {
+        &self.pods[node.0]
+    }
+
+    fn position(&self, pod: Pod, node: NodeId) -> usize {
+        let at = self.pods[node.0].iter().position(|it| it.pod == pod);
+        at.expect("the pod is on this node")
+    }
+
+    fn insert(&mut self, node: NodeId, at: usize, bound: BoundPod) {
+        self.pods[node.0].insert(at, bound);
+        self.sum_up(node.0, bound, u64::wrapping_add, 1);
+        self.record(Undo::Inserted(node, at));
+    }
+
+    fn remove(&mut self, node: NodeId, at: usize) {
+        let bound = self.pods[node.0].remove(at);
+        self.sum_up(node.0, bound, u64::wrapping_sub, -1);
+        self.record(Undo::Removed(node, at, bound));
+    }
+
+    /// Adds a pod to all sums and counts, or subtracts it.
+    fn sum_up(&mut self, node: usize, bound: BoundPod, apply: fn(u64, u64) -> u64, step: i32) {
+        let template = &self.catalog.templates[bound.pod.template.0];
+        for (resource, amount) in &template.requests {
+            let sum = &mut self.requested[*resource][node];
+            *sum = apply(*sum, *amount);
+        }
+        for (sum, amount) in self.scored[node].iter_mut().zip(template.scored) {
+            *sum = apply(*sum, amount);
+        }
+        for counter in self.catalog.groups.counters_of(bound.pod.template.0) {
+            count(&mut self.counts[*counter], node, bound, step);
+        }
+    }
+
+    /// Fills a new counter, whose selector may find pods that are bound already.
+    fn count_bound_pods(&mut self, counter: usize) {
+        let groups = &self.catalog.groups;
+        if !groups.counts_older_templates(counter) {
+            return;
+        }
+        for (node, pods) in self.pods.iter().enumerate() {
+            for bound in pods {
+                if groups.counters_of(bound.pod.template.0).contains(&counter) {
+                    count(&mut self.counts[counter], node, *bound, 1);
+                }
+            }
+        }
+    }
+
+    /// Makes room for new nodes and resources.
+    fn grow_sums(&mut self) {
+        let resources = self.catalog.resources.len();
+        self.requested.resize(resources, Vec::new());
+        for by_node in &mut self.requested {
+            by_node.resize(self.states.len(), 0);
+        }
+    }
+}
+
+fn count(by_node: &mut BTreeMap<usize, PodCount>, node: usize, bound: BoundPod, step: i32) {
+    let count = by_node.entry(node).or_default();
+    count.all = count.all.strict_add_signed(step);
+    if !bound.terminating {
+        count.not_terminating = count.not_terminating.strict_add_signed(step);
+    }
+    if count.all == 0 {
+        by_node.remove(&node);
+    }
+}

@@ -1,0 +1,145 @@
+//! Nodes and templates, with their names replaced by numbers. Binding a pod changes nothing here.
+
+use super::node_rules::{NodeFit, NodeRules};
+use super::pod_groups::PodGroups;
+use super::template::Template;
+use super::tie_break::hash_of;
+use crate::node::Node;
+use crate::resources::ResourceList;
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+/// The number of CPU among the resources.
+pub(super) const CPU: usize = 0;
+/// The number of memory.
+pub(super) const MEMORY: usize = 1;
+
+#[derive(Debug, Clone)]
+pub(super) struct Catalog {
+    pub(super) nodes: Vec<Arc<Node>>,
+    /// The hash of each node's name.
+    pub(super) hashes: Vec<u64>,
+    pub(super) resources: Vec<Resource>,
+    pub(super) keys: Vec<TopologyKey>,
+    pub(super) templates: Vec<Arc<Template>>,
+    /// By the number of rules, then by node.
+    pub(super) fits: Vec<Vec<NodeFit>>,
+    rules: BTreeMap<Arc<NodeRules>, usize>,
+    pub(super) groups: PodGroups,
+    pub(super) lowest_priority: i32,
+}
+
+#[derive(Debug, Clone)]
+pub(super) struct Resource {
+    pub(super) name: String,
+    /// By node.
+    pub(super) allocatable: Vec<u64>,
+}
+
+/// A label whose values are domains.
+#[derive(Debug, Clone)]
+pub(super) struct TopologyKey {
+    pub(super) name: String,
+    /// By node; none if it lacks the label.
+    pub(super) domain_of: Vec<Option<u32>>,
+    domains: BTreeMap<String, u32>,
+}
+
+impl TopologyKey {
+    pub(super) fn domains(&self) -> usize {
+        self.domains.len()
+    }
+
+    fn set_node(&mut self, id: usize, node: &Node) {
+        let domain = node.labels.get(&self.name).map(|value| {
+            let next = self.domains.len() as u32;
+            *self.domains.entry(value.clone()).or_insert(next)
+        });
+        set(&mut self.domain_of, id, domain);
+    }
+}
+
+impl Default for Catalog {
+    fn default() -> Self {
+        let resources = [ResourceList::CPU, ResourceList::MEMORY].map(|name| Resource {
+            name: name.to_owned(),
+            allocatable: Vec::new(),
+        });
+        Self {
+            nodes: Vec::new(),
+            hashes: Vec::new(),
+            resources: resources.into(),
+            keys: Vec::new(),
+            templates: Vec::new(),
+            fits: Vec::new(),
+            rules: BTreeMap::new(),
+            groups: PodGroups::default(),
+            lowest_priority: i32::MAX,
+        }
+    }
+}
+
+impl Catalog {
+    /// Replaces a node, or adds the next one.
+    pub(super) fn set_node(&mut self, id: usize, node: Arc<Node>) {
+        for resource in &mut self.resources {
+            let amount = node.allocatable.get(&resource.name);
+            set(&mut resource.allocatable, id, amount);
+        }
+        for key in &mut self.keys {
+            key.set_node(id, &node);
+        }
+        for (rules, number) in &self.rules {
+            set(&mut self.fits[*number], id, rules.fit(&node));
+        }
+        set(&mut self.hashes, id, hash_of(&node.name));
+        set(&mut self.nodes, id, node);
+    }
+
+    /// The number of a resource.
+    pub(super) fn resource(&mut self, name: &str) -> usize {
+        let known = self.resources.iter().position(|it| it.name == name);
+        known.unwrap_or_else(|| {
+            let amounts = self.nodes.iter().map(|node| node.allocatable.get(name));
+            self.resources.push(Resource {
+                name: name.to_owned(),
+                allocatable: amounts.collect(),
+            });
+            self.resources.len() - 1
+        })
+    }
+
+    /// The number of a topology key.
+    pub(super) fn key(&mut self, name: &str) -> usize {
+        let known = self.keys.iter().position(|it| it.name == name);
+        known.unwrap_or_else(|| {
+            let mut key = TopologyKey {
+                name: name.to_owned(),
+                domain_of: Vec::new(),
+                domains: BTreeMap::new(),
+            };
+            for (id, node) in self.nodes.iter().enumerate() {
+                key.set_node(id, node);
+            }
+            self.keys.push(key);
+            self.keys.len() - 1
+        })
+    }
+
+    /// The number of these rules. Most templates share theirs with others.
+    pub(super) fn rules(&mut self, rules: NodeRules) -> usize {
+        let entry = self.rules.entry(Arc::new(rules));
+        *entry.or_insert_with_key(|rules| {
+            let fits = self.nodes.iter().map(|node| rules.fit(node));
+            self.fits.push(fits.collect());
+            self.fits.len() - 1
+        })
+    }
+}
+
+fn set<T>(list: &mut Vec<T>, at: usize, value: T) {
+    match list.get_mut(at) {
+        Some(known) => *known = value,
+        None => list.push(value),
+    }
+}

@@ -1,0 +1,247 @@
+//! The filters: whether a node can take a pod, also if some of its pods were gone.
+
+use super::node_rules::{NodeFit, blocking_taint};
+use super::pod_groups::TermEffect;
+use super::template::{Spread, Template, Term};
+use super::topology::DomainCounts;
+use super::{BoundPod, Cluster, NodeState, TemplateId};
+use crate::label;
+use crate::reason::{Reason, Unschedulable};
+use std::collections::BTreeMap;
+
+/// The first filter that fails.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Refusal {
+    Deleted,
+    Cordoned,
+    Taint,
+    NodeAffinity,
+    HostPort,
+    Resources,
+    VolumeAffinity,
+    MissingKey(usize),
+    Spread(usize),
+    PodAffinity,
+    PodAntiAffinity,
+    AntiAffinityOfOthers,
+}
+
+/// What the pods that preemption would take from one node account for.
+#[derive(Debug, Default)]
+pub(super) struct Victims {
+    /// By resource.
+    requests: Vec<u64>,
+    /// Those with a host port that the pod needs.
+    on_ports: u32,
+    /// By counter: all, and those that are not terminating.
+    counts: Vec<(usize, u32, u32)>,
+}
+
+impl Victims {
+    fn counted(&self, counts: &DomainCounts<'_>) -> (u32, u32) {
+        let known = self.counts.iter().find(|it| it.0 == counts.counter);
+        known.map_or((0, 0), |it| (it.1, it.2))
+    }
+}
+
+/// The filters for one pod in one state of the cluster.
+pub(super) struct Filter<'a> {
+    cluster: &'a Cluster,
+    pod: &'a Template,
+    fits: &'a [NodeFit],
+    /// Each constraint with its counts, and the pods of the domain with the fewest.
+    spread: Vec<(&'a Spread, DomainCounts<'a>, u32)>,
+    affinity: Vec<DomainCounts<'a>>,
+    is_own_affinity: bool,
+    anti_affinity: Vec<DomainCounts<'a>>,
+    avoiding: Vec<DomainCounts<'a>>,
+}
+
+impl<'a> Filter<'a> {
+    pub(super) fn new(cluster: &'a Cluster, template: TemplateId) -> Self {
+        let (catalog, groups) = (&cluster.catalog, &cluster.catalog.groups);
+        let pod = &*catalog.templates[template.0];
+        let spread = pod.strict_spread.iter().map(|spread| {
+            let is_counted = |node: usize| {
+                cluster.is_included(pod, spread, node) && cluster.has_keys(&pod.strict_spread, node)
+            };
+            let counts = cluster.spread_counts(spread, is_counted);
+            let nodes = (0..cluster.states.len()).filter(|node| is_counted(*node));
+            let (domains, fewest) = counts.among(nodes);
+            let has_enough = domains >= spread.min_domains.max(1);
+            (spread, counts, if has_enough { fewest } else { 0 })
+        });
+        let counts = |term: &Term| cluster.affinity_counts(*term);
+        let avoiding = groups.terms_about(template.0);
+        let avoiding = avoiding.filter(|term| term.effect == TermEffect::Forbids);
+        let avoiding = avoiding.map(|term| Term {
+            counter: term.holders,
+            key: term.key,
+        });
+        let counts_itself = |term: &Term| groups.counters_of(template.0).contains(&term.counter);
+        Self {
+            cluster,
+            pod,
+            fits: &catalog.fits[pod.rules],
+            spread: spread.collect(),
+            affinity: pod.affinity.iter().map(counts).collect(),
+            is_own_affinity: pod.affinity.iter().all(counts_itself),
+            anti_affinity: pod.anti_affinity.iter().map(counts).collect(),
+            avoiding: avoiding.map(|term| counts(&term)).collect(),
+        }
+    }
+
+    /// Why a node does not take the pod, without these of its pods.
+    pub(super) fn refusal(&self, node: usize, gone: &Victims) -> Option<Refusal> {
+        let fit = self.fits[node];
+        Some(if self.cluster.states[node] == NodeState::Deleted {
+            Refusal::Deleted
+        } else if fit.is_cordoned {
+            Refusal::Cordoned
+        } else if fit.is_tainted || self.cluster.is_out_of_reach(self.pod, node) {
+            Refusal::Taint
+        } else if !fit.is_selected {
+            Refusal::NodeAffinity
+        } else if self.pods_on_ports(node) > gone.on_ports {
+            Refusal::HostPort
+        } else if self.lacking(node, gone).next().is_some() {
+            Refusal::Resources
+        } else if !fit.reaches_volumes {
+            Refusal::VolumeAffinity
+        } else {
+            let spread = self.spread_refusal(node, gone);
+            return spread.or_else(|| self.affinity_refusal(node, gone));
+        })
+    }
+
+    /// The reasons of these nodes, counted.
+    pub(super) fn explain(&self, nodes: impl Iterator<Item = usize>) -> Unschedulable {
+        let (none, catalog) = (Victims::default(), &self.cluster.catalog);
+        let mut counted = BTreeMap::<Reason, u32>::new();
+        let mut lacking = vec![0; catalog.resources.len()];
+        for node in nodes {
+            let reason = match self.refusal(node, &none) {
+                None | Some(Refusal::Deleted) => continue,
+                Some(Refusal::Resources) => {
+                    self.lacking(node, &none).for_each(|it| lacking[it] += 1);
+                    continue;
+                }
+                Some(Refusal::Cordoned) => Reason::Cordoned,
+                Some(Refusal::Taint) => {
+                    let taint = blocking_taint(&catalog.nodes[node], &self.pod.source.tolerations);
+                    Reason::Taint(taint.map_or(label::UNREACHABLE, |it| &it.key).to_owned())
+                }
+                Some(Refusal::NodeAffinity) => Reason::NodeAffinity,
+                Some(Refusal::HostPort) => Reason::HostPort,
+                Some(Refusal::VolumeAffinity) => Reason::VolumeAffinity,
+                Some(Refusal::MissingKey(key)) => {
+                    Reason::MissingTopologyKey(catalog.keys[key].name.clone())
+                }
+                Some(Refusal::Spread(key)) => Reason::Spread(catalog.keys[key].name.clone()),
+                Some(Refusal::PodAffinity) => Reason::PodAffinity,
+                Some(Refusal::PodAntiAffinity) => Reason::PodAntiAffinity,
+                Some(Refusal::AntiAffinityOfOthers) => Reason::AntiAffinityOfOthers,
+            };
+            *counted.entry(reason).or_default() += 1;
+        }
+        let lacking = catalog.resources.iter().zip(lacking);
+        let lacking = lacking.filter(|(_, nodes)| *nodes > 0);
+        counted.extend(lacking.map(|(it, nodes)| (Reason::Insufficient(it.name.clone()), nodes)));
+        let mut reasons: Vec<_> = counted.into_iter().collect();
+        reasons.sort_by_key(|(_, nodes)| std::cmp::Reverse(*nodes));
+        Unschedulable { reasons }
+    }
+
+    /// Adds a pod to the victims (`step` 1), or takes it out again (-1).
+    pub(super) fn count_victim(&self, victims: &mut Victims, bound: BoundPod, step: i32) {
+        let (catalog, template) = (&self.cluster.catalog, bound.pod.template.0);
+        victims.requests.resize(catalog.resources.len(), 0);
+        for (resource, amount) in &catalog.templates[template].requests {
+            let sum = &mut victims.requests[*resource];
+            *sum = sum.wrapping_add(amount.wrapping_mul(i64::from(step) as u64));
+        }
+        if self.shares_port(bound) {
+            victims.on_ports = victims.on_ports.strict_add_signed(step);
+        }
+        for counter in catalog.groups.counters_of(template) {
+            if let Some(counts) = victims.counts.iter_mut().find(|it| it.0 == *counter) {
+                counts.1 = counts.1.strict_add_signed(step);
+                counts.2 = counts
+                    .2
+                    .strict_add_signed(step * i32::from(!bound.terminating));
+            }
+        }
+    }
+
+    /// No victims yet, ready to count some.
+    pub(super) fn no_victims(&self) -> Victims {
+        let terms = [&self.affinity, &self.anti_affinity, &self.avoiding];
+        let all = self
+            .spread
+            .iter()
+            .map(|it| &it.1)
+            .chain(terms.into_iter().flatten());
+        Victims {
+            counts: all.map(|counts| (counts.counter, 0, 0)).collect(),
+            ..Victims::default()
+        }
+    }
+
+    fn lacking(&self, node: usize, gone: &Victims) -> impl Iterator<Item = usize> {
+        let lacks = move |(resource, amount): &&(usize, u64)| {
+            let freed = gone.requests.get(*resource).copied().unwrap_or(0);
+            let taken = self.cluster.requested[*resource][node].wrapping_sub(freed);
+            let all = self.cluster.catalog.resources[*resource].allocatable[node];
+            *amount > all.saturating_sub(taken)
+        };
+        self.pod.requests.iter().filter(lacks).map(|it| it.0)
+    }
+
+    fn pods_on_ports(&self, node: usize) -> u32 {
+        if self.pod.source.host_ports.is_empty() {
+            return 0;
+        }
+        let pods = self.cluster.pods[node].iter();
+        pods.filter(|bound| self.shares_port(**bound)).count() as u32
+    }
+
+    fn shares_port(&self, other: BoundPod) -> bool {
+        let taken = &self.cluster.template(other.pod.template).host_ports;
+        let mut wanted = self.pod.source.host_ports.iter();
+        wanted.any(|port| taken.iter().any(|it| it.conflicts_with(port)))
+    }
+
+    fn spread_refusal(&self, node: usize, gone: &Victims) -> Option<Refusal> {
+        self.spread.iter().find_map(|(spread, counts, fewest)| {
+            let Some(here) = counts.at(node) else {
+                return Some(Refusal::MissingKey(spread.term.key));
+            };
+            let here = here.saturating_sub(gone.counted(counts).1);
+            let skew = here.saturating_sub(*fewest) + u32::from(spread.selects_itself);
+            (skew > spread.max_skew).then_some(Refusal::Spread(spread.term.key))
+        })
+    }
+
+    fn affinity_refusal(&self, node: usize, gone: &Victims) -> Option<Refusal> {
+        let is_near = |counts: &DomainCounts<'_>| {
+            counts
+                .at(node)
+                .is_some_and(|pods| pods > gone.counted(counts).0)
+        };
+        // The first of pods that want to be near each other may go anywhere.
+        let is_first = |counts: &DomainCounts<'_>| {
+            self.is_own_affinity
+                && counts.at(node).is_some()
+                && counts.total == gone.counted(counts).0
+        };
+        if !self.affinity.iter().all(is_near) && !self.affinity.iter().all(is_first) {
+            Some(Refusal::PodAffinity)
+        } else if self.anti_affinity.iter().any(is_near) {
+            Some(Refusal::PodAntiAffinity)
+        } else if self.avoiding.iter().any(is_near) {
+            Some(Refusal::AntiAffinityOfOthers)
+        } else {
+            None
+        }
+    }
+}

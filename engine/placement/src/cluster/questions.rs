@@ -1,0 +1,103 @@
+//! What reports and the autoscaler ask of a cluster.
+
+use super::filter::{Filter, Victims};
+use super::{Cluster, NodeId, NodeState, Pod, TemplateId};
+use crate::node::Node;
+use crate::reason::Unschedulable;
+
+impl Cluster {
+    /// Why the nodes that do not take a pod refuse it.
+    #[must_use]
+    pub fn explain(&self, template: TemplateId) -> Unschedulable {
+        Filter::new(self, template).explain(0..self.states.len())
+    }
+
+    /// Whether this node takes a pod now.
+    ///
+    /// # Errors
+    /// Why it does not.
+    pub fn fits(&self, template: TemplateId, node: NodeId) -> Result<(), Unschedulable> {
+        let filter = Filter::new(self, template);
+        match filter.refusal(node.0, &Victims::default()) {
+            None => Ok(()),
+            Some(_) => Err(filter.explain([node.0].into_iter())),
+        }
+    }
+
+    /// Whether labels, taints and volumes let a pod on a node, whatever other pods there are. A
+    /// DaemonSet has a pod on each such node.
+    #[must_use]
+    pub fn is_eligible(&self, template: TemplateId, node: NodeId) -> bool {
+        let pod = &self.catalog.templates[template.0];
+        let fit = self.catalog.fits[pod.rules][node.0];
+        self.states[node.0] != NodeState::Deleted
+            && !(fit.is_cordoned || fit.is_tainted || self.is_out_of_reach(pod, node.0))
+            && fit.is_selected
+            && fit.reaches_volumes
+    }
+
+    /// How much of a resource no pod on a node has requested.
+    #[must_use]
+    pub fn free(&self, node: NodeId, resource: &str) -> u64 {
+        let mut resources = self.catalog.resources.iter();
+        match resources.position(|it| it.name == resource) {
+            Some(resource) => self.unrequested(node, resource),
+            None => self.node(node).allocatable.get(resource),
+        }
+    }
+
+    /// How many more pods of a template a node has the resources for, whatever other rules say.
+    #[must_use]
+    pub fn room_for(&self, template: TemplateId, node: NodeId) -> u64 {
+        let requests = self.catalog.templates[template.0].requests.iter();
+        let pods = requests.map(|(resource, amount)| self.unrequested(node, *resource) / amount);
+        pods.min().expect("each pod counts for the limit of pods")
+    }
+
+    /// Adds a node with a pod of each of these DaemonSets that belongs there and fits. The id of such
+    /// a pod is the number of the node.
+    pub fn add_node_with_daemons(&mut self, node: Node, daemons: &[TemplateId]) -> NodeId {
+        let node = self.add_node(node);
+        for template in daemons.iter().copied() {
+            if self.fits(template, node).is_ok() {
+                let id = node.0;
+                self.bind(Pod { template, id }, node);
+            }
+        }
+        node
+    }
+
+    /// Deletes a node and binds these of its pods elsewhere, without preemption. Changes nothing if
+    /// one of them does not fit.
+    ///
+    /// # Errors
+    /// The first pod that does not fit, and why.
+    pub fn move_pods_away(
+        &mut self,
+        node: NodeId,
+        pods: &[Pod],
+        seed: u64,
+    ) -> Result<(), (Pod, Unschedulable)> {
+        let moves = self.trial(|cluster| {
+            cluster.set_state(node, NodeState::Deleted);
+            let moved = pods.iter().map(|pod| {
+                let to = cluster.best_node(*pod, seed);
+                let to = to.ok_or_else(|| (*pod, cluster.explain(pod.template)))?;
+                cluster.bind(*pod, to);
+                Ok((*pod, to))
+            });
+            moved.collect::<Result<Vec<_>, _>>()
+        })?;
+        self.set_state(node, NodeState::Deleted);
+        for (pod, to) in moves {
+            self.unbind(pod, node);
+            self.bind(pod, to);
+        }
+        Ok(())
+    }
+
+    fn unrequested(&self, node: NodeId, resource: usize) -> u64 {
+        let all = self.catalog.resources[resource].allocatable[node.0];
+        all.saturating_sub(self.requested[resource][node.0])
+    }
+}

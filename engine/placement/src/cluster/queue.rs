@@ -1,0 +1,88 @@
+//! Schedules many pods until nothing changes: by priority, with preemption and further attempts.
+
+use super::{Cluster, NodeId, NodeState, Pod, TemplateId};
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, BTreeSet};
+
+/// What became of pods.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct ScheduledPods {
+    /// Pods that have a new node, in the order in which they got it.
+    pub bound: Vec<(Pod, NodeId)>,
+    /// Pods without a node; [`Cluster::explain`] says why.
+    pub pending: Vec<Pod>,
+    /// Pods that were preempted, with the node that they lost. Each is in one of the other lists,
+    /// too, unless it belongs to a DaemonSet.
+    pub preempted: Vec<(Pod, NodeId)>,
+}
+
+impl Cluster {
+    /// Binds pods that have no node; of equal priority, the first comes first. A preempted pod is
+    /// scheduled again, as its controller would create it again.
+    pub fn schedule(&mut self, pods: impl IntoIterator<Item = Pod>, seed: u64) -> ScheduledPods {
+        let mut result = ScheduledPods {
+            pending: pods.into_iter().collect(),
+            ..ScheduledPods::default()
+        };
+        let mut is_first = true;
+        loop {
+            let before = (result.bound.len(), result.preempted.len());
+            self.attempt(&mut result, is_first, seed);
+            if before == (result.bound.len(), result.preempted.len()) {
+                return result;
+            }
+            is_first = before.1 < result.preempted.len();
+        }
+    }
+
+    /// One attempt for each pending pod. `tries_all`: also for pods that only free room can help.
+    fn attempt(&mut self, result: &mut ScheduledPods, tries_all: bool, seed: u64) {
+        let pending = std::mem::take(&mut result.pending).into_iter().enumerate();
+        let mut queue: BTreeMap<_, _> = pending
+            .map(|(order, pod)| ((Reverse(self.priority(pod)), order), pod))
+            .collect();
+        let mut next_order = queue.len();
+        let mut refused = BTreeSet::<TemplateId>::new();
+        while let Some((_, pod)) = queue.pop_first() {
+            let is_hopeless = refused.contains(&pod.template)
+                || !(tries_all || self.may_be_helped_by_others(pod.template));
+            let found = (!is_hopeless).then(|| self.node_with_victims(pod, seed));
+            let Some((node, victims)) = found.flatten() else {
+                refused.insert(pod.template);
+                result.pending.push(pod);
+                continue;
+            };
+            for victim in victims {
+                let is_replaced = self.pods[node.0][self.position(victim, node)].terminating;
+                self.unbind(victim, node);
+                if is_replaced {
+                    continue;
+                }
+                result.bound.retain(|(pod, _)| *pod != victim);
+                result.preempted.push((victim, node));
+                if !self.template(victim.template).is_daemon {
+                    queue.insert((Reverse(self.priority(victim)), next_order), victim);
+                    next_order += 1;
+                }
+            }
+            self.bind(pod, node);
+            result.bound.push((pod, node));
+        }
+    }
+
+    fn node_with_victims(&self, pod: Pod, seed: u64) -> Option<(NodeId, Vec<Pod>)> {
+        if let Some(node) = self.best_node(pod, seed) {
+            return Some((node, Vec::new()));
+        }
+        // No kubelet ends the victims on an unreachable node.
+        let preemption = self.preemption(pod, seed);
+        let preemption = preemption.filter(|it| self.state(it.node) == NodeState::Present);
+        preemption.map(|it| (it.node, it.victims))
+    }
+
+    /// Whether a pod that waits can get a node because another pod got one.
+    fn may_be_helped_by_others(&self, template: TemplateId) -> bool {
+        let template = &self.catalog.templates[template.0];
+        !(template.strict_spread.is_empty() && template.affinity.is_empty())
+    }
+}

@@ -1,0 +1,57 @@
+//! The random choices of the scheduler, as hashes of the seed, the pod and the node.
+//!
+//! No choice uses up a random number, so one more pod or node leaves the others' choices as they are.
+
+use super::{Cluster, Pod};
+
+/// The choices for one pod.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct TieBreak(u64);
+
+impl TieBreak {
+    pub(super) fn of(cluster: &Cluster, pod: Pod, seed: u64) -> Self {
+        let template = cluster.catalog.templates[pod.template.0].hash;
+        Self(mix(mix(mix(seed) ^ template) ^ pod.id as u64))
+    }
+
+    /// Of equal nodes, that with the highest rank wins.
+    pub(super) fn rank(self, cluster: &Cluster, node: usize) -> u64 {
+        mix(self.0 ^ cluster.catalog.hashes[node])
+    }
+
+    /// Every node once, in an order whose begin is an even sample of all.
+    pub(super) fn order(self, nodes: usize) -> impl Iterator<Item = usize> {
+        let golden_section = nodes * 618 / 1_000;
+        let stride = (golden_section..).find(|stride| gcd(*stride, nodes.max(1)) == 1);
+        let stride = stride.expect("one more than the number has no common divisor with it");
+        let mut at = (self.0 % nodes.max(1) as u64) as usize;
+        (0..nodes).map(move |_| {
+            at += stride;
+            if at >= nodes {
+                at -= nodes;
+            }
+            at
+        })
+    }
+}
+
+/// FNV-1a.
+pub(super) fn hash_of(text: &str) -> u64 {
+    let step = |hash: u64, byte: u8| (hash ^ u64::from(byte)).wrapping_mul(0x0100_0000_01b3);
+    text.bytes().fold(0xcbf2_9ce4_8422_2325, step)
+}
+
+/// One step of SplitMix64.
+fn mix(value: u64) -> u64 {
+    let value = value.wrapping_add(0x9e37_79b9_7f4a_7c15);
+    let value = (value ^ (value >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
+    let value = (value ^ (value >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
+    value ^ (value >> 31)
+}
+
+fn gcd(one: usize, other: usize) -> usize {
+    match other {
+        0 => one,
+        _ => gcd(other, one % other),
+    }
+}

@@ -1,0 +1,39 @@
+//! Changes that are taken back, at the cost of the changes and not of the cluster.
+
+use super::{BoundPod, Cluster, NodeId, NodeState};
+use crate::node::Node;
+use std::sync::Arc;
+
+/// A change, with what was there before.
+#[derive(Debug, Clone)]
+pub(super) enum Undo {
+    Inserted(NodeId, usize),
+    Removed(NodeId, usize, BoundPod),
+    State(NodeId, NodeState),
+    Node(NodeId, Arc<Node>),
+}
+
+impl Cluster {
+    /// Runs `changes` and takes them back. Trials can be nested. A node that was added stays as a
+    /// deleted one, and a template stays.
+    pub fn trial<R>(&mut self, changes: impl FnOnce(&mut Self) -> R) -> R {
+        let outer = self.undo.replace(Vec::new());
+        let result = changes(self);
+        for change in self.undo.take().into_iter().flatten().rev() {
+            match change {
+                Undo::Inserted(node, at) => self.remove(node, at),
+                Undo::Removed(node, at, bound) => self.insert(node, at, bound),
+                Undo::State(node, state) => self.set_state(node, state),
+                Undo::Node(id, node) => Arc::make_mut(&mut self.catalog).set_node(id.0, node),
+            }
+        }
+        self.undo = outer;
+        result
+    }
+
+    pub(super) fn record(&mut self, change: Undo) {
+        if let Some(undo) = &mut self.undo {
+            undo.push(change);
+        }
+    }
+}

@@ -1,0 +1,87 @@
+//! Why a pod waits, counted by nodes as kube-scheduler does.
+
+use crate::label;
+use crate::resources::ResourceList;
+use serde::{Deserialize, Serialize};
+use std::fmt;
+
+/// Why a node does not take a pod. In the order of the filters: the first that fails is the reason.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Reason {
+    /// It is cordoned.
+    Cordoned,
+    /// The pod does not tolerate the taint with this key.
+    Taint(String),
+    /// The pod's node selector or node affinity excludes it.
+    NodeAffinity,
+    /// A host port of the pod is taken.
+    HostPort,
+    /// It has too little of this resource left. A node can lack several.
+    Insufficient(String),
+    /// A volume of the pod cannot be attached there.
+    VolumeAffinity,
+    /// It lacks this label, which a spread constraint needs.
+    MissingTopologyKey(String),
+    /// The pod would exceed the skew over this label.
+    Spread(String),
+    /// It is not near the pods that the pod needs.
+    PodAffinity,
+    /// It is near pods that the pod avoids.
+    PodAntiAffinity,
+    /// It is near pods that avoid the pod.
+    AntiAffinityOfOthers,
+}
+
+impl Reason {
+    /// What is said of one node, or of several.
+    fn predicate(&self, is_one: bool) -> String {
+        let verb = |one, many| if is_one { one } else { many };
+        let (is, has, lacks) = (
+            verb("is", "are"),
+            verb("has", "have"),
+            verb("lacks", "lack"),
+        );
+        match self {
+            Self::Cordoned => format!("{is} cordoned"),
+            Self::Taint(key) if key == label::UNREACHABLE => format!("{is} unreachable"),
+            Self::Taint(key) => format!("{has} the taint {key}"),
+            Self::NodeAffinity => format!("{is} excluded by its node selector or affinity"),
+            Self::HostPort => format!("{has} its host port in use"),
+            Self::Insufficient(name) if name == ResourceList::PODS => {
+                format!("{is} at the limit of pods")
+            }
+            Self::Insufficient(name) if name == ResourceList::CPU => format!("{lacks} CPU"),
+            Self::Insufficient(name) => format!("{lacks} {name}"),
+            Self::VolumeAffinity => "cannot reach its volume".to_owned(),
+            Self::MissingTopologyKey(key) => format!("{lacks} the label {key}"),
+            Self::Spread(key) => format!("would break its spread over {key}"),
+            Self::PodAffinity => format!("{is} excluded by its pod affinity"),
+            Self::PodAntiAffinity => format!("{is} excluded by its pod anti-affinity"),
+            Self::AntiAffinityOfOthers => {
+                format!("{is} excluded by the anti-affinity of other pods")
+            }
+        }
+    }
+}
+
+/// Why no node takes a pod. Shown as "3 nodes lack memory, 2 have the taint gpu".
+#[derive(Debug, Clone, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub struct Unschedulable {
+    /// Each reason with its number of nodes, the most frequent first.
+    pub reasons: Vec<(Reason, u32)>,
+}
+
+impl fmt::Display for Unschedulable {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Some(((reason, nodes), others)) = self.reasons.split_first() else {
+            return f.write_str("there is no node");
+        };
+        let noun = if *nodes == 1 { "node" } else { "nodes" };
+        write!(f, "{nodes} {noun} {}", reason.predicate(*nodes == 1))?;
+        for (reason, nodes) in others {
+            write!(f, ", {nodes} {}", reason.predicate(*nodes == 1))?;
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,78 @@
+//! Taints of nodes, and the tolerations of pods.
+
+use serde::{Deserialize, Serialize};
+
+/// What a taint does to pods that do not tolerate it.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub enum TaintEffect {
+    /// No new pod is placed there.
+    NoSchedule,
+    /// Other nodes are preferred.
+    PreferNoSchedule,
+    /// No new pod is placed there, and running ones are evicted.
+    NoExecute,
+}
+
+/// A taint.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub struct Taint {
+    /// Its key.
+    pub key: String,
+    /// Its value, which may be empty.
+    #[serde(default)]
+    pub value: String,
+    /// What it does.
+    pub effect: TaintEffect,
+}
+
+impl Taint {
+    /// A taint without a value.
+    #[must_use]
+    pub fn new(key: &str, effect: TaintEffect) -> Self {
+        Self {
+            key: key.to_owned(),
+            value: String::new(),
+            effect,
+        }
+    }
+
+    /// Whether one of these tolerations matches it.
+    #[must_use]
+    pub fn is_tolerated(&self, tolerations: &[Toleration]) -> bool {
+        tolerations.iter().any(|it| it.tolerates(self))
+    }
+}
+
+/// A toleration. The default one tolerates every taint.
+#[derive(Debug, Clone, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Toleration {
+    /// The key of the taint; none for any.
+    pub key: Option<String>,
+    /// Its value, for the operator `Equal`; none for any, as with `Exists`.
+    pub value: Option<String>,
+    /// Its effect; none for any.
+    pub effect: Option<TaintEffect>,
+    /// How long a running pod stays on a node with such a NoExecute taint; none: for ever.
+    pub seconds: Option<u64>,
+}
+
+impl Toleration {
+    /// Tolerates taints with this key and effect, whatever their value.
+    #[must_use]
+    pub fn exists(key: &str, effect: TaintEffect) -> Self {
+        Self {
+            key: Some(key.to_owned()),
+            effect: Some(effect),
+            ..Self::default()
+        }
+    }
+
+    /// Whether it matches a taint.
+    #[must_use]
+    pub fn tolerates(&self, taint: &Taint) -> bool {
+        self.effect.is_none_or(|effect| effect == taint.effect)
+            && self.key.as_ref().is_none_or(|key| *key == taint.key)
+            && self.value.as_ref().is_none_or(|it| *it == taint.value)
+    }
+}

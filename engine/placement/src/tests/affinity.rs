@@ -1,0 +1,94 @@
+//! Pod affinity and anti-affinity.
+
+use super::*;
+
+fn in_zone_of(name: &str) -> PodAffinityTerm {
+    PodAffinityTerm {
+        selector: of_app(name),
+        topology_key: label::ZONE.to_owned(),
+        ..PodAffinityTerm::default()
+    }
+}
+
+fn near(name: &str, others: &[&str]) -> PodTemplate {
+    let mut pod = app(name, 1);
+    pod.pod_affinity.required = others.iter().map(|it| in_zone_of(it)).collect();
+    pod
+}
+
+fn away(name: &str, term: PodAffinityTerm) -> PodTemplate {
+    let mut pod = app(name, 1);
+    pod.pod_anti_affinity.required.push(term);
+    pod
+}
+
+#[test]
+fn anti_affinity_works_in_both_directions() {
+    let mut cluster = cluster(&["a1", "a2", "b1", "c1"]);
+    put(&mut cluster, away("db", in_zone_of("batch")), &[0]);
+    put(&mut cluster, app("web", 1), &[2]);
+    assert_eq!(fitting(&mut cluster, app("batch", 1)), "b1 c1");
+    assert_eq!(
+        fitting(&mut cluster, away("batch", in_zone_of("web"))),
+        "c1"
+    );
+}
+
+#[test]
+fn terminating_pod_on_a_lost_node_keeps_its_successor_out_of_the_zone() {
+    let mut cluster = cluster(&["a1", "a2", "b1"]);
+    let db = away("db", in_zone_of("db"));
+    let lost = put(&mut cluster, db.clone(), &[0, 2])[0];
+    cluster.set_state(NodeId(0), NodeState::Unreachable);
+    cluster.terminate(lost, NodeId(0));
+    assert_eq!(fitting(&mut cluster, db.clone()), "");
+    cluster.set_state(NodeId(0), NodeState::Deleted);
+    assert_eq!(fitting(&mut cluster, db), "a2");
+}
+
+#[test]
+fn terms_see_their_own_namespace_unless_they_name_others() {
+    let mut cluster = cluster(&["a1", "b1"]);
+    let mut db = app("db", 1);
+    db.namespace = "data".to_owned();
+    put(&mut cluster, db, &[0]);
+    for (namespaces, nodes) in [
+        (Namespaces::Own, "a1 b1"),
+        (Namespaces::Named(["data".to_owned()].into()), "b1"),
+        (Namespaces::All, "b1"),
+    ] {
+        let term = PodAffinityTerm {
+            namespaces,
+            ..in_zone_of("db")
+        };
+        assert_eq!(fitting(&mut cluster, away("web", term)), nodes);
+    }
+}
+
+#[test]
+fn first_pod_of_a_group_goes_anywhere_and_the_others_follow() {
+    let mut cluster = cluster(&["a1", "b1"]);
+    assert_eq!(
+        deploy(&mut cluster, near("job", &["job"]), 5).pending.len(),
+        1
+    );
+    assert!(loads(&cluster).contains(&0));
+}
+
+#[test]
+fn one_pod_has_to_match_all_required_terms() {
+    let mut cluster = cluster(&["a1", "b1"]);
+    put(&mut cluster, app("db", 1), &[0]);
+    put(&mut cluster, app("cache", 1), &[0]);
+    assert_eq!(fitting(&mut cluster, near("web", &["db"])), "a1");
+    assert_eq!(fitting(&mut cluster, near("web", &["db", "cache"])), "");
+}
+
+#[test]
+fn pod_is_tried_again_when_the_one_that_it_needs_has_a_node() {
+    let mut cluster = cluster(&["a1", "b1"]);
+    let templates = [near("web", &["db"]), app("db", 1)].map(|it| cluster.add_template(it));
+    let scheduled = cluster.schedule(templates.map(|template| Pod { template, id: 0 }), 1);
+    assert_eq!(scheduled.pending, []);
+    assert_eq!(scheduled.bound[0].1, scheduled.bound[1].1);
+}
