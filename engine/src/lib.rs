@@ -17,9 +17,11 @@ pub mod plan;
 pub mod quorum;
 pub mod random;
 pub mod resource;
+pub mod scheduling;
 pub mod seam;
 pub mod storage;
 pub mod timing;
 pub mod topology;
 
 pub use quorate_manifest::{diagnostic, document, manifest, text, time, units, yaml};
+pub use quorate_placement as placement;

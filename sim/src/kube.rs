@@ -19,7 +19,6 @@ mod registration;
 mod replicas;
 mod schedule;
 mod settings;
-mod spread;
 mod volume;
 mod workload;
 
@@ -34,9 +33,7 @@ pub use env::{ApiCaller, KubeEnv, KubeEvent, KubeNote};
 pub use lifecycle::ZoneState;
 pub use node::{NodeSpec, NodeStatus};
 pub use pod::PodId;
-pub use schedule::NodeScore;
 pub use settings::KubeSettings;
-pub use spread::excess;
 pub use workload::{WorkloadCounts, WorkloadId, WorkloadSpec};
 
 use drain::RunningDrain;
@@ -45,6 +42,7 @@ use endpoints::EndpointTable;
 use lifecycle::EvictionZone;
 use node::NodeState;
 use pod::PodState;
+use quorate_engine::placement::Cluster;
 use quorate_engine::random::Seed;
 use quorate_engine::time::Span;
 use std::collections::{BTreeMap, BTreeSet};
@@ -67,8 +65,9 @@ pub struct SimKube {
     settings: KubeSettings,
     seed: Seed,
     nodes: Vec<Option<NodeState>>,
-    providers: Vec<String>,
-    labels: Vec<String>,
+    scheduler: Cluster,
+    /// The machine of each of the scheduler's nodes.
+    machines: Vec<u16>,
     zones: Vec<EvictionZone>,
     workloads: Vec<WorkloadState>,
     pods: BTreeMap<PodId, PodState>,
@@ -90,8 +89,8 @@ impl SimKube {
             settings,
             seed,
             nodes: Vec::new(),
-            providers: Vec::new(),
-            labels: Vec::new(),
+            scheduler: Cluster::default(),
+            machines: Vec::new(),
             zones: Vec::new(),
             workloads: Vec::new(),
             pods: BTreeMap::new(),

@@ -65,6 +65,7 @@ pub(super) fn node_pool(
         spot: false,
         disks: Vec::new(),
         capacity: None,
+        extended_resources: BTreeMap::new(),
     };
     match &instance.pool {
         ClaudiePool::Dynamic(from, at) => {

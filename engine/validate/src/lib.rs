@@ -13,6 +13,7 @@ mod dns_names;
 mod etcd;
 mod kubernetes;
 mod labels;
+mod largest_cluster;
 pub mod limits;
 mod load_balancers;
 mod logins;
@@ -41,6 +42,8 @@ mod topology_labels;
 mod two_losses;
 mod view;
 mod volumes;
+mod workload_nodes;
+mod workload_room;
 mod workloads;
 
 use quorate_engine::diagnostic::Finding;
@@ -268,6 +271,10 @@ pub const CODES: &[&str] = &[
     "workload-fits-nowhere",
     "workloads-exceed-capacity",
     "capacity-short-after-loss",
+    "extended-resource-name",
+    "priority-reserved",
+    "toleration-invalid",
+    "volume-on-tainted-node",
 ];
 
 /// Checks a manifest against all rules and gives the findings in the order of the rules.

@@ -1,13 +1,17 @@
 //! Workloads that prefer a provider: whether the one pod that has to be elsewhere fits there.
 
-use super::spreads::place_capacities;
+use super::largest_cluster::LargestCluster;
 use super::view::{ManifestView, with_paths};
 use quorate_engine::diagnostic::Finding;
-use quorate_engine::manifest::{Domain, NodePool, Workload};
+use quorate_engine::manifest::Workload;
 
-pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
+pub(super) fn validate(
+    view: ManifestView<'_>,
+    mut largest: LargestCluster<'_>,
+    found: &mut Vec<Finding>,
+) {
     for (path, workload) in with_paths(view.spec_path("workloads"), &view.spec.workloads) {
-        if workload.one_elsewhere().is_none() || fits_elsewhere(view, workload) {
+        if workload.one_elsewhere().is_none() || fits_elsewhere(&mut largest, workload) {
             continue;
         }
         let name = &workload.name;
@@ -28,13 +32,16 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
 }
 
 /// Whether another provider has room for a pod. If none has workers, no rule keeps pods away.
-fn fits_elsewhere(view: ManifestView<'_>, workload: &Workload) -> bool {
+fn fits_elsewhere(largest: &mut LargestCluster<'_>, workload: &Workload) -> bool {
     let preferred = workload.prefer.as_ref().map(|prefer| &prefer.provider);
-    let pools = view.pools_taking_pods();
-    let others: Vec<&NodePool> = pools.filter(|p| Some(&p.provider) != preferred).collect();
-    let places = place_capacities(view, &others, workload.requests, Domain::Provider);
-    let places = places.unwrap_or_default();
-    places.iter().any(|place| place.pods > 0) || !places.iter().any(|place| place.has_fixed_nodes)
+    let template = largest.add(workload, 0);
+    let others = || {
+        largest
+            .eligible(template)
+            .filter(|(_, pool)| Some(&pool.provider) != preferred)
+    };
+    others().any(|(node, _)| largest.cluster.room_for(template, node) > 0)
+        || others().all(|(_, pool)| pool.node_range().0 == 0)
 }
 
 #[cfg(test)]
@@ -55,7 +62,8 @@ pub(crate) mod tests {
                 json!({"provider": "rack"}),
             )
             .and_set(CPU, json!(9))
-            .and_set(REPLICAS, json!(2)),
+            .and_set(REPLICAS, json!(2))
+            .with("capacity-short-after-loss"),
         ]
     }
 
@@ -75,7 +83,8 @@ pub(crate) mod tests {
                 .and_set("/spec/resilience/survive", Value::Null),
             rack()
                 .and_set(REPLICAS, json!(2))
-                .and_set("/spec/workloads/0/spread", anywhere),
+                .and_set("/spec/workloads/0/spread", anywhere)
+                .and_set("/spec/resilience/survive", Value::Null),
         ]);
     }
 }

@@ -176,6 +176,7 @@ fn each_code_has_a_case() {
         super::preferences::tests::cases(),
         super::needs::tests::cases(),
         super::replication::tests::cases(),
+        super::workload_nodes::tests::cases(),
         super::workloads::tests::cases(),
     ];
     let tried: BTreeSet<_> = cases

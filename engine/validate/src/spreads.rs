@@ -1,18 +1,25 @@
 //! What workloads need besides capacity: topology spread, disruption budgets, and plausible growth.
 //!
-//! Assumes that every pool has its largest size and that machines are empty: what is refused can
-//! never be scheduled, what is accepted may still not fit.
+//! Each workload is scheduled alone, with every pool at its largest size: what is accepted may still
+//! not fit beside the others.
 
+use super::largest_cluster::LargestCluster;
 use super::view::{ManifestView, domain_name, with_paths};
 use quorate_engine::diagnostic::{Finding, Path};
-use quorate_engine::manifest::{Domain, NodePool, Resources, Spread, WhenUnsatisfiable, Workload};
+use quorate_engine::manifest::{Spread, WhenUnsatisfiable, Workload};
+use quorate_engine::placement::NodeState;
+use quorate_engine::scheduling::spread_key;
 use quorate_engine::text::count_text;
-use std::collections::BTreeMap;
+use std::collections::BTreeSet;
 
 /// More than this each month is more than 100 times as much after a year.
 const GROWTH_MAX_PERCENT: u64 = 47;
 
-pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
+pub(super) fn validate(
+    view: ManifestView<'_>,
+    largest: Option<&LargestCluster<'_>>,
+    found: &mut Vec<Finding>,
+) {
     for (path, workload) in with_paths(view.spec_path("workloads"), &view.spec.workloads) {
         budget(&path, workload, found);
         growth(&path, workload, found);
@@ -25,8 +32,8 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
                 skew,
                 found,
             );
-            if skew > 0 {
-                topology_spread(view, &path, (workload, spread), found);
+            if let Some(largest) = largest.filter(|_| skew > 0) {
+                topology_spread(view, largest.clone(), &path, (workload, spread), found);
             }
         }
     }
@@ -80,24 +87,21 @@ fn growth(path: &Path, workload: &Workload, found: &mut Vec<Finding>) {
     }
 }
 
-/// How many pods a place can hold, and whether it has nodes even with pools at their smallest.
-#[derive(Debug, Clone, Copy, Default)]
-pub(super) struct PlaceCapacity {
-    pub(super) pods: u64,
-    pub(super) has_fixed_nodes: bool,
-}
-
 fn topology_spread(
     view: ManifestView<'_>,
+    mut largest: LargestCluster<'_>,
     path: &Path,
     (workload, spread): (&Workload, Spread),
     found: &mut Vec<Finding>,
 ) {
     let what = domain_name(spread.across);
-    let pools: Vec<&NodePool> = view.pools_taking_pods().collect();
-    let Some(places) = place_capacities(view, &pools, workload.requests, spread.across) else {
-        return;
-    };
+    let template = largest.add(workload, 1);
+    let key = spread_key(view.manifest, spread.across);
+    let nodes: Vec<_> = largest.eligible(template).collect();
+    let places = nodes
+        .iter()
+        .map(|(node, _)| largest.cluster.node(*node).labels.get(key));
+    let places: BTreeSet<_> = places.collect();
     if places.len() == 1 && workload.replicas > 1 {
         let message = format!(
             "the pods of `{}` cannot be spread: all workers are in one {what}",
@@ -109,21 +113,16 @@ fn topology_spread(
                 .fix(format!("add a pool of workers in another {what}")),
         );
     }
-    let strict = match spread.when_unsatisfiable {
-        WhenUnsatisfiable::DoNotSchedule => true,
-        WhenUnsatisfiable::ScheduleAnyway => false,
-    };
-    // The place with the least room is full first, and then limits all others by the skew.
-    let least = places.iter().filter(|place| place.has_fixed_nodes);
-    let Some(least) = least.map(|place| place.pods).min().filter(|_| strict) else {
+    if spread.when_unsatisfiable != WhenUnsatisfiable::DoNotSchedule {
         return;
-    };
-    let allowed = least.saturating_add(spread.max_skew.into());
-    let total = places.iter().fold(0u64, |sum, place| {
-        sum.saturating_add(place.pods.min(allowed))
-    });
-    let fits_somewhere = places.iter().any(|place| place.pods > 0);
-    if total < u64::from(workload.replicas) && fits_somewhere {
+    }
+    for (node, pool) in nodes {
+        // A pool that may be empty does not grow for pods that are too large for it.
+        if pool.node_range().0 == 0 && largest.cluster.room_for(template, node) == 0 {
+            largest.cluster.set_state(node, NodeState::Deleted);
+        }
+    }
+    if let Err(total @ 1..) = largest.bind(template, workload.replicas) {
         let message = format!(
             "only {total} of {} pods of `{}` can be scheduled with this spread",
             workload.replicas, workload.name
@@ -131,9 +130,8 @@ fn topology_spread(
         found.push(
             Finding::warning("spread-never-met", path, message)
                 .why(format!(
-                    "one {what} has room for only {least} of them, and any other may have at most \
-                     {} more: the rest stays pending",
-                    spread.max_skew
+                    "the rest stays pending: {}",
+                    largest.cluster.explain(template)
                 ))
                 .fix(format!(
                     "set whenUnsatisfiable: ScheduleAnyway, raise maxSkew, or add workers in the \
@@ -141,58 +139,6 @@ fn topology_spread(
                 )),
         );
     }
-}
-
-/// How many pods each place can hold; none if the capacity of a node is not known.
-pub(super) fn place_capacities(
-    view: ManifestView<'_>,
-    pools: &[&NodePool],
-    pod: Resources,
-    across: Domain,
-) -> Option<Vec<PlaceCapacity>> {
-    let mut places = BTreeMap::<String, PlaceCapacity>::new();
-    for (at, pool) in pools.iter().enumerate() {
-        let node = view.node_capacity(pool)?;
-        let share = |all: u64, one: u64| all.checked_div(one).unwrap_or(u64::MAX);
-        let cpu = share(node.cpu.0, pod.cpu.0);
-        let each = cpu.min(share(node.memory.0, pod.memory.0));
-        let (smallest, largest) = pool.node_range();
-        if across == Domain::Node {
-            // Nodes of a pool are alike: the first stands for all that there always are, and the
-            // last for the others, each with what one of them holds.
-            for (name, number, always) in [
-                ("always", smallest, true),
-                ("at most", largest.saturating_sub(smallest), false),
-            ] {
-                let room = PlaceCapacity {
-                    pods: each,
-                    has_fixed_nodes: always,
-                };
-                for one in 0..number.min(MAX_NODES_COUNTED) {
-                    places.insert(format!("{at} {name} {one}"), room);
-                }
-            }
-            continue;
-        }
-        let of = || std::iter::once(*pool);
-        let always = view.nodes_by_place(of(), across);
-        for (name, count) in view.nodes_by_place_with(of(), across, |_| largest) {
-            let place = places.entry(place_label(&name)).or_default();
-            place.pods = place.pods.saturating_add(count.saturating_mul(each));
-            place.has_fixed_nodes |= always.contains_key(&name);
-        }
-    }
-    Some(places.into_values().collect())
-}
-
-/// More nodes of one pool than this are not counted: they hold more pods than any cluster has.
-const MAX_NODES_COUNTED: u64 = 10_000;
-
-/// Places as Kubernetes' labels name them: without what they are in.
-fn place_label(place: &str) -> String {
-    let mut parts = place.rsplit('/');
-    let last = parts.find(|part| !part.is_empty());
-    last.unwrap_or_default().to_owned()
 }
 
 #[cfg(test)]
@@ -210,13 +156,13 @@ pub(crate) mod tests {
             case("zero", &web("growth"), json!("0%")),
             case("growth-implausible", &web("growth"), json!("48%")),
             case("zero", &web("spread"), spread("node", 0)),
-            // Htz holds 32 pods of half a core, so the others have 33 at most.
+            // Htz holds 28 pods of half a core, so the others have 29 at most.
             case("spread-never-met", &web("spread"), spread("provider", 1))
-                .and_set(&web("replicas"), json!(99))
+                .and_set(&web("replicas"), json!(87))
                 .with("capacity-short-after-loss"),
-            // A node at aws holds 8 pods, so any other has 9 at most: 72 + 36 with ten nodes.
+            // A node at aws holds 7 pods, so any other has 8 at most: 42 + 32 with ten nodes.
             case("spread-never-met", &web("spread"), spread("node", 1))
-                .and_set(&web("replicas"), json!(85))
+                .and_set(&web("replicas"), json!(75))
                 .with("capacity-short-after-loss"),
             case("spread-over-one-place", "/spec/nodePools/4", Value::Null)
                 .and_set("/spec/nodePools/4", Value::Null)
@@ -247,7 +193,7 @@ pub(crate) mod tests {
                 spread,
                 json!({"across": "provider", "whenUnsatisfiable": "ScheduleAnyway"}),
             )
-            .and_set(&web("replicas"), json!(140))
+            .and_set(&web("replicas"), json!(122))
             .and_set("/spec/resilience/survive", Value::Null),
         ]);
     }

@@ -1,15 +1,11 @@
-//! Workloads: whether each pod fits on a node, and all of them in the cluster, before and after the
-//! loss of a provider.
-//!
-//! Adds up requests and does not schedule: what is refused cannot fit, what is accepted may not
-//! fit.
+//! Workloads: their pods and their traffic, and whether workers remain for them after a loss.
 
+use super::largest_cluster::LargestCluster;
 use super::view::{ManifestView, domain_name, error_or_warning, with_paths};
 use quorate_engine::diagnostic::{Finding, Path};
-use quorate_engine::manifest::{Domain, NodeTimers, Resources, Role, Workload};
+use quorate_engine::manifest::{Domain, NodeTimers, Role, Workload};
 use quorate_engine::text::count_text;
 use quorate_engine::units::Duration;
-use std::collections::BTreeMap;
 
 pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
     let Some(kubernetes) = &view.spec.kubernetes else {
@@ -54,12 +50,18 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
             );
         }
     }
-    super::spreads::validate(view, found);
-    super::preferences::validate(view, found);
+    let largest = LargestCluster::of(view);
+    super::spreads::validate(view, largest.as_ref(), found);
+    if let Some(largest) = &largest {
+        super::preferences::validate(view, largest.clone(), found);
+    }
+    super::workload_nodes::validate(view, found);
     super::needs::validate(view, found);
     super::replication::validate(view, found);
     worker_places(view, found);
-    total_capacity(view, found);
+    if let Some(largest) = largest {
+        super::workload_room::validate(view, largest, found);
+    }
 }
 
 /// Whether all pods together answer all requests, those of other workloads included.
@@ -110,93 +112,6 @@ fn worker_places(view: ManifestView<'_>, found: &mut Vec<Finding>) {
     }
 }
 
-/// CPU in thousandths of a core, and memory in bytes, added up without overflow.
-type ResourceSum = (u128, u128);
-
-fn times(resources: Resources, n: u64) -> ResourceSum {
-    let n = u128::from(n);
-    (
-        u128::from(resources.cpu.0) * n,
-        u128::from(resources.memory.0) * n,
-    )
-}
-
-fn total(sums: impl Iterator<Item = ResourceSum>) -> ResourceSum {
-    sums.fold((0, 0), |a, b| (a.0 + b.0, a.1 + b.1))
-}
-
-fn exceeds(a: ResourceSum, b: ResourceSum) -> bool {
-    a.0 > b.0 || a.1 > b.1
-}
-
-fn total_capacity(view: ManifestView<'_>, found: &mut Vec<Finding>) {
-    let known = view
-        .pools_with_role(Role::Worker)
-        .map(|pool| Some((pool, view.node_capacity(pool)?)));
-    let Some(workers) = known.collect::<Option<Vec<_>>>() else {
-        return;
-    };
-    if workers.is_empty() {
-        return;
-    }
-    let mut misfits = false;
-    for (path, workload) in with_paths(view.spec_path("workloads"), &view.spec.workloads) {
-        let pod = times(workload.requests, 1);
-        if workers
-            .iter()
-            .all(|(_, node)| exceeds(pod, times(*node, 1)))
-        {
-            misfits = true;
-            let Resources { cpu, memory } = workload.requests;
-            let message = format!(
-                "no node is large enough for a pod of `{}`: {cpu} CPU, {memory}",
-                workload.name
-            );
-            found.push(
-                Finding::error("workload-fits-nowhere", &path.field("requests"), message)
-                    .why("its pods would stay pending")
-                    .fix("lower the requests, or use a larger machine type for a worker pool"),
-            );
-        }
-    }
-    if misfits {
-        return;
-    }
-    let pods = view.spec.workloads.iter();
-    let requested = total(pods.map(|w| times(w.requests, w.replicas.into())));
-    let mut by_provider = BTreeMap::<&str, ResourceSum>::new();
-    for (pool, node) in &workers {
-        let most = times(*node, pool.node_range().1);
-        let sum = by_provider.entry(&pool.provider).or_default();
-        *sum = total([*sum, most].into_iter());
-    }
-    let all = total(by_provider.values().copied());
-    let path = view.spec_path("workloads");
-    if exceeds(requested, all) {
-        found.push(
-            Finding::warning(
-                "workloads-exceed-capacity",
-                &path,
-                "workloads request more than all workers have",
-            )
-            .why("some pods would stay pending even with every pool at its maximum")
-            .fix("raise count or autoscale.max of a worker pool, or lower requests"),
-        );
-        return;
-    }
-    let lost = by_provider
-        .iter()
-        .find(|(_, part)| exceeds(requested, (all.0 - part.0, all.1 - part.1)));
-    if let Some((provider, _)) = lost.filter(|_| view.must_survive(Domain::Provider)) {
-        let message = format!("without {provider} the remaining workers cannot run all workloads");
-        found.push(
-            Finding::warning("capacity-short-after-loss", &path, message)
-                .why("the cluster keeps its quorum, but some pods stay pending")
-                .fix("raise count or autoscale.max of workers in the other providers"),
-        );
-    }
-}
-
 #[cfg(test)]
 pub(crate) mod tests {
     use crate::rule_cases::{RuleCase, assert_codes, case};
@@ -237,9 +152,10 @@ pub(crate) mod tests {
                 &web("requests/memory"),
                 json!("65Gi"),
             ),
-            // The rack has 32 cores, htz 16 and aws up to 24; orders ask for 2.
-            case("workloads-exceed-capacity", &web("replicas"), json!(141)),
-            case("capacity-short-after-loss", &web("replicas"), json!(77)),
+            // After reservations, the rack holds 56 pods of half a core, htz 28 and aws up to 42; orders
+            // take the room of 4.
+            case("workloads-exceed-capacity", &web("replicas"), json!(123)),
+            case("capacity-short-after-loss", &web("replicas"), json!(67)),
         ]
     }
 
@@ -251,9 +167,9 @@ pub(crate) mod tests {
     #[test]
     fn workloads_at_capacity_are_accepted() {
         assert_codes(vec![
-            RuleCase::clean(&web_replicas(), json!(76)),
-            RuleCase::clean("/spec/workloads/0/requests/cpu", json!(4)),
-            RuleCase::clean(&web_replicas(), json!(140))
+            RuleCase::clean(&web_replicas(), json!(66)),
+            RuleCase::clean("/spec/workloads/0/requests/cpu", json!("3600m")),
+            RuleCase::clean(&web_replicas(), json!(122))
                 .and_set("/spec/resilience/survive", Value::Null),
         ]);
     }

@@ -74,7 +74,7 @@ impl Capacity {
 fn worker_domains(design: &Design, site: &SchedulerInput) -> Vec<usize> {
     let takes = |at: &usize| {
         let mut nodes = design.domains[*at].nodes.iter();
-        nodes.any(|node| site.nodes[*node].takes_pods)
+        nodes.any(|node| site.nodes[*node].is_usable)
     };
     (0..design.domains.len()).filter(takes).collect()
 }

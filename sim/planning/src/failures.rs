@@ -120,6 +120,9 @@ pub struct WorkloadImpact {
     /// Pods that have a node in the best case.
     #[serde(rename = "placed_with_luck")]
     pub placed_at_best: u32,
+    /// The worst case if pods are where the scheduler put them, and not where they could be as well.
+    #[serde(skip)]
+    pub placed_typically: u32,
     /// Pods that have a node in any case and had to move.
     pub moved: u32,
     /// Pods that stay on lost nodes: those with a local volume or one of Ceph.

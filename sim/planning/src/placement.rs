@@ -1,6 +1,6 @@
 //! Places pods and copies of volumes, after the scheduler's rules: at the begin, and after a loss.
 //!
-//! It uses the simulated scheduler's criteria and order, without its time. As in Kubernetes,
+//! `quorate_placement` chooses the nodes. As in Kubernetes,
 //! running pods are not moved; `packing` answers whether everything would fit if they were. Knows
 //! no probabilities.
 
@@ -8,10 +8,10 @@ mod ceph;
 mod copy_nodes;
 mod input;
 mod loss_trial;
+mod luck;
 mod orders;
 mod packing;
-mod round;
-mod rounds;
+mod room;
 mod volumes;
 
 #[cfg(test)]
@@ -21,20 +21,24 @@ use ceph::CephState;
 pub use ceph::RemainingMonitors;
 pub(crate) use input::SchedulerInput;
 pub(crate) use loss_trial::LossTrial;
-pub(crate) use packing::pods_per_node;
+use loss_trial::lose_nodes;
+pub(crate) use luck::{Luck, OtherPlaces};
 pub use packing::{PackingResult, SEARCH_STEPS, SearchResult, can_pack};
-use round::SchedulingRound;
-use rounds::SchedulingRounds;
+pub(crate) use room::FreeRoom;
 pub use volumes::{PlacedVolume, VolumeCopies, VolumeRebuild, VolumeState};
 
 use crate::design::{Design, LostParts};
 use quorate_engine::manifest::Role;
+use quorate_engine::placement::{Cluster, Pod, TemplateId};
 use quorate_engine::topology::MeshFull;
-use quorate_sim::kube::{KubeSettings, NodeScore};
+use quorate_sim::kube::KubeSettings;
 use schemars::JsonSchema;
 use serde::Serialize;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
+
+/// Breaks ties between nodes. No result is to depend on it: see `luck`.
+const SEED: u64 = 1;
 
 /// The nodes of all pods and volumes.
 #[derive(Debug, Clone, Serialize)]
@@ -51,34 +55,14 @@ pub struct PodPlacement {
     pub lost: LostParts,
     #[serde(skip)]
     pub(crate) input: Arc<SchedulerInput>,
-    /// Pending pods, by workload and number, in order of creation.
+    /// Pending pods, in order of creation.
     #[serde(skip)]
-    queue: Vec<(usize, usize)>,
+    queue: Vec<Pod>,
     #[serde(skip)]
-    pub(crate) room: FreeRoom,
+    cluster: Cluster,
     /// What is left of Ceph, if that is the storage.
     #[serde(skip)]
     ceph: Option<CephState>,
-}
-
-/// Free room on nodes, and the number of each workload's pods on them.
-#[derive(Debug, Clone)]
-pub(crate) struct FreeRoom {
-    /// CPU in thousandths of a core and memory in bytes, by node.
-    pub(crate) free: Vec<(u64, u64)>,
-    /// The scarcer of both as a share, in thousandths; stored because it is needed often.
-    pub(crate) free_permille: Vec<u64>,
-    /// By workload, then by node.
-    pub(crate) placed: Vec<Vec<u32>>,
-    /// Whether a node accepts pods.
-    pub(crate) open: Vec<bool>,
-}
-
-impl FreeRoom {
-    pub(crate) fn set_free(&mut self, site: &SchedulerInput, node: usize, free: (u64, u64)) {
-        self.free[node] = free;
-        self.free_permille[node] = NodeScore::free_permille(free, site.nodes[node].capacity);
-    }
 }
 
 /// The number of a workload's pods in each state.
@@ -149,24 +133,18 @@ impl PodPlacement {
     /// Places all pods on the remaining nodes, from nothing, without volumes.
     pub(crate) fn scheduled_without_volumes(site: Arc<SchedulerInput>, lost: &LostParts) -> Self {
         let mut made = Self::empty(site, lost);
-        made.schedule();
+        made.schedule(Vec::new());
         made
     }
 
     /// All pods pending.
     pub(crate) fn empty(site: Arc<SchedulerInput>, lost: &LostParts) -> Self {
-        let open = site.nodes.iter().enumerate();
-        let open = open.map(|(at, node)| node.takes_pods && lost.leaves(at));
-        let nodes = site.nodes.iter();
-        let permille = nodes.map(|node| NodeScore::free_permille(node.free(), node.capacity));
-        let room = FreeRoom {
-            free: site.nodes.iter().map(|node| node.free()).collect(),
-            free_permille: permille.collect(),
-            placed: vec![vec![0; site.nodes.len()]; site.requests.len()],
-            open: open.collect(),
-        };
-        let asks = site.requests.iter().enumerate();
-        let queue = asks.flat_map(|(at, ask)| (0..ask.replicas as usize).map(move |n| (at, n)));
+        let mut cluster = site.empty.clone();
+        lose_nodes(&mut cluster, lost.nodes.iter().copied());
+        let queue = site.requests.iter().enumerate().flat_map(|(at, ask)| {
+            let template = TemplateId(at);
+            (0..ask.replicas as usize).map(move |id| Pod { template, id })
+        });
         let asks = site.requests.iter();
         Self {
             queue: queue.collect(),
@@ -175,7 +153,7 @@ impl PodPlacement {
             held_back: BTreeSet::new(),
             lost: lost.clone(),
             input: site,
-            room,
+            cluster,
             ceph: None,
         }
     }
@@ -212,33 +190,13 @@ impl PodPlacement {
         let mut next = self.clone();
         next.lost.nodes.extend(&lost.nodes);
         next.lost.dns.extend(lost.dns.iter().cloned());
-        let mut gone = BTreeMap::<usize, Vec<(usize, usize)>>::new();
-        for node in &lost.nodes {
-            next.room.open[*node] = false;
-            gone.insert(*node, Vec::new());
+        let rest = lost.nodes.iter().filter(|node| !order.contains(node));
+        let mut pods = lose_nodes(&mut next.cluster, order.iter().chain(rest).copied());
+        for pod in &pods {
+            next.pods[pod.template.0][pod.id] = None;
         }
-        for (workload, pods) in self.pods.iter().enumerate() {
-            for (number, node) in pods.iter().enumerate() {
-                if let Some(on_node) = node.and_then(|node| gone.get_mut(&node)) {
-                    on_node.push((workload, number));
-                }
-            }
-        }
-        let input = Arc::clone(&next.input);
-        let mut rounds = SchedulingRounds::of(&input);
-        // Lost places no longer count for spreads, so pods that waited because of them are placed
-        // first.
-        let waiting = std::mem::take(&mut next.queue);
-        next.place(&waiting, &mut rounds);
-        for node in order {
-            let mut pods = gone.remove(node).unwrap_or_default();
-            for (workload, number) in &pods {
-                next.pods[*workload][*number] = None;
-                rounds.remove(&mut next.room, *workload, *node);
-            }
-            pods.retain(|(workload, _)| !self.pods_stay(*workload));
-            next.place(&pods, &mut rounds);
-        }
+        pods.retain(|pod| !self.pods_stay(pod.template.0));
+        next.schedule(pods);
         next
     }
 
@@ -248,36 +206,28 @@ impl PodPlacement {
         !self.volumes.is_empty() && self.input.pods_stay(workload)
     }
 
-    /// Places these pods in order. Those that no node can take are pending.
-    fn place(&mut self, pods: &[(usize, usize)], rounds: &mut SchedulingRounds<'_>) {
-        for (workload, number) in pods {
-            let node = rounds.place(&mut self.room, *workload);
-            self.pods[*workload][*number] = node;
-            if node.is_none() {
-                self.queue.push((*workload, *number));
+    /// Schedules the pending pods, and then these. A preempted pod with a local volume can go nowhere else.
+    fn schedule(&mut self, pods: Vec<Pod>) {
+        let waiting = std::mem::take(&mut self.queue);
+        let scheduled = self.cluster.schedule(waiting.into_iter().chain(pods), SEED);
+        for (pod, _) in &scheduled.preempted {
+            self.pods[pod.template.0][pod.id] = None;
+        }
+        for (pod, node) in scheduled.bound {
+            let is_local = self.pods_stay(pod.template.0) && self.input.storage.is_none();
+            if is_local && scheduled.preempted.iter().any(|it| it.0 == pod) {
+                self.cluster.unbind(pod, node);
+            } else {
+                self.pods[pod.template.0][pod.id] = Some(node.0);
             }
         }
+        self.queue = scheduled.pending;
     }
 
-    /// The first pass of the scheduler, over all pods.
-    fn schedule(&mut self) {
-        let queue = std::mem::take(&mut self.queue);
-        let mut hopeless = vec![false; self.input.requests.len()];
-        for run in queue.chunk_by(|a, b| a.0 == b.0) {
-            let workload = run[0].0;
-            if hopeless[workload] {
-                self.queue.extend(run);
-                continue;
-            }
-            let mut round = SchedulingRound::of(&self.input, &self.room, workload, run.len());
-            for pod in run {
-                let node = round.place(&mut self.room);
-                self.pods[workload][pod.1] = node;
-                if node.is_none() {
-                    hopeless[workload] = true;
-                    self.queue.push(*pod);
-                }
-            }
+    pub(crate) fn room(&self) -> FreeRoom<'_> {
+        FreeRoom {
+            input: &self.input,
+            cluster: &self.cluster,
         }
     }
 
@@ -309,7 +259,9 @@ impl PodPlacement {
     pub(crate) fn pods_left(&self, after: &Self, lost: &LostParts, workload: usize) -> u32 {
         let pods = self.pods[workload].iter().enumerate();
         let stay = pods.filter(|(number, node)| {
-            node.is_some_and(|node| lost.leaves(node)) && after.is_running(workload, *number)
+            node.is_some_and(|node| lost.leaves(node))
+                && after.pods[workload][*number] == **node
+                && after.is_running(workload, *number)
         });
         stay.count() as u32
     }
@@ -323,7 +275,10 @@ impl PodPlacement {
     /// The number of a workload's pods on each node.
     #[must_use]
     pub fn nodes_of(&self, workload: usize) -> BTreeMap<usize, u32> {
-        let placed = self.room.placed[workload].iter().copied().enumerate();
-        placed.filter(|(_, pods)| *pods > 0).collect()
+        let mut nodes = BTreeMap::new();
+        for node in self.pods[workload].iter().flatten() {
+            *nodes.entry(*node).or_default() += 1;
+        }
+        nodes
     }
 }

@@ -5,6 +5,7 @@
 use super::pod::{PodId, PodPhase};
 use super::workload::WorkloadId;
 use super::{KubeEnv, SimKube};
+use quorate_engine::placement::{NodeSelector, NodeSelectorTerm, Requirement};
 
 /// What the volumes of a workload mean for its pods.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
@@ -108,8 +109,32 @@ impl SimKube {
         spec.data && spec.volumes != VolumeClass::Released
     }
 
+    /// Gives a pending pod the template with the node affinity of its volume, if that has one.
+    pub(super) fn update_template(&mut self, id: PodId) {
+        let required = self.required_node(id).map(str::to_owned);
+        let state = &mut self.workloads[usize::from(self.pods[&id].workload.0)];
+        let on_node = |name: &String| {
+            let mut template = state.spec.template.clone();
+            let node_selector_terms = vec![NodeSelectorTerm {
+                match_fields: vec![Requirement::equals("metadata.name", name)],
+                ..NodeSelectorTerm::default()
+            }];
+            template.volume_affinity = vec![NodeSelector {
+                node_selector_terms,
+            }];
+            self.scheduler.add_template(template)
+        };
+        let local = required.map(|name| {
+            *state
+                .local_templates
+                .entry(name)
+                .or_insert_with_key(on_node)
+        });
+        self.pod_mut(id).template = local.unwrap_or(state.template);
+    }
+
     /// The name of the only node on which a pod can run.
-    pub(super) fn required_node(&self, id: PodId) -> Option<&str> {
+    fn required_node(&self, id: PodId) -> Option<&str> {
         let (workload, slot) = self.pods[&id].volume()?;
         let volumes = &self.workloads[usize::from(workload.0)].volumes;
         volumes[slot as usize].node.as_deref()
@@ -120,7 +145,9 @@ impl SimKube {
         let Some((workload, slot)) = self.pods[&id].volume() else {
             return;
         };
-        let name = self.node(machine).map(|node| node.name.clone());
+        let name = self
+            .node(machine)
+            .map(|node| self.scheduler.node(node.id).name.clone());
         let state = self.workload_mut(workload);
         if state.spec.volumes == VolumeClass::Local {
             state.volumes[slot as usize].node = name;

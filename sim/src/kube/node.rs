@@ -7,42 +7,26 @@ use super::endpoints::EndpointTable;
 use super::lifecycle::EvictionTaint as Evicting;
 use super::pod::PodId;
 use super::{KubeEnv, KubeEvent, SimKube};
-use quorate_engine::manifest::{Resources, Taint, TaintEffect};
+use quorate_engine::placement::{Node, NodeId, ResourceList, TaintEffect};
 use quorate_engine::random::SeededRng;
 use quorate_engine::time::{Span, Time};
-use quorate_engine::units::{Bytes, Cpu};
 use std::collections::BTreeSet;
 use std::sync::Arc;
-
-/// The capacity of a machine of unknown size: two cores and 4 GiB, kubeadm's recommended minimum.
-const SMALL: Resources = Resources {
-    cpu: Cpu(2_000),
-    memory: Bytes(4 << 30),
-};
-
-/// The share of a node that is reserved for the system, in per cent.
-const RESERVED_PERCENT: u64 = 10;
 
 /// The properties of a node.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct NodeSpec {
-    /// Its name. Of equal nodes the scheduler takes the first by name.
-    pub name: String,
+    /// What the scheduler knows of it.
+    pub node: Node,
     /// The provider's name in the manifest.
     pub provider: String,
-    /// Label `topology.kubernetes.io/region`.
+    /// Its region.
     pub region: String,
-    /// Label `topology.kubernetes.io/zone`. Nodes of equal region and zone, whatever their
+    /// Its zone. Nodes of equal region and zone, whatever their
     /// provider, are one zone for the node-lifecycle controller, as in Kubernetes.
     pub zone: String,
     /// Runs an API server, kube-controller-manager and kube-scheduler.
     pub control_plane: bool,
-    /// Runs workloads; else it has the control plane's NoSchedule taint.
-    pub worker: bool,
-    /// The total that pods may request (allocatable, without the system's share).
-    pub capacity: Resources,
-    /// Further taints. Workloads have no tolerations but the usual two of 300 s.
-    pub taints: Vec<Taint>,
 }
 
 /// A node as the API shows it.
@@ -64,21 +48,10 @@ pub struct NodeStatus {
 
 #[derive(Debug, Clone)]
 pub(super) struct NodeState {
-    pub(super) name: String,
+    /// Its number for the scheduler.
+    pub(super) id: NodeId,
     pub(super) control_plane: bool,
-    /// A worker without a taint that keeps workloads off.
-    pub(super) takes_pods: bool,
-    /// Has a PreferNoSchedule taint.
-    pub(super) avoided: bool,
-    pub(super) provider: u16,
     pub(super) zone: u16,
-    /// Values of the labels for topology spread constraints: region and zone.
-    pub(super) labels: [u16; 2],
-    /// Thousandths of a core.
-    pub(super) free_cpu: u64,
-    /// Bytes.
-    pub(super) free_memory: u64,
-    pub(super) capacity: Resources,
     /// Counts boots and registrations: timers of earlier ones are void.
     pub(super) epoch: u32,
     pub(super) removed: bool,
@@ -94,9 +67,7 @@ pub(super) struct NodeState {
     /// Counts NoExecute taints and new leaders of the controller: timers of earlier ones are void.
     pub(super) taint_epoch: u32,
     pub(super) pods: BTreeSet<PodId>,
-    /// Pods by workload that are bound and not terminating; `running` are those whose container
-    /// runs.
-    pub(super) placed: Vec<u32>,
+    /// Pods by workload whose container runs.
     pub(super) running: Vec<u32>,
     /// Changes wait for this kubelet's next contact with the API.
     pub(super) has_pending_work: bool,
@@ -158,53 +129,32 @@ impl SimKube {
     #[must_use]
     pub fn status(&self, machine: u16) -> Option<NodeStatus> {
         let node = self.node(machine).filter(|node| !node.removed)?;
+        let pods = self.scheduler.pods_on(node.id).iter();
         Some(NodeStatus {
             machine,
             ready: node.ready,
             schedulable: !node.cordoned,
             control_plane: node.control_plane,
-            pods: node.placed.iter().sum(),
-            load_permille: node.load_permille(),
+            pods: pods.filter(|pod| !pod.terminating).count() as u32,
+            load_permille: self.load_permille(node.id),
         })
     }
-}
 
-impl NodeState {
-    fn load_permille(&self) -> u32 {
-        let share = |free: u64, whole: u64| 1_000 - free.min(whole) * 1_000 / whole.max(1);
-        let cpu = share(self.free_cpu, self.capacity.cpu.0);
-        cpu.max(share(self.free_memory, self.capacity.memory.0)) as u32
+    fn load_permille(&self, node: NodeId) -> u32 {
+        let share = |resource| {
+            let whole = self.scheduler.node(node).allocatable.get(resource);
+            1_000 - self.scheduler.free(node, resource) * 1_000 / whole.max(1)
+        };
+        share(ResourceList::CPU).max(share(ResourceList::MEMORY)) as u32
     }
 }
 
 impl NodeSpec {
-    /// A worker without a taint that keeps workloads off.
+    /// Whether it runs pods that tolerate no taint.
     #[must_use]
     pub fn takes_pods(&self) -> bool {
-        let keeps_off = |taint: &Taint| match taint.effect {
-            TaintEffect::NoSchedule | TaintEffect::NoExecute => true,
-            TaintEffect::PreferNoSchedule => false,
-        };
-        self.worker && !self.taints.iter().any(keeps_off)
-    }
-
-    /// Has a taint that makes it the last choice: PreferNoSchedule.
-    #[must_use]
-    pub fn avoided(&self) -> bool {
-        let mut taints = self.taints.iter();
-        taints.any(|taint| taint.effect == TaintEffect::PreferNoSchedule)
-    }
-
-    /// The total that pods may request on a machine of this size: a tenth is reserved for the
-    /// system. An unknown size counts as two cores and 4 GiB, kubeadm's recommended minimum.
-    #[must_use]
-    pub fn allocatable(machine: Option<Resources>) -> Resources {
-        let whole = machine.unwrap_or(SMALL);
-        let kept = |whole: u64| whole * (100 - RESERVED_PERCENT) / 100;
-        Resources {
-            cpu: Cpu(kept(whole.cpu.0)),
-            memory: Bytes(kept(whole.memory.0)),
-        }
+        let mut taints = self.node.taints.iter();
+        taints.all(|taint| taint.effect == TaintEffect::PreferNoSchedule)
     }
 }
 

@@ -4,6 +4,7 @@
 
 use super::workload::WorkloadId;
 use super::{KubeEnv, SimKube};
+use quorate_engine::placement::TemplateId;
 use quorate_engine::time::Time;
 
 /// The number of a pod, in order of creation from 1.
@@ -28,7 +29,10 @@ pub(super) enum PodPhase {
 #[derive(Debug, Clone)]
 pub(super) struct PodState {
     pub(super) workload: WorkloadId,
+    pub(super) template: TemplateId,
     pub(super) node: Option<u16>,
+    /// The node on which it has preempted others.
+    pub(super) nominated: Option<u16>,
     pub(super) phase: PodPhase,
     /// The Ready condition in the API.
     pub(super) ready: bool,
@@ -60,12 +64,15 @@ impl SimKube {
         let slot = state.spec.data.then(|| state.claim_volume(id));
         state.pods.insert(id);
         state.counts.pending += 1;
+        let template = state.template;
         self.pending.insert(id);
         self.pods.insert(
             id,
             PodState {
                 workload,
+                template,
                 node: None,
+                nominated: None,
                 phase: PodPhase::Pending,
                 ready: false,
                 ready_since: now,
@@ -79,7 +86,7 @@ impl SimKube {
         id
     }
 
-    /// Binds a pod to a node. Its container starts when kubelet learns of it.
+    /// Binds a pod to the node that the scheduler chose. Its container starts when kubelet learns of it.
     pub(super) fn bind(&mut self, id: PodId, machine: u16) {
         assert!(self.pending.remove(&id), "only a pending pod is bound");
         let pod = self.pod_mut(id);
@@ -90,11 +97,7 @@ impl SimKube {
         let state = self.workload_mut(workload);
         state.counts.pending -= 1;
         state.counts.unready += 1;
-        let requests = state.spec.requests;
         let node = self.node_mut(machine).expect("pods are bound to nodes");
-        node.free_cpu -= requests.cpu.0;
-        node.free_memory -= requests.memory.0;
-        node.placed[usize::from(workload.0)] += 1;
         node.pods.insert(id);
         self.bind_volume(id, machine);
     }
@@ -158,8 +161,8 @@ impl SimKube {
         } else {
             counts.unready -= 1;
         }
-        let node = self.node_mut(machine).expect("it has a pod");
-        node.placed[usize::from(workload.0)] -= 1;
+        let node = self.node(machine).expect("it has a pod").id;
+        self.scheduler.terminate(self.scheduled(id), node);
     }
 
     /// Removes a pod from the API.
@@ -169,10 +172,10 @@ impl SimKube {
             self.leave_counts(id);
         }
         self.release_claim(id);
+        let scheduled = self.scheduled(id);
         let pod = self.pods.remove(&id).expect("looked up above");
         let state = self.workload_mut(pod.workload);
         state.pods.remove(&id);
-        let requests = state.spec.requests;
         match pod.node {
             None => {
                 state.counts.pending -= 1;
@@ -181,11 +184,11 @@ impl SimKube {
             Some(machine) => {
                 let node = self.node_mut(machine).expect("it had a pod");
                 node.pods.remove(&id);
-                node.free_cpu += requests.cpu.0;
-                node.free_memory += requests.memory.0;
                 if pod.phase == PodPhase::Running {
                     node.running[usize::from(pod.workload.0)] -= 1;
                 }
+                let node = node.id;
+                self.scheduler.unbind(scheduled, node);
             }
         }
         self.work.schedule = true;

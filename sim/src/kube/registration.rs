@@ -4,9 +4,8 @@ use super::election::ComponentInstance;
 use super::lifecycle::EvictionTaint as Evicting;
 use super::node::{NodeSpec, NodeState};
 use super::{KubeEnv, KubeEvent, SimKube};
-use quorate_engine::manifest::Resources;
+use quorate_engine::placement::{self, NodeId};
 use quorate_engine::time::{Span, Time};
-use quorate_engine::units::{Bytes, Cpu};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
@@ -20,8 +19,6 @@ impl SimKube {
             self.nodes.resize_with(at + 1, || None);
         }
         let zone = self.zone_of(spec, g.now());
-        let provider = self.provider_of(&spec.provider);
-        let labels = [&spec.region, &spec.zone].map(|value| self.label_of(value));
         match self.nodes[at].take() {
             Some(mut old) => {
                 if old.taint == Evicting::Queued {
@@ -29,15 +26,17 @@ impl SimKube {
                     self.leave_queue(old.zone, machine);
                 }
                 self.give_up_drain(g, machine);
-                let node = rejoined_node(old, spec, provider, zone);
+                self.scheduler.update_node(old.id, spec.node.clone());
+                let node = rejoined_node(old, spec, zone);
                 self.nodes[at] = Some(node);
             }
             None => {
-                let node = self.fresh(machine, spec, provider, zone, g.now());
+                let id = self.scheduler.add_node(spec.node.clone());
+                self.machines.push(machine);
+                let node = self.fresh(machine, spec, id, zone, g.now());
                 self.nodes[at] = Some(node);
             }
         }
-        self.node_mut(machine).expect("just put there").labels = labels;
         self.ticks(g);
         let epoch = self.node(machine).expect("just put there").epoch;
         let mut stream = self
@@ -50,41 +49,11 @@ impl SimKube {
         self.queue_follow_ups(g);
     }
 
-    fn provider_of(&mut self, name: &str) -> u16 {
-        let known = self.providers.iter().position(|p| p == name);
-        known.unwrap_or_else(|| {
-            self.providers.push(name.to_owned());
-            self.providers.len() - 1
-        }) as u16
-    }
-
-    fn label_of(&mut self, value: &str) -> u16 {
-        let known = self.labels.iter().position(|label| label == value);
-        known.unwrap_or_else(|| {
-            self.labels.push(value.to_owned());
-            self.labels.len() - 1
-        }) as u16
-    }
-
-    fn fresh(
-        &self,
-        machine: u16,
-        spec: &NodeSpec,
-        provider: u16,
-        zone: u16,
-        now: Time,
-    ) -> NodeState {
+    fn fresh(&self, machine: u16, spec: &NodeSpec, id: NodeId, zone: u16, now: Time) -> NodeState {
         NodeState {
-            name: spec.name.clone(),
+            id,
             control_plane: spec.control_plane,
-            takes_pods: spec.takes_pods(),
-            avoided: spec.avoided(),
-            provider,
             zone,
-            labels: [0; 2],
-            free_cpu: spec.capacity.cpu.0,
-            free_memory: spec.capacity.memory.0,
-            capacity: spec.capacity,
             epoch: 0,
             removed: false,
             ready: false,
@@ -96,7 +65,6 @@ impl SimKube {
             taint: Evicting::None,
             taint_epoch: 0,
             pods: BTreeSet::new(),
-            placed: vec![0; self.workloads.len()],
             running: vec![0; self.workloads.len()],
             has_pending_work: false,
             view: Arc::default(),
@@ -115,9 +83,10 @@ impl SimKube {
         node.removed = true;
         node.ready = false;
         node.epoch += 1;
-        let (epoch, zone) = (node.epoch, node.zone);
+        let (id, epoch, zone) = (node.id, node.epoch, node.zone);
         node.taint = Evicting::None;
         node.taint_epoch += 1;
+        self.scheduler.set_state(id, placement::NodeState::Deleted);
         self.leave_queue(zone, machine);
         let mut stream = self
             .seed
@@ -129,20 +98,9 @@ impl SimKube {
 }
 
 /// A node that joins again. Its pods stay bound, because the API identifies nodes by name.
-fn rejoined_node(mut node: NodeState, spec: &NodeSpec, provider: u16, zone: u16) -> NodeState {
-    let used_cpu = node.capacity.cpu.0 - node.free_cpu;
-    let used_memory = node.capacity.memory.0 - node.free_memory;
+fn rejoined_node(mut node: NodeState, spec: &NodeSpec, zone: u16) -> NodeState {
     node.control_plane = spec.control_plane;
-    node.takes_pods = spec.takes_pods();
-    node.avoided = spec.avoided();
-    node.provider = provider;
     node.zone = zone;
-    node.free_cpu = spec.capacity.cpu.0.saturating_sub(used_cpu);
-    node.free_memory = spec.capacity.memory.0.saturating_sub(used_memory);
-    node.capacity = Resources {
-        cpu: Cpu(node.free_cpu + used_cpu),
-        memory: Bytes(node.free_memory + used_memory),
-    };
     node.epoch += 1;
     node.removed = false;
     node.cordoned = false;

@@ -1,101 +1,167 @@
-//! The scheduler: filters nodes, scores the rest, binds pending pods in order of creation.
+//! The scheduler's loop: binds pending pods by priority, then in order of creation, and preempts.
 //!
-//! The score is a list of criteria instead of Kubernetes' weighted sum: no PreferNoSchedule taint,
-//! the least violation of the workload's spread constraint, the preferred provider, few pods of the
-//! workload at the provider (only without a preference), few in the place that the constraint
-//! counts, few on the node, much free capacity. So a preferred provider is filled first, as far as
-//! the constraints allow. Of equal nodes the first by name wins; Kubernetes picks one at random.
-//! Running pods are never moved: after an outage they stay on their new nodes.
+//! `quorate_placement` chooses nodes and victims. Running pods are never moved: after an outage they
+//! stay on their new nodes.
 
-use super::node::NodeState;
 use super::pod::PodId;
-use super::workload::WorkloadId;
 use super::{KubeEnv, KubeNote, SimKube};
-use quorate_engine::manifest::Resources;
+use quorate_engine::placement::{Cluster, NodeId, NodeState, Pod, PodTemplate, WhenUnsatisfiable};
 use std::cmp::Reverse;
+use std::collections::{BTreeMap, BTreeSet};
 
 impl SimKube {
     pub(super) fn schedule_pending<G: KubeEnv>(&mut self, g: &mut G) {
-        let pending: Vec<PodId> = self.pending.iter().copied().collect();
-        // Nodes only get fuller here: where one pod of a workload fits nowhere, none does.
-        let mut fits = vec![true; self.workloads.len()];
-        for id in pending {
+        for (id, machine) in self.choose_nodes(g) {
             let workload = self.pods[&id].workload;
-            let fits = &mut fits[usize::from(workload.0)];
-            let required = self.required_node(id);
-            let is_bound = required.is_some();
-            if *fits && let Some(machine) = self.best_node(workload, required) {
-                self.bind(id, machine);
-                g.note(KubeNote::Bound { workload, machine });
-                if self.kubelet_sees_api(g, machine) {
-                    self.begin_start(g, id);
-                } else {
-                    self.node_mut(machine).expect("just bound").has_pending_work = true;
-                }
-                continue;
+            self.bind(id, machine);
+            g.note(KubeNote::Bound { workload, machine });
+            if self.kubelet_sees_api(g, machine) {
+                self.begin_start(g, id);
+            } else {
+                self.node_mut(machine).expect("just bound").has_pending_work = true;
             }
-            *fits &= is_bound;
-            let pod = self.pods.get_mut(&id).expect("it is pending");
+        }
+        for id in self.pending.clone() {
+            let pod = self.pod_mut(id);
             if !std::mem::replace(&mut pod.noted_unschedulable, true) {
+                let workload = pod.workload;
                 g.note(KubeNote::Unschedulable { workload });
             }
         }
     }
 
-    /// The best node for one more pod of the workload, if any can run it. `required`: the name of the
-    /// only one that may.
-    pub(super) fn best_node(&self, workload: WorkloadId, required: Option<&str>) -> Option<u16> {
-        let at = usize::from(workload.0);
-        let spec = &self.workloads[at].spec;
-        let mut on_provider = vec![0u32; self.providers.len()];
-        for node in self.nodes.iter().flatten() {
-            on_provider[usize::from(node.provider)] += node.placed[at];
+    /// Binds pending pods in the scheduler's state, and returns their machines.
+    fn choose_nodes<G: KubeEnv>(&mut self, g: &mut G) -> Vec<(PodId, u16)> {
+        let mut pending: Vec<PodId> = self.pending.iter().copied().collect();
+        if pending.is_empty() {
+            return Vec::new();
         }
-        let [spreading, providers] = [spec.spread, spec.one_elsewhere]
-            .map(|rule| rule.map(|rule| self.spreading(workload, rule)));
-        let waits = spec.waits_for_spread();
-        let score = |machine: u16, node: &NodeState| {
-            let fits =
-                node.free_cpu >= spec.requests.cpu.0 && node.free_memory >= spec.requests.memory.0;
-            if !fits || !node.is_schedulable() || required.is_some_and(|name| name != node.name) {
-                return None;
+        self.show_nodes_to_scheduler();
+        for id in &pending {
+            self.update_template(*id);
+        }
+        pending.sort_by_key(|id| Reverse(self.priority(*id)));
+        let seed = self.seed.stream("kube", "scheduler").below(u64::MAX);
+        let (mut chosen, mut reserved) = (Vec::new(), Vec::new());
+        // Where one pod of a template fits nowhere, none does in this pass.
+        let mut refused = BTreeSet::new();
+        for id in pending {
+            let pod = self.scheduled(id);
+            if refused.contains(&pod.template) {
+                continue;
             }
-            if providers
-                .as_ref()
-                .is_some_and(|providers| providers.at(machine, node).1 > 0)
-            {
-                return None;
+            if let Some(node) = self.scheduler.best_node(pod, seed) {
+                self.scheduler.bind(pod, node);
+                chosen.push((id, node));
+            } else if let Some(node) = self.preempt(g, id, seed) {
+                self.scheduler.bind(pod, node);
+                reserved.push((pod, node));
+            } else {
+                refused.insert(pod.template);
             }
-            let (in_place, excess) = match &spreading {
-                Some(spreading) => spreading.at(machine, node),
-                None => (0, 0),
-            };
-            let provider = usize::from(node.provider);
-            let preferred = spec.prefer.as_ref();
-            let wanted = preferred.map(|name| self.providers[provider] == *name);
-            let score = NodeScore {
-                avoided: node.avoided,
-                excess,
-                elsewhere: wanted == Some(false),
-                on_provider: match wanted {
-                    Some(_) => 0,
-                    None => on_provider[provider],
-                },
-                in_place,
-                on_node: node.placed[at],
-                free: Reverse(NodeScore::free_permille(
-                    (node.free_cpu, node.free_memory),
-                    node.capacity,
-                )),
-            };
-            (!waits || excess == 0).then_some(score)
-        };
-        let nodes = self.nodes.iter().enumerate();
-        let candidates = nodes.filter_map(|(machine, node)| {
-            let (machine, node) = (machine as u16, node.as_ref()?);
-            Some((score(machine, node)?, node.name.as_str(), machine))
-        });
-        candidates.min().map(|(_, _, machine)| machine)
+        }
+        self.vary_new_workloads(&mut chosen);
+        for (pod, node) in reserved {
+            self.scheduler.unbind(pod, node);
+        }
+        let machines = chosen.into_iter();
+        let machines = machines.map(|(id, node)| (id, self.machines[node.0]));
+        machines.collect()
+    }
+
+    /// Deletes the pods that have to go for this one, and returns the node that is kept for it.
+    fn preempt<G: KubeEnv>(&mut self, g: &mut G, id: PodId, seed: u64) -> Option<NodeId> {
+        let is_victim =
+            |pod: &PodId| self.pods[pod].terminating && self.priority(*pod) < self.priority(id);
+        let nominated = self.pods[&id].nominated.and_then(|it| self.node(it));
+        if let Some(node) = nominated.filter(|it| it.ready && it.pods.iter().any(is_victim)) {
+            return Some(node.id);
+        }
+        let preemption = self.scheduler.preemption(self.scheduled(id), seed)?;
+        let machine = self.machines[preemption.node.0];
+        self.pod_mut(id).nominated = Some(machine);
+        for victim in preemption.victims {
+            let victim = PodId(victim.id as u32);
+            let pod = &self.pods[&victim];
+            if !pod.terminating {
+                self.evict(g, victim, pod.workload, machine);
+            }
+        }
+        Some(preemption.node)
+    }
+
+    /// Gives one pod of each new workload any of the nodes that are as good by its rules. In a cluster
+    /// with a history it could be on each of them, so no verdict may depend on today's emptiest node.
+    fn vary_new_workloads(&mut self, chosen: &mut [(PodId, NodeId)]) {
+        let mut new = BTreeMap::<_, Vec<usize>>::new();
+        for (at, (id, _)) in chosen.iter().enumerate() {
+            let workload = self.pods[id].workload;
+            if self.workloads[usize::from(workload.0)].is_new {
+                new.entry(workload).or_default().push(at);
+            }
+        }
+        for (workload, pods) in new {
+            self.workload_mut(workload).is_new = false;
+            let name = &self.workloads[usize::from(workload.0)].spec.name;
+            let mut rng = self.seed.stream(name, "history");
+            let (id, node) = &mut chosen[pods[rng.below(pods.len() as u64) as usize]];
+            let pod = self.scheduled(*id);
+            let nodes = self.scheduler.equally_good_nodes(pod, *node);
+            self.scheduler.unbind(pod, *node);
+            *node = nodes[rng.below(nodes.len() as u64) as usize];
+            self.scheduler.bind(pod, *node);
+        }
+    }
+
+    /// Tells the scheduler which nodes are cordoned, and which are not ready.
+    fn show_nodes_to_scheduler(&mut self) {
+        for node in self.nodes.iter().flatten() {
+            node.show_to(&mut self.scheduler);
+        }
+    }
+
+    /// The scheduler's state now: all nodes with their pods, whose ids are those of [`PodId`].
+    #[must_use]
+    pub fn scheduler(&self) -> Cluster {
+        let mut scheduler = self.scheduler.clone();
+        for node in self.nodes.iter().flatten() {
+            node.show_to(&mut scheduler);
+        }
+        scheduler
+    }
+
+    /// The template of each pod that the scheduler has found no node for.
+    pub fn pending_templates(&self) -> impl Iterator<Item = &PodTemplate> {
+        let pods = self.pending.iter().map(|id| &self.pods[id]);
+        let refused = pods.filter(|pod| pod.noted_unschedulable);
+        refused.map(|pod| self.scheduler.template(pod.template))
+    }
+
+    /// Why the scheduler has found no node for a pod: "3 nodes lack memory, 2 are cordoned".
+    #[must_use]
+    pub fn why_pending(&self, id: PodId) -> Option<String> {
+        let pod = self.pods.get(&id)?;
+        let is_refused = pod.node.is_none() && pod.noted_unschedulable;
+        is_refused.then(|| self.scheduler().explain(pod.template).to_string())
+    }
+
+    /// A pod as the scheduler knows it.
+    pub(super) fn scheduled(&self, id: PodId) -> Pod {
+        Pod {
+            template: self.pods[&id].template,
+            id: id.0 as usize,
+        }
+    }
+
+    fn priority(&self, id: PodId) -> i32 {
+        self.scheduler.template(self.pods[&id].template).priority
+    }
+
+    /// Whether a pending pod has a strict spread constraint: it may run once a place no longer counts.
+    pub(super) fn waits_for_spread(&self) -> bool {
+        let templates = self.pending.iter().map(|id| self.pods[id].template);
+        let mut spreads = templates.flat_map(|it| &self.scheduler.template(it).spread);
+        spreads.any(|it| it.when_unsatisfiable == WhenUnsatisfiable::DoNotSchedule)
     }
 
     /// Makes a new cluster look as if it had run for a long time: nodes are Ready, leaders elected,
@@ -107,12 +173,7 @@ impl SimKube {
         }
         self.settle_leaders(g);
         self.reconcile(g);
-        let pending: Vec<PodId> = self.pending.iter().copied().collect();
-        for id in pending {
-            let workload = self.pods[&id].workload;
-            let Some(machine) = self.best_node(workload, None) else {
-                continue;
-            };
+        for (id, machine) in self.choose_nodes(g) {
             self.bind(id, machine);
             assert!(
                 self.attach_volume(id).is_some(),
@@ -130,45 +191,18 @@ impl SimKube {
     }
 }
 
-impl NodeState {
-    /// Whether it accepts pods now, if it has room.
-    pub(super) fn is_schedulable(&self) -> bool {
-        self.ready && !self.removed && !self.cordoned && self.takes_pods && self.untainted()
-    }
-}
-
-/// The score of a node for one more pod: the least is the best, and the first difference decides.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub struct NodeScore {
-    /// It has a PreferNoSchedule taint.
-    pub avoided: bool,
-    /// By how much the workload's spread constraint would be violated.
-    pub excess: u32,
-    /// It is not at the preferred provider.
-    pub elsewhere: bool,
-    /// Pods of the workload at the provider; only without a preference.
-    pub on_provider: u32,
-    /// Pods of the workload in the place that its spread constraint counts.
-    pub in_place: u32,
-    /// Pods of the workload on the node.
-    pub on_node: u32,
-    /// The free capacity of the node.
-    pub free: Reverse<u64>,
-}
-
-impl NodeScore {
-    /// The free share of the scarcer resource in thousandths. CPU is in thousandths of a core,
-    /// memory in bytes.
-    #[must_use]
-    pub fn free_permille(free: (u64, u64), capacity: Resources) -> u64 {
-        let share = |free: u64, all: u64| match all {
-            0 => 0,
-            _ => match free.checked_mul(1_000) {
-                Some(free) => free / all,
-                None => (u128::from(free) * 1_000 / u128::from(all)) as u64,
-            },
+impl super::node::NodeState {
+    fn show_to(&self, scheduler: &mut Cluster) {
+        let state = match (self.removed, self.ready && self.untainted()) {
+            (true, _) => NodeState::Deleted,
+            (false, true) => NodeState::Present,
+            (false, false) => NodeState::Unreachable,
         };
-        let cpu = share(free.0, capacity.cpu.0);
-        cpu.min(share(free.1, capacity.memory.0))
+        scheduler.set_state(self.id, state);
+        if scheduler.node(self.id).unschedulable != self.cordoned {
+            let mut node = scheduler.node(self.id).clone();
+            node.unschedulable = self.cordoned;
+            scheduler.update_node(self.id, node);
+        }
     }
 }

@@ -9,9 +9,10 @@ mod random_faults;
 
 use super::*;
 use crate::kernel::{HashChain, SimQueue};
-use quorate_engine::manifest::Resources;
+use quorate_engine::placement::{Node, ResourceList, Taint, TaintEffect, label};
+use quorate_engine::scheduling::PROVIDER;
 use quorate_engine::time::Time;
-use quorate_engine::units::{Bytes, Cpu};
+use serde_json::{Value, json};
 
 /// An environment in which everything works unless a test breaks it.
 struct TestKubeEnv {
@@ -85,20 +86,44 @@ fn fixture(seed: u64, zones: &[(&str, u16)]) -> KubeFixture {
 }
 
 fn spec(name: &str, replicas: u32) -> WorkloadSpec {
-    WorkloadSpec {
-        name: name.to_owned(),
-        replicas,
-        requests: Resources {
-            cpu: Cpu(1_000),
-            memory: Bytes(1 << 30),
+    spec_with(name, replicas, json!({}))
+}
+
+/// A workload whose pods take one core, with more fields of a manifest.
+fn spec_with(name: &str, replicas: u32, mut fields: Value) -> WorkloadSpec {
+    fields["name"] = json!(name);
+    fields["replicas"] = json!(replicas);
+    fields["requests"] = json!({"cpu": 1, "memory": "1Gi"});
+    let manifest = serde_json::from_value(json!({
+        "apiVersion": "quorate.dev/v1", "kind": "Cluster", "metadata": {"name": "shop"},
+        "spec": {"providers": [], "nodePools": [], "workloads": [fields]},
+    }));
+    let manifest: quorate_engine::manifest::Manifest = manifest.expect("a manifest");
+    WorkloadSpec::of(&manifest, &manifest.spec.workloads[0])
+}
+
+/// A node with four cores, whose provider and region are named as its zone.
+fn node_spec(machine: u16, place: &str, control_plane: bool) -> NodeSpec {
+    let (name, zone) = (format!("{machine:05}"), format!("{place}-1"));
+    let labels = [
+        (label::HOSTNAME, name.as_str()),
+        (label::ZONE, &zone),
+        (label::REGION, place),
+        (PROVIDER, place),
+    ];
+    let taint = control_plane.then(|| Taint::new(label::CONTROL_PLANE, TaintEffect::NoSchedule));
+    NodeSpec {
+        node: Node {
+            labels: labels.map(|it| (it.0.to_owned(), it.1.to_owned())).into(),
+            name,
+            taints: Vec::from_iter(taint),
+            allocatable: ResourceList::new(4_000, 8 << 30).with(ResourceList::PODS, 110),
+            unschedulable: false,
         },
-        data: false,
-        volumes: VolumeClass::default(),
-        prefer: None,
-        spread: None,
-        one_elsewhere: None,
-        min_available: None,
-        toleration: None,
+        provider: place.to_owned(),
+        region: place.to_owned(),
+        zone,
+        control_plane,
     }
 }
 
@@ -108,19 +133,7 @@ fn secs(n: u64) -> Span {
 
 impl KubeFixture {
     fn add(&mut self, machine: u16, zone: &str, control_plane: bool) {
-        let spec = NodeSpec {
-            name: format!("{machine:05}"),
-            provider: zone.to_owned(),
-            region: zone.to_owned(),
-            zone: format!("{zone}-1"),
-            control_plane,
-            worker: !control_plane,
-            capacity: Resources {
-                cpu: Cpu(4_000),
-                memory: Bytes(8 << 30),
-            },
-            taints: Vec::new(),
-        };
+        let spec = node_spec(machine, zone, control_plane);
         self.kube.add_node(&mut self.env, machine, &spec);
     }
 

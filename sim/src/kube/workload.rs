@@ -3,9 +3,11 @@
 use super::pod::PodId;
 use super::volume::PodVolume;
 use super::{KubeEnv, SimKube, VolumeClass};
-use quorate_engine::manifest::{Resources, Spread, WhenUnsatisfiable, Workload, disruption_budget};
+use quorate_engine::manifest::{Manifest, Workload, disruption_budget};
+use quorate_engine::placement::{PodTemplate, TemplateId};
+use quorate_engine::scheduling::pod_template;
 use quorate_engine::time::{Span, Time};
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// The number of a workload, in order of deployment from 0.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -18,18 +20,12 @@ pub struct WorkloadSpec {
     pub name: String,
     /// The number of pods.
     pub replicas: u32,
-    /// The requests of a pod.
-    pub requests: Resources,
+    /// What the scheduler knows of its pods.
+    pub template: PodTemplate,
     /// Each pod has a ReadWriteOnce volume.
     pub data: bool,
     /// The class of these volumes.
     pub volumes: VolumeClass,
-    /// Preferred node affinity to a provider.
-    pub prefer: Option<String>,
-    /// A topology spread constraint, beyond the scheduler's own preference.
-    pub spread: Option<Spread>,
-    /// A second constraint, which keeps a pod away from the preferred provider. Pods wait rather than break it.
-    pub one_elsewhere: Option<Spread>,
     /// The least number of pods that a drain leaves; `None`: all but one.
     pub min_available: Option<u32>,
     /// How long its pods tolerate a NoExecute taint; `None` for the cluster's default.
@@ -42,27 +38,15 @@ impl WorkloadSpec {
         disruption_budget(self.replicas, self.min_available)
     }
 
-    /// Whether pods that would violate the spread constraint wait, instead of running elsewhere.
-    pub(super) fn waits_for_spread(&self) -> bool {
-        let waits = |spread: Spread| match spread.when_unsatisfiable {
-            WhenUnsatisfiable::DoNotSchedule => true,
-            WhenUnsatisfiable::ScheduleAnyway => false,
-        };
-        self.spread.is_some_and(waits)
-    }
-}
-
-impl From<&Workload> for WorkloadSpec {
-    fn from(workload: &Workload) -> Self {
+    /// A workload of a manifest.
+    #[must_use]
+    pub fn of(manifest: &Manifest, workload: &Workload) -> Self {
         Self {
             name: workload.name.clone(),
             replicas: workload.replicas,
-            requests: workload.requests,
+            template: pod_template(manifest, workload),
             data: workload.data.is_some(),
             volumes: VolumeClass::default(),
-            prefer: workload.prefer.as_ref().map(|p| p.provider.clone()),
-            spread: workload.spread,
-            one_elsewhere: workload.one_elsewhere(),
             min_available: workload.min_available,
             toleration: None,
         }
@@ -86,6 +70,11 @@ pub struct WorkloadCounts {
 #[derive(Debug, Clone)]
 pub(super) struct WorkloadState {
     pub(super) spec: WorkloadSpec,
+    pub(super) template: TemplateId,
+    /// For pods whose volume is on one node, by the name of that node.
+    pub(super) local_templates: BTreeMap<String, TemplateId>,
+    /// None of its pods has had a node yet.
+    pub(super) is_new: bool,
     pub(super) counts: WorkloadCounts,
     pub(super) noted_counts: WorkloadCounts,
     pub(super) series: Vec<(Time, WorkloadCounts)>,
@@ -102,6 +91,9 @@ impl SimKube {
                 desired: spec.replicas,
                 ..WorkloadCounts::default()
             },
+            template: self.scheduler.add_template(spec.template.clone()),
+            local_templates: BTreeMap::new(),
+            is_new: true,
             spec,
             noted_counts: WorkloadCounts::default(),
             series: Vec::new(),
@@ -109,7 +101,6 @@ impl SimKube {
             volumes: Vec::new(),
         });
         for node in self.nodes.iter_mut().flatten() {
-            node.placed.push(0);
             node.running.push(0);
         }
         self.work.replicas = true;

@@ -8,10 +8,11 @@ use crate::kube::NodeSpec;
 use crate::net::EndpointPlace;
 use crate::outcome::TimelineTrack;
 use crate::storage::DiskLoss;
-use quorate_engine::manifest::{ProviderKind, Resources, Role};
+use quorate_engine::manifest;
+use quorate_engine::manifest::{NodePool, Role};
 use quorate_engine::resource::{Kind, Resource, ResourceId, ResourceSpec};
+use quorate_engine::scheduling::{NodeSite, pool_node};
 use quorate_engine::topology::static_host;
-use quorate_engine::{catalog, manifest};
 use std::net::Ipv4Addr;
 use std::sync::Arc;
 
@@ -225,17 +226,32 @@ impl SimWorld {
         control_plane: bool,
     ) -> NodeSpec {
         let (place, _) = self.place_of(machine);
-        let worker = self.has_role(machine, Role::Worker);
-        let capacity = self.capacity_of(machine, place.kind);
+        let machine_type = match self.machine_spec(machine) {
+            Some(ResourceSpec::Machine { machine_type, .. }) => Some(machine_type),
+            _ => None,
+        };
+        let site = NodeSite {
+            machine: machine.as_str(),
+            region: &place.region,
+            zone: &place.zone,
+            machine_type: machine_type.as_deref(),
+        };
+        let mut pools = self.manifest.spec.node_pools.iter();
+        // A machine keeps its roles and its provider until it is replaced, whatever its pool says.
+        let known = pools.find(|pool| pool.name == machine.pool());
+        let roles = [Role::ControlPlane, Role::Worker].into_iter();
+        let pool = NodePool {
+            provider: place.provider.clone(),
+            roles: roles.filter(|role| self.has_role(machine, *role)).collect(),
+            taints,
+            ..known.cloned().unwrap_or_default()
+        };
         NodeSpec {
-            name: machine.as_str().to_owned(),
+            node: pool_node(&self.manifest, &pool, &site),
             provider: place.provider,
             region: place.region,
             zone: place.zone,
             control_plane,
-            worker,
-            capacity: NodeSpec::allocatable(capacity),
-            taints,
         }
     }
 
@@ -247,22 +263,6 @@ impl SimWorld {
 
     fn has_role(&self, machine: &ResourceId, role: Role) -> bool {
         matches!(self.machine_spec(machine), Some(ResourceSpec::Machine { roles, .. }) if roles.contains(&role))
-    }
-
-    fn capacity_of(&self, machine: &ResourceId, kind: ProviderKind) -> Option<Resources> {
-        let pool = machine.pool();
-        let pools = &self.manifest.spec.node_pools;
-        let given = pools
-            .iter()
-            .find(|p| p.name == pool)
-            .and_then(|p| p.capacity);
-        let known = || match self.machine_spec(machine) {
-            Some(ResourceSpec::Machine { machine_type, .. }) => {
-                catalog::machine(kind, &machine_type)
-            }
-            _ => None,
-        };
-        given.or_else(known)
     }
 
     fn uninstalled(&mut self, machine: &ResourceId, kind: Kind) {

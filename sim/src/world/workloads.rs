@@ -18,7 +18,7 @@ impl SimWorld {
         for workload in &manifest.spec.workloads {
             let spec = WorkloadSpec {
                 volumes: self.volume_class(),
-                ..WorkloadSpec::from(workload)
+                ..WorkloadSpec::of(&manifest, workload)
             };
             let id = self.with_kube(|kube, env| kube.deploy(env, spec));
             if let Some(data) = workload.data {

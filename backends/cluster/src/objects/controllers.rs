@@ -1,9 +1,10 @@
 //! Controllers of network plugins and storage systems. The files of these projects keep pods on
 //! different nodes at most, which may all be at one provider.
 
-use super::placement::{EVENLY, constraint, has_minor};
+use super::placement::constraint;
 use crate::api::CONTROL_PLANE;
 use quorate_engine::manifest::{Manifest, NodePool, Role, Spread, WhenUnsatisfiable};
+use quorate_engine::scheduling::{EVENLY, has_minor};
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
 

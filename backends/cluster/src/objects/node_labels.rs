@@ -1,15 +1,16 @@
 //! The labels by which the replicated storage spreads copies, where they differ from a node's real place.
 
 use super::apply::REQUEST_TIMEOUT;
-use super::placement::{PROVIDER, REGION, ZONE, spread_key, spread_label};
+use super::placement::{PROVIDER, REGION, ZONE};
 use crate::access::{PublicAddresses, with_timeout};
 use crate::storage::osd_zones;
 use crate::{ClusterAccess, names};
 use k8s_openapi::api::core::v1::Node;
 use kube::api::{ListParams, Patch, PatchParams};
 use kube::{Api, ResourceExt as _};
-use quorate_engine::manifest::{Domain, Manifest, StorageEngine};
+use quorate_engine::manifest::{Manifest, StorageEngine};
 use quorate_engine::resource::{NodeMetadata, ResourceId};
+use quorate_engine::scheduling::with_storage_labels;
 use quorate_engine::seam::ApiError;
 use quorate_engine::topology::{Topology, TopologyInputs};
 use quorate_hosts::JobRunner;
@@ -17,9 +18,6 @@ use serde_json::json;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-/// The older label for the zone. Kubernetes prefers it when it decides on evictions (`GetZoneKey`), and
-/// Longhorn does not read it.
-pub(super) const EVICTION_ZONE: &str = "failure-domain.beta.kubernetes.io/zone";
 /// So many more nodes of a pool reach all zones over which it is spread.
 const MOST_ZONES: u32 = 6;
 
@@ -149,28 +147,14 @@ fn ambiguous_zones(manifest: &Arc<Manifest>) -> Zones {
     all.iter().filter(is_ambiguous).cloned().collect()
 }
 
-/// The labels of a node with replicated storage. Longhorn spreads copies by zone only, and Ceph knows
-/// nothing above a region. To spread them by a larger unit, Kubernetes' label has the name of that unit,
-/// because both read it from the node. A `renamed` zone gets its region before its name.
+/// The metadata of a node with the labels for its storage. A `renamed` zone gets its region before its name.
 pub(super) fn workplace(manifest: &Manifest, real: &NodeMetadata, renamed: &Zones) -> NodeMetadata {
     let mut place = real.clone();
-    let Some(storage) = &manifest.spec.storage else {
+    if manifest.spec.storage.is_none() {
         return place;
-    };
-    let domain = match storage.spread {
-        Domain::Node | Domain::Zone => None,
-        Domain::Region => label(real, REGION),
-        Domain::Provider => label(real, PROVIDER),
-    };
-    if let Some(domain) = domain {
-        let key = spread_label(storage.engine, storage.spread);
-        add_own_place_labels(manifest, &mut place);
-        set_label(&mut place, key, domain);
-        // Else the loss of one real zone is that of a part of a zone, where Kubernetes evicts nothing.
-        if let Some(zone) = label(real, ZONE).filter(|_| key == ZONE) {
-            set_label(&mut place, EVICTION_ZONE, zone);
-        }
     }
+    let labels = with_storage_labels(manifest, real.labels.iter().cloned().collect());
+    place.labels = labels.into_iter().collect();
     if let Some((region, zone)) = region_and_zone(&place).filter(|it| renamed.contains(it)) {
         set_label(&mut place, ZONE, &format!("{region}-{zone}"));
     }
@@ -195,19 +179,6 @@ fn set_label(place: &mut NodeMetadata, key: &str, value: &str) {
     place.labels.retain(|(label, _)| label != key);
     place.labels.push((key.to_owned(), value.to_owned()));
     place.labels.sort();
-}
-
-/// Adds another label with the real place, if a workload is spread by it.
-fn add_own_place_labels(manifest: &Manifest, place: &mut NodeMetadata) {
-    for (across, key) in [(Domain::Zone, ZONE), (Domain::Region, REGION)] {
-        let own = spread_key(manifest, across);
-        let mut workloads = manifest.spec.workloads.iter();
-        let asked = workloads.any(|w| w.spread.is_some_and(|spread| spread.across == across));
-        let value = label(place, key).map(str::to_owned);
-        if let Some(value) = value.filter(|_| asked && own != key) {
-            set_label(place, own, &value);
-        }
-    }
 }
 
 /// The annotation with Longhorn's node tags, which its storage classes select by.

@@ -1,57 +1,39 @@
 //! Placement of pods and of copies of data: near their data if possible, and never all in one
 //! place.
 
-use quorate_engine::manifest::{
-    Domain, Kubernetes, Manifest, Spread, StorageEngine, WhenUnsatisfiable, Workload,
-};
+use quorate_engine::manifest::{Manifest, Spread, Workload};
+pub(crate) use quorate_engine::placement::label::{REGION, ZONE};
+pub(crate) use quorate_engine::scheduling::NAME;
+pub use quorate_engine::scheduling::PROVIDER;
+use quorate_engine::scheduling::{TAINTS_POLICY, has_minor, pod_template, spread_key, spreads};
 use serde_json::{Value, json};
 
-/// The label with the provider of a node.
-pub const PROVIDER: &str = "quorate.dev/provider";
-/// Kubernetes' label for the region of a node
-/// (<https://kubernetes.io/docs/reference/labels-annotations-taints/>).
-pub(crate) const REGION: &str = "topology.kubernetes.io/region";
-/// The same for the zone.
-pub(crate) const ZONE: &str = "topology.kubernetes.io/zone";
-
-/// The label that identifies the pods of a workload; recommended by Kubernetes
-/// (<https://kubernetes.io/docs/concepts/overview/working-with-objects/common-labels/>).
-pub(crate) const NAME: &str = "app.kubernetes.io/name";
-
-/// The real region of a node, if Kubernetes' label has another value for the storage system.
-const OWN_REGION: &str = "quorate.dev/region";
-/// The same for the zone.
-const OWN_ZONE: &str = "quorate.dev/zone";
-
-/// The minor release since which Kubernetes uses `nodeTaintsPolicy`.
-const TAINTS_POLICY: u32 = 26;
-/// The same for `matchLabelKeys`.
+/// The minor release since which Kubernetes uses `matchLabelKeys`.
 const MATCH_LABEL_KEYS: u32 = 27;
 
-/// An even spread over providers, if possible.
-pub(super) const EVENLY: Spread = Spread {
-    across: Domain::Provider,
-    max_skew: 1,
-    when_unsatisfiable: WhenUnsatisfiable::ScheduleAnyway,
-};
-
-/// Affinity and spread for the pod template of a workload. They are preferences, unless the
+/// The fields of a workload's pod template that choose nodes. They are preferences, unless the
 /// manifest demands more: after the loss of a provider, its pods have to start at the others.
 #[must_use]
 pub fn affinity(manifest: &Manifest, workload: &Workload) -> Value {
     let mut fields = json!({});
-    if let Some(preference) = &workload.prefer {
-        fields["affinity"]["nodeAffinity"] = json!({
-            "preferredDuringSchedulingIgnoredDuringExecution": [{
-                "weight": 100,
-                "preference": {"matchExpressions": [{
-                    "key": PROVIDER, "operator": "In", "values": [preference.provider],
-                }]},
-            }],
+    let preferred = pod_template(manifest, workload).preferred_nodes;
+    if !preferred.is_empty() {
+        let terms = preferred.iter().map(|it| {
+            json!({"weight": it.weight, "preference": {"matchExpressions": it.term.match_expressions}})
         });
+        fields["affinity"]["nodeAffinity"] =
+            json!({"preferredDuringSchedulingIgnoredDuringExecution": Value::from_iter(terms)});
     }
-    let spreads = [workload.spread, usual_spread(manifest, workload)];
-    let constraints = spreads.into_iter().flatten();
+    if !workload.node_selector.is_empty() {
+        fields["nodeSelector"] = json!(workload.node_selector);
+    }
+    if !workload.tolerations.is_empty() {
+        fields["tolerations"] = json!(workload.tolerations);
+    }
+    if let Some(class) = priority_class(workload) {
+        fields["priorityClassName"] = class["metadata"]["name"].clone();
+    }
+    let constraints = spreads(manifest, workload).into_iter();
     let constraints: Vec<_> = constraints
         .map(|spread| {
             constraint(
@@ -68,27 +50,14 @@ pub fn affinity(manifest: &Manifest, workload: &Workload) -> Value {
     fields
 }
 
-/// The spread over providers if the manifest names none: pods with a preferred provider have one
-/// elsewhere, and others are spread evenly if possible.
-fn usual_spread(manifest: &Manifest, workload: &Workload) -> Option<Spread> {
-    let own = workload.spread.map(|spread| spread.across);
-    if workload.replicas < 2 || own == Some(Domain::Provider) {
-        return None;
-    }
-    let mut usual = workload.one_elsewhere().unwrap_or(EVENLY);
-    if !has_minor(manifest, TAINTS_POLICY) {
-        // A strict rule would block pods after the loss of a provider. The schedulers of these
-        // releases follow the preference.
-        usual.when_unsatisfiable = WhenUnsatisfiable::ScheduleAnyway;
-    }
-    Some(usual)
-}
-
-/// Whether the cluster has this minor release of Kubernetes or a later one.
-pub(super) fn has_minor(manifest: &Manifest, first: u32) -> bool {
-    let kubernetes = manifest.spec.kubernetes.as_ref();
-    let minor = kubernetes.and_then(Kubernetes::minor);
-    minor.is_none_or(|minor| minor >= first)
+/// The PriorityClass of a workload. Its value cannot be changed, so it is part of the name.
+pub(super) fn priority_class(workload: &Workload) -> Option<Value> {
+    let value = workload.priority?;
+    let name = format!("quorate-priority-{value}").replace("--", "-minus-");
+    Some(json!({
+        "apiVersion": "scheduling.k8s.io/v1", "kind": "PriorityClass",
+        "metadata": {"name": name}, "value": value,
+    }))
 }
 
 fn selector(workload: &Workload) -> Value {
@@ -122,31 +91,6 @@ pub(super) fn constraint(
     fields
 }
 
-/// The label that has the place of a node at this level.
-pub(super) fn spread_key(manifest: &Manifest, across: Domain) -> &'static str {
-    let usual = match across {
-        Domain::Node => "kubernetes.io/hostname",
-        Domain::Zone => ZONE,
-        Domain::Region => REGION,
-        Domain::Provider => PROVIDER,
-    };
-    match (across, storage_label(manifest)) {
-        (Domain::Zone, Some(ZONE)) => OWN_ZONE,
-        (Domain::Region, Some(REGION)) => OWN_REGION,
-        _ => usual,
-    }
-}
-
-/// Kubernetes' label that has another value for the storage system, if there is one.
-fn storage_label(manifest: &Manifest) -> Option<&'static str> {
-    let storage = manifest.spec.storage.as_ref()?;
-    match (storage.engine, storage.spread) {
-        (_, Domain::Node | Domain::Zone) => None,
-        (StorageEngine::RookCeph, Domain::Region) => None,
-        (engine, spread) => Some(spread_label(engine, spread)),
-    }
-}
-
 /// The PodDisruptionBudget of a workload: the number in the manifest, else all pods but one. None
 /// if that is zero. Its API version is v1 since Kubernetes 1.21, v1beta1 before
 /// (<https://kubernetes.io/docs/reference/using-api/deprecation-guide/>).
@@ -165,14 +109,4 @@ pub fn disruption_budget(manifest: &Manifest, workload: &Workload) -> Option<Val
             "spec": {"minAvailable": kept, "selector": selector(workload)},
         })
     })
-}
-
-/// The label by which a storage system spreads copies.
-pub(crate) fn spread_label(engine: StorageEngine, spread: Domain) -> &'static str {
-    match (engine, spread) {
-        (_, Domain::Node) => "kubernetes.io/hostname",
-        (_, Domain::Zone) => ZONE,
-        (StorageEngine::Longhorn, Domain::Region | Domain::Provider) => ZONE,
-        (StorageEngine::RookCeph, Domain::Region | Domain::Provider) => REGION,
-    }
 }

@@ -2,11 +2,11 @@
 //!
 //! Objects: <https://rook.io/docs/rook/v1.20/CRDs/Cluster/ceph-cluster-crd/>.
 
-use super::placement::spread_label;
 use super::releases::version_numbers;
 use crate::storage::EVACUATING;
 use quorate_engine::manifest::{Domain, StorageEngine};
 use quorate_engine::resource::LocalVolumes;
+use quorate_engine::scheduling::storage_key;
 use serde_json::{Value, json};
 
 pub(crate) const NAMESPACE: &str = "rook-ceph";
@@ -58,7 +58,7 @@ pub(super) fn cluster(
     spread: Domain,
     version: &str,
 ) -> Vec<Value> {
-    let label = spread_label(StorageEngine::RookCeph, spread);
+    let label = storage_key(StorageEngine::RookCeph, spread);
     let spread_out = |app: &str| {
         json!({"topologySpreadConstraints": [{
             "maxSkew": 1, "topologyKey": label, "whenUnsatisfiable": "ScheduleAnyway",

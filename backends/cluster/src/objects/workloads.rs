@@ -3,14 +3,14 @@
 //! They have only the fields that follow from the manifest, so that server-side apply can merge
 //! them into the workloads that the user deploys.
 
-use super::placement::{NAME, affinity, disruption_budget};
+use super::placement::{NAME, affinity, disruption_budget, priority_class};
 use super::releases::default_release;
 use super::{longhorn, rook};
 use quorate_engine::manifest::{Manifest, StorageEngine, Workload};
 use quorate_engine::storage::local_volumes;
 use serde_json::{Value, json};
 
-/// For each workload of the manifest its placement and its PodDisruptionBudget. A workload with
+/// The priority classes, and for each workload its placement and its PodDisruptionBudget. One with
 /// data counts as a StatefulSet, any other as a Deployment.
 #[must_use]
 pub fn workloads(manifest: &Manifest) -> Vec<Value> {
@@ -18,7 +18,14 @@ pub fn workloads(manifest: &Manifest) -> Vec<Value> {
         let budget = disruption_budget(manifest, workload);
         std::iter::once(part(manifest, workload)).chain(budget)
     };
-    manifest.spec.workloads.iter().flat_map(each).collect()
+    let mut classes = Vec::new();
+    for class in manifest.spec.workloads.iter().filter_map(priority_class) {
+        if !classes.contains(&class) {
+            classes.push(class);
+        }
+    }
+    let parts = manifest.spec.workloads.iter().flat_map(each);
+    classes.into_iter().chain(parts).collect()
 }
 
 fn part(manifest: &Manifest, workload: &Workload) -> Value {

@@ -17,6 +17,7 @@ mod node_timers;
 mod provider;
 mod repair;
 mod ssh;
+mod toleration;
 mod workload;
 
 pub use control_plane::*;
@@ -34,6 +35,7 @@ pub use node_timers::*;
 pub use provider::*;
 pub use repair::*;
 pub use ssh::*;
+pub use toleration::*;
 pub use workload::*;
 
 use schemars::JsonSchema;

@@ -46,6 +46,13 @@ impl Cluster {
         }
     }
 
+    /// The resources that a pod takes, with their amounts: one of its node's pods, and its requests.
+    pub fn requests(&self, template: TemplateId) -> impl Iterator<Item = (&str, u64)> {
+        let requests = self.catalog.templates[template.0].requests.iter();
+        requests
+            .map(|(resource, amount)| (self.catalog.resources[*resource].name.as_str(), *amount))
+    }
+
     /// How many more pods of a template a node has the resources for, whatever other rules say.
     #[must_use]
     pub fn room_for(&self, template: TemplateId, node: NodeId) -> u64 {

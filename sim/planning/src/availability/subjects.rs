@@ -5,9 +5,9 @@
 
 use super::needs::with_needs;
 use crate::design::{Design, LostParts};
-use crate::placement::{PodPlacement, SchedulerInput, pods_per_node};
+use crate::placement::{PodPlacement, SchedulerInput};
 use crate::reliability::{FailureEventId, FailureFormula};
-use quorate_engine::manifest::{LbKind, LbRole, LoadBalancer, Resources, Role, Workload};
+use quorate_engine::manifest::{LbKind, LbRole, LoadBalancer, Role, Workload};
 use schemars::JsonSchema;
 use serde::Serialize;
 use std::cell::OnceCell;
@@ -45,7 +45,7 @@ pub(super) struct DesignFormulas<'a> {
     pub(super) design: &'a Design,
     /// What the failure table places pods and volumes by.
     pub(super) input: Arc<SchedulerInput>,
-    /// Where they are without a loss; made only for workloads with data.
+    /// Where they are without a loss.
     placement: OnceCell<PodPlacement>,
     /// When each node is down.
     pub(super) gone: Vec<FailureFormula>,
@@ -175,29 +175,16 @@ impl<'a> DesignFormulas<'a> {
         FailureFormula::Any(ways)
     }
 
-    /// Fewer pods of the workload fit than it needs. This is conservative: every node has as many
-    /// places as pods with the largest requests of all workloads fit on it, and the pods that all
-    /// workloads need are placed first. If that does not fit even with all nodes, only the
-    /// workload's own pods are counted, and the note says so. Nodes with a taint have no places. A
-    /// workload with data also needs its volume. Losses that are known to take it down count, too.
+    /// Fewer pods of the workload fit than it needs. A node has places for the pods of the workload
+    /// that are there, and for as many more as fit beside the pods of all others. A workload with data
+    /// also needs its volume. Losses that are known to take it down count, too.
     fn workload(&self, number: usize, workload: &Workload) -> SubjectFormula {
         let all = &self.design.manifest.spec.workloads;
-        let largest = all.iter().fold(Resources::default(), |sum, w| Resources {
-            cpu: sum.cpu.max(w.requests.cpu),
-            memory: sum.memory.max(w.requests.memory),
-        });
-        let needed: u32 = all.iter().map(|one| one.needed_pods(all)).sum();
-        let mut places = self.places(largest, needed);
-        let mut pods = needed;
+        let pods = workload.needed_pods(all);
+        let places = self.places(number, pods);
         let nodes = self.design.nodes();
         let unknown = places.iter().any(|(at, _)| nodes[*at].capacity.is_none());
-        let mut note =
-            unknown.then(|| "a node of unknown size counts as 2 cores and 4 GiB".to_owned());
-        if places.iter().map(|place| place.1).sum::<u32>() < needed {
-            pods = workload.needed_pods(all);
-            places = self.places(workload.requests, pods);
-            note = Some("counted without the pods of other workloads".to_owned());
-        }
+        let note = unknown.then(|| "a node of unknown size counts as 2 cores and 4 GiB".to_owned());
         let total: u32 = places.iter().map(|place| place.1).sum();
         let gone = places
             .iter()
@@ -218,12 +205,14 @@ impl<'a> DesignFormulas<'a> {
         }
     }
 
-    /// How many pods of this size each node has room for, at most `most`.
-    fn places(&self, requests: Resources, most: u32) -> Vec<(usize, u32)> {
-        let nodes = self.input.nodes.iter().enumerate();
-        let places = nodes.filter(|(_, node)| node.takes_pods).map(|(at, node)| {
-            let fit = pods_per_node(node.free(), (requests.cpu.0, requests.memory.0));
-            (at, u32::try_from(fit).unwrap_or(u32::MAX).min(most))
+    /// How many pods of a workload each node has room for, at most `most`.
+    fn places(&self, workload: usize, most: u32) -> Vec<(usize, u32)> {
+        let room = self.placement().room();
+        let places = room.open_nodes().map(|at| {
+            let fit = room
+                .room_for(workload, at)
+                .saturating_add(room.placed(workload, at));
+            (at, fit.min(most.into()) as u32)
         });
         places.filter(|place| place.1 > 0).collect()
     }

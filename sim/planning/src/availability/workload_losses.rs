@@ -1,7 +1,8 @@
 //! Which losses leave a workload too few pods, as the failure table says.
 //!
 //! The formula of a workload counts places for pods. It does not know that pods of others may have
-//! taken them, nor that no pod moves without a quorum of etcd. The failure table places every pod.
+//! taken them, nor that no pod moves without a quorum of etcd. The failure table places every pod. A pod is in one
+//! place at a time, so its worst case for each loss would count that pod many times.
 
 use crate::design::Design;
 use crate::failures::{FailureTable, WorkloadImpact};
@@ -14,7 +15,7 @@ pub fn workload_losses(
     design: &Design,
     failures: &FailureTable,
 ) -> Vec<Option<Vec<FailureEventId>>> {
-    let has_enough = |served: &WorkloadImpact| served.placed >= served.needs;
+    let has_enough = |served: &WorkloadImpact| served.placed_typically >= served.needs;
     let whole = failures.whole.workloads.iter();
     let mut losses: Vec<_> = whole
         .map(|served| has_enough(served).then(Vec::new))

@@ -6,12 +6,14 @@ use super::headroom::more_pods;
 use crate::design::{Design, LostParts};
 use crate::placement::{PodPlacement, SchedulerInput, at_maximum};
 use quorate_engine::manifest::Role;
+use quorate_engine::placement::ResourceList;
 use quorate_engine::plan::expected_duration;
 use quorate_engine::resource::Kind;
+use quorate_engine::scheduling::allocatable;
 use quorate_engine::seam::Verb;
 use quorate_engine::topology::MeshFull;
 use quorate_sim::cloud::{containers, profile};
-use quorate_sim::kube::{KubeSettings, NodeSpec};
+use quorate_sim::kube::KubeSettings;
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -20,7 +22,7 @@ use serde::Serialize;
 pub struct Burst {
     /// The growing pools of workers.
     pub pools: Vec<GrowingPool>,
-    /// How many more pods of each workload fit then; none: any number.
+    /// How many more pods of each workload fit then.
     pub more: Vec<Option<u64>>,
     /// Pods without a node even then.
     pub pending: usize,
@@ -64,7 +66,7 @@ pub(super) fn burst(design: &Design) -> Result<Option<Burst>, MeshFull> {
     Ok(Some(Burst {
         pools,
         more: (0..placed.pods.len())
-            .map(|at| more_pods(&placed.input, &placed.room, at))
+            .map(|at| Some(more_pods(placed.room(), at)))
             .collect(),
         pending: placed.pending(),
         growth: growth(&largest),
@@ -89,7 +91,7 @@ fn pools(design: &Design) -> Vec<GrowingPool> {
             quorate_engine::catalog::machine(provider.kind, name)
         };
         let machine = known.and_then(|node| node.capacity).or(pool.capacity);
-        let each = NodeSpec::allocatable(machine.or_else(by_type));
+        let each = allocatable(&design.manifest, machine.or_else(by_type));
         // The steps of one machine follow each other; several machines are made at the same time.
         // The preparation of the host includes booting.
         let steps = [
@@ -109,8 +111,8 @@ fn pools(design: &Design) -> Vec<GrowingPool> {
             pool: pool.name.clone(),
             provider: pool.provider.clone(),
             nodes,
-            cpu_milli: each.cpu.0 * u64::from(nodes),
-            memory_bytes: each.memory.0 * u64::from(nodes),
+            cpu_milli: each.get(ResourceList::CPU) * u64::from(nodes),
+            memory_bytes: each.get(ResourceList::MEMORY) * u64::from(nodes),
             median_s: median + rest,
             p90_s: median * libm::exp(Z90 * build.sigma) + rest,
         });

@@ -137,9 +137,9 @@ impl GrowthSteps<'_> {
     /// The last step that can fit: beyond it the sum of all requests is too large, or there are too
     /// many pods to place.
     fn last_worth_trying(&self, site: &SchedulerInput, from: u32, to: u32) -> u32 {
-        let all = site.nodes.iter().filter(|node| node.takes_pods);
+        let all = site.nodes.iter().filter(|node| node.is_usable);
         let all = all.fold((0u128, 0u128), |sum, node| {
-            let free = node.free();
+            let free = node.allocatable;
             (sum.0 + u128::from(free.0), sum.1 + u128::from(free.1))
         });
         let too_much = |step: u32| {

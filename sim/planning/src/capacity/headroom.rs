@@ -4,7 +4,8 @@ use super::node_losses::NodeLosses;
 use super::traffic::{TrafficShortfall, shortfalls};
 use super::{NamedLoss, without, worker_domains};
 use crate::design::{Design, DomainKind, LostParts};
-use crate::placement::{FreeRoom, PackingResult, PodPlacement, SchedulerInput, pods_per_node};
+use crate::placement::{FreeRoom, PackingResult, PodPlacement, SchedulerInput};
+use quorate_engine::manifest::Domain;
 use schemars::JsonSchema;
 use serde::Serialize;
 use std::collections::BTreeMap;
@@ -30,7 +31,7 @@ pub struct Headroom {
     pub largest_by_cpu: LargestPod,
     /// The pod with the most memory that still fits.
     pub largest_by_memory: LargestPod,
-    /// How many more pods of each workload fit; none: any number.
+    /// How many more pods of each workload fit.
     pub more: Vec<Option<u64>>,
     /// Workloads with `traffic.perPod` whose pods answer too few requests.
     pub unanswered: Vec<TrafficShortfall>,
@@ -64,9 +65,8 @@ impl LargestPod {
     }
 }
 
-/// What decides whether two nodes are equal for packing: free room, whether it takes pods, its
-/// zone, region and provider.
-type NodeShape = ((u64, u64), bool, [usize; 3]);
+/// What decides whether two nodes are equal for packing: their pool and their zone.
+type NodeShape = (usize, usize);
 
 pub(super) fn headroom(design: &Design) -> Vec<Headroom> {
     let site = SchedulerInput::of(design);
@@ -92,7 +92,7 @@ pub(super) fn headroom(design: &Design) -> Vec<Headroom> {
         let packing = if after.pending() == 0 {
             PackingResult::Yes
         } else {
-            let alike = lost_node_shapes(&site, &lost);
+            let alike = lost_node_shapes(design, &site, &lost);
             let packing = *known.entry(alike).or_insert_with(|| after.packing());
             with_pending(packing, after.pending())
         };
@@ -111,14 +111,15 @@ fn with_pending(packing: PackingResult, pending: usize) -> PackingResult {
     }
 }
 
-fn lost_node_shapes(site: &SchedulerInput, lost: &LostParts) -> Vec<(NodeShape, usize)> {
+fn lost_node_shapes(
+    design: &Design,
+    site: &SchedulerInput,
+    lost: &LostParts,
+) -> Vec<(NodeShape, usize)> {
     let mut kinds = BTreeMap::<NodeShape, usize>::new();
     for at in &lost.nodes {
-        let node = &site.nodes[*at];
-        let [_, zone, region, provider] = node.labels;
-        *kinds
-            .entry((node.free(), node.takes_pods, [zone, region, provider]))
-            .or_default() += 1;
+        let zone = site.nodes[*at].labels[Domain::Zone as usize];
+        *kinds.entry((design.nodes()[*at].pool, zone)).or_default() += 1;
     }
     kinds.into_iter().collect()
 }
@@ -129,7 +130,7 @@ pub(super) fn row(
     without: Option<NamedLoss>,
     packing: PackingResult,
 ) -> Headroom {
-    let (site, room) = (&placement.input, &placement.room);
+    let (site, room) = (&placement.input, placement.room());
     let mut made = Headroom {
         without,
         packing,
@@ -143,8 +144,8 @@ pub(super) fn row(
         more: Vec::new(),
         unanswered: shortfalls(design, placement),
     };
-    for at in schedulable_nodes(room) {
-        let (all, free) = (site.nodes[at].free(), room.free[at]);
+    for at in room.open_nodes() {
+        let (all, free) = (site.nodes[at].allocatable, room.free(at));
         made.cpu_milli += all.0;
         made.memory_bytes += all.1;
         made.free_cpu_milli += free.0;
@@ -164,42 +165,37 @@ pub(super) fn row(
         made.lacking_cpu_milli += ask.pod.0 * pending;
     }
     made.more = (0..site.requests.len())
-        .map(|at| more_pods(site, room, at))
+        .map(|at| Some(more_pods(room, at)))
         .collect();
     made
 }
 
-pub(super) fn schedulable_nodes(room: &FreeRoom) -> impl Iterator<Item = usize> + '_ {
-    let open = room.open.iter().enumerate();
-    open.filter(|(_, open)| **open).map(|(at, _)| at)
-}
-
 /// How many more pods of a workload the scheduler would place. Pods are equal, so each node takes
 /// as many as fit; under a strict spread the place that is full first limits the others.
-pub(super) fn more_pods(site: &SchedulerInput, room: &FreeRoom, workload: usize) -> Option<u64> {
-    let ask = &site.requests[workload];
-    let Some(spread) = ask.strict_spread() else {
-        return schedulable_nodes(room).try_fold(0u64, |sum, at| {
-            let here = pods_per_node(room.free[at], ask.pod);
-            (here < u64::MAX).then(|| sum + here)
-        });
+pub(super) fn more_pods(room: FreeRoom<'_>, workload: usize) -> u64 {
+    let nodes = room
+        .open_nodes()
+        .filter(|at| room.is_eligible(workload, *at));
+    let Some(spread) = room.input.requests[workload].strict_spread else {
+        let each = nodes.map(|at| room.room_for(workload, at));
+        return each.fold(0, u64::saturating_add);
     };
-    // For each place: its pods, and the most it can have.
+    // For each place: its pods, and the room for more.
     let mut places = BTreeMap::<usize, (u64, u64)>::new();
-    for at in schedulable_nodes(room) {
-        let label = site.nodes[at].labels[spread.across as usize];
-        let here = u64::from(room.placed[workload][at]);
-        let place = places.entry(label).or_default();
-        place.0 += here;
-        place.1 = place
-            .1
-            .saturating_add(here.saturating_add(pods_per_node(room.free[at], ask.pod)));
+    for at in nodes {
+        let label = room.input.nodes[at].labels[spread.across as usize];
+        let (here, more) = places.entry(label).or_default();
+        *here += room.placed(workload, at);
+        *more = more.saturating_add(room.room_for(workload, at));
     }
-    let least = places.values().map(|(_, most)| *most).min()?;
-    let allowed = least.saturating_add(spread.max_skew.into());
-    let added = places
+    let most = places
         .values()
-        .map(|(here, most)| (*most).min(allowed).saturating_sub(*here));
-    let added = added.fold(0, u64::saturating_add);
-    (least < u64::MAX).then_some(added)
+        .map(|(here, more)| here.saturating_add(*more));
+    let allowed = most
+        .min()
+        .unwrap_or(0)
+        .saturating_add(spread.max_skew.into());
+    let added = places.values();
+    let added = added.map(|(here, more)| allowed.saturating_sub(*here).min(*more));
+    added.fold(0, u64::saturating_add)
 }

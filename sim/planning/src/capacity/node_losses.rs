@@ -1,7 +1,7 @@
 //! The free room without one node, from what its loss changes: a cluster has thousands of nodes.
 
-use super::headroom::{Headroom, LargestPod, more_pods, schedulable_nodes};
-use crate::placement::{FreeRoom, LossTrial, PodPlacement, pods_per_node};
+use super::headroom::{Headroom, LargestPod, more_pods};
+use crate::placement::{LossTrial, PodPlacement};
 use std::collections::BTreeSet;
 
 /// The free room of a placement without pending pods, prepared for the loss of any node.
@@ -18,9 +18,9 @@ pub(super) struct NodeLosses<'a> {
 
 impl<'a> NodeLosses<'a> {
     pub(super) fn of(placement: &'a PodPlacement, whole: &'a Headroom) -> Self {
-        let nodes = schedulable_nodes(&placement.room);
+        let nodes = placement.room().open_nodes();
         let mut by_cpu: Vec<_> = nodes
-            .map(|at| (LargestPod::of(placement.room.free[at]), at))
+            .map(|at| (LargestPod::of(placement.room().free(at)), at))
             .collect();
         let mut by_memory = by_cpu.clone();
         by_cpu.sort_by_key(|(free, _)| std::cmp::Reverse(free.by_cpu()));
@@ -42,19 +42,17 @@ impl<'a> NodeLosses<'a> {
         }
         let (placement, whole) = (self.placement, self.whole);
         let (by_cpu, by_memory) = (&self.by_cpu, &self.by_memory);
-        let made = self.trial.after(&BTreeSet::from([node]), |room, moved| {
-            let mut changed: BTreeSet<usize> = moved.iter().map(|(_, to)| *to).collect();
-            changed.insert(node);
+        let made = self.trial.after(&BTreeSet::from([node]), |room, changed| {
             let mut row = whole.clone();
-            let lost = placement.input.nodes[node].free();
+            let lost = placement.input.nodes[node].allocatable;
             row.cpu_milli -= lost.0;
             row.memory_bytes -= lost.1;
             for at in &changed {
-                let (before, now) = (placement.room.free[*at], free_now(room, *at));
+                let (before, now) = (placement.room().free(*at), room.free(*at));
                 row.free_cpu_milli = row.free_cpu_milli - before.0 + now.0;
                 row.free_memory_bytes = row.free_memory_bytes - before.1 + now.1;
             }
-            let nodes = || changed.iter().map(|at| LargestPod::of(free_now(room, *at)));
+            let nodes = || changed.iter().map(|at| LargestPod::of(room.free(*at)));
             let same = |(_, at): &&(LargestPod, usize)| !changed.contains(at);
             let unchanged =
                 |sorted: &[(LargestPod, usize)]| sorted.iter().find(same).map(|it| it.0);
@@ -68,25 +66,17 @@ impl<'a> NodeLosses<'a> {
             row.largest_by_memory = largest.unwrap_or_default();
             for (workload, more) in row.more.iter_mut().enumerate() {
                 let ask = &placement.input.requests[workload];
-                if ask.strict_spread().is_some() {
-                    *more = more_pods(&placement.input, room, workload);
+                if ask.strict_spread.is_some() {
+                    *more = Some(more_pods(room, workload));
                 } else if let Some(more) = more {
                     for at in &changed {
-                        let before = pods_per_node(placement.room.free[*at], ask.pod);
-                        *more = *more - before + pods_per_node(free_now(room, *at), ask.pod);
+                        let before = placement.room().room_for(workload, *at);
+                        *more = *more - before + room.room_for(workload, *at);
                     }
                 }
             }
             row
         });
         made.ok()
-    }
-}
-
-/// The free room of a node; nothing if it is lost.
-fn free_now(room: &FreeRoom, node: usize) -> (u64, u64) {
-    match room.open[node] {
-        true => room.free[node],
-        false => (0, 0),
     }
 }

@@ -93,7 +93,11 @@ fn growth_ends_at_the_first_pending_pod() {
         idle.growth[0].factor_percent,
         GrowthLimit::Beyond(FACTOR_MAX_PERCENT)
     );
-    assert_eq!(idle.headroom[0].more, [None]);
+    assert_eq!(
+        idle.headroom[0].more,
+        [Some(3 * 107 - 1)],
+        "the limit of pods"
+    );
 }
 
 #[test]
@@ -163,7 +167,7 @@ proptest! {
         let with = |replicas: u32| design(&POOLS, &web(replicas, &spread), &Value::Null);
         let base = with(replicas);
         let placed = PodPlacement::scheduled(&base, &LostParts::default());
-        let more = headroom::more_pods(&placed.input, &placed.room, 0).expect("it asks for something");
+        let more = headroom::more_pods(placed.room(), 0);
         let pending = |replicas: u32| PodPlacement::scheduled(&with(replicas), &LostParts::default()).pending();
         if placed.pending() == 0 {
             prop_assert_eq!(pending(replicas + more as u32), 0);
@@ -187,7 +191,7 @@ proptest! {
         let row = |placement: &PodPlacement| headroom::row(&design, placement, None, PackingResult::Yes);
         let first = row(&whole);
         let mut losses = node_losses::NodeLosses::of(&whole, &first);
-        let open: Vec<usize> = headroom::schedulable_nodes(&whole.room).collect();
+        let open: Vec<usize> = whole.room().open_nodes().collect();
         for at in open.iter().chain(&open) {
             let nodes = std::collections::BTreeSet::from([*at]);
             let after = whole.rescheduled(&LostParts { nodes, ..LostParts::default() });

@@ -50,7 +50,7 @@ pub(super) fn any_two_losses(
     };
     for pair in pairs.take(MOST) {
         losses.evaluated += 1;
-        let (impact, _) = analysis.impact(&design.lost(&pair));
+        let (impact, ..) = analysis.impact(&design.lost(&pair));
         if impact.level() == ImpactLevel::Down {
             losses
                 .fatal

@@ -55,6 +55,7 @@ pub(super) fn cluster_impact(
             needs,
             placed,
             placed_at_best,
+            placed_typically: placed,
             moved,
             stuck: hit * u32::from(before.pods_stay(at)),
             reachable: entry.is_none_or(|entry| entry.level != ImpactLevel::Down),

@@ -4,8 +4,8 @@
 //! volumes. That needs workloads of which either all lost pods fit elsewhere, or none, because one is
 //! pending already. Control planes and load balancers are few, and each is evaluated.
 
-use crate::design::Design;
-use crate::placement::{LossTrial, PodPlacement, VolumeCopies};
+use crate::design::{Design, LostParts};
+use crate::placement::{LossTrial, Luck, OtherPlaces, PodPlacement, VolumeCopies};
 use quorate_engine::manifest::Role;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -20,11 +20,19 @@ struct CopiesHere {
     idle: u32,
 }
 
+/// Up to so many nodes, each loss is evaluated whose outcome depends on where a pod happens to be. With
+/// more, one node stands for those to which the same workloads could move.
+const EACH_WITH_MOVES: usize = 100;
+
 /// By node, then by workload.
 type CopiesByNode = Vec<BTreeMap<usize, CopiesHere>>;
 
 /// For each node the number of its kind. None: its loss is like no other.
-pub(super) fn equal_losses(design: &Design, placement: &PodPlacement) -> Vec<Option<usize>> {
+pub(super) fn equal_losses(
+    design: &Design,
+    placement: &PodPlacement,
+    others: &OtherPlaces,
+) -> Vec<Option<usize>> {
     let mut kinds = vec![None; design.nodes().len()];
     if !LossTrial::is_possible(placement) {
         return kinds;
@@ -41,9 +49,25 @@ pub(super) fn equal_losses(design: &Design, placement: &PodPlacement) -> Vec<Opt
         if special.contains(&at) || trial.first_pending_workload(&lost).is_some() {
             continue;
         }
-        let pods = placement.room.placed.iter().map(|placed| placed[at]);
-        let pods: Vec<u32> = pods.collect();
-        let kind = (node.pool, &node.region, &node.zone, pods, &copies[at]);
+        let pods = (0..placement.pods.len()).map(|workload| placement.room().placed(workload, at));
+        let pods: Vec<u64> = pods.collect();
+        let lost = LostParts {
+            nodes: lost,
+            ..LostParts::default()
+        };
+        let moves = [Luck::Bad, Luck::Good].map(|luck| others.moves(placement, &lost, luck));
+        if moves.iter().any(|it| !it.is_empty()) && design.nodes().len() <= EACH_WITH_MOVES {
+            continue;
+        }
+        let moved = moves.map(|moves| Vec::from_iter(moves.into_iter().map(|it| it.0)));
+        let kind = (
+            node.pool,
+            &node.region,
+            &node.zone,
+            pods,
+            &copies[at],
+            moved,
+        );
         let next = known.len();
         kinds[at] = Some(*known.entry(kind).or_insert(next));
     }
@@ -52,7 +76,7 @@ pub(super) fn equal_losses(design: &Design, placement: &PodPlacement) -> Vec<Opt
 
 fn copies_by_node(placement: &PodPlacement) -> CopiesByNode {
     let mut found = CopiesByNode::new();
-    found.resize_with(placement.room.open.len(), BTreeMap::new);
+    found.resize_with(placement.input.nodes.len(), BTreeMap::new);
     for volume in &placement.volumes {
         let nodes = volume.nodes();
         let pod = placement.pods[volume.workload][volume.number];
@@ -73,7 +97,6 @@ fn copies_by_node(placement: &PodPlacement) -> CopiesByNode {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::design::LostParts;
     use crate::failures::loss::LossAnalysis;
     use crate::placement::tests::{any_design, design};
     use crate::recovery::Elections;
@@ -91,7 +114,7 @@ mod tests {
         let design = design(&[("w", "a", "fsn1", 6, 4, None)], &workloads, &Value::Null);
         let placement = PodPlacement::scheduled(&design, &LostParts::default());
         assert_eq!(placement.pending(), 22);
-        let kinds = equal_losses(&design, &placement);
+        let kinds = equal_losses(&design, &placement, &OtherPlaces::of(&design, &placement));
         let workers = design.nodes_with_role(Role::Worker).map(|at| kinds[at]);
         let kinds: BTreeSet<Option<usize>> = workers.collect();
         // With a small pod, and without one.
@@ -111,12 +134,12 @@ mod tests {
             let mut elections = Elections::default();
             elections.set_design(&design);
             let losses = LossAnalysis::new(&design, &mut elections, Seed(1));
-            let kinds = equal_losses(&design, &losses.placement);
+            let kinds = equal_losses(&design, &losses.placement, &losses.others);
             let mut known = BTreeMap::new();
             for (at, kind) in kinds.into_iter().enumerate() {
                 let Some(kind) = kind else { continue };
                 let lost = LostParts { nodes: BTreeSet::from([at]), dns: BTreeSet::new() };
-                let (impact, _) = losses.impact(&lost);
+                let (impact, ..) = losses.impact(&lost);
                 let first = known.entry(kind).or_insert_with(|| impact.clone());
                 prop_assert_eq!(&*first, &impact, "node {}", at);
             }

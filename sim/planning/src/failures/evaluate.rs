@@ -52,7 +52,7 @@ fn table_of(
     let all = design.domains.len();
     let mut rows: Vec<LossRow> = Vec::with_capacity(all);
     let mut first = BTreeMap::new();
-    let kinds = equal_losses(design, &table.placement);
+    let kinds = equal_losses(design, &table.placement, &table.others);
     let mut first_of_kind = BTreeMap::new();
     let mut singles = Vec::with_capacity(all);
     for (at, domain) in design.domains.iter().enumerate() {

@@ -6,7 +6,7 @@ use super::cluster_impact::cluster_impact;
 use super::impact::ImpactLevel;
 use super::{ClusterImpact, LossRow, NamedDomain};
 use crate::design::{Design, LostParts};
-use crate::placement::PodPlacement;
+use crate::placement::{Luck, OtherPlaces, PodPlacement};
 use crate::recovery::{
     DisplacedPod, Elections, InterruptedWorkload, LossRecovery, PodLosses, recovery,
 };
@@ -28,6 +28,7 @@ pub(super) enum TableScope {
 pub(super) struct LossAnalysis<'a> {
     design: &'a Design,
     pub(super) placement: PodPlacement,
+    pub(super) others: OtherPlaces,
     pub(super) whole: ClusterImpact,
     elections: &'a mut Elections,
     seed: Seed,
@@ -41,6 +42,7 @@ impl<'a> LossAnalysis<'a> {
         Self {
             design,
             whole,
+            others: OtherPlaces::of(design, &placement),
             placement,
             elections,
             seed,
@@ -48,21 +50,48 @@ impl<'a> LossAnalysis<'a> {
         }
     }
 
-    pub(super) fn impact(&self, lost: &LostParts) -> (ClusterImpact, PodPlacement) {
-        let after = self.placement.after_loss(self.design, lost);
-        let otherwise = self.placement.after_loss_in_other_orders(self.design, lost);
+    /// The impact with bad luck in the places of pods, the placement before the loss if it is another
+    /// one, and that after it.
+    pub(super) fn impact(
+        &self,
+        lost: &LostParts,
+    ) -> (ClusterImpact, Option<PodPlacement>, PodPlacement) {
+        let (typical, after) = self.impact_on(&self.placement, lost);
+        let [bad, good] = [Luck::Bad, Luck::Good].map(|luck| {
+            let moves = self.others.moves(&self.placement, lost, luck);
+            let before = (!moves.is_empty()).then(|| self.placement.with_moves(&moves))?;
+            let (impact, after) = self.impact_on(&before, lost);
+            Some((impact, Some(before), after))
+        });
+        let mut worst = bad.unwrap_or_else(|| (typical.clone(), None, after));
+        let best = good.as_ref().map_or(&typical, |good| &good.0);
+        for (at, served) in worst.0.workloads.iter_mut().enumerate() {
+            let (typical, best) = (&typical.workloads[at], &best.workloads[at]);
+            if typical.level > served.level {
+                served.clone_from(typical);
+            }
+            served.placed_typically = typical.placed;
+            served.placed_at_best =
+                (served.placed_at_best.max(typical.placed_at_best)).max(best.placed_at_best);
+        }
+        worst
+    }
+
+    fn impact_on(&self, before: &PodPlacement, lost: &LostParts) -> (ClusterImpact, PodPlacement) {
+        let after = before.after_loss(self.design, lost);
+        let otherwise = before.after_loss_in_other_orders(self.design, lost);
         let afters: Vec<&PodPlacement> = std::iter::once(&after).chain(&otherwise).collect();
-        let impact = cluster_impact(self.design, lost, &self.placement, &afters);
+        let impact = cluster_impact(self.design, lost, before, &afters);
         (impact, after)
     }
 
     pub(super) fn row(&mut self, domains: &[usize]) -> LossRow {
         let lost = self.design.lost(domains);
         let of: Vec<NamedDomain> = domains.iter().map(|at| named(self.design, *at)).collect();
-        let (impact, after) = self.impact(&lost);
+        let (impact, before, after) = self.impact(&lost);
         let recovery = match self.scope {
             TableScope::Whole | TableScope::Objectives => {
-                self.recovery(&of, &lost, &impact, &after)
+                self.recovery(&of, &lost, &impact, before.as_ref(), &after)
             }
             TableScope::Impacts => LossRecovery::default(),
         };
@@ -81,17 +110,19 @@ impl<'a> LossAnalysis<'a> {
         of: &[NamedDomain],
         lost: &LostParts,
         impact: &ClusterImpact,
+        before: Option<&PodPlacement>,
         after: &PodPlacement,
     ) -> LossRecovery {
+        let before = before.unwrap_or(&self.placement);
         let reacts = impact
             .etcd
             .is_none_or(|etcd| etcd.level() != ImpactLevel::Down);
         let displaced = match reacts {
-            true => displaced(self.design, &self.placement, after),
+            true => displaced(self.design, before, after),
             false => vec![Vec::new(); self.placement.pods.len()],
         };
         let pods = PodLosses {
-            interrupted: self.interrupted(lost, after, impact, &displaced),
+            interrupted: Self::interrupted(before, lost, after, impact, &displaced),
             failover: impact.failovers().map(|(_, it)| it.failover.0).max(),
             displaced: match self.scope {
                 TableScope::Whole => displaced.concat(),
@@ -109,7 +140,7 @@ impl<'a> LossAnalysis<'a> {
 
     /// The workloads that do not work until some of their displaced pods are ready.
     fn interrupted(
-        &self,
+        before: &PodPlacement,
         lost: &LostParts,
         after: &PodPlacement,
         impact: &ClusterImpact,
@@ -117,7 +148,7 @@ impl<'a> LossAnalysis<'a> {
     ) -> Vec<InterruptedWorkload> {
         let mut interrupted = Vec::new();
         for (at, served) in impact.workloads.iter().enumerate() {
-            let left = self.placement.pods_left(after, lost, at);
+            let left = before.pods_left(after, lost, at);
             let missing = served.needs.saturating_sub(left) as usize;
             if !served.lacks.is_empty() {
                 let pods = Vec::new();

@@ -41,7 +41,7 @@ pub(super) fn pairs_with_more_impact(
     for (a, b) in pairs.take(MOST) {
         seen += 1;
         let lost = design.lost(&[a, b]);
-        let (impact, _) = analysis.impact(&lost);
+        let (impact, ..) = analysis.impact(&lost);
         let levels = impact_levels(&impact);
         if has_more_impact(&levels, single(a), single(b)) {
             found.push(FatalPair {

@@ -3,11 +3,17 @@
 
 use crate::design::Design;
 use quorate_engine::manifest::{
-    Domain, Resources, Role, Spread, Storage, StorageEngine, WhenUnsatisfiable, Workload,
+    Domain, Role, Spread, Storage, StorageEngine, WhenUnsatisfiable, Workload,
 };
-use quorate_sim::kube::NodeSpec;
-use std::collections::{BTreeMap, BTreeSet};
+use quorate_engine::placement::{self, Cluster, NodeState, ResourceList, TemplateId};
+use quorate_engine::scheduling::{pod_template, spreads, topology_node};
+use std::collections::BTreeMap;
+use std::num::NonZeroUsize;
 use std::sync::Arc;
+
+/// A report places each pod of a larger cluster hundreds of times, so there fewer nodes are scored.
+const LARGE: usize = 100;
+const SCORED_IF_LARGE: NonZeroUsize = NonZeroUsize::new(16).unwrap();
 
 /// Nodes and workloads.
 #[derive(Debug)]
@@ -15,31 +21,25 @@ pub(crate) struct SchedulerInput {
     pub(crate) nodes: Vec<SchedulerNode>,
     pub(crate) requests: Vec<WorkloadRequest>,
     pub(crate) storage: Option<Storage>,
-    pub(crate) providers: usize,
-    /// By [`Domain`]: groups of nodes that differ only in free room and pods.
-    groups: [NodeGroups; 4],
+    /// The nodes without pods, and a template for each workload; both with the numbers of the design.
+    pub(crate) empty: Cluster,
 }
 
 /// A node.
 #[derive(Debug)]
 pub(crate) struct SchedulerNode {
-    /// The sum of requests that fit.
-    pub(crate) capacity: Resources,
+    /// Its allocatable CPU in thousandths of a core, and memory in bytes.
+    pub(crate) allocatable: (u64, u64),
+    /// It accepts pods that tolerate no taint, such as those of the storage.
     pub(crate) takes_pods: bool,
-    pub(crate) avoided: bool,
+    /// It accepts those, or the pods of a workload.
+    pub(crate) is_usable: bool,
     /// Copies of volumes can be on it.
     pub(crate) stores: bool,
     /// Its bytes for them; the largest number if they are not known.
     pub(crate) volume_room: u64,
-    pub(crate) provider: usize,
     /// By [`Domain`]: the number of its place, from Kubernetes' labels.
     pub(crate) labels: [usize; 4],
-}
-
-impl SchedulerNode {
-    pub(crate) fn free(&self) -> (u64, u64) {
-        (self.capacity.cpu.0, self.capacity.memory.0)
-    }
 }
 
 /// The requests of a workload.
@@ -48,51 +48,11 @@ pub(crate) struct WorkloadRequest {
     pub(crate) replicas: u32,
     /// The CPU of a pod in thousandths of a core, and its memory in bytes.
     pub(crate) pod: (u64, u64),
-    /// The preferred provider; the inner value is none if no node is there.
-    pub(crate) prefer: Option<Option<usize>>,
-    pub(crate) spread: Option<Spread>,
-    /// The strict spread that keeps a pod away from the preferred provider.
-    pub(crate) one_elsewhere: Option<Spread>,
+    /// A spread for which pods wait rather than break it; of two, the workload's own.
+    pub(crate) strict_spread: Option<Spread>,
     /// The size of each pod's volume, in bytes.
     pub(crate) data: Option<u64>,
 }
-
-impl WorkloadRequest {
-    /// A spread for which pods wait rather than break it; of two, the workload's own.
-    pub(crate) fn strict_spread(&self) -> Option<Spread> {
-        self.own_strict_spread().or(self.one_elsewhere)
-    }
-
-    /// The spread of the manifest, if pods wait rather than break it.
-    pub(crate) fn own_strict_spread(&self) -> Option<Spread> {
-        self.spread
-            .filter(|spread| match spread.when_unsatisfiable {
-                WhenUnsatisfiable::DoNotSchedule => true,
-                WhenUnsatisfiable::ScheduleAnyway => false,
-            })
-    }
-}
-
-/// Groups of nodes for which all criteria are equal but those of the single node.
-#[derive(Debug)]
-pub(crate) struct NodeGroups {
-    /// The group of each node.
-    pub(crate) of: Vec<usize>,
-    pub(crate) groups: Vec<NodeGroup>,
-}
-
-/// A group of nodes.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) struct NodeGroup {
-    pub(crate) avoided: bool,
-    pub(crate) provider: usize,
-    /// Its place for the spread; none if each node is a place.
-    pub(crate) place: Option<usize>,
-}
-
-/// Kinds of places, by number.
-pub(crate) const SCALES: [Domain; 4] =
-    [Domain::Node, Domain::Zone, Domain::Region, Domain::Provider];
 
 /// Numbers names in order of first use.
 #[derive(Debug, Default)]
@@ -108,63 +68,50 @@ impl NameNumbers {
 impl SchedulerInput {
     /// A design with its manifest's workloads.
     pub(crate) fn of(design: &Design) -> Arc<Self> {
-        let workloads = design.manifest.spec.workloads.iter();
-        let pods: Vec<u64> = workloads.map(|workload| workload.replicas.into()).collect();
-        Self::with_pod_counts(design, &pods)
+        Self::with_workloads(design, &design.manifest.spec.workloads, true)
     }
 
-    /// The same with other numbers of pods.
+    /// The same with other numbers of pods, to find out whether they fit. In a large cluster spreads that
+    /// are only preferred do not count for that.
     pub(crate) fn with_pod_counts(design: &Design, pods: &[u64]) -> Arc<Self> {
-        let mut providers = NameNumbers::default();
-        let mut labels = NameNumbers::default();
-        let pools = &design.manifest.spec.node_pools;
-        let cluster = &design.manifest.spec;
-        let disks = |pool| (cluster.stores_volumes(pool), cluster.volume_room(pool));
-        let disks: Vec<_> = pools.iter().map(disks).collect();
-        let mut nodes = Vec::new();
-        for (at, node) in design.nodes().iter().enumerate() {
-            let spec = NodeSpec {
-                name: node.id.as_str().to_owned(),
-                provider: node.provider.clone(),
-                region: node.region.clone(),
-                zone: node.zone.clone(),
-                control_plane: node.has_role(Role::ControlPlane),
-                worker: node.has_role(Role::Worker),
-                capacity: NodeSpec::allocatable(node.capacity),
-                taints: pools[node.pool].taints.clone(),
-            };
-            let provider = providers.of(&node.provider);
-            nodes.push(SchedulerNode {
-                capacity: spec.capacity,
-                takes_pods: spec.takes_pods(),
-                avoided: spec.avoided(),
-                stores: disks[node.pool].0,
-                volume_room: disks[node.pool].1.bytes().unwrap_or(u64::MAX),
-                provider,
-                labels: [at, labels.of(&node.zone), labels.of(&node.region), provider],
-            });
-        }
-        let known = |name: &String| providers.0.get(name).copied();
         let workloads = design.manifest.spec.workloads.iter().zip(pods);
         let workloads = workloads.map(|(workload, pods)| Workload {
             replicas: u32::try_from(*pods).unwrap_or(u32::MAX),
             ..workload.clone()
         });
-        let asks = workloads.map(|workload| WorkloadRequest {
-            replicas: workload.replicas,
-            pod: (workload.requests.cpu.0, workload.requests.memory.0),
-            prefer: workload.prefer.as_ref().map(|p| known(&p.provider)),
-            spread: workload.spread,
-            one_elsewhere: workload.one_elsewhere(),
-            data: workload.data.map(|data| data.size.0),
+        let workloads: Vec<Workload> = workloads.collect();
+        Self::with_workloads(design, &workloads, design.nodes().len() <= LARGE)
+    }
+
+    fn with_workloads(design: &Design, workloads: &[Workload], has_preferences: bool) -> Arc<Self> {
+        let manifest = &*design.manifest;
+        let mut empty = Cluster::default();
+        if design.nodes().len() > LARGE {
+            empty.score_at_most(SCORED_IF_LARGE);
+        }
+        let asks = workloads.iter().map(|workload| {
+            let mut template = pod_template(manifest, workload);
+            if !has_preferences {
+                let strict = placement::WhenUnsatisfiable::DoNotSchedule;
+                template.spread.retain(|it| it.when_unsatisfiable == strict);
+                template.owner_selector = None;
+            }
+            empty.add_template(template);
+            let mut spreads = spreads(manifest, workload).into_iter();
+            WorkloadRequest {
+                replicas: workload.replicas,
+                pod: (workload.requests.cpu.0, workload.requests.memory.0),
+                strict_spread: spreads
+                    .find(|it| it.when_unsatisfiable == WhenUnsatisfiable::DoNotSchedule),
+                data: workload.data.map(|data| data.size.0),
+            }
         });
-        let asks = asks.collect();
+        let requests = asks.collect();
         Arc::new(Self {
-            groups: SCALES.map(|scale| node_groups(&nodes, scale)),
-            requests: asks,
-            storage: design.manifest.spec.storage.clone(),
-            providers: providers.0.len(),
-            nodes,
+            nodes: add_nodes(design, &mut empty),
+            requests,
+            storage: manifest.spec.storage.clone(),
+            empty,
         })
     }
 
@@ -174,38 +121,37 @@ impl SchedulerInput {
         let engine = self.storage.as_ref().map(|storage| storage.engine);
         self.requests[workload].data.is_some() && engine != Some(StorageEngine::Longhorn)
     }
-
-    /// The groups for a spread over this kind of places.
-    pub(crate) fn groups(&self, scale: Domain) -> &NodeGroups {
-        &self.groups[scale as usize]
-    }
-
-    /// The number of places of this kind.
-    pub(crate) fn labels(&self, scale: Domain) -> usize {
-        let labels = self.nodes.iter().map(|node| node.labels[scale as usize]);
-        labels.max().map_or(0, |most| most + 1)
-    }
 }
 
-fn node_groups(nodes: &[SchedulerNode], scale: Domain) -> NodeGroups {
-    let place = |node: &SchedulerNode| match scale {
-        Domain::Node => None,
-        Domain::Zone | Domain::Region | Domain::Provider => Some(node.labels[scale as usize]),
-    };
-    let group = |node: &SchedulerNode| NodeGroup {
-        avoided: node.avoided,
-        provider: node.provider,
-        place: place(node),
-    };
-    let distinct: BTreeSet<NodeGroup> = nodes.iter().map(group).collect();
-    let groups: Vec<NodeGroup> = distinct.into_iter().collect();
-    let at = |node| {
-        groups
-            .binary_search(&group(node))
-            .expect("made of all nodes")
-    };
-    NodeGroups {
-        of: nodes.iter().map(at).collect(),
-        groups,
-    }
+/// Adds the machines of a design to a cluster that has its templates. Load balancers are no nodes of
+/// Kubernetes, and only keep their numbers.
+fn add_nodes(design: &Design, cluster: &mut Cluster) -> Vec<SchedulerNode> {
+    let spec = &design.manifest.spec;
+    let (mut providers, mut labels) = (NameNumbers::default(), NameNumbers::default());
+    let disks = |pool| (spec.stores_volumes(pool), spec.volume_room(pool));
+    let disks: Vec<_> = spec.node_pools.iter().map(disks).collect();
+    let nodes = design.nodes().iter().map(|node| {
+        let id = cluster.add_node(topology_node(&design.manifest, node));
+        if !node.has_role(Role::ControlPlane) && !node.has_role(Role::Worker) {
+            cluster.set_state(id, NodeState::Deleted);
+        }
+        let all = |resource| cluster.free(id, resource);
+        let takes_pods = spec.node_pools[node.pool].takes_pods();
+        let mut templates = (0..spec.workloads.len()).map(TemplateId);
+        let (zone, region) = (labels.of(&node.zone), labels.of(&node.region));
+        let mut places = [0; 4];
+        places[Domain::Node as usize] = id.0;
+        places[Domain::Zone as usize] = zone;
+        places[Domain::Region as usize] = region;
+        places[Domain::Provider as usize] = providers.of(&node.provider);
+        SchedulerNode {
+            allocatable: (all(ResourceList::CPU), all(ResourceList::MEMORY)),
+            takes_pods,
+            is_usable: takes_pods || templates.any(|it| cluster.is_eligible(it, id)),
+            stores: disks[node.pool].0,
+            volume_room: disks[node.pool].1.bytes().unwrap_or(u64::MAX),
+            labels: places,
+        }
+    });
+    nodes.collect()
 }

@@ -1,10 +1,10 @@
 //! Tests quickly whether all pods still fit after a loss, thousands of times for one placement.
 //!
-//! Does the same as [`PodPlacement::after_loss`] on one copy of the free room, and undoes it.
+//! Does the same as [`PodPlacement::after_loss`] on one copy of the scheduler's state, and undoes it.
 
-use super::rounds::SchedulingRounds;
-use super::{FreeRoom, PodPlacement, pods_per_node};
-use std::collections::{BTreeMap, BTreeSet};
+use super::{FreeRoom, PodPlacement, SEED};
+use quorate_engine::placement::{Cluster, NodeId, NodeState, Pod};
+use std::collections::BTreeSet;
 
 /// Tests losses on a placement.
 ///
@@ -12,12 +12,9 @@ use std::collections::{BTreeMap, BTreeSet};
 /// So pods of such workloads are not placed again.
 pub(crate) struct LossTrial<'a> {
     placement: &'a PodPlacement,
-    room: FreeRoom,
-    rounds: SchedulingRounds<'a>,
-    /// By node: workloads of the pods there that a loss moves, in order.
-    on_node: Vec<Vec<usize>>,
-    /// How many more pods of a size fit, by CPU and memory.
-    spare: BTreeMap<(u64, u64), u64>,
+    cluster: Cluster,
+    /// By workload: whether its pods are placed again.
+    moves: Vec<bool>,
 }
 
 impl<'a> LossTrial<'a> {
@@ -25,118 +22,64 @@ impl<'a> LossTrial<'a> {
     /// place is lost.
     pub(crate) fn is_possible(placement: &PodPlacement) -> bool {
         let mut workloads = placement.pods.iter().zip(&placement.input.requests);
-        workloads.all(|(pods, ask)| ask.strict_spread().is_none() || !is_any_pending(pods))
+        workloads.all(|(pods, ask)| ask.strict_spread.is_none() || !pods.contains(&None))
     }
 
-    /// Copies the free room of the placement.
+    /// Copies the scheduler's state of the placement.
     pub(crate) fn of(placement: &'a PodPlacement) -> Self {
         assert!(
             Self::is_possible(placement),
             "no pod waits for another place"
         );
-        let mut on_node = vec![Vec::new(); placement.input.nodes.len()];
         let workloads = placement.pods.iter().enumerate();
-        let workloads = workloads.filter(|(workload, _)| !placement.pods_stay(*workload));
-        for (workload, pods) in workloads.filter(|(_, pods)| !is_any_pending(pods)) {
-            for node in pods.iter().flatten() {
-                on_node[*node].push(workload);
-            }
-        }
+        let moves = workloads.map(|(at, pods)| !placement.pods_stay(at) && !pods.contains(&None));
         Self {
             placement,
-            room: placement.room.clone(),
-            rounds: SchedulingRounds::of(&placement.input),
-            on_node,
-            spare: BTreeMap::new(),
+            cluster: placement.cluster.clone(),
+            moves: moves.collect(),
         }
     }
 
     /// The first workload that has no pending pod yet, and has one without these nodes.
     pub(crate) fn first_pending_workload(&mut self, lost: &BTreeSet<usize>) -> Option<usize> {
-        match self.has_spare_room(lost) {
-            true => None,
-            false => self.after(lost, |_, _| ()).err(),
-        }
+        self.after(lost, |_, _| ()).err()
     }
 
-    /// Whether the pods of these nodes certainly fit elsewhere: there is room for as many pods of
-    /// the largest requests, and each that is placed takes the room of at most one of them.
-    fn has_spare_room(&mut self, lost: &BTreeSet<usize>) -> bool {
-        let (mut pods, mut largest) = (0, (0, 0));
-        for workload in lost.iter().flat_map(|node| &self.on_node[*node]) {
-            let ask = &self.placement.input.requests[*workload];
-            if ask.strict_spread().is_some() {
-                return false;
-            }
-            pods += 1;
-            largest = (largest.0.max(ask.pod.0), largest.1.max(ask.pod.1));
-        }
-        let room = &self.placement.room;
-        let fit = |node: usize| match room.open[node] {
-            true => pods_per_node(room.free[node], largest),
-            false => 0,
-        };
-        let all = self.spare.entry(largest).or_insert_with(|| {
-            let nodes = 0..room.open.len();
-            nodes.map(fit).fold(0, u64::saturating_add)
-        });
-        let gone = lost.iter().map(|node| fit(*node));
-        all.saturating_sub(gone.fold(0, u64::saturating_add)) >= pods
-    }
-
-    /// Shows the room after the loss of these nodes, and the moved pods: each by its workload and
-    /// its new node.
+    /// Shows the room after the loss of these nodes, and the nodes whose pods have changed.
     ///
     /// # Errors
     /// The first workload with a pod that does not fit.
     pub(crate) fn after<R>(
         &mut self,
         lost: &BTreeSet<usize>,
-        look: impl FnOnce(&FreeRoom, &[(usize, usize)]) -> R,
+        look: impl FnOnce(FreeRoom<'_>, BTreeSet<usize>) -> R,
     ) -> Result<R, usize> {
-        self.rounds.begin_loss();
-        for node in lost {
-            self.room.open[*node] = false;
-        }
-        let (mut removed, mut moved) = (Vec::new(), Vec::new());
-        let missed = lost
-            .iter()
-            .find_map(|node| self.evict(*node, &mut removed, &mut moved));
-        let seen = match missed {
-            None => Ok(look(&self.room, &moved)),
-            Some(workload) => Err(workload),
-        };
-        self.rounds.undo(&mut self.room, &moved, &removed);
-        for node in lost {
-            self.room.open[*node] = self.placement.room.open[*node];
-        }
-        let changed: BTreeSet<usize> = moved.iter().map(|(_, node)| *node).collect();
-        for node in changed.union(lost) {
-            self.rounds.offer(&self.room, *node);
-        }
-        seen
-    }
-
-    /// Places the pods of a lost node elsewhere; returns the workload of the first that does not
-    /// fit.
-    fn evict(
-        &mut self,
-        node: usize,
-        removed: &mut Vec<(usize, usize)>,
-        moved: &mut Vec<(usize, usize)>,
-    ) -> Option<usize> {
-        for workload in &self.on_node[node] {
-            self.rounds.remove(&mut self.room, *workload, node);
-            removed.push((*workload, node));
-        }
-        self.on_node[node].iter().copied().find(|workload| {
-            let to = self.rounds.place(&mut self.room, *workload);
-            moved.extend(to.map(|to| (*workload, to)));
-            to.is_none()
+        let (input, moves) = (&*self.placement.input, &self.moves);
+        self.cluster.trial(|cluster| {
+            let mut pods = lose_nodes(cluster, lost.iter().copied());
+            pods.retain(|pod| moves[pod.template.0]);
+            let scheduled = cluster.schedule(pods, SEED);
+            if let Some(pod) = scheduled.pending.first() {
+                return Err(pod.template.0);
+            }
+            let changed = scheduled.bound.iter().chain(&scheduled.preempted);
+            let changed = changed.map(|(_, node)| node.0).chain(lost.iter().copied());
+            Ok(look(FreeRoom { input, cluster }, changed.collect()))
         })
     }
 }
 
-fn is_any_pending(pods: &[Option<usize>]) -> bool {
-    pods.iter().any(Option::is_none)
+/// Makes nodes unreachable, and takes their pods from them, in this order.
+pub(super) fn lose_nodes(cluster: &mut Cluster, nodes: impl Iterator<Item = usize>) -> Vec<Pod> {
+    let mut lost = Vec::new();
+    for node in nodes.map(NodeId) {
+        if cluster.state(node) == NodeState::Present {
+            cluster.set_state(node, NodeState::Unreachable);
+        }
+        for bound in cluster.pods_on(node).to_vec() {
+            cluster.unbind(bound.pod, node);
+            lost.push(bound.pod);
+        }
+    }
+    lost
 }

@@ -4,8 +4,9 @@
 //! again, so where room is short the order decides which pods get it.
 
 use super::PodPlacement;
-use super::round::fits;
 use crate::design::{Design, LostParts};
+use quorate_engine::placement::NodeId;
+use std::collections::BTreeMap;
 
 /// For up to so many nodes all orders are tried.
 const ALL_ORDERS: usize = 4;
@@ -34,50 +35,48 @@ impl PodPlacement {
     }
 
     fn has_pods(&self, node: usize) -> bool {
-        self.room.placed.iter().any(|placed| placed[node] > 0)
+        !self.cluster.pods_on(NodeId(node)).is_empty()
     }
 
     /// A sufficient condition for every pod to find a node in any order. The other pods can close a
-    /// node to a pod only by taking more of its CPU or memory than the pod leaves free; together
-    /// they take no more than they request.
+    /// node to a pod only by taking more of a resource than the pod leaves free; together they take no
+    /// more than they request.
     fn has_room_for_any_order(&self, lost: &LostParts) -> bool {
-        let site = &self.input;
-        if site
-            .requests
-            .iter()
-            .any(|ask| ask.strict_spread().is_some())
-        {
+        let (cluster, asks) = (&self.cluster, &self.input.requests);
+        if asks.iter().any(|ask| ask.strict_spread.is_some()) {
             return false;
         }
-        let displaced = |workload: usize| {
-            let placed = &self.room.placed[workload];
-            let moved: u64 = lost.nodes.iter().map(|at| u64::from(placed[*at])).sum();
-            let waiting = self.queue.iter().filter(|(at, _)| *at == workload).count();
-            moved + waiting as u64
-        };
-        let pods: Vec<u64> = (0..site.requests.len()).map(displaced).collect();
-        let asked = pods
+        let on_lost = lost
+            .nodes
             .iter()
-            .zip(&site.requests)
-            .map(|(pods, ask)| (*pods, ask.pod));
-        let (cpu, memory) = asked.clone().fold((0, 0), |(cpu, memory), (pods, pod)| {
-            (cpu + pods * pod.0, memory + pods * pod.1)
-        });
-        let left = || (0..site.nodes.len()).filter(|at| self.room.open[*at] && lost.leaves(*at));
-        asked.filter(|(pods, _)| *pods > 0).all(|(_, pod)| {
-            // For each node, the share of all requests that closes it. The other pods have all the
-            // CPU and all the memory once, so they can close nodes with a sum of at most two.
-            let shares = left()
-                .filter(|at| fits(self.room.free[*at], pod))
-                .map(|at| {
-                    let free = self.room.free[at];
-                    let share = |free: u64, pod: u64, all: u64| match all {
-                        0 => f64::INFINITY,
-                        _ => (free - pod + 1) as f64 / all as f64,
-                    };
-                    share(free.0, pod.0, cpu).min(share(free.1, pod.1, memory))
+            .flat_map(|at| cluster.pods_on(NodeId(*at)));
+        let mut displaced = BTreeMap::new();
+        for pod in on_lost.map(|bound| &bound.pod).chain(&self.queue) {
+            *displaced.entry(pod.template).or_insert(0.0) += 1.0;
+        }
+        let mut all = BTreeMap::<&str, f64>::new();
+        for (template, pods) in &displaced {
+            for (resource, amount) in cluster.requests(*template) {
+                *all.entry(resource).or_default() += pods * amount as f64;
+            }
+        }
+        displaced.keys().all(|template| {
+            let left = self.room().open_nodes().filter(|at| lost.leaves(*at));
+            let left = left.filter(|at| self.room().room_for(template.0, *at) > 0);
+            // For each node, the share of all requests that closes it. The other pods have all of
+            // each resource once, so they can close nodes with a sum of at most the number of resources.
+            let shares = left.map(|at| {
+                let shares = cluster.requests(*template).map(|(resource, amount)| {
+                    (cluster.free(NodeId(at), resource) - amount + 1) as f64 / all[resource]
                 });
-            shares.sum::<f64>() > 2.0
+                shares.fold(f64::INFINITY, f64::min)
+            });
+            let enough = cluster.requests(*template).count() as f64;
+            let mut sums = shares.scan(0.0, |sum, share| {
+                *sum += share;
+                Some(*sum)
+            });
+            sums.any(|sum| sum > enough)
         })
     }
 }

@@ -5,13 +5,13 @@
 //! Preferences and PreferNoSchedule taints do not count: a pod may always violate them.
 
 use super::input::SchedulerInput;
-use super::round::fits;
 use super::{FreeRoom, PodPlacement};
 use crate::design::{Design, LostParts};
 use quorate_engine::manifest::Spread;
+use quorate_engine::placement::{NodeId, TemplateId};
 use schemars::JsonSchema;
 use serde::Serialize;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// Enough steps for clusters that people plan with; takes at most about a tenth of a second.
 pub const SEARCH_STEPS: u64 = 3_000_000;
@@ -50,7 +50,7 @@ pub enum SearchResult {
 pub fn can_pack(design: &Design, lost: &LostParts, steps: u64) -> SearchResult {
     let site = SchedulerInput::of(design);
     let empty = PodPlacement::empty(site, lost);
-    PackingSearch::of(&empty.input, &empty.room, steps).run()
+    search(empty.room(), steps)
 }
 
 impl PodPlacement {
@@ -66,7 +66,7 @@ impl PodPlacement {
             return PackingResult::OnlyMoved(pending);
         }
         let empty = Self::empty(self.input.clone(), &self.lost);
-        match PackingSearch::of(&self.input, &empty.room, SEARCH_STEPS).run() {
+        match search(empty.room(), SEARCH_STEPS) {
             SearchResult::Yes => PackingResult::OnlyMoved(pending),
             SearchResult::No => PackingResult::No(pending.min(again)),
             SearchResult::Unknown => PackingResult::Unknown(pending),
@@ -74,19 +74,37 @@ impl PodPlacement {
     }
 }
 
+/// The search counts so many kinds of resources at most.
+const RESOURCES: usize = 6;
+
+/// An amount of each resource that some pod takes.
+type Amounts = [u64; RESOURCES];
+
+fn search(room: FreeRoom<'_>, steps: u64) -> SearchResult {
+    let templates = (0..room.input.requests.len()).map(TemplateId);
+    let requests = templates.flat_map(|template| room.cluster.requests(template));
+    let resources: BTreeSet<&str> = requests.map(|(resource, _)| resource).collect();
+    match resources.len() <= RESOURCES {
+        true => PackingSearch::of(room, &Vec::from_iter(resources), steps).run(),
+        false => SearchResult::Unknown,
+    }
+}
+
 /// The equal pods of a workload.
 #[derive(Debug)]
 struct PackedWorkload {
-    pod: (u64, u64),
+    pod: Amounts,
+    /// By node: whether labels and taints let its pods there.
+    is_eligible: Vec<bool>,
     replicas: usize,
     strict: Option<StrictSpread>,
 }
 
-/// A spread that must hold: the place of each node that accepts pods.
+/// A spread that must hold: the place of each node that accepts its pods.
 #[derive(Debug)]
 struct StrictSpread {
     max_skew: u32,
-    place: Vec<usize>,
+    place: BTreeMap<usize, usize>,
     places: usize,
 }
 
@@ -98,13 +116,13 @@ struct PackingStep {
     /// The next node to try.
     next: usize,
     on: Option<usize>,
-    tried: Vec<((u64, u64), usize)>,
+    tried: Vec<(Amounts, usize)>,
 }
 
 struct PackingSearch {
     items: Vec<PackedWorkload>,
     /// Free room by node, the fullest nodes first.
-    free: Vec<(u64, u64)>,
+    free: Vec<Amounts>,
     /// Nodes of one class differ only in free room.
     class: Vec<usize>,
     /// Pods by workload and place.
@@ -113,43 +131,47 @@ struct PackingSearch {
 }
 
 impl PackingSearch {
-    fn of(site: &SchedulerInput, room: &FreeRoom, steps: u64) -> Self {
-        let mut nodes: Vec<usize> = (0..site.nodes.len()).filter(|at| room.open[*at]).collect();
-        nodes.sort_by_key(|at| (room.free[*at], *at));
-        let all = nodes.iter().fold((1u128, 1u128), |sum, at| {
-            let free = room.free[*at];
-            (sum.0 + u128::from(free.0), sum.1 + u128::from(free.1))
-        });
-        // The workload with the largest pods first, as a share of the whole cluster.
-        let mut asks: Vec<_> = site
-            .requests
-            .iter()
-            .filter(|ask| ask.replicas > 0)
-            .collect();
-        asks.sort_by_key(|ask| {
-            let share = |part: u64, all: u128| u128::from(part) * 1_000_000_000 / all;
-            std::cmp::Reverse(share(ask.pod.0, all.0).max(share(ask.pod.1, all.1)))
-        });
-        let items: Vec<PackedWorkload> = asks
-            .into_iter()
-            .map(|ask| PackedWorkload {
-                pod: ask.pod,
+    fn of(room: FreeRoom<'_>, resources: &[&str], steps: u64) -> Self {
+        let amounts = |of: &dyn Fn(&str) -> u64| -> Amounts {
+            std::array::from_fn(|at| resources.get(at).map_or(0, |resource| of(resource)))
+        };
+        let free = |at: usize| amounts(&|resource| room.cluster.free(NodeId(at), resource));
+        let mut nodes: Vec<usize> = room.open_nodes().collect();
+        nodes.sort_by_cached_key(|at| (free(*at), *at));
+        let free: Vec<Amounts> = nodes.iter().copied().map(free).collect();
+        let asks = room.input.requests.iter().enumerate();
+        let items = asks.filter(|(_, ask)| ask.replicas > 0).map(|(at, ask)| {
+            let requests: BTreeMap<_, _> = room.cluster.requests(TemplateId(at)).collect();
+            let is_eligible: Vec<bool> = nodes.iter().map(|it| room.is_eligible(at, *it)).collect();
+            let eligible = nodes
+                .iter()
+                .copied()
+                .enumerate()
+                .filter(|it| is_eligible[it.0]);
+            PackedWorkload {
+                pod: amounts(&|resource| requests.get(resource).copied().unwrap_or(0)),
                 replicas: ask.replicas as usize,
-                strict: ask
-                    .strict_spread()
-                    .map(|spread| strict_spread(site, &nodes, spread)),
-            })
-            .collect();
+                strict: (ask.strict_spread).map(|it| strict_spread(room.input, eligible, it)),
+                is_eligible,
+            }
+        });
+        let mut items: Vec<PackedWorkload> = items.collect();
+        // The workload with the largest pods first, as a share of the whole cluster.
+        let all = sum(free.iter().map(|free| (*free, 1)));
+        items.sort_by_key(|item| {
+            let share = |at: usize| u128::from(item.pod[at]) * 1_000_000_000 / (all[at] + 1);
+            std::cmp::Reverse((0..RESOURCES).map(share).max())
+        });
         let mut classes = BTreeMap::new();
         let class = (0..nodes.len()).map(|at| {
-            let places = items.iter().filter_map(|item| item.strict.as_ref());
-            let places: Vec<usize> = places.map(|strict| strict.place[at]).collect();
+            let place = |item: &PackedWorkload| item.strict.as_ref()?.place.get(&at).copied();
+            let places = items.iter().map(|item| (item.is_eligible[at], place(item)));
             let next = classes.len();
-            *classes.entry(places).or_insert(next)
+            *classes.entry(Vec::from_iter(places)).or_insert(next)
         });
         Self {
             class: class.collect(),
-            free: nodes.iter().map(|at| room.free[*at]).collect(),
+            free,
             in_place: items
                 .iter()
                 .map(|item| vec![0; item.strict.as_ref().map_or(0, |strict| strict.places)])
@@ -171,9 +193,9 @@ impl PackingSearch {
             if let Some(node) = step.on.take() {
                 let (item, before) = (step.item, self.free[node]);
                 let pod = self.items[item].pod;
-                self.free[node] = (before.0 + pod.0, before.1 + pod.1);
+                self.free[node] = std::array::from_fn(|at| before[at] + pod[at]);
                 if let Some(strict) = &self.items[item].strict {
-                    self.in_place[item][strict.place[node]] -= 1;
+                    self.in_place[item][strict.place[&node]] -= 1;
                 }
             }
             let Some(node) = self.choose(step) else {
@@ -219,14 +241,17 @@ impl PackingSearch {
             self.left = self.left.checked_sub(1)?;
             step.next += 1;
             let alike = (self.free[node], self.class[node]);
-            if !fits(alike.0, pod) || step.tried.contains(&alike) {
+            if !self.items[step.item].is_eligible[node]
+                || !fits(alike.0, pod)
+                || step.tried.contains(&alike)
+            {
                 continue;
             }
             step.tried.push(alike);
             if !self.count_if_spread_holds(step, node) {
                 continue;
             }
-            self.free[node] = (alike.0.0 - pod.0, alike.0.1 - pod.1);
+            self.free[node] = std::array::from_fn(|at| alike.0[at] - pod[at]);
             return Some(node);
         }
         None
@@ -239,7 +264,7 @@ impl PackingSearch {
             return true;
         };
         let counts = &mut self.in_place[step.item];
-        counts[strict.place[node]] += 1;
+        counts[strict.place[&node]] += 1;
         let most = counts.iter().copied().max().unwrap_or(0);
         let floor = most.saturating_sub(strict.max_skew);
         let lacking = counts
@@ -248,7 +273,7 @@ impl PackingSearch {
         let lacking: u64 = lacking.sum();
         let kept = lacking <= (item.replicas - step.number - 1) as u64;
         if !kept {
-            counts[strict.place[node]] -= 1;
+            counts[strict.place[&node]] -= 1;
         }
         kept
     }
@@ -258,19 +283,12 @@ impl PackingSearch {
         let items = &self.items[from..];
         let looks = self.free.len() as u64 * (items.len() as u64 + 1);
         self.left = self.left.saturating_sub(looks);
-        let least = items.iter().fold((u64::MAX, u64::MAX), |least, item| {
-            (least.0.min(item.pod.0), least.1.min(item.pod.1))
-        });
+        let least = |at: usize| items.iter().map(|item| item.pod[at]).min().unwrap_or(0);
+        let least: Amounts = std::array::from_fn(least);
         let usable = self.free.iter().filter(|free| fits(**free, least));
-        let usable = usable.fold((0u128, 0u128), |sum, free| {
-            (sum.0 + u128::from(free.0), sum.1 + u128::from(free.1))
-        });
-        let asked = items.iter().fold((0u128, 0u128), |sum, item| {
-            let n = item.replicas as u128;
-            let (cpu, memory) = (u128::from(item.pod.0), u128::from(item.pod.1));
-            (sum.0 + cpu * n, sum.1 + memory * n)
-        });
-        let together = asked.0 <= usable.0 && asked.1 <= usable.1;
+        let usable = sum(usable.map(|free| (*free, 1)));
+        let asked = sum(items.iter().map(|item| (item.pod, item.replicas)));
+        let together = asked.iter().zip(usable).all(|(asked, all)| *asked <= all);
         together
             && items
                 .iter()
@@ -279,13 +297,18 @@ impl PackingSearch {
 
     /// How many pods of a workload would fit without other workloads.
     fn pods_that_fit(&self, item: &PackedWorkload) -> u64 {
-        let each = self.free.iter().map(|free| pods_per_node(*free, item.pod));
+        let nodes = self
+            .free
+            .iter()
+            .enumerate()
+            .filter(|it| item.is_eligible[it.0]);
+        let each = nodes.map(|(node, free)| (node, pods_per_node(*free, item.pod)));
         let Some(strict) = &item.strict else {
-            return each.fold(0, u64::saturating_add);
+            return each.map(|it| it.1).fold(0, u64::saturating_add);
         };
         let mut places = vec![0u64; strict.places];
-        for (node, holds) in each.enumerate() {
-            let place = &mut places[strict.place[node]];
+        for (node, holds) in each {
+            let place = &mut places[strict.place[&node]];
             *place = place.saturating_add(holds);
         }
         let least = places.iter().copied().min().unwrap_or(0);
@@ -296,17 +319,34 @@ impl PackingSearch {
 }
 
 /// How many such pods fit into the free room.
-pub(crate) fn pods_per_node(free: (u64, u64), pod: (u64, u64)) -> u64 {
-    let of = |free: u64, pod: u64| free.checked_div(pod).unwrap_or(u64::MAX);
-    of(free.0, pod.0).min(of(free.1, pod.1))
+fn pods_per_node(free: Amounts, pod: Amounts) -> u64 {
+    let each = free.iter().zip(pod);
+    let each = each.filter_map(|(free, pod)| free.checked_div(pod));
+    each.min().unwrap_or(u64::MAX)
 }
 
-fn strict_spread(site: &SchedulerInput, nodes: &[usize], spread: Spread) -> StrictSpread {
+fn fits(free: Amounts, pod: Amounts) -> bool {
+    free.iter().zip(pod).all(|(free, pod)| *free >= pod)
+}
+
+/// The sum of amounts, each so many times.
+fn sum(parts: impl Iterator<Item = (Amounts, usize)>) -> [u128; RESOURCES] {
+    parts.fold([0; RESOURCES], |sum, (part, times)| {
+        std::array::from_fn(|at| sum[at] + u128::from(part[at]) * times as u128)
+    })
+}
+
+/// `nodes`: each with its number in the search and in the design.
+fn strict_spread(
+    site: &SchedulerInput,
+    nodes: impl Iterator<Item = (usize, usize)>,
+    spread: Spread,
+) -> StrictSpread {
     let mut numbers = BTreeMap::new();
-    let place = nodes.iter().map(|at| {
-        let label = site.nodes[*at].labels[spread.across as usize];
+    let place = nodes.map(|(node, at)| {
+        let label = site.nodes[at].labels[spread.across as usize];
         let next = numbers.len();
-        *numbers.entry(label).or_insert(next)
+        (node, *numbers.entry(label).or_insert(next))
     });
     let place = place.collect();
     StrictSpread {

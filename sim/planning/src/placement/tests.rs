@@ -1,7 +1,8 @@
-//! Compares placements with the simulated scheduler, and copies of volumes with expected ones.
+//! Compares placements of pods and copies of volumes with expected ones.
 
 mod copies;
 mod loops;
+mod luck;
 mod tight;
 
 pub(crate) use loops::any_design;

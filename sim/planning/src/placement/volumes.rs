@@ -87,7 +87,8 @@ pub struct VolumeRebuild {
 impl SchedulerInput {
     /// The place that keeps copies apart, by the label that the storage system reads. If only nodes
     /// have to differ, Longhorn still prefers another zone.
-    fn copy_place(&self, node: usize, apart: Domain) -> usize {
+    pub(super) fn copy_place(&self, node: usize) -> usize {
+        let apart = self.storage.as_ref().map_or(Domain::Node, |it| it.spread);
         let scale = match apart {
             Domain::Node => Domain::Zone,
             Domain::Zone | Domain::Region | Domain::Provider => apart,
@@ -172,7 +173,7 @@ impl PodPlacement {
         let spread = storage.map_or(Domain::Node, |storage| storage.spread);
         let place = |node: usize| {
             let there = self.input.nodes[node].stores && self.lost.leaves(node);
-            there.then(|| self.input.copy_place(node, spread))
+            there.then(|| self.input.copy_place(node))
         };
         let places = (0..stored.len()).map(place).collect();
         let rooms = self.input.nodes.iter().map(|node| node.volume_room);

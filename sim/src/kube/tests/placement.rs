@@ -13,26 +13,31 @@ fn spread(fixture: &KubeFixture, workload: WorkloadId) -> BTreeMap<u16, usize> {
     machines
 }
 
+/// Pods of a workload on the machines 3 and 4, and on all later ones.
+fn halves(fixture: &KubeFixture, workload: WorkloadId) -> [usize; 2] {
+    let machines = spread(fixture, workload);
+    [3..5, 5..u16::MAX].map(|half| machines.range(half).map(|(_, pods)| pods).sum())
+}
+
 #[test]
-fn pods_are_spread_over_providers_and_then_over_nodes() {
-    let mut fixture = fixture(1, &[("a", 1), ("b", 3)]);
-    let web = fixture.deploy(spec("web", 6));
-    let machines = spread(&fixture, web);
-    assert_eq!(machines, BTreeMap::from([(3, 3), (4, 1), (5, 1), (6, 1)]));
+fn pods_are_spread_over_providers_and_over_nodes() {
+    for seed in 0..10 {
+        let mut fixture = fixture(seed, &[("a", 2), ("b", 6)]);
+        let web = fixture.deploy(spec("web", 4));
+        assert_eq!(halves(&fixture, web), [2, 2]);
+        assert_eq!(spread(&fixture, web).len(), 4);
+    }
 }
 
 #[test]
 fn preferred_provider_is_filled_before_others() {
     let mut fixture = fixture(1, &[("home", 2), ("cloud", 2)]);
-    let web = fixture.deploy(WorkloadSpec {
-        prefer: Some("home".to_owned()),
-        ..spec("web", 4)
-    });
-    assert_eq!(spread(&fixture, web), BTreeMap::from([(3, 2), (4, 2)]));
+    let web = fixture.deploy(spec_with("web", 4, json!({"prefer": {"provider": "home"}})));
+    assert_eq!(halves(&fixture, web), [3, 1]);
     fixture.kube.scale(&mut fixture.env, web, 11);
     fixture.run(secs(60));
-    let burst = BTreeMap::from([(3, 4), (4, 4), (5, 2), (6, 1)]);
-    assert_eq!(spread(&fixture, web), burst);
+    // The objects of four pods allow a skew of three.
+    assert_eq!(halves(&fixture, web), [7, 4]);
     fixture.kube.scale(&mut fixture.env, web, 20);
     fixture.run(secs(60));
     let counts = WorkloadCounts {
@@ -46,7 +51,7 @@ fn preferred_provider_is_filled_before_others() {
     assert_eq!(refused.len(), 4, "each is reported once");
     fixture.add(7, "cloud", false);
     fixture.run(secs(60));
-    assert_eq!(fixture.kube.counts(web).ready, 20);
+    assert_eq!(halves(&fixture, web), [8, 11], "the skew holds one back");
     fixture.kube.scale(&mut fixture.env, web, 4);
     fixture.run(secs(60));
     assert_eq!(fixture.kube.counts(web).ready, 4);
@@ -56,30 +61,14 @@ fn preferred_provider_is_filled_before_others() {
 #[test]
 fn taints_and_roles_keep_pods_off() {
     let mut fixture = fixture(1, &[("a", 1)]);
-    let taint = |effect| quorate_engine::manifest::Taint {
-        key: "k".to_owned(),
-        value: String::new(),
-        effect,
-    };
-    use quorate_engine::manifest::TaintEffect as Effect;
+    use TaintEffect as Effect;
     for (machine, effect) in [
         (4, Effect::NoSchedule),
         (5, Effect::NoExecute),
         (6, Effect::PreferNoSchedule),
     ] {
-        let spec = NodeSpec {
-            name: format!("{machine:05}"),
-            provider: "a".to_owned(),
-            region: "a".to_owned(),
-            zone: "a".to_owned(),
-            control_plane: false,
-            worker: true,
-            capacity: Resources {
-                cpu: Cpu(4_000),
-                memory: Bytes(8 << 30),
-            },
-            taints: vec![taint(effect)],
-        };
+        let mut spec = node_spec(machine, "a", false);
+        spec.node.taints.push(Taint::new("k", effect));
         fixture.kube.add_node(&mut fixture.env, machine, &spec);
     }
     let web = fixture.deploy(spec("web", 6));
@@ -93,8 +82,8 @@ fn a_drain_never_takes_more_than_one_pod_of_a_workload_at_a_time() {
     let solo = fixture.deploy(spec("solo", 1));
     fixture.kube.scale(&mut fixture.env, web, 6);
     fixture.run(secs(60));
-    let machine = 3;
-    let before = spread(&fixture, web)[&machine];
+    let fullest = spread(&fixture, web).into_iter().max_by_key(|it| it.1);
+    let (machine, before) = fullest.expect("it has pods");
     assert!(before >= 2, "{before}");
     assert!(fixture.kube.drain(&mut fixture.env, machine));
     assert!(!fixture.kube.drain(&mut fixture.env, machine), "joined");
@@ -108,7 +97,7 @@ fn a_drain_never_takes_more_than_one_pod_of_a_workload_at_a_time() {
     assert!(!view.schedulable && view.ready && view.pods == 0);
     assert!(!fixture.kube.serves(&fixture.env, web, machine));
     assert_eq!(fixture.kube.counts(solo).ready, 1);
-    fixture.add(machine, "a", false);
+    fixture.add(machine, if machine < 5 { "a" } else { "b" }, false);
     assert!(fixture.kube.views()[usize::from(machine)].schedulable);
 }
 
@@ -156,10 +145,9 @@ fn scale_down_deletes_unready_then_crowded_then_young_pods() {
     let web = fixture.deploy(spec("web", 3));
     fixture.kube.scale(&mut fixture.env, web, 5);
     fixture.run(secs(60));
-    assert_eq!(
-        spread(&fixture, web),
-        BTreeMap::from([(3, 2), (4, 2), (5, 1)])
-    );
+    let mut loads: Vec<usize> = spread(&fixture, web).into_values().collect();
+    loads.sort_unstable();
+    assert_eq!(loads, [1, 2, 2]);
     let oldest: Vec<PodId> = fixture.kube.pods.keys().copied().take(3).collect();
     fixture.kube.scale(&mut fixture.env, web, 3);
     fixture.run(secs(10));
@@ -185,14 +173,16 @@ fn strict_spread_waits_for_room_but_not_for_a_lost_place() {
     for (rule, ready) in [(DoNotSchedule, 5), (ScheduleAnyway, 6)] {
         let mut fixture = fixture(1, &[("a", 2), ("b", 2)]);
         // Half of `a` is taken.
-        fixture.deploy(WorkloadSpec {
-            prefer: Some("a".to_owned()),
-            ..spec("base", 6)
-        });
-        let web = fixture.deploy(WorkloadSpec {
-            spread: spread_over(Domain::Provider, 1, rule),
-            ..spec("web", 6)
-        });
+        fixture.deploy(spec_with(
+            "base",
+            6,
+            json!({"nodeSelector": {PROVIDER: "a"}}),
+        ));
+        let web = fixture.deploy(spec_with(
+            "web",
+            6,
+            json!({"spread": spread_over(Domain::Provider, 1, rule)}),
+        ));
         fixture.run(secs(60));
         let counts = fixture.kube.counts(web);
         assert_eq!(
@@ -213,24 +203,12 @@ fn strict_spread_waits_for_room_but_not_for_a_lost_place() {
 }
 
 #[test]
-fn a_spread_is_kept_before_a_preference_and_counts_labels() {
+fn only_a_strict_spread_is_kept_before_a_preference() {
     let mut fixture = fixture(1, &[("home", 2), ("cloud", 2)]);
-    let web = fixture.deploy(WorkloadSpec {
-        prefer: Some("home".to_owned()),
-        spread: spread_over(Domain::Region, 2, WhenUnsatisfiable::ScheduleAnyway),
-        ..spec("web", 6)
-    });
-    // The preferred provider may have two pods more, so the third goes elsewhere: 4 and 2 in the
-    // end.
-    assert_eq!(
-        spread(&fixture, web),
-        BTreeMap::from([(3, 2), (4, 2), (5, 1), (6, 1)])
-    );
-    let by_node = fixture.deploy(WorkloadSpec {
-        prefer: Some("home".to_owned()),
-        spread: spread_over(Domain::Node, 1, WhenUnsatisfiable::DoNotSchedule),
-        ..spec("even", 4)
-    });
+    let web = fixture.deploy(spec_with("web", 6, json!({"prefer": {"provider": "home"}, "spread": spread_over(Domain::Region, 2, WhenUnsatisfiable::ScheduleAnyway)})));
+    // The preference weighs as much as the best spread, so only the pod that must be elsewhere is.
+    assert_eq!(halves(&fixture, web), [5, 1]);
+    let by_node = fixture.deploy(spec_with("even", 4, json!({"prefer": {"provider": "home"}, "spread": spread_over(Domain::Node, 1, WhenUnsatisfiable::DoNotSchedule)})));
     assert_eq!(
         spread(&fixture, by_node),
         BTreeMap::from([(3, 1), (4, 1), (5, 1), (6, 1)])
@@ -261,13 +239,42 @@ fn one_pod_stays_away_from_the_preferred_provider() {
     let by_node = spread_over(Domain::Node, 2, WhenUnsatisfiable::DoNotSchedule);
     for own in [None, by_node] {
         let mut fixture = fixture(1, &[("home", 2), ("cloud", 2)]);
-        let web = fixture.deploy(WorkloadSpec {
-            prefer: Some("home".to_owned()),
-            spread: own,
-            one_elsewhere: spread_over(Domain::Provider, 2, WhenUnsatisfiable::DoNotSchedule),
-            ..spec("web", 3)
-        });
-        let nodes: Vec<u16> = spread(&fixture, web).into_keys().collect();
-        assert_eq!(nodes, [3, 4, 5], "{own:?}");
+        let web = fixture.deploy(spec_with(
+            "web",
+            3,
+            json!({"prefer": {"provider": "home"}, "spread": own}),
+        ));
+        assert_eq!(halves(&fixture, web), [2, 1], "{own:?}");
+        assert_eq!(spread(&fixture, web).len(), 3, "{own:?}");
     }
+}
+
+#[test]
+fn single_pod_is_on_any_node_by_the_seed_although_one_is_the_emptiest() {
+    let nodes = (0..30).flat_map(|seed| {
+        let mut fixture = fixture(seed, &[("a", 1), ("b", 1), ("c", 1)]);
+        fixture.deploy(spec_with(
+            "base",
+            2,
+            json!({"nodeSelector": {PROVIDER: "a"}}),
+        ));
+        let redis = fixture.deploy(spec("redis", 1));
+        spread(&fixture, redis).into_keys()
+    });
+    assert_eq!(nodes.collect::<BTreeSet<_>>(), BTreeSet::from([3, 4, 5]));
+}
+
+#[test]
+fn higher_priority_preempts_and_the_victim_says_why_it_waits() {
+    let mut fixture = fixture(1, &[("a", 1)]);
+    let batch = fixture.deploy(spec("batch", 4));
+    let web = spec_with("web", 2, json!({"priority": 9}));
+    let web = fixture.kube.deploy(&mut fixture.env, web);
+    fixture.run(secs(120));
+    assert_eq!((fixture.serving(web), fixture.serving(batch)), (2, 2));
+    assert_eq!(fixture.evictions().len(), 2);
+    assert_eq!(fixture.kube.pending_templates().count(), 2);
+    let waiting = *fixture.kube.pending.first().expect("a victim");
+    let why = "3 nodes have the taint node-role.kubernetes.io/control-plane, 1 lacks CPU";
+    assert_eq!(fixture.kube.why_pending(waiting).as_deref(), Some(why));
 }

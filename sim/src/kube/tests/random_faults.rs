@@ -25,18 +25,20 @@ fn audit(fixture: &KubeFixture) {
             let here = || pods().filter(|pod| pod.node == Some(machine as u16));
             let placed = here().filter(|pod| !pod.terminating).count();
             let running = here().filter(|pod| pod.phase == PodPhase::Running).count();
-            assert_eq!(node.placed[at] as usize, placed);
+            let known = kube.scheduler.pods_on(node.id).iter();
+            let known = known.filter(|it| !it.terminating && it.pod.template == state.template);
+            assert_eq!(known.count(), placed);
             assert_eq!(node.running[at] as usize, running);
         }
     }
     for node in kube.nodes.iter().flatten() {
-        let of = |id: &PodId| {
-            kube.workloads[usize::from(kube.pods[id].workload.0)]
-                .spec
-                .requests
-        };
-        let cpu: u64 = node.pods.iter().map(|id| of(id).cpu.0).sum();
-        assert_eq!(node.free_cpu + cpu, node.capacity.cpu.0);
+        let of = |id: &PodId| &kube.scheduler.template(kube.pods[id].template).requests;
+        let cpu: u64 = node
+            .pods
+            .iter()
+            .map(|id| of(id).get(ResourceList::CPU))
+            .sum();
+        assert_eq!(kube.scheduler.free(node.id, ResourceList::CPU) + cpu, 4_000);
     }
 }
 

@@ -1,6 +1,6 @@
 use super::*;
-use node_labels::EVICTION_ZONE;
 use placement::{PROVIDER, REGION, ZONE};
+use quorate_engine::scheduling::EVICTION_ZONE;
 
 /// Workers in these regions and zones, in the pools `p0`, `p1` and so on. The control planes have
 /// neither, so both are `own`.

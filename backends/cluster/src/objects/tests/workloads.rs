@@ -7,6 +7,10 @@ fn web(replicas: u32, provider: Option<&str>) -> Workload {
         name: "web".to_owned(),
         replicas,
         requests: quorate_engine::manifest::Resources::default(),
+        extended_resources: [].into(),
+        node_selector: [].into(),
+        tolerations: Vec::new(),
+        priority: None,
         data: None,
         prefer: provider.map(|provider| Preference {
             provider: provider.to_owned(),
@@ -73,7 +77,8 @@ fn spread_over_providers_depends_on_the_workload() {
         when_unsatisfiable: WhenUnsatisfiable::ScheduleAnyway,
     });
     let rules = constraints(&own);
-    assert_eq!((rules.len(), &rules[0]["maxSkew"]), (1, &json!(3)));
+    assert_eq!((rules.len(), &rules[0]["maxSkew"]), (2, &json!(3)));
+    assert_eq!(rules[1]["topologyKey"], "kubernetes.io/hostname");
 }
 
 #[test]
@@ -103,8 +108,8 @@ fn affinity_follows_the_spread_of_the_workload() {
             "labelSelector": {"matchLabels": {"app.kubernetes.io/name": "web"}},
         });
         assert_eq!(constraints[0], expected);
-        // The usual preference stays if it is about another topology.
-        let usual = usize::from(across != Domain::Provider);
+        // The usual preferences stay if they are about another topology.
+        let usual = usize::from(across != Domain::Provider) + usize::from(across != Domain::Node);
         assert_eq!(constraints.len(), 1 + usual);
         // An API server that does not know the field refuses it.
         let mut old = manifest.clone();
@@ -169,4 +174,22 @@ fn disruption_budget_sets_min_available() {
         kubernetes.version = version.to_owned();
         assert_eq!(budget(&manifest, 3, None).unwrap()["apiVersion"], expected);
     }
+}
+
+#[test]
+fn objects_have_selector_tolerations_and_one_class_for_each_priority() {
+    let train = json!({
+        "name": "train", "priority": -5, "nodeSelector": {"gpu": "yes"},
+        "tolerations": [{"key": "gpu", "operator": "Exists"}],
+    });
+    let mut manifest = Manifest::clone(&manifest());
+    manifest.spec.workloads = serde_json::from_value(json!([train, train])).unwrap();
+    let objects = crate::objects::workloads::workloads(&manifest);
+    let name = "quorate-priority-minus-5";
+    assert_eq!(objects[0]["metadata"]["name"], name);
+    let expected = json!({
+        "priorityClassName": name, "nodeSelector": train["nodeSelector"],
+        "tolerations": train["tolerations"],
+    });
+    assert_eq!(objects[1]["spec"]["template"]["spec"], expected);
 }

@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use std::num::NonZeroU32;
 
 /// A group of equal nodes.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct NodePool {
     /// A DNS label of at most 20 characters.
@@ -72,6 +72,10 @@ pub struct NodePool {
     /// What a node can hold, where the machine type is not known to Quorate.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub capacity: Option<Resources>,
+    /// What else a node offers to pods, as its device plugin reports it: `nvidia.com/gpu: 1`. Quorate
+    /// counts with it, and installs nothing.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub extended_resources: BTreeMap<String, u64>,
 }
 
 impl NodePool {

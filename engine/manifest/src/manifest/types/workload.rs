@@ -1,9 +1,10 @@
 //! What the cluster carries and must survive: storage, workloads, objectives.
 
-use super::{DataSet, Resources};
+use super::{DataSet, Resources, Toleration};
 use crate::units::{Bytes, Duration, Percent, Rate};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
 
 /// Replicated storage.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -82,6 +83,20 @@ pub struct Workload {
     /// What a pod asks for.
     #[serde(default)]
     pub requests: Resources,
+    /// What else a pod asks for, of the `extendedResources` of pools: `nvidia.com/gpu: 1`.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub extended_resources: BTreeMap<String, u64>,
+    /// Labels that the nodes of its pods must have: those of a pool, `quorate.dev/pool`,
+    /// `quorate.dev/provider`, `kubernetes.io/arch`.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub node_selector: BTreeMap<String, String>,
+    /// Taints of pools that do not keep its pods off.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub tolerations: Vec<Toleration>,
+    /// The value of its priority class, by default 0. Where room is short, its pods take that of pods with
+    /// a lower one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub priority: Option<i32>,
     /// Its data set.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub data: Option<DataSet>,

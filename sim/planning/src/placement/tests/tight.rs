@@ -6,7 +6,7 @@ use proptest::prelude::*;
 use quorate_engine::random::Seed;
 
 /// Tries every pod on every node.
-fn by_trying(site: &SchedulerInput, room: &FreeRoom) -> bool {
+fn by_trying(site: &SchedulerInput, room: FreeRoom<'_>) -> bool {
     let asks = site.requests.iter().enumerate();
     let pods: Vec<usize> = asks
         .flat_map(|(at, ask)| (0..ask.replicas).map(move |_| at))
@@ -24,8 +24,8 @@ fn by_trying(site: &SchedulerInput, room: &FreeRoom) -> bool {
     }
 }
 
-fn holds_all(site: &SchedulerInput, room: &FreeRoom, pods: &[usize], on: &[usize]) -> bool {
-    let mut free = room.free.clone();
+fn holds_all(site: &SchedulerInput, room: FreeRoom<'_>, pods: &[usize], on: &[usize]) -> bool {
+    let mut free: Vec<_> = (0..site.nodes.len()).map(|at| room.free(at)).collect();
     let mut counts = vec![vec![0u32; site.nodes.len()]; site.requests.len()];
     for (workload, node) in pods.iter().zip(on) {
         let pod = site.requests[*workload].pod;
@@ -33,14 +33,14 @@ fn holds_all(site: &SchedulerInput, room: &FreeRoom, pods: &[usize], on: &[usize
             .0
             .checked_sub(pod.0)
             .zip(free[*node].1.checked_sub(pod.1));
-        let Some(left) = left.filter(|_| room.open[*node]) else {
+        let Some(left) = left.filter(|_| room.is_open(*node)) else {
             return false;
         };
         free[*node] = left;
         counts[*workload][*node] += 1;
     }
     site.requests.iter().zip(&counts).all(|(ask, counts)| {
-        let Some(spread) = ask.strict_spread() else {
+        let Some(spread) = ask.strict_spread else {
             return true;
         };
         let mut places = BTreeMap::<usize, u32>::new();
@@ -48,7 +48,7 @@ fn holds_all(site: &SchedulerInput, room: &FreeRoom, pods: &[usize], on: &[usize
             .nodes
             .iter()
             .enumerate()
-            .filter(|(at, _)| room.open[*at])
+            .filter(|(at, _)| room.is_open(*at))
         {
             *places
                 .entry(node.labels[spread.across as usize])
@@ -109,7 +109,7 @@ proptest! {
     fn packing_search_equals_brute_force(seed in any::<u64>()) {
         let (design, lost) = small(seed);
         let empty = PodPlacement::empty(SchedulerInput::of(&design), &lost);
-        let expected = if by_trying(&empty.input, &empty.room) {
+        let expected = if by_trying(&empty.input, empty.room()) {
             SearchResult::Yes
         } else {
             SearchResult::No

@@ -1,0 +1,32 @@
+//! Tolerations of a workload's pods.
+
+use super::TaintEffect;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+/// Lets pods on nodes with a taint.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+pub struct Toleration {
+    /// The key of the taint.
+    pub key: String,
+    /// Whether the value of the taint counts.
+    #[serde(default)]
+    pub operator: TolerationOperator,
+    /// The value of the taint, for `Equal`.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub value: String,
+    /// The effect of the taint; by default any.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub effect: Option<TaintEffect>,
+}
+
+/// How a toleration compares the value of a taint.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
+pub enum TolerationOperator {
+    /// It has to be equal.
+    #[default]
+    Equal,
+    /// It may be any.
+    Exists,
+}

@@ -1,0 +1,17 @@
+//! A manifest in the scheduler's terms: a workload as a pod template, a pool's machine as a node.
+//!
+//! Validation, reports, the simulated world and the objects for real clusters all start from here.
+//! Must not know where pods are.
+
+mod allocatable;
+mod labels;
+mod nodes;
+mod pods;
+
+#[cfg(test)]
+mod tests;
+
+pub use allocatable::allocatable;
+pub use labels::{EVICTION_ZONE, NAME, PROVIDER, spread_key, storage_key, with_storage_labels};
+pub use nodes::{NodeSite, pool_node, topology_node};
+pub use pods::{EVENLY, TAINTS_POLICY, has_minor, pod_template, spreads};

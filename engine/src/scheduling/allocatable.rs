@@ -1,0 +1,58 @@
+//! What the pods of workloads may request on a machine.
+
+use crate::manifest::{Manifest, Resources};
+use crate::units::{Bytes, Cpu};
+use quorate_placement::ResourceList;
+use serde_json::Value;
+
+/// The capacity of a machine of unknown size: two cores and 4 GiB, kubeadm's recommended minimum.
+const SMALL: Resources = Resources {
+    cpu: Cpu(2_000),
+    memory: Bytes(4 << 30),
+};
+/// The share of a node that the system and its pods take, in per cent, unless kubelets reserve more.
+const RESERVED_PERCENT: u64 = 10;
+/// The kubelet's default for `maxPods`.
+const MAX_PODS: u64 = 110;
+/// The pods of every node: kube-proxy, the network plugin and CoreDNS.
+const SYSTEM_PODS: u64 = 3;
+
+/// CPU, memory and pods that are left for workloads on a machine of this size.
+#[must_use]
+pub fn allocatable(manifest: &Manifest, machine: Option<Resources>) -> ResourceList {
+    let whole = machine.unwrap_or(SMALL);
+    let setting = |name: &str| manifest.spec.kubernetes.as_ref()?.kubelet.get(name);
+    let text = |name: &str, key: &str| match setting(name)?.get(key)? {
+        Value::String(text) => Some(text.clone()),
+        number => Some(number.to_string()),
+    };
+    let cpu = |name| Some(text(name, "cpu")?.parse::<Cpu>().ok()?.0);
+    let memory = |(name, key)| {
+        let text = text(name, key)?;
+        match text.strip_suffix('%') {
+            Some(share) => {
+                Some((share.parse::<f64>().ok()? / 100.0 * whole.memory.0 as f64) as u64)
+            }
+            None => Some(text.parse::<Bytes>().ok()?.0),
+        }
+    };
+    let cpu = ["kubeReserved", "systemReserved"].map(cpu);
+    let memory = [
+        ("kubeReserved", "memory"),
+        ("systemReserved", "memory"),
+        ("evictionHard", "memory.available"),
+    ]
+    .map(memory);
+    let number = |name| setting(name)?.as_u64().filter(|number| *number > 0);
+    let by_cores = number("podsPerCore").map(|each| each.saturating_mul(whole.cpu.0) / 1_000);
+    let pods = number("maxPods").unwrap_or(MAX_PODS);
+    let pods = pods.min(by_cores.unwrap_or(u64::MAX));
+    ResourceList::new(left(whole.cpu.0, &cpu), left(whole.memory.0, &memory))
+        .with(ResourceList::PODS, pods.saturating_sub(SYSTEM_PODS))
+}
+
+fn left(whole: u64, reserved: &[Option<u64>]) -> u64 {
+    let usual = (u128::from(whole) * u128::from(100 - RESERVED_PERCENT) / 100) as u64;
+    let reserved = reserved.iter().flatten().copied();
+    usual.min(reserved.fold(whole, u64::saturating_sub))
+}

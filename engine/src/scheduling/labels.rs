@@ -1,0 +1,77 @@
+//! The labels by which pods and copies of volumes are spread.
+
+use crate::manifest::{Domain, Manifest, StorageEngine};
+use quorate_placement::Labels;
+use quorate_placement::label::{HOSTNAME, REGION, ZONE};
+
+/// The label with the provider of a node.
+pub const PROVIDER: &str = "quorate.dev/provider";
+/// The label that identifies the pods of a workload; recommended by Kubernetes
+/// (<https://kubernetes.io/docs/concepts/overview/working-with-objects/common-labels/>).
+pub const NAME: &str = "app.kubernetes.io/name";
+/// The older label for the zone. Kubernetes prefers it when it decides on evictions (`GetZoneKey`), and
+/// Longhorn does not read it.
+pub const EVICTION_ZONE: &str = "failure-domain.beta.kubernetes.io/zone";
+
+/// The real region of a node, if Kubernetes' label has another value for the storage system.
+const OWN_REGION: &str = "quorate.dev/region";
+/// The same for the zone.
+const OWN_ZONE: &str = "quorate.dev/zone";
+
+fn usual_key(domain: Domain) -> &'static str {
+    match domain {
+        Domain::Node => HOSTNAME,
+        Domain::Zone => ZONE,
+        Domain::Region => REGION,
+        Domain::Provider => PROVIDER,
+    }
+}
+
+/// The label that has the place of a node at this level.
+#[must_use]
+pub fn spread_key(manifest: &Manifest, across: Domain) -> &'static str {
+    match (across, replaced_label(manifest)) {
+        (Domain::Zone, Some((ZONE, _))) => OWN_ZONE,
+        (Domain::Region, Some((REGION, _))) => OWN_REGION,
+        _ => usual_key(across),
+    }
+}
+
+/// The label by which a storage system spreads copies.
+#[must_use]
+pub fn storage_key(engine: StorageEngine, spread: Domain) -> &'static str {
+    match (engine, spread) {
+        (_, Domain::Node | Domain::Zone) => usual_key(spread),
+        (StorageEngine::Longhorn, Domain::Region | Domain::Provider) => ZONE,
+        (StorageEngine::RookCeph, Domain::Region | Domain::Provider) => REGION,
+    }
+}
+
+/// Kubernetes' label that has another value for the storage system, and the label with that value.
+fn replaced_label(manifest: &Manifest) -> Option<(&'static str, &'static str)> {
+    let storage = manifest.spec.storage.as_ref()?;
+    let key = storage_key(storage.engine, storage.spread);
+    Some((key, usual_key(storage.spread))).filter(|(key, source)| key != source)
+}
+
+/// The labels of a node with replicated storage. Longhorn spreads copies by zone only, and Ceph knows
+/// nothing above a region. To spread them by a larger unit, Kubernetes' label has the name of that unit,
+/// because both read it from the node. If a workload is spread by the real place, another label has it.
+#[must_use]
+pub fn with_storage_labels(manifest: &Manifest, mut labels: Labels) -> Labels {
+    let replaced = replaced_label(manifest);
+    let replaced = replaced.and_then(|(key, source)| Some((key, labels.get(source)?.clone())));
+    let real = replaced.and_then(|(key, value)| Some((key, labels.insert(key.to_owned(), value)?)));
+    let Some((key, real)) = real else {
+        return labels;
+    };
+    let mut spreads = manifest.spec.workloads.iter().filter_map(|it| it.spread);
+    if let Some(spread) = spreads.find(|spread| usual_key(spread.across) == key) {
+        labels.insert(spread_key(manifest, spread.across).to_owned(), real.clone());
+    }
+    if key == ZONE {
+        // Else the loss of one real zone is that of a part of a zone, where Kubernetes evicts nothing.
+        labels.insert(EVICTION_ZONE.to_owned(), real);
+    }
+    labels
+}

@@ -1,0 +1,99 @@
+//! The node that a machine of a pool becomes.
+
+use super::allocatable::allocatable;
+use super::labels::with_storage_labels;
+use super::pods::taint_effect;
+use crate::graph::pool_node_metadata;
+use crate::manifest::{Manifest, NodePool, ProviderKind, Resources, Role};
+use crate::resource::NodeMetadata;
+use crate::{catalog, topology};
+use quorate_placement::{Labels, Node, Taint, label};
+
+/// What sets a node apart from the others of its pool.
+#[derive(Debug, Clone, Copy)]
+pub struct NodeSite<'a> {
+    /// The id of its machine, which is also its name for the scheduler.
+    pub machine: &'a str,
+    /// Its region.
+    pub region: &'a str,
+    /// Its zone.
+    pub zone: &'a str,
+    /// The type of its machine, if that is not the pool's.
+    pub machine_type: Option<&'a str>,
+}
+
+/// A node of a pool, with the labels and taints that a real one gets.
+#[must_use]
+pub fn pool_node(manifest: &Manifest, pool: &NodePool, site: &NodeSite<'_>) -> Node {
+    let place = [(label::REGION, site.region), (label::ZONE, site.zone)];
+    let metadata = pool_node_metadata(pool, place.map(|it| (it.0.to_owned(), it.1.to_owned())));
+    let mut providers = manifest.spec.providers.iter();
+    let kind = providers
+        .find(|it| it.name == pool.provider)
+        .map(|it| it.kind);
+    let machine = kind.zip(site.machine_type.or(pool.machine_type.as_deref()));
+    let by_type = || machine.and_then(|(kind, name)| catalog::machine(kind, name));
+    let size = pool.capacity.or_else(by_type);
+    let mut node = described_node(manifest, site.machine, &metadata, size);
+    node.allocatable.0.extend(pool.extended_resources.clone());
+    let architecture = match machine.is_some_and(|(kind, name)| is_arm(kind, name)) {
+        true => "arm64",
+        false => "amd64",
+    };
+    let known = node.labels.entry(label::ARCH.to_owned());
+    known.or_insert_with(|| architecture.to_owned());
+    if pool.roles.contains(&Role::ControlPlane) {
+        let role = label::CONTROL_PLANE.to_owned();
+        node.labels.insert(role, String::new());
+    }
+    node
+}
+
+/// The same for a node of a topology.
+#[must_use]
+pub fn topology_node(manifest: &Manifest, node: &topology::Node) -> Node {
+    let site = NodeSite {
+        machine: node.id.as_str(),
+        region: &node.region,
+        zone: &node.zone,
+        machine_type: None,
+    };
+    pool_node(manifest, &manifest.spec.node_pools[node.pool], &site)
+}
+
+fn described_node(
+    manifest: &Manifest,
+    machine: &str,
+    metadata: &NodeMetadata,
+    size: Option<Resources>,
+) -> Node {
+    let mut labels: Labels = metadata.labels.iter().cloned().collect();
+    labels.insert(label::HOSTNAME.to_owned(), machine.replace('/', "-"));
+    labels.insert(label::OS.to_owned(), "linux".to_owned());
+    let taints = metadata.taints.iter().map(|taint| Taint {
+        key: taint.key.clone(),
+        value: taint.value.clone(),
+        effect: taint_effect(taint.effect),
+    });
+    Node {
+        name: machine.to_owned(),
+        labels: with_storage_labels(manifest, labels),
+        taints: taints.collect(),
+        allocatable: allocatable(manifest, size),
+        unschedulable: false,
+    }
+}
+
+/// Whether a vendor's naming scheme marks a machine type as one with an Arm processor.
+fn is_arm(kind: ProviderKind, name: &str) -> bool {
+    let is_digit = |c: char| c.is_ascii_digit();
+    let features = name.trim_start_matches(|c| !is_digit(c));
+    let features = features.trim_start_matches(is_digit);
+    match kind {
+        ProviderKind::Hetzner => name.starts_with("cax"),
+        ProviderKind::Aws => features.starts_with('g') || name.starts_with("a1."),
+        ProviderKind::Gcp => features.starts_with("a-"),
+        ProviderKind::Azure => features.starts_with('p'),
+        _ => false,
+    }
+}

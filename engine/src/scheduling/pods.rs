@@ -1,0 +1,117 @@
+//! The pods of a workload: near their data if possible, and never all in one place.
+
+use super::labels::{NAME, PROVIDER, spread_key};
+use crate::manifest::{
+    self, Domain, Kubernetes, Manifest, Spread, TolerationOperator, WhenUnsatisfiable, Workload,
+};
+use quorate_placement::{
+    self as placement, InclusionPolicy, LabelSelector, Labels, NodeSelectorTerm, PodTemplate,
+    ResourceList, SpreadConstraint, Toleration, Weighted,
+};
+
+/// The minor release since which Kubernetes uses `nodeTaintsPolicy`.
+pub const TAINTS_POLICY: u32 = 26;
+
+/// An even spread over providers, if possible.
+pub const EVENLY: Spread = Spread {
+    across: Domain::Provider,
+    max_skew: 1,
+    when_unsatisfiable: WhenUnsatisfiable::ScheduleAnyway,
+};
+
+/// The skew of kube-scheduler's own spread over nodes, which weighs less than a preferred provider.
+const DEFAULT_NODE_SKEW: u32 = 3;
+
+/// The template of a workload's pods, with the fields that `quorate objects` writes.
+#[must_use]
+pub fn pod_template(manifest: &Manifest, workload: &Workload) -> PodTemplate {
+    let labels = Labels::from([(NAME.to_owned(), workload.name.clone())]);
+    let selector = LabelSelector::of(labels.clone());
+    let mut requests = ResourceList::new(workload.requests.cpu.0, workload.requests.memory.0);
+    requests.0.extend(workload.extended_resources.clone());
+    let preferred = workload.prefer.iter().map(|preference| Weighted {
+        weight: 100,
+        term: NodeSelectorTerm::label(PROVIDER, &preference.provider),
+    });
+    let spreads = spreads(manifest, workload).into_iter();
+    let constraints = spreads.map(|spread| constraint(manifest, spread, &selector));
+    PodTemplate {
+        namespace: "default".to_owned(),
+        labels,
+        requests,
+        node_selector: workload.node_selector.clone(),
+        preferred_nodes: preferred.collect(),
+        tolerations: workload.tolerations.iter().map(toleration).collect(),
+        spread: constraints.collect(),
+        owner_selector: Some(selector),
+        priority: workload.priority.unwrap_or(0),
+        ..PodTemplate::default()
+    }
+}
+
+/// The spread constraints of a workload, its own first. Unless that is about providers, pods with a
+/// preferred provider have one elsewhere, and others are spread evenly if possible. Any constraint
+/// ends the scheduler's own preference for different nodes, so one more asks for that.
+#[must_use]
+pub fn spreads(manifest: &Manifest, workload: &Workload) -> Vec<Spread> {
+    let mut providers = workload.one_elsewhere().unwrap_or(EVENLY);
+    if !has_minor(manifest, TAINTS_POLICY) {
+        // A strict rule would block pods after the loss of a provider. The schedulers of these
+        // releases follow the preference.
+        providers.when_unsatisfiable = WhenUnsatisfiable::ScheduleAnyway;
+    }
+    let nodes = Spread {
+        across: Domain::Node,
+        max_skew: workload.prefer.as_ref().map_or(1, |_| DEFAULT_NODE_SKEW),
+        ..EVENLY
+    };
+    let own = workload.spread.map(|spread| spread.across);
+    let usual = [providers, nodes].into_iter();
+    let usual = usual.filter(|usual| workload.replicas > 1 && own != Some(usual.across));
+    workload.spread.into_iter().chain(usual).collect()
+}
+
+/// Whether the cluster has this minor release of Kubernetes or a later one.
+#[must_use]
+pub fn has_minor(manifest: &Manifest, first: u32) -> bool {
+    let kubernetes = manifest.spec.kubernetes.as_ref();
+    let minor = kubernetes.and_then(Kubernetes::minor);
+    minor.is_none_or(|minor| minor >= first)
+}
+
+fn constraint(manifest: &Manifest, spread: Spread, selector: &LabelSelector) -> SpreadConstraint {
+    SpreadConstraint {
+        max_skew: spread.max_skew,
+        topology_key: spread_key(manifest, spread.across).to_owned(),
+        when_unsatisfiable: match spread.when_unsatisfiable {
+            WhenUnsatisfiable::DoNotSchedule => placement::WhenUnsatisfiable::DoNotSchedule,
+            WhenUnsatisfiable::ScheduleAnyway => placement::WhenUnsatisfiable::ScheduleAnyway,
+        },
+        selector: Some(selector.clone()),
+        node_taints_policy: match has_minor(manifest, TAINTS_POLICY) {
+            true => InclusionPolicy::Honor,
+            false => InclusionPolicy::Ignore,
+        },
+        ..SpreadConstraint::default()
+    }
+}
+
+fn toleration(toleration: &manifest::Toleration) -> Toleration {
+    Toleration {
+        key: Some(toleration.key.clone()),
+        value: match toleration.operator {
+            TolerationOperator::Equal => Some(toleration.value.clone()),
+            TolerationOperator::Exists => None,
+        },
+        effect: toleration.effect.map(taint_effect),
+        seconds: None,
+    }
+}
+
+pub(super) fn taint_effect(effect: manifest::TaintEffect) -> placement::TaintEffect {
+    match effect {
+        manifest::TaintEffect::NoSchedule => placement::TaintEffect::NoSchedule,
+        manifest::TaintEffect::PreferNoSchedule => placement::TaintEffect::PreferNoSchedule,
+        manifest::TaintEffect::NoExecute => placement::TaintEffect::NoExecute,
+    }
+}

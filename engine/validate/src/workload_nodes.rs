@@ -1,0 +1,156 @@
+//! The fields by which a workload chooses its nodes: tolerations, priority, extended resources.
+
+use super::view::{ManifestView, with_paths};
+use quorate_engine::diagnostic::{Finding, Path};
+use quorate_engine::manifest::{TolerationOperator, Workload};
+use quorate_engine::placement::Cluster;
+use quorate_engine::scheduling::{NodeSite, pod_template, pool_node};
+use std::collections::BTreeMap;
+
+/// Higher priorities are those of Kubernetes' own classes.
+const HIGHEST_PRIORITY: i32 = 1_000_000_000;
+
+pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
+    for (path, pool) in view.pools() {
+        resource_names(&path, &pool.extended_resources, found);
+    }
+    for (path, workload) in with_paths(view.spec_path("workloads"), &view.spec.workloads) {
+        resource_names(&path, &workload.extended_resources, found);
+        tolerations(&path, workload, found);
+        volumes(view, &path, workload, found);
+        if workload.priority > Some(HIGHEST_PRIORITY) {
+            let message = "this priority is reserved for Kubernetes";
+            found.push(
+                Finding::error("priority-reserved", &path.field("priority"), message)
+                    .fix(format!("use {HIGHEST_PRIORITY} at most")),
+            );
+        }
+    }
+}
+
+fn resource_names(path: &Path, resources: &BTreeMap<String, u64>, found: &mut Vec<Finding>) {
+    for name in resources.keys().filter(|name| !name.contains('/')) {
+        let message = format!("`{name}` is not the name of an extended resource");
+        found.push(
+            Finding::error(
+                "extended-resource-name",
+                &path.field("extendedResources"),
+                message,
+            )
+            .fix("write it with its domain, as its device plugin does: nvidia.com/gpu"),
+        );
+    }
+}
+
+fn tolerations(path: &Path, workload: &Workload, found: &mut Vec<Finding>) {
+    for (path, toleration) in with_paths(path.field("tolerations"), &workload.tolerations) {
+        let key = &toleration.key;
+        let has_value = !toleration.value.is_empty();
+        let (message, fix) = if key.is_empty() || key.starts_with("node.kubernetes.io/") {
+            (
+                "a workload can only tolerate taints of pools",
+                "name the key of a pool's taint",
+            )
+        } else if has_value && toleration.operator == TolerationOperator::Exists {
+            (
+                "a toleration with `Exists` has no value",
+                "remove the value or the operator",
+            )
+        } else {
+            continue;
+        };
+        found.push(Finding::error("toleration-invalid", &path, message).fix(fix));
+    }
+}
+
+/// Volumes are only on workers without a taint, because the storage's own pods tolerate none.
+fn volumes(view: ManifestView<'_>, path: &Path, workload: &Workload, found: &mut Vec<Finding>) {
+    if !workload.is_stateful() || workload.tolerations.is_empty() {
+        return;
+    }
+    let mut cluster = Cluster::default();
+    let mut template = pod_template(view.manifest, workload);
+    template
+        .node_selector
+        .retain(|key, _| !key.starts_with("topology.") && !key.ends_with("/hostname"));
+    let template = cluster.add_template(template);
+    let mut tainted = view
+        .spec
+        .node_pools
+        .iter()
+        .filter(|pool| !pool.takes_pods());
+    let reached = tainted.find(|pool| {
+        let site = NodeSite {
+            machine: &pool.name,
+            region: "",
+            zone: "",
+            machine_type: None,
+        };
+        let node = cluster.add_node(pool_node(view.manifest, pool, &site));
+        cluster.is_eligible(template, node)
+    });
+    found.extend(reached.map(|pool| {
+        let message = format!(
+            "`{}` has data and may run in the tainted pool `{}`",
+            workload.name, pool.name
+        );
+        Finding::error(
+            "volume-on-tainted-node",
+            &path.field("tolerations"),
+            message,
+        )
+        .why("Quorate has volumes only on workers without a NoSchedule or NoExecute taint")
+        .fix("give the pool a label and a PreferNoSchedule taint, and select it with nodeSelector")
+    }));
+}
+
+#[cfg(test)]
+pub(crate) mod tests {
+    use crate::rule_cases::{RuleCase, assert_codes, case};
+    use serde_json::json;
+
+    pub(crate) fn cases() -> Vec<RuleCase> {
+        let web = |field: &str| format!("/spec/workloads/0/{field}");
+        let tolerations = web("tolerations");
+        let control_plane = json!([{"key": "node-role.kubernetes.io/control-plane"}]);
+        vec![
+            case("priority-reserved", &web("priority"), json!(1_000_000_001)),
+            case(
+                "extended-resource-name",
+                "/spec/nodePools/3/extendedResources",
+                json!({"gpu": 1}),
+            ),
+            case(
+                "toleration-invalid",
+                &tolerations,
+                json!([{"key": "node.kubernetes.io/unreachable"}]),
+            ),
+            case(
+                "toleration-invalid",
+                &tolerations,
+                json!([{"key": "a", "operator": "Exists", "value": "b"}]),
+            ),
+            case(
+                "volume-on-tainted-node",
+                "/spec/workloads/1/tolerations",
+                control_plane.clone(),
+            ),
+            RuleCase::clean(&tolerations, control_plane),
+            case(
+                "workload-fits-nowhere",
+                &web("nodeSelector"),
+                json!({"no": "such"}),
+            ),
+            case(
+                "workload-fits-nowhere",
+                &web("extendedResources"),
+                json!({"nvidia.com/gpu": 1}),
+            ),
+        ]
+    }
+
+    #[test]
+    fn rules_for_the_choice_of_nodes_report_their_codes() {
+        assert_codes(cases());
+    }
+}

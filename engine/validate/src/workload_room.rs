@@ -1,0 +1,104 @@
+//! Whether the scheduler finds a node for each pod: alone, beside all others, and after the loss of a
+//! provider. Every pool has its largest size.
+
+use super::largest_cluster::LargestCluster;
+use super::view::{ManifestView, error_or_warning, provider_names, with_paths};
+use quorate_engine::diagnostic::{Finding, Path};
+use quorate_engine::manifest::{Domain, Resources, Role, Workload};
+use quorate_engine::placement::{NodeState, TemplateId};
+use std::cmp::Reverse;
+
+pub(super) fn validate(
+    view: ManifestView<'_>,
+    mut largest: LargestCluster<'_>,
+    found: &mut Vec<Finding>,
+) {
+    let mut workloads = Vec::new();
+    for (path, workload) in with_paths(view.spec_path("workloads"), &view.spec.workloads) {
+        let template = largest.add(workload, 0);
+        let has_room = |(node, _)| largest.cluster.room_for(template, node) > 0;
+        if largest.eligible(template).any(has_room) {
+            workloads.push((workload, template));
+        } else {
+            found.push(fits_nowhere(view, &largest, &path, (workload, template)));
+        }
+    }
+    if workloads.len() < view.spec.workloads.len() {
+        return;
+    }
+    // Pods that have the fewest nodes to choose from come first, then large ones.
+    workloads.sort_by_cached_key(|(workload, template)| {
+        let Resources { cpu, memory } = workload.requests;
+        (largest.eligible(*template).count(), Reverse((cpu, memory)))
+    });
+    let path = view.spec_path("workloads");
+    if let Some(why) = first_misfit(largest.clone(), &workloads) {
+        let message = "workloads request more than all workers have";
+        found.push(
+            Finding::warning("workloads-exceed-capacity", &path, message)
+                .why(format!("even with every pool at its maximum, {why}"))
+                .fix("raise count or autoscale.max of a worker pool, or lower requests"),
+        );
+    } else if view.must_survive(Domain::Provider) {
+        let providers = provider_names(view.pools_with_role(Role::Worker));
+        let mut short = providers.into_iter().filter_map(|provider| {
+            let mut left = largest.clone();
+            for (node, _) in largest
+                .nodes()
+                .filter(|(_, pool)| pool.provider == provider)
+            {
+                left.cluster.set_state(node, NodeState::Deleted);
+            }
+            Some((provider, first_misfit(left, &workloads)?))
+        });
+        found.extend(short.next().map(|(provider, why)| {
+            let message =
+                format!("without {provider} the remaining workers cannot run all workloads");
+            Finding::warning("capacity-short-after-loss", &path, message)
+                .why(format!("the cluster keeps its quorum, but {why}"))
+                .fix("raise count or autoscale.max of workers in the other providers")
+        }));
+    }
+}
+
+/// Binds all pods, and says why the first that gets no node waits.
+fn first_misfit(
+    mut largest: LargestCluster<'_>,
+    workloads: &[(&Workload, TemplateId)],
+) -> Option<String> {
+    let mut workloads = workloads.iter();
+    let (workload, template) = workloads.find(|it| largest.bind(it.1, it.0.replicas).is_err())?;
+    let why = largest.cluster.explain(*template);
+    Some(format!("pods of `{}` stay pending: {why}", workload.name))
+}
+
+/// It is an error only if a pod is larger than every machine: what the system reserves is an estimate,
+/// and nodes can get labels and resources that the manifest does not name.
+fn fits_nowhere(
+    view: ManifestView<'_>,
+    largest: &LargestCluster<'_>,
+    path: &Path,
+    (workload, template): (&Workload, TemplateId),
+) -> Finding {
+    let Resources { cpu, memory } = workload.requests;
+    let workers = view.pools_with_role(Role::Worker);
+    let mut sizes = workers.filter_map(|pool| view.node_capacity(pool));
+    let is_too_large = sizes.all(|node| cpu > node.cpu || memory > node.memory);
+    let name = &workload.name;
+    let (path, message, fix) = match is_too_large {
+        true => (
+            path.field("requests"),
+            format!("no node is large enough for a pod of `{name}`: {cpu} CPU, {memory}"),
+            "lower the requests, or use a larger machine type for a worker pool",
+        ),
+        false => (
+            path.clone(),
+            format!("no node takes a pod of `{name}`"),
+            "compare its requests, nodeSelector and tolerations with the pools",
+        ),
+    };
+    let why = largest.cluster.explain(template);
+    error_or_warning(is_too_large, "workload-fits-nowhere", &path, message)
+        .why(format!("its pods would stay pending: {why}"))
+        .fix(fix)
+}
