@@ -83,13 +83,24 @@ fn lost_primary_costs_its_last_writes_and_a_copy() {
     let replicated = "spread: { across: provider, maxSkew: 2 }
       data: { size: 100Gi, writes: 100/s, replication: { lag: 200ms, failover: 20s } }";
     let phases = "{name: lost, for: 15m, faults: [
-        {do: node.kill, where: {name: workers-htz/1}, at: 1m, for: 60s}]}";
+        {do: node.kill, where: {name: NODE}, at: 1m, for: 60s}]}";
     let expect = [
         "{measure: lost-writes, of: orders, atMost: 0}",
         "{measure: repair, of: orders, atMost: 1s}",
         "{measure: lost-writes, atMost: 0}",
     ];
-    let values = play(&[(ORDERS, replicated)], phases, &expect);
+    let lose = |node| {
+        play(
+            &[(ORDERS, replicated)],
+            &phases.replace("NODE", node),
+            &expect,
+        )
+    };
+    // The seed decides which of the two nodes has the primary.
+    let mut losses = ["workers-htz/1", "workers-htz/2"].map(lose);
+    losses.sort();
+    let [replica, values] = losses;
+    assert_eq!(replica[0], Some(0));
     assert_eq!((values[0], values[2]), (Some(20), Some(0)));
     // A minute without power, the start of machine and pod, and 172 s for 100 GiB at 5 Gbit/s.
     let repair = values[1].expect("it ends") / 1_000;

@@ -67,12 +67,15 @@ impl<'a> LossAnalysis<'a> {
         let best = good.as_ref().map_or(&typical, |good| &good.0);
         for (at, served) in worst.0.workloads.iter_mut().enumerate() {
             let (typical, best) = (&typical.workloads[at], &best.workloads[at]);
-            if typical.level > served.level {
-                served.clone_from(typical);
+            // A pod that is spared takes room from the others, so good luck for one can be bad for another.
+            let at_best = served.placed_at_best;
+            for other in [typical, best] {
+                if other.level > served.level || other.placed < served.placed {
+                    served.clone_from(other);
+                }
             }
             served.placed_typically = typical.placed;
-            served.placed_at_best =
-                (served.placed_at_best.max(typical.placed_at_best)).max(best.placed_at_best);
+            served.placed_at_best = at_best.max(typical.placed_at_best).max(best.placed_at_best);
         }
         worst
     }

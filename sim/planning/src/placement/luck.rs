@@ -6,7 +6,7 @@
 
 use super::{PodPlacement, VolumeCopies};
 use crate::design::{Design, LostParts};
-use quorate_engine::placement::{NodeId, Pod, TemplateId};
+use quorate_engine::placement::{Cluster, NodeId, Pod, TemplateId};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// For whom pods are moved.
@@ -36,20 +36,8 @@ const MOST_NODES: usize = 16;
 impl OtherPlaces {
     pub(crate) fn of(design: &Design, placement: &PodPlacement) -> Self {
         let all = &design.manifest.spec.workloads;
-        let mut cluster = placement.cluster.clone();
-        let nodes = placement.pods.iter().enumerate().map(|(workload, pods)| {
-            let placed = pods.iter().enumerate();
-            let placed = placed.filter_map(|(number, node)| Some(((*node)?, number)));
-            let last: BTreeMap<usize, usize> = placed.collect();
-            let step = last.len().div_ceil(MOST_NODES).max(1);
-            let each = last.into_iter().step_by(step).map(|(node, id)| {
-                let template = TemplateId(workload);
-                let mut nodes = cluster.equally_good_nodes(Pod { template, id }, NodeId(node));
-                nodes.retain(|node| placement.can_hold_volume(workload, node.0));
-                (id, nodes)
-            });
-            each.collect()
-        });
+        let mut empty = placement.input.empty.clone();
+        let nodes = (0..all.len()).map(|at| empty.trial(|it| other_nodes(it, placement, at)));
         let decisive = all.iter().zip(&placement.pods).map(|(workload, pods)| {
             let placed = pods.iter().flatten().count();
             let fatal = (placed + 1).saturating_sub(workload.needed_pods(all) as usize);
@@ -92,6 +80,29 @@ impl OtherPlaces {
             });
         moves.collect()
     }
+}
+
+/// Where pods of a workload could be as well. It is alone in the cluster: the pods that fill a node
+/// could be elsewhere, too.
+fn other_nodes(
+    empty: &mut Cluster,
+    placement: &PodPlacement,
+    workload: usize,
+) -> Vec<(usize, Vec<NodeId>)> {
+    let (template, mut last) = (TemplateId(workload), BTreeMap::new());
+    for (id, node) in placement.pods[workload].iter().enumerate() {
+        if let Some(node) = node.map(NodeId) {
+            empty.bind(Pod { template, id }, node);
+            last.insert(node, id);
+        }
+    }
+    let step = last.len().div_ceil(MOST_NODES).max(1);
+    let each = last.into_iter().step_by(step).map(|(node, id)| {
+        let mut nodes = empty.equally_good_nodes(Pod { template, id }, node);
+        nodes.retain(|node| placement.can_hold_volume(workload, node.0));
+        (id, nodes)
+    });
+    each.collect()
 }
 
 impl PodPlacement {
