@@ -1,0 +1,70 @@
+//! The crate's side of `ci/scheduler`. For each line with a cluster it prints a line that says where its
+//! pods are, and how many pods of each workload wait after the loss, for several seeds.
+
+use quorate_placement::{Cluster, Node, NodeId, NodeState, Pod, PodTemplate};
+use serde::Deserialize;
+use serde_json::{Value, json};
+
+const SEEDS: u64 = 200;
+
+#[derive(Deserialize)]
+struct Case {
+    nodes: Vec<Node>,
+    /// Templates with their replicas.
+    workloads: Vec<(PodTemplate, usize)>,
+    lost: Vec<usize>,
+    /// The lost nodes are deleted, and not only unreachable.
+    deleted: bool,
+}
+
+#[expect(
+    clippy::disallowed_methods,
+    reason = "this is a program around the crate"
+)]
+fn main() -> Result<(), Box<dyn std::error::Error>> {
+    for line in std::io::stdin().lines() {
+        println!("{}", judge(serde_json::from_str(&line?)?));
+    }
+    Ok(())
+}
+
+fn judge(case: Case) -> Value {
+    let mut cluster = Cluster::default();
+    for node in case.nodes {
+        cluster.add_node(node);
+    }
+    let (workloads, mut pods) = (case.workloads.len(), Vec::new());
+    for (template, replicas) in case.workloads {
+        let template = cluster.add_template(template);
+        pods.extend((0..replicas).map(|id| Pod { template, id }));
+    }
+    let before = cluster.schedule(pods, 0);
+    let mut queue = before.pending;
+    for node in case.lost.into_iter().map(NodeId) {
+        let state = match case.deleted {
+            true => NodeState::Deleted,
+            false => NodeState::Unreachable,
+        };
+        cluster.set_state(node, state);
+        for bound in cluster.pods_on(node).to_vec() {
+            cluster.terminate(bound.pod, node);
+            let id = bound.pod.id + 1_000;
+            queue.push(Pod { id, ..bound.pod });
+        }
+    }
+    queue.sort_by_key(|pod| std::cmp::Reverse(cluster.template(pod.template).priority));
+    let waiting = (0..SEEDS).map(|seed| {
+        let mut waiting = vec![0; workloads];
+        for pod in cluster.trial(|it| it.schedule(queue.clone(), seed)).pending {
+            waiting[pod.template.0] += 1;
+        }
+        waiting
+    });
+    let waiting: Vec<_> = waiting.collect();
+    let bound = before.bound.iter();
+    json!({
+        "bound": Vec::from_iter(bound.map(|(pod, node)| [pod.template.0, node.0])),
+        "queue": Vec::from_iter(queue.iter().map(|pod| pod.template.0)),
+        "waiting": waiting,
+    })
+}
