@@ -163,6 +163,7 @@ pub(crate) mod tests {
             clients: Vec::new(),
             parameters: vec![("p".to_owned(), seed.to_string())],
             reached: Default::default(),
+            diagnosis: Default::default(),
             notes: Vec::new(),
             series: RunSeries::default(),
         }

@@ -46,6 +46,7 @@ pub(crate) fn run(scenario: &str, seed: u64, run: impl FnOnce() -> RunOutcome) -
             clients: Vec::new(),
             parameters: Vec::new(),
             reached: Default::default(),
+            diagnosis: Default::default(),
             notes: Vec::new(),
             series: RunSeries::default(),
         }

@@ -146,6 +146,11 @@ fn run_campaign(args: &ChaosArgs, scenarios: &[RunnableScenario]) -> ChaosCampai
         bar.inc(1);
     };
     let mut suites = campaign::run_scenarios(scenarios, &seeds, jobs(args), &progress);
+    #[cfg(feature = "reports")]
+    {
+        let runs = suites.iter_mut().map(|it| it.runs.iter_mut().chain(&mut it.shown));
+        suite::compare_with_tables(scenarios.iter().zip(runs));
+    }
     bar.finish_and_clear();
     if args.search.shrink.is_some() {
         for (scenario, runs) in scenarios.iter().zip(&mut suites) {

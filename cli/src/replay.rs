@@ -55,7 +55,10 @@ fn scenario(args: &ReplayArgs, file: &Path, seed: u64, max_lines: usize) -> Exit
         ));
         return Exit::Invalid;
     };
-    show(&campaign::run_twice(prepared, seed), max_lines)
+    let runs = &mut [campaign::run_twice(prepared, seed)];
+    #[cfg(feature = "reports")]
+    crate::suite::compare_with_tables([(prepared, &mut *runs)]);
+    show(&runs[0], max_lines)
 }
 
 /// Repeats a run of a search.

@@ -5,12 +5,16 @@ mod advice;
 mod files;
 #[cfg(feature = "reports")]
 mod retry;
+#[cfg(feature = "reports")]
+mod table;
 
 #[cfg(feature = "reports")]
 pub(crate) use advice::advice;
 pub(crate) use files::write;
 #[cfg(feature = "reports")]
 pub(crate) use retry::holds_with;
+#[cfg(feature = "reports")]
+pub(crate) use table::compare_with_tables;
 
 use crate::input::{CheckedInput, ManifestInput};
 use crate::scenario_world::{RunnableScenario, fingerprint};

@@ -6,6 +6,7 @@ pub mod etcd;
 pub mod kernel;
 pub mod kube;
 pub mod net;
+pub mod obstacle;
 pub mod outcome;
 pub mod report;
 pub mod run;

@@ -6,6 +6,7 @@
 
 mod faults;
 mod flow;
+mod hubs;
 mod mesh;
 mod paths;
 
@@ -86,6 +87,7 @@ pub struct SimNet {
     reopened: Vec<FaultyLinks>,
     /// Then the last of these handshakes is over.
     handshakes_until: Time,
+    hubs: hubs::NetHubs,
 }
 
 impl SimNet {
@@ -103,6 +105,7 @@ impl SimNet {
             faults: NetFaults::default(),
             reopened: Vec::new(),
             handshakes_until: Time::ZERO,
+            hubs: hubs::NetHubs::default(),
         }
     }
 
@@ -164,6 +167,14 @@ impl SimNet {
     /// packet again, which only adds delay.
     #[inline]
     pub fn packet_delay(&mut self, now: Time, from: u16, to: u16) -> Option<Span> {
+        match self.hub_between(from, to) {
+            Some(hub) => self.delay_through(now, [from, hub, to]),
+            None => self.direct_delay(now, from, to),
+        }
+    }
+
+    #[inline]
+    fn direct_delay(&mut self, now: Time, from: u16, to: u16) -> Option<Span> {
         let (from, to) = (usize::from(from), usize::from(to));
         if self.is_disturbed(now) {
             return self.disturbed_delay(now, from, to);
@@ -211,6 +222,14 @@ impl SimNet {
     #[must_use]
     #[inline]
     pub fn is_open(&self, now: Time, from: u16, to: u16) -> bool {
+        match self.hub_between(from, to) {
+            Some(hub) => self.is_open_through(now, [from, hub, to]),
+            None => self.is_directly_open(now, from, to),
+        }
+    }
+
+    #[inline]
+    fn is_directly_open(&self, now: Time, from: u16, to: u16) -> bool {
         !self.is_disturbed(now) || self.passes(now, usize::from(from), usize::from(to))
     }
 

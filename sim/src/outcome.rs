@@ -1,5 +1,9 @@
 //! The outcome of a run. All reports are made from these values.
 
+mod diagnosis;
+
+pub use diagnosis::{LossAftermath, RunCause, RunDiagnosis};
+
 use crate::sometimes::Sometimes;
 use quorate_engine::time::{Span, Time};
 use serde::{Deserialize, Serialize};
@@ -80,6 +84,9 @@ pub struct RunOutcome {
     /// States of `sometimes` assertions that it reached.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub reached: BTreeSet<Sometimes>,
+    /// Why it missed an expectation, and what the failure table says to it.
+    #[serde(flatten)]
+    pub diagnosis: RunDiagnosis,
     /// The timeline, for people.
     #[serde(skip)]
     pub notes: Vec<TimelineNote>,
@@ -94,6 +101,15 @@ impl RunOutcome {
     pub fn decisive(&self) -> Option<&ExpectationOutcome> {
         let mut expectations = self.expectations.iter();
         expectations.find(|outcome| outcome.verdict == self.verdict)
+    }
+
+    /// The expectation that it fails by or, if it passes, the first that is missed and not required.
+    #[must_use]
+    pub fn missed(&self) -> Option<&ExpectationOutcome> {
+        match self.verdict.is_acceptable() {
+            true => self.expectations.iter().find(|it| it.is_excused()),
+            false => self.decisive(),
+        }
     }
 }
 
@@ -140,6 +156,30 @@ pub struct ExpectationOutcome {
     pub value: Option<u64>,
     /// The unit of `value`.
     pub unit: MeasureUnit,
+}
+
+/// How the detail of an expectation begins that is missed and not required.
+const EXCUSED: &str = "missed, which fails no run";
+
+impl ExpectationOutcome {
+    /// The same miss, if the expectation is not required.
+    #[must_use]
+    pub fn excused(self) -> Self {
+        Self {
+            verdict: Verdict::Pass,
+            detail: match self.detail.as_str() {
+                "" => EXCUSED.to_owned(),
+                detail => format!("{EXCUSED}: {detail}"),
+            },
+            ..self
+        }
+    }
+
+    /// Whether it is missed, and not required.
+    #[must_use]
+    pub fn is_excused(&self) -> bool {
+        self.detail.starts_with(EXCUSED)
+    }
 }
 
 /// The unit of a measured value.

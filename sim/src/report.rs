@@ -107,6 +107,13 @@ impl ScenarioRuns {
         runs.find(|run| run.verdict == worst && !worst.is_acceptable())
     }
 
+    /// The same or, if all are acceptable, the first that missed what is not required.
+    #[must_use]
+    pub fn missed_run(&self) -> Option<&RunOutcome> {
+        let missed = || self.runs.iter().find(|run| run.missed().is_some());
+        self.failed_run().or_else(missed)
+    }
+
     /// The runs that show what does not hold: the first of the worst ones. In a search each run has faults of
     /// its own, so there it is the first that fails in each way.
     #[must_use]

@@ -4,6 +4,7 @@
 //! verdicts from the same `conclude`. The `model` is the simulated world: pure, so the same scenario
 //! and seed give the same [`RunOutcome`] on any machine.
 
+mod cause;
 mod clients;
 mod conclude;
 mod cost;
@@ -23,6 +24,7 @@ pub use evidence::{
     ClientEvidence, InjectedFault, PlayedPhase, RunEvidence, SkippedFault, unsteady,
 };
 pub use model::StartedWorld;
+pub(crate) use model::longer_caching;
 pub use timeline::{DueFault, ScenarioTimeline, TimelineStep};
 pub use validate::validate;
 pub(crate) use validate::{can_be_simulated, is_valid_with};

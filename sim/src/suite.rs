@@ -1,6 +1,6 @@
 //! The standard suite: the failures that every cluster meets, as scenarios made from its manifest.
 //!
-//! A pure function of the manifest. Clients are those of its workloads, and `resilience` says what they may
+//! A pure function of the manifest. Clients are those of its workloads and entry points, and `resilience` says what they may
 //! notice. Each scenario is one that a user could have written. Knows no world and no verdict.
 
 mod cause;
@@ -10,6 +10,7 @@ mod leader;
 mod objectives;
 mod operations;
 mod pairs;
+mod partitions;
 mod providers;
 mod replacements;
 mod scenario;
@@ -17,8 +18,9 @@ mod storage;
 #[cfg(test)]
 mod tests;
 
-pub use cause::cause;
+pub use cause::failed_part;
 pub(crate) use clients::clients;
+pub use domains::outage_faults;
 pub(crate) use operations::next_patch;
 
 use crate::scenario::Scenario;
@@ -27,6 +29,7 @@ use quorate_engine::manifest::Manifest;
 use quorate_engine::time::Span;
 use quorate_engine::topology::{MeshFull, Topology, TopologyInputs};
 use quorate_engine::yaml::document_text;
+use quorate_validate::domains::failure_domains;
 use scenario::ScenarioParts;
 use serde_json::{Map, Value};
 use std::sync::Arc;
@@ -77,9 +80,11 @@ pub fn suite(manifest: &Arc<Manifest>, path: &str) -> Result<Vec<SuiteFailure>, 
     }
     let topology = Topology::resolve(manifest, &TopologyInputs::default())?;
     let objectives = Objectives::of(&manifest.spec.resilience);
+    let all_domains = failure_domains(&topology);
     let failures = [
-        domains::failures(&topology, &objectives),
-        pairs::failures(&topology),
+        domains::failures(&topology, &all_domains, &objectives),
+        pairs::failures(&topology, &all_domains),
+        partitions::failures(&all_domains),
         leader::failures(&topology),
         providers::failures(manifest),
         operations::failures(&topology),
@@ -90,7 +95,7 @@ pub fn suite(manifest: &Arc<Manifest>, path: &str) -> Result<Vec<SuiteFailure>, 
     let seeds = (RUNS / failures.len().max(1)).clamp(SEEDS.0, SEEDS.1);
     let parts = ScenarioParts {
         manifest: path,
-        workloads: &manifest.spec.workloads,
+        cluster: &manifest.spec,
         clients: clients::clients_with_load(manifest),
         objectives,
         seeds,

@@ -29,6 +29,7 @@ mod mesh;
 mod monitor;
 mod names;
 mod notes;
+mod obstacles;
 mod outside;
 mod processes;
 mod reads;
@@ -63,6 +64,7 @@ use load_balancers::ConfiguredLoadBalancer;
 use quorate_engine::manifest::Manifest;
 use quorate_engine::resource::ResourceId;
 use quorate_engine::time::Time;
+use quorate_validate::domains::OutageArea;
 use shared::SharedState;
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -92,6 +94,10 @@ pub struct SimWorld {
     role_workloads: Vec<Option<WorkloadId>>,
     /// The role that each population uses.
     population_roles: Vec<u16>,
+    /// The workload that each population asks for.
+    population_workloads: Vec<Option<WorkloadId>>,
+    /// Parts of providers whose machines are cut off now.
+    outages: Vec<OutageArea>,
     /// Numbers of record sets in the traffic model, by id.
     records: BTreeMap<ResourceId, u16>,
     /// Numbers of DNS providers in the traffic model, by name.

@@ -167,6 +167,7 @@ impl DrillRecord {
             | ScenarioMeasure::Crashes
             | ScenarioMeasure::FailedCalls => "a drill runs no orchestrator",
             ScenarioMeasure::Diagnosed => "`quorate check` says it",
+            ScenarioMeasure::WorkloadDown => "a drill measures `pods-missing`",
             ScenarioMeasure::PodsMissing => {
                 let of = expected.of.as_ref()?;
                 let is_known = self.observations.pods_missing.contains_key(of);

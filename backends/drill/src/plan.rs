@@ -57,6 +57,10 @@ pub fn plan(
     context: &FaultContext<'_>,
     rng: &mut SeededRng,
 ) -> Result<PlannedFault, String> {
+    let mut targets = fault.between.iter().chain(&fault.target);
+    if targets.any(|target| target.workload.is_some()) {
+        return Err("only the simulated world aims at a workload: `quorate chaos`".to_owned());
+    }
     match fault.verb {
         FaultVerb::ProviderOutage => plan_outage(fault, context),
         FaultVerb::ApiThrottle
@@ -83,6 +87,7 @@ pub fn plan(
         | FaultVerb::CpuSlow
         | FaultVerb::CertificateExpire
         | FaultVerb::PodsPartition
+        | FaultVerb::PodKill
         | FaultVerb::NodeStop
         | FaultVerb::RebootRequired => {
             Err("only the simulated world has it: `quorate chaos`".to_owned())

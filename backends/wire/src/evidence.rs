@@ -112,9 +112,10 @@ fn not_measured(measure: ScenarioMeasure) -> Option<String> {
         | ScenarioMeasure::Crashes
         | ScenarioMeasure::FailedCalls => "there is no orchestrator on the wire",
         ScenarioMeasure::Diagnosed => "`quorate check` says it",
-        ScenarioMeasure::PodsMissing | ScenarioMeasure::LostVolumes | ScenarioMeasure::Repair => {
-            "there are no workloads on the wire"
-        }
+        ScenarioMeasure::PodsMissing
+        | ScenarioMeasure::WorkloadDown
+        | ScenarioMeasure::LostVolumes
+        | ScenarioMeasure::Repair => "there are no workloads on the wire",
     };
     Some(reason.to_owned())
 }

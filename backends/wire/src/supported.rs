@@ -123,6 +123,7 @@ fn unsupported_fault(fault: &Fault) -> Option<(&'static str, &'static str)> {
         FaultVerb::DiskSlow
         | FaultVerb::CpuSlow
         | FaultVerb::CertificateExpire
+        | FaultVerb::PodKill
         | FaultVerb::PodsPartition => "the wire has no etcd, no API servers and no pods",
         FaultVerb::ApiThrottle
         | FaultVerb::ApiError
@@ -149,6 +150,10 @@ fn unsupported_options(fault: &Fault) -> Option<(&'static str, &'static str)> {
             "the wire has no orchestrator and no etcd to wait for",
             "give the time in `at`",
         ));
+    }
+    let mut targets = fault.between.iter().chain(&fault.target);
+    if targets.any(|target| target.workload.is_some()) {
+        return Some(("there are no workloads on the wire", "leave `workload` out"));
     }
     let target = fault.target.as_ref();
     let leader = target.is_some_and(|target| target.pick == TargetPick::Leader);

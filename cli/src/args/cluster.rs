@@ -51,7 +51,7 @@ pub(crate) struct RunArgs {
           value_parser = clap::value_parser!(u64).range(1..=86_400))]
     pub(crate) interval: u64,
     /// Replace a machine that was set up if it does not answer for this many seconds; it is restarted after half of them
-    #[arg(long, value_name = "SECONDS", default_value_t = 600,
+    #[arg(long, value_name = "SECONDS", default_value_t = quorate_engine::manifest::DEFAULT_PATIENCE_S,
           value_parser = clap::value_parser!(u64).range(30..=604_800))]
     pub(crate) patience: u64,
     /// Announce for this many seconds that a changed manifest removes machines or names, before its plan begins

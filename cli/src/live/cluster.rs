@@ -126,6 +126,7 @@ async fn copy(
         Some(to) => {
             let wanted = EtcdBackup {
                 to: to.clone(),
+                provider: None,
                 recipients: args.recipient.clone(),
                 keep: backup_of(&context.manifest).map_or(COPIES_KEPT, |known| known.keep),
             };

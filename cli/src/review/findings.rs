@@ -5,11 +5,11 @@ use crate::input::CheckedInput;
 use quorate_engine::diagnostic::{Diagnostic, Finding, Path, Severity};
 use quorate_engine::document;
 use quorate_sim::outcome::RunOutcome;
-use quorate_sim::report::{ChaosCampaign, FailureImpact, ScenarioRuns, failure_cause};
+use quorate_sim::report::{ChaosCampaign, ScenarioRuns, failure_cause};
 use quorate_sim::run::expectation_of;
 use quorate_sim::scenario::Scenario;
 use quorate_sim::shrink::FailureKind;
-use quorate_sim::suite::cause;
+use quorate_sim::suite::failed_part;
 use std::sync::Arc;
 
 /// The errors of files that cannot run.
@@ -68,12 +68,14 @@ fn failure(
     cluster: Option<&str>,
 ) -> Diagnostic {
     let loaded = quorate_claudie::load(&file.bytes, cluster);
-    let impact = FailureImpact::of(suite);
-    let hit = impact.and_then(|impact| impact.hardest_hit);
-    let hit = hit.as_ref().map(|hit| hit.of.as_str());
-    let place = match loaded.manifest.clone() {
-        Some(manifest) => cause(&Arc::new(manifest), &suite.scenario, hit),
-        None => Path::root(),
+    let cause = run.diagnosis.cause.as_ref();
+    let place = match (
+        cause.and_then(|it| it.place.as_ref()),
+        loaded.manifest.clone(),
+    ) {
+        (Some(place), _) => Path::root().field(place),
+        (None, Some(manifest)) => failed_part(&Arc::new(manifest), &suite.scenario),
+        (None, None) => Path::root(),
     };
     loaded.locate(finding("failure-not-survived", &place, suite, run))
 }

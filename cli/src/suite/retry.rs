@@ -27,12 +27,11 @@ pub(crate) fn holds_with(
         let runner = &ready;
         let runs = run_all(&[ScenarioSeeds { runner, seeds }], jobs, &without_notes);
         let mut runs = runs.iter().flatten();
-        runs.all(|run| same.demand.is_met_by(run))
+        runs.all(|run| run.holds())
     };
-    let demand = runs.demand?;
     let seeds = |failed: bool| {
         let runs = runs.runs.iter();
-        let runs = runs.filter(move |run| demand.is_met_by(run) != failed);
+        let runs = runs.filter(move |run| run.holds() != failed);
         runs.map(|run| run.seed).collect::<Vec<u64>>()
     };
     let failed = seeds(true);

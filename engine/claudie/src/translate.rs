@@ -64,6 +64,7 @@ pub(super) fn translate(
     });
     let node_pools = pools.collect();
     let cluster = Cluster {
+        orchestrator: None,
         protect: None,
         confirm: None,
         paused: false,

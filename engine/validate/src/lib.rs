@@ -10,6 +10,7 @@ mod control_plane;
 mod distances;
 mod dns;
 mod dns_names;
+pub mod domains;
 mod etcd;
 mod kubernetes;
 mod labels;
@@ -23,6 +24,7 @@ mod mtu;
 mod name_servers;
 mod names;
 mod needs;
+mod orchestrator;
 mod pools;
 mod ports;
 mod preferences;
@@ -73,6 +75,9 @@ pub const CODES: &[&str] = &[
     "preference-without-workers",
     "unused-provider",
     "unused-load-balancer-pool",
+    // orchestrator
+    "orchestrator-nowhere",
+    "backup-shares-fate",
     // providers
     "provider-without-machines",
     "provider-without-dns",
@@ -185,6 +190,7 @@ pub const CODES: &[&str] = &[
     "majority-in-one-location",
     "zero-slack-after-loss",
     "failure-group-holds-majority",
+    "accounts-share-a-place",
     // two losses
     "two-losses-break-quorum",
     // etcd
@@ -284,6 +290,7 @@ pub fn validate(manifest: &Manifest) -> Vec<Finding> {
         labels::validate,
         topology_labels::validate,
         references::validate,
+        orchestrator::validate,
         providers::validate,
         regions::validate,
         machine_types::validate,

@@ -4,10 +4,11 @@
 //! places can never satisfy this, because one of them holds at least half. Knows nothing of plans:
 //! the quorum guard checks those.
 
+use super::domains::{DomainKind, FailureDomain, NodePlace, domains_of};
 use super::view::{ManifestView, domain_name, error_or_warning, join_with_and};
 use quorate_engine::diagnostic::{Finding, Path};
 use quorate_engine::manifest::{Domain, Role};
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 /// etcd's documentation, "FAQ": more members than seven cost write latency and buy nothing.
 const VOTERS_MAX: u64 = 7;
@@ -22,8 +23,47 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
     }
     let path = view.spec_path("nodePools");
     voter_count(&path, voters, found);
-    placement(view, &path, voters, found);
-    failure_groups(view, voters, found);
+    let domains = MemberDomains::of(view);
+    placement(view, &domains, voters, found);
+    shared_causes(view, &domains, voters, found);
+}
+
+/// The failure domains, each with the number of its members of etcd.
+struct MemberDomains(Vec<(FailureDomain, u64)>);
+
+impl MemberDomains {
+    /// The members of a pool in one zone stand as one node: a manifest may ask for billions.
+    fn of(view: ManifestView<'_>) -> Self {
+        let (mut places, mut counts) = (Vec::new(), Vec::new());
+        let pools = view.spec.node_pools.iter().enumerate();
+        for (at, pool) in pools.filter(|(_, pool)| pool.roles.contains(&Role::ControlPlane)) {
+            let zones = view.nodes_by_zone(pool, pool.node_range().0).into_iter();
+            for (zone, count) in zones.filter(|(_, count)| *count > 0) {
+                counts.push(count);
+                places.push(NodePlace {
+                    name: "a node".to_owned(),
+                    pool: at,
+                    region: pool.region.as_deref().unwrap_or_default(),
+                    zone,
+                });
+            }
+        }
+        let counted = domains_of(view.spec, &places).into_iter().map(|domain| {
+            let members = match domain.kind {
+                DomainKind::Node => 1,
+                _ => domain.nodes.iter().map(|at| counts[*at]).sum(),
+            };
+            (domain, members)
+        });
+        Self(counted.collect())
+    }
+
+    /// The members in each place of one account.
+    fn by_place(&self, domain: Domain) -> BTreeMap<&str, u64> {
+        let all = self.0.iter();
+        let places = all.filter(|(it, _)| it.kind == domain.into() && !it.is_shared_place());
+        places.map(|(it, members)| (&*it.name, *members)).collect()
+    }
 }
 
 pub(super) fn quorum(voters: u64) -> u64 {
@@ -58,31 +98,34 @@ fn voter_count(path: &Path, voters: u64, found: &mut Vec<Finding>) {
     }
 }
 
-fn placement(view: ManifestView<'_>, path: &Path, voters: u64, found: &mut Vec<Finding>) {
+fn placement(
+    view: ManifestView<'_>,
+    domains: &MemberDomains,
+    voters: u64,
+    found: &mut Vec<Finding>,
+) {
+    let path = &view.spec_path("nodePools");
     let wanted = view.spec.resilience.survive;
     let domain = wanted.unwrap_or(Domain::Provider);
-    if !loss_of_domain(view, path, domain, wanted.is_some(), voters, found)
+    // Less may be required, but users may believe that two providers are redundant.
+    if !loss_of_domain(domains, path, domain, wanted.is_some(), voters, found)
         && domain < Domain::Provider
+        && domains.by_place(Domain::Provider).len() == 2
     {
-        // Less is required, but users may believe that two providers are redundant.
-        let places =
-            view.nodes_by_place(view.pools_with_role(Role::ControlPlane), Domain::Provider);
-        if places.len() == 2 {
-            loss_of_domain(view, path, Domain::Provider, false, voters, found);
-        }
+        loss_of_domain(domains, path, Domain::Provider, false, voters, found);
     }
 }
 
 /// Reports what the loss of one `domain` leaves; false if there is nothing to report.
 fn loss_of_domain(
-    view: ManifestView<'_>,
+    domains: &MemberDomains,
     path: &Path,
     domain: Domain,
     hard: bool,
     voters: u64,
     found: &mut Vec<Finding>,
 ) -> bool {
-    let places = view.nodes_by_place(view.pools_with_role(Role::ControlPlane), domain);
+    let places = domains.by_place(domain);
     let most = places
         .values()
         .copied()
@@ -147,40 +190,47 @@ fn no_failure_tolerance(
     );
 }
 
-/// Groups of providers that fail together and hold so many members that no quorum remains.
-fn failure_groups(view: ManifestView<'_>, voters: u64, found: &mut Vec<Finding>) {
-    let mut groups = BTreeMap::<&str, BTreeSet<&str>>::new();
-    for provider in &view.spec.providers {
-        for group in &provider.failure_groups {
-            groups.entry(group).or_default().insert(&provider.name);
+/// What several providers share, if it holds so many members that no quorum remains.
+fn shared_causes(
+    view: ManifestView<'_>,
+    domains: &MemberDomains,
+    voters: u64,
+    found: &mut Vec<Finding>,
+) {
+    let path = view.spec_path("providers");
+    let with_members = domains.by_place(Domain::Provider);
+    let largest_place = view
+        .spec
+        .resilience
+        .survive
+        .map_or(DomainKind::Region, |survive| {
+            DomainKind::from(survive).max(DomainKind::Region)
+        });
+    for (domain, held) in &domains.0 {
+        let providers = domain.areas.iter().map(|area| area.provider.as_str());
+        let holding = providers.clone().filter(|it| with_members.contains_key(it));
+        if holding.count() < 2 || voters - held >= quorum(voters) {
+            continue;
         }
-    }
-    let places = view.nodes_by_place(view.pools_with_role(Role::ControlPlane), Domain::Provider);
-    for (group, members) in groups {
-        let held: u64 = members.iter().filter_map(|name| places.get(*name)).sum();
-        let several = members
-            .iter()
-            .filter(|name| places.contains_key(**name))
-            .count()
-            > 1;
-        if several && voters - held < quorum(voters) {
-            let message = format!(
-                "the failure group `{group}` ({}) holds {held} of {voters} etcd members",
-                join_with_and(members)
-            );
+        let (name, providers) = (&domain.name, join_with_and(providers));
+        let holds = format!("holds {held} of {voters} etcd members");
+        if domain.kind == DomainKind::Group {
+            let message = format!("the failure group `{name}` ({providers}) {holds}");
             let hard = view.must_survive(Domain::Provider);
+            let why = "the providers of a failure group can fail at the same time, and then there is \
+                       no quorum";
             found.push(
-                error_or_warning(
-                    hard,
-                    "failure-group-holds-majority",
-                    &view.spec_path("providers"),
-                    message,
-                )
-                .why(
-                    "the providers of a failure group can fail at the same time, and then there is \
-                     no quorum",
-                )
-                .fix("move a member to a provider outside of the group"),
+                error_or_warning(hard, "failure-group-holds-majority", &path, message)
+                    .why(why)
+                    .fix("move a member to a provider outside of the group"),
+            );
+        } else if domain.kind == largest_place {
+            let word = domain.kind.word();
+            let message = format!("{providers} share the {word} {name}, which {holds}");
+            found.push(
+                Finding::warning("accounts-share-a-place", &path, message)
+                    .why("accounts at one vendor use the same data centres, and fail with them")
+                    .fix(format!("move members to other {word}s or vendors")),
             );
         }
     }
@@ -206,6 +256,10 @@ pub(crate) mod tests {
             }
             one
         };
+        let second_account = json!({"name": "htz2", "type": "hetzner",
+            "credentials": {"env": "TOKEN"}, "networkCidr": "10.77.0.0/16"});
+        let second_pool = json!({"name": "control-htz2", "provider": "htz2", "region": "fsn1",
+            "machineType": "cx23", "image": "debian-12", "count": 1, "roles": ["control-plane"]});
         let no_gcp = |one: RuleCase| one.and_set("/spec/nodePools/2", Value::Null);
         vec![
             counts("even-voters", [2, 1, 1]).with("majority-in-one-location"),
@@ -258,6 +312,13 @@ pub(crate) mod tests {
             )
             .and_set("/spec/providers/1/failureGroups", json!(["fra"]))
             .with_error(),
+            case(
+                "accounts-share-a-place",
+                "/spec/providers/-",
+                second_account,
+            )
+            .and_set("/spec/nodePools/1", second_pool)
+            .with_warning(),
         ]
     }
 

@@ -113,7 +113,8 @@ fn unused(view: ManifestView<'_>, found: &mut Vec<Finding>) {
     for (path, provider) in with_paths(view.spec_path("providers"), &spec.providers) {
         let for_pools = spec.node_pools.iter().any(|p| p.provider == provider.name);
         let for_dns = spec.dns.iter().any(|d| d.provider == provider.name);
-        if !for_pools && !for_dns {
+        let mut named = super::orchestrator::named_providers(view).into_iter();
+        if !for_pools && !for_dns && !named.any(|(_, name)| name == provider.name) {
             let message = format!("nothing uses the provider `{}`", provider.name);
             found.push(
                 Finding::note("unused-provider", &path, message)

@@ -139,6 +139,7 @@ fn three_clouds_manifest_has_no_findings() {
 fn each_code_has_a_case() {
     let cases = [
         super::names::tests::cases(),
+        super::orchestrator::tests::cases(),
         super::dns_names::tests::cases(),
         super::labels::tests::cases(),
         super::topology_labels::tests::cases(),

@@ -21,3 +21,4 @@ pub mod reliability;
 pub mod report;
 pub mod review;
 pub mod simulated_losses;
+pub mod suite_check;

@@ -7,19 +7,21 @@
 mod answers;
 mod volumes;
 
-use crate::design::{DomainKind, FailureDomain};
+use crate::design::{Design, DomainKind, FailureDomain};
 use crate::failures::LossRow;
 use crate::failures::impact::ImpactLevel;
 use answers::expected_answers;
-use quorate_engine::manifest::{LbKind, Manifest, NodePool, Workload};
+use quorate_engine::manifest::{LbKind, Manifest, NodePool};
 use quorate_report::count_text;
 use quorate_sim::outcome::{RunOutcome, Verdict};
 use quorate_sim::run::{PreparedScenario, StartedWorld, find_outcome};
 use quorate_sim::scenario::{Scenario, ScenarioMeasure};
+use quorate_sim::suite::outage_faults;
 use schemars::JsonSchema;
 use serde::Serialize;
 use serde_json::{Value, json};
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
+use std::sync::Arc;
 use volumes::{is_uncertain, uses_volumes};
 
 /// The comparison of one row with the simulated world.
@@ -233,51 +235,28 @@ fn clients(manifest: &Manifest) -> Vec<Value> {
         }
     }
     clients.truncate(1);
-    // The simulated world has one workload behind a role: the last one.
     let workloads = &manifest.spec.workloads;
-    for (at, workload) in workloads.iter().enumerate() {
+    for workload in workloads {
         let Some(traffic) = &workload.traffic else {
             continue;
         };
-        let through = |other: &Workload| {
-            other
-                .traffic
-                .as_ref()
-                .is_some_and(|its| its.through == traffic.through)
+        // A few requests are enough where pods answer any number.
+        let rate = match workload.reaches_limit(workloads) {
+            true => traffic.rate.to_string(),
+            false => "3/s".to_owned(),
         };
-        if !workloads[at + 1..].iter().any(through) {
-            // A few requests are enough where pods answer any number.
-            let rate = match workload.reaches_limit(workloads) {
-                true => traffic.rate.to_string(),
-                false => "3/s".to_owned(),
-            };
-            clients.push(
-                json!({"name": population_of(&workload.name), "through": traffic.through, "rate": rate,
-                "connectTimeout": "3s"}),
-            );
-        }
+        clients.push(json!({
+            "name": population_of(&workload.name), "through": traffic.through,
+            "workload": workload.name, "rate": rate, "connectTimeout": "3s",
+        }));
     }
     clients
 }
 
 fn faults(manifest: &Manifest, domain: &FailureDomain) -> Vec<Value> {
-    let parts: Vec<&str> = domain.name.split('/').collect();
-    let outage = |target: Value| json!({"do": "provider.outage", "where": target});
-    let silence = |name: &str| json!({"do": "dns.outage", "where": {"provider": name}});
     match domain.kind {
-        DomainKind::Dns => vec![silence(&domain.name)],
-        // Its names are a domain of their own, and an outage of the whole provider takes them, too.
-        DomainKind::Provider => regions(manifest, parts[0])
-            .into_iter()
-            .map(|region| outage(json!({"provider": parts[0], "region": region})))
-            .collect(),
-        DomainKind::Region => vec![outage(json!({"provider": parts[0], "region": parts[1]}))],
-        DomainKind::Zone => {
-            vec![outage(
-                json!({"provider": parts[0], "region": parts[1], "zone": parts[2]}),
-            )]
-        }
         DomainKind::Node => {
+            let parts: Vec<&str> = domain.name.split('/').collect();
             let name = format!("{}/{}", parts[1], parts[2]);
             let pools = &manifest.spec.node_pools;
             let own = pools
@@ -295,32 +274,9 @@ fn faults(manifest: &Manifest, domain: &FailureDomain) -> Vec<Value> {
             spot.map(|pool| json!({"do": DESTROYED, "where": all(pool)}))
                 .collect()
         }
-        DomainKind::Group => {
-            let providers = manifest.spec.providers.iter();
-            let of = providers.filter(|p| p.failure_groups.contains(&domain.name));
-            let mut faults = Vec::new();
-            for provider in of {
-                if !manifest
-                    .spec
-                    .node_pools
-                    .iter()
-                    .any(|pool| pool.provider == provider.name)
-                {
-                    continue;
-                }
-                faults.push(outage(json!({"provider": provider.name})));
-            }
-            faults.extend(domain.dns.iter().map(|name| silence(name)));
-            faults
+        _ => {
+            let design = Design::of(&Arc::new(manifest.clone())).expect("it has a failure table");
+            outage_faults(&design.topology, domain)
         }
     }
-}
-
-/// The regions of a provider in which the cluster has machines.
-fn regions<'a>(manifest: &'a Manifest, provider: &str) -> BTreeSet<&'a str> {
-    let pools = manifest.spec.node_pools.iter();
-    let there = pools.filter(|pool| pool.provider == provider);
-    there
-        .map(|pool| pool.region.as_ref().unwrap_or(&pool.provider).as_str())
-        .collect()
 }

@@ -2,8 +2,7 @@
 
 use super::ScenarioRuns;
 use super::statistics::ValueDistribution;
-use crate::outcome::{MeasureUnit, RunOutcome, Verdict};
-use crate::suite::FailureDemand;
+use crate::outcome::{MeasureUnit, RunCause, RunOutcome, Verdict};
 use serde::Serialize;
 use std::cmp::Reverse;
 
@@ -14,8 +13,14 @@ pub struct FailureImpact {
     pub asked: bool,
     /// In how many milliseconds users have to be served again.
     pub within_ms: u64,
-    /// In every run users are served again in time while it lasts, and the cluster recovers.
+    /// In every run users are served and the cluster works again in time while it lasts, and it recovers.
     pub holds: bool,
+    /// Without `quorate run` something would stay down.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub needs_orchestrator: bool,
+    /// Why it does not hold, by its worst run.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub cause: Option<RunCause>,
     /// The population that is hit hardest; none if no client sends requests.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub hardest_hit: Option<HitClients>,
@@ -39,15 +44,12 @@ pub struct HitClients {
     pub failed: u64,
 }
 
-impl FailureDemand {
-    /// Whether the failure holds in this run.
+impl RunOutcome {
+    /// Whether it met every expectation, required or not, and the failure table does not contradict it.
     #[must_use]
-    pub fn is_met_by(self, run: &RunOutcome) -> bool {
-        // The objectives of failures that are not asked are no expectations of their scenario. Reports have
-        // milliseconds.
-        let mut recoveries = run.recoveries.iter().map(|one| one.recovery.as_ms());
-        let is_in_time = self.asked || recoveries.all(|recovery| recovery <= self.within.as_ms());
-        run.verdict.is_acceptable() && is_in_time
+    pub fn holds(&self) -> bool {
+        let is_met = self.verdict.is_acceptable() && self.missed().is_none();
+        is_met && self.diagnosis.differences.is_empty()
     }
 }
 
@@ -60,7 +62,14 @@ impl FailureImpact {
         Some(Self {
             asked: demand.asked,
             within_ms: demand.within.as_ms(),
-            holds: suite.runs.iter().all(|run| demand.is_met_by(run)),
+            holds: suite.runs.iter().all(RunOutcome::holds),
+            needs_orchestrator: suite
+                .runs
+                .iter()
+                .any(|run| run.diagnosis.needs_orchestrator),
+            cause: suite
+                .missed_run()
+                .and_then(|run| run.diagnosis.cause.clone()),
             hardest_hit: hardest_hit(&suite.runs),
             verdict,
         })
@@ -122,24 +131,29 @@ fn hit_clients(of: &str, runs: &[RunOutcome]) -> HitClients {
 mod tests {
     use super::*;
     use crate::report::sample;
+    use crate::suite::FailureDemand;
     use quorate_engine::time::Span;
 
     #[test]
-    fn failure_that_need_not_be_survived_is_judged_by_its_recovery() {
-        let impact = |asked, within| {
+    fn failure_does_not_hold_after_a_miss_that_fails_no_run() {
+        let impact = |change: fn(&mut RunOutcome)| {
+            let mut run = sample::outage(1, Verdict::Pass);
+            change(&mut run);
             let suite = ScenarioRuns {
                 demand: Some(FailureDemand {
-                    asked,
-                    within: Span::from_secs(within),
+                    asked: false,
+                    within: Span::from_secs(4),
                 }),
-                runs: vec![sample::outage(1, Verdict::Pass)], // 4.1 s until shoppers are served
+                runs: vec![sample::outage(2, Verdict::Pass), run],
                 ..ScenarioRuns::default()
             };
             FailureImpact::of(&suite).expect("it is part of a suite")
         };
-        assert!(impact(false, 5).holds && !impact(false, 4).holds);
-        assert!(impact(true, 4).holds, "its scenario expects what is asked");
-        assert!(impact(false, 4).rank() < impact(false, 5).rank());
+        let met = impact(|_| ());
+        let missed = impact(|run| run.expectations[1] = run.expectations[1].clone().excused());
+        let disputed = impact(|run| run.diagnosis.differences.push("etcd".to_owned()));
+        assert!(met.holds && !missed.holds && !disputed.holds);
+        assert!(missed.verdict.is_acceptable() && missed.rank() < met.rank());
         assert_eq!(FailureImpact::of(&ScenarioRuns::default()), None);
     }
 

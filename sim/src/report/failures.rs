@@ -1,9 +1,9 @@
 //! The table of a standard suite: a row for each failure, the worst first.
 
 use super::failure_impact::{FailureImpact, HitClients};
-use super::tables::failure_cause;
+use super::tables::cause_lines;
 use super::{ChaosCampaign, ScenarioRuns, plain, value_text};
-use crate::outcome::{MeasureUnit, Verdict};
+use crate::outcome::{MeasureUnit, RunOutcome, Verdict};
 use quorate_engine::time::Span;
 use quorate_report::terminal::{Width, table};
 use quorate_report::{PageBlock, PageSection, PageTable, TableCell, TableColumn, Tone, count_text};
@@ -12,6 +12,19 @@ use std::fmt::Write as _;
 /// The failures of one manifest, the worst first.
 pub(super) struct SuiteResult<'a> {
     rows: Vec<(&'a ScenarioRuns, FailureImpact)>,
+}
+
+const REQUIRED: &str = "Does not hold";
+const NOT_REQUIRED: &str = "Does not hold, and is not required to";
+const OUR_ERRORS: &str =
+    "Errors of Quorate: the simulation and the failure table differ. Please report them";
+
+/// What a run says about a failure that does not hold.
+struct FailureReason<'a> {
+    failure: &'a ScenarioRuns,
+    seed: u64,
+    /// The most important first.
+    lines: Vec<String>,
 }
 
 /// The suites of a campaign, by the file of their manifest.
@@ -82,29 +95,106 @@ impl SuiteResult<'_> {
         let runs = count_text(first.runs.len(), "run");
         let _ = writeln!(out, "{}, {runs} of each failure\n", plain(&first.file));
         out.push_str(&table(&self.table(0), width));
-        let failed = self.rows.iter();
-        let failed = failed.filter_map(|(suite, _)| Some((suite, suite.failed_run()?)));
-        for (at, (suite, worst)) in failed.enumerate() {
-            if at == 0 {
-                out.push_str("\nDoes not hold\n");
+        for (heading, reasons) in self.reasons() {
+            let _ = writeln!(out, "\n{heading}");
+            for reason in reasons {
+                let _ = writeln!(
+                    out,
+                    "  {}: {}",
+                    plain(&reason.failure.title),
+                    plain(&reason.lines[0])
+                );
+                for line in &reason.lines[1..] {
+                    let _ = writeln!(out, "    {}", plain(line));
+                }
+                let _ = writeln!(out, "    {}", reason.failure.replay(reason.seed));
             }
-            let cause = plain(&failure_cause(worst));
-            let _ = writeln!(out, "  {}: {cause}", plain(&suite.title));
-            let _ = writeln!(out, "    {}", suite.replay(worst.seed));
         }
+    }
+
+    /// Why failures do not hold, under headings; none is empty.
+    fn reasons(&self) -> Vec<(&'static str, Vec<FailureReason<'_>>)> {
+        let mut all = [REQUIRED, NOT_REQUIRED, OUR_ERRORS].map(|heading| (heading, Vec::new()));
+        for (failure, _) in &self.rows {
+            let mut add = |at: usize, run: &RunOutcome, lines| {
+                all[at].1.push(FailureReason {
+                    failure,
+                    seed: run.seed,
+                    lines,
+                });
+            };
+            let mut disputed = failure
+                .runs
+                .iter()
+                .filter(|run| !run.diagnosis.differences.is_empty());
+            if let Some(run) = disputed.next() {
+                add(2, run, run.diagnosis.differences.clone());
+            }
+            match failure.missed_run() {
+                Some(run) if run.verdict.is_acceptable() => {
+                    add(1, run, cause_lines(run)[..1].to_vec())
+                }
+                Some(run) => add(0, run, cause_lines(run)),
+                None => {}
+            }
+        }
+        all.into_iter()
+            .filter(|(_, reasons)| !reasons.is_empty())
+            .collect()
+    }
+
+    /// The same as tables.
+    fn reason_tables(&self, at: usize) -> impl Iterator<Item = PageTable> {
+        self.reasons()
+            .into_iter()
+            .enumerate()
+            .map(move |(number, (heading, reasons))| {
+                let columns = ["failure", "why", "to see it"].map(TableColumn::words);
+                let mut table =
+                    PageTable::new(format!("why-{at}-{number}"), heading, columns.to_vec());
+                for FailureReason {
+                    failure,
+                    seed,
+                    lines,
+                } in reasons
+                {
+                    table.push(
+                        [&failure.title, &lines[0], &failure.replay(seed)]
+                            .map(TableCell::text)
+                            .to_vec(),
+                    );
+                }
+                table
+            })
     }
 
     /// For a page.
     pub(super) fn section(&self, at: usize) -> PageSection {
-        self.section_with(at, self.table(at))
+        let mut tables: Vec<PageTable> = self.reason_tables(at).collect();
+        tables.push(self.table(at));
+        self.section_with(at, tables)
     }
 
-    /// The same with the failure tolerance of etcd in each failure, where runs were kept in full. Merged
+    /// For a reviewer, whose page begins with what is required and does not hold.
+    pub(super) fn section_for_review(&self, at: usize) -> PageSection {
+        let reasons = self
+            .reason_tables(at)
+            .filter(|table| table.caption != REQUIRED);
+        self.section_with(
+            at,
+            [self.table_with_quorum(at)]
+                .into_iter()
+                .chain(reasons)
+                .collect(),
+        )
+    }
+
+    /// The table with the failure tolerance of etcd in each failure, where runs were kept in full. Merged
     /// reports have none.
-    pub(super) fn section_with_quorum(&self, at: usize) -> PageSection {
+    fn table_with_quorum(&self, at: usize) -> PageTable {
         let mut suites = self.rows.iter().map(|(suite, _)| suite);
         if suites.all(|suite| least_tolerance(suite).is_none()) {
-            return self.section(at);
+            return self.table(at);
         }
         let mut table = self.table(at);
         let caption =
@@ -115,14 +205,14 @@ impl SuiteResult<'_> {
         for (row, (suite, _)) in table.rows.iter_mut().zip(&self.rows) {
             row.push(tolerance_cell(suite));
         }
-        self.section_with(at, table)
+        table
     }
 
-    fn section_with(&self, at: usize, table: PageTable) -> PageSection {
+    fn section_with(&self, at: usize, tables: Vec<PageTable>) -> PageSection {
         let (first, _) = &self.rows[0];
         let worst = self.rows.iter().map(|(_, impact)| impact.verdict).max();
         let title = format!("Failures of {}", first.file);
-        let blocks = vec![PageBlock::Table(table)];
+        let blocks = tables.into_iter().map(PageBlock::Table).collect();
         PageSection {
             tone: worst.map(super::tables::verdict_tone).unwrap_or_default(),
             ..PageSection::new(format!("suite-{at}"), title, self.text(), blocks)
@@ -134,6 +224,9 @@ fn holds_cell(impact: &FailureImpact) -> TableCell {
     match (impact.verdict, impact.holds) {
         (Verdict::Invalid | Verdict::Nondeterministic, _) => {
             TableCell::text(impact.verdict.to_string()).toned(Tone::Bad)
+        }
+        (_, true) if impact.needs_orchestrator => {
+            TableCell::text("yes, with quorate run").toned(Tone::Good)
         }
         (_, true) => TableCell::text("yes").toned(Tone::Good),
         (verdict, false) if verdict.is_acceptable() => {

@@ -46,6 +46,13 @@ pub fn junit(campaign: &ChaosCampaign) -> String {
 /// The cases of a run. A bad verdict without an expectation of its own gets a case.
 fn cases(run: &RunOutcome) -> Vec<ExpectationOutcome> {
     let mut cases = run.expectations.clone();
+    let missed = cases.iter_mut().find(|case| Some(&**case) == run.missed());
+    if let Some((case, cause)) = missed.zip(run.diagnosis.cause.as_ref()) {
+        case.detail = match case.detail.as_str() {
+            "" => cause.text.clone(),
+            detail => format!("{} ({detail})", cause.text),
+        };
+    }
     let told = cases.iter().any(|held| held.verdict == run.verdict);
     if cases.is_empty() || (!told && !run.verdict.is_acceptable()) {
         cases.push(ExpectationOutcome {

@@ -266,6 +266,7 @@ mod tests {
             clients: Vec::new(),
             parameters: Vec::new(),
             reached: Default::default(),
+            diagnosis: Default::default(),
             notes: Vec::new(),
             series: RunSeries {
                 costs: vec![cost],

@@ -16,7 +16,7 @@ use std::collections::BTreeMap;
 pub fn review_page(campaign: &ChaosCampaign, before: &BTreeMap<String, String>) -> Page {
     let mut sections = vec![failed(campaign, before)];
     let suites = suite_results(campaign).into_iter().enumerate();
-    sections.extend(suites.map(|(at, suite)| suite.section_with_quorum(at)));
+    sections.extend(suites.map(|(at, suite)| suite.section_for_review(at)));
     sections.extend(scenarios(campaign));
     Page {
         kind: "Chaos campaign".to_owned(),

@@ -26,6 +26,7 @@ pub(super) fn bare(seed: u64, verdict: Verdict) -> RunOutcome {
         clients: Vec::new(),
         parameters: Vec::new(),
         reached: BTreeSet::new(),
+        diagnosis: Default::default(),
         notes: Vec::new(),
         series: RunSeries::default(),
     }

@@ -2,7 +2,7 @@
 
 use super::failures::{SuiteResult, suite_results};
 use super::statistics::ScenarioStatistics;
-use super::tables::{self, failure_cause};
+use super::tables::{self, cause_lines};
 use super::{ChaosCampaign, ScenarioRuns, plain, search};
 use crate::outcome::RunOutcome;
 use quorate_report::terminal::{Width, table};
@@ -102,7 +102,9 @@ fn failures(out: &mut String, suite: &ScenarioRuns, statistics: &ScenarioStatist
     let failing = suite.runs.iter().filter(|run| !run.verdict.is_acceptable());
     for run in failing.take(LISTED) {
         let _ = writeln!(out, "  {}", suite.replay(run.seed));
-        let _ = writeln!(out, "    {}", plain(&failure_cause(run)));
+        for line in cause_lines(run) {
+            let _ = writeln!(out, "    {}", plain(&line));
+        }
     }
     if let Some(more @ 1..) = statistics.failing.len().checked_sub(LISTED) {
         let _ = writeln!(out, "  and {more} more");

@@ -134,15 +134,30 @@ pub(super) fn outcomes(id: String, all: &[ExpectationOutcome]) -> PageTable {
     table
 }
 
-/// Why a run failed, in one line: its first expectation with its verdict.
+/// Why a run does not hold, in one line: the cause if it is known, and what was missed.
 #[must_use]
 pub fn failure_cause(run: &RunOutcome) -> String {
-    match run.decisive() {
+    match cause_lines(run).as_slice() {
+        [cause, missed] => format!("{cause} ({missed})"),
+        lines => lines.concat(),
+    }
+}
+
+/// The same with a line for each.
+pub(super) fn cause_lines(run: &RunOutcome) -> Vec<String> {
+    let missed = match run.missed() {
+        Some(outcome) if outcome.is_excused() => format!("missed: {}", outcome.name),
         Some(outcome) if outcome.detail.is_empty() => format!("{}: {}", run.verdict, outcome.name),
         Some(outcome) => format!("{}: {}: {}", run.verdict, outcome.name, outcome.detail),
         None if run.verdict == Verdict::Nondeterministic => {
             format!("{}: a second run had another trace", run.verdict)
         }
         None => run.verdict.to_string(),
-    }
+    };
+    let cause = run
+        .diagnosis
+        .cause
+        .iter()
+        .filter(|_| run.verdict != Verdict::Nondeterministic);
+    cause.map(|it| it.text.clone()).chain([missed]).collect()
 }

@@ -21,6 +21,9 @@ pub fn timeline(run: &RunOutcome, lines: usize) -> String {
     let _ = writeln!(out, "scenario  {}", plain(&run.scenario));
     let _ = writeln!(out, "seed      {}", run.seed);
     let _ = writeln!(out, "verdict   {}", run.verdict);
+    if let Some(cause) = &run.diagnosis.cause {
+        let _ = writeln!(out, "cause     {}", plain(&cause.text));
+    }
     let _ = writeln!(out, "trace     {}", plain(&run.trace_hash));
     let _ = writeln!(
         out,

@@ -3,7 +3,9 @@
 use super::evaluate::evaluate;
 use super::evidence::RunEvidence;
 use super::series::{client_requests, recoveries, series};
-use crate::outcome::{ExpectationOutcome, MeasureUnit, RunOutcome, TimelineNote, Verdict};
+use crate::outcome::{
+    ExpectationOutcome, MeasureUnit, RunDiagnosis, RunOutcome, TimelineNote, Verdict,
+};
 use crate::scenario::Scenario;
 use quorate_engine::time::{Span, Time};
 
@@ -52,6 +54,7 @@ pub fn conclude(scenario: &Scenario, evidence: &RunEvidence, facts: RunFacts) ->
         clients: client_requests(evidence),
         parameters: facts.parameters,
         reached: evidence.reached.clone(),
+        diagnosis: RunDiagnosis::default(),
         notes: notes.map(since_zero).collect(),
         series: series(scenario, evidence),
     }

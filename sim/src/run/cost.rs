@@ -46,7 +46,7 @@ pub(super) fn fault_costs(scenario: &Scenario, evidence: &RunEvidence) -> Vec<Fa
             clients: evidence
                 .clients
                 .iter()
-                .map(|clients| client_impact(clients, injected, until))
+                .map(|clients| client_impact(evidence, clients, injected, until))
                 .collect(),
         }
     };
@@ -125,15 +125,21 @@ fn replacement_pods(missing: &[(Time, u32)], from: Time, to: Time) -> Vec<Span> 
     spans
 }
 
-fn client_impact(clients: &ClientEvidence, injected: &InjectedFault, until: Time) -> ClientImpact {
+fn client_impact(
+    evidence: &RunEvidence,
+    clients: &ClientEvidence,
+    injected: &InjectedFault,
+    until: Time,
+) -> ClientImpact {
     let requests = &clients.requests;
     let (from, over) = (injected.from, injected.to.min(until));
-    let (recovery, failed) = failures_after(requests, from, over);
+    let (recovery, failed) = failures_after(evidence, requests, from, over);
     ClientImpact {
         of: clients.name.clone(),
         first_success: requests.first_success_after(from),
         recovery,
-        recovery_after_end: (over < until).then(|| failures_after(requests, over, until).0),
+        recovery_after_end: (over < until)
+            .then(|| failures_after(evidence, requests, over, until).0),
         failed,
     }
 }

@@ -17,6 +17,7 @@ use measured_value::MeasuredValue;
 use quorate_engine::units::{Duration, Percent};
 
 pub(super) use client_measures::failures_after;
+pub(super) use measures::interval;
 
 /// Phases that are unavailable by design first, then those that wait for something, then the
 /// expectations in their order.
@@ -56,12 +57,16 @@ fn evaluate_one(evidence: &RunEvidence, expected: &Expectation) -> ExpectationOu
         }
         detail = format!("{detail}, {remark}");
     }
-    ExpectationOutcome {
+    let outcome = ExpectationOutcome {
         name: name(expected),
         verdict,
         detail,
         value: measured.value,
         unit: measured.unit,
+    };
+    match expected.required || matches!(verdict, Verdict::Pass | Verdict::Invalid) {
+        true => outcome,
+        false => outcome.excused(),
     }
 }
 
@@ -157,6 +162,7 @@ pub(crate) fn name(expected: &Expectation) -> String {
         ScenarioMeasure::Crashes => "crashes of the orchestrator",
         ScenarioMeasure::Diagnosed => "the checker warns:",
         ScenarioMeasure::PodsMissing => "longest time with pods missing",
+        ScenarioMeasure::WorkloadDown => "longest time without the needed pods",
         ScenarioMeasure::FailedCalls => "failed calls",
     }
     .to_owned();
@@ -185,6 +191,9 @@ pub(crate) fn name(expected: &Expectation) -> String {
     if let Some(most) = &expected.at_most {
         name.push_str(&format!(" <= {}", show(most)));
     }
+    if !expected.required {
+        name.push_str(" (not required)");
+    }
     name
 }
 
@@ -204,6 +213,7 @@ fn verdict_if_above(measure: ScenarioMeasure) -> Verdict {
         | ScenarioMeasure::Repair
         | ScenarioMeasure::FailedOutsideElections
         | ScenarioMeasure::PodsMissing
+        | ScenarioMeasure::WorkloadDown
         | ScenarioMeasure::Diagnosed
         | ScenarioMeasure::Elections
         | ScenarioMeasure::Crashes
@@ -232,6 +242,7 @@ pub(super) fn bound(measure: ScenarioMeasure, amount: &ExpectedAmount) -> Option
             | ScenarioMeasure::Latency
             | ScenarioMeasure::Recovery
             | ScenarioMeasure::Repair
+            | ScenarioMeasure::WorkloadDown
             | ScenarioMeasure::PodsMissing,
             ExpectedAmount::Text(text),
         ) => text
@@ -244,6 +255,7 @@ pub(super) fn bound(measure: ScenarioMeasure, amount: &ExpectedAmount) -> Option
             | ScenarioMeasure::Latency
             | ScenarioMeasure::Recovery
             | ScenarioMeasure::Repair
+            | ScenarioMeasure::WorkloadDown
             | ScenarioMeasure::PodsMissing,
             ExpectedAmount::Count(0),
         ) => Some(0),

@@ -5,6 +5,7 @@
 
 use super::share::{ShareResult, judge_share};
 use crate::database::DatabaseHistory;
+use crate::obstacle::ObstacleEpisode;
 use crate::scenario::{Fault, Scenario};
 use crate::sometimes::Sometimes;
 use crate::traffic::RequestStats;
@@ -113,6 +114,10 @@ pub struct RunEvidence {
     pub findings: Vec<&'static str>,
     /// How many of the pods that a workload should have are not ready, by workload.
     pub pods_missing: BTreeMap<String, Vec<(Time, u32)>>,
+    /// What kept the cluster from its work, in order of beginning.
+    pub obstacles: Vec<ObstacleEpisode>,
+    /// If names were lost: how much longer than a minute resolvers could keep answers for them.
+    pub longer_caching: Span,
     /// What happened to databases, by workload.
     pub databases: BTreeMap<String, DatabaseHistory>,
     /// States of `sometimes` assertions that were reached.
@@ -172,6 +177,16 @@ impl RunEvidence {
             }
         }
         missing
+    }
+
+    /// The obstacles of the phases in this time.
+    pub(super) fn obstacles_within(
+        &self,
+        from: Time,
+        to: Time,
+    ) -> impl Iterator<Item = &ObstacleEpisode> {
+        let all = self.obstacles.iter();
+        all.filter(move |episode| (from..to).contains(&episode.from))
     }
 
     /// Faults that began in `[from, to)`, with their numbers.

@@ -8,10 +8,12 @@ mod early_end;
 mod evidence;
 mod quiet_time;
 mod start;
+mod watch;
 mod writable;
 
 pub(super) use start::StartSettings;
 pub use start::StartedWorld;
+pub(crate) use watch::longer_caching;
 
 use super::PreparedScenario;
 use super::evidence::{InjectedFault, PlayedPhase, RunEvidence};
@@ -23,7 +25,7 @@ use crate::world::{AppliedFault, SimWorld};
 use crash::is_planned_crash;
 use quiet_time::QuietTime;
 use quorate_engine::manifest::Manifest;
-use quorate_engine::time::Span;
+use quorate_engine::time::{Span, Time};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
@@ -50,6 +52,7 @@ pub(super) struct ModelRun<'a> {
     invalid: Vec<String>,
     parameters: Vec<(String, String)>,
     quiet: QuietTime,
+    watch: watch::ClusterWatch,
 }
 
 impl<'a> ModelRun<'a> {
@@ -67,6 +70,7 @@ impl<'a> ModelRun<'a> {
             invalid: started.invalid,
             parameters: started.parameters,
             quiet: QuietTime::default(),
+            watch: watch::ClusterWatch::default(),
         }
     }
 
@@ -76,6 +80,7 @@ impl<'a> ModelRun<'a> {
             return self.conclude();
         }
         self.find_workloads();
+        self.watch = watch::ClusterWatch::of(&self.world, &self.prepared.manifest);
         self.evidence.zero = self.world.now();
         self.world.forget_reached();
         if self.prepared.scenario.start == ScenarioStart::Empty {
@@ -128,6 +133,25 @@ impl<'a> ModelRun<'a> {
         self.evidence.injected = timeline.into_injected();
     }
 
+    /// Runs the world until `until`, and looks at it once a second.
+    fn run_until(&mut self, until: Time) {
+        let needs_samples = self.needs_samples();
+        loop {
+            let from = self.world.now();
+            let next = (from + early_end::CHECK_INTERVAL).min(until);
+            self.world.run(next);
+            if next > from {
+                self.watch.look(&self.world, from);
+            }
+            if needs_samples {
+                self.sample();
+            }
+            if next == until {
+                return;
+            }
+        }
+    }
+
     /// A fault without targets is found at the end: it was never injected.
     fn begin_fault(&mut self, mut due: DueFault<'a>, timeline: &mut ScenarioTimeline<'a>) {
         let now = self.world.now();
@@ -140,10 +164,12 @@ impl<'a> ModelRun<'a> {
                 to: timeline.end_of(due.fault, now),
             });
             self.active.insert(number, (applied, due.fault));
+            self.evidence.longer_caching = self.evidence.longer_caching.max(self.caching_left());
         }
     }
 
     fn end_phase(&mut self, phase: PlayedPhase) {
+        self.watch.end_phase();
         let mut failed_calls = self.world.failed_calls();
         for (provider, before) in &self.failed_before {
             *failed_calls.entry(provider.clone()).or_default() -= before;

@@ -14,7 +14,8 @@ pub(super) fn recoveries(evidence: &RunEvidence) -> Vec<ClientRecovery> {
     for (number, injected) in evidence.injected.iter().enumerate() {
         let until = evidence.until_next_fault(number);
         for clients in &evidence.clients {
-            let (recovery, failed) = failures_after(&clients.requests, injected.from, until);
+            let (recovery, failed) =
+                failures_after(evidence, &clients.requests, injected.from, until);
             recoveries.push(ClientRecovery {
                 fault: injected.label.clone(),
                 at: Time(injected.from.since(evidence.zero).0),

@@ -10,6 +10,7 @@ mod manifest;
 mod quiet_time;
 mod replication;
 mod targets;
+mod workloads;
 
 pub(crate) use manifest::{can_be_simulated, is_valid_with};
 
@@ -158,6 +159,7 @@ impl ScenarioValidator<'_> {
             let at = path.index(index).field("through");
             self.require_known_name(&at, "role of a load balancer", &clients.through, &roles);
             self.distance(clients, &path.index(index));
+            self.asked_workload(clients, &path.index(index));
         }
     }
 
@@ -211,7 +213,8 @@ impl ScenarioValidator<'_> {
             }
             ScenarioMeasure::Machines => return, // a pool of this manifest, or of one that is applied later
             ScenarioMeasure::Voters | ScenarioMeasure::FailedCalls => return, // a provider, likewise
-            ScenarioMeasure::PodsMissing => (
+            ScenarioMeasure::WorkloadDown if expected.of.is_none() => return,
+            ScenarioMeasure::PodsMissing | ScenarioMeasure::WorkloadDown => (
                 "workload",
                 spec.workloads.iter().map(|w| w.name.as_str()).collect(),
             ),
@@ -244,6 +247,7 @@ fn unit(measure: ScenarioMeasure) -> &'static str {
         | ScenarioMeasure::Latency
         | ScenarioMeasure::Recovery
         | ScenarioMeasure::Repair
+        | ScenarioMeasure::WorkloadDown
         | ScenarioMeasure::PodsMissing => "a duration",
         ScenarioMeasure::Availability => "a percentage",
         ScenarioMeasure::FailedOutsideElections

@@ -16,6 +16,9 @@ pub struct Clients {
     pub name: String,
     /// The role of the load balancer that they use: `balancer/role`.
     pub through: String,
+    /// The workload that they ask for, if several are behind this role; by default the last of them.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub workload: Option<String>,
     /// The region that they are near: `{ type: aws, region: us-east-1 }`. Their round trips to load
     /// balancers are those of a machine there. Faults of the network that hit the whole region or its
     /// whole provider hit them, too; an outage of the provider does not.
@@ -69,7 +72,7 @@ pub(super) fn default_true() -> bool {
     true
 }
 
-fn is_true(value: &bool) -> bool {
+pub(super) fn is_true(value: &bool) -> bool {
     *value
 }
 

@@ -1,5 +1,6 @@
 //! What a scenario expects, and what can be measured.
 
+use super::clients::{default_true, is_true};
 use quorate_engine::units::Percent;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -26,6 +27,9 @@ pub struct Expectation {
     /// No less than this.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub at_least: Option<ExpectedAmount>,
+    /// If false, a miss is reported with its cause, and does not fail the run.
+    #[serde(default = "default_true", skip_serializing_if = "is_true")]
+    pub required: bool,
 }
 
 impl Expectation {
@@ -92,6 +96,9 @@ pub enum ScenarioMeasure {
     Diagnosed,
     /// The longest time with fewer ready pods of a workload than desired. Duration.
     PodsMissing,
+    /// The longest time in which a workload has fewer working pods than it needs, or a database has no
+    /// primary. Without `of`: any workload. Duration.
+    WorkloadDown,
     /// Calls that a provider's API refused, answered with an error or left unanswered. Count.
     FailedCalls,
 }

@@ -100,6 +100,7 @@ impl Fault {
         !matches!(
             self.verb,
             FaultVerb::ProcessKill
+                | FaultVerb::PodKill
                 | FaultVerb::NodeReboot
                 | FaultVerb::RebootRequired
                 | FaultVerb::NodeDestroy
@@ -119,6 +120,7 @@ impl Fault {
             | FaultVerb::StockOut
             | FaultVerb::ApiSlow
             | FaultVerb::PodsPartition
+            | FaultVerb::PodKill
             | FaultVerb::DnsOutage
             | FaultVerb::OrchestratorCrash => false,
             FaultVerb::ProcessKill | FaultVerb::ProcessPause | FaultVerb::CertificateExpire => self
@@ -214,6 +216,9 @@ pub enum FaultVerb {
     /// reach each other. The node stays Ready.
     #[serde(rename = "pods.partition")]
     PodsPartition,
+    /// Pods of the `workload` in `where` are deleted without a grace period; `pick` chooses among them.
+    #[serde(rename = "pod.kill")]
+    PodKill,
     /// All packets are lost.
     #[serde(rename = "net.partition")]
     Partition,

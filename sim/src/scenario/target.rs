@@ -33,6 +33,9 @@ pub struct FaultTarget {
     /// A label of its nodes: `key=value`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub label: Option<String>,
+    /// A workload that has a running pod there. Only the simulated world knows that.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub workload: Option<String>,
     /// How many of the matching machines.
     pub pick: TargetPick,
 }
@@ -51,8 +54,10 @@ pub enum TargetPick {
     Minority,
     /// More than half, at random.
     Majority,
-    /// The machine whose etcd member leads.
+    /// The machine whose etcd member leads. With `workload`, the same as `primary`.
     Leader,
+    /// The machine with the primary of the database in `workload`.
+    Primary,
 }
 
 /// What a target is compared with: the properties of a machine.
@@ -75,7 +80,17 @@ pub struct TargetCandidate<'a> {
 }
 
 impl FaultTarget {
-    /// Whether a machine matches every field that is given.
+    /// The same, wherever pods are.
+    #[must_use]
+    pub fn without_workload(&self) -> Self {
+        Self {
+            workload: None,
+            ..self.clone()
+        }
+    }
+
+    /// Whether a machine matches every field that is given. None matches a `workload`, so that a world which
+    /// does not know its pods hits nothing.
     #[must_use]
     pub fn matches(&self, machine: &TargetCandidate<'_>) -> bool {
         let is = |wanted: &Option<String>, has: &str| wanted.as_deref().is_none_or(|w| w == has);
@@ -83,7 +98,8 @@ impl FaultTarget {
             let (key, value) = label.split_once('=').unwrap_or((label, ""));
             machine.labels.get(key).is_some_and(|has| has == value)
         };
-        is(&self.provider, machine.provider)
+        self.workload.is_none()
+            && is(&self.provider, machine.provider)
             && is(&self.region, machine.region)
             && is(&self.zone, machine.zone)
             && is(&self.pool, machine.pool)
@@ -134,7 +150,7 @@ impl TargetPick {
     ) -> Vec<T> {
         let count = match self {
             Self::All => return matching,
-            Self::Leader => {
+            Self::Leader | Self::Primary => {
                 matching.retain(is_leader);
                 return matching;
             }

@@ -98,7 +98,8 @@ pub struct Orchestrator {
     pub heals: bool,
     /// The time between two observations.
     pub interval: Duration,
-    /// How long a machine may be unreachable before it is replaced.
+    /// How long a machine may be unreachable before it is replaced. By default 5m; `quorate run` and the
+    /// standard suite wait 10m.
     pub patience: Duration,
     /// How long it is down after a crash.
     pub restart: Duration,
@@ -159,6 +160,9 @@ pub enum PhaseGoal {
     Served,
     /// The same, and each workload with `data` has the pods that it needs, with volumes that take writes.
     Available,
+    /// Clients are served, every workload has the pods that it needs, every database a primary, and etcd
+    /// a leader.
+    Working,
     /// All faults of the phase are over, the orchestrator finds nothing to do, and no request has failed
     /// for 30 s.
     Converged,

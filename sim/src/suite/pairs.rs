@@ -1,16 +1,17 @@
 //! Two domains lost at once, if the manifest asks to survive that: `resilience.surviveTwo`.
 
-use super::domains::{places, short_name, word};
+use super::domains::{outage_faults, short_name};
 use super::scenario::{Failure, FailureCourse};
 use quorate_engine::manifest::{Domain, Role};
 use quorate_engine::topology::Topology;
+use quorate_validate::domains::{DomainKind, FailureDomain};
 use serde_json::{Value, json};
 
-pub(super) fn failures(topology: &Topology) -> Vec<Failure> {
+pub(super) fn failures(topology: &Topology, domains: &[FailureDomain]) -> Vec<Failure> {
     match topology.manifest.spec.resilience.survive_two {
         None => Vec::new(),
         Some(Domain::Node) => two_machines(topology),
-        Some(domain) => two_places(topology, domain),
+        Some(domain) => two_places(topology, domains, domain.into()),
     }
 }
 
@@ -25,16 +26,20 @@ fn failure(name: String, title: String, faults: Vec<Value>) -> Failure {
 }
 
 /// Each provider, region or zone with each other one.
-fn two_places(topology: &Topology, domain: Domain) -> Vec<Failure> {
-    let (places, word) = (places(topology, domain), word(domain));
+fn two_places(topology: &Topology, domains: &[FailureDomain], kind: DomainKind) -> Vec<Failure> {
+    let places: Vec<&FailureDomain> = domains.iter().filter(|it| it.kind == kind).collect();
+    let word = kind.word();
     let mut pairs = Vec::new();
     for (at, one) in places.iter().enumerate() {
-        for other in &places[at + 1..] {
+        for other in places[at + 1..]
+            .iter()
+            .filter(|it| it.nodes.is_disjoint(&one.nodes))
+        {
             let names = [one, other].map(|place| short_name(&place.name));
             pairs.push(failure(
                 format!("{word}s-{}", names.join("-and-")),
                 format!("{word}s {} and {} lost", one.name, other.name),
-                [&one.faults[..], &other.faults[..]].concat(),
+                [one, other].map(|it| outage_faults(topology, it)).concat(),
             ));
         }
     }

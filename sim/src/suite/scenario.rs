@@ -3,7 +3,8 @@
 use super::clients::users_of;
 use super::objectives::Objectives;
 use super::{FailureDemand, SuiteFailure};
-use quorate_engine::manifest::Workload;
+use crate::run::longer_caching;
+use quorate_engine::manifest::{Cluster, DEFAULT_PATIENCE_S, Workload};
 use quorate_engine::time::Span;
 use quorate_engine::units::{Duration, Percent};
 use serde_json::{Map, Value, json};
@@ -18,6 +19,9 @@ const MARGIN: Span = Span::from_secs(60);
 /// end of it.
 const SHOWN: Span = Span::from_secs(180);
 const SHOWN_END: Span = Span::from_secs(30);
+
+/// A run waits no longer for caches to expire. Beyond that its clients have none, as after the TTL.
+const LONGEST_CACHING: Span = Span::from_secs(3_600);
 
 /// Everything may take so long until the cluster is as desired again, beside the time for its data.
 pub(super) const REPAIR: Span = Span::from_secs(1_800);
@@ -61,7 +65,7 @@ pub(super) enum FailureCourse {
 /// What all scenarios of a suite have in common.
 pub(super) struct ScenarioParts<'a> {
     pub(super) manifest: &'a str,
-    pub(super) workloads: &'a [Workload],
+    pub(super) cluster: &'a Cluster,
     pub(super) clients: Vec<Value>,
     pub(super) objectives: Objectives,
     pub(super) seeds: usize,
@@ -69,8 +73,39 @@ pub(super) struct ScenarioParts<'a> {
     pub(super) repair: Span,
 }
 
+impl Failure {
+    /// The providers whose names it takes, if they have any.
+    fn silenced_providers(&self) -> Vec<&str> {
+        let silences = |fault: &&Value| {
+            let is_whole = fault["where"].get("region").is_none() && fault.get("planes").is_none();
+            fault["do"] == "dns.outage" || (fault["do"] == "provider.outage" && is_whole)
+        };
+        let faults = self.faults.iter().filter(silences);
+        faults
+            .filter_map(|fault| fault["where"]["provider"].as_str())
+            .collect()
+    }
+}
+
 impl ScenarioParts<'_> {
     pub(super) fn scenario_of(&self, failure: &Failure) -> SuiteFailure {
+        let mut clients = self.clients.clone();
+        let mut caching = longer_caching(self.cluster, &failure.silenced_providers());
+        if caching > LONGEST_CACHING {
+            clients
+                .iter_mut()
+                .for_each(|one| one["caches"] = json!(false));
+            caching = Span::ZERO;
+        }
+        let within = match failure.course {
+            FailureCourse::Shown => SHOWN - SHOWN_END,
+            _ => self.objectives.rto,
+        };
+        let asked = !matches!(failure.course, FailureCourse::Shown | FailureCourse::Kept);
+        let demand = FailureDemand {
+            asked,
+            within: within + caching,
+        };
         let document = object(json!({
             "apiVersion": "quorate.dev/v1",
             "kind": "Scenario",
@@ -81,37 +116,24 @@ impl ScenarioParts<'_> {
                 FailureCourse::Moved(_) => self.seeds.min(SEEDS_OF_MOVES),
                 _ => self.seeds,
             },
-            "clients": self.clients,
-            "phases": self.phases(failure),
-            "expect": self.expectations(failure),
+            "orchestrator": {"patience": text(Span::from_secs(DEFAULT_PATIENCE_S))},
+            "clients": clients,
+            "phases": self.phases(failure, caching),
+            "expect": self.expectations(failure, within, demand),
         }));
-        let asked = failure.course != FailureCourse::Shown;
         SuiteFailure {
             scenario: serde_json::from_value(document.clone().into()).expect("a valid scenario"),
-            demand: FailureDemand {
-                asked,
-                within: match asked {
-                    true => self.objectives.rto,
-                    false => SHOWN - SHOWN_END,
-                },
-            },
+            demand,
             document,
         }
     }
 
-    fn phases(&self, failure: &Failure) -> Vec<Value> {
-        let text = |span| Duration(span).to_string();
-        let lasts = self.objectives.rto.max(SHORTEST) + MARGIN;
+    /// `caching`: so much later than usual clients may notice it.
+    fn phases(&self, failure: &Failure, caching: Span) -> Vec<Value> {
+        let lasts = text(self.objectives.rto.max(SHORTEST) + MARGIN + caching);
         let mut phase = match failure.course {
-            FailureCourse::Survived => {
-                let goal = if self.has_data() {
-                    "available"
-                } else {
-                    "served"
-                };
-                json!({"name": "failure", "for": text(lasts), "until": goal})
-            }
-            FailureCourse::Shown => json!({"name": "failure", "for": text(SHOWN)}),
+            FailureCourse::Survived => json!({"name": "failure", "for": lasts, "until": "working"}),
+            FailureCourse::Shown => json!({"name": "failure", "for": text(SHOWN + caching)}),
             FailureCourse::Repaired | FailureCourse::Unnoticed | FailureCourse::Kept => {
                 json!({"name": "failure", "for": text(self.repair), "until": "converged"})
             }
@@ -124,59 +146,70 @@ impl ScenarioParts<'_> {
                 phase[field] = json!(values);
             }
         }
-        let back = json!({"name": "back", "for": text(self.repair), "until": "converged"});
-        match failure.course {
-            FailureCourse::Survived | FailureCourse::Shown => vec![phase, back],
-            FailureCourse::Repaired
-            | FailureCourse::Unnoticed
-            | FailureCourse::Moved(_)
-            | FailureCourse::Kept => vec![phase],
-        }
+        // The orchestrator may be done before the pods are.
+        let last = match failure.course {
+            FailureCourse::Survived | FailureCourse::Shown => {
+                json!({"name": "back", "for": text(self.repair), "until": "converged"})
+            }
+            FailureCourse::Repaired | FailureCourse::Unnoticed | FailureCourse::Moved(_) => {
+                json!({"name": "after", "for": lasts, "until": "working"})
+            }
+            FailureCourse::Kept => json!({"name": "after", "for": lasts}),
+        };
+        vec![phase, last]
     }
 
-    fn has_data(&self) -> bool {
-        self.workloads.iter().any(Workload::is_stateful)
-    }
-
-    fn expectations(&self, failure: &Failure) -> Vec<Value> {
-        let rto = Duration(self.objectives.rto).to_string();
+    /// `within`: how long a part of the cluster may be down.
+    fn expectations(&self, failure: &Failure, within: Span, demand: FailureDemand) -> Vec<Value> {
+        let workloads = &self.cluster.workloads;
         let drains = failure.changes.iter().any(|change| {
             ["upgrade", "replace", "leave"]
                 .iter()
                 .any(|it| change.get(it).is_some())
         });
-        let switches_over =
-            |one: &Workload| drains && one.data.is_some_and(|data| data.replication.is_some());
+        let switches_over = |one: &Workload| drains && one.is_database();
         let share = |of: &Value| {
-            let mut own = self.workloads.iter().filter(|one| *of == users_of(one));
-            match own.any(|one| one.reaches(self.workloads, switches_over)) {
-                true => self
-                    .objectives
-                    .availability
-                    .min(WITH_SWITCHOVERS)
-                    .to_string(),
-                false => self.objectives.availability.to_string(),
+            let mut own = workloads.iter().filter(|one| *of == users_of(one));
+            match own.any(|one| one.reaches(workloads, switches_over)) {
+                true => self.objectives.availability.min(WITH_SWITCHOVERS),
+                false => self.objectives.availability,
             }
         };
-        let names = self.clients.iter().map(|clients| &clients["name"]);
-        let mut expected: Vec<Value> = match failure.course {
-            FailureCourse::Survived | FailureCourse::Repaired => {
-                names.map(|of| recovery(of, &rto)).collect()
+        let of_clients = |of: &Value| match failure.course {
+            FailureCourse::Unnoticed | FailureCourse::Moved(_) => {
+                json!({"measure": "availability", "of": of, "atLeast": share(of).to_string()})
             }
-            FailureCourse::Shown | FailureCourse::Kept => Vec::new(),
-            FailureCourse::Unnoticed | FailureCourse::Moved(_) => names
-                .map(|of| json!({"measure": "availability", "of": of, "atLeast": share(of)}))
-                .collect(),
+            _ => {
+                json!({"measure": "recovery", "of": of, "in": "failure", "atMost": text(demand.within)})
+            }
         };
-        // Without clients etcd's leader shows whether the cluster works.
-        if expected.is_empty() && failure.course != FailureCourse::Shown {
-            expected.push(json!({"measure": "leaderless", "atMost": rto}));
+        let mut expected: Vec<Value> = self
+            .clients
+            .iter()
+            .map(|it| of_clients(&it["name"]))
+            .collect();
+        let parts = [
+            ("leaderless", true),
+            ("workload-down", !workloads.is_empty()),
+        ];
+        for (measure, _) in parts.into_iter().filter(|(_, exists)| *exists) {
+            expected.push(match failure.course {
+                FailureCourse::Survived | FailureCourse::Shown => {
+                    json!({"measure": measure, "in": "failure", "atMost": text(within)})
+                }
+                _ => json!({"measure": measure, "atMost": text(within)}),
+            });
+        }
+        if !demand.asked {
+            expected
+                .iter_mut()
+                .for_each(|one| one["required"] = json!(false));
         }
         expected.push(json!({"measure": "lost-writes", "atMost": 0}));
-        if self.has_data() {
+        if workloads.iter().any(Workload::is_stateful) {
             expected.push(json!({"measure": "lost-volumes", "atMost": 0}));
         }
-        let databases = self.workloads.iter().filter(|one| switches_over(one));
+        let databases = workloads.iter().filter(|one| switches_over(one));
         expected.extend(
             databases.map(|one| json!({"measure": "lost-writes", "of": one.name, "atMost": 0})),
         );
@@ -193,6 +226,6 @@ fn object(document: Value) -> Map<String, Value> {
     fields
 }
 
-fn recovery(of: &Value, rto: &str) -> Value {
-    json!({"measure": "recovery", "of": of, "in": "failure", "atMost": rto})
+fn text(span: Span) -> String {
+    Duration(span).to_string()
 }

@@ -1,4 +1,4 @@
-//! Failures of the workers with data: they lose their disks, are stopped, or are taken back.
+//! Workers with data lose their disks or are stopped, and spot workers are taken back.
 
 use super::domains::short_name;
 use super::scenario::{Failure, FailureCourse};
@@ -19,14 +19,17 @@ const LEAVING: Span = Span::from_secs(900);
 
 pub(super) fn failures(topology: &Topology) -> Vec<Failure> {
     let cluster = &topology.manifest.spec;
-    if cluster.workloads.iter().all(|it| it.data.is_none()) {
-        return Vec::new();
-    }
     // No provider can lose, stop or replace a machine that exists already.
     let is_created = |pool: &&NodePool| pool.hosts.is_empty() && pool.node_range().0 > 0;
-    let pools = cluster.node_pools.iter().filter(is_created);
-    let pools: Vec<&NodePool> = pools.filter(|pool| pool.takes_pods()).collect();
-    let (spot, steady): (Vec<&NodePool>, Vec<&NodePool>) = pools.iter().partition(|pool| pool.spot);
+    let created = || cluster.node_pools.iter().filter(is_created);
+    let has_data = cluster.workloads.iter().any(Workload::is_stateful);
+    let pools: Vec<&NodePool> = created()
+        .filter(|pool| has_data && pool.takes_pods())
+        .collect();
+    let steady: Vec<&NodePool> = pools.iter().copied().filter(|pool| !pool.spot).collect();
+    let is_taken =
+        |pool: &&NodePool| pool.spot && (pool.roles == [Role::Worker] || pools.contains(pool));
+    let spot: Vec<&NodePool> = created().filter(is_taken).collect();
     // Fewer control planes have no quorum without one.
     let has_spare_member = topology.with_role(Role::ControlPlane).count() >= 3;
     let losable = pools

@@ -51,8 +51,12 @@ fn every_scenario_is_valid_and_survives_its_file() {
 #[test]
 fn suite_has_each_failure_of_a_cluster_on_three_clouds() {
     let failures = suite_of(cluster(THREE_CLOUDS));
-    let shown = ["names at cf lost"];
-    assert_eq!(titles(&failures, false), shown);
+    let shown = titles(&failures, false);
+    assert_eq!(
+        shown[..2],
+        ["names at cf lost", "aws and gcp cut from each other"]
+    );
+    assert_eq!(shown.len(), 1 + 6, "each two of four providers: {shown:#?}");
     let asked = titles(&failures, true);
     for title in [
         "provider htz lost",
@@ -110,7 +114,8 @@ fn text_is_written_as_people_write_scenarios() {
     name: api-down-htz
     title: "API of htz down, and a pool grows"
     manifest: m.yaml
-    seeds: 36
+    seeds: 30
+    orchestrator: { patience: 10m }
 
     clients:
       - { name: web users, through: web/https, rate: 20/s, connectTimeout: 3s }
@@ -124,10 +129,13 @@ fn text_is_written_as_people_write_scenarios() {
           - { at: 5s, resize: { pool: workers-htz, nodes: 3 } }
         faults:
           - { do: provider.outage, where: { provider: htz }, planes: [control], for: 2m }
+      - { name: after, for: 16m, until: working }
 
     expect:
       - { measure: availability, of: web users, atLeast: 99% }
       - { measure: availability, of: kubectl, atLeast: 99% }
+      - { measure: leaderless, atMost: 15m }
+      - { measure: workload-down, atMost: 15m }
       - { measure: lost-writes, atMost: 0 }
       - { measure: lost-volumes, atMost: 0 }
     "#);
@@ -155,6 +163,8 @@ fn upgrade_may_interrupt_users_of_a_database_and_loses_none_of_its_writes() {
         [
             "availability of web users >= 95%",
             "availability of kubectl >= 99%",
+            "longest time without a leader <= 10m",
+            "longest time without the needed pods <= 10m",
             "acknowledged writes lost <= 0",
             "volumes lost <= 0",
             "acknowledged writes lost by mysql <= 0",

@@ -283,6 +283,11 @@ pub trait TrafficEnv {
         true
     }
 
+    /// Whether what checks the addresses of this record set runs now.
+    fn checks_record(&self, _record: u16) -> bool {
+        true
+    }
+
     /// Whether clients that connect now accept the server's certificate.
     fn is_certified(&self, _request: ServedRequest, _machine: u16) -> bool {
         true

@@ -67,6 +67,7 @@ impl SimWorld {
         state.processes.forget();
         state.boot += 1;
         let boot = state.boot;
+        self.shared.net.set_forwarding(endpoint, true);
         self.with_kube(|kube, env| kube.machine_started(env, endpoint));
         let start = self.start_delay(endpoint, boot);
         self.shared.after(start, WorldEvent::Boot(endpoint, boot));
@@ -149,6 +150,7 @@ impl SimWorld {
         let state = self.shared.machine_mut(endpoint);
         state.alive = false;
         state.boot += 1;
+        self.shared.net.set_forwarding(endpoint, false);
         self.with_traffic(|traffic, env| traffic.machine_lost(env, endpoint));
     }
 
@@ -157,6 +159,8 @@ impl SimWorld {
             return;
         };
         self.shared.machine_mut(endpoint).paused = on;
+        let runs = self.shared.runs(endpoint);
+        self.shared.net.set_forwarding(endpoint, runs);
         if let Some(member) = self
             .shared
             .machine(endpoint)
@@ -180,7 +184,9 @@ impl SimWorld {
                 self.shared.machine_mut(endpoint).proxy = Some(Arc::clone(resource));
             }
             ResourceSpec::Worker { place, .. } => {
-                let node = self.node_spec(machine, place.taints.clone(), false);
+                let status = self.kube.status(endpoint);
+                let control_plane = status.is_some_and(|node| node.control_plane);
+                let node = self.node_spec(machine, place.taints.clone(), control_plane);
                 if !self.has_role(machine, Role::ControlPlane) {
                     self.note_worker(machine);
                 }

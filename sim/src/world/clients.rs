@@ -57,14 +57,28 @@ impl SimWorld {
         &mut self,
         name: &str,
         through: &str,
+        settings: PopulationSettings,
+    ) -> Option<u16> {
+        self.add_users(name, (through, None), settings)
+    }
+
+    /// The same for clients that ask for one of the workloads behind the role. By default that is the last.
+    pub fn add_users(
+        &mut self,
+        name: &str,
+        (through, workload): (&str, Option<&str>),
         mut settings: PopulationSettings,
     ) -> Option<u16> {
         settings.role = self.role_number(through.split('@').next().unwrap_or_default());
-        let workload = self.role_workloads[usize::from(settings.role)];
+        let workload = match workload {
+            Some(name) => Some(self.kube.workload(name)?),
+            None => self.role_workloads[usize::from(settings.role)],
+        };
         settings.queued = workload.is_some_and(|workload| self.serving.has_workload(workload.0));
         settings.resolvers = settings.site;
         settings.target = self.target_of(through)?;
         self.population_roles.push(settings.role);
+        self.population_workloads.push(workload);
         let number = self.traffic.add_population(settings);
         self.monitor.add_population(name);
         assert_eq!(

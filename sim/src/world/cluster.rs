@@ -345,6 +345,11 @@ impl SimWorld {
         self.with_kube(|kube, env| kube.drain(env, endpoint));
     }
 
+    /// Nodes whose drain the orchestrator has asked for.
+    pub(super) fn drained_nodes(&self) -> impl Iterator<Item = u16> {
+        self.cluster_calls.drains.keys().copied()
+    }
+
     /// Whether the pods of a node are led away for the orchestrator.
     pub(super) fn is_draining(&self, endpoint: u16) -> bool {
         self.cluster_calls.drains.contains_key(&endpoint)
@@ -357,11 +362,9 @@ impl SimWorld {
         match outcome {
             DrainOutcome::Done => self.reply(number, Ok(Reply::Done)),
             DrainOutcome::Stuck => {
-                self.refuse(
-                    number,
-                    ErrorClass::Busy,
-                    "disruption budgets allow no eviction",
-                );
+                let why = self.why_drain_waits(endpoint);
+                let why = why.as_deref().unwrap_or("the drain was given up");
+                self.refuse(number, ErrorClass::Busy, why);
             }
         }
     }

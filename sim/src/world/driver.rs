@@ -7,6 +7,7 @@
 
 mod notices;
 mod orchestrator;
+mod place;
 
 use super::SimWorld;
 use super::WorldEvent;
@@ -87,6 +88,8 @@ pub(crate) struct SimDriver {
     /// The last plan holds some resources, or only switches a machine on and leaves the rest to the next one.
     pub(super) holds_some: bool,
     pub(super) crashes: u32,
+    /// It ran when its place was lost, and starts when that is back.
+    awaits_place: bool,
     contract: Contract,
     /// Events that one engine may need without converging; tests set less.
     pub(super) event_budget: u64,
@@ -107,6 +110,7 @@ impl SimDriver {
             converged_at: None,
             holds_some: false,
             crashes: 0,
+            awaits_place: false,
             contract: Contract::default(),
             event_budget: EVENT_BUDGET,
         }
@@ -130,13 +134,19 @@ impl SimWorld {
             DriverTimer::Start(start) if current(start) => {
                 let engine = Engine::new(self.driver.task.clone(), &self.driver.journal);
                 self.driver.engine = Some(engine);
+                self.shared.is_orchestrator_down = false;
                 self.driver.contract = Contract::with_budget(self.driver.event_budget);
                 self.send_to_engine(Event::Start);
             }
             DriverTimer::Wake(start) if current(start) => self.send_to_engine(Event::Wake),
             DriverTimer::Launch(start, call) if current(start) => self.launch(call),
             DriverTimer::Deadline(start, call) if current(start) => {
-                let error = ApiError::new(ErrorClass::Unknown, "no answer in time");
+                let made = self.driver.open.get(&call).map(|(made, _)| made);
+                let drain = made.filter(|made| made.verb == Verb::Drain);
+                let drained = drain.and_then(|drain| self.shared.find(&drain.target.machine()));
+                let why = drained.and_then(|node| self.why_drain_waits(node));
+                let why = why.unwrap_or_else(|| "no answer in time".to_owned());
+                let error = ApiError::new(ErrorClass::Unknown, why);
                 self.on_answer(call, Err(error));
             }
             DriverTimer::Work(number) => self.continue_call(number),

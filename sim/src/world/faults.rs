@@ -6,6 +6,7 @@ mod lasting;
 mod machines;
 mod name_servers;
 mod network;
+mod pods;
 mod provider;
 mod sides;
 mod targets;
@@ -21,12 +22,14 @@ use crate::outcome::TimelineTrack;
 use crate::scenario::{Fault, FaultCondition, FaultProcess, FaultVerb};
 use quorate_engine::random::SeededRng;
 use quorate_engine::resource::ResourceId;
+use quorate_validate::domains::OutageArea;
 
 /// An active fault, with what has to be undone at its end.
 #[derive(Debug, Clone, Default)]
 pub struct AppliedFault {
     cloud_faults: Vec<CloudFaultId>,
     net_faults: Vec<NetFaultId>,
+    outage: Option<OutageArea>,
     down: Vec<ResourceId>,
     paused: Vec<ResourceId>,
     dns: Vec<DnsOutage>,
@@ -68,6 +71,7 @@ impl SimWorld {
             | FaultVerb::NodePause
             | FaultVerb::NodeReboot
             | FaultVerb::NodeDestroy => self.begin_machine_fault(fault, rng),
+            FaultVerb::PodKill => self.kill_pods(fault, rng),
             FaultVerb::RebootRequired => self.require_reboots(fault, rng),
             FaultVerb::ProcessKill | FaultVerb::ProcessPause => {
                 self.begin_process_fault(fault, rng)
@@ -93,6 +97,9 @@ impl SimWorld {
         };
         self.shared
             .note(TimelineTrack::Fault, applied.label.clone());
+        if let Some(area) = &applied.outage {
+            self.begin_outage(area.clone());
+        }
         self.with_traffic(|traffic, env| traffic.mark(env));
         self.paths_changed();
         self.deliver_outbox();
@@ -126,6 +133,9 @@ impl SimWorld {
                     .queue
                     .at(usable, super::WorldEvent::PathsChanged);
             }
+        }
+        if let Some(area) = &applied.outage {
+            self.end_outage(area);
         }
         for machine in applied.down {
             self.with_cloud(|cloud, env| cloud.start(env, &machine));

@@ -7,7 +7,7 @@ use super::monitor::Invariant;
 use super::shared::{SharedState, SimMachine};
 use quorate_engine::engine::Mode;
 use quorate_engine::journal::JournalEntry;
-use quorate_engine::mesh::{MeshKey, PeerTable};
+use quorate_engine::mesh::{MeshKey, PeerTable, tunnels};
 use quorate_engine::resource::ResourceId;
 use std::collections::BTreeSet;
 
@@ -48,11 +48,28 @@ impl SimWorld {
     pub(super) fn mesh_changed(&mut self, machine: &ResourceId, endpoint: u16) {
         let (key, peers) = self.cloud.mesh(machine);
         let own = peers.get(machine).map(|peer| peer.key);
+        if peers.get(machine).is_some_and(|peer| peer.dial_out) {
+            let hubs = self.hubs_of(machine, &peers);
+            self.shared.net.set_hubs(endpoint, hubs);
+        }
         self.shared.machine_mut(endpoint).mesh = MeshEnd {
             knows_itself: key.is_some() && own == key,
             key,
             peers,
         };
+    }
+
+    /// The endpoints that a machine behind NAT reaches only through another one, each with that one.
+    fn hubs_of(&self, machine: &ResourceId, peers: &PeerTable) -> Vec<(u16, u16)> {
+        let mut hubs = Vec::new();
+        for tunnel in tunnels(machine, peers) {
+            let others = peers.values().filter(|peer| {
+                peer.machine != tunnel.machine && tunnel.allowed.contains(&peer.address.into())
+            });
+            let others = others.filter_map(|peer| self.shared.find(&peer.machine));
+            hubs.extend(others.filter_map(|to| Some((to, self.shared.find(&tunnel.machine)?))));
+        }
+        hubs
     }
 
     /// After a plan that holds nothing and has succeeded, all tunnels exist. Otherwise nodes could not join

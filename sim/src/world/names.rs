@@ -35,12 +35,25 @@ impl SimWorld {
                 traffic.configure_record(env, record, settings);
                 traffic.set_record(env, record, &endpoints);
             });
-            return;
+            return self.set_checker(resource, record);
         }
         let record =
             self.with_traffic(|traffic, env| traffic.add_record(env, settings, &endpoints));
         self.records.insert(resource.id.clone(), record);
+        self.set_checker(resource, record);
         self.replace_old_names();
+    }
+
+    fn set_checker(&mut self, resource: &Resource, record: u16) {
+        let spec = &self.manifest.spec;
+        let name = resource.id.as_str().rsplit('/').next().unwrap_or_default();
+        let mut entries = spec.dns.iter().filter(|dns| {
+            dns.provider == resource.provider && dns.full_names().any(|known| known == name)
+        });
+        match entries.any(|dns| spec.is_checked_by_orchestrator(dns)) {
+            true => self.shared.checked_by_orchestrator.insert(record),
+            false => self.shared.checked_by_orchestrator.remove(&record),
+        };
     }
 
     /// The health check of a record set: whether the load balancer has a live backend of its first

@@ -71,6 +71,8 @@ impl SimWorld {
             roles: Vec::new(),
             role_workloads: Vec::new(),
             population_roles: Vec::new(),
+            population_workloads: Vec::new(),
+            outages: Vec::new(),
             records: BTreeMap::new(),
             dns_numbers: BTreeMap::new(),
             dns_outages: Vec::new(),

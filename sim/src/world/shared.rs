@@ -113,6 +113,10 @@ pub(crate) struct SharedState {
     pub(super) maintenance: Option<Maintenance>,
     /// Faults of machines that keep running.
     pub(crate) machine_faults: MachineFaults,
+    /// The orchestrator has crashed or is lost, and has not started again.
+    pub(super) is_orchestrator_down: bool,
+    /// Record sets whose addresses only the orchestrator checks.
+    pub(super) checked_by_orchestrator: BTreeSet<u16>,
     disks: Vec<SeededRng>,
     services: SeededRng,
     /// The median duration of a synced write on a member's disk.
@@ -153,6 +157,8 @@ impl SharedState {
             ca_issued_after: None,
             maintenance: None,
             machine_faults: MachineFaults::default(),
+            is_orchestrator_down: false,
+            checked_by_orchestrator: BTreeSet::new(),
             disks: Vec::new(),
             services: seed.stream("service", "time"),
             fsync_median,

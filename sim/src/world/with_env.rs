@@ -20,7 +20,7 @@ impl SimWorld {
             kube: &self.kube,
             serving: &self.serving,
             workloads: &self.role_workloads,
-            roles: &self.population_roles,
+            asked: &self.population_workloads,
         };
         what(&mut self.traffic, &mut env)
     }

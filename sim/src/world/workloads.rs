@@ -1,7 +1,6 @@
 //! Workloads of the cluster, as a user deploys and scales them.
 
 use super::SimWorld;
-use super::env::KubeReadEnv;
 use crate::kube::WorkloadSpec;
 use std::sync::Arc;
 
@@ -46,22 +45,6 @@ impl SimWorld {
         self.with_kube(|kube, env| kube.scale(env, id, replicas));
         self.deliver_outbox();
         true
-    }
-
-    /// Whether each workload with data has the pods that it needs: they run, and are ready.
-    #[must_use]
-    pub fn are_data_available(&self) -> bool {
-        let all = &self.manifest.spec.workloads;
-        let env = KubeReadEnv {
-            shared: &self.shared,
-        };
-        all.iter().filter(|it| it.is_stateful()).all(|workload| {
-            self.kube.workload(&workload.name).is_none_or(|id| {
-                let counts = self.kube.counts(id);
-                let pods = counts.ready.min(self.kube.running(&env, id));
-                pods >= workload.needed_pods(all).min(counts.desired)
-            })
-        })
     }
 
     /// The number of pods without a node.

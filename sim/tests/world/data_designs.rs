@@ -57,6 +57,7 @@ fn only_pod_stays_in_a_lost_zone_with_ceph_and_moves_with_longhorn() {
 fn one_of_two_zones_has_most_monitors() {
     let mut manifest = cluster(&[("replicas: 3, spread", "replicas: 2, spread"), NO_TRAFFIC]);
     manifest.spec.workloads[0].spread.as_mut().unwrap().across = Domain::Zone;
+    manifest.spec.workloads[0].min_available = Some(1);
     assert_eq!(fatal_zones(&manifest), 0);
     let mut workers = manifest.spec.node_pools.remove(1);
     workers.count = Some(2);

@@ -21,7 +21,16 @@ impl Manifest {
         let of_names = spec.dns.iter_mut().map(|dns| &mut dns.provider);
         let preferences = spec.workloads.iter_mut().flat_map(|it| &mut it.prefer);
         let preferred = preferences.map(|prefer| &mut prefer.provider);
-        for name in of_pools.chain(of_names).chain(preferred) {
+        let of_orchestrator = spec.orchestrator.iter_mut().flat_map(|it| {
+            let places = it.at.iter_mut().map(|place| &mut place.provider);
+            places.chain(&mut it.bucket)
+        });
+        let backups = spec
+            .kubernetes
+            .iter_mut()
+            .flat_map(|it| &mut it.etcd.backup);
+        let of_services = of_orchestrator.chain(backups.flat_map(|it| &mut it.provider));
+        for name in of_pools.chain(of_names).chain(preferred).chain(of_services) {
             *name = providers.previous(name).to_owned();
         }
         for balancer in &mut spec.load_balancers {

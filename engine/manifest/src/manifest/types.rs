@@ -14,6 +14,7 @@ mod need;
 mod network;
 mod node_pool;
 mod node_timers;
+mod orchestrator;
 mod provider;
 mod repair;
 mod ssh;
@@ -31,6 +32,7 @@ pub use need::*;
 pub use network::*;
 pub use node_pool::*;
 pub use node_timers::*;
+pub use orchestrator::*;
 pub use provider::*;
 pub use repair::*;
 pub use ssh::*;
@@ -131,6 +133,9 @@ pub struct Cluster {
     /// Reboots and security updates of machines. Without it, Quorate never reboots one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub maintenance: Option<Maintenance>,
+    /// Where `quorate run` runs, for simulation and planning. Without it: at a place that no failure hits.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub orchestrator: Option<OrchestratorPlaces>,
     /// What will run here, for simulation and planning.
     #[serde(default)]
     pub workloads: Vec<Workload>,

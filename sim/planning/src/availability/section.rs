@@ -112,7 +112,8 @@ impl Availability {
     fn cautions(&self) -> Vec<String> {
         let mut cautions = vec![
             "Not included: human errors, failed upgrades, software bugs, the time until \
-             clients switch to another address, and failures of networks between providers."
+             clients switch to another address, failures of networks between providers and of \
+             hubs between NATs, and times in which quorate run does not run."
                 .to_owned(),
             "Published outages are weighted by their impact: the weight is the probability \
              that the outage affects your machines there."

@@ -102,6 +102,7 @@ impl AvailabilityStudy<'_> {
             (DomainKind::Group | DomainKind::Dns | DomainKind::Spot, _) | (_, None) => {
                 format!("{} {}", domain.kind.word(), domain.name)
             }
+            _ if domain.is_shared_place() => format!("{} {}", domain.kind.word(), domain.name),
             (_, Some(node)) => node.provider.clone(),
         }
     }

@@ -1,7 +1,7 @@
 //! Which nodes stand in front of an entry point, and which behind it. The failure table and the
 //! availability count the same ones.
 
-use super::Design;
+use super::{Design, LostParts};
 use quorate_engine::manifest::{LbKind, LbRole, LoadBalancer, Role};
 
 impl Design {
@@ -32,5 +32,18 @@ impl Design {
             role.target_pools.is_empty() || role.target_pools.iter().any(|name| name == pool)
         };
         self.nodes_with_role(wanted).filter(targeted).collect()
+    }
+
+    /// Whether a backend of an ingress is left that no longer reaches another worker, because their hub is
+    /// lost. Both stay Ready, so a share of all requests fails.
+    pub(crate) fn has_lost_hub(&self, role: &LbRole, lost: &LostParts) -> bool {
+        let mut pairs = self.hubs.iter().filter(|pair| !lost.leaves(pair.hub));
+        role.kind == LbKind::Ingress
+            && pairs.any(|pair| {
+                let [first, second] = pair.between;
+                pair.between.iter().all(|node| lost.leaves(*node))
+                    && self.nodes()[second].has_role(Role::Worker)
+                    && self.backends(role).contains(&first)
+            })
     }
 }

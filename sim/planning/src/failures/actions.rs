@@ -1,7 +1,7 @@
 //! What people have to do after a loss.
 
 use super::ClusterImpact;
-use super::impact::ImpactLevel;
+use super::impact::{EntryPointImpact, ImpactLevel};
 use crate::design::{Design, LostParts};
 use crate::placement::RemainingMonitors;
 use crate::recovery::{LostEtcdData, RestoreSource};
@@ -36,6 +36,24 @@ pub(super) fn required_actions(
     let (own, rented): (Vec<_>, Vec<_>) = nodes.partition(|node| node.existing.is_some());
     if !own.is_empty() && own.iter().any(|node| !node.roles.is_empty()) {
         acts.push("you: repair your own machines".to_owned());
+    }
+    let spec = &design.manifest.spec;
+    let is_checked = |dns| spec.is_checked_by_orchestrator(dns);
+    let mut entries = impact.api.iter().chain(&impact.ingress);
+    let drops_addresses =
+        entries.any(EntryPointImpact::is_half_lost) && spec.dns.iter().any(is_checked);
+    if lost.services.stops_orchestrator(spec) {
+        let addresses = match drops_addresses {
+            true => ", and DNS gives lost addresses",
+            false => "",
+        };
+        acts.push(format!(
+            "you: start quorate run elsewhere; until then nothing is replaced{addresses}"
+        ));
+        return acts;
+    }
+    if drops_addresses {
+        acts.push("quorate run: takes lost addresses out of DNS".to_owned());
     }
     let control = rented.iter().any(|node| node.has_role(Role::ControlPlane));
     if !rented.is_empty()

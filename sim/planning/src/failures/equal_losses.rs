@@ -33,6 +33,8 @@ pub(super) fn equal_losses(design: &Design, placement: &PodPlacement) -> Vec<Opt
     for balancer in &design.manifest.spec.load_balancers {
         special.extend(design.known_load_balancers(balancer));
     }
+    let pairs = design.hubs.iter();
+    special.extend(pairs.flat_map(|pair| [pair.between[0], pair.hub]));
     let copies = copies_by_node(placement);
     let mut trial = LossTrial::of(placement);
     let mut known = BTreeMap::new();
@@ -115,7 +117,7 @@ mod tests {
             let mut known = BTreeMap::new();
             for (at, kind) in kinds.into_iter().enumerate() {
                 let Some(kind) = kind else { continue };
-                let lost = LostParts { nodes: BTreeSet::from([at]), dns: BTreeSet::new() };
+                let lost = LostParts { nodes: BTreeSet::from([at]), ..LostParts::default() };
                 let (impact, _) = losses.impact(&lost);
                 let first = known.entry(kind).or_insert_with(|| impact.clone());
                 prop_assert_eq!(&*first, &impact, "node {}", at);

@@ -68,7 +68,8 @@ fn table_of(
             }
         }
         // The only node of a zone has its own row: it is replaced alone.
-        let key = (&domain.nodes, &domain.dns, domain.kind == DomainKind::Node);
+        let is_node = domain.kind == DomainKind::Node;
+        let key = (&domain.nodes, &domain.dns, &domain.services, is_node);
         let row = *first.entry(key).or_insert(rows.len());
         if row == rows.len() {
             rows.push(table.row(&[at]));

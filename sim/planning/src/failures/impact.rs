@@ -166,7 +166,7 @@ fn roles_impact(
     of_kind
         .map(|role| {
             let backends = left_and_all(design.backends(role), lost);
-            let unnamed = if named > 0 && served == 0 {
+            let cut_off = if (named > 0 && served == 0) || design.has_lost_hub(role, lost) {
                 ImpactLevel::Down
             } else {
                 ImpactLevel::Unaffected
@@ -176,7 +176,7 @@ fn roles_impact(
                 load_balancers: Some(carriers),
                 backends,
                 names: (served, named),
-                level: level_of(carriers).max(level_of(backends)).max(unnamed),
+                level: level_of(carriers).max(level_of(backends)).max(cut_off),
             }
         })
         .collect()

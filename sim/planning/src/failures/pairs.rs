@@ -61,7 +61,7 @@ pub(super) fn pairs_with_more_impact(
 fn is_candidate(design: &Design, at: usize, impact: &ClusterImpact, whole: &ClusterImpact) -> bool {
     let domain = &design.domains[at];
     let same = |other: &crate::design::FailureDomain| {
-        other.kind < domain.kind && other.nodes == domain.nodes && other.dns == domain.dns
+        other.kind < domain.kind && other.takes_the_same(domain)
     };
     if domain.kind != DomainKind::Node && design.domains[..at].iter().any(same) {
         return false;

@@ -92,7 +92,7 @@ fn etcd_lost(LostEtcdData { from, writes }: LostEtcdData) -> String {
     let from = match from {
         RestoreSource::SurvivingDisk => "the disk of a remaining member",
         RestoreSource::Snapshot => "its last snapshot",
-        RestoreSource::Nothing => return "all of etcd: no snapshots are taken".to_owned(),
+        RestoreSource::Nothing => return "all of etcd: no snapshot is left".to_owned(),
     };
     let last = writes.map(distribution).unwrap_or_default();
     format!("etcd's writes of the last {last} (restored from {from})")

@@ -95,7 +95,7 @@ fn recovering_parts(row: &LossRow) -> Vec<RecoveringPart> {
             share: 90,
             takes: recovery.names.map(|times| times.p90),
             otherwise: "clients are given its address as long as the loss lasts: a DNS name has \
-                        no health check, or its provider makes none",
+                        no health check, its provider makes none, or quorate run is lost, too",
         });
     }
     parts

@@ -107,7 +107,7 @@ fn held_back_in_a_partly_lost_zone() {
     );
     let everything = LostParts {
         nodes: (0..design.nodes().len()).collect(),
-        dns: BTreeSet::new(),
+        ..LostParts::default()
     };
     assert_eq!(held_back(&design, &everything), everything.nodes);
 }

@@ -86,7 +86,14 @@ pub(super) fn name_recovery(
         balancers.any(|name| name == dns.load_balancer) && !lost.dns.contains(&dns.provider)
     };
     let names = design.manifest.spec.dns.iter().filter(leads);
-    let times = names.map(|dns| lost_address_lifetime(design, dns, seed, name));
+    let spec = &design.manifest.spec;
+    let is_stopped = lost.services.stops_orchestrator(spec);
+    let times = names.map(
+        |dns| match is_stopped && spec.is_checked_by_orchestrator(dns) {
+            true => None,
+            false => lost_address_lifetime(design, dns, seed, name),
+        },
+    );
     let times: Option<Vec<RecoveryTimes>> = times.collect();
     times?.into_iter().max_by(|a, b| a.p90.total_cmp(&b.p90))
 }

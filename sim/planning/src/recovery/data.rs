@@ -18,7 +18,7 @@ pub enum RestoreSource {
     SurvivingDisk,
     /// The last snapshot that `quorate run` took.
     Snapshot,
-    /// Nothing: no member is left, and there are no scheduled snapshots.
+    /// Nothing: no member is left, and no scheduled snapshot.
     Nothing,
 }
 
@@ -53,6 +53,9 @@ pub(super) fn lost_etcd_data(
     let mut rng = seed.stream(name, "etcd's last writes");
     let (from, writes) = match (quorum.left, every) {
         (0, Span(0)) => (RestoreSource::Nothing, None),
+        (0, _) if lost.services.has_all_snapshots(&design.manifest.spec) => {
+            (RestoreSource::Nothing, None)
+        }
         (0, every) => {
             // The loss happens at a random instant between two snapshots.
             let ages = (0..LOSSES).map(|_| Span(rng.below(every.0)));

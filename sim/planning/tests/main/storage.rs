@@ -40,6 +40,13 @@ fn stateful(replicas: u32, size: &str) -> Value {
            "data": {"size": size}, "spread": {"across": "provider"}})
 }
 
+/// Two pods with data, of which one is enough.
+fn one_of_two(size: &str) -> Value {
+    let mut workload = stateful(2, size);
+    workload["minAvailable"] = json!(1);
+    workload
+}
+
 fn database(replicas: u32) -> Value {
     let mut database = stateful(replicas, "10Gi");
     database["data"]["replication"] = json!({"lag": "0s", "failover": "30s"});
@@ -114,7 +121,7 @@ fn survive() -> Value {
 
 #[test]
 fn monitors_at_two_providers_have_no_quorum_without_one() {
-    let judged = Judged::new(workers(&[2, 1]), ceph(2), stateful(2, "10Gi"), survive());
+    let judged = Judged::new(workers(&[2, 1]), ceph(2), one_of_two("10Gi"), survive());
     assert_eq!(judged.errors(), ["ceph-monitors-in-two-places"]);
     assert_eq!(judged.met(), [false, true], "it stops, and loses nothing");
     let level = |name| judged.row(DomainKind::Provider, name).impact.workloads[0].level;
@@ -255,7 +262,7 @@ fn volumes_that_fit_no_disk_meet_no_objective() {
         (&ceph(3), "51Gi", 2, 0),
         (&Value::Null, "101Gi", 2, 0),
     ] {
-        let workload = stateful(2, size);
+        let workload = one_of_two(size);
         let judged = Judged::new(workers(&[1, 1, 1]), storage.clone(), workload, survive());
         let whole = &judged.1.whole.volumes[0];
         let found = (whole.without_room, whole.fewest, whole.gone);

@@ -76,7 +76,7 @@ pub(super) fn recovery(
         let until = next
             .map_or(to, |next| next.from)
             .max(injected.from + Span(1));
-        let span = failures_after(requests, injected.from, until).0;
+        let span = failures_after(evidence, requests, injected.from, until).0;
         if span > worst.0 {
             worst = (span, injected.label.clone());
         }
@@ -113,6 +113,7 @@ pub(super) fn outside_elections(
 /// to the first interval without failures, and before `until`. Later failures have another cause,
 /// such as the return of a machine.
 pub(in crate::run) fn failures_after(
+    evidence: &RunEvidence,
     requests: &RequestStats,
     from: Time,
     until: Time,
@@ -129,7 +130,7 @@ pub(in crate::run) fn failures_after(
         } else {
             CALM
         };
-        if failure.end.since(last) > limit {
+        if failure.end.since(last) > limit + evidence.longer_caching {
             break;
         }
         last = failure.end;

@@ -4,10 +4,12 @@ use super::client_measures::{availability, outside_elections, recovery};
 use super::latency::latency;
 use super::measured_value::MeasuredValue;
 use super::repair;
+use crate::obstacle::ObstacleKind;
 use crate::run::evidence::{InjectedFault, PlayedPhase, RunEvidence};
 use crate::scenario::{Expectation, ScenarioMeasure};
 use quorate_engine::text::count_text;
 use quorate_engine::time::{Span, Time};
+use std::collections::BTreeMap;
 
 /// What an expectation measures, or why there was nothing to measure.
 pub(super) fn measure(
@@ -24,6 +26,7 @@ pub(super) fn measure(
         ScenarioMeasure::Recovery => recovery(evidence, of, from, to)?,
         ScenarioMeasure::FailedOutsideElections => outside_elections(evidence, of, from, to)?,
         ScenarioMeasure::PodsMissing => pods_missing(evidence, of, from, to)?,
+        ScenarioMeasure::WorkloadDown => workload_down(evidence, of, from, to),
         ScenarioMeasure::Repair => repair::repair(evidence, of, from, to)?,
         ScenarioMeasure::LostWrites if expected.of.is_some() => {
             repair::lost_writes(evidence, of, from, to)?
@@ -62,6 +65,7 @@ pub(super) fn is_calm(evidence: &RunEvidence, expected: &Expectation) -> bool {
         | ScenarioMeasure::Latency
         | ScenarioMeasure::Recovery
         | ScenarioMeasure::Repair
+        | ScenarioMeasure::WorkloadDown
         | ScenarioMeasure::PodsMissing => expected.phase.is_some(),
         ScenarioMeasure::FailedOutsideElections
         | ScenarioMeasure::LostWrites
@@ -82,7 +86,7 @@ pub(super) fn is_calm(evidence: &RunEvidence, expected: &Expectation) -> bool {
 }
 
 /// The phase that is meant, or all of them.
-fn interval(evidence: &RunEvidence, expected: &Expectation) -> (Time, Time) {
+pub(in crate::run) fn interval(evidence: &RunEvidence, expected: &Expectation) -> (Time, Time) {
     let named = |phase: &&PlayedPhase| Some(&phase.name) == expected.phase.as_ref();
     let phase = evidence.phases.iter().find(named);
     phase.map_or((evidence.zero, evidence.end()), |phase| {
@@ -138,6 +142,30 @@ fn converged(evidence: &RunEvidence, from: Time, to: Time) -> MeasuredValue {
     match evidence.converged.iter().find(|at| **at >= last) {
         Some(at) => MeasuredValue::ms(at.since(last), ""),
         None => MeasuredValue::never("the orchestrator still found something to do at the end"),
+    }
+}
+
+/// `of` is empty for any workload.
+fn workload_down(evidence: &RunEvidence, of: &str, from: Time, to: Time) -> MeasuredValue {
+    let mut latest: BTreeMap<&str, (Time, Time)> = BTreeMap::new();
+    let mut longest = (Span::ZERO, "");
+    for episode in evidence.obstacles_within(from, to) {
+        let ObstacleKind::Pods(name) = &episode.obstacle.kind else {
+            continue;
+        };
+        // One that goes on in the next phase is still the same.
+        let earlier = latest.get(&**name).filter(|(_, end)| *end == episode.from);
+        let began = earlier.map_or(episode.from, |(began, _)| *began);
+        latest.insert(name, (began, episode.to));
+        if of.is_empty() || name == of {
+            longest = longest.max((episode.to.since(began), name));
+        }
+    }
+    match longest {
+        (span, name) if of.is_empty() && !name.is_empty() => {
+            MeasuredValue::ms(span, format!("{span}, {name}"))
+        }
+        (span, _) => MeasuredValue::ms(span, ""),
     }
 }
 

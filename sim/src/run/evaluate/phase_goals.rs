@@ -18,6 +18,7 @@ fn outcome(phase: &ScenarioPhase, goal: PhaseGoal, played: &PlayedPhase) -> Expe
     let what = match goal {
         PhaseGoal::Served => "clients served",
         PhaseGoal::Available => "clients served and data available",
+        PhaseGoal::Working => "clients served and everything working",
         PhaseGoal::Converged => "as desired",
     };
     let name = format!("{what} in \"{}\" <= {}", phase.name, phase.duration);

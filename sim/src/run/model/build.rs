@@ -89,10 +89,8 @@ impl StartedWorld {
             let site = self.world.add_site(&site);
             let kind = kind_of(clients, &settings.manifest);
             let population = population(clients, site, kind);
-            match self
-                .world
-                .add_population(&clients.name, &clients.through, population)
-            {
+            let way = (&*clients.through, clients.workload.as_deref());
+            match self.world.add_users(&clients.name, way, population) {
                 Some(number) => self.world.start_population(number),
                 None => self
                     .invalid

@@ -1,6 +1,6 @@
 //! Whether what a phase waits for holds, by the state of the world.
 
-use super::ModelRun;
+use super::{ModelRun, longer_caching};
 use crate::run::timeline::ScenarioTimeline;
 use crate::scenario::PhaseGoal;
 use crate::traffic::stats::CALM;
@@ -9,7 +9,7 @@ use quorate_engine::time::{Span, Time};
 /// How often the world is asked.
 pub(super) const CHECK_INTERVAL: Span = Span::from_secs(1);
 
-/// So long after a fault its effects may begin: a resolver knows a name for one TTL.
+/// So long after a fault its effects may begin: a resolver knows a name for one TTL, usually a minute.
 const EFFECT_LIMIT: Span = Span::from_secs(120);
 
 /// So long after a fault the orchestrator may still end an observation that began before it.
@@ -37,15 +37,30 @@ impl ModelRun<'_> {
         let Some(since) = timeline.undisturbed_since(now) else {
             return false;
         };
+        let has_shown = now >= since + EFFECT_LIMIT + self.caching_left();
         let is_reached = match goal {
-            PhaseGoal::Served => now >= since + EFFECT_LIMIT,
-            PhaseGoal::Available => now >= since + EFFECT_LIMIT && self.world.are_data_available(),
+            PhaseGoal::Served => has_shown,
+            PhaseGoal::Available => has_shown && self.watch.are_data_available(),
+            PhaseGoal::Working => {
+                let phase = timeline.current_phase();
+                let is_calm = phase.faults.is_empty() && phase.changes.is_empty();
+                (has_shown || (is_calm && self.active.is_empty())) && self.watch.is_working()
+            }
             PhaseGoal::Converged => {
                 let is_over = !self.active.values().any(|(_, fault)| fault.lasts());
                 is_over && now >= since + CALM && self.has_converged(since + OBSERVATION_LIMIT)
             }
         };
         is_reached && self.are_clients_served()
+    }
+
+    /// How much longer than usual caches can hide the loss of names that lasts now.
+    pub(super) fn caching_left(&self) -> Span {
+        let clients = &self.prepared.scenario.clients;
+        match clients.iter().any(|clients| clients.caches) {
+            true => longer_caching(&self.manifest.spec, &self.world.lost_name_providers()),
+            false => Span::ZERO,
+        }
     }
 
     /// Whether the orchestrator found nothing to do at this time or later, and still does.

@@ -4,6 +4,7 @@ use super::{ModelRun, is_planned_crash};
 use crate::database::DatabaseHistory;
 use crate::kube::WorkloadId;
 use crate::outcome::{ExpectationOutcome, RunOutcome, TimelineNote, TimelineTrack, Verdict};
+use crate::run::cause::PlayedRun;
 use crate::run::conclude::{RunFacts, check, conclude, validity};
 use crate::run::evidence::{ClientEvidence, RunEvidence};
 use crate::world::{Invariant, InvariantViolation};
@@ -52,16 +53,34 @@ impl ModelRun<'_> {
         let progress = self.safety(Invariant::Progress, "the engine makes progress");
         checks.extend(Some(progress).filter(|row| row.verdict != Verdict::Pass));
         checks.extend(given_up);
+        let mut notes = self.world.take_notes();
+        notes.append(&mut self.watch.notes);
+        notes.sort_by_key(|note| note.at);
         let facts = RunFacts {
             seed: self.seed,
             trace_hash: self.world.trace_hash(),
             events: self.world.events(),
             simulated: self.world.date().since(Time::ZERO),
             checks,
-            notes: self.world.take_notes(),
+            notes,
             parameters: self.parameters,
         };
-        conclude(scenario, &self.evidence, facts)
+        let mut run = conclude(scenario, &self.evidence, facts);
+        let played = PlayedRun {
+            scenario,
+            cluster: &self.prepared.manifest.spec,
+            evidence: &self.evidence,
+        };
+        run.diagnosis.cause = played.cause_of(&run);
+        run.diagnosis.aftermath = self.watch.aftermath.map(|mut aftermath| {
+            aftermath.entries = scenario
+                .clients
+                .iter()
+                .map(|it| it.through.clone())
+                .collect();
+            Box::new(aftermath)
+        });
+        run
     }
 
     fn safety(&self, invariant: Invariant, name: &str) -> ExpectationOutcome {
@@ -111,6 +130,7 @@ impl ModelRun<'_> {
             findings: self.prepared.finding_codes.clone(),
             pods_missing: self.pods_missing(),
             databases: self.databases(),
+            obstacles: self.watch.episodes.clone(),
             reached: monitor.reached().clone(),
             ..evidence
         };

@@ -4,29 +4,10 @@
 use super::ModelRun;
 use crate::scenario::{Fault, FaultProcess, FaultVerb, ProviderPlane, TargetPick};
 use crate::traffic::RequestKind;
-use quorate_engine::time::{Span, Time};
-
-/// How often the world is asked.
-const SAMPLE_INTERVAL: Span = Span::from_secs(1);
 
 impl ModelRun<'_> {
-    /// Runs the world until `until`.
-    pub(super) fn run_until(&mut self, until: Time) {
-        if !self.needs_samples() {
-            return self.world.run(until);
-        }
-        loop {
-            let next = (self.world.now() + SAMPLE_INTERVAL).min(until);
-            self.world.run(next);
-            self.sample();
-            if next == until {
-                return;
-            }
-        }
-    }
-
     /// Whether a phase is unavailable by design, and no requests show it.
-    fn needs_samples(&self) -> bool {
+    pub(super) fn needs_samples(&self) -> bool {
         let mut phases = self.prepared.scenario.phases.iter();
         phases.any(|phase| phase.unavailable_by_design)
             && !(0..self.populations()).any(|number| self.writes(number))
@@ -37,7 +18,7 @@ impl ModelRun<'_> {
         self.world.traffic().population(population).kind == RequestKind::ApiWrite
     }
 
-    fn sample(&mut self) {
+    pub(super) fn sample(&mut self) {
         let faults: Vec<&Fault> = self.active.values().map(|(_, fault)| *fault).collect();
         let is_silent = |provider: &str| faults.iter().any(|fault| silences_names(fault, provider));
         let writable = self.world.is_writable_from_outside(is_silent);

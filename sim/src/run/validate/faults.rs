@@ -34,9 +34,11 @@ impl ScenarioValidator<'_> {
         let sides = fault.between.iter().enumerate();
         for (index, target) in sides {
             self.target(target, &path.field("between").index(index));
+            self.target_workload(fault, target, &path.field("between").index(index));
         }
         if let Some(target) = &fault.target {
             self.target(target, &path.field("where"));
+            self.target_workload(fault, target, &path.field("where"));
         }
         self.check_that_it_hits(fault, path);
     }
@@ -109,6 +111,10 @@ impl ScenarioValidator<'_> {
             FaultVerb::Loss => (
                 has_two_sides(fault) && fault.share.is_some(),
                 "this fault needs two targets, and a `share`",
+            ),
+            FaultVerb::PodKill => (
+                fault.target.iter().any(|target| target.workload.is_some()),
+                "this fault needs a workload: `where: { workload: NAME }`",
             ),
             FaultVerb::OrchestratorCrash => (true, ""),
         };

@@ -8,6 +8,7 @@ use super::ScenarioValidator;
 use crate::scenario::{Fault, FaultProcess, FaultTarget, FaultVerb, TargetCandidate, TargetPick};
 use quorate_engine::diagnostic::Path;
 use quorate_engine::manifest::{NodePool, Provider, ProviderKind};
+use quorate_validate::domains::{LostServices, OutageArea};
 use std::collections::BTreeSet;
 
 const CODE: &str = "no-target";
@@ -60,7 +61,7 @@ impl ScenarioValidator<'_> {
                 let message = "no node matches this target, and only nodes run pods";
                 self.targets_run(fault, FaultProcess::Kubelet, path, message);
             }
-            FaultVerb::OrchestratorCrash => {}
+            FaultVerb::PodKill | FaultVerb::OrchestratorCrash => {}
         }
     }
 
@@ -88,12 +89,17 @@ impl ScenarioValidator<'_> {
         let has_machines = !self.machines(&target).is_empty();
         let whole = target.region.is_none() && target.zone.is_none();
         let has_names = whole && !makes_machines && self.serves_names(&name);
+        let area = OutageArea::new(&name, target.region.as_deref(), target.zone.as_deref());
+        let has_services = !only_api
+            && !LostServices::within(&self.manifest.spec, [&area])
+                .0
+                .is_empty();
         let path = path.field("where");
         if kind == ProviderKind::Static && only_api {
             let message = format!("`{name}` has no API: its machines exist already");
             let fix = "name another provider, or hit the machines: `do: node.kill`";
             self.error(CODE, &path, message, fix);
-        } else if !has_machines && !has_names {
+        } else if !has_machines && !has_names && !has_services {
             let what = if makes_machines { "machines" } else { "part" };
             let message = format!("no {what} of the cluster is at this place of `{name}`");
             let fix = "name a provider, region and zone that the manifest uses";
@@ -179,11 +185,17 @@ impl ScenarioValidator<'_> {
         let (taken, all) = (self.machines(first), self.machines(second));
         let picks_all = match first.pick {
             TargetPick::All => true,
-            TargetPick::One | TargetPick::Majority | TargetPick::Leader => taken.len() == 1,
+            TargetPick::One | TargetPick::Majority | TargetPick::Leader | TargetPick::Primary => {
+                taken.len() == 1
+            }
             TargetPick::Minority => false,
         };
         let zones_known = first.zone.is_none() && second.zone.is_none();
-        zones_known && picks_all && !all.is_empty() && all.is_subset(&taken)
+        first.workload.is_none()
+            && zones_known
+            && picks_all
+            && !all.is_empty()
+            && all.is_subset(&taken)
     }
 
     /// Whether a target's provider and pool exist: if not, that is reported already.
@@ -219,7 +231,7 @@ fn numbers(pool: &NodePool) -> impl Iterator<Item = u32> {
 
 fn may_match(target: &FaultTarget, pool: &NodePool, number: u32) -> bool {
     let zone = pool.zone.as_deref().or(target.zone.as_deref());
-    target.matches(&TargetCandidate {
+    target.without_workload().matches(&TargetCandidate {
         provider: &pool.provider,
         region: pool.region.as_ref().unwrap_or(&pool.provider),
         zone: zone.unwrap_or_default(),

@@ -44,6 +44,9 @@ impl SimDns {
             .expect("only checked records have check timers");
         let timeout = check.timeout.0;
         env.after(check.interval.0, TrafficEvent::DnsCheck(at));
+        if !env.checks_record(at.record) {
+            return;
+        }
         let trip = env.round_trip(
             PathEnd::DnsProvider(settings.provider),
             PathEnd::Machine(at.machine),

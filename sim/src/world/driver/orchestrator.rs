@@ -109,6 +109,7 @@ impl SimWorld {
         }
         self.orchestrator_is_lost();
         self.stop_orchestrator();
+        self.shared.is_orchestrator_down = true;
         self.driver.crashes += 1;
         let start = DriverTimer::Start(self.driver.starts);
         self.shared

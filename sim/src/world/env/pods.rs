@@ -1,6 +1,7 @@
 //! The pod to which kube-proxy leads a connection, and whether it answers there.
 
 use super::WorldTrafficEnv;
+use crate::kube::WorkloadId;
 use crate::traffic::ServedRequest;
 use quorate_engine::random::mix;
 
@@ -17,22 +18,29 @@ impl WorldTrafficEnv<'_> {
 
     /// Whether packets reach the pod that answers a request.
     pub(super) fn reaches_chosen_pod(&self, request: ServedRequest, node: u16) -> bool {
-        let role = self.roles.get(usize::from(request.population));
-        let role = role.copied().unwrap_or_default();
-        self.reaches_pod(role, node, self.connection_number(request))
+        self.reaches_pod(
+            self.workload_of(request),
+            node,
+            self.connection_number(request),
+        )
+    }
+
+    /// The workload that answers a request; none if the manifest has none behind its role.
+    pub(super) fn workload_of(&self, request: ServedRequest) -> Option<WorkloadId> {
+        *self.asked.get(usize::from(request.population))?
     }
 
     /// Whether packets reach the pod that a health check of this role meets now.
     pub(super) fn reaches_some_pod(&self, role: u16, node: u16) -> bool {
         let now = self.shared.now().0;
-        self.reaches_pod(role, node, mix(now ^ u64::from(node)))
+        let workload = self.workloads.get(usize::from(role)).copied().flatten();
+        self.reaches_pod(workload, node, mix(now ^ u64::from(node)))
     }
 
-    fn reaches_pod(&self, role: u16, node: u16, connection: u64) -> bool {
+    fn reaches_pod(&self, workload: Option<WorkloadId>, node: u16, connection: u64) -> bool {
         if self.shared.machine_faults.is_empty() {
             return true;
         }
-        let workload = self.workloads.get(usize::from(role)).copied().flatten();
         let pods = workload.map_or(&[][..], |workload| self.kube.endpoints(node, workload));
         let chosen = match pods.len() as u64 {
             0 => None,

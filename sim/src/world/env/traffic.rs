@@ -31,8 +31,8 @@ pub(in crate::world) struct WorldTrafficEnv<'a> {
     pub(in crate::world) serving: &'a SimServing,
     /// The workload behind each role.
     pub(in crate::world) workloads: &'a [Option<WorkloadId>],
-    /// The role that each population uses.
-    pub(in crate::world) roles: &'a [u16],
+    /// The workload that each population asks for.
+    pub(in crate::world) asked: &'a [Option<WorkloadId>],
 }
 
 impl WorldTrafficEnv<'_> {
@@ -51,13 +51,7 @@ impl WorldTrafficEnv<'_> {
 
     /// kube-proxy on the first node of a request picks one of the endpoints that it knows.
     fn ingress(&mut self, request: ServedRequest, endpoint: u16) -> ServeResult {
-        let role = self
-            .roles
-            .get(usize::from(request.population))
-            .copied()
-            .unwrap_or_default();
-        let workload = self.workloads.get(usize::from(role)).copied().flatten();
-        let Some(workload) = workload else {
+        let Some(workload) = self.workload_of(request) else {
             return ServeResult::After(self.answer_time(endpoint));
         };
         if self.serving.has_workload(workload.0) {
@@ -156,6 +150,10 @@ impl traffic::TrafficEnv for WorldTrafficEnv<'_> {
 
     fn accepts_check(&self, role: u16, endpoint: u16) -> bool {
         self.reaches_some_pod(role, endpoint)
+    }
+
+    fn checks_record(&self, record: u16) -> bool {
+        !(self.shared.is_orchestrator_down && self.shared.checked_by_orchestrator.contains(&record))
     }
 
     fn is_certified(&self, request: ServedRequest, endpoint: u16) -> bool {

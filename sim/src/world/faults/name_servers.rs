@@ -33,6 +33,25 @@ impl StoppedNameServers {
 }
 
 impl SimWorld {
+    /// The providers whose names do not resolve now, because of an outage.
+    #[must_use]
+    pub fn lost_name_providers(&self) -> Vec<&str> {
+        let is_lost = |number: u16| {
+            let mut outages = self.dns_outages.iter();
+            outages.any(|outage| outage.provider == number && outage.data)
+        };
+        let is_used = |name: &str| {
+            self.manifest
+                .spec
+                .dns
+                .iter()
+                .any(|dns| dns.provider == name)
+        };
+        let providers = self.dns_numbers.iter();
+        let lost = providers.filter(|(name, number)| is_lost(**number) && is_used(name));
+        lost.map(|(name, _)| name.as_str()).collect()
+    }
+
     pub(super) fn begin_outage_of_names(&mut self, outage: DnsOutage) {
         self.dns_outages.push(outage);
         self.update_name_servers(outage.provider);
@@ -116,7 +135,7 @@ impl SimWorld {
         let all = providers.find(|known| known.name == *name)?;
         let all = all.name_servers.len() as u16;
         let hit = match target.pick {
-            TargetPick::All | TargetPick::Leader => all,
+            TargetPick::All | TargetPick::Leader | TargetPick::Primary => all,
             TargetPick::One => 1,
             TargetPick::Minority => (all.saturating_sub(1) / 2).max(1),
             TargetPick::Majority => all / 2 + 1,

@@ -6,6 +6,7 @@ use crate::net::{LinkEffect, NetEndpoint};
 use crate::scenario::{Fault, FaultTarget, FaultVerb};
 use crate::world::SimWorld;
 use quorate_engine::time::Span;
+use quorate_validate::domains::OutageArea;
 
 impl SimWorld {
     pub(super) fn begin_provider_outage(&mut self, fault: &Fault) -> Option<AppliedFault> {
@@ -55,6 +56,8 @@ impl SimWorld {
                 ..FaultTarget::default()
             });
             self.shared.net_fault_sides.insert(id, sides);
+            let (region, zone) = (target.region.as_deref(), target.zone.as_deref());
+            applied.outage = Some(OutageArea::new(&provider, region, zone));
         }
         if let Some(provider) = names {
             let outage = DnsOutage {

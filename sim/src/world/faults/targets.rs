@@ -30,19 +30,27 @@ impl SimWorld {
         rng: &mut SeededRng,
     ) -> Vec<ResourceId> {
         let all = self.shared.by_machine.iter();
+        let containers = self.containers_at(target);
+        let is_meant = |endpoint: u16| match target.workload {
+            Some(_) => containers.iter().any(|it| it.machine == endpoint),
+            None => self.matches_target(target, endpoint),
+        };
         let matching = all
-            .filter(|(_, endpoint)| self.matches_target(target, **endpoint))
+            .filter(|(_, endpoint)| is_meant(**endpoint))
             .filter(|(machine, _)| condition(machine))
             .map(|(machine, _)| machine.clone())
             .collect();
         let leader = self.etcd.as_ref().and_then(crate::etcd::SimEtcd::leader);
-        let leader = leader.map(|leader| self.shared.machine_of(leader));
+        let leader = match &target.workload {
+            Some(name) => self.primary_of(name).map(|primary| primary.machine),
+            None => leader.map(|leader| self.shared.machine_of(leader)),
+        };
         let is_leader =
             |machine: &ResourceId| leader.is_some() && self.shared.find(machine) == leader;
         target.pick.pick(matching, is_leader, rng)
     }
 
-    fn matches_target(&self, target: &FaultTarget, endpoint: u16) -> bool {
+    pub(super) fn matches_target(&self, target: &FaultTarget, endpoint: u16) -> bool {
         let Some(machine) = self.shared.machine(endpoint).filter(|one| one.alive) else {
             return false;
         };

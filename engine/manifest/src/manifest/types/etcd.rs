@@ -33,6 +33,9 @@ pub struct EtcdSettings {
 pub struct EtcdBackup {
     /// `s3://BUCKET/PREFIX`. Credentials come from the environment variables of AWS's own tools.
     pub to: String,
+    /// The provider that keeps the bucket, for planning: the copies are lost with it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub provider: Option<String>,
     /// Public keys from `age-keygen`, `age1...`: the private key of any of them decrypts the copies.
     pub recipients: Vec<String>,
     /// So many copies stay.

@@ -114,13 +114,17 @@ impl Workload {
         disruption_budget(self.replicas, self.min_available)
     }
 
-    /// How many pods it needs to do its work: what its author says in `minAvailable`, else one; and
-    /// so many that they answer all requests, also those of the other workloads in `all`.
+    /// How many pods it needs to do its work: what its author says in `minAvailable`, else one, or all if
+    /// each has data of its own; and so many that they answer all requests, also those of the other workloads in `all`.
     #[must_use]
     pub fn needed_pods(&self, all: &[Self]) -> u32 {
         let traffic = self.limited_traffic(all);
         let answering = traffic.map_or(1, |traffic| traffic.needed_pods());
-        let asked = self.min_available.unwrap_or(1).max(answering);
+        let usual = match self.is_stateful() && !self.is_database() {
+            true => self.replicas,
+            false => 1,
+        };
+        let asked = self.min_available.unwrap_or(usual).max(answering);
         asked.clamp(1, self.replicas.max(1))
     }
 

@@ -41,6 +41,13 @@ pub(super) fn class(
     domain: &FailureDomain,
     assumed: &AssumedValues<'_>,
 ) -> Option<DomainClass> {
+    // What accounts share fails as often as one place does, and not once more for each account.
+    let is_part_of = |other: &FailureDomain| {
+        other.kind == domain.kind && other.is_shared_place() && domain.areas.is_subset(&other.areas)
+    };
+    if domain.kind.is_place() && domain.areas.len() == 1 && design.domains.iter().any(is_part_of) {
+        return None;
+    }
     let spec = &design.manifest.spec;
     let first = domain.nodes.first().map(|at| &design.nodes()[*at]);
     let name = match domain.kind {

@@ -62,7 +62,7 @@ fn longhorn_places_the_first_copy_beside_the_pod() {
     let node = whole(&placed.volumes[0])[0];
     let gone = LostParts {
         nodes: BTreeSet::from([node]),
-        dns: BTreeSet::new(),
+        ..LostParts::default()
     };
     let after = placed.after_loss(&design, &gone);
     let rebuild = &after.rebuilds()[0];

@@ -152,7 +152,14 @@ pub(crate) fn any_design(seed: u64, storage: &Value) -> (Design, LostParts) {
     let nodes = workers.into_iter().filter(|_| stream.below(3) == 0);
     let nodes = nodes.collect();
     let dns = BTreeSet::new();
-    (design, LostParts { nodes, dns })
+    (
+        design,
+        LostParts {
+            nodes,
+            dns,
+            ..LostParts::default()
+        },
+    )
 }
 
 proptest! {

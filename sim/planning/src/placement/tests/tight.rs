@@ -100,7 +100,14 @@ fn small(seed: u64) -> (Design, LostParts) {
         .filter(|_| stream.below(5) == 0)
         .collect();
     let dns = BTreeSet::new();
-    (design, LostParts { nodes, dns })
+    (
+        design,
+        LostParts {
+            nodes,
+            dns,
+            ..LostParts::default()
+        },
+    )
 }
 
 proptest! {

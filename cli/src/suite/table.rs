@@ -1,0 +1,26 @@
+//! Compares the runs of standard suites with the failure tables of their manifests.
+
+use crate::scenario_world::RunnableScenario;
+use quorate_planning::suite_check::SuiteCheck;
+use quorate_sim::outcome::RunOutcome;
+use std::collections::BTreeMap;
+
+/// Adds what the tables say to the runs of each scenario.
+pub(crate) fn compare_with_tables<'a, Runs: IntoIterator<Item = &'a mut RunOutcome>>(
+    played: impl IntoIterator<Item = (&'a RunnableScenario, Runs)>,
+) {
+    let mut tables = BTreeMap::new();
+    for (scenario, runs) in played {
+        let Some((manifest, demand)) = scenario.cluster.as_ref().zip(scenario.demand) else {
+            continue;
+        };
+        for run in runs
+            .into_iter()
+            .filter(|run| run.diagnosis.aftermath.is_some())
+        {
+            let known = tables.entry(scenario.manifest);
+            let table = known.or_insert_with(|| SuiteCheck::of(manifest).expect("it has a suite"));
+            table.compare(run, demand);
+        }
+    }
+}

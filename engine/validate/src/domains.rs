@@ -1,0 +1,235 @@
+//! What fails together: the one list of failure domains for validation, reports and the standard suite.
+//!
+//! The domains are every node, zone, region and provider, every shared group, every DNS service, and all
+//! spot machines together. Accounts at one vendor share its regions and zones, which are then domains beside
+//! those of each account. Two domains may contain the same nodes: their failure rates differ. Knows neither
+//! probabilities nor what a loss does.
+
+mod area;
+mod hubs;
+#[cfg(test)]
+mod tests;
+
+pub use area::{LostServices, OutageArea, SupportService};
+pub use hubs::{MeshHub, mesh_hubs};
+
+use quorate_engine::catalog::normal_name;
+use quorate_engine::copies::list_names;
+use quorate_engine::manifest::{Cluster, Domain, ProviderKind};
+use quorate_engine::topology::{Node, Topology};
+use schemars::JsonSchema;
+use serde::Serialize;
+use std::collections::{BTreeMap, BTreeSet};
+
+/// Things that fail together.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+pub struct FailureDomain {
+    /// Its kind.
+    pub kind: DomainKind,
+    /// `htz`, `aws/eu-central-1/eu-central-1a`, `shop/rack/1`; `htz+htz2/fsn1` for a region of two accounts.
+    pub name: String,
+    /// Its nodes, as indices of [`Topology::nodes`].
+    pub nodes: BTreeSet<usize>,
+    /// Providers whose DNS service fails with it.
+    pub dns: BTreeSet<String>,
+    /// What else of the cluster is there.
+    #[serde(skip)]
+    pub services: LostServices,
+    /// The parts of providers that it consists of. None for nodes, spot machines and DNS services.
+    #[serde(skip)]
+    pub areas: BTreeSet<OutageArea>,
+}
+
+/// The kind of a failure domain, the largest first.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, JsonSchema)]
+#[serde(rename_all = "kebab-case")]
+pub enum DomainKind {
+    /// A cause that several providers share: `failureGroups`.
+    Group,
+    /// A provider's DNS service.
+    Dns,
+    /// All spot machines: they may be taken back at once.
+    Spot,
+    /// A provider.
+    Provider,
+    /// A region of a provider.
+    Region,
+    /// A zone of a region.
+    Zone,
+    /// One machine.
+    Node,
+}
+
+impl DomainKind {
+    /// Whether it is a provider or lies within one.
+    #[must_use]
+    pub fn is_place(self) -> bool {
+        self >= Self::Provider
+    }
+
+    /// The word that reports use.
+    #[must_use]
+    pub fn word(self) -> &'static str {
+        match self {
+            Self::Group => "shared group",
+            Self::Dns => "DNS service",
+            Self::Spot => "spot pools",
+            Self::Provider => "provider",
+            Self::Region => "region",
+            Self::Zone => "zone",
+            Self::Node => "node",
+        }
+    }
+}
+
+impl From<Domain> for DomainKind {
+    fn from(domain: Domain) -> Self {
+        match domain {
+            Domain::Node => Self::Node,
+            Domain::Zone => Self::Zone,
+            Domain::Region => Self::Region,
+            Domain::Provider => Self::Provider,
+        }
+    }
+}
+
+impl FailureDomain {
+    /// Whether it is a region or a zone in which several accounts have nodes.
+    #[must_use]
+    pub fn is_shared_place(&self) -> bool {
+        self.kind.is_place() && self.areas.len() > 1
+    }
+
+    /// Whether the same is lost with both.
+    #[must_use]
+    pub fn takes_the_same(&self, other: &Self) -> bool {
+        (&self.nodes, &self.dns, &self.services) == (&other.nodes, &other.dns, &other.services)
+    }
+}
+
+/// Where a node is.
+pub(crate) struct NodePlace<'a> {
+    /// The name of its own domain.
+    pub(crate) name: String,
+    /// Index of its pool.
+    pub(crate) pool: usize,
+    pub(crate) region: &'a str,
+    pub(crate) zone: &'a str,
+}
+
+/// All domains of a cluster, the largest first, then by name.
+#[must_use]
+pub fn failure_domains(topology: &Topology) -> Vec<FailureDomain> {
+    fn place(node: &Node) -> NodePlace<'_> {
+        NodePlace {
+            name: node.domain(Domain::Node),
+            pool: node.pool,
+            region: &node.region,
+            zone: &node.zone,
+        }
+    }
+    let places: Vec<NodePlace<'_>> = topology.nodes.iter().map(place).collect();
+    domains_of(&topology.manifest.spec, &places)
+}
+
+/// The same for some nodes of a manifest that may have mistakes.
+pub(crate) fn domains_of(spec: &Cluster, nodes: &[NodePlace<'_>]) -> Vec<FailureDomain> {
+    let mut found = DomainList::default();
+    for (at, node) in nodes.iter().enumerate() {
+        let provider = &spec.node_pools[node.pool].provider;
+        found.add(DomainKind::Node, node.name.clone(), [at], None);
+        for (kind, region, zone) in [
+            (DomainKind::Provider, None, None),
+            (DomainKind::Region, Some(node.region), None),
+            (DomainKind::Zone, Some(node.region), Some(node.zone)),
+        ] {
+            let area = OutageArea::new(provider, region, zone);
+            found.add(kind, area.to_string(), [at], Some(area));
+        }
+    }
+    let pool = |at: &usize| &spec.node_pools[nodes[*at].pool];
+    let spot: Vec<usize> = (0..nodes.len()).filter(|at| pool(at).spot).collect();
+    if !spot.is_empty() {
+        let name = list_names(&spot.iter().map(|at| pool(at).name.clone()).collect());
+        found.add(DomainKind::Spot, name, spot, None);
+    }
+    for dns in &spec.dns {
+        let service = found.add(DomainKind::Dns, dns.provider.clone(), [], None);
+        service.dns.insert(dns.provider.clone());
+    }
+    found.add_groups(spec);
+    found.add_shared_places(spec);
+    let mut domains: Vec<FailureDomain> = found.0.into_values().collect();
+    for domain in &mut domains {
+        let names = spec.dns.iter().map(|dns| &dns.provider);
+        let lost = names.filter(|provider| domain.areas.iter().any(|it| it.is_all_of(provider)));
+        domain.dns.extend(lost.cloned());
+        domain.services = LostServices::within(spec, &domain.areas);
+    }
+    domains
+}
+
+#[derive(Default)]
+struct DomainList(BTreeMap<(DomainKind, String), FailureDomain>);
+
+impl DomainList {
+    /// Adds to a domain, which may be new.
+    fn add(
+        &mut self,
+        kind: DomainKind,
+        name: String,
+        nodes: impl IntoIterator<Item = usize>,
+        areas: impl IntoIterator<Item = OutageArea>,
+    ) -> &mut FailureDomain {
+        let known = self.0.entry((kind, name.clone()));
+        let domain = known.or_insert_with(|| FailureDomain {
+            kind,
+            name,
+            nodes: BTreeSet::new(),
+            dns: BTreeSet::new(),
+            services: LostServices::default(),
+            areas: BTreeSet::new(),
+        });
+        domain.nodes.extend(nodes);
+        domain.areas.extend(areas);
+        domain
+    }
+
+    fn add_groups(&mut self, spec: &Cluster) {
+        for provider in &spec.providers {
+            let own = self.0.get(&(DomainKind::Provider, provider.name.clone()));
+            let nodes = own.map(|own| own.nodes.clone()).unwrap_or_default();
+            for group in &provider.failure_groups {
+                let area = OutageArea::new(&provider.name, None, None);
+                self.add(DomainKind::Group, group.clone(), nodes.clone(), Some(area));
+            }
+        }
+    }
+
+    /// AWS gives each account its own names for the zones of a region. Equal names count as one zone all the
+    /// same: that is the worse case.
+    fn add_shared_places(&mut self, spec: &Cluster) {
+        let mut sites: BTreeMap<_, Vec<FailureDomain>> = BTreeMap::new();
+        let is_part =
+            |it: &&FailureDomain| matches!(it.kind, DomainKind::Region | DomainKind::Zone);
+        for domain in self.0.values().filter(is_part) {
+            let area = domain.areas.first().expect("a place is an area");
+            let provider = spec.providers.iter().find(|it| it.name == area.provider);
+            // Users name the regions of their own machines as they like.
+            let is_own = |kind| matches!(kind, ProviderKind::Static | ProviderKind::Libvirt);
+            if let Some(provider) = provider.filter(|it| !is_own(it.kind)) {
+                let place = [&area.region, &area.zone].map(|it| it.as_deref().map(normal_name));
+                let site = sites.entry((provider.kind, &provider.endpoint, place));
+                site.or_default().push(domain.clone());
+            }
+        }
+        for parts in sites.into_values().filter(|parts| parts.len() > 1) {
+            let areas = parts.iter().flat_map(|part| part.areas.iter().cloned());
+            let accounts: Vec<String> = areas.clone().map(|area| area.provider).collect();
+            let place = &parts[0].name[accounts[0].len()..];
+            let name = format!("{}{place}", accounts.join("+"));
+            let nodes = parts.iter().flat_map(|part| part.nodes.iter().copied());
+            self.add(parts[0].kind, name, nodes, areas);
+        }
+    }
+}

@@ -1,0 +1,78 @@
+//! What is lost with each domain of the cluster on three clouds, after small changes.
+
+use super::*;
+use crate::rule_cases::shipped_manifest;
+use quorate_engine::manifest::Manifest;
+use quorate_engine::topology::TopologyInputs;
+use serde_json::json;
+use std::sync::Arc;
+
+fn domains(change: impl FnOnce(&mut Cluster)) -> (Arc<Manifest>, Vec<FailureDomain>) {
+    let mut manifest = shipped_manifest("three-clouds.yaml");
+    change(&mut manifest.spec);
+    let manifest = Arc::new(manifest);
+    let topology = Topology::resolve(&manifest, &TopologyInputs::default()).expect("it has room");
+    (manifest, failure_domains(&topology))
+}
+
+/// Moves `lb-htz` to a second account at the same vendor.
+fn second_account(spec: &mut Cluster, region: &str) {
+    let mut second = spec.providers[0].clone();
+    second.name = "htz2".to_owned();
+    spec.providers.push(second);
+    let pool = spec.node_pools.iter_mut().find(|it| it.name == "lb-htz");
+    let pool = pool.expect("it has one");
+    pool.provider = "htz2".to_owned();
+    pool.region = Some(region.to_owned());
+}
+
+fn names_of(domains: &[FailureDomain], is_such: impl Fn(&FailureDomain) -> bool) -> Vec<&str> {
+    let such = domains.iter().filter(|it| is_such(it));
+    such.map(|it| it.name.as_str()).collect()
+}
+
+#[test]
+fn accounts_in_one_region_of_a_vendor_fail_together() {
+    let (_, all) = domains(|spec| second_account(spec, "fsn1"));
+    let shared = names_of(&all, FailureDomain::is_shared_place);
+    assert_eq!(shared.len(), 2, "a region and its zone: {shared:?}");
+    let nodes = |name: &str| &all.iter().find(|it| it.name == name).expect(name).nodes;
+    assert_eq!(*nodes("htz+htz2/fsn1"), nodes("htz") | nodes("htz2"));
+
+    let (_, apart) = domains(|spec| second_account(spec, "hel1"));
+    assert!(!apart.iter().any(FailureDomain::is_shared_place));
+    let (_, private) = domains(|spec| {
+        second_account(spec, "fsn1");
+        spec.providers[0].endpoint = Some("https://cloud.example.com".to_owned());
+    });
+    assert!(!private.iter().any(FailureDomain::is_shared_place));
+}
+
+#[test]
+fn provider_takes_its_names_and_its_regions_do_not() {
+    let (_, all) = domains(|spec| spec.dns[0].provider = "htz".to_owned());
+    let with_names = all.iter().filter(|it| it.dns.contains("htz"));
+    let kinds: Vec<DomainKind> = with_names.map(|it| it.kind).collect();
+    assert_eq!(kinds, [DomainKind::Dns, DomainKind::Provider]);
+}
+
+#[test]
+fn orchestrator_stops_with_its_last_place_or_its_bucket() {
+    let stopping = |places: serde_json::Value| {
+        let places = serde_json::from_value(places).expect("valid places");
+        let (manifest, all) = domains(|spec| spec.orchestrator = Some(places));
+        let stops = |it: &FailureDomain| {
+            it.kind <= DomainKind::Region && it.services.stops_orchestrator(&manifest.spec)
+        };
+        names_of(&all, stops).join(" ")
+    };
+    assert_eq!(
+        stopping(json!({"at": [{"provider": "htz"}]})),
+        "htz htz/fsn1"
+    );
+    let elsewhere = json!({"at": [{"provider": "htz", "region": "hel1"}]});
+    assert_eq!(stopping(elsewhere), "htz");
+    let two = json!([{"provider": "htz"}, {"provider": "gcp"}]);
+    assert_eq!(stopping(json!({"at": two})), "");
+    assert_eq!(stopping(json!({"at": two, "bucket": "aws"})), "aws");
+}

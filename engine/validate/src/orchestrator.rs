@@ -1,0 +1,95 @@
+//! The place of `quorate run`, and the providers of buckets.
+
+use super::view::{ManifestView, suggest_name, with_paths};
+use quorate_engine::diagnostic::{Finding, Path};
+use quorate_engine::manifest::Role;
+
+pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
+    for (path, name) in named_providers(view) {
+        if view.provider(name).is_none() {
+            let known = view.spec.providers.iter().map(|it| it.name.as_str());
+            let message = format!("there is no provider `{name}`");
+            let fix = suggest_name(name, known, "add it to spec.providers");
+            found.push(Finding::error("unknown-provider", &path, message).fix(fix));
+        }
+    }
+    if view.spec.orchestrator.iter().any(|it| it.at.is_empty()) {
+        let path = view.spec_path("orchestrator").field("at");
+        let finding = Finding::error("orchestrator-nowhere", &path, "`quorate run` has no place");
+        found.push(finding.fix("name one: `at: [{ provider: NAME }]`"));
+    }
+    let mut control_planes = view.pools_with_role(Role::ControlPlane).peekable();
+    if let Some(keeper) = view.spec.backup_provider()
+        && control_planes.peek().is_some()
+        && control_planes.all(|pool| pool.provider == keeper)
+    {
+        let message = format!("`{keeper}` has all members of etcd, and their backups");
+        found.push(
+            Finding::warning("backup-shares-fate", &backup_path(view), message)
+                .why("the backups are out of reach when they are needed")
+                .fix("use a bucket at another provider"),
+        );
+    }
+}
+
+fn backup_path(view: ManifestView<'_>) -> Path {
+    let etcd = view.spec_path("kubernetes").field("etcd");
+    etcd.field("backup").field("provider")
+}
+
+/// The providers of the orchestrator and of buckets, each with the place that names it.
+pub(super) fn named_providers(view: ManifestView<'_>) -> Vec<(Path, &str)> {
+    let backup = view.spec.backup_provider();
+    let mut named = Vec::from_iter(backup.map(|name| (backup_path(view), name)));
+    if let Some(orchestrator) = &view.spec.orchestrator {
+        let path = view.spec_path("orchestrator");
+        let places = with_paths(path.field("at"), &orchestrator.at);
+        named.extend(places.map(|(at, place)| (at.field("provider"), place.provider.as_str())));
+        let bucket = orchestrator.bucket.as_deref();
+        named.extend(bucket.map(|name| (path.field("bucket"), name)));
+    }
+    named
+}
+
+#[cfg(test)]
+pub(crate) mod tests {
+    use crate::rule_cases::{RuleCase, assert_codes, case};
+    use serde_json::{Value, json};
+
+    const PLACES: &str = "/spec/orchestrator";
+    const BACKUP: &str = "/spec/kubernetes/etcd/backup";
+
+    fn backup_at(provider: &str) -> Value {
+        let key = "age1ql3z7hjy54pw3hyww5ayyfg7zqgvc7w3j2elw8zmrj2kg5sfn9aqmcac8p";
+        json!({"to": "s3://backups/shop", "recipients": [key], "provider": provider})
+    }
+
+    pub(crate) fn cases() -> Vec<RuleCase> {
+        let at_htz = json!([{"provider": "htz"}]);
+        vec![
+            case("orchestrator-nowhere", PLACES, json!({"at": []})),
+            case(
+                "unknown-provider",
+                PLACES,
+                json!({"at": [{"provider": "hzt"}]}),
+            ),
+            case(
+                "unknown-provider",
+                PLACES,
+                json!({"at": at_htz, "bucket": "s3"}),
+            ),
+            case("unknown-provider", BACKUP, backup_at("s3")),
+            case("backup-shares-fate", BACKUP, backup_at("htz"))
+                .and_set("/spec/nodePools/0/count", json!(3))
+                .and_set("/spec/nodePools/1", Value::Null)
+                .and_set("/spec/nodePools/1", Value::Null)
+                .with("majority-in-one-location"),
+        ]
+    }
+
+    #[test]
+    fn orchestrator_rules_report_their_codes() {
+        assert_codes(cases());
+        assert_codes(vec![RuleCase::clean(BACKUP, backup_at("htz"))]);
+    }
+}

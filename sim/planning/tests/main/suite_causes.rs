@@ -1,0 +1,115 @@
+//! What runs say about pods: causes that follow `needs`, lines of the timeline, and faults that aim at them.
+
+use crate::suite_runs::{assert_cause, played, shop, single, web};
+use quorate_engine::manifest::Manifest;
+use quorate_report::terminal::Width;
+use quorate_sim::outcome::RunOutcome;
+use quorate_sim::report::{ChaosCampaign, ScenarioRuns, json, junit, page, review_page, summary};
+use quorate_sim::run::PreparedScenario;
+use quorate_sim::suite::FailureDemand;
+use serde_json::{Value, json};
+use std::collections::BTreeMap;
+
+fn scenario_run(manifest: Manifest, phase: &Value, expect: &Value) -> RunOutcome {
+    let scenario = serde_json::from_value(json!({
+        "apiVersion": "quorate.dev/v1", "kind": "Scenario", "name": "s", "manifest": "m",
+        "clients": [{"name": "users", "through": "web/https", "rate": "5/s", "caches": false}],
+        "orchestrator": {"restart": "1h"}, "phases": [phase], "expect": [expect],
+    }));
+    let manifests = BTreeMap::from([("m".to_owned(), manifest)]);
+    PreparedScenario::new(scenario.expect("a scenario"), &manifests).run(1)
+}
+
+#[test]
+fn cause_follows_needs_and_stands_in_every_report() {
+    let manifest = shop(|spec| {
+        let (mut front, mut backend) = (web("web", 4), web("backend", 4));
+        (front["needs"], backend["needs"]) = (json!(["backend"]), json!(["redis"]));
+        backend["traffic"] = Value::Null;
+        spec["workloads"] = json!([front, backend, single("redis")]);
+    });
+    let run = played(&manifest, "provider-aws");
+    let sentence = "web needs backend, which needs redis; its only pod was on w-a/1";
+    assert_cause(&run, sentence, "workloads[2].replicas");
+    let lines = |text: &str| {
+        run.notes
+            .iter()
+            .filter(|it| it.text.starts_with(text))
+            .count()
+    };
+    assert_eq!(lines("redis: a pod is lost with w-a/1 (0 of 1 serve)"), 1);
+    assert_eq!(
+        lines("redis: a pod starts to serve on w-a/1 (1 of 1 serve)"),
+        1
+    );
+    let campaign = ChaosCampaign {
+        suites: vec![ScenarioRuns {
+            demand: Some(FailureDemand {
+                asked: true,
+                within: run.simulated,
+            }),
+            runs: vec![run],
+            ..ScenarioRuns::default()
+        }],
+        ..ChaosCampaign::default()
+    };
+    for report in [
+        summary(&campaign, Width::Columns(100)),
+        quorate_report::html(&page(&campaign, "Chaos campaign")),
+        quorate_report::markdown(&review_page(&campaign, &BTreeMap::new())),
+        json::json(&campaign),
+        junit::junit(&campaign),
+    ] {
+        assert!(report.contains(sentence), "{report}");
+    }
+}
+
+#[test]
+fn stuck_drain_names_its_budget() {
+    let manifest = shop(|spec| spec["workloads"][0]["requests"]["cpu"] = json!("800m"));
+    let run = played(&manifest, "upgrade");
+    assert_cause(&run, "the drain of w-", "workloads[0].replicas");
+    let mut failed = run.notes.iter().filter(|it| it.text.contains("drain w-"));
+    assert!(
+        failed.any(|it| it.text.contains("disruption budget default/web")),
+        "{:#?}",
+        run.notes
+    );
+    assert!(
+        run.notes
+            .iter()
+            .any(|it| it.text.starts_with("web: a pod waits for a node"))
+    );
+}
+
+#[test]
+fn dead_address_stays_while_the_orchestrator_is_dead() {
+    let faults = json!([
+        {"do": "orchestrator.crash"}, {"do": "node.kill", "where": {"pool": "lb-h"}, "at": "5s"}]);
+    let run = scenario_run(
+        shop(|_| ()),
+        &json!({"name": "out", "for": "4m", "faults": faults}),
+        &json!({"measure": "availability", "atLeast": "75%"}),
+    );
+    let sentence = "www.example.com leads to lb-h/1, which is lost: only quorate run checks";
+    assert_cause(&run, sentence, "dns[0].healthCheck");
+}
+
+#[test]
+fn faults_aim_at_the_primary_of_a_database() {
+    let manifest = shop(|spec| {
+        spec["workloads"] = json!([web("db", 2)]);
+        let replication = json!({"lag": "1s", "failover": "2s"});
+        spec["workloads"][0]["data"] =
+            json!({"size": "1Gi", "writes": "10/s", "replication": replication});
+    });
+    for verb in ["pod.kill", "node.kill"] {
+        let fault = json!({"do": verb, "where": {"workload": "db", "pick": "primary"}});
+        let run = scenario_run(
+            manifest.clone(),
+            &json!({"name": "out", "for": "1m", "faults": [fault]}),
+            &json!({"measure": "lost-writes", "of": "db", "atLeast": 1}),
+        );
+        assert!(run.holds(), "{verb}: {:#?}", run.expectations);
+    }
+}

@@ -1,0 +1,70 @@
+//! Failures of the standard suite for small changes of one cluster, played and compared with its table.
+
+use crate::small_cluster::small_cluster;
+use quorate_engine::manifest::Manifest;
+use quorate_planning::suite_check::SuiteCheck;
+use quorate_sim::outcome::RunOutcome;
+use quorate_sim::run::PreparedScenario;
+use quorate_sim::suite::{SuiteFailure, suite};
+use serde_json::{Value, json};
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+/// The small cluster with an ingress and its name, after a change of its `spec`. Its pools are `cp-h`, `cp-a`,
+/// `cp-g`, `w-a`, `w-g`, `lb-h` and `lb-a`. It has few heartbeats, which are most events of a run.
+pub(super) fn shop(change: impl FnOnce(&mut Value)) -> Manifest {
+    let design = small_cluster(&json!({
+        "kubernetes": {"version": "1.35.2", "etcd": {"heartbeat": "300ms"}},
+        "loadBalancers": [{"name": "web", "pools": ["lb-h", "lb-a"], "roles": [
+            {"name": "https", "kind": "ingress", "port": 443, "targetPort": 30_443}]}],
+        "dns": [{"provider": "cf", "zone": "example.com", "hostname": "www", "loadBalancer": "web",
+            "ttl": "60s", "healthCheck": {"interval": "10s", "threshold": 3, "timeout": "2s"}}],
+        "workloads": [web("web", 4)],
+        "resilience": {"survive": "provider", "rto": "2m"},
+    }));
+    let mut manifest = serde_json::to_value(&*design.manifest).expect("plain data");
+    change(&mut manifest["spec"]);
+    serde_json::from_value(manifest).expect("a manifest")
+}
+
+/// A workload behind the ingress.
+pub(super) fn web(name: &str, replicas: u32) -> Value {
+    json!({"name": name, "replicas": replicas, "requests": {"cpu": "100m", "memory": "64Mi"},
+        "spread": {"across": "provider", "whenUnsatisfiable": "ScheduleAnyway"},
+        "traffic": {"rate": "4/s", "through": "web/https"}})
+}
+
+/// A workload without users whose only pod is at aws.
+pub(super) fn single(name: &str) -> Value {
+    json!({"name": name, "requests": {"cpu": "100m", "memory": "64Mi"}, "prefer": {"provider": "aws"}})
+}
+
+pub(super) fn failures(manifest: &Manifest) -> Vec<SuiteFailure> {
+    suite(&Arc::new(manifest.clone()), "m").expect("the mesh has room")
+}
+
+pub(super) fn prepared(manifest: &Manifest, failure: &SuiteFailure) -> PreparedScenario {
+    let manifests = BTreeMap::from([("m".to_owned(), manifest.clone())]);
+    PreparedScenario::new(failure.scenario.clone(), &manifests)
+}
+
+/// A run of a failure, with which the table agrees.
+pub(super) fn played(manifest: &Manifest, name: &str) -> RunOutcome {
+    let mut all = failures(manifest).into_iter();
+    let failure = all.find(|it| it.scenario.name == name).expect(name);
+    let mut run = prepared(manifest, &failure).run(1);
+    let table = SuiteCheck::of(manifest).expect("the mesh has room");
+    table.compare(&mut run, failure.demand);
+    assert_eq!(run.diagnosis.differences, [""; 0]);
+    run
+}
+
+/// Asserts that a run does not hold, how its cause begins, and which part of `spec` it names.
+#[track_caller]
+pub(super) fn assert_cause(run: &RunOutcome, begins: &str, place: &str) {
+    assert!(!run.holds(), "{:#?}", run.expectations);
+    let cause = run.diagnosis.cause.as_ref();
+    let cause = cause.unwrap_or_else(|| panic!("{:#?}", run.expectations));
+    assert!(cause.text.starts_with(begins), "{cause:?}");
+    assert_eq!(cause.place, Some(format!("spec.{place}")), "{cause:?}");
+}

@@ -1,0 +1,246 @@
+//! Designs that look well to their clients or in a short run, and do not survive; and one that does.
+
+use crate::suite_runs::{assert_cause, failures, played, shop, single, web};
+use quorate_engine::manifest::Manifest;
+use quorate_engine::random::Seed;
+use quorate_planning::design::{Design, DomainKind};
+use quorate_planning::failures::impact::ImpactLevel;
+use quorate_planning::failures::{LossRow, failure_table};
+use quorate_planning::recovery::RestoreSource;
+use quorate_sim::outcome::Verdict;
+use serde_json::{Value, json};
+
+fn list(value: &mut Value) -> &mut Vec<Value> {
+    value.as_array_mut().expect("a list")
+}
+
+fn provider_row(manifest: &Manifest, provider: &str) -> LossRow {
+    let design = Design::of(&manifest.clone().into()).expect("the mesh has room");
+    let table = failure_table(&design, Seed(1), &mut |_, _| ());
+    let domain = design
+        .domain(DomainKind::Provider, provider)
+        .expect(provider);
+    table
+        .row_of(&design.domains[domain])
+        .expect("it has a row")
+        .clone()
+}
+
+#[test]
+fn workload_without_users_needs_its_pods() {
+    let manifest = shop(|spec| list(&mut spec["workloads"]).push(single("queue")));
+    let run = played(&manifest, "provider-aws");
+    assert_cause(
+        &run,
+        "queue is down: its only pod was on w-a/1",
+        "workloads[1].replicas",
+    );
+    assert!(played(&manifest, "provider-gcp").holds());
+}
+
+#[test]
+fn workload_needs_as_many_pods_as_its_budget_says() {
+    let manifest = shop(|spec| {
+        spec["workloads"][0]["requests"]["cpu"] = json!("600m");
+        spec["workloads"][0]["minAvailable"] = json!(4);
+        spec["resilience"]["rto"] = json!("7m");
+    });
+    let run = played(&manifest, "provider-aws");
+    assert_cause(
+        &run,
+        "web is down: it needs 4 of its 4 pods",
+        "workloads[0].requests",
+    );
+}
+
+#[test]
+fn second_pod_with_data_of_its_own_is_no_stand_in() {
+    let needed = |data: Value| {
+        let manifest = shop(|spec| spec["workloads"][0]["data"] = data);
+        manifest.spec.workloads[0].needed_pods(&manifest.spec.workloads)
+    };
+    assert_eq!(needed(json!({"size": "1Gi"})), 4);
+    assert_eq!(
+        needed(json!({"size": "1Gi", "replication": {"lag": "0s", "failover": "9s"}})),
+        1
+    );
+}
+
+#[test]
+fn ingress_without_a_workload_needs_a_backend() {
+    let manifest = shop(|spec| {
+        spec["workloads"] = json!([]);
+        spec["loadBalancers"][0]["roles"][0]["targetPools"] = json!(["w-a"]);
+    });
+    let run = played(&manifest, "provider-aws");
+    let place = "loadBalancers[0].roles[0].targetPools";
+    assert_cause(&run, "web/https has no backend left: w-a/1 is lost", place);
+}
+
+#[test]
+fn every_workload_behind_a_role_has_users() {
+    let manifest = shop(|spec| {
+        let mut checkout = single("checkout");
+        checkout["traffic"] = web("", 1)["traffic"].clone();
+        list(&mut spec["workloads"]).insert(0, checkout);
+    });
+    let run = played(&manifest, "provider-aws");
+    let recovery = |of: &str| {
+        run.recoveries
+            .iter()
+            .find(|it| it.of == of)
+            .expect(of)
+            .recovery
+    };
+    assert!(recovery("checkout users").as_secs() > 170 && recovery("web users").as_secs() < 100);
+}
+
+#[test]
+fn etcd_needs_a_leader_also_if_no_client_uses_the_api() {
+    let manifest = shop(|spec| drop(list(&mut spec["nodePools"]).drain(1..3)));
+    let run = played(&manifest, "node-cp-h");
+    assert_cause(
+        &run,
+        "etcd has no quorum: cp-h/1 is lost",
+        "nodePools[0].count",
+    );
+}
+
+#[test]
+fn lost_names_are_played_until_caches_have_expired() {
+    for ttl in ["10m", "24h"] {
+        let run = played(&shop(|spec| spec["dns"][0]["ttl"] = json!(ttl)), "names-cf");
+        assert_cause(
+            &run,
+            "www.example.com does not resolve without cf",
+            "dns[0].provider",
+        );
+        assert_eq!(run.verdict, Verdict::Pass, "no objective is about it");
+        let failed = run.clients[0].failed;
+        assert!(failed > 20, "{ttl}: {failed}");
+    }
+}
+
+#[test]
+fn lost_provider_takes_its_names() {
+    let manifest = shop(|spec| spec["dns"][0]["provider"] = json!("htz"));
+    let run = played(&manifest, "provider-htz");
+    assert_cause(
+        &run,
+        "www.example.com does not resolve without htz",
+        "dns[0].provider",
+    );
+    assert_eq!(
+        provider_row(&manifest, "htz").impact.level(),
+        ImpactLevel::Down
+    );
+}
+
+#[test]
+fn machine_is_replaced_as_late_as_by_quorate_run() {
+    let with_rto = |rto: &str| {
+        let manifest = shop(|spec| {
+            list(&mut spec["nodePools"]).remove(4);
+            spec["resilience"] = json!({"rto": rto});
+        });
+        played(&manifest, "node-w-a")
+    };
+    assert!(!with_rto("10m").holds());
+    let patient = with_rto("20m");
+    assert!(patient.holds() && patient.diagnosis.needs_orchestrator);
+}
+
+#[test]
+fn nodes_with_both_roles_keep_their_controllers() {
+    let manifest = shop(|spec| {
+        let pools = list(&mut spec["nodePools"]);
+        pools.drain(3..5);
+        for pool in &mut pools[..3] {
+            pool["roles"] = json!(["control-plane", "worker"]);
+        }
+    });
+    for failure in ["provider-htz", "provider-aws", "provider-gcp"] {
+        assert!(played(&manifest, failure).holds(), "{failure}");
+    }
+}
+
+#[test]
+fn workers_behind_two_nats_need_their_hub() {
+    let manifest = shop(|spec| {
+        list(&mut spec["nodePools"]).drain(3..5);
+        for (name, address) in [("home", "192.0.2.2"), ("office", "198.51.100.2")] {
+            list(&mut spec["providers"]).push(json!({"name": name, "type": "static"}));
+            list(&mut spec["nodePools"]).push(json!({"name": name, "provider": name,
+                "hosts": [{"address": address, "behindNat": true}], "roles": ["worker"]}));
+        }
+    });
+    let design = Design::of(&manifest.clone().into()).expect("the mesh has room");
+    let hub = &design.nodes()[design.hubs[0].hub];
+    let run = played(&manifest, &format!("provider-{}", hub.provider));
+    let cause = run.diagnosis.cause.expect("it does not hold").text;
+    let hub_name = design.topology.pool_name(hub);
+    assert!(
+        cause.contains(&format!("without their hub {hub_name}/1")),
+        "{cause}"
+    );
+    for provider in ["htz", "aws", "gcp"] {
+        let is_down = provider_row(&manifest, provider).impact.level() == ImpactLevel::Down;
+        assert_eq!(is_down, provider == hub.provider, "{provider}");
+    }
+}
+
+#[test]
+fn orchestrator_is_lost_with_its_place_and_so_are_its_health_checks() {
+    let drops_address = |places: Value| {
+        let manifest = shop(|spec| spec["orchestrator"] = json!({"at": places}));
+        let run = played(&manifest, "provider-htz");
+        assert!(run.verdict.is_acceptable(), "{:#?}", run.expectations);
+        let is_dropped = run
+            .notes
+            .iter()
+            .any(|it| it.text.starts_with("DNS drops lb-h/1"));
+        assert_eq!(
+            provider_row(&manifest, "htz").recovery.names.is_some(),
+            is_dropped
+        );
+        is_dropped
+    };
+    assert!(!drops_address(json!([{"provider": "htz"}])));
+    assert!(drops_address(
+        json!([{"provider": "htz"}, {"provider": "gcp"}])
+    ));
+}
+
+#[test]
+fn snapshots_are_lost_with_the_orchestrator_and_the_bucket() {
+    let source = |bucket: &str| {
+        let manifest = shop(|spec| {
+            list(&mut spec["nodePools"]).drain(1..3);
+            spec["orchestrator"] = json!({"at": [{"provider": "htz"}]});
+            spec["kubernetes"]["etcd"]["backup"] =
+                json!({"to": "s3://b/shop", "recipients": [], "provider": bucket});
+        });
+        provider_row(&manifest, "htz")
+            .recovery
+            .etcd_data
+            .map(|it| it.from)
+    };
+    assert_eq!(source("aws"), Some(RestoreSource::Snapshot));
+    assert_eq!(source("htz"), Some(RestoreSource::Nothing));
+}
+
+#[test]
+fn partitions_and_lost_spot_workers_are_shown_and_fail_no_run() {
+    let manifest = shop(|spec| spec["nodePools"][3]["spot"] = json!(true));
+    let cut = played(&manifest, "partition-aws-and-gcp");
+    assert_cause(&cut, "w-", "providers");
+    assert_eq!(cut.verdict, Verdict::Pass);
+    assert_eq!(played(&manifest, "spot-workers").verdict, Verdict::Pass);
+    let all = failures(&manifest);
+    let shown = all.iter().filter(|it| !it.demand.asked);
+    assert_eq!(
+        shown.count(),
+        5,
+        "three partitions, the names, the spot workers"
+    );
+}

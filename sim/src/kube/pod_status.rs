@@ -1,0 +1,67 @@
+//! Single pods, for whoever watches them or kills one.
+
+use super::pod::{PodId, PodPhase};
+use super::workload::WorkloadId;
+use super::{KubeEnv, SimKube};
+
+/// How far a pod is.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum PodProgress {
+    /// The scheduler has found no node for it.
+    Unschedulable,
+    /// Its volume is attached elsewhere, or takes no writes.
+    AwaitsVolume,
+    /// It is new, or its container starts.
+    Starting,
+    /// The API shows it as ready.
+    Ready,
+    /// Its container has started, and the API does not show it as ready.
+    NotReady,
+    /// It is deleted, and not gone yet.
+    Terminating,
+}
+
+/// A pod as the API shows it.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct PodStatus {
+    /// The pod.
+    pub pod: PodId,
+    /// The machine of its node.
+    pub machine: Option<u16>,
+    /// How far it is.
+    pub progress: PodProgress,
+}
+
+impl SimKube {
+    /// All pods of a workload, in order of creation.
+    pub fn pod_statuses(&self, workload: WorkloadId) -> impl Iterator<Item = PodStatus> {
+        let pods = self.workloads[usize::from(workload.0)].pods.iter();
+        pods.map(|id| {
+            let pod = &self.pods[id];
+            let progress = match pod.phase {
+                _ if pod.terminating => PodProgress::Terminating,
+                PodPhase::Pending if pod.noted_unschedulable => PodProgress::Unschedulable,
+                PodPhase::Pending | PodPhase::Bound | PodPhase::Starting => PodProgress::Starting,
+                PodPhase::AwaitsVolume => PodProgress::AwaitsVolume,
+                PodPhase::Running if pod.ready => PodProgress::Ready,
+                PodPhase::Running => PodProgress::NotReady,
+            };
+            PodStatus {
+                pod: *id,
+                machine: pod.node,
+                progress,
+            }
+        })
+    }
+
+    /// Deletes a pod without a grace period: its container ends at once.
+    pub fn kill_pod<G: KubeEnv>(&mut self, g: &mut G, id: PodId) {
+        let pod = &self.pods[&id];
+        let attached = pod.volume().zip(pod.node);
+        self.forget(id);
+        if let Some(((workload, slot), machine)) = attached {
+            self.detach(g, workload, slot, machine);
+        }
+        self.queue_follow_ups(g);
+    }
+}

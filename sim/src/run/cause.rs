@@ -1,0 +1,199 @@
+//! Why a run missed an expectation, in one sentence: the obstacle that explains it best, and the way from
+//! the workload with users to it.
+
+mod clients;
+mod sentence;
+
+use super::evaluate::{bound, expectation_of, interval};
+use super::evidence::{PlayedPhase, RunEvidence};
+use crate::obstacle::{ObstacleEpisode, ObstacleKind, spec_path};
+use crate::outcome::{MeasureUnit, RunCause, RunOutcome, TimelineTrack, Verdict};
+use crate::scenario::{Expectation, PhaseGoal, Scenario, ScenarioMeasure};
+use crate::traffic::stats::CALM;
+use quorate_engine::manifest::Cluster;
+use quorate_engine::time::{Span, Time};
+use std::cmp::Reverse;
+
+/// A run with all that it was made of.
+pub(super) struct PlayedRun<'a> {
+    pub(super) scenario: &'a Scenario,
+    pub(super) cluster: &'a Cluster,
+    pub(super) evidence: &'a RunEvidence,
+}
+
+impl PlayedRun<'_> {
+    /// None if nothing was missed, or if the expectation itself says all that is known.
+    pub(super) fn cause_of(&self, run: &RunOutcome) -> Option<RunCause> {
+        let missed = run.missed()?;
+        let all = self.evidence.obstacles.iter();
+        let before = all.filter(|it| it.length() == Span::ZERO && it.obstacle.kind.is_outage());
+        if missed.verdict == Verdict::Invalid {
+            return Some(self.sentence(likeliest(before)?, None));
+        }
+        if let Some(at) = expectation_of(missed, self.scenario) {
+            let expected = &self.scenario.expect[at];
+            let limit = expected
+                .at_most
+                .as_ref()
+                .filter(|_| missed.unit == MeasureUnit::Ms);
+            let limit = limit.and_then(|limit| bound(expected.measure, limit));
+            return self.cause_of_miss(run, expected, Span::from_ms(limit.unwrap_or(0) / 2));
+        }
+        let mut phases = self.scenario.phases.iter().zip(&self.evidence.phases);
+        let is_it = |name: &str| missed.name.contains(&format!(" in \"{name}\" <= "));
+        let (phase, played) = phases.find(|(phase, _)| is_it(&phase.name))?;
+        self.cause_of_wait(run, phase.until?, played)
+    }
+
+    /// Obstacles that are shorter than `least` cannot explain it.
+    fn cause_of_miss(
+        &self,
+        run: &RunOutcome,
+        expected: &Expectation,
+        least: Span,
+    ) -> Option<RunCause> {
+        let (from, to) = interval(self.evidence, expected);
+        let all = || {
+            self.evidence
+                .obstacles_within(from, to)
+                .filter(|it| it.length() >= least)
+        };
+        let is_meant = |name: &str| expected.of.as_ref().is_none_or(|of| of == name);
+        match expected.measure {
+            ScenarioMeasure::Availability | ScenarioMeasure::Recovery if is_too_bad(expected) => {
+                self.cause_for_clients(is_meant, &all().collect::<Vec<_>>(), (from, to))
+            }
+            ScenarioMeasure::Leaderless => {
+                let gaps = all().filter(|it| it.obstacle.kind == ObstacleKind::Leader);
+                Some(self.sentence(likeliest(gaps)?, None))
+            }
+            ScenarioMeasure::WorkloadDown | ScenarioMeasure::PodsMissing => {
+                let of_pods = |it: &&ObstacleEpisode| match &it.obstacle.kind {
+                    ObstacleKind::Pods(name) => is_meant(name),
+                    kind => *kind == ObstacleKind::Leader && it.obstacle.is_lasting,
+                };
+                Some(self.sentence(likeliest(all().filter(of_pods))?, None))
+            }
+            ScenarioMeasure::Converged => self.cause_of_unfinished_work(run, from, to),
+            ScenarioMeasure::LostVolumes => self.cause_of_lost_volume(from, to),
+            _ => None,
+        }
+    }
+
+    /// Why a phase needed all its time.
+    fn cause_of_wait(
+        &self,
+        run: &RunOutcome,
+        goal: PhaseGoal,
+        phase: &PlayedPhase,
+    ) -> Option<RunCause> {
+        let all = self.evidence.obstacles_within(phase.from, phase.to);
+        let last: Vec<&ObstacleEpisode> = all.filter(|it| it.to + CALM >= phase.to).collect();
+        let outages = last
+            .iter()
+            .copied()
+            .filter(|it| it.obstacle.kind.is_outage());
+        let outage = || Some(self.sentence(likeliest(outages.clone())?, None));
+        let end = Time(phase.to.since(Time::ZERO + CALM).0).max(phase.from);
+        let clients = || self.cause_for_clients(|_| true, &last, (end, phase.to));
+        match goal {
+            PhaseGoal::Served => clients(),
+            PhaseGoal::Available | PhaseGoal::Working => outage().or_else(clients),
+            PhaseGoal::Converged => outage()
+                .filter(|_| {
+                    outages
+                        .clone()
+                        .any(|it| it.obstacle.kind == ObstacleKind::Leader)
+                })
+                .or_else(|| self.cause_of_unfinished_work(run, phase.from, phase.to))
+                .or_else(outage)
+                .or_else(clients),
+        }
+    }
+
+    /// What the orchestrator waits for, if it is not done in the end.
+    fn cause_of_unfinished_work(&self, run: &RunOutcome, from: Time, to: Time) -> Option<RunCause> {
+        let since_zero = |time: Time| Time(time.since(self.evidence.zero).0);
+        let notes = run.notes.iter().rev().filter(|note| {
+            note.track == TimelineTrack::Engine
+                && (since_zero(from)..=since_zero(to)).contains(&note.at)
+        });
+        let mut notes = notes
+            .take_while(|note| !note.text.starts_with("converged"))
+            .peekable();
+        notes.peek()?;
+        let drains = self.evidence.obstacles_within(from, to);
+        let drains = drains.filter(|it| matches!(it.obstacle.kind, ObstacleKind::Drain(_)));
+        // A drain waits some seconds for each pod, also when all is well.
+        if let Some(drain) = likeliest(drains.filter(|it| it.length().times(4) >= to.since(from))) {
+            return Some(self.sentence(drain, None));
+        }
+        let text = notes.find_map(|note| match note.text.split_once(' ')? {
+            ("holds", what) => Some(format!("Quorate holds {what}")),
+            ("FAILED", what) => Some(format!("Quorate fails to {what}")),
+            _ => note
+                .text
+                .contains(" waits")
+                .then(|| format!("Quorate's step {}", note.text)),
+        });
+        text.map(|text| RunCause { text, place: None })
+    }
+
+    fn cause_of_lost_volume(&self, from: Time, to: Time) -> Option<RunCause> {
+        let mut lost = self.evidence.lost_volumes.iter();
+        let (at, claim) = lost.find(|(at, _)| (from..=to).contains(at))?;
+        let mut workloads = self.cluster.workloads.iter();
+        let owner = claim.rsplit_once('-').map_or("", |(owner, _)| owner);
+        let owner = workloads.position(|it| owner.ends_with(&format!("/data-{}", it.name)))?;
+        let (copies, place) = match self.cluster.storage.as_ref().map(|it| it.replicas) {
+            Some(1) => ("its only copy", spec_path("storage").field("replicas")),
+            Some(_) => ("all its copies", spec_path("storage").field("spread")),
+            None => (
+                "the disk of its node",
+                spec_path("workloads").index(owner).field("data"),
+            ),
+        };
+        let mut faults = self.evidence.injected.iter().rev();
+        let fault = faults.find(|fault| fault.from <= *at);
+        let fault = fault.map_or(String::new(), |fault| format!(" ({})", fault.label));
+        Some(RunCause {
+            text: format!(
+                "a volume of {} is lost with {copies}{fault}",
+                self.cluster.workloads[owner].name
+            ),
+            place: Some(place.to_string()),
+        })
+    }
+}
+
+/// Whether a miss means that clients were served too badly, and not too well.
+fn is_too_bad(expected: &Expectation) -> bool {
+    match expected.measure {
+        ScenarioMeasure::Availability => expected.at_least.is_some(),
+        _ => expected.at_most.is_some(),
+    }
+}
+
+/// An outage explains more than anything else. Of those that are at least half as long as the longest, the
+/// first by kind does.
+fn likeliest<'a>(
+    episodes: impl Iterator<Item = &'a ObstacleEpisode>,
+) -> Option<&'a ObstacleEpisode> {
+    let mut all: Vec<&ObstacleEpisode> = episodes.collect();
+    let outages = all.iter().filter(|it| it.obstacle.kind.is_outage());
+    if let Some(longest) = outages.map(|it| it.length()).max() {
+        all.retain(|it| it.length().times(2) >= longest);
+    }
+    let rank = |kind: &ObstacleKind| match kind {
+        // An API without backends has no quorum either, and that says more.
+        ObstacleKind::Leader => 0,
+        ObstacleKind::Entry(_) => 1,
+        ObstacleKind::Pods(_) => 2,
+        ObstacleKind::Drain(_) => 3,
+        ObstacleKind::Network => 4,
+        ObstacleKind::LostPods(_) => 5,
+        ObstacleKind::LostAddress(_) => 6,
+    };
+    all.into_iter()
+        .min_by_key(|it| (rank(&it.obstacle.kind), Reverse(it.length())))
+}

@@ -1,0 +1,245 @@
+//! The pods of one workload: which work, where the others were, and what they wait for.
+
+use crate::kube::{PodId, PodProgress, PodStatus, WorkloadCounts, WorkloadId};
+use crate::obstacle::{Obstacle, ObstacleKind, some_names, spec_path};
+use crate::world::SimWorld;
+use quorate_engine::diagnostic::Path;
+use quorate_engine::manifest::Workload;
+use std::collections::{BTreeMap, BTreeSet};
+
+/// A pod with the true state of its machine.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+struct SeenPod {
+    status: PodStatus,
+    is_lost: bool,
+}
+
+impl SeenPod {
+    fn works(self) -> bool {
+        self.status.progress == PodProgress::Ready && !self.is_lost
+    }
+
+    /// What the timeline says of one pod and of several that have become so.
+    fn change(self, worked: bool) -> Option<[&'static str; 2]> {
+        Some(match self.status.progress {
+            _ if self.is_lost && worked => ["is lost with", "are lost with"],
+            PodProgress::Terminating if self.is_lost => ["is evicted from", "are evicted from"],
+            _ if self.is_lost => return None,
+            PodProgress::Unschedulable => ["waits for a node", "wait for a node"],
+            PodProgress::AwaitsVolume => ["waits for its volume on", "wait for their volumes on"],
+            PodProgress::Ready => ["starts to serve on", "start to serve on"],
+            _ if !worked => return None,
+            PodProgress::Terminating => LEAVES,
+            PodProgress::Starting | PodProgress::NotReady => {
+                ["is not ready on", "are not ready on"]
+            }
+        })
+    }
+}
+
+const LEAVES: [&str; 2] = ["leaves", "leave"];
+
+/// One workload.
+#[derive(Debug)]
+pub(super) struct PodWatch {
+    id: WorkloadId,
+    name: String,
+    path: Path,
+    needed: u32,
+    is_stateful: bool,
+    /// The counts when the pods were seen, and how often they had changed.
+    seen: (WorkloadCounts, usize),
+    pods: BTreeMap<PodId, SeenPod>,
+    working: u32,
+    /// Some pod may change without a change of the counts.
+    is_restless: bool,
+    /// The machines of the pods that stopped working since it last had all.
+    left: BTreeSet<u16>,
+    /// The machines of lost pods that the API shows as ready.
+    unnoticed: BTreeSet<u16>,
+}
+
+impl PodWatch {
+    /// None if the workload at this index is not deployed.
+    pub(super) fn of(world: &SimWorld, all: &[Workload], at: usize) -> Option<Self> {
+        let workload = &all[at];
+        let mut watch = Self {
+            id: world.kube().workload(&workload.name)?,
+            name: workload.name.clone(),
+            path: spec_path("workloads").index(at),
+            needed: workload.needed_pods(all),
+            is_stateful: workload.is_stateful(),
+            seen: Default::default(),
+            pods: BTreeMap::new(),
+            working: 0,
+            is_restless: false,
+            left: BTreeSet::new(),
+            unnoticed: BTreeSet::new(),
+        };
+        watch.look(world, &BTreeSet::new(), true);
+        Some(watch)
+    }
+
+    /// Returns lines of the timeline for what has changed.
+    pub(super) fn look(
+        &mut self,
+        world: &SimWorld,
+        lost: &BTreeSet<u16>,
+        is_other_loss: bool,
+    ) -> Vec<String> {
+        let kube = world.kube();
+        let seen = (kube.counts(self.id), kube.series(self.id).len());
+        if std::mem::replace(&mut self.seen, seen) == seen && !is_other_loss && !self.is_restless {
+            return Vec::new();
+        }
+        let pods = kube.pod_statuses(self.id).map(|status| {
+            let is_lost = status.machine.is_some_and(|it| lost.contains(&it));
+            (status.pod, SeenPod { status, is_lost })
+        });
+        let before = std::mem::replace(&mut self.pods, pods.collect());
+        let all = || self.pods.values();
+        self.working = all().filter(|pod| pod.works()).count() as u32;
+        self.is_restless = all().any(|pod| {
+            let progress = pod.status.progress;
+            !pod.is_lost && matches!(progress, PodProgress::Starting | PodProgress::AwaitsVolume)
+        });
+        let unnoticed =
+            all().filter(|pod| pod.is_lost && pod.status.progress == PodProgress::Ready);
+        self.unnoticed = unnoticed.filter_map(|pod| pod.status.machine).collect();
+        let stopped = before
+            .iter()
+            .filter(|(id, pod)| pod.works() && !self.pods.get(id).is_some_and(|now| now.works()));
+        self.left
+            .extend(stopped.filter_map(|(_, pod)| pod.status.machine));
+        if self.working >= seen.0.desired {
+            self.left.clear();
+        }
+        self.lines(world, &before)
+    }
+
+    fn lines(&self, world: &SimWorld, before: &BTreeMap<PodId, SeenPod>) -> Vec<String> {
+        let mut changes: BTreeMap<[&str; 2], Vec<Option<u16>>> = BTreeMap::new();
+        for (id, pod) in self
+            .pods
+            .iter()
+            .filter(|(id, pod)| before.get(id) != Some(pod))
+        {
+            if let Some(change) = pod.change(before.get(id).is_some_and(|it| it.works())) {
+                changes.entry(change).or_default().push(pod.status.machine);
+            }
+        }
+        for (_, gone) in before
+            .iter()
+            .filter(|(id, pod)| pod.works() && !self.pods.contains_key(id))
+        {
+            changes.entry(LEAVES).or_default().push(gone.status.machine);
+        }
+        let line = |([one, several], machines): ([&str; 2], Vec<Option<u16>>)| {
+            let pods = match machines.len() {
+                1 => format!("a pod {one}"),
+                count => format!("{count} pods {several}"),
+            };
+            let what = format!(
+                "{pods} {}",
+                labels(world, &machines.into_iter().flatten().collect())
+            );
+            let (working, desired) = (self.working, self.seen.0.desired);
+            format!(
+                "{}: {} ({working} of {desired} serve)",
+                self.name,
+                what.trim_end()
+            )
+        };
+        changes.into_iter().map(line).collect()
+    }
+
+    fn needed(&self) -> u32 {
+        self.needed.min(self.seen.0.desired)
+    }
+
+    pub(super) fn lacks_pods_with_data(&self) -> bool {
+        self.is_stateful && self.working < self.needed()
+    }
+
+    pub(super) fn obstacles(&self, world: &SimWorld) -> impl Iterator<Item = Obstacle> {
+        let down = if self.working < self.needed() {
+            Some(self.shortage(world))
+        } else {
+            (self.needed() > 0 && world.lacks_primary(self.id)).then(|| Obstacle {
+                wait: "no replica has taken over".to_owned(),
+                ..self.down("its primary is gone".to_owned(), "data")
+            })
+        };
+        let unnoticed = (!self.unnoticed.is_empty()).then(|| {
+            let text = format!(
+                "its pods on {} are lost, and get requests until Kubernetes notices that",
+                labels(world, &self.unnoticed)
+            );
+            Obstacle::new(
+                ObstacleKind::LostPods(self.name.clone()),
+                text,
+                spec_path("kubernetes"),
+            )
+        });
+        down.into_iter().chain(unnoticed)
+    }
+
+    fn down(&self, text: String, field: &str) -> Obstacle {
+        Obstacle::new(
+            ObstacleKind::Pods(self.name.clone()),
+            text,
+            self.path.field(field),
+        )
+    }
+
+    fn shortage(&self, world: &SimWorld) -> Obstacle {
+        let (desired, needed, left) = (
+            self.seen.0.desired,
+            self.needed(),
+            labels(world, &self.left),
+        );
+        let text = match (desired, needed, left.is_empty()) {
+            (1, _, true) => "its only pod has not started".to_owned(),
+            (1, _, false) => format!("its only pod was on {left}"),
+            (_, _, true) => {
+                format!("it needs {needed} of its {desired} pods, too few have started")
+            }
+            (_, 1, false) => format!("all its {desired} pods were on {left}"),
+            (_, _, false) => {
+                format!("it needs {needed} of its {desired} pods, those on {left} are gone")
+            }
+        };
+        let count = |progress| {
+            self.pods
+                .values()
+                .filter(|it| it.status.progress == progress)
+                .count()
+        };
+        let is_lasting = count(PodProgress::Unschedulable) as u32 > desired - needed;
+        let (wait, field) = if is_lasting {
+            ("no node can take a new pod", "requests")
+        } else if count(PodProgress::AwaitsVolume) > 0 {
+            ("a pod still waits for its volume", "data")
+        } else if self
+            .pods
+            .values()
+            .any(|it| !it.is_lost && it.status.progress == PodProgress::Starting)
+        {
+            ("a new pod is not ready yet", "replicas")
+        } else if self.is_stateful && count(PodProgress::Terminating) > 0 {
+            ("its volume still holds a pod on the lost node", "data")
+        } else {
+            ("Kubernetes has not started a new pod yet", "replicas")
+        };
+        Obstacle {
+            wait: wait.to_owned(),
+            is_lasting,
+            ..self.down(text, field)
+        }
+    }
+}
+
+fn labels(world: &SimWorld, machines: &BTreeSet<u16>) -> String {
+    let labels: BTreeSet<&str> = machines.iter().map(|it| world.machine_label(*it)).collect();
+    some_names(labels)
+}

@@ -1,0 +1,26 @@
+//! Two providers do not reach each other, while a third one reaches both. No objective is about that.
+
+use super::scenario::{Failure, FailureCourse};
+use quorate_validate::domains::{DomainKind, FailureDomain};
+use serde_json::json;
+
+pub(super) fn failures(domains: &[FailureDomain]) -> Vec<Failure> {
+    let providers = domains.iter().filter(|it| it.kind == DomainKind::Provider);
+    let providers: Vec<&str> = providers.map(|it| it.name.as_str()).collect();
+    if providers.len() < 3 {
+        return Vec::new();
+    }
+    let mut failures = Vec::new();
+    for (at, one) in providers.iter().enumerate() {
+        failures.extend(providers[at + 1..].iter().map(|other| Failure {
+            name: format!("partition-{one}-and-{other}"),
+            title: format!("{one} and {other} cut from each other"),
+            course: FailureCourse::Shown,
+            faults: vec![
+                json!({"do": "net.partition", "between": [{"provider": one}, {"provider": other}]}),
+            ],
+            changes: Vec::new(),
+        }));
+    }
+    failures
+}

@@ -1,0 +1,200 @@
+//! What keeps the cluster from its work now, by the true state of the world. Pods are watched by the run,
+//! which remembers where they were. Only reads.
+
+mod entries;
+
+use super::SimWorld;
+use crate::kube::{PodProgress, WorkloadId};
+use crate::obstacle::{Obstacle, ObstacleKind, are_lost, spec_path};
+use quorate_engine::manifest::Role;
+use quorate_engine::quorum::quorum;
+use quorate_engine::resource::ResourceId;
+use quorate_engine::text::count_text;
+use std::collections::{BTreeMap, BTreeSet};
+
+impl SimWorld {
+    /// The machines that are off, paused, gone, or cut off by an outage of their provider.
+    #[must_use]
+    pub fn lost_machines(&self) -> BTreeSet<u16> {
+        let machines = (0..).zip(&self.shared.machines);
+        let lost = machines.filter_map(|(endpoint, machine)| {
+            let machine = machine.as_ref()?;
+            let place = &machine.place;
+            let (region, zone) = (Some(&*place.region), Some(&*place.zone));
+            let mut outages = self.outages.iter();
+            let is_cut = outages.any(|area| area.may_contain(&place.provider, region, zone));
+            (is_cut || !machine.runs()).then_some(endpoint)
+        });
+        lost.collect()
+    }
+
+    /// How many machines and other endpoints there have ever been.
+    #[must_use]
+    pub fn endpoint_count(&self) -> usize {
+        self.shared.machines.len()
+    }
+
+    /// The name of a machine in the timeline: `pool/number`.
+    #[must_use]
+    pub fn machine_label(&self, endpoint: u16) -> &str {
+        self.shared.label(endpoint)
+    }
+
+    /// Whether a workload is a database that takes no requests.
+    #[must_use]
+    pub fn lacks_primary(&self, workload: WorkloadId) -> bool {
+        self.databases.get(workload).is_some_and(|it| !it.serves())
+    }
+
+    /// What is in the way of requests: it changes only with machines and with the timeline.
+    #[must_use]
+    pub fn obstacles_of_requests(&self, lost: &BTreeSet<u16>) -> Vec<Obstacle> {
+        let populations = 0..self.population_roles.len() as u16;
+        let entries = populations.filter_map(|population| self.entry_obstacle(population, lost));
+        entries.chain(self.network_obstacle(lost)).collect()
+    }
+
+    /// Why etcd has no leader, if so.
+    #[must_use]
+    pub fn leader_obstacle(&self, lost: &BTreeSet<u16>) -> Option<Obstacle> {
+        if self.monitor.leader().last()?.1.is_some() {
+            return None;
+        }
+        let voters = self.etcd.as_ref()?.config().voters;
+        let machines = voters.map(|member| self.shared.machine_of(member));
+        let gone = machines.filter(|machine| lost.contains(machine));
+        let gone: Vec<&str> = gone.map(|machine| self.shared.label(machine)).collect();
+        let (all, left) = (voters.len(), voters.len() - gone.len());
+        let pool_of = |label: &&str| label.split('/').next().unwrap_or_default().to_owned();
+        let pools: Vec<String> = gone.iter().map(pool_of).collect();
+        let size = |pool: &&String| pools.iter().filter(|other| other == pool).count();
+        if left as u32 >= quorum(all as u32) {
+            let text = match all {
+                1 => "etcd has no leader: its only member does not answer".to_owned(),
+                _ => "etcd has no leader".to_owned(),
+            };
+            let place = match all {
+                1 => self.pool_path(self.shared.label(self.shared.machine_of(voters.min()?))),
+                _ => spec_path("kubernetes").field("etcd"),
+            };
+            return Some(Obstacle::new(ObstacleKind::Leader, text, place));
+        }
+        let text = format!(
+            "etcd has no quorum: {}, which leaves {left} of {}",
+            are_lost(&gone),
+            count_text(all, "member")
+        );
+        let place = self.pool_path(pools.iter().rev().max_by_key(size)?);
+        Some(Obstacle::new(ObstacleKind::Leader, text, place).lasting())
+    }
+
+    /// The size of the pool with this name, or of this machine's.
+    fn pool_path(&self, label: &str) -> quorate_engine::diagnostic::Path {
+        let name = label.split('/').next().unwrap_or_default();
+        let mut pools = self.manifest.spec.node_pools.iter().enumerate();
+        let path = spec_path("nodePools");
+        match pools.find(|(_, pool)| pool.name == name) {
+            Some((at, pool)) if pool.hosts.is_empty() => path.index(at).field("count"),
+            Some((at, _)) => path.index(at).field("hosts"),
+            None => path,
+        }
+    }
+
+    /// The current machines of the pools that a filter accepts.
+    fn machines_of_pools(&self, is_such: impl Fn(&str) -> bool) -> Vec<u16> {
+        let machines = self.shared.by_machine.iter();
+        let such = machines.filter(|(id, _): &(&ResourceId, _)| is_such(id.pool()));
+        such.map(|(_, endpoint)| *endpoint).collect()
+    }
+
+    fn pool_has_role(&self, pool: &str, role: Role) -> bool {
+        let mut pools = self.manifest.spec.node_pools.iter();
+        pools.any(|it| it.name == pool && it.roles.contains(&role))
+    }
+
+    /// Two Ready workers that do not reach each other. One stands for all of its pool and zone.
+    fn network_obstacle(&self, lost: &BTreeSet<u16>) -> Option<Obstacle> {
+        let mut workers = BTreeMap::new();
+        for endpoint in self.machines_of_pools(|pool| self.pool_has_role(pool, Role::Worker)) {
+            let machine = self.shared.machine(endpoint)?;
+            if !lost.contains(&endpoint) && self.kube.status(endpoint).is_some_and(|it| it.ready) {
+                let own = self
+                    .shared
+                    .net
+                    .endpoint(endpoint)
+                    .behind_nat
+                    .then_some(endpoint);
+                workers
+                    .entry((machine.id.pool(), &machine.place, own))
+                    .or_insert(endpoint);
+            }
+        }
+        let mut pairs = workers
+            .values()
+            .flat_map(|a| workers.values().map(|b| (*a, *b)));
+        let (a, b) = pairs.find(|(a, b)| a < b && !self.shared.reaches(*a, *b))?;
+        let hub = self
+            .shared
+            .net
+            .hub_between(a, b)
+            .filter(|hub| lost.contains(hub));
+        let [a, b] = [a, b].map(|endpoint| self.shared.label(endpoint));
+        let (why, place) = match hub.map(|hub| self.shared.label(hub)) {
+            Some(hub) => (format!(" without their hub {hub}"), self.pool_path(a)),
+            None => (String::new(), spec_path("providers")),
+        };
+        let text = format!(
+            "{a} and {b} do not reach each other{why}, and both are Ready, so requests still go from \
+             one to the pods of the other"
+        );
+        Some(Obstacle::new(ObstacleKind::Network, text, place))
+    }
+
+    /// The drains that disruption budgets hold up.
+    #[must_use]
+    pub fn drain_obstacles(&self) -> Vec<Obstacle> {
+        let mut found = Vec::new();
+        for node in self.drained_nodes() {
+            for (at, why) in self.budgets_in_the_way(node) {
+                let workload = &self.manifest.spec.workloads[at];
+                let field = match workload.min_available {
+                    Some(_) => "minAvailable",
+                    None => "replicas",
+                };
+                found.push(Obstacle::new(
+                    ObstacleKind::Drain(workload.name.clone()),
+                    format!("the drain of {} waits: {why}", self.shared.label(node)),
+                    spec_path("workloads").index(at).field(field),
+                ));
+            }
+        }
+        found
+    }
+
+    /// The first budget that holds up the drain of a node, for people.
+    pub(super) fn why_drain_waits(&self, node: u16) -> Option<String> {
+        self.budgets_in_the_way(node).next().map(|(_, why)| why)
+    }
+
+    /// Each with the index of its workload.
+    fn budgets_in_the_way(&self, node: u16) -> impl Iterator<Item = (usize, String)> {
+        self.kube
+            .blocking_budgets(node)
+            .into_iter()
+            .filter_map(|budget| {
+                let name = budget.name.rsplit('/').next()?;
+                let at = self
+                    .manifest
+                    .spec
+                    .workloads
+                    .iter()
+                    .position(|it| it.name == name)?;
+                let mut pods = self.kube.pod_statuses(self.kube.workload(name)?);
+                let why = match pods.any(|pod| pod.progress == PodProgress::Unschedulable) {
+                    true => format!("{budget}, and no node can take the one that has left"),
+                    false => budget.to_string(),
+                };
+                Some((at, why))
+            })
+    }
+}

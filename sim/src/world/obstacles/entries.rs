@@ -1,0 +1,175 @@
+//! What is lost on the way from a population of clients to the nodes: names, load balancers, backends.
+
+use crate::obstacle::{Obstacle, ObstacleKind, are_lost, some_names, spec_path};
+use crate::traffic::ClientTarget;
+use crate::world::SimWorld;
+use quorate_engine::diagnostic::Path;
+use quorate_engine::manifest::{Dns, LbKind, LoadBalancer, Role};
+use std::collections::BTreeSet;
+
+/// A role of a load balancer, in a world that has lost some machines.
+struct EntryPoint<'a> {
+    world: &'a SimWorld,
+    lost: &'a BTreeSet<u16>,
+    /// `balancer/role`.
+    name: &'a str,
+    balancer: &'a LoadBalancer,
+    /// That of the load balancer.
+    path: Path,
+    /// Its DNS names, each with its index.
+    names: Vec<(usize, &'a Dns)>,
+}
+
+impl SimWorld {
+    pub(super) fn entry_obstacle(&self, population: u16, lost: &BTreeSet<u16>) -> Option<Obstacle> {
+        let name = &self.roles[usize::from(self.population_roles[usize::from(population)])];
+        let (balancer, role) = name.split_once('/')?;
+        let spec = &self.manifest.spec;
+        let at = spec
+            .load_balancers
+            .iter()
+            .position(|it| it.name == balancer)?;
+        let names = spec.dns.iter().enumerate();
+        let entry = EntryPoint {
+            world: self,
+            lost,
+            name,
+            balancer: &spec.load_balancers[at],
+            path: spec_path("loadBalancers").index(at),
+            names: names
+                .filter(|(_, dns)| dns.load_balancer == balancer)
+                .collect(),
+        };
+        let outage = match self.traffic.population(population).target {
+            ClientTarget::LoadBalancer(only) => entry.only_address(only),
+            ClientTarget::Name(_) => entry.no_name().or_else(|| entry.no_machine()),
+        };
+        match outage.or_else(|| entry.no_backend(role)) {
+            Some((text, place)) => {
+                Some(Obstacle::new(ObstacleKind::Entry(name.clone()), text, place).lasting())
+            }
+            None => entry.useless_address(role).or_else(|| entry.lost_address()),
+        }
+    }
+}
+
+impl EntryPoint<'_> {
+    /// The names of those that are lost, and whether all are.
+    fn lost_of(&self, machines: &[u16]) -> (Vec<&str>, bool) {
+        let lost = machines.iter().filter(|it| self.lost.contains(it));
+        let lost: Vec<&str> = lost.map(|it| self.world.shared.label(*it)).collect();
+        let is_all = !lost.is_empty() && lost.len() == machines.len();
+        (lost, is_all)
+    }
+
+    fn machines(&self) -> Vec<u16> {
+        let pools = &self.balancer.pools;
+        self.world
+            .machines_of_pools(|pool| pools.iter().any(|it| it == pool))
+    }
+
+    fn only_address(&self, machine: u16) -> Option<(String, Path)> {
+        let (name, label) = (&self.balancer.name, self.world.shared.label(machine));
+        if !self.lost.contains(&machine) {
+            return None;
+        }
+        let text = format!(
+            "the load balancer {name} has no DNS name, so clients know only the address of {label}, \
+             which is lost"
+        );
+        Some(self.no_machine().unwrap_or((text, self.path.field("name"))))
+    }
+
+    fn no_name(&self) -> Option<(String, Path)> {
+        let lost = self.world.lost_name_providers();
+        let (at, first) = self.names.first()?;
+        let providers: BTreeSet<&str> = self.names.iter().map(|(_, dns)| &*dns.provider).collect();
+        providers.iter().all(|it| lost.contains(it)).then(|| {
+            let (name, providers) = (first.full_name(), some_names(&providers));
+            let text = format!("{name} does not resolve without {providers}");
+            (text, spec_path("dns").index(*at).field("provider"))
+        })
+    }
+
+    fn no_machine(&self) -> Option<(String, Path)> {
+        let (lost, is_all) = self.lost_of(&self.machines());
+        is_all.then(|| {
+            let (name, lost) = (&self.balancer.name, are_lost(&lost));
+            let text = format!("the load balancer {name} has no machine left: {lost}");
+            (text, self.path.field("pools"))
+        })
+    }
+
+    /// The backends of a role, and its index.
+    fn backends(&self, role: &str) -> Option<(Vec<u16>, usize)> {
+        let at = self.balancer.roles.iter().position(|it| it.name == role)?;
+        let role = &self.balancer.roles[at];
+        let wanted = match role.kind {
+            LbKind::Api => Role::ControlPlane,
+            LbKind::Ingress => Role::Worker,
+        };
+        let is_target = |pool: &str| role.target_pools.iter().any(|it| it == pool);
+        let backends = self.world.machines_of_pools(|pool| {
+            self.world.pool_has_role(pool, wanted)
+                && (role.target_pools.is_empty() || is_target(pool))
+        });
+        Some((backends, at))
+    }
+
+    fn no_backend(&self, role: &str) -> Option<(String, Path)> {
+        let (backends, at) = self.backends(role)?;
+        let role = &self.balancer.roles[at];
+        let (lost, is_all) = self.lost_of(&backends);
+        is_all.then(|| {
+            let text = format!("{} has no backend left: {}", self.name, are_lost(&lost));
+            match role.target_pools.is_empty() {
+                true => (text, self.world.pool_path(lost[0])),
+                false => (
+                    text,
+                    self.path.field("roles").index(at).field("targetPools"),
+                ),
+            }
+        })
+    }
+
+    /// A load balancer that runs, and is cut off from all backends.
+    fn useless_address(&self, role: &str) -> Option<Obstacle> {
+        let ((backends, at), shared) = (self.backends(role)?, &self.world.shared);
+        let mut left = self
+            .machines()
+            .into_iter()
+            .filter(|it| !self.lost.contains(it));
+        let cut = left.find(|it| !backends.iter().any(|backend| shared.reaches(*it, *backend)))?;
+        Some(Obstacle::new(
+            ObstacleKind::LostAddress(self.name.to_owned()),
+            format!(
+                "{} reaches no backend of {}, and still has clients",
+                shared.label(cut),
+                self.name
+            ),
+            self.path.field("roles").index(at),
+        ))
+    }
+
+    fn lost_address(&self) -> Option<Obstacle> {
+        let (at, dns) = self.names.first()?;
+        let machine = *self.lost_of(&self.machines()).0.first()?;
+        let spec = &self.world.manifest.spec;
+        let path = spec_path("dns").index(*at);
+        let (why, place) = if dns.health_check.is_none() || !spec.checks_addresses(&dns.provider) {
+            ("nothing checks the addresses".to_owned(), path)
+        } else if self.world.shared.is_orchestrator_down && spec.is_checked_by_orchestrator(dns) {
+            let why = "only quorate run checks the addresses, and it does not run";
+            (why.to_owned(), path.field("healthCheck"))
+        } else {
+            let why = format!("resolvers keep an answer for {} or longer", dns.ttl);
+            (why, path.field("ttl"))
+        };
+        let text = format!(
+            "{} leads to {machine}, which is lost: {why}",
+            dns.full_name()
+        );
+        let kind = ObstacleKind::LostAddress(self.name.to_owned());
+        Some(Obstacle::new(kind, text, place))
+    }
+}
