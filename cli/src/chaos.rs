@@ -71,6 +71,13 @@ pub(crate) fn run(args: &ChaosArgs) -> Exit {
 }
 
 fn try_run(args: &ChaosArgs) -> Result<Exit, Exit> {
+    #[cfg(feature = "reports")]
+    if args.write_advice.is_some() && args.files.len() > 1 {
+        terminal::error("`--write-advice` takes one manifest");
+        return Err(Exit::Usage);
+    }
+    #[cfg(feature = "reports")]
+    crate::advised_file::check_new(args.write_advice.as_deref())?;
     let (source, files) = source(args)?;
     let review = Review::new(args, &source, &files)?;
     let mut reports = CampaignReports::open(args, &review)?;
@@ -90,7 +97,7 @@ fn try_run(args: &ChaosArgs) -> Result<Exit, Exit> {
     reports.write(&campaign)?;
     #[cfg(feature = "reports")]
     if let (true, CampaignSource::Scenarios(scenarios)) = (args.advice, &source) {
-        reports.print(&suite::advice(args, scenarios, &campaign)?);
+        reports.print(&suite::advice(args, (scenarios, &files), &campaign)?);
     }
     Ok(exit(&campaign))
 }
@@ -148,7 +155,9 @@ fn run_campaign(args: &ChaosArgs, scenarios: &[RunnableScenario]) -> ChaosCampai
     let mut suites = campaign::run_scenarios(scenarios, &seeds, jobs(args), &progress);
     #[cfg(feature = "reports")]
     {
-        let runs = suites.iter_mut().map(|it| it.runs.iter_mut().chain(&mut it.shown));
+        let runs = suites
+            .iter_mut()
+            .map(|it| it.runs.iter_mut().chain(&mut it.shown));
         suite::compare_with_tables(scenarios.iter().zip(runs));
     }
     bar.finish_and_clear();

@@ -12,6 +12,8 @@
     )
 )]
 
+#[cfg(feature = "reports")]
+mod advised_file;
 mod args;
 #[cfg(any(feature = "live", feature = "reports"))]
 mod calendar;

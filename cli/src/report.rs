@@ -1,5 +1,6 @@
 //! `quorate report`: prints which failures a design survives and what it costs, and writes reports.
 
+use crate::advised_file::{self, ManifestText};
 use crate::args::ReportArgs as Args;
 use crate::chaos::unwritable;
 use crate::data;
@@ -29,7 +30,9 @@ fn report_options(args: &Args) -> Result<Exit, Exit> {
         terminal::error("`--change` needs two manifests: the old one and the new one");
         return Err(Exit::Usage);
     }
-    let manifests = manifests(args)?;
+    advised_file::check_new(args.write_advice.as_deref())?;
+    let mut texts = Vec::new();
+    let manifests = manifests(args, &mut texts)?;
     let data = data::load(args.data.as_deref())?;
     writable(args)?;
     let bar = bar(!args.no_progress && terminal::is_interactive());
@@ -58,6 +61,7 @@ fn report_options(args: &Args) -> Result<Exit, Exit> {
         }
     };
     bar.finish_and_clear();
+    let copy = advised_file::add_diffs(&mut reports, &texts);
     let document = ReportDocument {
         version: env!("CARGO_PKG_VERSION").to_owned(),
         reports,
@@ -65,6 +69,12 @@ fn report_options(args: &Args) -> Result<Exit, Exit> {
     };
     let page = page(args, &manifests, &document);
     write_reports(args, &page, &document)?;
+    if let Some(path) = &args.write_advice {
+        terminal::eprint(&match copy {
+            Some(changed) => advised_file::write_copy(path, changed.as_ref())?,
+            None => advised_file::without_advice(path),
+        });
+    }
     let change = document.change.as_ref();
     let sound =
         change.is_none_or(|change| change.problems.is_empty() && change.trouble().is_none());
@@ -83,8 +93,11 @@ fn report_options(args: &Args) -> Result<Exit, Exit> {
 }
 
 /// Reads the manifests, or prints their errors. A manifest that misses its objectives is accepted,
-/// because the report shows by how much.
-fn manifests(args: &Args) -> Result<Vec<(String, Arc<Manifest>)>, Exit> {
+/// because the report shows by how much. Adds the text of each to `texts`.
+fn manifests(
+    args: &Args,
+    texts: &mut Vec<Option<ManifestText>>,
+) -> Result<Vec<(String, Arc<Manifest>)>, Exit> {
     let mut manifests = Vec::new();
     let mut bad = Vec::new();
     // The user's directory may have only tables of prices and no measured round-trip times.
@@ -97,6 +110,7 @@ fn manifests(args: &Args) -> Result<Vec<(String, Arc<Manifest>)>, Exit> {
         match input::manifest_to_assess(file, args.cluster.as_deref(), &measured) {
             Ok(input) => {
                 let name = file.display().to_string();
+                texts.push(ManifestText::of(&input.checked, args.cluster.as_deref()));
                 manifests.push((name, Arc::new(input.manifest)));
             }
             Err(checked) => bad.push(checked),

@@ -27,6 +27,10 @@ pub(crate) struct ChaosArgs {
     #[cfg(feature = "reports")]
     #[arg(long, conflicts_with_all = ["write", "swarm", "shard", "merge", "kubernetes", "shards"])]
     pub(crate) advice: bool,
+    /// Write a copy of the manifest with all advice in it; its comments stay
+    #[cfg(feature = "reports")]
+    #[arg(long, value_name = "FILE", requires = "advice")]
+    pub(crate) write_advice: Option<PathBuf>,
     /// Only write the suite to DIR, as scenario files that you can edit
     #[arg(
         long,

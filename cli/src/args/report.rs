@@ -21,6 +21,9 @@ pub(crate) struct ReportArgs {
     /// Find the cheapest change of the manifest that meets its objectives
     #[arg(long)]
     pub(crate) advice: bool,
+    /// Write a copy of the manifest with the first proposal in it; its comments stay
+    #[arg(long, value_name = "FILE", requires = "advice")]
+    pub(crate) write_advice: Option<PathBuf>,
     /// Also simulate the loss of every failure domain, and compare it with the report
     #[arg(long)]
     pub(crate) simulate: bool,

@@ -1,73 +1,181 @@
 //! `quorate chaos MANIFEST --advice`: for each failure that does not hold, the cheapest change of the manifest
-//! after which it does. A change is tried by playing the same failure with the same seeds.
+//! after which it does, and all others that held still do. Each change builds on those before it.
 
-use super::holds_with;
+use super::retry::{play, seeds_of};
+use crate::advised_file::{ManifestText, without_advice, write_copy};
 use crate::args::ChaosArgs;
 use crate::chaos::{bar, jobs};
 use crate::data;
 use crate::exit::Exit;
+use crate::input::CheckedInput;
 use crate::scenario_world::RunnableScenario;
-use quorate_planning::advice::{SingleChange, single_changes};
-use quorate_sim::outcome::Verdict;
-use quorate_sim::report::{ChaosCampaign, FailureImpact, ScenarioRuns, plain};
-use std::collections::BTreeMap;
+use quorate_engine::manifest::Manifest;
+use quorate_planning::advice::{
+    CandidateChange, FailurePlayer, SuiteTrial, longer_changes, single_changes,
+};
+use quorate_planning::data::PlanningData;
+use quorate_report::count_text;
+use quorate_sim::outcome::{RunOutcome, Verdict};
+use quorate_sim::report::{ChaosCampaign, ScenarioRuns, plain};
+use std::cell::OnceCell;
 use std::fmt::Write as _;
+use std::sync::Arc;
 
 /// The changes that help, as text. `scenarios` are those of the campaign, in its order.
 pub(crate) fn advice(
     args: &ChaosArgs,
-    scenarios: &[RunnableScenario],
+    (scenarios, files): (&[RunnableScenario], &[CheckedInput]),
     campaign: &ChaosCampaign,
 ) -> Result<String, Exit> {
     let data = data::load(args.data.as_deref())?;
-    let mut known: BTreeMap<u64, Vec<SingleChange>> = BTreeMap::new();
     let bar = bar(args, scenarios.len());
+    let played: Vec<_> = scenarios.iter().zip(&campaign.suites).collect();
     let mut out = String::new();
-    for (scenario, runs) in scenarios.iter().zip(&campaign.suites) {
-        bar.inc(1);
-        let Some(manifest) = scenario.cluster.as_ref().filter(|_| needs_advice(runs)) else {
+    for suite in played.chunk_by(|(one, _), (next, _)| one.file == next.file) {
+        let (first, first_runs) = suite[0];
+        let Some(manifest) = &first.cluster else {
             continue;
         };
-        bar.set_message(plain(&scenario.title));
-        let changes = known
-            .entry(scenario.manifest)
-            .or_insert_with(|| single_changes(manifest, &data, 1));
-        let found = changes
-            .iter()
-            .find(|change| holds_with(&change.manifest, runs, jobs(args)) == Some(true));
-        let _ = writeln!(out, "\nTo survive: {}", plain(&scenario.title));
-        match found {
-            Some(change) => describe(&mut out, change),
-            None => {
-                let tried = changes.len();
-                let _ = writeln!(out, "  none of {tried} single changes is enough");
+        let file = files.iter().find(|file| file.name == first.file);
+        let [_, seeds] = seeds_of(first_runs);
+        let mut advised = AdvisedManifest {
+            trial: SuiteTrial::of(manifest, &seeds),
+            text: file.and_then(|file| ManifestText::of(file, args.cluster.as_deref())),
+            changes: Changes::of(manifest),
+            seeds,
+            is_changed: false,
+        };
+        let mut failures: Vec<&ScenarioRuns> = suite.iter().map(|(_, runs)| *runs).collect();
+        for runs in &failures {
+            advised
+                .trial
+                .set_known(&runs.scenario, runs.runs.iter().all(RunOutcome::holds));
+        }
+        failures.sort_by_key(|runs| runs.failed_run().is_none());
+        for runs in bar
+            .wrap_iter(failures.into_iter())
+            .filter(|runs| needs_advice(runs))
+        {
+            bar.set_message(plain(&runs.title));
+            let lines = advised.mend(runs, &data, &|it| play(it, jobs(args)));
+            let _ = writeln!(out, "\nTo survive: {}", plain(&runs.title));
+            for line in lines.lines() {
+                let _ = writeln!(out, "  {}", plain(line));
             }
+        }
+        match &args.write_advice {
+            Some(copy) if advised.is_changed => {
+                // The advice is worth reading also if it cannot be written.
+                let written = write_copy(copy, advised.text.as_ref());
+                let _ = write!(
+                    out,
+                    "\n{}",
+                    written.inspect_err(|_| crate::terminal::eprint(&out))?
+                );
+            }
+            Some(copy) => {
+                let _ = write!(out, "\n{}", without_advice(copy));
+            }
+            None => {}
         }
     }
     bar.finish_and_clear();
     Ok(out)
 }
 
-/// Whether the failure does not hold, asked or not. Runs that prove nothing are no reason for a change.
+/// Whether the failure does not hold, required or not. Runs that prove nothing are no reason for a change.
 fn needs_advice(runs: &ScenarioRuns) -> bool {
-    match runs.runs.iter().map(|run| run.verdict).max() {
-        Some(Verdict::FailSlo | Verdict::FailLiveness | Verdict::FailSafety) => true,
-        Some(worst) if worst.is_acceptable() => {
-            FailureImpact::of(runs).is_some_and(|impact| !impact.holds)
+    runs.missed_run()
+        .is_some_and(|run| run.verdict < Verdict::Invalid)
+}
+
+/// The possible changes of a manifest, each list made when it is first needed.
+struct Changes {
+    manifest: Arc<Manifest>,
+    single: OnceCell<Vec<CandidateChange>>,
+    longer: OnceCell<Vec<CandidateChange>>,
+}
+
+impl Changes {
+    fn of(manifest: &Arc<Manifest>) -> Self {
+        Self {
+            manifest: Arc::clone(manifest),
+            single: OnceCell::new(),
+            longer: OnceCell::new(),
         }
-        Some(_) | None => false,
+    }
+
+    fn all<'a>(&'a self, data: &'a PlanningData) -> impl Iterator<Item = &'a CandidateChange> {
+        let single = self
+            .single
+            .get_or_init(|| single_changes(&self.manifest, data, 1));
+        let longer = || {
+            self.longer
+                .get_or_init(|| longer_changes(&self.manifest, data, 1))
+        };
+        single.iter().chain(std::iter::once_with(longer).flatten())
     }
 }
 
-fn describe(out: &mut String, change: &SingleChange) {
-    let figures = &change.figures;
-    let price = match figures.more {
-        Some(more) => format!("{more:+.2} {} a month", change.currency),
-        None => "price unknown".to_owned(),
-    };
-    let _ = writeln!(out, "  {}: {price}", plain(&figures.changes.join(", ")));
-    let patch = serde_json::to_string_pretty(&change.patch).expect("a patch is plain data");
-    for line in patch.lines() {
-        let _ = writeln!(out, "    {}", plain(line));
+/// A manifest with the advice so far.
+struct AdvisedManifest {
+    trial: SuiteTrial,
+    /// None once a change could not be put into it.
+    text: Option<ManifestText>,
+    changes: Changes,
+    seeds: Vec<u64>,
+    is_changed: bool,
+}
+
+impl AdvisedManifest {
+    /// Takes the first change that helps, and says what it is.
+    fn mend(
+        &mut self,
+        runs: &ScenarioRuns,
+        data: &PlanningData,
+        play: &FailurePlayer<'_>,
+    ) -> String {
+        let (name, [failed, _]) = (&runs.scenario, seeds_of(runs));
+        if self.trial.holds(name, &failed, play) != Some(false) {
+            return "the advice above is enough".to_owned();
+        }
+        let (mut tried, mut harmful) = (0, None);
+        let found = self.changes.all(data).find_map(|change| {
+            tried += 1;
+            let mut trial = SuiteTrial::of(&change.manifest, &self.seeds);
+            trial.holds(name, &failed, play).filter(|holds| *holds)?;
+            let Some(broken) = self.trial.broken_in(&mut trial, play) else {
+                return Some((change.clone(), trial));
+            };
+            harmful.get_or_insert((change.figures.changes.join(", "), broken));
+            None
+        });
+        let Some((change, trial)) = found else {
+            let none = format!("none of {} is enough", count_text(tried, "change"));
+            return match harmful {
+                Some((change, broken)) => {
+                    format!("{none}; with \"{change}\" it holds, but \"{broken}\" does not")
+                }
+                None => none,
+            };
+        };
+        let text = self
+            .text
+            .as_ref()
+            .and_then(|text| text.patched(&change.patch));
+        let difference = match self.text.as_ref().zip(text.as_ref()) {
+            Some((before, after)) => before.diff(after),
+            None => serde_json::to_string_pretty(&change.patch).expect("a patch is plain data"),
+        };
+        (self.trial, self.text, self.is_changed) = (trial, text, true);
+        self.changes = Changes::of(&change.manifest);
+        let price = match change.figures.more {
+            Some(more) => format!("{more:+.2} {} a month", change.currency),
+            None => "price unknown".to_owned(),
+        };
+        format!(
+            "{}: {price}\n{difference}",
+            change.figures.changes.join(", ")
+        )
     }
 }

@@ -15,7 +15,7 @@ mod write;
 pub use build::parse;
 pub use decode::decode;
 pub use scalar::YamlScalar;
-pub use write::{document_text, scalar_text};
+pub use write::{document_text, in_line, scalar_text};
 
 use crate::diagnostic::{Diagnostic, Finding, Path, TextSpan};
 use crate::text::is_control;

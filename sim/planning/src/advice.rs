@@ -4,18 +4,20 @@
 //! A beam search. `moves` lists the possible changes of a manifest, each as a JSON Patch (RFC
 //! 6902); every design is evaluated with the same failure table, availability and price as the
 //! report. The search keeps only the best few designs at each depth, so its result is the best that
-//! was found, not the best possible. Each proposal has been validated, planned, checked, and tested
-//! in the simulated world.
+//! was found, not the best possible. Each proposal has been validated, planned, checked, and tried
+//! against the whole standard suite.
 
+mod candidates;
 mod changed_part;
 mod moves;
 mod patch;
 mod search;
 mod section;
-mod single;
+mod trial;
 
+pub use candidates::{CandidateChange, longer_changes, single_changes};
 pub use patch::{PatchOperation, apply};
-pub use single::{SingleChange, single_changes};
+pub use trial::{FailurePlayer, SuiteTrial};
 
 use crate::data::{Currency, PlanningData};
 use crate::design::Design;
@@ -24,14 +26,14 @@ use crate::report::ReportProgress;
 use crate::simulated_losses::SimulatedLoss;
 use quorate_engine::manifest::Manifest;
 use schemars::JsonSchema;
-use search::{CandidateDesign, DesignSearch, rank};
+use search::{CandidateDesign, DesignSearch};
 use serde::Serialize;
 use std::sync::Arc;
 
 /// How far the search goes.
 #[derive(Debug, Clone, Copy)]
 pub struct SearchLimits {
-    /// Changes in one proposal.
+    /// Changes in one proposal; more only while each brings it nearer to missed objectives.
     pub depth: usize,
     /// Designs that are changed further, at each depth.
     pub width: usize,
@@ -101,6 +103,9 @@ pub struct Proposal {
     pub point: DesignFigures,
     /// The change of the manifest, as a JSON Patch.
     pub patch: Vec<PatchOperation>,
+    /// The same as a unified diff of the manifest's file, if its text can be changed so.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub diff: Option<String>,
     /// The objectives, evaluated for the changed manifest.
     pub objectives: Vec<ObjectiveResult>,
     /// Warnings from the validation of the changed manifest.
@@ -126,27 +131,7 @@ pub fn advice(
     let mut search = DesignSearch::new(data, seed);
     let start = search.evaluate(Vec::new(), Arc::clone(manifest));
     let start = start.expect("the report has resolved it already");
-    let mut beam = vec![start.clone()];
-    search.tried.push(start.clone());
-    for _ in 0..limits.depth {
-        let mut next = Vec::new();
-        for from in &beam {
-            for step in moves::possible_changes(&from.manifest, data) {
-                if search.tried.len() >= limits.designs {
-                    break;
-                }
-                progress("advice", search.tried.len(), limits.designs);
-                let Some(tried) = search.try_change(from, step) else {
-                    continue;
-                };
-                search.tried.push(tried.clone());
-                next.push(tried);
-            }
-        }
-        next.sort_by(|a, b| rank(a).partial_cmp(&rank(b)).expect("finite figures"));
-        next.truncate(limits.width);
-        beam = next;
-    }
+    search.explore(&start, limits, progress);
     let proposals = search.proposals(&start, progress);
     Advice {
         now: start.point,

@@ -115,13 +115,17 @@ fn survival_result(domain: Domain, whole: &ClusterImpact, rows: &[&LossRow]) -> 
     let fatal = rows
         .iter()
         .filter(|row| row.impact.level() == ImpactLevel::Down);
+    let shortfall = fatal
+        .clone()
+        .map(|row| 1.0 + missing_parts(&row.impact))
+        .sum();
     let fatal: Vec<String> = fatal
         .map(|row| crate::failures::loss_name(&row.of))
         .collect();
     ObjectiveResult {
         asked: format!("survive the loss of any one {word}"),
         met: fatal.is_empty(),
-        shortfall: fatal.len() as f64,
+        shortfall,
         given: match fatal.is_empty() {
             true => format!("none of {} losses takes anything down", rows.len()),
             false if whole.level() == ImpactLevel::Down => {
@@ -130,6 +134,18 @@ fn survival_result(domain: Domain, whole: &ClusterImpact, rows: &[&LossRow]) -> 
             false => format!("these losses take something down: {}", fatal.join(", ")),
         },
     }
+}
+
+/// How much is missing after a loss, in entry points and workloads: the search needs to see each step that helps.
+fn missing_parts(impact: &ClusterImpact) -> f64 {
+    let entries = impact.api.iter().chain(&impact.ingress);
+    let entries = entries
+        .filter(|entry| entry.level == ImpactLevel::Down)
+        .count();
+    let pods = impact.workloads.iter().map(|served| {
+        f64::from(served.needs.saturating_sub(served.placed)) / f64::from(served.needs.max(1))
+    });
+    entries as f64 + pods.sum::<f64>()
 }
 
 /// The manifest declares no backups of volumes; etcd has its snapshots.

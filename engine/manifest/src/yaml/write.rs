@@ -90,7 +90,9 @@ fn is_literal(text: &str) -> bool {
     begins && text.ends_with('\n') && !text.ends_with("\n\n") && text.chars().all(is_shown)
 }
 
-fn in_line(value: &Value) -> String {
+/// A value in one line.
+#[must_use]
+pub fn in_line(value: &Value) -> String {
     match value {
         Value::Object(fields) if fields.is_empty() => "{}".to_owned(),
         Value::Object(fields) => {

@@ -51,6 +51,17 @@ pub(super) fn possible_changes(manifest: &Manifest, data: &PlanningData) -> Vec<
     load_balancers(manifest, data, &places, &mut moves);
     workers(manifest, data, &places, &mut moves);
     dns_names(manifest, &mut moves);
+    // No objective is about the loss of a provider that has only names.
+    let mut pools = manifest.spec.node_pools.iter();
+    if pools.any(|pool| {
+        manifest
+            .spec
+            .dns
+            .iter()
+            .any(|dns| dns.provider == pool.provider)
+    }) {
+        moves.extend(second_names(manifest));
+    }
     storage(manifest, &mut moves);
     workloads(manifest, &mut moves);
     moves

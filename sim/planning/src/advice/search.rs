@@ -1,9 +1,10 @@
 //! Evaluates changed designs, compares them, and verifies the best.
 
 use super::changed_part::change_texts;
-use super::moves::ManifestChange;
+use super::moves::{ManifestChange, possible_changes};
 use super::patch::without_superseded;
-use super::{DesignFigures, Proposal, apply};
+use super::trial::{SuiteTrial, one_after_another};
+use super::{DesignFigures, Proposal, SearchLimits, apply};
 use crate::availability::{self, Availability, SubjectKind, availability};
 use crate::change;
 use crate::data::PlanningData;
@@ -20,6 +21,16 @@ use quorate_engine::random::{Seed, hash_name};
 use quorate_validate::validate;
 use std::collections::BTreeSet;
 use std::sync::Arc;
+
+/// The most steps that follow the search in breadth.
+const FURTHER_STEPS: usize = 12;
+
+/// The most proposals, and the most designs that are simulated to find them.
+const PROPOSALS: usize = 3;
+const VERIFIED: usize = 8;
+
+/// The runs of each failure with which a proposal is tried.
+const TRIAL_SEEDS: u64 = 2;
 
 /// A design that the search has evaluated.
 #[derive(Debug, Clone)]
@@ -71,19 +82,81 @@ impl<'a> DesignSearch<'a> {
 }
 
 impl DesignSearch<'_> {
+    /// Changes the best few designs further, then only the best one while that brings it nearer to its
+    /// objectives.
+    pub(super) fn explore(
+        &mut self,
+        start: &CandidateDesign,
+        limits: SearchLimits,
+        progress: &mut ReportProgress<'_>,
+    ) {
+        self.tried.push(start.clone());
+        let mut beam = vec![start.clone()];
+        for _ in 0..limits.depth {
+            beam = self.successors(&beam, limits.designs, progress);
+            beam.truncate(limits.width);
+        }
+        let by_rank = |a: &&CandidateDesign, b: &&CandidateDesign| {
+            rank(a).partial_cmp(&rank(b)).expect("finite figures")
+        };
+        let mut best = self.tried.iter().min_by(by_rank).unwrap_or(start).clone();
+        for _ in 0..FURTHER_STEPS {
+            if best.point.missed == 0 {
+                return self.try_without_each_step(start, &best);
+            }
+            let next = self.successors(std::slice::from_ref(&best), limits.designs * 2, progress);
+            match next
+                .into_iter()
+                .next()
+                .filter(|next| is_better(next, &best))
+            {
+                Some(next) => best = next,
+                None => return,
+            }
+        }
+    }
+
+    /// An early step may have become needless by later ones.
+    fn try_without_each_step(&mut self, start: &CandidateDesign, best: &CandidateDesign) {
+        for left_out in 0..best.moves.len() {
+            let mut moves = best.moves.clone();
+            moves.remove(left_out);
+            let patch: Vec<_> = moves.iter().flat_map(|it| it.patch.clone()).collect();
+            let manifest = apply(&start.manifest, &patch).filter(is_valid);
+            let tried = manifest.and_then(|it| self.evaluate(moves, Arc::new(it)));
+            self.tried.extend(tried);
+        }
+    }
+
+    /// Each of these designs with each possible change, the best first, until `most` designs are evaluated.
+    fn successors(
+        &mut self,
+        designs: &[CandidateDesign],
+        most: usize,
+        progress: &mut ReportProgress<'_>,
+    ) -> Vec<CandidateDesign> {
+        let known = self.tried.len();
+        for from in designs {
+            for step in possible_changes(&from.manifest, self.data) {
+                if self.tried.len() < most {
+                    progress("advice", self.tried.len(), most);
+                    let tried = self.try_change(from, step);
+                    self.tried.extend(tried);
+                }
+            }
+        }
+        let mut next = self.tried[known..].to_vec();
+        next.sort_by(|a, b| rank(a).partial_cmp(&rank(b)).expect("finite figures"));
+        next
+    }
+
     /// None if the patch does not apply, the manifest is invalid, or it was evaluated before.
     pub(super) fn try_change(
         &mut self,
         from: &CandidateDesign,
         step: ManifestChange,
     ) -> Option<CandidateDesign> {
-        let manifest = Arc::new(apply(&from.manifest, &step.patch)?);
-        if validate(&without_objectives(&manifest))
-            .iter()
-            .any(is_error)
-        {
-            return None;
-        }
+        let manifest = Arc::new(apply(&from.manifest, &step.patch).filter(is_valid)?);
         let mut moves = from.moves.clone();
         moves.push(step);
         self.evaluate(moves, manifest)
@@ -141,21 +214,26 @@ impl DesignSearch<'_> {
         let mut better: Vec<&CandidateDesign> =
             self.tried.iter().filter(|t| is_better(t, start)).collect();
         better.sort_by(|a, b| rank(a).partial_cmp(&rank(b)).expect("finite figures"));
-        let mut chosen: Vec<&CandidateDesign> = Vec::new();
+        let seeds: Vec<u64> = (0..TRIAL_SEEDS)
+            .map(|it| self.seed.wrapping_add(it))
+            .collect();
+        let mut now = SuiteTrial::of(&start.manifest, &seeds);
+        let (mut chosen, mut verified) = (Vec::<Proposal>::new(), 0);
         for tried in better {
-            let more = chosen
-                .iter()
-                .all(|known| tried.point.minutes_per_year < known.point.minutes_per_year * 0.8);
-            if chosen.len() < 3 && more {
-                chosen.push(tried);
+            let is_more = |known: &Proposal| {
+                tried.point.missed <= known.point.missed
+                    && tried.point.minutes_per_year < known.point.minutes_per_year * 0.8
+            };
+            if chosen.len() < PROPOSALS && verified < VERIFIED && chosen.iter().all(is_more) {
+                progress("proofs", chosen.len(), PROPOSALS);
+                verified += 1;
+                let mut changed = SuiteTrial::of(&tried.manifest, &seeds);
+                if now.broken_in(&mut changed, &one_after_another).is_none() {
+                    chosen.extend(self.verify(start, tried));
+                }
             }
         }
-        let all = chosen.len();
-        let proposals = chosen.into_iter().enumerate().filter_map(|(at, tried)| {
-            progress("proofs", at, all);
-            self.verify(start, tried)
-        });
-        proposals.collect()
+        chosen
     }
 
     /// None if the planner's checker objects to the change.
@@ -191,6 +269,7 @@ impl DesignSearch<'_> {
         Some(Proposal {
             point: tried.point.clone(),
             patch: without_superseded(tried.moves.iter().flat_map(|step| &step.patch)),
+            diff: None,
             objectives: tried.objectives.clone(),
             warnings: warnings
                 .into_iter()
@@ -203,8 +282,9 @@ impl DesignSearch<'_> {
     }
 }
 
-fn is_error(finding: &quorate_engine::diagnostic::Finding) -> bool {
-    finding.severity == Severity::Error
+fn is_valid(manifest: &Manifest) -> bool {
+    let found = validate(&without_objectives(manifest));
+    found.iter().all(|it| it.severity != Severity::Error)
 }
 
 /// The same manifest without objectives: the search has to consider designs that miss them.

@@ -159,7 +159,8 @@ impl Proposal {
             PageBlock::Text(format!(
                 "The plan for this change has {} steps and usually takes {:.0} min; the \
                  checker finds no problem in it. {losses} losses of the new design were \
-                 simulated, and {claims} claims of its failure table compared with them.",
+                 simulated, and {claims} claims of its failure table compared with them. \
+                 Every failure of the standard suite that held still holds.",
                 self.steps, self.minutes
             )),
         ];
@@ -169,11 +170,12 @@ impl Proposal {
             .flat_map(|proof| &proof.differences);
         blocks.extend(differences.cloned().map(PageBlock::Caution));
         blocks.extend(self.warnings.iter().cloned().map(PageBlock::Caution));
-        let patch = serde_json::to_string_pretty(&self.patch).expect("a patch is plain data");
-        blocks.push(PageBlock::Text(
-            "As a JSON Patch (RFC 6902) of the manifest:".to_owned(),
-        ));
-        blocks.push(PageBlock::Code(patch));
+        let patch = || serde_json::to_string_pretty(&self.patch).expect("a patch is plain data");
+        let (form, text) = match &self.diff {
+            Some(diff) => ("The difference in the manifest:", diff.clone()),
+            None => ("As a JSON Patch (RFC 6902) of the manifest:", patch()),
+        };
+        blocks.extend([PageBlock::Text(form.to_owned()), PageBlock::Code(text)]);
         blocks
     }
 }
@@ -205,6 +207,7 @@ mod tests {
         let proposal = Proposal {
             point: figures(1_590.0, None, 0),
             patch: Vec::new(),
+            diff: None,
             objectives: Vec::new(),
             warnings: Vec::new(),
             steps: 1,

@@ -1,6 +1,6 @@
 //! How candidates are compared, and what a new name for a load balancer is worth.
 
-use super::search::is_better;
+use super::search::{is_better, rank};
 use super::*;
 use crate::price::PriceOptions;
 use crate::recovery::Elections;

@@ -1,5 +1,6 @@
 //! Reports of whole designs.
 
+mod advice;
 mod availability;
 mod changed_data;
 mod changed_fields;

@@ -13,7 +13,7 @@ struct NamePlace {
     provider: String,
     /// None: the manifest names no zone there.
     zone: Option<String>,
-    /// Adds the provider, if the manifest has none that can keep names.
+    /// Adds the provider, if the manifest has none without machines that can keep names.
     new: Option<PatchOperation>,
 }
 
@@ -64,13 +64,11 @@ fn place_for_names(spec: &Cluster) -> NamePlace {
             new: None,
         };
     }
-    let keepers = spec
-        .providers
-        .iter()
-        .filter(|provider| provider.kind.has_dns() && spec.checks_addresses(&provider.name));
-    let keeper = keepers.min_by_key(|provider| {
+    let keeper = spec.providers.iter().find(|provider| {
         let mut pools = spec.node_pools.iter();
-        pools.any(|pool| pool.provider == provider.name)
+        provider.kind.has_dns()
+            && spec.checks_addresses(&provider.name)
+            && !pools.any(|pool| pool.provider == provider.name)
     });
     let own = "names";
     NamePlace {

@@ -1,15 +1,20 @@
-//! Single changes of a manifest, the cheapest first, for a caller that tries them by its own measure.
+//! Changes of a manifest, the cheapest first, for a caller that tries them by its own measure.
 
 use super::moves::{possible_changes, second_names};
-use super::search::DesignSearch;
-use super::{DesignFigures, PatchOperation};
+use super::patch::without_superseded;
+use super::search::{CandidateDesign, DesignSearch, rank};
+use super::{DesignFigures, PatchOperation, SearchLimits, apply};
 use crate::data::{Currency, PlanningData};
-use quorate_engine::manifest::Manifest;
+use crate::design::Design;
+use quorate_engine::manifest::{Domain, Manifest};
 use std::sync::Arc;
+
+/// So many changes of several steps are offered: the others differ from them only in price.
+const LONGER: usize = 8;
 
 /// A change that leaves no objective worse than it was.
 #[derive(Debug, Clone, PartialEq)]
-pub struct SingleChange {
+pub struct CandidateChange {
     /// The changed design: what changed, its price and its availability.
     pub figures: DesignFigures,
     /// The currency of the prices.
@@ -27,20 +32,20 @@ pub fn single_changes(
     manifest: &Arc<Manifest>,
     data: &PlanningData,
     seed: u64,
-) -> Vec<SingleChange> {
+) -> Vec<CandidateChange> {
     let mut search = DesignSearch::new(data, seed);
     let Some(start) = search.evaluate(Vec::new(), Arc::clone(manifest)) else {
         return Vec::new();
     };
     let mut changes = Vec::new();
-    // No objective is about the loss of a DNS provider, so the search of a report leaves these out.
+    // The search of a report has these only where the names are lost with machines.
     let steps = possible_changes(manifest, data).into_iter();
     for step in steps.chain(second_names(manifest)) {
         let Some(tried) = search.try_change(&start, step) else {
             continue;
         };
         if tried.point.missed <= start.point.missed {
-            changes.push(SingleChange {
+            changes.push(CandidateChange {
                 figures: tried.point,
                 currency: search.options.currency,
                 patch: tried.moves.into_iter().flat_map(|one| one.patch).collect(),
@@ -48,9 +53,42 @@ pub fn single_changes(
             });
         }
     }
-    let price = |change: &SingleChange| change.figures.more.unwrap_or(f64::INFINITY);
+    let price = |change: &CandidateChange| change.figures.more.unwrap_or(f64::INFINITY);
     changes.sort_by(|a, b| price(a).total_cmp(&price(b)));
     changes
+}
+
+/// The best changes of several steps that come nearer to the objectives. Without `survive` that is the loss of
+/// a node, as in the standard suite.
+#[must_use]
+pub fn longer_changes(
+    manifest: &Arc<Manifest>,
+    data: &PlanningData,
+    seed: u64,
+) -> Vec<CandidateChange> {
+    let mut judged = Manifest::clone(manifest);
+    judged.spec.resilience.survive.get_or_insert(Domain::Node);
+    let judged = Arc::new(judged);
+    let mut search = DesignSearch::new(data, seed);
+    let start = search.evaluate(Vec::new(), Arc::clone(&judged));
+    let (Ok(design), Some(start)) = (Design::of(&judged), start.filter(|it| it.point.missed > 0))
+    else {
+        return Vec::new();
+    };
+    search.explore(&start, SearchLimits::of(&design), &mut |_, _, _| ());
+    let is_nearer = |it: &&CandidateDesign| it.moves.len() > 1 && it.short < start.short;
+    let mut nearer: Vec<&CandidateDesign> = search.tried.iter().filter(is_nearer).collect();
+    nearer.sort_by(|a, b| rank(a).partial_cmp(&rank(b)).expect("finite figures"));
+    let change = |tried: &CandidateDesign| {
+        let patch = without_superseded(tried.moves.iter().flat_map(|step| &step.patch));
+        Some(CandidateChange {
+            figures: tried.point.clone(),
+            currency: search.options.currency,
+            manifest: Arc::new(apply(manifest, &patch)?),
+            patch,
+        })
+    };
+    nearer.into_iter().filter_map(change).take(LONGER).collect()
 }
 
 #[cfg(test)]

@@ -1,0 +1,164 @@
+//! The user's own file with advice in it: as a difference, or as a copy. Comments and layout stay.
+
+mod edit;
+
+use crate::exit::Exit;
+use crate::input::CheckedInput;
+use crate::new_files::write_new;
+use crate::terminal;
+use quorate_planning::advice::{PatchOperation, apply};
+use quorate_planning::report::PlanningReport;
+use std::path::Path;
+
+/// The text of a manifest.
+#[derive(Clone)]
+pub(crate) struct ManifestText {
+    name: String,
+    text: String,
+    cluster: Option<String>,
+}
+
+impl ManifestText {
+    /// None if the file is no UTF-8.
+    pub(crate) fn of(file: &CheckedInput, cluster: Option<&str>) -> Option<Self> {
+        Some(Self {
+            name: file.name.clone(),
+            text: String::from_utf8(file.bytes.clone()).ok()?,
+            cluster: cluster.map(str::to_owned),
+        })
+    }
+
+    /// None unless the changed text says exactly what the patch does. That is not so in Claudie's format, or
+    /// where an alias repeats the changed value.
+    pub(crate) fn patched(&self, patch: &[PatchOperation]) -> Option<Self> {
+        let read =
+            |text: &str| quorate_claudie::load(text.as_bytes(), self.cluster.as_deref()).manifest;
+        let meant = apply(&read(&self.text)?, patch)?;
+        let text = patch
+            .iter()
+            .try_fold(self.text.clone(), |text, it| edit::edited(&text, it))?;
+        (read(&text)? == meant).then(|| Self {
+            text,
+            ..self.clone()
+        })
+    }
+
+    /// What leads from it to another text, in the unified format.
+    pub(crate) fn diff(&self, changed: &Self) -> String {
+        let lines = similar::TextDiff::from_lines(&self.text, &changed.text);
+        let mut diff = lines.unified_diff();
+        diff.context_radius(1)
+            .header(&self.name, &self.name)
+            .to_string()
+    }
+}
+
+/// Gives each proposal of the reports its difference. Returns the first proposal of the last report as a text,
+/// if there is such a proposal.
+pub(crate) fn add_diffs(
+    reports: &mut [PlanningReport],
+    texts: &[Option<ManifestText>],
+) -> Option<Option<ManifestText>> {
+    let mut first = None;
+    for (report, text) in reports.iter_mut().zip(texts) {
+        first = None;
+        for proposal in report.advice.iter_mut().flat_map(|it| &mut it.proposals) {
+            let changed = text.as_ref().and_then(|text| text.patched(&proposal.patch));
+            proposal.diff = text
+                .as_ref()
+                .zip(changed.as_ref())
+                .map(|(old, new)| old.diff(new));
+            first.get_or_insert(changed);
+        }
+    }
+    first
+}
+
+/// The line that says why there is no copy.
+pub(crate) fn without_advice(path: &Path) -> String {
+    format!(
+        "There is no advice, so {} is not written.\n",
+        path.display()
+    )
+}
+
+/// Refuses a copy over an existing file, before the work begins.
+pub(crate) fn check_new(copy: Option<&Path>) -> Result<(), Exit> {
+    match copy.filter(|path| path.exists()) {
+        Some(path) => {
+            terminal::error(&format!("{} exists already", path.display()));
+            Err(Exit::Invalid)
+        }
+        None => Ok(()),
+    }
+}
+
+/// Writes the copy, and returns a line that says so. `changed` is none if the advice cannot be put into the text.
+pub(crate) fn write_copy(path: &Path, changed: Option<&ManifestText>) -> Result<String, Exit> {
+    let by_hand = "the advice cannot be written into this file's text: make the changes by hand";
+    let text = changed.map(|it| &it.text).ok_or(by_hand.to_owned());
+    match text.and_then(|text| write_new(&[(path.to_owned(), text)])) {
+        Ok(()) => Ok(format!(
+            "{} has the manifest with this advice.\n",
+            path.display()
+        )),
+        Err(message) => {
+            terminal::error(&message);
+            Err(Exit::Invalid)
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use quorate_planning::advice::single_changes;
+    use quorate_planning::data::PlanningData;
+
+    fn text_of(text: &str) -> ManifestText {
+        ManifestText {
+            name: "shop.yaml".to_owned(),
+            text: text.to_owned(),
+            cluster: None,
+        }
+    }
+
+    #[test]
+    fn every_change_is_written_into_the_text_and_keeps_its_comments() {
+        let blocks = include_str!("../../scenarios/manifests/three-clouds.yaml");
+        let lines = include_str!("../../scenarios/manifests/two-providers.yaml");
+        for text in [blocks, lines, &lines.replace('\n', "\r\n")] {
+            let manifest = quorate_claudie::load(text.as_bytes(), None)
+                .manifest
+                .unwrap();
+            for change in single_changes(&manifest.into(), &PlanningData::built_in(), 1) {
+                let changed = text_of(text).patched(&change.patch);
+                let changed = changed.unwrap_or_else(|| panic!("{:?}", change.patch)).text;
+                let removes = change
+                    .patch
+                    .iter()
+                    .any(|it| matches!(it, PatchOperation::Remove { .. }));
+                assert!(removes || changed.matches('#').count() == text.matches('#').count());
+            }
+        }
+    }
+
+    #[test]
+    fn value_that_an_alias_repeats_is_not_changed() {
+        let text = include_str!("../../scenarios/manifests/three-clouds.yaml");
+        let patch = [PatchOperation::Replace {
+            path: "/spec/nodePools/0/count".to_owned(),
+            value: 3.into(),
+        }];
+        let changed = text_of(text).patched(&patch).unwrap();
+        let diff = text_of(text).diff(&changed);
+        assert!(
+            diff.contains("\n-      count: 1\n+      count: 3\n"),
+            "{diff}"
+        );
+        let shared =
+            text.replacen("count: 1", "count: &one 1", 1)
+                .replacen("count: 1", "count: *one", 1);
+        assert!(text_of(&shared).patched(&patch).is_none());
+    }
+}

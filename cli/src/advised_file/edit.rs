@@ -1,0 +1,234 @@
+//! One operation of a JSON Patch on the text of a YAML file. Only the bytes of the changed value change.
+//!
+//! The patch is about a manifest with all its defaults, so fields on its path may be missing in the text.
+
+use quorate_engine::yaml::{YamlEntry, YamlNode, YamlValue, document_text, in_line, parse};
+use quorate_planning::advice::PatchOperation;
+use serde_json::{Value, json};
+use std::ops::Range;
+
+/// Bytes of the text, and what takes their place.
+type Splice = (Range<usize>, String);
+
+/// None if the text has no manifest, or nothing at the path that could be changed.
+pub(super) fn edited(text: &str, operation: &PatchOperation) -> Option<String> {
+    let documents = parse(text.as_bytes()).documents;
+    let is_manifest =
+        |root: &&YamlNode| root.get("kind").and_then(YamlNode::text) == Some("Cluster");
+    let root = documents.iter().find(is_manifest)?;
+    let (path, value) = match operation {
+        PatchOperation::Add { path, value } | PatchOperation::Replace { path, value } => {
+            (path, Some(value))
+        }
+        PatchOperation::Remove { path } => (path, None),
+    };
+    let steps: Vec<&str> = path.split('/').skip(1).collect();
+    let (bytes, mut new) = match value {
+        Some(value) => set(text, root, &steps, value)?,
+        None => remove(text, root, &steps)?,
+    };
+    if text.contains("\r\n") {
+        new = new.replace('\n', "\r\n");
+    }
+    Some([text.get(..bytes.start)?, &new, text.get(bytes.end..)?].concat())
+}
+
+fn child<'a>(node: &'a YamlNode, step: &str) -> Option<&'a YamlNode> {
+    match &node.value {
+        YamlValue::Sequence(items) => items.get(step.parse::<usize>().ok()?),
+        YamlValue::Mapping(_) | YamlValue::Scalar { .. } => node.get(step),
+    }
+}
+
+fn set(text: &str, node: &YamlNode, steps: &[&str], value: &Value) -> Option<Splice> {
+    if let Some(child) = steps.first().and_then(|step| child(node, step)) {
+        return set(text, child, &steps[1..], value);
+    }
+    let nested = |steps: &[&str]| {
+        steps
+            .iter()
+            .rev()
+            .fold(value.clone(), |inner, step| match *step {
+                "-" => json!([inner]),
+                field => json!({field: inner}),
+            })
+    };
+    match (&node.value, steps) {
+        (YamlValue::Sequence(items), ["-"]) if !items.is_empty() => {
+            Some(append_item(text, node, items, value))
+        }
+        (YamlValue::Mapping(entries), [field, rest @ ..]) if !entries.is_empty() => {
+            Some(append_field(text, node, entries, (field, nested(rest))))
+        }
+        _ => {
+            let is_missing = node.span.start == node.span.end;
+            let space = if is_missing { " " } else { "" };
+            Some((
+                node.span.start..end(text, node),
+                format!("{space}{}", in_line(&nested(steps))),
+            ))
+        }
+    }
+}
+
+fn append_item(text: &str, list: &YamlNode, items: &[YamlNode], value: &Value) -> Splice {
+    let last = &items[items.len() - 1];
+    if is_in_line(text, list) {
+        return (
+            last.span.end..last.span.end,
+            format!(", {}", in_line(value)),
+        );
+    }
+    let before = &text[..last.span.start];
+    let dash = before.rfind('-').unwrap_or(0);
+    let item = match value {
+        Value::Object(fields) if !is_in_line(text, last) => document_text(fields)
+            .replace("\n\n", "\n")
+            .trim_end()
+            .replace('\n', "\n  "),
+        _ => in_line(value),
+    };
+    lines_after(
+        text,
+        last,
+        dash - line_start(text, dash),
+        &format!("- {item}"),
+    )
+}
+
+fn append_field(
+    text: &str,
+    node: &YamlNode,
+    entries: &[YamlEntry],
+    (name, value): (&str, Value),
+) -> Splice {
+    let last = &entries[entries.len() - 1];
+    if is_in_line(text, node) {
+        let at = last.value.span.end;
+        return (at..at, format!(", {name}: {}", in_line(&value)));
+    }
+    let field = document_text(&[(name.to_owned(), value)].into_iter().collect());
+    lines_after(
+        text,
+        &last.value,
+        last.key_span.column - 1,
+        field.trim_end(),
+    )
+}
+
+/// New lines below the last one of a node, behind its comment.
+fn lines_after(text: &str, node: &YamlNode, indent: usize, lines: &str) -> Splice {
+    let at = line_end(text, end(text, node));
+    let lines = lines.lines().map(|line| format!("\n{:indent$}{line}", ""));
+    (at..at, lines.collect())
+}
+
+/// Removes an item of a list that has others.
+fn remove(text: &str, root: &YamlNode, steps: &[&str]) -> Option<Splice> {
+    let (last, parents) = steps.split_last()?;
+    let list = parents
+        .iter()
+        .try_fold(root, |node, step| child(node, step))?;
+    let YamlValue::Sequence(items) = &list.value else {
+        return None;
+    };
+    let at = last
+        .parse::<usize>()
+        .ok()
+        .filter(|at| *at < items.len() && items.len() > 1)?;
+    let item = &items[at];
+    let bytes = match (is_in_line(text, list), items.get(at + 1)) {
+        (true, Some(next)) => item.span.start..next.span.start,
+        (true, None) => items[at - 1].span.end..item.span.end,
+        (false, _) => {
+            let dash = text[..item.span.start].rfind('-')?;
+            let rest = &text[line_end(text, end(text, item))..];
+            line_start(text, dash)..text.len() - rest.split_once('\n').map_or(0, |(_, it)| it.len())
+        }
+    };
+    Some((bytes, String::new()))
+}
+
+/// Whether a list or a mapping is written in brackets.
+fn is_in_line(text: &str, node: &YamlNode) -> bool {
+    text[node.span.start..].starts_with(['{', '['])
+}
+
+/// The end of a node's last value: neither a comment nor a line break is part of it.
+fn end(text: &str, node: &YamlNode) -> usize {
+    let last = match &node.value {
+        YamlValue::Sequence(items) => items.last(),
+        YamlValue::Mapping(entries) => entries.last().map(|entry| &entry.value),
+        YamlValue::Scalar { .. } => None,
+    };
+    match last.filter(|_| !is_in_line(text, node)) {
+        Some(last) => end(text, last),
+        None => text[..node.span.end].trim_end().len().max(node.span.start),
+    }
+}
+
+fn line_start(text: &str, at: usize) -> usize {
+    text[..at].rfind('\n').map_or(0, |it| it + 1)
+}
+
+fn line_end(text: &str, at: usize) -> usize {
+    text[at..]
+        .find(['\r', '\n'])
+        .map_or(text.len(), |it| at + it)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn after(text: &str, path: &str, value: Option<Value>) -> String {
+        let path = path.to_owned();
+        let operation = match value {
+            Some(value) => PatchOperation::Add { path, value },
+            None => PatchOperation::Remove { path },
+        };
+        let changed = edited(&format!("kind: Cluster\n{text}"), &operation).expect("it applies");
+        changed["kind: Cluster\n".len()..].to_owned()
+    }
+
+    #[test]
+    fn value_is_set_in_the_style_of_its_place() {
+        let fields = json!({"c": 1, "d": "é"});
+        for (text, path, value, expected) in [
+            ("a: 1 # one\n", "/a", json!(2), "a: 2 # one\n"),
+            ("a: { é: 1 }\n", "/a/c", json!(2), "a: { é: 1, c: 2 }\n"),
+            (
+                "a:\n  b: 1 # one\n# z\nz: 0",
+                "/a/c",
+                json!(2),
+                "a:\n  b: 1 # one\n  c: 2\n# z\nz: 0",
+            ),
+            ("a: [x] # one\n", "/a/-", json!("y2"), "a: [x, y2] # one\n"),
+            ("a: []\n", "/a/-", json!(1), "a: [1]\n"),
+            ("a: 1", "/b/-", json!({"c": 1}), "a: 1\nb:\n  - { c: 1 }"),
+            (
+                "a:\n- b: 1\n",
+                "/a/-",
+                fields.clone(),
+                "a:\n- b: 1\n- c: 1\n  d: é\n",
+            ),
+            (
+                "a:\n  - { b: 1 }\n",
+                "/a/-",
+                fields,
+                "a:\n  - { b: 1 }\n  - { c: 1, d: é }\n",
+            ),
+        ] {
+            let expected = expected.replace("d: é", &format!("d: {}", in_line(&json!("é"))));
+            assert_eq!(after(text, path, Some(value)), expected);
+        }
+    }
+
+    #[test]
+    fn item_is_removed_with_its_lines_or_its_comma() {
+        let block = "a:\n  - b: 1 # one\n    c: 2\n  # two\n  - b: 2\n";
+        assert_eq!(after(block, "/a/0", None), "a:\n  # two\n  - b: 2\n");
+        assert_eq!(after("a: [1, 2, 3]", "/a/1", None), "a: [1, 3]");
+        assert_eq!(after("a: [1, 2, 3]", "/a/2", None), "a: [1, 2]");
+    }
+}
