@@ -41,6 +41,7 @@ pub(super) fn manifest_of(
         if sound && purpose == ManifestPurpose::Build {
             findings.extend(without_adapter::notice(manifest));
         }
+        let findings = quorate_claudie::with_possible_fixes(&loaded, findings);
         loaded = loaded.with_findings(findings);
     }
     let checked = CheckedInput {

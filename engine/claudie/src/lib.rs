@@ -7,6 +7,7 @@
 
 mod collector;
 mod context;
+mod fixes;
 mod input;
 mod load_balancers;
 mod names;
@@ -15,6 +16,8 @@ mod pools;
 mod rules;
 mod translate;
 mod unsupported;
+
+pub use fixes::with_possible_fixes;
 
 use collector::FindingCollector;
 use input::InputManifest;
