@@ -7,7 +7,7 @@ use super::monitor::Invariant;
 use super::shared::{SharedState, SimMachine};
 use quorate_engine::engine::Mode;
 use quorate_engine::journal::JournalEntry;
-use quorate_engine::mesh::{MeshKey, PeerTable, tunnels};
+use quorate_engine::mesh::{MeshKey, MeshTunnel, PeerTable, tunnels};
 use quorate_engine::resource::ResourceId;
 use std::collections::BTreeSet;
 
@@ -62,7 +62,10 @@ impl SimWorld {
     /// The endpoints that a machine behind NAT reaches only through another one, each with that one.
     fn hubs_of(&self, machine: &ResourceId, peers: &PeerTable) -> Vec<(u16, u16)> {
         let mut hubs = Vec::new();
-        for tunnel in tunnels(machine, peers) {
+        let leads_further = |tunnel: &MeshTunnel| {
+            tunnel.allowed.len() > 1 + usize::from(peers[&tunnel.machine].pods.is_some())
+        };
+        for tunnel in tunnels(machine, peers).into_iter().filter(leads_further) {
             let others = peers.values().filter(|peer| {
                 peer.machine != tunnel.machine && tunnel.allowed.contains(&peer.address.into())
             });
