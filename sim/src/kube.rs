@@ -20,7 +20,6 @@ mod registration;
 mod replicas;
 mod schedule;
 mod settings;
-mod spread;
 mod volume;
 mod workload;
 
@@ -36,9 +35,7 @@ pub use lifecycle::ZoneState;
 pub use node::{NodeSpec, NodeStatus};
 pub use pod::PodId;
 pub use pod_status::{PodProgress, PodStatus};
-pub use schedule::NodeScore;
 pub use settings::KubeSettings;
-pub use spread::excess;
 pub use workload::{WorkloadCounts, WorkloadId, WorkloadSpec};
 
 use drain::RunningDrain;
@@ -47,6 +44,7 @@ use endpoints::EndpointTable;
 use lifecycle::EvictionZone;
 use node::NodeState;
 use pod::PodState;
+use quorate_engine::placement::Cluster;
 use quorate_engine::random::Seed;
 use quorate_engine::time::Span;
 use std::collections::{BTreeMap, BTreeSet};
@@ -69,8 +67,9 @@ pub struct SimKube {
     settings: KubeSettings,
     seed: Seed,
     nodes: Vec<Option<NodeState>>,
-    providers: Vec<String>,
-    labels: Vec<String>,
+    scheduler: Cluster,
+    /// The machine of each of the scheduler's nodes.
+    machines: Vec<u16>,
     zones: Vec<EvictionZone>,
     workloads: Vec<WorkloadState>,
     pods: BTreeMap<PodId, PodState>,
@@ -92,8 +91,8 @@ impl SimKube {
             settings,
             seed,
             nodes: Vec::new(),
-            providers: Vec::new(),
-            labels: Vec::new(),
+            scheduler: Cluster::default(),
+            machines: Vec::new(),
             zones: Vec::new(),
             workloads: Vec::new(),
             pods: BTreeMap::new(),

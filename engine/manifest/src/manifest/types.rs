@@ -18,6 +18,7 @@ mod orchestrator;
 mod provider;
 mod repair;
 mod ssh;
+mod toleration;
 mod workload;
 
 pub use control_plane::*;
@@ -36,6 +37,7 @@ pub use orchestrator::*;
 pub use provider::*;
 pub use repair::*;
 pub use ssh::*;
+pub use toleration::*;
 pub use workload::*;
 
 use schemars::JsonSchema;

@@ -57,6 +57,8 @@ pub(super) struct PodWatch {
     left: BTreeSet<u16>,
     /// The machines of lost pods that the API shows as ready.
     unnoticed: BTreeSet<u16>,
+    /// Why the scheduler has no node for the first pod that waits for one.
+    why_pending: Option<String>,
 }
 
 impl PodWatch {
@@ -75,6 +77,7 @@ impl PodWatch {
             is_restless: false,
             left: BTreeSet::new(),
             unnoticed: BTreeSet::new(),
+            why_pending: None,
         };
         watch.look(world, &BTreeSet::new(), true);
         Some(watch)
@@ -99,6 +102,7 @@ impl PodWatch {
         let before = std::mem::replace(&mut self.pods, pods.collect());
         let all = || self.pods.values();
         self.working = all().filter(|pod| pod.works()).count() as u32;
+        self.why_pending = self.pods.keys().find_map(|pod| kube.why_pending(*pod));
         self.is_restless = all().any(|pod| {
             let progress = pod.status.progress;
             !pod.is_lost && matches!(progress, PodProgress::Starting | PodProgress::AwaitsVolume)
@@ -232,7 +236,10 @@ impl PodWatch {
             ("Kubernetes has not started a new pod yet", "replicas")
         };
         Obstacle {
-            wait: wait.to_owned(),
+            wait: match self.why_pending.as_ref().filter(|_| is_lasting) {
+                Some(why) => format!("{wait}: {why}"),
+                None => wait.to_owned(),
+            },
             is_lasting,
             ..self.down(text, field)
         }
