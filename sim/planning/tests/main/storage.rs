@@ -133,7 +133,7 @@ fn monitors_at_two_providers_have_no_quorum_without_one() {
     );
     judged.assert_simulation_agrees(DomainKind::Provider);
 
-    let third = Judged::new(workers(&[2, 1, 1]), ceph(2), stateful(2, "10Gi"), survive());
+    let third = Judged::new(workers(&[2, 1, 1]), ceph(2), one_of_two("10Gi"), survive());
     assert_eq!((third.errors(), third.met()), (vec![], vec![true, true]));
 }
 
