@@ -15,6 +15,7 @@ mod kubelet;
 mod lifecycle;
 mod node;
 mod pod;
+mod pod_status;
 mod registration;
 mod replicas;
 mod schedule;
@@ -33,6 +34,7 @@ pub use env::{ApiCaller, KubeEnv, KubeEvent, KubeNote};
 pub use lifecycle::ZoneState;
 pub use node::{NodeSpec, NodeStatus};
 pub use pod::PodId;
+pub use pod_status::{PodProgress, PodStatus};
 pub use settings::KubeSettings;
 pub use workload::{WorkloadCounts, WorkloadId, WorkloadSpec};
 

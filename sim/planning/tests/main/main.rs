@@ -1,5 +1,6 @@
 //! Reports of whole designs.
 
+mod advice;
 mod availability;
 mod changed_data;
 mod changed_fields;
@@ -20,5 +21,9 @@ mod reliability;
 mod simulated_losses;
 mod small_cluster;
 mod storage;
+mod suite_causes;
+mod suite_check;
+mod suite_runs;
+mod suite_verdicts;
 mod tables;
 mod worked_prices;
