@@ -1,0 +1,208 @@
+//! What all objects have: a name, labels, an owner, and conditions with their times.
+
+use crate::kind::group;
+use quorate_placement::Labels;
+use serde::Deserialize;
+use std::fmt;
+
+/// The name of an object in a namespace. Shown as `shop/web`.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Deserialize)]
+pub struct Name {
+    /// The namespace.
+    pub namespace: String,
+    /// The name in it.
+    pub name: String,
+}
+
+impl Name {
+    /// Another object in the same namespace.
+    #[must_use]
+    pub fn sibling(&self, name: &str) -> Self {
+        Self {
+            namespace: self.namespace.clone(),
+            name: name.to_owned(),
+        }
+    }
+}
+
+impl fmt::Display for Name {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}/{}", self.namespace, self.name)
+    }
+}
+
+/// The controller of an object.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Owner {
+    /// Its kind.
+    pub kind: OwnerKind,
+    /// Its name, in the namespace of what it owns.
+    pub name: String,
+}
+
+/// The kind of a controller.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub enum OwnerKind {
+    /// It owns ReplicaSets.
+    Deployment,
+    /// It creates another pod as soon as one is being deleted.
+    ReplicaSet,
+    /// It creates a pod again only when the old one is gone.
+    StatefulSet,
+    /// It has a pod on each node.
+    DaemonSet,
+    /// It runs pods to their end.
+    Job,
+    /// It owns Jobs.
+    CronJob,
+    /// The kubelet, which owns static pods.
+    Node,
+    /// An operator, by the name of its kind.
+    Other(String),
+}
+
+impl OwnerKind {
+    pub(crate) fn of(api_version: &str, kind: &str) -> Self {
+        match (group(api_version), kind) {
+            ("apps", "Deployment") => Self::Deployment,
+            ("apps", "ReplicaSet") => Self::ReplicaSet,
+            ("apps", "StatefulSet") => Self::StatefulSet,
+            ("apps", "DaemonSet") => Self::DaemonSet,
+            ("batch", "Job") => Self::Job,
+            ("batch", "CronJob") => Self::CronJob,
+            ("", "Node") => Self::Node,
+            ("", _) => Self::Other(kind.to_owned()),
+            (group, _) => Self::Other(format!("{kind}.{group}")),
+        }
+    }
+}
+
+impl fmt::Display for OwnerKind {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Other(kind) => f.write_str(kind),
+            known => write!(f, "{known:?}"),
+        }
+    }
+}
+
+/// An object with the parts that a kind reads.
+#[derive(Deserialize)]
+pub(crate) struct Object<Spec, Status = Nothing> {
+    #[serde(default)]
+    pub(crate) metadata: Metadata,
+    #[serde(default)]
+    pub(crate) spec: Spec,
+    #[serde(default)]
+    pub(crate) status: Status,
+}
+
+/// A part of which no field is read.
+#[derive(Deserialize, Default)]
+pub(crate) struct Nothing {}
+
+#[derive(Deserialize, Default)]
+#[serde(default, rename_all = "camelCase")]
+pub(crate) struct Metadata {
+    pub(crate) name: String,
+    generate_name: String,
+    namespace: String,
+    pub(crate) labels: Labels,
+    owner_references: Vec<Reference>,
+    pub(crate) deletion_timestamp: Option<String>,
+}
+
+#[derive(Deserialize, Default)]
+#[serde(default, rename_all = "camelCase")]
+pub(crate) struct Reference {
+    api_version: String,
+    kind: String,
+    name: String,
+    controller: bool,
+}
+
+impl Reference {
+    pub(crate) fn owner(&self) -> Owner {
+        Owner {
+            kind: OwnerKind::of(&self.api_version, &self.kind),
+            name: self.name.clone(),
+        }
+    }
+}
+
+impl Metadata {
+    /// Helm leaves the namespace to kubectl, and the end of a hook's name to the API server.
+    pub(crate) fn name(&self) -> Name {
+        let or = |text: &str, other: &str| if text.is_empty() { other } else { text }.to_owned();
+        Name {
+            namespace: or(&self.namespace, "default"),
+            name: or(&self.name, &self.generate_name),
+        }
+    }
+
+    pub(crate) fn owner(&self) -> Option<Owner> {
+        let mut references = self.owner_references.iter();
+        references.find(|one| one.controller).map(Reference::owner)
+    }
+}
+
+#[derive(Deserialize, Default)]
+#[serde(transparent)]
+pub(crate) struct Conditions(Vec<Condition>);
+
+#[derive(Deserialize, Default)]
+#[serde(default, rename_all = "camelCase")]
+struct Condition {
+    r#type: String,
+    status: String,
+    last_transition_time: Option<String>,
+}
+
+impl Conditions {
+    fn that_holds(&self, name: &str) -> Option<&Condition> {
+        let mut all = self.0.iter();
+        all.find(|one| one.r#type == name && one.status == "True")
+    }
+
+    pub(crate) fn holds(&self, name: &str) -> bool {
+        self.that_holds(name).is_some()
+    }
+
+    /// Since when a condition holds, in seconds of the calendar.
+    pub(crate) fn since(&self, name: &str) -> Option<u64> {
+        seconds(self.that_holds(name)?.last_transition_time.as_ref()?)
+    }
+}
+
+/// Seconds since March of the year 0. Kubernetes writes all times as `2026-03-01T10:00:00Z`.
+fn seconds(time: &str) -> Option<u64> {
+    let parts = time.strip_suffix('Z')?.split(['-', 'T', ':']);
+    let parts: Option<Vec<u64>> = parts
+        .map(|it| it.parse::<u16>().ok().map(u64::from))
+        .collect();
+    let [year @ 1..=9_999, month @ 1..=12, day, hour, minute, second] = parts?[..] else {
+        return None;
+    };
+    // A year that begins in March has its leap day at the end.
+    let (year, month) = (year - u64::from(month < 3), (month + 9) % 12);
+    let days = year * 365 + year / 4 - year / 100 + year / 400 + (month * 153 + 2) / 5 + day;
+    Some(((days * 24 + hour) * 60 + minute) * 60 + second)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::seconds;
+
+    #[test]
+    fn times_differ_by_their_seconds_across_months_and_years() {
+        for (from, to, between) in [
+            ("2026-12-31T23:59:50Z", "2027-01-01T00:00:05Z", 15),
+            ("2027-02-28T23:59:59Z", "2027-03-01T00:00:00Z", 1),
+            ("2028-02-28T00:00:00Z", "2028-03-01T00:00:00Z", 2 * 86_400),
+            ("2026-07-31T00:00:00Z", "2026-09-01T00:00:00Z", 32 * 86_400),
+        ] {
+            assert_eq!(seconds(to).unwrap() - seconds(from).unwrap(), between);
+        }
+        assert_eq!(seconds("yesterday"), None);
+    }
+}

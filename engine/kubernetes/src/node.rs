@@ -1,0 +1,128 @@
+//! Nodes, with the places and pools that their labels name.
+
+use crate::error::ReadError;
+use crate::metadata::{Conditions, Object};
+use crate::quantity::Quantities;
+use crate::stream::RawObject;
+use quorate_placement::{self as placement, Taint, label};
+use serde::Deserialize;
+
+/// Labels that name a pool; the first that a node has counts.
+const POOL_LABELS: [&str; 14] = [
+    "karpenter.sh/nodepool",
+    "karpenter.sh/provisioner-name",
+    "eks.amazonaws.com/nodegroup",
+    "alpha.eksctl.io/nodegroup-name",
+    "cloud.google.com/gke-nodepool",
+    "kubernetes.azure.com/agentpool",
+    "agentpool",
+    "doks.digitalocean.com/node-pool",
+    "kops.k8s.io/instancegroup",
+    "worker.gardener.cloud/pool",
+    "lke.linode.com/pool-id",
+    "k8s.scaleway.com/pool-name",
+    "claudie.io/nodepool",
+    "quorate.dev/pool",
+];
+
+/// A node.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Node {
+    /// Where it begins in the input.
+    pub line: usize,
+    /// What the scheduler knows of it.
+    pub placement: placement::Node,
+    /// Its condition `Ready` holds.
+    pub is_ready: bool,
+    /// The minor version of its kubelet: 34 for 1.34.
+    pub minor: Option<u32>,
+}
+
+#[derive(Deserialize, Default)]
+#[serde(default)]
+struct NodeSpec {
+    taints: Vec<Taint>,
+    unschedulable: bool,
+}
+
+#[derive(Deserialize, Default)]
+#[serde(default, rename_all = "camelCase")]
+struct NodeStatus {
+    allocatable: Option<Quantities>,
+    capacity: Quantities,
+    conditions: Conditions,
+    node_info: NodeInfo,
+}
+
+#[derive(Deserialize, Default)]
+#[serde(default, rename_all = "camelCase")]
+struct NodeInfo {
+    kubelet_version: String,
+}
+
+/// What the scheduler knows of one Node.
+///
+/// # Errors
+/// The JSON is no Node.
+pub fn node_from_json(json: &[u8]) -> Result<placement::Node, ReadError> {
+    Node::read(&RawObject::alone("Node", json)).map(|node| node.placement)
+}
+
+impl Node {
+    pub(crate) fn read(raw: &RawObject<'_>) -> Result<Self, ReadError> {
+        let node: Object<NodeSpec, NodeStatus> = raw.parse()?;
+        let minor = node.status.node_info.kubelet_version.split('.').nth(1);
+        let allocatable = node.status.allocatable.unwrap_or(node.status.capacity);
+        Ok(Self {
+            line: raw.line,
+            placement: placement::Node {
+                name: node.metadata.name,
+                labels: node.metadata.labels,
+                taints: node.spec.taints,
+                allocatable: allocatable.into_list(),
+                unschedulable: node.spec.unschedulable,
+            },
+            is_ready: node.status.conditions.holds("Ready"),
+            minor: minor.and_then(|minor| minor.parse().ok()),
+        })
+    }
+
+    /// Its region.
+    #[must_use]
+    pub fn region(&self) -> Option<&str> {
+        self.label(&[label::REGION, "failure-domain.beta.kubernetes.io/region"])
+    }
+
+    /// Its zone. Where Azure has no zones, the label has the number of a fault domain.
+    #[must_use]
+    pub fn zone(&self) -> Option<&str> {
+        self.label(&[label::ZONE, "failure-domain.beta.kubernetes.io/zone"])
+    }
+
+    /// Its node pool or node group.
+    #[must_use]
+    pub fn pool(&self) -> Option<&str> {
+        self.label(&POOL_LABELS)
+    }
+
+    /// Whether its role is that of a control plane.
+    #[must_use]
+    pub fn is_control_plane(&self) -> bool {
+        let older = ["master", "controlplane"];
+        self.has_role("control-plane") || older.iter().any(|role| self.has_role(role))
+    }
+
+    /// Whether it has the label `node-role.kubernetes.io/ROLE`.
+    #[must_use]
+    pub fn has_role(&self, role: &str) -> bool {
+        let key = format!("node-role.kubernetes.io/{role}");
+        self.placement.labels.contains_key(&key)
+    }
+
+    fn label(&self, keys: &[&str]) -> Option<&str> {
+        let mut values = keys
+            .iter()
+            .filter_map(|key| self.placement.labels.get(*key));
+        values.find(|value| !value.is_empty()).map(String::as_str)
+    }
+}

@@ -1,0 +1,116 @@
+//! Quantities such as `250m`, `1.5Gi` and `1e3`, and lists of them.
+
+use quorate_placement::ResourceList;
+use serde::{Deserialize, Deserializer, de};
+use serde_json::Value;
+use std::collections::BTreeMap;
+
+/// In thousandths, rounded up as the API server does.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
+struct Quantity(u128);
+
+impl Quantity {
+    fn parse(text: &str) -> Option<Self> {
+        let text = text.strip_prefix('+').unwrap_or(text);
+        let is_suffix = |sign: char| !sign.is_ascii_digit() && sign != '.';
+        let (number, suffix) = text.split_at(text.find(is_suffix).unwrap_or(text.len()));
+        let (whole, fraction) = number.split_once('.').unwrap_or((number, ""));
+        let digits: u128 = format!("{whole}{fraction}").parse().ok()?;
+        let position = |suffixes: &[&str]| suffixes.iter().position(|one| *one == suffix);
+        let binary = position(&["", "Ki", "Mi", "Gi", "Ti", "Pi", "Ei"]);
+        let decimal = position(&["n", "u", "m", "", "k", "M", "G", "T", "P", "E"]);
+        let (twos, tens) = match (binary, decimal) {
+            (Some(at), _) => (at * 10, 0),
+            (_, Some(at)) => (0, at as i64 * 3 - 9),
+            _ => (
+                0,
+                suffix.strip_prefix(['e', 'E'])?.parse::<i16>().ok()?.into(),
+            ),
+        };
+        let tens = tens + 3 - fraction.len() as i64;
+        let power = 10_u128.saturating_pow(u32::try_from(tens.unsigned_abs()).ok()?);
+        let scaled = digits.saturating_mul(1 << twos);
+        Some(Self(match tens < 0 {
+            true => scaled.div_ceil(power),
+            false => scaled.saturating_mul(power),
+        }))
+    }
+}
+
+impl<'de> Deserialize<'de> for Quantity {
+    fn deserialize<D: Deserializer<'de>>(from: D) -> Result<Self, D::Error> {
+        let text = match Value::deserialize(from)? {
+            Value::String(text) => text,
+            other => other.to_string(),
+        };
+        Self::parse(&text).ok_or_else(|| de::Error::custom(format!("`{text}` is no quantity")))
+    }
+}
+
+/// Quantities by the names of their resources.
+#[derive(Debug, Clone, Default, Deserialize)]
+#[serde(transparent)]
+pub(crate) struct Quantities(BTreeMap<String, Quantity>);
+
+impl Quantities {
+    pub(crate) fn add(&mut self, other: &Self) {
+        self.merge(other, |own, other| own.unwrap_or(0).saturating_add(other));
+    }
+
+    /// Takes the larger of each.
+    pub(crate) fn raise_to(&mut self, other: &Self) {
+        self.merge(other, |own, other| own.unwrap_or(0).max(other));
+    }
+
+    /// Takes those that are missing.
+    pub(crate) fn fill_from(&mut self, other: &Self) {
+        self.merge(other, Option::unwrap_or);
+    }
+
+    fn merge(&mut self, other: &Self, merged: fn(Option<u128>, u128) -> u128) {
+        for (name, amount) in &other.0 {
+            let amount = merged(self.0.get(name).map(|own| own.0), amount.0);
+            self.0.insert(name.clone(), Quantity(amount));
+        }
+    }
+
+    /// In the scheduler's units, rounded up.
+    pub(crate) fn into_list(self) -> ResourceList {
+        let amounts = self.0.into_iter().map(|(name, Quantity(thousandths))| {
+            let amount = match name == ResourceList::CPU {
+                true => thousandths,
+                false => thousandths.div_ceil(1_000),
+            };
+            // Kubernetes has the same limit.
+            (name, amount.min(i64::MAX as u128) as u64)
+        });
+        ResourceList(amounts.collect())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn quantities_have_every_form_of_kubernetes() {
+        for (text, thousandths) in [
+            ("2", 2_000),
+            ("250m", 250),
+            ("0.1", 100),
+            (".5", 500),
+            ("100u", 1),
+            ("1.5Gi", 1_610_612_736_000),
+            ("129M", 129_000_000_000),
+            ("129e6", 129_000_000_000),
+            ("1E", 1_000_000_000_000_000_000_000),
+            ("12E-1", 1_200),
+            ("+1k", 1_000_000),
+        ] {
+            assert_eq!(Quantity::parse(text), Some(Quantity(thousandths)), "{text}");
+        }
+        for text in ["", "Gi", "1GB", "1K", "-1", "1.2.3", "1e"] {
+            assert_eq!(Quantity::parse(text), None, "{text}");
+        }
+    }
+}

@@ -1,0 +1,106 @@
+//! The input as UTF-8 without a byte order mark, chunk by chunk.
+
+use crate::error::ReadError;
+use std::io::Read;
+
+const CHUNK_BYTES: u64 = 64 << 10;
+
+/// Makes a unit of UTF-16 from two bytes.
+type ByteOrder = fn([u8; 2]) -> u16;
+
+pub(super) struct Utf8Text<'a> {
+    input: &'a mut dyn Read,
+    /// None for UTF-8.
+    utf16: Option<ByteOrder>,
+    /// Bytes that were read and are not decoded: the beginning of a character.
+    undecoded: Vec<u8>,
+    text: String,
+    /// So much of `text` is consumed.
+    at: usize,
+}
+
+impl<'a> Utf8Text<'a> {
+    pub(super) fn new(input: &'a mut dyn Read) -> Result<Self, ReadError> {
+        let mut text = Self {
+            input,
+            utf16: None,
+            undecoded: Vec::new(),
+            text: String::new(),
+            at: 0,
+        };
+        text.read()?;
+        let (mark, utf16): (usize, Option<ByteOrder>) = match text.undecoded[..] {
+            [0xFF, 0xFE, ..] => (2, Some(u16::from_le_bytes)),
+            [0xFE, 0xFF, ..] => (2, Some(u16::from_be_bytes)),
+            [0xEF, 0xBB, 0xBF, ..] => (3, None),
+            _ => (0, None),
+        };
+        text.undecoded.drain(..mark);
+        text.utf16 = utf16;
+        Ok(text)
+    }
+
+    /// The next part of the text; empty at its end.
+    pub(super) fn chunk(&mut self) -> Result<&str, ReadError> {
+        if self.at == self.text.len() {
+            self.read()?;
+            self.text.clear();
+            self.at = 0;
+            let used = match self.utf16 {
+                Some(order) => decode_utf16(&self.undecoded, order, &mut self.text),
+                None => decode_utf8(&self.undecoded, &mut self.text),
+            };
+            self.undecoded.drain(..used);
+        }
+        Ok(&self.text[self.at..])
+    }
+
+    /// Consumes whole characters of the chunk.
+    pub(super) fn consume(&mut self, bytes: usize) {
+        self.at += bytes;
+    }
+
+    fn read(&mut self) -> Result<(), ReadError> {
+        let mut limited = (&mut self.input).take(CHUNK_BYTES);
+        match limited.read_to_end(&mut self.undecoded) {
+            Ok(_) => Ok(()),
+            Err(error) => Err(ReadError::Input(error.to_string())),
+        }
+    }
+}
+
+/// Returns the number of bytes used. Names are ASCII, so what a console has made of other letters
+/// in an annotation is replaced and not refused.
+fn decode_utf8(bytes: &[u8], text: &mut String) -> usize {
+    let mut used = 0;
+    loop {
+        let rest = &bytes[used..];
+        let error = match std::str::from_utf8(rest) {
+            Ok(valid) => {
+                text.push_str(valid);
+                return bytes.len();
+            }
+            Err(error) => error,
+        };
+        text.push_str(&String::from_utf8_lossy(&rest[..error.valid_up_to()]));
+        used += error.valid_up_to();
+        let Some(invalid) = error.error_len() else {
+            return used;
+        };
+        text.push(char::REPLACEMENT_CHARACTER);
+        used += invalid;
+    }
+}
+
+/// Returns the number of bytes used.
+fn decode_utf16(bytes: &[u8], order: ByteOrder, text: &mut String) -> usize {
+    let (mut pairs, _) = bytes.as_chunks::<2>();
+    if let [before @ .., last] = pairs
+        && (0xD800..0xDC00).contains(&order(*last))
+    {
+        pairs = before;
+    }
+    let characters = char::decode_utf16(pairs.iter().copied().map(order));
+    text.extend(characters.map(|one| one.unwrap_or(char::REPLACEMENT_CHARACTER)));
+    pairs.len() * 2
+}

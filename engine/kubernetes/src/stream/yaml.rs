@@ -1,0 +1,228 @@
+//! Turns the documents of YAML, and the items of their lists, into JSON one by one.
+
+use super::text::Utf8Text;
+use super::{OBJECT_BYTES, Piece, PieceSink, too_large};
+use crate::error::ReadError;
+use quorate_manifest::yaml::{MAX_DEPTH, YamlScalar, YamlStyle};
+use saphyr_parser::{Event, Parser, ScalarStyle, ScanError, Span};
+use serde_json::{Map, Value};
+use std::cell::Cell;
+use std::collections::BTreeMap;
+
+/// What a value counts towards the size of an object, besides its text.
+const VALUE_BYTES: usize = 32;
+
+pub(super) fn split(text: &mut Utf8Text<'_>, sink: PieceSink<'_>) -> Result<(), ReadError> {
+    let (mut failure, has_ended) = (None, Cell::new(false));
+    let chunks = std::iter::from_fn(|| {
+        let chunk = text.chunk().map_err(|error| failure = Some(error));
+        let characters: Vec<char> = chunk.unwrap_or_default().chars().collect();
+        text.consume(characters.iter().map(|one| one.len_utf8()).sum());
+        has_ended.set(characters.is_empty());
+        (!characters.is_empty()).then_some(characters)
+    });
+    let mut yaml = YamlEvents {
+        events: &mut Parser::new_from_iter(chunks.flatten()),
+        has_ended: &has_ended,
+        line: 1,
+        anchors: BTreeMap::new(),
+        size: 0,
+    };
+    let result = yaml.documents(sink);
+    failure.map_or(result, Err)
+}
+
+struct YamlEvents<'p, 'a> {
+    events: &'p mut dyn Iterator<Item = Result<(Event<'a>, Span), ScanError>>,
+    /// The parser has asked for more than there is.
+    has_ended: &'p Cell<bool>,
+    /// That of the last event.
+    line: usize,
+    /// Values with their sizes.
+    anchors: BTreeMap<usize, (Value, usize)>,
+    /// That of the object so far, with what its aliases stand for.
+    size: usize,
+}
+
+impl<'a> YamlEvents<'_, 'a> {
+    fn documents(&mut self, sink: PieceSink<'_>) -> Result<(), ReadError> {
+        loop {
+            self.size = 0;
+            match self.next()? {
+                Event::StreamEnd => return Ok(()),
+                Event::StreamStart | Event::DocumentStart(_) => {}
+                Event::DocumentEnd => self.anchors.clear(),
+                Event::MappingStart(..) => self.document(sink)?,
+                first => match self.value(first, 0)? {
+                    // Helm prints a document of comments for a template without output.
+                    Value::Null => {}
+                    other => sink(Piece::Document(self.line, &json(&other)))?,
+                },
+            }
+        }
+    }
+
+    fn document(&mut self, sink: PieceSink<'_>) -> Result<(), ReadError> {
+        let line = self.line;
+        let (mut fields, mut is_list) = (Map::new(), false);
+        while let Some(key) = self.key()? {
+            match self.next()? {
+                Event::SequenceStart(..) if key == "items" => {
+                    is_list = true;
+                    sink(Piece::List(&json(&fields)))?;
+                    self.items(sink)?;
+                }
+                first => insert(&mut fields, key, self.value(first, 1)?),
+            }
+        }
+        // kubectl prints the kind after the items, and after their `apiVersion`.
+        match (is_list, fields.contains_key("kind")) {
+            (true, true) => Ok(()),
+            (_, false) if self.has_ended.get() && fields.contains_key("apiVersion") => {
+                Err(ReadError::CutOff { line: self.line })
+            }
+            (true, false) => Err(ReadError::syntax(line, "this list has no `kind`")),
+            (false, _) => sink(Piece::Document(line, &json(&fields))),
+        }
+    }
+
+    fn items(&mut self, sink: PieceSink<'_>) -> Result<(), ReadError> {
+        loop {
+            self.size = 0;
+            let first = self.next()?;
+            if first == Event::SequenceEnd {
+                return Ok(());
+            }
+            let line = self.line;
+            let item = self.value(first, 2)?;
+            sink(Piece::Item(line, &json(&item))).map_err(|error| self.unless_cut_off(error))?;
+        }
+    }
+
+    fn value(&mut self, first: Event<'a>, depth: usize) -> Result<Value, ReadError> {
+        if depth > MAX_DEPTH * 2 {
+            return Err(ReadError::syntax(self.line, "it is nested too deeply"));
+        }
+        let before = self.size;
+        self.grow(VALUE_BYTES)?;
+        let (value, anchor) = match first {
+            Event::Scalar(text, style, anchor, tag) => {
+                self.grow(text.len())?;
+                let is_text = tag.is_some_and(|tag| tag.suffix == "str");
+                (
+                    scalar(&text, is_text || style != ScalarStyle::Plain),
+                    anchor,
+                )
+            }
+            Event::SequenceStart(anchor, _) => {
+                let mut items = Vec::new();
+                loop {
+                    match self.next()? {
+                        Event::SequenceEnd => break (Value::Array(items), anchor),
+                        first => items.push(self.value(first, depth + 1)?),
+                    }
+                }
+            }
+            Event::MappingStart(anchor, _) => {
+                let mut fields = Map::new();
+                while let Some(key) = self.key()? {
+                    let first = self.next()?;
+                    insert(&mut fields, key, self.value(first, depth + 1)?);
+                }
+                (Value::Object(fields), anchor)
+            }
+            Event::Alias(anchor) => {
+                let Some((value, size)) = self.anchors.get(&anchor).cloned() else {
+                    return Err(ReadError::syntax(self.line, "an alias contains itself"));
+                };
+                self.grow(size)?;
+                (value, 0)
+            }
+            _ => return Err(ReadError::CutOff { line: self.line }),
+        };
+        if anchor != 0 {
+            let size = self.size - before;
+            self.anchors.insert(anchor, (value.clone(), size));
+        }
+        Ok(value)
+    }
+
+    /// The next key of a mapping; none at its end.
+    fn key(&mut self) -> Result<Option<String>, ReadError> {
+        match self.next()? {
+            Event::MappingEnd => Ok(None),
+            Event::Scalar(key, ..) => self.grow(key.len()).map(|()| Some(key.into_owned())),
+            _ => Err(ReadError::syntax(
+                self.line,
+                "a key is no text; if this is a template of Helm, give the output of `helm template`",
+            )),
+        }
+    }
+
+    fn next(&mut self) -> Result<Event<'a>, ReadError> {
+        match self.events.next() {
+            Some(Ok((event, span))) => {
+                self.line = span.start.line();
+                Ok(event)
+            }
+            Some(Err(error)) => {
+                self.line = error.marker().line();
+                let what = format!("this is not YAML: {}", error.info());
+                Err(self.unless_cut_off(ReadError::syntax(self.line, what)))
+            }
+            None => Ok(Event::StreamEnd),
+        }
+    }
+
+    /// A mistake at the very end of the input is due to that end.
+    fn unless_cut_off(&self, error: ReadError) -> ReadError {
+        match self.has_ended.get() {
+            true => ReadError::CutOff { line: self.line },
+            false => error,
+        }
+    }
+
+    fn grow(&mut self, bytes: usize) -> Result<(), ReadError> {
+        self.size += bytes;
+        match self.size > OBJECT_BYTES {
+            true => Err(too_large(self.line)),
+            false => Ok(()),
+        }
+    }
+}
+
+/// Adds a field, or those of a merge key. To Kubernetes a field without a value is none.
+fn insert(fields: &mut Map<String, Value>, key: String, value: Value) {
+    match value {
+        Value::Null => {}
+        Value::Object(merged) if key == "<<" => {
+            for (key, value) in merged {
+                fields.entry(key).or_insert(value);
+            }
+        }
+        Value::Array(several) if key == "<<" => {
+            for merged in several {
+                insert(fields, key.clone(), merged);
+            }
+        }
+        value => drop(fields.insert(key, value)),
+    }
+}
+
+fn scalar(text: &str, is_text: bool) -> Value {
+    let style = match is_text {
+        true => YamlStyle::Quoted,
+        false => YamlStyle::Plain,
+    };
+    match YamlScalar::of(text, style) {
+        YamlScalar::Null => Value::Null,
+        YamlScalar::Bool(value) => value.into(),
+        YamlScalar::Integer(value) => i64::try_from(value).map_or(text.into(), Value::from),
+        YamlScalar::Float(value) if value.is_finite() => value.into(),
+        YamlScalar::Float(_) | YamlScalar::Text(_) => text.into(),
+    }
+}
+
+fn json(value: &impl serde::Serialize) -> Vec<u8> {
+    serde_json::to_vec(value).expect("keys are text")
+}
