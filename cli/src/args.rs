@@ -16,6 +16,7 @@ mod dns;
 mod drill;
 #[cfg(feature = "live")]
 mod etcd;
+mod existing;
 mod init;
 mod input;
 mod installed;
@@ -53,6 +54,7 @@ pub(crate) use etcd::{
     EtcdCommand, EtcdRestoreArgs, EtcdSnapshotArgs, EtcdSnapshotsArgs, MeasureCommand,
     MeasureRttArgs,
 };
+pub(crate) use existing::ExistingArgs;
 pub(crate) use init::{InitArgs, StarterProvider, StarterSize};
 pub(crate) use input::{CheckArgs, ClusterArgs, LiveArgs, PlanArgs, SchemaArgs, SchemaSubject};
 #[cfg(feature = "live")]

@@ -45,6 +45,7 @@ const EXAMPLES: &[Example] = examples![
     "upgrade.yaml",
     "workers-off.yaml",
     "workers-replaced.yaml",
+    "dumps/shop.yaml",
     "manifests/burst-to.yaml",
     "manifests/busy-pods.yaml",
     "manifests/ceph-zones.yaml",
@@ -116,7 +117,7 @@ mod tests {
     fn examples_are_all_scenarios_and_manifests() {
         let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../scenarios");
         let mut there = BTreeSet::new();
-        for folder in ["", "manifests/"] {
+        for folder in ["", "dumps/", "manifests/"] {
             for entry in std::fs::read_dir(root.join(folder)).unwrap() {
                 let name = entry.unwrap().file_name().into_string().unwrap();
                 if name.ends_with(".yaml") {

@@ -1,6 +1,7 @@
 //! Reads manifests, scenarios and observations from files, and collects all diagnostics.
 
 mod chaos;
+mod dump;
 mod file;
 mod manifest;
 mod observed;
@@ -8,6 +9,7 @@ mod scenario;
 mod without_adapter;
 
 pub(crate) use chaos::{ChaosInput, chaos};
+pub(crate) use dump::dump;
 pub(crate) use file::STDIN_NAME;
 pub(crate) use manifest::ManifestInput;
 pub(crate) use observed::observed;

@@ -23,6 +23,7 @@ mod check;
 mod data;
 mod diagnostics;
 mod examples;
+mod existing;
 mod exit;
 mod init;
 mod input;
@@ -78,10 +79,10 @@ fn run(line: CommandLine) -> Exit {
         Command::Plan(args) => plan::run(&args),
         #[cfg(feature = "live")]
         Command::Live(command) => live::run(&command),
-        Command::Chaos(args) => chaos::run(&args),
+        Command::Chaos(args) => existing::chaos(&args).unwrap_or_else(|| chaos::run(&args)),
         Command::Replay(args) => replay::run(&args),
         #[cfg(feature = "reports")]
-        Command::Report(args) => report::run(&args),
+        Command::Report(args) => existing::report(&args).unwrap_or_else(|| report::run(&args)),
         #[cfg(feature = "reports")]
         Command::Data(command) => data::run(&command),
         Command::Examples(args) => examples::run(&args),

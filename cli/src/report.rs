@@ -204,7 +204,7 @@ fn write_reports(args: &Args, page: &Page, document: &ReportDocument) -> Result<
 }
 
 /// One complete section, with its tables.
-fn section_text(page: &Page, id: &str) -> Result<String, Exit> {
+pub(crate) fn section_text(page: &Page, id: &str) -> Result<String, Exit> {
     let found = page.sections.iter().find(|section| section.id == id);
     let text =
         |section: &PageSection| quorate_report::terminal::section(section, terminal::width());

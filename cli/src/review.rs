@@ -4,7 +4,7 @@
 #[cfg(feature = "reports")]
 mod designs;
 mod findings;
-mod sarif;
+pub(crate) mod sarif;
 
 use crate::args::ChaosArgs;
 use crate::chaos::{CampaignSource, unwritable};
@@ -95,7 +95,8 @@ fn refusal(checked: &[CheckedInput]) -> Page {
     }
 }
 
-fn write(path: &Path, text: &str) -> Result<(), Exit> {
+/// Writes a report; `-` is the standard output.
+pub(crate) fn write(path: &Path, text: &str) -> Result<(), Exit> {
     if path.as_os_str() == "-" {
         terminal::print(text);
         return Ok(());

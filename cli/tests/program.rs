@@ -2,6 +2,7 @@
 
 mod chaos;
 mod check;
+mod existing;
 mod measured_data;
 mod plan;
 

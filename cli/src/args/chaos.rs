@@ -1,6 +1,6 @@
 //! Arguments of `quorate chaos` and `quorate replay`.
 
-use super::{SearchArgs, ShardArgs};
+use super::{ExistingArgs, SearchArgs, ShardArgs};
 use clap::{Args, ValueEnum};
 use quorate_sim::swarm::SwarmSeed;
 use std::path::PathBuf;
@@ -17,7 +17,7 @@ pub(crate) enum ScenarioWorld {
 
 #[derive(Debug, Args)]
 pub(crate) struct ChaosArgs {
-    /// Scenarios, or manifests whose standard suite is run; `-` reads the standard input
+    /// Scenarios, manifests whose standard suite is run, or a dump of kubectl; `-` reads the standard input
     #[arg(required = true, value_name = "FILE")]
     pub(crate) files: Vec<PathBuf>,
     /// Run only this failure of a manifest's suite, named as in the printed `quorate replay` command
@@ -81,6 +81,8 @@ pub(crate) struct ChaosArgs {
     /// Do not show progress
     #[arg(long)]
     pub(crate) no_progress: bool,
+    #[command(flatten)]
+    pub(crate) existing: ExistingArgs,
     #[command(flatten)]
     pub(crate) search: SearchArgs,
     #[command(flatten)]

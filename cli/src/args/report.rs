@@ -1,11 +1,12 @@
 //! Arguments of `quorate report`.
 
+use super::ExistingArgs;
 use clap::Args;
 use std::path::PathBuf;
 
 #[derive(Debug, Args)]
 pub(crate) struct ReportArgs {
-    /// The manifest, or two to compare; `-` reads the standard input
+    /// The manifest, two to compare, or a dump of kubectl; `-` reads the standard input
     #[arg(required = true, num_args = 1..=2, value_name = "FILE")]
     pub(crate) files: Vec<PathBuf>,
     /// With two manifests: report the risk, duration and cost of changing the first into the second
@@ -54,4 +55,6 @@ pub(crate) struct ReportArgs {
     /// Do not show progress
     #[arg(long)]
     pub(crate) no_progress: bool,
+    #[command(flatten)]
+    pub(crate) existing: ExistingArgs,
 }

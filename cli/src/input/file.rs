@@ -7,15 +7,26 @@ use quorate_engine::diagnostic::{Finding, Path as Place};
 use quorate_engine::text::to_utf8;
 use quorate_engine::yaml;
 use std::borrow::Cow;
+use std::collections::BTreeMap;
 use std::fs::File;
 use std::io::{self, Read};
-use std::path::Path;
+use std::path::{Path, PathBuf};
+use std::sync::Mutex;
 
 /// The file name that means the standard input.
 const STDIN: &str = "-";
 
 /// What messages call it.
 pub(crate) const STDIN_NAME: &str = "(standard input)";
+
+/// What was read from pipes to find out what they have. A pipe gives its bytes only once.
+static PUT_BACK: Mutex<BTreeMap<PathBuf, Vec<u8>>> = Mutex::new(BTreeMap::new());
+
+/// Keeps the beginning of a pipe for whoever reads it next.
+pub(super) fn put_back(file: &Path, bytes: Vec<u8>) {
+    let mut kept = PUT_BACK.lock().expect("no thread panics with the lock");
+    kept.entry(file.to_owned()).or_default().extend(bytes);
+}
 
 /// Reads a manifest, a scenario or a file of the same size.
 pub(super) fn read(file: &Path) -> Result<(String, Vec<u8>), CheckedInput> {
@@ -30,10 +41,15 @@ pub(super) fn read_up_to(file: &Path, limit: usize) -> Result<(String, Vec<u8>),
     } else {
         file.display().to_string()
     };
-    let read = if stdin {
-        read_bounded(io::stdin().lock(), limit)
+    let kept = PUT_BACK.lock().ok().and_then(|mut kept| kept.remove(file));
+    let before = kept.as_deref().unwrap_or_default();
+    let read = if kept.is_some() && before.len() <= yaml::MAX_BYTES {
+        // That is all: a named pipe would wait for another writer.
+        read_bounded(before, limit)
+    } else if stdin {
+        read_bounded(before.chain(io::stdin().lock()), limit)
     } else {
-        File::open(file).and_then(|opened| read_bounded(opened, limit))
+        File::open(file).and_then(|opened| read_bounded(before.chain(opened), limit))
     };
     match read {
         Ok(Some(bytes)) => {

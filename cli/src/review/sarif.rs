@@ -8,17 +8,17 @@ use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// A finding in a file.
-pub(super) struct SarifResult {
+pub(crate) struct SarifResult {
     /// Its path, as the user gave it.
-    pub(super) file: String,
-    pub(super) diagnostic: Diagnostic,
+    pub(crate) file: String,
+    pub(crate) diagnostic: Diagnostic,
     /// What tells it from other findings of its rule. It stays the same if lines move or figures change, so
     /// that a code host knows a finding again.
-    pub(super) identity: String,
+    pub(crate) identity: String,
 }
 
 /// All findings as one run of this program. Ends with a line break.
-pub(super) fn sarif(results: &[SarifResult]) -> String {
+pub(crate) fn sarif(results: &[SarifResult]) -> String {
     let codes = results.iter().map(|one| one.diagnostic.finding.code);
     let codes: BTreeSet<&str> = codes.collect();
     let mut known: BTreeMap<u64, u32> = BTreeMap::new();

@@ -1,0 +1,24 @@
+//! Arguments of `quorate chaos` and `quorate report` for the dump of a cluster that exists.
+
+use clap::Args;
+use quorate_engine::units::Duration;
+use quorate_losses::DomainKind;
+
+#[derive(Debug, Args)]
+pub(crate) struct ExistingArgs {
+    /// For a dump of kubectl: what the cluster has to survive, of node, zone, region and pool
+    /// [default: node, and zone if it has several]
+    #[arg(long, value_name = "KINDS", value_delimiter = ',', value_parser = domain_kind)]
+    pub(crate) survive: Vec<DomainKind>,
+    /// For a dump of kubectl: how soon workloads have to be back [default: 10m]
+    #[arg(long, value_name = "TIME")]
+    pub(crate) rto: Option<Duration>,
+    /// For a dump of kubectl: a namespace, or a workload as NAMESPACE/NAME, that may be down
+    #[arg(long, value_name = "NAME")]
+    pub(crate) ignore: Vec<String>,
+}
+
+fn domain_kind(text: &str) -> Result<DomainKind, &'static str> {
+    let found = DomainKind::ALL.into_iter().find(|kind| kind.word() == text);
+    found.ok_or("use node, zone, region or pool")
+}

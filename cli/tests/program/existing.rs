@@ -1,0 +1,83 @@
+//! `chaos` and `report` with the dump of a cluster.
+
+use super::{GOOD, quorate, with_input};
+
+const DUMP: &str = "scenarios/dumps/shop.yaml";
+
+fn ends(args: &[&str], code: i32, part: &str) {
+    let output = quorate(args);
+    let text = [output.stdout, output.stderr].concat();
+    let text = String::from_utf8(text).unwrap();
+    assert_eq!(output.status.code(), Some(code), "{text}");
+    assert!(text.contains(part), "{text}");
+}
+
+#[test]
+fn dump_gets_verdicts_and_exit_codes() {
+    ends(&["chaos", DUMP], 1, "pods.example.com");
+    ends(&["chaos", DUMP, "--survive", "node"], 0, "no, not required");
+    ends(
+        &["chaos", DUMP, "--survive", "node", "--rto", "2m"],
+        1,
+        "later than 2m",
+    );
+    ends(
+        &[
+            "chaos",
+            DUMP,
+            "--ignore",
+            "policy",
+            "--ignore",
+            "shop/orders",
+        ],
+        0,
+        "9 holding",
+    );
+    ends(
+        &["chaos", DUMP, "--survive", "node,region"],
+        3,
+        "label for its region",
+    );
+    ends(&["chaos", DUMP, "--sarif", "-"], 1, "failure-not-survived");
+    ends(
+        &["chaos", DUMP, "--junit", "-"],
+        1,
+        r#"tests="9" failures="2""#,
+    );
+    #[cfg(feature = "reports")]
+    ends(&["report", DUMP, "--section", "drains"], 0, "shop/mailer");
+}
+
+#[test]
+fn flags_that_cannot_apply_are_refused() {
+    ends(&["chaos", DUMP, "--swarm", "3"], 64, "`--swarm` needs");
+    ends(&["chaos", GOOD, "--rto", "1m"], 64, "spec.resilience");
+    ends(&["chaos", DUMP, GOOD], 64, "the only file");
+    ends(
+        &["chaos", DUMP, "--failure", "zone-x"],
+        3,
+        "no failure `zone-x`",
+    );
+}
+
+#[test]
+fn unusable_objects_are_refused_without_their_content() {
+    for (input, message) in [
+        (
+            "apiVersion: v1\nkind: Secret\ndata: {a: hunter2}\n",
+            "kubectl get nodes,pods,",
+        ),
+        (
+            r#"{"apiVersion": "v1", "items": [{"data": "hunter2"#,
+            "cut off",
+        ),
+    ] {
+        let output = with_input(&["chaos", "-"], input.as_bytes());
+        let text = String::from_utf8(output.stderr).unwrap();
+        assert_eq!(output.status.code(), Some(3));
+        assert!(
+            text.contains(message) && !text.contains("hunter2"),
+            "{text}"
+        );
+    }
+}

@@ -1,0 +1,75 @@
+//! Whether etcd and an API server outlast a loss, if the dump shows them.
+
+use crate::model::Model;
+use crate::result::{Hit, LossVerdict};
+
+pub(crate) struct ControlPlane {
+    /// The nodes with API servers.
+    pub(crate) servers: Vec<usize>,
+    /// The nodes with members of etcd, each with whether its member works.
+    members: Vec<(usize, bool)>,
+}
+
+impl ControlPlane {
+    pub(crate) fn of(model: &Model<'_>) -> Self {
+        let all = || 0..model.nodes.len();
+        let member = |node: usize| {
+            let mut pods = model.pods_on[node].iter().map(|id| &model.pods[*id]);
+            let pod = pods.find(|pod| {
+                let component = pod.object.spec.template.labels.get("component");
+                pod.name.namespace == "kube-system" && component.is_some_and(|it| it == "etcd")
+            });
+            let by_role = model.nodes[node]
+                .has_role("etcd")
+                .then_some(model.nodes[node].is_ready);
+            Some((node, pod.map(|pod| pod.serves).or(by_role)?))
+        };
+        Self {
+            servers: all()
+                .filter(|id| model.nodes[*id].is_control_plane())
+                .collect(),
+            members: all().filter_map(member).collect(),
+        }
+    }
+
+    /// What is wrong with it after a loss. Unless that is only not known, nothing replaces pods.
+    pub(crate) fn hit(&self, model: &Model<'_>, lost: &[bool]) -> Option<Hit> {
+        let mut own = self
+            .servers
+            .iter()
+            .chain(self.members.iter().map(|it| &it.0));
+        let line = model.nodes[*own.find(|id| lost[**id])?].line;
+        let is_left = |id: &&usize| !lost[**id] && model.nodes[**id].is_ready;
+        let (servers, members) = (
+            self.servers.iter().filter(is_left).count(),
+            self.members.len(),
+        );
+        let voters = self
+            .members
+            .iter()
+            .filter(|(id, works)| *works && !lost[*id])
+            .count();
+        let (verdict, cause) = if members > 0 && voters <= members / 2 {
+            let quorum = members / 2 + 1;
+            let cause =
+                format!("etcd keeps {voters} of {members} members, and a quorum is {quorum}");
+            (LossVerdict::DoesNotHold, cause)
+        } else if servers == 0 && !self.servers.is_empty() {
+            (LossVerdict::DoesNotHold, "no API server is left".to_owned())
+        } else if members == 0 && servers <= self.servers.len() / 2 {
+            let cause =
+                "no majority of the control planes is left, and the dump does not show etcd";
+            (LossVerdict::NotJudged, cause.to_owned())
+        } else {
+            return None;
+        };
+        let subject = "the control plane".to_owned();
+        Some(Hit {
+            subject,
+            line,
+            verdict,
+            back_after_seconds: None,
+            cause,
+        })
+    }
+}

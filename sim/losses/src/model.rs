@@ -1,0 +1,258 @@
+//! The cluster of a dump: its pods with their workloads, on the scheduler's nodes.
+
+use quorate_kubernetes::{Controller, Kind, Name, Node, Objects, OwnerKind, Pod, PodSpec};
+use quorate_manifest::time::Span;
+use quorate_placement::{self as placement, Cluster, LabelSelector, NodeId, NodeState, TemplateId};
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+/// The start of pods of which none shows its own, besides the delay of their probes.
+pub(crate) const USUAL_START: Span = Span::from_secs(30);
+
+/// A pod that became ready later than this after its binding has been ready before.
+const LONGEST_START: Span = Span::from_secs(3_600);
+
+pub(crate) struct Model<'a> {
+    pub(crate) objects: &'a Objects,
+    pub(crate) nodes: Vec<&'a Node>,
+    /// Those that take room, in the order of their names.
+    pub(crate) pods: Vec<BoundPod<'a>>,
+    pub(crate) pods_on: Vec<Vec<usize>>,
+    /// By the scheduler's number of the template.
+    pub(crate) specs: Vec<PodSpec>,
+    pub(crate) workloads: Vec<Workload<'a>>,
+    /// Pods by namespace and label.
+    labelled: BTreeMap<(&'a str, &'a str, &'a str), Vec<usize>>,
+}
+
+pub(crate) struct BoundPod<'a> {
+    pub(crate) name: &'a Name,
+    pub(crate) object: &'a Pod,
+    pub(crate) node: usize,
+    pub(crate) template: TemplateId,
+    pub(crate) workload: usize,
+    /// It is ready, on a ready node, and not being deleted.
+    pub(crate) serves: bool,
+    /// The controller that has created it.
+    pub(crate) controller: Option<&'a Controller>,
+}
+
+pub(crate) struct Workload<'a> {
+    /// `Deployment shop/web`.
+    pub(crate) title: String,
+    pub(crate) name: Name,
+    /// None for a pod without a controller.
+    pub(crate) kind: Option<OwnerKind>,
+    pub(crate) line: usize,
+    pub(crate) object: Option<&'a Controller>,
+    pub(crate) pods: Vec<usize>,
+    /// How long a new pod takes to get ready.
+    pub(crate) start: Span,
+}
+
+impl<'a> Model<'a> {
+    pub(crate) fn of(objects: &'a Objects) -> (Self, Cluster) {
+        let mut model = Self {
+            objects,
+            nodes: objects.nodes.values().collect(),
+            pods: Vec::new(),
+            pods_on: vec![Vec::new(); objects.nodes.len()],
+            specs: Vec::new(),
+            workloads: Vec::new(),
+            labelled: BTreeMap::new(),
+        };
+        let mut cluster = Cluster::default();
+        for node in &model.nodes {
+            let id = cluster.add_node(node.placement.clone());
+            if !node.is_ready {
+                cluster.set_state(id, NodeState::Unreachable);
+            }
+        }
+        model.add_pods(&mut cluster);
+        for (id, pod) in model.pods.iter().enumerate() {
+            cluster.bind(model.scheduled(id), NodeId(pod.node));
+            if pod.object.is_terminating {
+                cluster.terminate(model.scheduled(id), NodeId(pod.node));
+            }
+        }
+        for workload in &mut model.workloads {
+            workload.start = start(workload.pods.iter().map(|id| model.pods[*id].object));
+        }
+        (model, cluster)
+    }
+
+    fn add_pods(&mut self, cluster: &mut Cluster) {
+        let objects = self.objects;
+        let nodes: BTreeMap<&String, usize> = objects.nodes.keys().zip(0..).collect();
+        let (mut workloads, mut templates) = (BTreeMap::new(), BTreeMap::new());
+        for (name, pod) in objects.pods.iter().filter(|(_, pod)| !pod.has_ended) {
+            let (controller, key) = owners(objects, name, pod);
+            let workload = *workloads.entry(key).or_insert_with_key(|key| {
+                self.workloads.push(Workload::of(objects, key, pod.line));
+                self.workloads.len() - 1
+            });
+            let Some(node) = pod.node.as_ref().and_then(|it| nodes.get(it)).copied() else {
+                continue;
+            };
+            let shared = (Arc::as_ptr(&pod.spec), workload);
+            let template = *templates.entry(shared).or_insert_with(|| {
+                let mut spec = objects.resolve(&pod.spec);
+                spec.template.owner_selector = controller.and_then(|it| it.selector.clone());
+                if self.workloads[workload].kind == Some(OwnerKind::DaemonSet) {
+                    // It names the pod's node. No such pod is placed again.
+                    spec.template.node_affinity = None;
+                }
+                let id = cluster.add_template(spec.template.clone());
+                self.specs.push(spec);
+                id
+            });
+            let id = self.pods.len();
+            for (key, value) in &pod.spec.template.labels {
+                let label = (&*name.namespace, &**key, &**value);
+                self.labelled.entry(label).or_default().push(id);
+            }
+            self.workloads[workload].pods.push(id);
+            self.pods_on[node].push(id);
+            self.pods.push(BoundPod {
+                name,
+                object: pod,
+                node,
+                template,
+                workload,
+                serves: pod.is_ready && !pod.is_terminating && self.nodes[node].is_ready,
+                controller,
+            });
+        }
+    }
+
+    pub(crate) fn scheduled(&self, id: usize) -> placement::Pod {
+        let template = self.pods[id].template;
+        placement::Pod { template, id }
+    }
+
+    pub(crate) fn spec(&self, pod: usize) -> &PodSpec {
+        &self.specs[self.pods[pod].template.0]
+    }
+
+    /// The pods of a namespace that a selector selects, without those that are being deleted.
+    pub(crate) fn select(&self, namespace: &str, selector: &LabelSelector) -> Vec<usize> {
+        let labels = selector.match_labels.iter();
+        let with = labels.map(|(key, value)| self.labelled.get(&(namespace, &**key, &**value)));
+        let rarest = with
+            .map(|it| it.map_or(&[][..], |it| it))
+            .min_by_key(|it| it.len());
+        let mut found = rarest.map(<[usize]>::to_vec).unwrap_or_else(|| {
+            let first = self
+                .pods
+                .partition_point(|it| *it.name.namespace < *namespace);
+            let end = self
+                .pods
+                .partition_point(|it| *it.name.namespace <= *namespace);
+            (first..end).collect()
+        });
+        found.retain(|id| {
+            let pod = self.pods[*id].object;
+            !pod.is_terminating && selector.matches(&pod.spec.template.labels)
+        });
+        found
+    }
+
+    pub(crate) fn serving(&self, pods: &[usize]) -> Vec<usize> {
+        pods.iter()
+            .copied()
+            .filter(|id| self.pods[*id].serves)
+            .collect()
+    }
+
+    /// Whether the whole command has made the dump. Every cluster has APIServices, and hardly
+    /// another command asks for them together with webhooks.
+    pub(crate) fn is_whole(&self) -> bool {
+        let has = |kind| self.objects.kinds.contains(&kind);
+        let webhooks = [
+            Kind::MutatingWebhookConfiguration,
+            Kind::ValidatingWebhookConfiguration,
+        ];
+        let always_there = [Kind::Namespace, Kind::PriorityClass, Kind::Service];
+        has(Kind::APIService)
+            && (webhooks.into_iter().any(has) || always_there.into_iter().all(has))
+    }
+
+    /// Why it is not known whether a new pod starts, whatever its own rules are.
+    pub(crate) fn blind_spot(&self) -> Option<&'static str> {
+        let has = |kind| self.objects.kinds.contains(&kind);
+        let namespace = |pod: Option<&BoundPod<'a>>| pod.map(|it| &it.name.namespace);
+        let has_webhooks = self.is_whole()
+            || has(Kind::MutatingWebhookConfiguration) && has(Kind::ValidatingWebhookConfiguration);
+        if namespace(self.pods.first()) == namespace(self.pods.last()) {
+            Some("the dump has the pods of one namespace only, so the free room is not known")
+        } else if !has_webhooks {
+            Some("the dump lacks webhook configurations, and a lost webhook can refuse new pods")
+        } else {
+            None
+        }
+    }
+}
+
+type WorkloadKey = (Option<OwnerKind>, Name);
+
+/// The controller of a pod, and its workload: a Deployment in place of its ReplicaSets.
+fn owners<'a>(
+    objects: &'a Objects,
+    name: &Name,
+    pod: &Pod,
+) -> (Option<&'a Controller>, WorkloadKey) {
+    let Some(owner) = &pod.owner else {
+        return (None, (None, name.clone()));
+    };
+    let key = (owner.kind.clone(), name.sibling(&owner.name));
+    let controller = objects.controllers.get(&key);
+    let hash = pod.spec.template.labels.get("pod-template-hash");
+    let deployment = hash.and_then(|hash| owner.name.strip_suffix(hash)?.strip_suffix('-'));
+    let top = match (
+        &owner.kind,
+        controller.and_then(|it| it.owner.as_ref()),
+        deployment,
+    ) {
+        (OwnerKind::Node, ..) => (Some(OwnerKind::Node), name.clone()),
+        (OwnerKind::ReplicaSet, Some(top), _) => (Some(top.kind.clone()), name.sibling(&top.name)),
+        (OwnerKind::ReplicaSet, None, Some(top)) => {
+            (Some(OwnerKind::Deployment), name.sibling(top))
+        }
+        _ => (Some(key.0), key.1),
+    };
+    (controller, top)
+}
+
+impl<'a> Workload<'a> {
+    fn of(objects: &'a Objects, (kind, name): &WorkloadKey, line: usize) -> Self {
+        let object = kind
+            .clone()
+            .and_then(|kind| objects.controllers.get(&(kind, name.clone())));
+        Self {
+            title: match kind {
+                None | Some(OwnerKind::Node) => format!("Pod {name}"),
+                Some(kind) => format!("{kind} {name}"),
+            },
+            name: name.clone(),
+            kind: kind.clone(),
+            line: object.map_or(line, |it| it.line),
+            object,
+            pods: Vec::new(),
+            start: USUAL_START,
+        }
+    }
+}
+
+/// The median of the starts that pods show.
+fn start<'a>(pods: impl Iterator<Item = &'a Pod> + Clone) -> Span {
+    let seen = pods.clone().filter_map(|pod| pod.start);
+    let mut seen: Vec<Span> = seen.filter(|it| *it <= LONGEST_START).collect();
+    seen.sort_unstable();
+    let delay = pods
+        .map(|pod| pod.spec.probe_delay)
+        .max()
+        .unwrap_or(Span::ZERO);
+    seen.get(seen.len() / 2)
+        .copied()
+        .unwrap_or(USUAL_START + delay)
+}

@@ -1,0 +1,315 @@
+use super::LossVerdict::{DoesNotHold, Holds, NotJudged};
+use super::*;
+use quorate_kubernetes::Objects;
+use quorate_manifest::time::Span;
+use quorate_placement::label;
+use serde_json::{Value, json};
+
+const READY: &str = r#"[{"type": "Ready", "status": "True"}]"#;
+
+/// A node of 4 cores in the zone of its first letter.
+fn node(name: &str) -> Value {
+    let ready: Value = serde_json::from_str(READY).unwrap();
+    json!({"apiVersion": "v1", "kind": "Node",
+        "metadata": {"name": name, "labels": {label::ZONE: &name[..1]}},
+        "status": {"allocatable": {"cpu": 4, "pods": 110}, "conditions": ready}})
+}
+
+/// A pod of a ReplicaSet, with a namespace of its own.
+fn pod(app: &str, node: &str, mut spec: Value) -> Value {
+    let ready: Value = serde_json::from_str(READY).unwrap();
+    let owner =
+        json!({"apiVersion": "apps/v1", "kind": "ReplicaSet", "name": app, "controller": true});
+    spec["nodeName"] = node.into();
+    json!({"apiVersion": "v1", "kind": "Pod", "spec": spec, "status": {"conditions": ready},
+        "metadata": {"name": format!("{app}-{node}"), "namespace": app, "labels": {"app": app}, "ownerReferences": [owner]}})
+}
+
+fn object(api_version: &str, kind: &str, name: &str, spec: Value) -> Value {
+    json!({"apiVersion": api_version, "kind": kind, "metadata": {"name": name, "namespace": name}, "spec": spec})
+}
+
+fn cpu(cores: u32, priority: i32) -> Value {
+    json!({"priority": priority, "containers": [{"resources": {"requests": {"cpu": cores}}}]})
+}
+
+fn webhooks(kind: &str, webhooks: &[Value]) -> Value {
+    let kind = format!("{kind}WebhookConfiguration");
+    json!({"apiVersion": "admissionregistration.k8s.io/v1", "kind": kind, "metadata": {"name": webhooks.len().to_string()}, "webhooks": webhooks})
+}
+
+fn assessed(all: &[Value]) -> Assessment {
+    let mut objects = Objects::default();
+    objects
+        .read(&mut json!(all).to_string().as_bytes())
+        .unwrap();
+    let options = LossOptions {
+        survive: Vec::new(),
+        rto: Span::from_secs(600),
+        seeds: 1..=3,
+        ignored: vec!["other".to_owned()],
+        only: Vec::new(),
+    };
+    assess(&objects, &options)
+}
+
+/// These objects with the nodes a1, a2 and b1, and all that makes a dump complete.
+fn cluster(more: &[Value]) -> Assessment {
+    let mut all = ["a1", "a2", "b1"].map(node).to_vec();
+    all.extend([
+        webhooks("Mutating", &[]),
+        webhooks("Validating", &[]),
+        pod("other", "b1", json!({})),
+    ]);
+    assessed(&[&all, more].concat())
+}
+
+#[track_caller]
+fn expect<'a>(
+    found: &'a Assessment,
+    name: &str,
+    verdict: LossVerdict,
+    cause: &str,
+) -> &'a LossResult {
+    let loss = found.losses.iter().find(|loss| loss.name == name).unwrap();
+    let is_told = loss.hits.iter().any(|hit| hit.cause.contains(cause));
+    assert!(loss.verdict == verdict && is_told, "{loss:#?}");
+    loss
+}
+
+#[test]
+fn pod_is_back_after_notice_taint_toleration_and_start() {
+    let found = cluster(&[pod("web", "a1", json!({}))]);
+    expect(&found, "node-a1", Holds, "back after 6m25s");
+    expect(&found, "zone-a", Holds, "back after 6m35s");
+    assert_eq!(found.verdict, Holds);
+    let stays = |seconds: Value| {
+        let own = json!({"tolerations": [{"operator": "Exists", "tolerationSeconds": seconds}]});
+        cluster(&[pod("web", "a1", own)])
+    };
+    expect(&stays(Value::Null), "node-a1", DoesNotHold, "for ever");
+    let long = json!({"key": label::UNREACHABLE, "operator": "Exists", "effect": "NoExecute", "tolerationSeconds": 900});
+    let found = cluster(&[pod("web", "a1", json!({"tolerations": [long]}))]);
+    expect(&found, "node-a1", DoesNotHold, "16m25s, later than 10m");
+}
+
+#[test]
+fn only_known_controllers_replace_a_pod() {
+    for (api_version, kind, verdict, cause) in [
+        (
+            "apps/v1",
+            "StatefulSet",
+            DoesNotHold,
+            "until the lost Node is deleted",
+        ),
+        (
+            "example.com/v1",
+            "StatefulSet",
+            NotJudged,
+            "StatefulSet.example.com",
+        ),
+        ("batch/v1", "Job", NotJudged, "lacks its Job"),
+    ] {
+        let mut db = pod("db", "a1", json!({}));
+        db["metadata"]["ownerReferences"] =
+            json!([{"apiVersion": api_version, "kind": kind, "controller": true}]);
+        expect(&cluster(&[db]), "node-a1", verdict, cause);
+    }
+}
+
+#[test]
+fn volume_stays_attached_and_is_stranded_with_its_zone() {
+    let mut volume = object(
+        "v1",
+        "PersistentVolume",
+        "pv",
+        json!({"accessModes": ["ReadWriteOnce"]}),
+    );
+    volume["metadata"]["labels"] = json!({label::ZONE: "a"});
+    let claim = object(
+        "v1",
+        "PersistentVolumeClaim",
+        "db",
+        json!({"volumeName": "pv"}),
+    );
+    let db = pod(
+        "db",
+        "a1",
+        json!({"volumes": [{"persistentVolumeClaim": {"claimName": "db"}}]}),
+    );
+    let found = cluster(&[volume.clone(), claim.clone(), db.clone()]);
+    expect(&found, "node-a1", DoesNotHold, "stays attached");
+    assert_eq!(
+        expect(&found, "zone-a", DoesNotHold, "no other node").stranded_claims,
+        ["db/db"]
+    );
+    volume["spec"]["csi"] = json!({"driver": "driver.longhorn.io"});
+    expect(
+        &cluster(&[volume, claim, db]),
+        "node-b1",
+        NotJudged,
+        "longhorn",
+    );
+}
+
+#[test]
+fn replacement_needs_room_or_preempts() {
+    let with = |priority| {
+        cluster(&[
+            pod("web", "a1", cpu(3, priority)),
+            pod("low", "b1", cpu(3, 0)),
+        ])
+    };
+    let found = with(0);
+    assert_eq!(
+        expect(&found, "zone-a", DoesNotHold, "1 lacks CPU").waiting[0].pods,
+        1
+    );
+    expect(
+        &with(9),
+        "zone-a",
+        DoesNotHold,
+        "low/low loses its only pod: it is preempted",
+    );
+}
+
+#[test]
+fn lost_zone_still_counts_for_a_spread_and_a_budget_raises_the_need() {
+    let selector = json!({"matchLabels": {"app": "web"}});
+    let spread = json!({"topologySpreadConstraints": [{"maxSkew": 1, "topologyKey": label::ZONE,
+        "whenUnsatisfiable": "DoNotSchedule", "labelSelector": selector}]});
+    let mut all = vec![pod("web", "a1", spread.clone()), pod("web", "b1", spread)];
+    assert_eq!(cluster(&all).verdict, Holds);
+    all.push(object(
+        "policy/v1",
+        "PodDisruptionBudget",
+        "web",
+        json!({"maxUnavailable": 0, "selector": selector}),
+    ));
+    let found = cluster(&all);
+    expect(&found, "zone-a", DoesNotHold, "would break its spread");
+    assert_eq!(found.blocked_drains[0].nodes, ["a1", "b1"]);
+}
+
+#[test]
+fn partly_lost_zone_evicts_nothing() {
+    let mut all = ["a3", "a4"].map(node).to_vec();
+    for silent in &mut all {
+        silent["status"]["conditions"] = json!([]);
+    }
+    all.push(pod("web", "a1", json!({})));
+    expect(
+        &cluster(&all),
+        "node-a1",
+        DoesNotHold,
+        "while 3 of the 4 nodes",
+    );
+}
+
+#[test]
+fn lost_webhook_that_fails_closed_keeps_pods_waiting() {
+    let with = |field: &str, value: Value| {
+        let mut hook = json!({"name": "h", "clientConfig": {"service": {"namespace": "gate", "name": "gate"}},
+            "rules": [{"apiGroups": [""], "operations": ["CREATE"], "resources": ["pods"]}]});
+        hook[field] = value;
+        let service = object(
+            "v1",
+            "Service",
+            "gate",
+            json!({"selector": {"app": "gate"}}),
+        );
+        cluster(&[
+            webhooks("Mutating", &[hook]),
+            service,
+            pod("gate", "a1", json!({})),
+            pod("web", "a1", json!({})),
+        ])
+    };
+    let closed = with("failurePolicy", "Fail".into());
+    assert_eq!(
+        expect(&closed, "node-a1", DoesNotHold, "h fails closed").lost_webhooks,
+        ["webhook h"]
+    );
+    expect(
+        &with("failurePolicy", "Ignore".into()),
+        "node-a1",
+        Holds,
+        "6m25s",
+    );
+    let only_web = with("objectSelector", json!({"matchLabels": {"app": "web"}}));
+    expect(
+        &only_web,
+        "node-a1",
+        Holds,
+        "web/web loses its only pod, and is back after 8m20s",
+    );
+    expect(
+        &with("namespaceSelector", json!({"matchLabels": {"a": "b"}})),
+        "node-a1",
+        NotJudged,
+        "webhook h",
+    );
+    expect(
+        &with("matchConditions", json!([{}])),
+        "node-a1",
+        NotJudged,
+        "webhook h",
+    );
+}
+
+#[test]
+fn what_is_not_known_never_holds() {
+    let found = cluster(&[pod("web", "a1", json!({"schedulerName": "volcano"}))]);
+    expect(&found, "node-a1", NotJudged, "the scheduler volcano");
+    let mut all = vec![node("a1"), node("a2"), pod("web", "a1", json!({}))];
+    expect(&assessed(&all), "node-a1", NotJudged, "one namespace");
+    all.push(pod("other", "a2", json!({})));
+    let found = assessed(&all);
+    expect(&found, "node-a1", NotJudged, "lacks webhook configurations");
+    assert!(found.cautions[0].contains("kubectl get nodes,pods,"));
+}
+
+#[test]
+fn etcd_needs_its_quorum() {
+    let mut all = ["a3", "a4", "b2"].map(node).to_vec();
+    for member in &mut all {
+        member["metadata"]["labels"]["node-role.kubernetes.io/etcd"] = "".into();
+    }
+    let found = cluster(&all);
+    expect(&found, "zone-a", DoesNotHold, "etcd keeps 1 of 3");
+    assert_eq!(
+        found.losses.iter().filter(|it| it.verdict != Holds).count(),
+        1
+    );
+}
+
+#[test]
+fn names_stay_text_in_every_output() {
+    let found = cluster(&[pod("<b>\u{1b}\"", "a1", json!({"schedulerName": "a"}))]);
+    let page = page(&found, "dump", "1");
+    for text in [
+        junit(&found),
+        quorate_report::html(&page),
+        quorate_report::markdown(&page),
+    ] {
+        assert!(
+            !text.replace("\\<", "").contains("<b>\u{fffd}") && !text.contains('\u{1b}'),
+            "{text}"
+        );
+    }
+    let text = summary(&found, "dump", quorate_report::terminal::Width::Unlimited);
+    assert!(text.contains("<b>\u{fffd}") && !text.contains('\u{1b}'));
+}
+
+#[test]
+fn pod_that_an_operator_may_create_takes_room() {
+    let mut db = pod("db", "a1", cpu(3, 1));
+    db["metadata"]["ownerReferences"][0]["apiVersion"] = "example.com/v1".into();
+    let found = cluster(&[db, pod("web", "a2", cpu(3, 0))]);
+    expect(
+        &found,
+        "zone-a",
+        DoesNotHold,
+        "web/web loses its only pod: no node takes",
+    );
+}
