@@ -5,6 +5,8 @@ use quorate_engine::journal::{JournalEntry, JournalState};
 use quorate_engine::manifest::{Dns, Manifest};
 use quorate_engine::seam::Verb;
 use quorate_live::{RunRecord, StateStore, StoreError};
+use quorate_providers::PreflightProblem;
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 /// After so many changes that did not end, a plan no longer knows the old values of a machine.
@@ -58,6 +60,28 @@ pub(super) fn former_names(former: &[Manifest], journal: &JournalState) -> Vec<D
         names.extend(existing.cloned());
     }
     names
+}
+
+/// Providers that keep names of the last manifest, and that the new one lacks: nothing could delete their records.
+/// Older manifests do not count, so that a provider that is gone for good can be given up in two steps.
+pub(super) fn abandoned_names(
+    manifest: &Manifest,
+    former: &[Manifest],
+    journal: &JournalState,
+) -> Vec<PreflightProblem> {
+    let names = former_names(former.get(..1).unwrap_or_default(), journal);
+    let mut providers: BTreeSet<_> = names.iter().map(|dns| &dns.provider).collect();
+    providers.retain(|name| manifest.spec.providers.iter().all(|it| it.name != **name));
+    let problem = |name| PreflightProblem {
+        what: format!(
+            "provider {name} still has names of this cluster, but the manifest does not name it"
+        ),
+        fix: format!(
+            "if it was renamed, give it `previousName: {name}`; else apply once with `{name}` under \
+             `providers` and without its entries in `dns`"
+        ),
+    };
+    providers.into_iter().map(problem).collect()
 }
 
 /// The manifest with which `kubeadm init` ran. None if there is no cluster, if it was adopted, or if
@@ -118,6 +142,13 @@ mod tests {
         let names = former_names(&former, &journal);
         let zones: Vec<_> = names.iter().map(|dns| dns.zone.as_str()).collect();
         assert_eq!(zones, ["new.example", "old.example"]);
+
+        // None of these manifests has the provider.
+        let refused = abandoned_names(&former[2], &former, &journal);
+        assert_eq!(refused.len(), 1);
+        assert!(refused[0].what.starts_with("provider ns still has names"));
+        let earlier = [former[2].clone(), former[0].clone()];
+        assert!(abandoned_names(&former[2], &earlier, &journal).is_empty());
     }
 
     /// A run that changes one resource.

@@ -2,7 +2,7 @@
 //! can be used.
 
 use super::adapters::{OpenedAdapters, abandoned_providers, open_adapters};
-use super::former::{former_manifests, former_names};
+use super::former::{abandoned_names, former_manifests, former_names};
 use super::{problem, ssh_access};
 use quorate_engine::journal::{JournalEntry, JournalState};
 use quorate_engine::manifest::Manifest;
@@ -49,6 +49,7 @@ impl OpenedProviders {
         let former = former.map_err(unreadable)?;
         let names = former_names(&former, &state);
         let mut problems = abandoned_providers(manifest, &inventory);
+        problems.extend(abandoned_names(manifest, &former, &state));
         let adapters = open_adapters(manifest, &former, &names, uid, &mut problems);
         let machines = ssh_access::machines(manifest, &former, &inventory, &mut problems);
         let agent = agent.map_or_else(std::env::current_exe, |given| Ok(given.to_owned()));

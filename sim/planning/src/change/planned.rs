@@ -76,12 +76,26 @@ fn refusals(before: &Design, new: &Manifest) -> Vec<String> {
             ));
         }
     }
-    let abandoned = providers.into_iter().filter(|name| !named(name));
+    let abandoned = providers.iter().filter(|name| !named(name));
     refusals.extend(abandoned.map(|name| {
         format!(
             "provider {name} still has machines of this cluster, but the new manifest does not \
              name it: if it was renamed, give it `previousName: {name}`; else keep `{name}` under \
              `providers`, without pools, until they are deleted"
+        )
+    }));
+    let with_names = before
+        .manifest
+        .spec
+        .dns
+        .iter()
+        .map(|it| it.provider.as_str());
+    let with_names: BTreeSet<_> = with_names.filter(|name| !named(name)).collect();
+    refusals.extend(with_names.difference(&providers).map(|name| {
+        format!(
+            "provider {name} still has names of this cluster, but the new manifest does not name \
+             it: if it was renamed, give it `previousName: {name}`; else keep `{name}` under \
+             `providers` until they are deleted"
         )
     }));
     refusals

@@ -145,12 +145,15 @@ fn outcome(old: &Arc<Manifest>, new: &Arc<Manifest>) -> Result<&'static str, Str
     }
 }
 
-/// Clients use the roles that both manifests have under a name: who removes one means that.
+/// Clients use the roles that both manifests have, with one name and kind: who removes one means that.
 fn played(old: &Manifest, new: &Manifest, converges: bool) -> Result<(), String> {
     let has = |name: &str| {
-        let balancers = new.spec.load_balancers.iter().filter(|it| it.name == "in");
-        let mut roles = balancers.flat_map(|it| &it.roles);
-        !new.spec.dns.is_empty() && roles.any(|role| role.name == name)
+        let kind = |manifest: &Manifest| {
+            let mut balancers = manifest.spec.load_balancers.iter();
+            let mut roles = balancers.find(|it| it.name == "in")?.roles.iter();
+            Some(roles.find(|role| role.name == name)?.kind)
+        };
+        !new.spec.dns.is_empty() && kind(new) == kind(old)
     };
     let roles = [("api", "write", "99%"), ("web", "read", "99.9%")];
     let (mut clients, mut expect) = (Vec::new(), Vec::new());
