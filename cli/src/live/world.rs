@@ -152,7 +152,9 @@ pub(crate) fn open_state(
 /// Gives the state of a destroyed cluster another identity. With the old one, the next cluster would take the old
 /// one's snapshots for its own, and delete them as it makes new ones.
 pub(crate) fn renew_identity(store: &mut StateStore) -> Result<(), StoreError> {
-    if JournalState::replay(&store.journal()?).destroyed {
+    let state = JournalState::replay(&store.journal()?);
+    // It may have adopted a cluster since.
+    if state.destroyed && state.created.is_empty() {
         let uid = random_u64();
         store.append(&[JournalEntry::Initialised { uid }])?;
     }
