@@ -1,6 +1,7 @@
 # Ends the API server of a control plane whose member of etcd was removed. It would keep the connections that it
 # has, and let all their requests wait: kubelets could not renew their leases, and their nodes would not be ready.
 
+check_prepared
 [ -e "$kube/manifests/kube-apiserver.yaml" ] || exit 0
 own=--advertise-address=$(pod_flag kube-apiserver advertise-address)
 rm -f "$kube/manifests/kube-apiserver.yaml"

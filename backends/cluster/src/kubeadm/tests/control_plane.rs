@@ -565,3 +565,14 @@ fn api_server_without_a_member_is_ended_and_that_of_a_pod_is_not() {
     let ended = [&mut own, &mut other].map(|server| server.wait().unwrap().code());
     assert_eq!(ended, [None, Some(1)]);
 }
+
+#[test]
+fn api_server_of_another_cluster_is_not_ended() {
+    let Some(sandbox) = sandbox() else { return };
+    let pod = "etc/kubernetes/manifests/kube-apiserver.yaml";
+    sandbox.put(pod, "    - --advertise-address=other.invalid\n");
+    sandbox.put("etc/quorate/owner", "other 0000000000000008 other/cp/1\n");
+    let (code, _) = sandbox.run(sandbox.jobs().stop_api_server()).unwrap_err();
+    assert_eq!(code, 73);
+    assert!(sandbox.path(pod).exists());
+}
