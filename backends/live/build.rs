@@ -5,7 +5,7 @@ use std::path::Path;
 use std::{fs, io};
 
 /// All that decides what the engine does.
-const SOURCES: [&str; 3] = ["src", "data", "manifest/src"];
+const SOURCES: [&str; 4] = ["src", "data", "manifest/src", "placement/src"];
 
 fn add(path: &Path, sum: &mut DefaultHasher) -> io::Result<()> {
     if !path.is_dir() {

@@ -6,6 +6,7 @@ mod authorities;
 mod budgets;
 mod certificates;
 mod data;
+mod pods;
 mod views;
 
 pub use authorities::{AuthorityReport, AuthorityStage};
@@ -14,6 +15,7 @@ pub use certificates::{
     CertificateAge, CertificateHash, CertificateReport, ClusterCa, InvalidCertificateHash,
 };
 pub use data::{CopyState, CopyView, DataView, StorageNodeView, VolumeSystem, VolumeView};
+pub use pods::{NodePods, PodGroup, PodsView};
 pub use views::{
     ClusterDns, ClusterNetwork, ClusterView, MachineReport, MachineState, MaintenanceReport,
     MemberView, NodeView, ProviderResource,
@@ -91,6 +93,15 @@ pub struct Call {
     /// For a change on a machine: the machine stores it, and reports it from then on.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub serial: Option<StateSerial>,
+}
+
+impl Call {
+    /// Whether it reads the cluster with [`ClusterView::pods`].
+    #[must_use]
+    pub fn reads_pods(&self) -> bool {
+        let part = self.target.as_str().split_once('/').map(|(_, part)| part);
+        self.verb == Verb::Read && part == Some(PodsView::TARGET)
+    }
 }
 
 /// How far a state had come when it changed a machine. A state that does not have this run is older, or

@@ -43,6 +43,7 @@ pub use forget::{ForgetRefusal, forget_machine};
 pub use mismatch::StateMismatch;
 pub use removals::Removals;
 pub use resolve::{quorum_policy, resolve_desired};
+pub use scale::{KeptNode, ScalingStatus, WaitingPods};
 pub use settling::SettlingFile;
 pub use task::{Mode, Safeguards, Task};
 
@@ -115,14 +116,13 @@ impl Engine {
     /// An engine that continues from a journal. The journal of a new cluster is empty.
     #[must_use]
     pub fn new(task: Task, journal: &[JournalEntry]) -> Self {
-        let scaling = Scaling::of(&task.manifest);
         Self {
             task,
             journal: JournalState::replay(journal),
             phase: EnginePhase::New,
             next_call: CallId(1),
             silent: SilentMachines::default(),
-            scaling,
+            scaling: Scaling::default(),
             rounds: 0,
             undone: Vec::new(),
             cancelled: false,
@@ -140,7 +140,7 @@ impl Engine {
 
     /// Sets another manifest, from the next observation on.
     pub fn set_manifest(&mut self, manifest: Arc<Manifest>) {
-        self.scaling = self.scaling.with_manifest(&manifest);
+        self.scaling.manifest_changed();
         self.task.manifest = manifest;
     }
 

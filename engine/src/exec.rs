@@ -111,6 +111,8 @@ pub struct Executor {
     disrupted: DisruptedMachines,
     /// A wait for data ends early while a machine is broken.
     yields_to_repairs: bool,
+    /// Machines that are not waited for while their provider is sold out.
+    optional: BTreeSet<ResourceId>,
     /// When a step in the cluster first used up its time. The plan is out of date since then.
     stale_since: Option<Time>,
     /// The next wake-up that was asked for.
@@ -191,6 +193,7 @@ impl Executor {
             turn_queue: BTreeSet::new(),
             disrupted: DisruptedMachines::default(),
             yields_to_repairs: false,
+            optional: BTreeSet::new(),
             stale_since: None,
             wake: None,
             replies: BTreeMap::new(),

@@ -152,6 +152,11 @@ pub enum Notice {
         /// The cause.
         reason: String,
     },
+    /// Pods wait, and no autoscaled pool can help them.
+    NotScaled {
+        /// Which pods, and the cause for each pool.
+        why: String,
+    },
     /// The independent check found problems, so the plan is not carried out.
     Refused {
         /// The problems.

@@ -9,6 +9,7 @@ mod numbers;
 #[cfg(test)]
 pub(crate) mod tests;
 
+pub(crate) use nodes::{FreeSite, free_sites};
 pub use nodes::{static_host, static_hosts};
 
 use crate::manifest::{Domain, LoadBalancer, Manifest, NodePool, ProviderKind, Resources, Role};

@@ -16,6 +16,7 @@ mod lifecycle;
 mod node;
 mod pod;
 mod pod_status;
+mod pods_view;
 mod registration;
 mod replicas;
 mod schedule;

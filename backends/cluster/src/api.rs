@@ -10,6 +10,7 @@ mod exec;
 mod label;
 mod network;
 mod nodes;
+mod pods;
 mod reboot;
 mod returns;
 mod takes_pods;

@@ -255,6 +255,7 @@ impl PlanProgress {
             | Notice::Planned { .. }
             | Notice::Converged
             | Notice::Scaled { .. }
+            | Notice::NotScaled { .. }
             | Notice::Withheld { .. }
             | Notice::Refused { .. } => {}
         }

@@ -4,6 +4,7 @@ mod certificates;
 mod cluster_dns;
 pub(crate) mod data;
 pub(crate) mod mesh;
+mod scaling;
 
 use crate::args::StatusArgs as Args;
 use crate::exit::Exit;
@@ -91,7 +92,7 @@ pub(crate) fn run(args: &Args) -> Exit {
         let value = serde_json::json!({
             "cluster": manifest.metadata.name, "resources": rows,
             "steps": preview.plan.steps.len(), "held": preview.plan.held, "mesh": views,
-            "data": preview.plan.data_tolerance,
+            "data": preview.plan.data_tolerance, "autoscaler": preview.scaling,
             "certificates": certificates, "observation": seen,
         });
         terminal::print(&format!("{value:#}\n"));
@@ -104,6 +105,7 @@ pub(crate) fn run(args: &Args) -> Exit {
         tables.push_str(&unready_nodes::text(seen));
         tables.push_str(&cluster_dns::text(seen));
         tables.push_str(&data::text(seen));
+        tables.push_str(&scaling::text(&preview.scaling));
         let plan = args.wanted.command("plan");
         terminal::print(&text(
             &manifest.metadata.name,

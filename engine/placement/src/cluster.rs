@@ -183,6 +183,11 @@ impl Cluster {
         &self.catalog.templates[template.0].source
     }
 
+    /// All templates, in the order of their numbers.
+    pub fn templates(&self) -> impl Iterator<Item = &Arc<PodTemplate>> {
+        self.catalog.templates.iter().map(|it| &it.source)
+    }
+
     /// The pods on a node, the oldest first.
     #[must_use]
     pub fn pods_on(&self, node: NodeId) -> &[BoundPod] {

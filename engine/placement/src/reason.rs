@@ -72,6 +72,15 @@ pub struct Unschedulable {
     pub reasons: Vec<(Reason, u32)>,
 }
 
+impl Unschedulable {
+    /// What is said of a single node: "lacks CPU and lacks memory".
+    #[must_use]
+    pub fn of_one_node(&self) -> String {
+        let reasons = self.reasons.iter().map(|it| it.0.predicate(true));
+        reasons.collect::<Vec<_>>().join(" and ")
+    }
+}
+
 impl fmt::Display for Unschedulable {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Some(((reason, nodes), others)) = self.reasons.split_first() else {

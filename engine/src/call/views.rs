@@ -1,6 +1,8 @@
 //! What providers, machines and the cluster answer about themselves.
 
-use super::{AuthorityReport, BlockingBudget, CertificateReport, ClusterCa, DataView, StateSerial};
+use super::{
+    AuthorityReport, BlockingBudget, CertificateReport, ClusterCa, DataView, PodsView, StateSerial,
+};
 use crate::manifest::{CniName, Kubernetes};
 use crate::mesh::MeshKey;
 use crate::resource::{Kind, NodeSettings, ResourceId};
@@ -125,6 +127,9 @@ pub struct ClusterView {
     pub nodes: Vec<NodeView>,
     /// Pods that the scheduler cannot place.
     pub pending_pods: u32,
+    /// All pods, if the call asks for them.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub pods: Option<Box<PodsView>>,
     /// Fingerprint of the installed replicated storage, if any.
     pub storage: Option<u64>,
     /// Where its data are.

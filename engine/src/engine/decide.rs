@@ -5,7 +5,7 @@
 
 use super::fixed_settings::{FixedSetting, changed_observed_settings};
 use super::unreachable_providers::hold_silent_providers;
-use super::{Engine, EnginePhase, Mode, Removals, etcd_version, quorum_policy};
+use super::{Engine, EnginePhase, Mode, Removals, ScalingStatus, etcd_version, quorum_policy};
 use crate::check::{Problem, check};
 use crate::exec::{Executor, ExecutorInput, ExecutorSetup, QuorumRules, RunLimits};
 use crate::graph::Desired;
@@ -34,6 +34,8 @@ pub struct Preview {
     pub refused: Vec<FixedSetting>,
     /// What it takes away because of the manifest.
     pub removals: Removals,
+    /// What the autoscaler leaves as it is.
+    pub scaling: ScalingStatus,
 }
 
 impl Engine {
@@ -53,6 +55,7 @@ impl Engine {
             plan: planned.plan,
             refused: planned.refused,
             removals,
+            scaling: planned.scaling,
         })
     }
 
@@ -150,6 +153,7 @@ impl Engine {
                 plan: destroy(observed, &self.static_machines()),
                 guard: self.task.limits.guard,
                 refused: Vec::new(),
+                scaling: ScalingStatus::default(),
             });
         }
         let refused = changed_observed_settings(observed, &self.task.manifest);
@@ -159,10 +163,7 @@ impl Engine {
         self.confirm_preparations(observed, out);
         self.confirm_init(observed, out);
         self.pin_ca(observed, out);
-        for notice in self.scaling.adjust(now, observed, &self.task.manifest) {
-            out.push(Effect::Notify(notice));
-        }
-        let desired = self.desired(observed, out)?;
+        let desired = self.scaled(now, observed, out)?;
         self.update_peers(&desired, observed, false, out);
         observed.history.peers = self.journal.peers.clone();
         let force = self.task.limits.guard.policy.force;
@@ -174,6 +175,34 @@ impl Engine {
             },
             desired: Some(desired),
             refused,
+            scaling: self.scaling.status().clone(),
+        })
+    }
+
+    /// The desired cluster, after the autoscaler has seen the pods.
+    fn scaled(
+        &mut self,
+        now: Time,
+        observed: &Observation,
+        out: &mut Vec<Effect>,
+    ) -> Result<Desired, MeshFull> {
+        let given_up = self.scaling.observe(now, observed, &self.task.manifest);
+        out.extend(given_up.into_iter().map(Effect::Notify));
+        let desired = self.desired(observed, out)?;
+        let notices = self.scaling.adjust(now, observed, &desired.topology);
+        if notices.is_empty() {
+            return Ok(desired);
+        }
+        out.extend(notices.into_iter().map(Effect::Notify));
+        self.desired(observed, out).or_else(|full| {
+            // Repairs go on.
+            for machine in self.scaling.ordered() {
+                if desired.topology.node(&machine).is_none() {
+                    let notice = self.scaling.give_up(now, machine, &full.to_string());
+                    out.extend(notice.map(Effect::Notify));
+                }
+            }
+            self.desired(observed, out)
         })
     }
 
@@ -233,7 +262,7 @@ impl Engine {
             surge: BTreeMap::new(),
             networks: BTreeMap::new(),
             retired: self.scaling.retired(),
-            existing: self.journal.prepared.clone(),
+            existing: &self.journal.prepared | &self.scaling.ordered(),
             unfiltered: self.left_unfiltered(observed),
         }
     }
@@ -260,6 +289,7 @@ impl Engine {
         if matches!(self.task.mode, Mode::Keep { .. }) {
             executor.yield_to_repairs();
         }
+        executor.do_without(self.scaling.ordered());
         self.phase = EnginePhase::Changing(Box::new(executor));
         self.input(now, ExecutorInput::Begin, out);
     }
@@ -271,6 +301,7 @@ pub(super) struct PlanCandidate {
     pub(super) plan: Plan,
     pub(super) guard: QuorumRules,
     pub(super) refused: Vec<FixedSetting>,
+    pub(super) scaling: ScalingStatus,
 }
 
 impl PlanCandidate {

@@ -205,6 +205,7 @@ impl Engine {
             },
             guard: self.task.limits.guard,
             refused,
+            scaling: self.scaling.status().clone(),
         })
     }
 }

@@ -4,8 +4,11 @@
 //! asks each machine what is installed. An error is part of the observation: it never means
 //! "absent".
 
+use super::scale::scaled_pools;
 use super::{Engine, EnginePhase, Mode};
-use crate::call::{AdapterId, ApiError, ErrorClass, MachineState, ProviderResource, Reply, Verb};
+use crate::call::{
+    AdapterId, ApiError, ErrorClass, MachineState, PodsView, ProviderResource, Reply, Verb,
+};
 use crate::exec::{Executor, ExecutorInput, ExecutorSetup};
 use crate::manifest::ProviderKind;
 use crate::mesh::MachineAddresses;
@@ -66,7 +69,11 @@ impl Engine {
             }
         }
         if cluster {
-            let id = ResourceId::new(format!("{name}/etcd"));
+            let part = match scaled_pools(&self.task.manifest).next() {
+                Some(_) => PodsView::TARGET,
+                None => "etcd",
+            };
+            let id = ResourceId::new(format!("{name}/{part}"));
             steps.push(read_step(
                 Verb::Read,
                 AdapterId::Cluster,

@@ -26,6 +26,7 @@ impl Engine {
         }
         self.silent
             .plan_ended(now, executor.plan(), summary, &self.task);
+        self.scaling.plan_ended(now, summary);
         if summary.postponed {
             (self.last_plan, self.rounds) = (None, 0);
             return self.observe(now, out);

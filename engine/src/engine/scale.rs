@@ -1,54 +1,68 @@
-//! Autoscaled pools: they grow while pods cannot be placed, and shrink when a node's pods fit
-//! elsewhere.
+//! Autoscaled pools: they grow by the nodes that waiting pods need, and shrink by a node whose pods
+//! fit elsewhere. The scheduler answers both questions.
 //!
 //! Sizes are not in the journal: after a crash they are restored from the machines that exist.
 
+mod forecast;
+mod grow;
+mod orders;
+mod shapes;
+mod shrink;
+#[cfg(test)]
+mod tests;
+
+pub use grow::WaitingPods;
+pub use shrink::KeptNode;
+
 use super::surge::surge;
-use crate::call::NodeView;
-use crate::copies::{Copies, Disruption};
-use crate::manifest::{Manifest, Role};
+use crate::call::MachineState;
+use crate::exec::PlanSummary;
+use crate::manifest::{Manifest, NodePool, Role};
 use crate::observation::Observation;
-use crate::resource::ResourceId;
+use crate::resource::{Kind, ResourceId};
 use crate::seam::Notice;
 use crate::time::{Span, Time};
-use crate::topology::TopologyInputs;
+use crate::topology::{Topology, TopologyInputs};
+use forecast::Forecast;
+use grow::Growth;
+use orders::Orders;
+use serde::Serialize;
+use shapes::Shapes;
+use shrink::IdleNodes;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// How long a node must be idle before it is removed (Cluster Autoscaler's default).
-const IDLE_BEFORE_REMOVAL: Span = Span::from_secs(600);
+/// How long a new machine may take to become a ready node with all its labels and devices (Cluster
+/// Autoscaler's default).
+const TIME_TO_JOIN: Span = Span::from_secs(900);
 
-/// A node with more load than this, in thousandths, is never removed (Cluster Autoscaler's
-/// default).
-const LOAD_MAX_PERMILLE: u32 = 500;
-
-/// Nodes added at once. Several pods may fit on one node, and the next observation shows if more
-/// are needed.
-const GROWTH_MAX: u32 = 2;
+/// What the autoscaler leaves as it is, and why.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize)]
+pub struct ScalingStatus {
+    /// Pods for which no pool grows.
+    pub waiting: Vec<WaitingPods>,
+    /// Nodes with little load that stay, although their pool is above its minimum.
+    pub kept: Vec<KeptNode>,
+}
 
 /// Sizes of autoscaled pools.
 #[derive(Debug, Clone, Default)]
 pub(super) struct Scaling {
     sizes: BTreeMap<String, u32>,
-    retired: BTreeSet<ResourceId>,
-    idle_since: BTreeMap<ResourceId, Time>,
     /// The sizes come from an observation, not only from the manifest.
     restored: bool,
+    /// Machines that are to go, and since when.
+    retired: BTreeMap<ResourceId, Time>,
+    orders: Orders,
+    shapes: Shapes,
+    idle: IdleNodes,
+    status: ScalingStatus,
 }
 
 impl Scaling {
-    pub(super) fn of(manifest: &Manifest) -> Self {
-        Self {
-            sizes: bounds(manifest).map(|(pool, min, _)| (pool, min)).collect(),
-            ..Self::default()
-        }
-    }
-
-    pub(super) fn with_manifest(&self, manifest: &Manifest) -> Self {
-        let mut next = Self::of(manifest);
-        for (pool, size) in &mut next.sizes {
-            *size = self.sizes.get(pool).copied().unwrap_or(*size);
-        }
-        next
+    /// Forgets what depends on the manifest.
+    pub(super) fn manifest_changed(&mut self) {
+        self.restored = false;
+        self.shapes = Shapes::default();
     }
 
     pub(super) fn sizes(&self) -> BTreeMap<String, u32> {
@@ -56,39 +70,130 @@ impl Scaling {
     }
 
     pub(super) fn retired(&self) -> BTreeSet<ResourceId> {
-        self.retired.clone()
+        self.retired.keys().cloned().collect()
     }
 
-    /// Adjusts the sizes to an observation, and returns what changed.
-    pub(super) fn adjust(
+    /// Machines by which pools have grown, and which are no ready nodes yet.
+    pub(super) fn ordered(&self) -> BTreeSet<ResourceId> {
+        self.orders.machines().cloned().collect()
+    }
+
+    pub(super) fn status(&self) -> &ScalingStatus {
+        &self.status
+    }
+
+    pub(super) fn plan_ended(&mut self, now: Time, summary: &PlanSummary) {
+        self.orders.plan_ended(now, summary);
+    }
+
+    /// Brings the sizes up to date: a pool does without a machine that it could not get.
+    pub(super) fn observe(
         &mut self,
         now: Time,
         observed: &Observation,
         manifest: &Manifest,
     ) -> Vec<Notice> {
-        let Some(cluster) = observed.cluster() else {
-            return Vec::new();
-        };
         if !std::mem::replace(&mut self.restored, true) {
             self.restore_sizes(observed, manifest);
         }
-        let listed: BTreeSet<&ResourceId> = observed
-            .listed()
-            .map(|(_, observed)| &observed.id)
-            .collect();
-        self.retired.retain(|id| listed.contains(id));
-        let nodes: Vec<&NodeView> = cluster.nodes.iter().filter(|n| !n.control_plane).collect();
-        if cluster.pending_pods > 0 {
-            self.idle_since.clear();
-            return self
-                .grow(cluster.pending_pods, &nodes, manifest)
-                .into_iter()
-                .collect();
+        // A list may be late, or missing.
+        self.retired.retain(|id, since| {
+            now.since(*since) < TIME_TO_JOIN
+                || observed.history.created.contains(id)
+                || observed.listed().any(|(_, listed)| listed.id == *id)
+        });
+        let failed = self.orders.failed(now, observed).into_iter();
+        let given_up = failed.filter_map(|(machine, why)| self.give_up(now, machine, &why));
+        let notices = given_up.collect();
+        for (_, pool) in scaled_pools(manifest) {
+            if let Some((size, bounds)) = self.sizes.get_mut(&pool.name).zip(pool.autoscale) {
+                *size = bounds.min.max(*size);
+            }
         }
-        let copies = Copies::of(cluster);
-        self.shrink(now, &nodes, manifest, &copies)
-            .into_iter()
-            .collect()
+        notices
+    }
+
+    /// Does without a machine that was ordered, and avoids its place for a while.
+    pub(super) fn give_up(&mut self, now: Time, machine: ResourceId, why: &str) -> Option<Notice> {
+        self.orders.cancel(now, &machine, why);
+        let reason = format!("{machine} is given up: {why}");
+        self.retire(now, machine, reason)
+    }
+
+    /// Grows or shrinks the pools of this topology for the pods that were observed.
+    pub(super) fn adjust(
+        &mut self,
+        now: Time,
+        observed: &Observation,
+        topology: &Topology,
+    ) -> Vec<Notice> {
+        let seen = observed.cluster();
+        let Some((cluster, pods)) = seen.and_then(|it| Some((it, it.pods.as_deref()?))) else {
+            self.idle = IdleNodes::default();
+            return Vec::new();
+        };
+        self.shapes.learn(now, topology, pods, &self.orders);
+        let has_spare = |pool: &NodePool| {
+            (self.sizes.get(&pool.name).zip(pool.autoscale))
+                .is_some_and(|(size, it)| *size > it.min)
+        };
+        let spare = scaled_pools(&topology.manifest).filter(|(_, pool)| has_spare(pool));
+        let spare: BTreeSet<usize> = spare.map(|(index, _)| index).collect();
+        let candidates = shrink::candidates(cluster, topology, &spare);
+        if pods.pending.is_empty() && candidates.is_empty() {
+            (self.idle, self.status) = Default::default();
+            return Vec::new();
+        }
+        let mut forecast = Forecast::of(pods, topology, observed, &self.shapes);
+        let growth = grow::grow(&mut forecast, self, (topology, observed), now);
+        let mut notices = self.order(now, growth, topology);
+        if forecast.awaits_nodes() {
+            (self.idle, self.status.kept) = Default::default();
+            return notices;
+        }
+        let verdicts = shrink::verdicts(&mut forecast, &candidates, cluster, &topology.manifest);
+        self.status.kept = verdicts.kept;
+        if let Some(machine) = self.idle.due(now, &verdicts.removable) {
+            let reason = format!("{machine} has been idle, and its pods fit elsewhere");
+            notices.extend(self.retire(now, machine, reason));
+        }
+        notices
+    }
+
+    fn order(&mut self, now: Time, growth: Growth, topology: &Topology) -> Vec<Notice> {
+        let mut notices = Vec::new();
+        for (pool, purchase) in growth.purchases {
+            let pool = &topology.manifest.spec.node_pools[pool];
+            let size = self.sizes.entry(pool.name.clone()).or_default();
+            *size += purchase.sites.len() as u32;
+            notices.push(Notice::Scaled {
+                pool: pool.name.clone(),
+                size: *size,
+                reason: purchase.reason(),
+            });
+            for site in purchase.sites {
+                self.orders.place(now, site, &pool.provider);
+            }
+        }
+        let is_known = |pods: &WaitingPods| {
+            let mut known = self.status.waiting.iter();
+            known.any(|it| (&it.workload, &it.why) == (&pods.workload, &pods.why))
+        };
+        let news = growth.waiting.iter().filter(|pods| !is_known(pods));
+        notices.extend(news.map(|pods| Notice::NotScaled {
+            why: pods.to_string(),
+        }));
+        self.status.waiting = growth.waiting;
+        notices
+    }
+
+    fn retire(&mut self, now: Time, machine: ResourceId, reason: String) -> Option<Notice> {
+        let pool = machine.pool().to_owned();
+        let size = self.sizes.get_mut(&pool)?;
+        *size = size.saturating_sub(1);
+        self.retired.insert(machine, now);
+        let size = *size;
+        Some(Notice::Scaled { pool, size, reason })
     }
 
     /// Restores the sizes that an earlier engine had reached. Surge nodes of an upgrade do not
@@ -96,135 +201,34 @@ impl Scaling {
     /// again later.
     fn restore_sizes(&mut self, observed: &Observation, manifest: &Manifest) {
         let extra = surge(manifest, &TopologyInputs::default(), observed);
-        for (pool, min, max) in bounds(manifest) {
-            let prefix = format!("{}/{pool}/", manifest.metadata.name);
-            let machines = observed
-                .usable_machines()
-                .filter(|m| m.id.as_str().starts_with(&prefix));
-            let extra = extra.get(&pool).copied().unwrap_or(0);
-            let usual = (machines.count() as u32).saturating_sub(extra);
-            self.sizes.insert(pool, usual.clamp(min, max));
-        }
-    }
-
-    /// Grows the first pool that is below its maximum and has no node that is still joining.
-    fn grow(&mut self, waiting: u32, nodes: &[&NodeView], manifest: &Manifest) -> Option<Notice> {
-        for (pool, _, max) in bounds(manifest) {
-            let size = self.sizes[&pool];
-            let prefix = format!("{}/{pool}/", manifest.metadata.name);
-            let ready = |n: &&&NodeView| n.ready && n.machine.as_str().starts_with(&prefix);
-            let joined = nodes.iter().filter(ready).count() as u32;
-            if size < max && joined >= size {
-                let size = (size + GROWTH_MAX.min(waiting)).min(max);
-                self.sizes.insert(pool.clone(), size);
-                let reason = format!("{waiting} pods find no room");
-                return Some(Notice::Scaled { pool, size, reason });
-            }
-        }
-        None
-    }
-
-    /// Removes one node that has been idle long enough, whose pods fit elsewhere, and whose data let it go.
-    fn shrink(
-        &mut self,
-        now: Time,
-        nodes: &[&NodeView],
-        manifest: &Manifest,
-        copies: &Copies<'_>,
-    ) -> Option<Notice> {
-        let may_go = |id| {
-            copies
-                .allow(id, Disruption::Evacuate, &manifest.spec.volumes)
-                .is_ok()
+        let size_of = |pool: &NodePool| {
+            let listed = observed.listed().map(|(_, listed)| listed);
+            let listed = listed.filter(|it| it.kind == Kind::Machine);
+            let listed = listed.filter(|it| it.state != MachineState::Error);
+            // A provider that does not answer still has its machines.
+            let is_silent = observed.silent_providers().any(|it| it.0 == pool.provider);
+            let prepared = observed.history.prepared.iter().filter(|_| is_silent);
+            let machines = listed.map(|it| &it.id).chain(prepared);
+            let machines: BTreeSet<_> = (machines.chain(self.orders.machines()))
+                .filter(|id| id.pool() == pool.name && !self.retired.contains_key(id))
+                .collect();
+            let extra = extra.get(&pool.name).copied().unwrap_or(0);
+            let size = (machines.len() as u32).saturating_sub(extra);
+            let bounds = pool.autoscale?;
+            Some((pool.name.clone(), size.clamp(bounds.min, bounds.max)))
         };
-        // Of idle nodes, one without copies goes first: nothing has to be moved.
-        let has_copies = |id| copies.volumes_on(id).next().is_some();
-        for (pool, min, _) in bounds(manifest) {
-            let size = self.sizes[&pool];
-            let prefix = format!("{}/{pool}/", manifest.metadata.name);
-            let able = |n: &&&NodeView| n.ready && n.machine.as_str().starts_with(&prefix);
-            let least = nodes
-                .iter()
-                .filter(able)
-                .filter(|n| may_go(&n.machine))
-                .min_by_key(|n| {
-                    (
-                        n.load_permille > LOAD_MAX_PERMILLE,
-                        has_copies(&n.machine),
-                        n.load_permille,
-                        &n.machine,
-                    )
-                });
-            let Some(least) = least.filter(|least| size > min && fits_elsewhere(least, nodes))
-            else {
-                self.idle_since
-                    .retain(|id, _| !id.as_str().starts_with(&prefix));
-                continue;
-            };
-            let since = *self.idle_since.entry(least.machine.clone()).or_insert(now);
-            if now.since(since) < IDLE_BEFORE_REMOVAL {
-                continue;
-            }
-            self.idle_since.remove(&least.machine);
-            self.retired.insert(least.machine.clone());
-            self.sizes.insert(pool.clone(), size - 1);
-            let reason = format!("{} has been idle, and others have room", least.machine);
-            return Some(Notice::Scaled {
-                pool,
-                size: size - 1,
-                reason,
-            });
-        }
-        None
+        let pools = scaled_pools(manifest);
+        self.sizes = pools.filter_map(|(_, pool)| size_of(pool)).collect();
     }
 }
 
-/// Whether the other nodes can take the pods of this one and keep a tenth free.
-fn fits_elsewhere(node: &NodeView, nodes: &[&NodeView]) -> bool {
-    let others = nodes
-        .iter()
-        .filter(|other| other.machine != node.machine && other.ready);
-    let room: u32 = others
-        .map(|other| 900u32.saturating_sub(other.load_permille))
-        .sum();
-    node.load_permille <= LOAD_MAX_PERMILLE && room >= node.load_permille
+/// Autoscaled pools of workers, each with its index in the manifest.
+pub(super) fn scaled_pools(manifest: &Manifest) -> impl Iterator<Item = (usize, &NodePool)> {
+    let pools = manifest.spec.node_pools.iter().enumerate();
+    pools.filter(|(_, pool)| pool.autoscale.is_some() && pool.roles.contains(&Role::Worker))
 }
 
-/// Autoscaled pools of workers: name, minimum and maximum size.
-fn bounds(manifest: &Manifest) -> impl Iterator<Item = (String, u32, u32)> {
-    manifest.spec.node_pools.iter().filter_map(|pool| {
-        let bounds = pool.autoscale?;
-        let worker = pool.roles.contains(&Role::Worker);
-        worker.then(|| (pool.name.clone(), bounds.min, bounds.max))
-    })
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::graph::Desired;
-    use crate::topology::{Topology, tests::with_data};
-    use std::sync::Arc;
-
-    #[test]
-    fn pool_shrinks_by_a_node_without_copies_and_never_by_one_with_a_local_volume() {
-        assert_eq!(
-            retired(with_data(Some("longhorn"), &[("w", 4)])),
-            [ResourceId::new("shop/w/4")].into()
-        );
-        let mut local = with_data(None, &[("w", 3)]);
-        local.spec.workloads[0].replicas = 3;
-        assert_eq!(retired(local), [].into());
-    }
-
-    fn retired(mut manifest: Manifest) -> BTreeSet<ResourceId> {
-        let topology = Topology::resolve(&Arc::new(manifest.clone()), &TopologyInputs::default());
-        let observed = Observation::as_desired(&Desired::of(Arc::new(topology.unwrap())));
-        let bounds = serde_json::json!({"min": 1, "max": 4});
-        manifest.spec.node_pools[1].autoscale = serde_json::from_value(bounds).unwrap();
-        let mut scaling = Scaling::of(&manifest);
-        scaling.adjust(Time::ZERO, &observed, &manifest);
-        scaling.adjust(Time::ZERO + IDLE_BEFORE_REMOVAL, &observed, &manifest);
-        scaling.retired()
-    }
+/// Whether no new machine can be expected from a provider.
+fn is_lost(observed: &Observation, provider: &str) -> bool {
+    observed.silent_providers().any(|it| it.0 == provider) || observed.is_silent_at(provider)
 }

@@ -10,8 +10,9 @@ use crate::call::{
     AdapterId, ApiError, CallResult, ErrorClass, MachineState, ProviderResource, Reply, Verb,
 };
 use crate::plan::{Step, WaitCondition};
-use crate::resource::{Kind, ResourceSpec};
+use crate::resource::{Kind, ResourceId, ResourceSpec};
 use crate::time::Span;
+use std::collections::BTreeSet;
 
 /// How long a new machine may be shown as stopped: some providers do so before its first start.
 /// After that it has failed.
@@ -140,6 +141,11 @@ impl Executor {
         self.handle_error(step, creates, error, context);
     }
 
+    /// Does not wait for these machines while their provider is sold out: others can take their place.
+    pub fn do_without(&mut self, machines: BTreeSet<ResourceId>) {
+        self.optional = machines;
+    }
+
     /// Retries, waits or fails, by the class of the error.
     fn handle_error(
         &mut self,
@@ -175,6 +181,9 @@ impl Executor {
             }
             ErrorClass::Busy | ErrorClass::Refused => self.poll(step, again, error, context),
             ErrorClass::NotFound if awaits_start => self.poll(step, again, error, context),
+            ErrorClass::Capacity if self.optional.contains(&planned.resource) => {
+                self.fail(step, error, context);
+            }
             ErrorClass::Capacity => {
                 let most = self.limits.capacity_backoff;
                 let span = self.random_delay(step, Span(most.0 / 2), most);

@@ -22,18 +22,51 @@ pub struct NodeSite<'a> {
     pub machine_type: Option<&'a str>,
 }
 
+impl<'a> NodeSite<'a> {
+    /// That of a desired node.
+    #[must_use]
+    pub fn of(node: &'a topology::Node) -> Self {
+        Self {
+            machine: node.id.as_str(),
+            region: &node.region,
+            zone: &node.zone,
+            machine_type: None,
+        }
+    }
+}
+
+/// The vendor and the type of a pool's machine. `machine_type`: if that is not the pool's.
+fn vendor_type<'a>(
+    manifest: &Manifest,
+    pool: &'a NodePool,
+    machine_type: Option<&'a str>,
+) -> Option<(ProviderKind, &'a str)> {
+    let mut providers = manifest.spec.providers.iter();
+    let provider = providers.find(|it| it.name == pool.provider)?;
+    Some((
+        provider.kind,
+        machine_type.or(pool.machine_type.as_deref())?,
+    ))
+}
+
+/// The size of a pool's machine, if the manifest or the catalogue has it.
+pub(crate) fn pool_size(
+    manifest: &Manifest,
+    pool: &NodePool,
+    machine_type: Option<&str>,
+) -> Option<Resources> {
+    let machine = vendor_type(manifest, pool, machine_type);
+    let by_type = || machine.and_then(|(kind, name)| catalog::machine(kind, name));
+    pool.capacity.or_else(by_type)
+}
+
 /// A node of a pool, with the labels and taints that a real one gets.
 #[must_use]
 pub fn pool_node(manifest: &Manifest, pool: &NodePool, site: &NodeSite<'_>) -> Node {
     let place = [(label::REGION, site.region), (label::ZONE, site.zone)];
     let metadata = pool_node_metadata(pool, place.map(|it| (it.0.to_owned(), it.1.to_owned())));
-    let mut providers = manifest.spec.providers.iter();
-    let kind = providers
-        .find(|it| it.name == pool.provider)
-        .map(|it| it.kind);
-    let machine = kind.zip(site.machine_type.or(pool.machine_type.as_deref()));
-    let by_type = || machine.and_then(|(kind, name)| catalog::machine(kind, name));
-    let size = pool.capacity.or_else(by_type);
+    let machine = vendor_type(manifest, pool, site.machine_type);
+    let size = pool_size(manifest, pool, site.machine_type);
     let mut node = described_node(manifest, site.machine, &metadata, size);
     node.allocatable.0.extend(pool.extended_resources.clone());
     let architecture = match machine.is_some_and(|(kind, name)| is_arm(kind, name)) {
@@ -52,13 +85,8 @@ pub fn pool_node(manifest: &Manifest, pool: &NodePool, site: &NodeSite<'_>) -> N
 /// The same for a node of a topology.
 #[must_use]
 pub fn topology_node(manifest: &Manifest, node: &topology::Node) -> Node {
-    let site = NodeSite {
-        machine: node.id.as_str(),
-        region: &node.region,
-        zone: &node.zone,
-        machine_type: None,
-    };
-    pool_node(manifest, &manifest.spec.node_pools[node.pool], &site)
+    let pool = &manifest.spec.node_pools[node.pool];
+    pool_node(manifest, pool, &NodeSite::of(node))
 }
 
 fn described_node(

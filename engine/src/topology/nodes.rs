@@ -6,6 +6,10 @@ use super::{MeshFull, Node, TopologyInputs};
 use crate::catalog::{self, ZoneSpread};
 use crate::manifest::{Manifest, NodePool, Provider, Resources, StaticHost};
 use crate::resource::ResourceId;
+use std::collections::BTreeSet;
+
+/// No region has more zones. The first numbers of a pool go round all that it uses.
+const ZONES_MAX: u32 = 12;
 
 fn provider<'a>(manifest: &'a Manifest, name: &str) -> &'a Provider {
     let found = manifest
@@ -39,6 +43,36 @@ pub fn static_host<'a>(manifest: &'a Manifest, machine: &ResourceId) -> Option<&
 
 fn machine_id(manifest: &Manifest, pool: &NodePool, number: u32) -> ResourceId {
     ResourceId::new(format!("{}/{}/{number}", manifest.metadata.name, pool.name))
+}
+
+/// A machine that a pool could get.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct FreeSite {
+    pub(crate) machine: ResourceId,
+    pub(crate) number: u32,
+    pub(crate) region: String,
+    pub(crate) zone: String,
+}
+
+/// The next machine of a pool in each of its zones.
+pub(crate) fn free_sites(
+    manifest: &Manifest,
+    index: usize,
+    is_taken: impl Fn(&ResourceId) -> bool,
+) -> Vec<FreeSite> {
+    let place = PoolPlace::new(manifest, index);
+    let site = |number| FreeSite {
+        machine: machine_id(manifest, place.pool, number),
+        number,
+        region: place.region.clone(),
+        zone: place.zone(number),
+    };
+    let zones: BTreeSet<_> = (1..=ZONES_MAX).map(|it| place.zone(it)).collect();
+    let free = |zone: String| {
+        let mut sites = (1..).map(site);
+        sites.find(|it| it.zone == zone && !is_taken(&it.machine))
+    };
+    zones.into_iter().filter_map(free).collect()
 }
 
 /// What the nodes of a pool have in common.
@@ -92,6 +126,13 @@ impl<'a> PoolPlace<'a> {
         self.zones.zone(number).filter(|_| names_none)
     }
 
+    fn zone(&self, number: u32) -> String {
+        let zone = self.pool.zone.as_deref().or(self.spread_zone(number));
+        // Which of several zones has room is known only when the machine is made.
+        let zone = zone.filter(|_| self.pool.zones.is_empty());
+        zone.unwrap_or(&self.region).to_owned()
+    }
+
     pub(super) fn node(
         &self,
         number: u32,
@@ -100,10 +141,6 @@ impl<'a> PoolPlace<'a> {
     ) -> Result<Node, MeshFull> {
         let Self { pool, provider, .. } = self;
         let id = machine_id(self.manifest, pool, number);
-        let spread = || self.spread_zone(number).map(str::to_owned);
-        // Which of several zones has room is known only when the machine is made.
-        let zone = pool.zone.clone().or_else(spread);
-        let zone = zone.filter(|_| pool.zones.is_empty());
         Ok(Node {
             mesh_address: addresses.address(&id)?,
             id,
@@ -111,7 +148,7 @@ impl<'a> PoolPlace<'a> {
             number,
             provider: provider.name.clone(),
             provider_kind: provider.kind,
-            zone: zone.unwrap_or_else(|| self.region.clone()),
+            zone: self.zone(number),
             region: self.region.clone(),
             roles: pool.roles.clone(),
             capacity: self.capacity,

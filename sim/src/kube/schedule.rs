@@ -5,7 +5,7 @@
 
 use super::pod::PodId;
 use super::{KubeEnv, KubeNote, SimKube};
-use quorate_engine::placement::{Cluster, NodeId, NodeState, Pod, PodTemplate, WhenUnsatisfiable};
+use quorate_engine::placement::{Cluster, NodeId, NodeState, Pod, WhenUnsatisfiable};
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -128,13 +128,6 @@ impl SimKube {
             node.show_to(&mut scheduler);
         }
         scheduler
-    }
-
-    /// The template of each pod that the scheduler has found no node for.
-    pub fn pending_templates(&self) -> impl Iterator<Item = &PodTemplate> {
-        let pods = self.pending.iter().map(|id| &self.pods[id]);
-        let refused = pods.filter(|pod| pod.noted_unschedulable);
-        refused.map(|pod| self.scheduler.template(pod.template))
     }
 
     /// Why the scheduler has found no node for a pod: "3 nodes lack memory, 2 are cordoned".

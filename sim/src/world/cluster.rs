@@ -171,7 +171,8 @@ impl SimWorld {
         let machine = call.target.machine();
         match call.verb {
             Verb::Read => {
-                let view = self.cluster_view(via);
+                let mut view = self.cluster_view(via);
+                view.pods = call.reads_pods().then(|| Box::new(self.pods_view()));
                 self.reply(number, Ok(Reply::Cluster(view)));
             }
             _ if call.kind == Kind::StorageNode => {

@@ -42,6 +42,62 @@ fn worker_that_has_not_joined_yet_costs_no_request() {
     passing_runs(SCENARIO, [("cluster", cluster)], 4);
 }
 
+/// A tainted pool, then two that take the pods: the first of them at another provider.
+fn with_three_pools() -> manifest::Manifest {
+    let text = CLUSTER.replace(
+        "  nodePools:\n",
+        "    - { name: htz, type: hetzner, credentials: { env: TOKEN }, networkCidr: 10.10.0.0/16 }
+  nodePools:
+    - { name: gpu, provider: aws, region: eu-central-1, machineType: m6i.xlarge, image: u, autoscale: { min: 0, max: 8 }, roles: [worker], taints: [{ key: gpu, effect: NoSchedule }] }
+    - { name: cheap, provider: htz, region: fsn1, machineType: cx33, image: u, autoscale: { min: 0, max: 8 }, roles: [worker] }
+",
+    );
+    let loaded = manifest::load(text.as_bytes(), None);
+    loaded.manifest.expect("the manifest is sound")
+}
+
+/// 11 more pods of one core come; a node has room for 3, and the two that exist for 2 more.
+fn burst(faults: &str, expect: &str) {
+    let scenario = format!(
+        "
+apiVersion: quorate.dev/v1
+kind: Scenario
+name: burst
+manifest: cluster
+phases:
+  - name: grow
+    for: 12m
+    faults: [{faults}]
+    changes: [{{ at: 1m, scale: {{ workload: web, replicas: 15 }} }}]
+  - {{ name: shrink, for: 30m, changes: [{{ scale: {{ workload: web, replicas: 4 }} }}] }}
+expect:
+  - {{ measure: machines, of: gpu, in: grow, atMost: 0 }}
+  - {{ measure: pods-missing, of: web, in: grow, atMost: 8m }}
+{expect}"
+    );
+    passing_runs(&scenario, [("cluster", with_three_pools())], 3);
+}
+
+#[test]
+fn first_pool_in_which_the_pods_fit_grows_from_zero_by_what_they_need() {
+    let expect = "
+  - { measure: machines, of: cheap, in: grow, atLeast: 3 }
+  - { measure: machines, of: cheap, in: grow, atMost: 3 }
+  - { measure: machines, of: cheap, in: shrink, atMost: 0 }
+  - { measure: machines, of: w, in: grow, atMost: 2 }";
+    burst("", expect);
+}
+
+#[test]
+fn next_pool_grows_if_a_provider_is_sold_out_or_lost() {
+    let expect = "
+  - { measure: machines, of: w, in: grow, atLeast: 5 }
+  - { measure: machines, of: w, in: grow, atMost: 5 }
+  - { measure: machines, of: w, in: shrink, atMost: 2 }";
+    burst("{ do: provider.stock-out, where: { provider: htz }, for: 11m }", expect);
+    burst("{ do: provider.outage, where: { provider: htz }, for: 11m }", expect);
+}
+
 #[test]
 fn hosts_that_a_change_adds_join_the_cluster() {
     let with_rack = CLUSTER.replace(

@@ -2,6 +2,7 @@
 
 use super::budgets::{Budget, blocking_budgets, budgets};
 use super::label::is_drained;
+use super::pods::{pods_view, related_objects};
 use crate::access::{PublicAddresses, with_timeout};
 use crate::objects::{STORAGE_MARK, dns_machines, marked_fingerprint};
 use crate::{ClusterAccess, names, storage};
@@ -10,7 +11,7 @@ use k8s_openapi::apimachinery::pkg::api::resource::Quantity;
 use kube::Api;
 use kube::api::ListParams;
 use quorate_engine::resource::ResourceId;
-use quorate_engine::seam::{ApiError, ClusterDns, ClusterNetwork, DataView, NodeView};
+use quorate_engine::seam::{ApiError, ClusterDns, ClusterNetwork, DataView, NodeView, PodsView};
 use quorate_hosts::JobRunner;
 use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
@@ -31,6 +32,8 @@ const CONTROL_PLANE_LABELS: [&str; 2] = [
 pub(crate) enum Scope {
     /// What the engine needs.
     WithData,
+    /// What its autoscaler needs, too.
+    WithPods,
     /// For the adapter's own work on nodes and members, which must not wait for a storage that hangs.
     WithoutData,
 }
@@ -43,6 +46,7 @@ pub(crate) struct KubernetesView {
     /// The machine of each mesh address.
     pub(crate) mesh_addresses: BTreeMap<Ipv4Addr, ResourceId>,
     pub(crate) pending_pods: u32,
+    pub(crate) pods: Option<PodsView>,
     pub(crate) storage: Option<u64>,
     pub(crate) data: DataView,
     pub(crate) dns: Option<ClusterDns>,
@@ -64,11 +68,20 @@ impl<R: JobRunner> ClusterAccess<R> {
         let everything = ListParams::default();
         let data = async {
             match scope {
-                Scope::WithData => Box::pin(storage::read(&client)).await.map(Some),
+                Scope::WithData | Scope::WithPods => {
+                    Box::pin(storage::read(&client)).await.map(Some)
+                }
                 Scope::WithoutData => Ok(None),
             }
         };
-        let (nodes, pods, budgets, mark, data, dns, network) = tokio::join!(
+        let related = async {
+            match scope {
+                Scope::WithPods => Some(Box::pin(related_objects(&client)).await),
+                Scope::WithData | Scope::WithoutData => None,
+            }
+        };
+        let (related, nodes, pods, budgets, mark, data, dns, network) = tokio::join!(
+            related,
             with_timeout(LIST_TIMEOUT, false, nodes.list(&everything)),
             with_timeout(LIST_TIMEOUT, false, pods.list(&everything)),
             budgets(&client),
@@ -80,7 +93,15 @@ impl<R: JobRunner> ClusterAccess<R> {
         let (nodes, pods) = (nodes?.items, pods?.items);
         let view = view(self.cluster(), &nodes, &pods, &budgets?);
         let data = data?.map(|answers| self.data_view(&answers, (&nodes, &pods), addresses));
+        // Repairs go on without the autoscaler.
+        let placed = related.and_then(|objects| {
+            let placed = pods_view(self.cluster(), (&nodes, &pods), objects);
+            placed
+                .inspect_err(|error| tracing::warn!("no pool is scaled: {error}"))
+                .ok()
+        });
         Ok(KubernetesView {
+            pods: placed,
             storage: mark?.as_ref().map(marked_fingerprint),
             data: data.unwrap_or_default(),
             dns: dns?.map(|on_each_node| ClusterDns {
@@ -113,7 +134,7 @@ pub(super) fn phase(pod: &Pod) -> &str {
     phase.unwrap_or_default()
 }
 
-fn has_ended(pod: &Pod) -> bool {
+pub(super) fn has_ended(pod: &Pod) -> bool {
     matches!(phase(pod), "Succeeded" | "Failed")
 }
 
@@ -168,7 +189,7 @@ fn is_version(text: &str) -> bool {
 }
 
 /// Whether the scheduler found no node for a pod.
-fn is_unschedulable(pod: &Pod) -> bool {
+pub(super) fn is_unschedulable(pod: &Pod) -> bool {
     let conditions = pod
         .status
         .iter()

@@ -49,9 +49,13 @@ impl<R: JobRunner> ClusterAccess<R> {
         self.observe_in(call, Scope::WithoutData).await
     }
 
-    /// The same with the data of the cluster.
+    /// The same with the data of the cluster, and with its pods if the call asks for them.
     pub(crate) async fn observe_with_data(&self, call: &Call) -> Result<ClusterView, ApiError> {
-        self.observe_in(call, Scope::WithData).await
+        let scope = match call.reads_pods() {
+            true => Scope::WithPods,
+            false => Scope::WithData,
+        };
+        self.observe_in(call, scope).await
     }
 
     async fn observe_in(&self, call: &Call, scope: Scope) -> Result<ClusterView, ApiError> {
@@ -93,6 +97,7 @@ impl<R: JobRunner> ClusterAccess<R> {
             members,
             nodes: kubernetes.nodes,
             pending_pods: kubernetes.pending_pods,
+            pods: kubernetes.pods.map(Box::new),
             storage: kubernetes.storage,
             data: Box::new(kubernetes.data),
             dns: kubernetes.dns,

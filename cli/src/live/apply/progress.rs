@@ -183,7 +183,7 @@ impl ProgressBoard {
             Notice::Scaled { pool, size, reason } => {
                 self.print_line(now, &format!("{pool} is scaled to {size} nodes: {reason}"));
             }
-            Notice::Withheld { why, .. } => self.print_line(now, why),
+            Notice::NotScaled { why } | Notice::Withheld { why, .. } => self.print_line(now, why),
             Notice::Refused { problems } => {
                 let list = problems.join("; ");
                 self.print_line(now, &format!("the plan is refused: {list}"));

@@ -273,7 +273,7 @@ fn higher_priority_preempts_and_the_victim_says_why_it_waits() {
     fixture.run(secs(120));
     assert_eq!((fixture.serving(web), fixture.serving(batch)), (2, 2));
     assert_eq!(fixture.evictions().len(), 2);
-    assert_eq!(fixture.kube.pending_templates().count(), 2);
+    assert_eq!(fixture.kube.pods_view(|_| None).pending[0].count, 2);
     let waiting = *fixture.kube.pending.first().expect("a victim");
     let why = "3 nodes have the taint node-role.kubernetes.io/control-plane, 1 lacks CPU";
     assert_eq!(fixture.kube.why_pending(waiting).as_deref(), Some(why));

@@ -4,7 +4,7 @@ use super::SimWorld;
 use crate::etcd::MemberId;
 use quorate_engine::cluster_dns::is_on_each_node;
 use quorate_engine::resource::{NodeSettings, Resource, ResourceId, ResourceSpec};
-use quorate_engine::seam::{ClusterDns, ClusterView, MemberView, NodeView};
+use quorate_engine::seam::{ClusterDns, ClusterView, MemberView, NodeView, PodsView};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
@@ -24,6 +24,7 @@ impl SimWorld {
             members: self.member_views(via),
             nodes,
             pending_pods: self.pending_pods(),
+            pods: None,
             storage: self.storage.pool().map(|pool| pool.fingerprint),
             data: Box::new(self.data_view()),
             dns,
@@ -31,6 +32,15 @@ impl SimWorld {
             ca: None,
             next_ca: None,
         }
+    }
+
+    /// The nodes with their pods. A machine that was made again has a new node.
+    pub(super) fn pods_view(&self) -> PodsView {
+        self.kube.pods_view(|number| {
+            let id = &self.shared.machine(number)?.id;
+            let has_node = |other| other != number && self.kube.status(other).is_some();
+            (!self.shared.find(id).is_some_and(has_node)).then(|| id.clone())
+        })
     }
 
     fn member_views(&self, via: u16) -> Vec<MemberView> {

@@ -66,6 +66,7 @@ impl SimWorld {
                     format!("{pool} to {size} nodes: {reason}"),
                 );
             }
+            Notice::NotScaled { why } => self.shared.note(TimelineTrack::Engine, why.clone()),
             Notice::Withheld { why, .. } => {
                 self.driver.converged_at = None;
                 self.monitor

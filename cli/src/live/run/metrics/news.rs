@@ -133,6 +133,7 @@ impl NewsWatcher {
             Notice::Scaled { pool, size, reason } => {
                 log(&format!("{pool} is scaled to {size} nodes: {reason}"));
             }
+            Notice::NotScaled { why } => log(why),
             Notice::Refused { problems } => {
                 metrics.step("refused");
                 log(&format!("the plan is refused: {}", problems.join("; ")));

@@ -1,0 +1,182 @@
+//! Nodes and pods in the scheduler's terms, for the autoscaler.
+
+use super::nodes::{LIST_TIMEOUT, has_ended, is_evictable, is_unschedulable};
+use crate::access::with_timeout;
+use crate::names;
+use k8s_openapi::api::core::v1::{Node, Pod, Volume};
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
+use kube::Client;
+use kube::api::ListParams;
+use kube::core::Request;
+use quorate_engine::placement::PodTemplate;
+use quorate_engine::seam::{ApiError, ErrorClass, NodePods, PodGroup, PodsView};
+use quorate_kubernetes::{Kind, Objects, OwnerKind, pod_from_json};
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+/// Cluster Autoscaler's annotations, which charts and operators set.
+const SAFE_TO_EVICT: &str = "cluster-autoscaler.kubernetes.io/safe-to-evict";
+const SAFE_VOLUMES: &str = "cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes";
+const SCALE_DOWN_DISABLED: &str = "cluster-autoscaler.kubernetes.io/scale-down-disabled";
+
+/// What the scheduler reads besides nodes and pods. Without a list, the pods that depend on it have
+/// a rule that is not known.
+pub(super) async fn related_objects(client: &Client) -> Objects {
+    let list = async |kind: Kind| {
+        let request = Request::new(kind.path())
+            .list(&ListParams::default())
+            .ok()?;
+        let answer = with_timeout(LIST_TIMEOUT, false, client.request_text(request));
+        Some((kind, answer.await.ok()?))
+    };
+    let lists = tokio::join!(
+        list(Kind::DaemonSet),
+        list(Kind::Namespace),
+        list(Kind::PersistentVolumeClaim),
+        list(Kind::PersistentVolume),
+        list(Kind::StorageClass),
+    );
+    let mut objects = Objects::default();
+    for (kind, text) in <[_; 5]>::from(lists).into_iter().flatten() {
+        if let Err(error) = objects.read(&mut text.as_bytes()) {
+            tracing::debug!("the list of {}: {error}", kind.resource());
+        }
+    }
+    objects
+}
+
+/// # Errors
+/// A node or a pod has a value that cannot be read.
+pub(super) fn pods_view(
+    cluster: &str,
+    (nodes, pods): (&[Node], &[Pod]),
+    mut objects: Objects,
+) -> Result<PodsView, ApiError> {
+    let mut templates = Templates::default();
+    let mut on_node = BTreeMap::<_, Vec<PodGroup>>::new();
+    for pod in pods.iter().filter(|pod| !has_ended(pod)) {
+        let bound = pod.spec.as_ref().and_then(|it| it.node_name.as_deref());
+        let nominated = (pod.status.as_ref()).and_then(|it| it.nominated_node_name.as_deref());
+        let node = bound.or(nominated).filter(|name| !name.is_empty());
+        // No other node helps the pod of a DaemonSet.
+        if node.is_none() && !(is_unschedulable(pod) && is_evictable(pod)) {
+            continue;
+        }
+        let one = group_of(pod, &objects, &mut templates)?;
+        let groups = on_node.entry(node).or_default();
+        let is_alike = |it: &&mut PodGroup| {
+            PodGroup {
+                count: 1,
+                ..PodGroup::clone(it)
+            } == one
+        };
+        match groups
+            .iter_mut()
+            .filter(|it| it.template == one.template)
+            .find(is_alike)
+        {
+            Some(group) => group.count += 1,
+            None => groups.push(one),
+        }
+    }
+    let mut view = PodsView {
+        pending: on_node.remove(&None).unwrap_or_default(),
+        ..PodsView::default()
+    };
+    for node in nodes {
+        objects
+            .read(&mut json(node).as_slice())
+            .map_err(unreadable)?;
+        let name = node.metadata.name.as_deref().unwrap_or_default();
+        view.nodes
+            .extend(objects.nodes.remove(name).map(|read| NodePods {
+                machine: names::machine_of_node(cluster, name),
+                node: Arc::new(read.placement),
+                ready: read.is_ready,
+                stays: annotation(&node.metadata, SCALE_DOWN_DISABLED) == Some("true"),
+                pods: on_node.remove(&Some(name)).unwrap_or_default(),
+            }));
+    }
+    for daemon in objects.controllers.values() {
+        let template = objects.resolve(&daemon.pod).template.of_daemon_set();
+        view.daemons.push(templates.number(template));
+    }
+    view.templates = templates.list;
+    Ok(view)
+}
+
+#[derive(Default)]
+struct Templates {
+    list: Vec<Arc<PodTemplate>>,
+    numbers: BTreeMap<Arc<PodTemplate>, usize>,
+}
+
+impl Templates {
+    fn number(&mut self, template: PodTemplate) -> usize {
+        let entry = self.numbers.entry(Arc::new(template));
+        *entry.or_insert_with_key(|template| {
+            self.list.push(Arc::clone(template));
+            self.list.len() - 1
+        })
+    }
+}
+
+fn group_of(pod: &Pod, objects: &Objects, templates: &mut Templates) -> Result<PodGroup, ApiError> {
+    let read = pod_from_json(&json(pod)).map_err(unreadable)?;
+    let mut spec = objects.resolve(&read.spec);
+    spec.template.is_daemon = !is_evictable(pod);
+    let hash = spec.template.labels.get("pod-template-hash");
+    let name = match &read.owner {
+        Some(owner) if owner.kind == OwnerKind::ReplicaSet => {
+            let deployment = hash.and_then(|it| owner.name.strip_suffix(it)?.strip_suffix('-'));
+            deployment.unwrap_or(&owner.name)
+        }
+        Some(owner) if owner.kind != OwnerKind::Node => &owner.name,
+        _ => pod.metadata.name.as_deref().unwrap_or_default(),
+    };
+    Ok(PodGroup {
+        workload: format!("{}/{name}", spec.template.namespace),
+        stays: why_it_stays(pod, read.owner.is_some()).filter(|_| !spec.template.is_daemon),
+        unknown_rule: spec.unknown_rules.into_iter().next(),
+        template: templates.number(spec.template),
+        count: 1,
+        terminating: read.is_terminating,
+    })
+}
+
+fn why_it_stays(pod: &Pod, has_controller: bool) -> Option<String> {
+    match annotation(&pod.metadata, SAFE_TO_EVICT) {
+        Some("true") => return None,
+        Some("false") => return Some("it has the annotation safe-to-evict: false".to_owned()),
+        _ if !has_controller => return Some("it has no controller".to_owned()),
+        _ => {}
+    }
+    let safe = annotation(&pod.metadata, SAFE_VOLUMES).unwrap_or_default();
+    let has_data = |volume: &&Volume| {
+        let in_folder = volume.empty_dir.as_ref();
+        let on_disk = in_folder.is_some_and(|it| it.medium.as_deref() != Some("Memory"));
+        (on_disk || volume.host_path.is_some())
+            && !safe.split(',').any(|it| it.trim() == volume.name)
+    };
+    let mut volumes = pod
+        .spec
+        .iter()
+        .flat_map(|spec| spec.volumes.iter().flatten());
+    let volume = volumes.find(has_data)?;
+    Some(format!("its volume {} is on the node", volume.name))
+}
+
+fn annotation<'a>(metadata: &'a ObjectMeta, key: &str) -> Option<&'a str> {
+    Some(metadata.annotations.as_ref()?.get(key)?)
+}
+
+fn json(object: &impl serde::Serialize) -> Vec<u8> {
+    serde_json::to_vec(object).expect("it was read from JSON")
+}
+
+fn unreadable(error: quorate_kubernetes::ReadError) -> ApiError {
+    ApiError::new(ErrorClass::Invalid, error.to_string())
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,312 @@
+//! Which machines the waiting pods need: each pod gets a node that there is or will be, or else a
+//! new one of the first pool in which it fits.
+
+use super::forecast::{Forecast, SEED};
+use super::{Scaling, is_lost, scaled_pools};
+use crate::call::PodGroup;
+use crate::manifest::NodePool;
+use crate::observation::Observation;
+use crate::resource::ResourceId;
+use crate::scheduling::NodeSite;
+use crate::time::Time;
+use crate::topology::{FreeSite, Topology, free_sites};
+use quorate_placement::{NodeId, NodeState, Pod, Reason, ResourceList, TaintEffect};
+use serde::Serialize;
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, BTreeSet};
+use std::fmt;
+
+/// No pool grows for a pod of a lower priority (Cluster Autoscaler's default).
+const LOWEST_PRIORITY: i32 = -10;
+
+/// Pods that wait, and for which no pool grows.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+pub struct WaitingPods {
+    /// Their workload, such as `shop/web`.
+    pub workload: String,
+    /// How many they are.
+    pub pods: u32,
+    /// Why no pool grows.
+    pub why: String,
+}
+
+impl fmt::Display for WaitingPods {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let (pods, workload) = (pods(self.pods), &self.workload);
+        write!(f, "no pool grows for {pods} of {workload}: {}", self.why)
+    }
+}
+
+#[derive(Default)]
+pub(super) struct Growth {
+    /// By the index of the pool.
+    pub(super) purchases: BTreeMap<usize, Purchase>,
+    pub(super) waiting: Vec<WaitingPods>,
+}
+
+/// The new machines of one pool.
+#[derive(Default)]
+pub(super) struct Purchase {
+    pub(super) sites: Vec<FreeSite>,
+    /// The pods that they are for, by workload.
+    pods: BTreeMap<String, u32>,
+}
+
+impl Purchase {
+    pub(super) fn reason(&self) -> String {
+        let count = self.pods.values().sum();
+        let finds = if count == 1 { "finds" } else { "find" };
+        let whose = match Vec::from_iter(self.pods.keys()).as_slice() {
+            [workload] => String::clone(workload),
+            several => format!("{} workloads", several.len()),
+        };
+        format!("{} of {whose} {finds} no room", pods(count))
+    }
+}
+
+fn pods(count: u32) -> String {
+    match count {
+        1 => "1 pod".to_owned(),
+        _ => format!("{count} pods"),
+    }
+}
+
+/// A machine that a pool could get. Its node counts as deleted until it is bought.
+struct Offer {
+    pool: usize,
+    site: FreeSite,
+    node: NodeId,
+}
+
+struct Market<'a, 'view> {
+    forecast: &'a mut Forecast<'view>,
+    scaling: &'a Scaling,
+    topology: &'a Topology,
+    observed: &'a Observation,
+    now: Time,
+    offers: Vec<Offer>,
+    /// The pool of each node that was bought.
+    bought: BTreeMap<NodeId, usize>,
+    growth: Growth,
+}
+
+/// Binds the waiting pods in the forecast, on new nodes where they need them.
+pub(super) fn grow(
+    forecast: &mut Forecast<'_>,
+    scaling: &Scaling,
+    (topology, observed): (&Topology, &Observation),
+    now: Time,
+) -> Growth {
+    let groups = forecast.view.pending.iter();
+    let mut waiting: Vec<_> = groups.map(|it| (it, forecast.pods_of(it))).collect();
+    waiting.retain(|(_, pods)| !pods.is_empty());
+    if waiting.is_empty() {
+        return Growth::default();
+    }
+    // The largest first: small ones fill the gaps.
+    waiting.sort_by_key(|(_, pods)| {
+        let template = forecast.cluster.template(pods[0].template);
+        let size = [ResourceList::CPU, ResourceList::MEMORY].map(|it| template.requests.get(it));
+        Reverse((template.priority, size))
+    });
+    let mut market = Market {
+        forecast,
+        scaling,
+        topology,
+        observed,
+        now,
+        offers: Vec::new(),
+        bought: BTreeMap::new(),
+        growth: Growth::default(),
+    };
+    for (pool, _) in scaled_pools(&topology.manifest) {
+        market.make_offers(pool);
+    }
+    // A pod may need another one near it, or in another zone.
+    while waiting
+        .iter_mut()
+        .fold(false, |any, (group, pods)| market.place(group, pods) | any)
+    {}
+    for (group, pods) in waiting {
+        if let Some(pod) = pods.first() {
+            let why = market.why_not(group, *pod);
+            market.note_waiting(group, pods.len() as u32, why);
+        }
+    }
+    market.growth
+}
+
+impl Market<'_, '_> {
+    fn pool(&self, index: usize) -> &NodePool {
+        &self.topology.manifest.spec.node_pools[index]
+    }
+
+    fn purchased(&self, pool: usize) -> &[FreeSite] {
+        let purchase = self.growth.purchases.get(&pool);
+        purchase.map_or(&[], |purchase| &purchase.sites)
+    }
+
+    /// Gives a pool an offer in each of its zones that has none.
+    fn make_offers(&mut self, index: usize) {
+        let manifest = &*self.topology.manifest;
+        let history = &self.observed.history;
+        let is_taken = |id: &ResourceId| {
+            self.topology.node(id).is_some()
+                || self.purchased(index).iter().any(|it| it.machine == *id)
+                || self.scaling.retired.contains_key(id)
+                || history.prepared.contains(id)
+                || history.created.contains(id)
+                || self.forecast.node_of(id).is_some()
+                || self.observed.listed().any(|(_, listed)| listed.id == *id)
+        };
+        let mut sites = free_sites(manifest, index, is_taken);
+        sites.retain(|site| self.offers.iter().all(|offer| offer.site != *site));
+        for site in sites {
+            let pool = (manifest, &manifest.spec.node_pools[index]);
+            let place = NodeSite {
+                machine: site.machine.as_str(),
+                region: &site.region,
+                zone: &site.zone,
+                machine_type: None,
+            };
+            let node = self.forecast.add_new(&self.scaling.shapes, pool, &place);
+            self.forecast.cluster.set_state(node, NodeState::Deleted);
+            let pool = index;
+            self.offers.push(Offer { pool, site, node });
+        }
+    }
+
+    /// Binds as many of these equal pods as it can, and takes them from the list. False if none.
+    fn place(&mut self, group: &PodGroup, pods: &mut Vec<Pod>) -> bool {
+        let before = pods.len();
+        while let Some(pod) = pods
+            .last()
+            .copied()
+            .filter(|_| group.unknown_rule.is_none())
+        {
+            let node = self.forecast.cluster.best_node(pod, SEED);
+            let Some(node) = node.or_else(|| self.buy(pod)) else {
+                break;
+            };
+            self.forecast.cluster.bind(pod, node);
+            if let Some(pool) = self.bought.get(&node) {
+                let purchase = self.growth.purchases.entry(*pool).or_default();
+                *purchase.pods.entry(group.workload.clone()).or_default() += 1;
+            }
+            pods.pop();
+        }
+        pods.len() < before
+    }
+
+    fn buy(&mut self, pod: Pod) -> Option<NodeId> {
+        if self.forecast.cluster.template(pod.template).priority < LOWEST_PRIORITY {
+            return None;
+        }
+        let mut ranked: Vec<usize> = (0..self.offers.len()).collect();
+        ranked.sort_by_cached_key(|at| self.rank(&self.offers[*at], pod));
+        let at = ranked
+            .into_iter()
+            .find(|at| self.refusal(*at, pod).is_none())?;
+        let Offer { pool, site, node } = self.offers.remove(at);
+        self.forecast.cluster.set_state(node, NodeState::Present);
+        self.forecast.await_node();
+        self.bought.insert(node, pool);
+        let purchase = self.growth.purchases.entry(pool).or_default();
+        purchase.sites.push(site);
+        self.make_offers(pool);
+        Some(node)
+    }
+
+    /// The lowest is asked first: what the pod prefers, then by the manifest, then the emptiest zone.
+    fn rank(&self, offer: &Offer, pod: Pod) -> impl Ord + use<> {
+        let cluster = &self.forecast.cluster;
+        let (node, template) = (cluster.node(offer.node), cluster.template(pod.template));
+        let preferred = template.preferred_nodes.iter();
+        let preferred = preferred.filter(|it| it.term.matches(&node.name, &node.labels));
+        let is_avoided = node.taints.iter().any(|taint| {
+            taint.effect == TaintEffect::PreferNoSchedule
+                && !taint.is_tolerated(&template.tolerations)
+        });
+        let mut devices = self.pool(offer.pool).extended_resources.keys();
+        let wastes_devices = devices.any(|name| template.requests.get(name) == 0);
+        let nodes = self.topology.nodes.iter();
+        let nodes = nodes.filter(|it| it.pool == offer.pool && it.zone == offer.site.zone);
+        let is_down = |id| self.forecast.node_of(id).is_some_and(|(_, it)| !it.ready);
+        let bought = self.purchased(offer.pool).iter();
+        let bought = bought.filter(|it| it.zone == offer.site.zone);
+        (
+            self.scaling.orders.failure(&offer.site).is_some(),
+            Reverse(preferred.map(|it| it.weight).sum::<u32>()),
+            (is_avoided, wastes_devices),
+            offer.pool,
+            nodes.clone().any(|node| is_down(&node.id)),
+            nodes.count() + bought.count(),
+            offer.site.number,
+        )
+    }
+
+    /// Why an offer is not for this pod, in words that name its pool.
+    fn refusal(&mut self, at: usize, pod: Pod) -> Option<String> {
+        let node = self.offers[at].node;
+        let cluster = &mut self.forecast.cluster;
+        cluster.set_state(node, NodeState::Present);
+        let misfit = cluster.fits(pod.template, node).err();
+        cluster.set_state(node, NodeState::Deleted);
+        let offer = &self.offers[at];
+        let pool = self.pool(offer.pool);
+        let (name, manifest) = (&pool.name, &self.topology.manifest);
+        let size = self.scaling.sizes.get(name).copied().unwrap_or(0) as usize;
+        let size = size + self.purchased(offer.pool).len();
+        let has_size = self.scaling.shapes.has_size(manifest, pool);
+        // Only a first machine can show what one of an unknown type has.
+        let may_be_larger = |reason: &Reason| {
+            let is_size = |it: &str| it == ResourceList::CPU || it == ResourceList::MEMORY;
+            !has_size && matches!(reason, Reason::Insufficient(it) if is_size(it))
+        };
+        if let Some(why) = misfit.filter(|it| !it.reasons.iter().all(|it| may_be_larger(&it.0))) {
+            return Some(format!("a new node of {name} {}", why.of_one_node()));
+        }
+        if !has_size && size > 0 {
+            return Some(format!(
+                "{name} waits for its first node, whose size is not known"
+            ));
+        }
+        if let Some(bounds) = pool.autoscale.filter(|it| size >= it.max as usize) {
+            return Some(format!("{name} is at its maximum of {}", bounds.max));
+        }
+        if is_lost(self.observed, &pool.provider) {
+            return Some(format!("the provider of {name} does not answer"));
+        }
+        let failure = self.scaling.orders.failure(&offer.site);
+        let failure = failure.filter(|it| it.is_avoided(self.now));
+        failure.map(|it| format!("{name} is tried again later ({})", it.why))
+    }
+
+    fn why_not(&mut self, group: &PodGroup, pod: Pod) -> String {
+        if let Some(rule) = &group.unknown_rule {
+            return format!("it is not judged, because {rule}");
+        }
+        if self.forecast.cluster.template(pod.template).priority < LOWEST_PRIORITY {
+            return format!("its priority is below {LOWEST_PRIORITY}");
+        }
+        let mut whys = BTreeSet::new();
+        for at in 0..self.offers.len() {
+            whys.extend(self.refusal(at, pod).map(|why| (self.offers[at].pool, why)));
+        }
+        let whys: Vec<_> = whys.into_iter().map(|(_, why)| why).collect();
+        whys.join("; ")
+    }
+
+    /// Pods of a StatefulSet differ in their labels, and wait for one reason.
+    fn note_waiting(&mut self, group: &PodGroup, pods: u32, why: String) {
+        let mut known = self.growth.waiting.iter_mut();
+        match known.find(|it| it.workload == group.workload && it.why == why) {
+            Some(known) => known.pods += pods,
+            None => self.growth.waiting.push(WaitingPods {
+                workload: group.workload.clone(),
+                pods,
+                why,
+            }),
+        }
+    }
+}

@@ -1,0 +1,151 @@
+//! What a new node of a pool will look like: as the manifest says, corrected by the nodes that the
+//! pool has had.
+
+use super::TIME_TO_JOIN;
+use super::orders::Orders;
+use crate::call::{NodePods, PodsView};
+use crate::manifest::{Manifest, NodePool, Role};
+use crate::resource::ResourceId;
+use crate::scheduling::{NodeSite, pool_node, pool_size};
+use crate::time::Time;
+use crate::topology::Topology;
+use quorate_placement::{Labels, Node, ResourceList, label};
+use std::collections::{BTreeMap, BTreeSet};
+
+#[derive(Debug, Clone, Default)]
+pub(super) struct Shapes {
+    /// By the name of the pool.
+    learned: BTreeMap<String, PoolShape>,
+    /// Workers that were desired before they had a node, and since when.
+    new_since: BTreeMap<ResourceId, Time>,
+    /// Those of them that may still be getting ready, or getting their labels and devices.
+    young: BTreeSet<ResourceId>,
+}
+
+#[derive(Debug, Clone, Default)]
+struct PoolShape {
+    /// The least that its nodes had.
+    allocatable: ResourceList,
+    /// What all its nodes had, such as the labels of a cloud's controller.
+    labels: Labels,
+    /// Labels that seemed common, until a node came without them.
+    disproved: BTreeSet<String>,
+}
+
+impl Shapes {
+    pub(super) fn learn(
+        &mut self,
+        now: Time,
+        topology: &Topology,
+        pods: &PodsView,
+        orders: &Orders,
+    ) {
+        let managed = pods.nodes.iter();
+        let managed = managed.filter_map(|node| Some((node.machine.as_ref()?, node)));
+        let nodes: BTreeMap<_, _> = managed.collect();
+        self.note_ages(now, topology, &nodes, orders);
+        for (index, pool) in super::scaled_pools(&topology.manifest) {
+            let desired = topology.nodes.iter().filter(|node| node.pool == index);
+            let ready = desired.filter_map(|it| nodes.get(&it.id).filter(|node| node.ready));
+            let ready = ready.map(|node| (&*node.node, self.is_young(node)));
+            let ready: Vec<_> = ready.collect();
+            if !ready.is_empty() {
+                let shape = self.learned.entry(pool.name.clone()).or_default();
+                shape.learn(pool, &ready);
+            }
+        }
+    }
+
+    fn note_ages(
+        &mut self,
+        now: Time,
+        topology: &Topology,
+        nodes: &BTreeMap<&ResourceId, &NodePods>,
+        orders: &Orders,
+    ) {
+        self.new_since.retain(|id, since| {
+            let has_joined = nodes.contains_key(id) && now.since(*since) >= TIME_TO_JOIN;
+            topology.node(id).is_some() && !has_joined
+        });
+        for worker in topology.with_role(Role::Worker) {
+            if orders.has(&worker.id) {
+                self.new_since.insert(worker.id.clone(), now);
+            } else if !nodes.contains_key(&worker.id) {
+                self.new_since.entry(worker.id.clone()).or_insert(now);
+            }
+        }
+        let young = self.new_since.iter();
+        let young = young.filter(|(_, since)| now.since(**since) < TIME_TO_JOIN);
+        self.young = young.map(|(id, _)| id.clone()).collect();
+    }
+
+    /// Whether a machine is new, and has not used up its time to join.
+    pub(super) fn is_expected(&self, machine: &ResourceId) -> bool {
+        self.young.contains(machine)
+    }
+
+    pub(super) fn is_young(&self, node: &NodePods) -> bool {
+        node.machine.as_ref().is_some_and(|it| self.is_expected(it))
+    }
+
+    /// Whether nodes of the pool have shown what they have.
+    pub(super) fn is_learned(&self, pool: &NodePool) -> bool {
+        self.learned.contains_key(&pool.name)
+    }
+
+    /// Whether anything says how large the machines of a pool are.
+    pub(super) fn has_size(&self, manifest: &Manifest, pool: &NodePool) -> bool {
+        self.is_learned(pool) || pool_size(manifest, pool, None).is_some()
+    }
+
+    /// The node that a new machine will be.
+    pub(super) fn node(&self, manifest: &Manifest, pool: &NodePool, site: &NodeSite<'_>) -> Node {
+        let mut node = pool_node(manifest, pool, site);
+        if let Some(shape) = self.learned.get(&pool.name) {
+            node.allocatable = shape.allocatable.clone();
+            let mut labels = shape.labels.clone();
+            labels.extend(node.labels);
+            // The manifest can only guess it from the name of a machine type.
+            labels.extend(
+                (shape.labels.get_key_value(label::ARCH)).map(|it| (it.0.clone(), it.1.clone())),
+            );
+            node.labels = labels;
+        }
+        node
+    }
+}
+
+impl PoolShape {
+    /// `nodes`: ready ones, each with whether it is young.
+    fn learn(&mut self, pool: &NodePool, nodes: &[(&Node, bool)]) {
+        let lists = nodes.iter().map(|(node, is_young)| {
+            let mut list = node.allocatable.clone();
+            // A device plugin reports some time after its node is ready.
+            let declared = pool.extended_resources.iter().filter(|_| *is_young);
+            list.0
+                .extend(declared.map(|(name, it)| (name.clone(), *it)));
+            list
+        });
+        let least = lists.reduce(|mut least, list| {
+            for (name, amount) in &mut least.0 {
+                *amount = list.get(name).min(*amount);
+            }
+            least
+        });
+        self.allocatable = least.unwrap_or_default();
+        let mut mature = nodes.iter().filter(|(_, is_young)| !is_young);
+        let Some((first, _)) = mature.next() else {
+            return;
+        };
+        let mut common = first.labels.clone();
+        let own_name = first.labels.get(label::HOSTNAME);
+        common.retain(|_, value| *value != first.name && Some(&*value) != own_name);
+        for (node, _) in mature {
+            common.retain(|key, value| node.labels.get(key) == Some(value));
+        }
+        let lost = self.labels.keys().filter(|key| !common.contains_key(*key));
+        self.disproved.extend(lost.cloned());
+        common.retain(|key, _| !self.disproved.contains(key));
+        self.labels = common;
+    }
+}

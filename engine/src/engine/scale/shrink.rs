@@ -1,0 +1,119 @@
+//! Which nodes may go: those with little load, whose pods may be evicted and fit elsewhere, and whose
+//! data let them go.
+
+use super::forecast::{Forecast, SEED};
+use crate::call::{ClusterView, NodeView};
+use crate::copies::{Copies, Disruption};
+use crate::manifest::Manifest;
+use crate::resource::ResourceId;
+use crate::time::{Span, Time};
+use crate::topology::Topology;
+use serde::Serialize;
+use std::collections::{BTreeMap, BTreeSet};
+
+/// How long a node must be idle before it is removed (Cluster Autoscaler's default).
+pub(super) const IDLE_BEFORE_REMOVAL: Span = Span::from_secs(600);
+
+/// A node with more load than this, in thousandths, is never removed (Cluster Autoscaler's
+/// default).
+const LOAD_MAX_PERMILLE: u32 = 500;
+
+/// A node with little load that is not removed.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+pub struct KeptNode {
+    /// Its machine.
+    pub machine: ResourceId,
+    /// What keeps it.
+    pub why: String,
+}
+
+#[derive(Default)]
+pub(super) struct Verdicts {
+    /// Each of them could go, if the others stay; the best first.
+    pub(super) removable: Vec<ResourceId>,
+    pub(super) kept: Vec<KeptNode>,
+}
+
+/// Since when nodes could have gone.
+#[derive(Debug, Clone, Default)]
+pub(super) struct IdleNodes(BTreeMap<ResourceId, Time>);
+
+impl IdleNodes {
+    /// The first of these nodes that has been removable for long enough.
+    pub(super) fn due(&mut self, now: Time, removable: &[ResourceId]) -> Option<ResourceId> {
+        let since = |id| self.0.get(id).copied().unwrap_or(now);
+        self.0 = removable.iter().map(|id| (id.clone(), since(id))).collect();
+        let is_due = |id: &&ResourceId| now.since(self.0[*id]) >= IDLE_BEFORE_REMOVAL;
+        removable.iter().find(is_due).cloned()
+    }
+}
+
+/// The ready nodes with little load in these pools. While a node is drained, as in an upgrade, there
+/// are none: the others have to take its pods.
+pub(super) fn candidates<'a>(
+    cluster: &'a ClusterView,
+    topology: &Topology,
+    pools: &BTreeSet<usize>,
+) -> Vec<&'a NodeView> {
+    if cluster.nodes.iter().any(|node| node.drained && node.ready) {
+        return Vec::new();
+    }
+    let is_spare = |node: &&NodeView| {
+        let desired = topology.node(&node.machine);
+        desired.is_some_and(|it| pools.contains(&it.pool)) && !node.control_plane
+    };
+    let idle = cluster.nodes.iter().filter(is_spare);
+    let idle = idle.filter(|node| node.ready && node.load_permille <= LOAD_MAX_PERMILLE);
+    idle.collect()
+}
+
+pub(super) fn verdicts(
+    forecast: &mut Forecast<'_>,
+    candidates: &[&NodeView],
+    cluster: &ClusterView,
+    manifest: &Manifest,
+) -> Verdicts {
+    let copies = Copies::of(cluster);
+    let mut candidates = candidates.to_vec();
+    // One without copies goes first: nothing has to be moved.
+    candidates.sort_by_key(|node| {
+        let has_copies = copies.volumes_on(&node.machine).next().is_some();
+        (has_copies, node.load_permille, &node.machine)
+    });
+    forecast.move_leaving_pods();
+    let mut verdicts = Verdicts::default();
+    for node in candidates {
+        let machine = node.machine.clone();
+        let data = copies.allow(&machine, Disruption::Evacuate, &manifest.spec.volumes);
+        let why = data.err().map(|refusal| refusal.to_string());
+        let why = why.or_else(|| node.budgets.first().map(ToString::to_string));
+        match why.or_else(|| why_pods_stay(forecast, &machine)) {
+            Some(why) => verdicts.kept.push(KeptNode { machine, why }),
+            None => verdicts.removable.push(machine),
+        }
+    }
+    verdicts
+}
+
+fn why_pods_stay(forecast: &mut Forecast<'_>, machine: &ResourceId) -> Option<String> {
+    let Some((node, seen)) = forecast.node_of(machine) else {
+        return Some("its pods are not known".to_owned());
+    };
+    if seen.stays {
+        return Some("it has the annotation scale-down-disabled".to_owned());
+    }
+    let bound = forecast.cluster.pods_on(node).iter();
+    let pods = bound.filter(|it| !it.terminating).map(|it| it.pod);
+    let pods = pods.filter(|pod| !forecast.cluster.template(pod.template).is_daemon);
+    let pods: Vec<_> = pods.collect();
+    for group in pods.iter().filter_map(|pod| forecast.group_of(*pod)) {
+        if let Some(why) = group.stays.as_ref().or(group.unknown_rule.as_ref()) {
+            return Some(format!("a pod of {} stays, because {why}", group.workload));
+        }
+    }
+    let cluster = &mut forecast.cluster;
+    let moved = cluster.trial(|cluster| cluster.move_pods_away(node, &pods, SEED));
+    let (pod, why) = moved.err()?;
+    let workload = forecast.group_of(pod).map_or("", |it| &it.workload);
+    Some(format!("a pod of {workload} fits nowhere else: {why}"))
+}
