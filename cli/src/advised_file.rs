@@ -1,21 +1,28 @@
 //! The user's own file with advice in it: as a difference, or as a copy. Comments and layout stay.
 
 mod edit;
+mod objects;
 
 use crate::exit::Exit;
-use crate::input::CheckedInput;
+use crate::input::{CheckedInput, IncludedFile, include};
 use crate::new_files::write_new;
 use crate::terminal;
+use quorate_engine::manifest::Manifest;
 use quorate_planning::advice::{PatchOperation, apply};
 use quorate_planning::report::PlanningReport;
+use std::collections::BTreeSet;
+use std::fmt::Write as _;
 use std::path::Path;
 
-/// The text of a manifest.
+/// The text of a manifest, and of the files with its workloads.
 #[derive(Clone)]
 pub(crate) struct ManifestText {
     name: String,
     text: String,
     cluster: Option<String>,
+    included: Vec<IncludedFile>,
+    /// Those of them that have advice in them.
+    changed: BTreeSet<usize>,
 }
 
 impl ManifestText {
@@ -25,31 +32,53 @@ impl ManifestText {
             name: file.name.clone(),
             text: String::from_utf8(file.bytes.clone()).ok()?,
             cluster: cluster.map(str::to_owned),
+            included: file.included.clone(),
+            changed: BTreeSet::new(),
         })
+    }
+
+    fn manifest(&self) -> Option<Manifest> {
+        let loaded = quorate_claudie::load(self.text.as_bytes(), self.cluster.as_deref());
+        let mut manifest = loaded.manifest?;
+        include(&mut manifest, &self.included);
+        Some(manifest)
     }
 
     /// None unless the changed text says exactly what the patch does. That is not so in Claudie's format, or
     /// where an alias repeats the changed value.
     pub(crate) fn patched(&self, patch: &[PatchOperation]) -> Option<Self> {
-        let read =
-            |text: &str| quorate_claudie::load(text.as_bytes(), self.cluster.as_deref()).manifest;
-        let meant = apply(&read(&self.text)?, patch)?;
-        let text = patch
-            .iter()
-            .try_fold(self.text.clone(), |text, it| edit::edited(&text, it))?;
-        (read(&text)? == meant).then(|| Self {
-            text,
-            ..self.clone()
-        })
+        let meant = apply(&self.manifest()?, patch)?;
+        let mut next = self.clone();
+        for operation in patch {
+            // Each change may move the lines of objects.
+            let before = next.manifest().filter(|_| !self.included.is_empty());
+            match (before.as_ref()).and_then(|it| objects::on_object((it, &meant), operation)) {
+                Some((object, operation)) => {
+                    let at = next.included.iter().position(|it| it.name == object.file)?;
+                    let text = str::from_utf8(&next.included[at].bytes).ok()?;
+                    let text = edit::edited(text, Some(object.line), &operation)?;
+                    next.included[at].bytes = text.into_bytes();
+                    next.changed.insert(at);
+                }
+                None => next.text = edit::edited(&next.text, None, operation)?,
+            }
+        }
+        (objects::as_simulated(next.manifest()?) == objects::as_simulated(meant)).then_some(next)
     }
 
     /// What leads from it to another text, in the unified format.
     pub(crate) fn diff(&self, changed: &Self) -> String {
-        let lines = similar::TextDiff::from_lines(&self.text, &changed.text);
-        let mut diff = lines.unified_diff();
-        diff.context_radius(1)
-            .header(&self.name, &self.name)
-            .to_string()
+        let diff = |name: &str, old: &[u8], new: &[u8]| {
+            let [old, new] = [old, new].map(String::from_utf8_lossy);
+            let lines = similar::TextDiff::from_lines(&*old, &*new);
+            let mut diff = lines.unified_diff();
+            diff.context_radius(1).header(name, name).to_string()
+        };
+        let files = self.included.iter().zip(&changed.included);
+        let files = files.filter(|(old, new)| old != new);
+        let files = files.map(|(old, new)| diff(&old.path, &old.bytes, &new.bytes));
+        let own = diff(&self.name, self.text.as_bytes(), changed.text.as_bytes());
+        std::iter::once(own).chain(files).collect()
     }
 }
 
@@ -96,12 +125,24 @@ pub(crate) fn check_new(copy: Option<&Path>) -> Result<(), Exit> {
 /// Writes the copy, and returns a line that says so. `changed` is none if the advice cannot be put into the text.
 pub(crate) fn write_copy(path: &Path, changed: Option<&ManifestText>) -> Result<String, Exit> {
     let by_hand = "the advice cannot be written into this file's text: make the changes by hand";
-    let text = changed.map(|it| &it.text).ok_or(by_hand.to_owned());
-    match text.and_then(|text| write_new(&[(path.to_owned(), text)])) {
-        Ok(()) => Ok(format!(
-            "{} has the manifest with this advice.\n",
-            path.display()
-        )),
+    let write = |changed: &ManifestText| {
+        let mut files = vec![(path.to_owned(), changed.text.clone())];
+        let mut lines = format!("{} has the manifest with this advice.\n", path.display());
+        for file in changed.changed.iter().map(|at| &changed.included[*at]) {
+            let name = file.name.replace(['/', '\\'], "-");
+            let copy = path.with_extension(name.trim_start_matches(['.', '-']));
+            let _ = writeln!(
+                lines,
+                "{} takes the place of {}.",
+                copy.display(),
+                file.path
+            );
+            files.push((copy, String::from_utf8_lossy(&file.bytes).into_owned()));
+        }
+        write_new(&files).map(|()| lines)
+    };
+    match changed.ok_or(by_hand.to_owned()).and_then(write) {
+        Ok(lines) => Ok(lines),
         Err(message) => {
             terminal::error(&message);
             Err(Exit::Invalid)
@@ -116,11 +157,8 @@ mod tests {
     use quorate_planning::data::PlanningData;
 
     fn text_of(text: &str) -> ManifestText {
-        ManifestText {
-            name: "shop.yaml".to_owned(),
-            text: text.to_owned(),
-            cluster: None,
-        }
+        let file = CheckedInput::new("shop.yaml".to_owned(), text.into(), Vec::new());
+        ManifestText::of(&file, None).unwrap()
     }
 
     #[test]

@@ -145,10 +145,10 @@ mod tests {
         let finding = Finding::warning("two-providers-give-one", &Path::root(), "two are one")
             .why("one of them has a majority of the members")
             .fix("add a third provider");
-        CheckedInput {
-            name: "shop.yaml".to_owned(),
-            bytes: text.as_bytes().to_vec(),
-            diagnostics: vec![Diagnostic {
+        CheckedInput::new(
+            "shop.yaml".to_owned(),
+            text.as_bytes().to_vec(),
+            vec![Diagnostic {
                 finding,
                 span: TextSpan {
                     line,
@@ -157,7 +157,7 @@ mod tests {
                     end,
                 },
             }],
-        }
+        )
     }
 
     fn shown(checked: CheckedInput) -> String {

@@ -59,6 +59,8 @@ const EXAMPLES: &[Example] = examples![
     "manifests/two-coasts.yaml",
     "manifests/two-providers.yaml",
     "manifests/upgrade-to.yaml",
+    "objects/cluster.yaml",
+    "objects/k8s/shop.yaml",
 ];
 
 /// Lists the examples, or writes them into a directory.
@@ -117,7 +119,7 @@ mod tests {
     fn examples_are_all_scenarios_and_manifests() {
         let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../scenarios");
         let mut there = BTreeSet::new();
-        for folder in ["", "dumps/", "manifests/"] {
+        for folder in ["", "dumps/", "manifests/", "objects/", "objects/k8s/"] {
             for entry in std::fs::read_dir(root.join(folder)).unwrap() {
                 let name = entry.unwrap().file_name().into_string().unwrap();
                 if name.ends_with(".yaml") {

@@ -4,6 +4,8 @@
 use crate::args::ReportArgs;
 use crate::args::{ChaosArgs, ExistingArgs, ScenarioWorld};
 use crate::exit::Exit;
+#[cfg(feature = "live")]
+use crate::live::existing::objects as list;
 use crate::review::sarif::{SarifResult, sarif};
 use crate::{input, terminal};
 use quorate_engine::diagnostic::{Diagnostic, Finding, Path, TextSpan};
@@ -131,7 +133,15 @@ fn read(
         terminal::error(text);
         Err(exit)
     };
-    let Some((name, read)) = files.iter().find_map(|file| input::dump(file)) else {
+    let listed = args
+        .kubeconfig
+        .as_deref()
+        .map(|file| list(file, args.context.as_deref(), bad));
+    let listed = listed
+        .transpose()?
+        .map(|(name, objects)| (name, Ok(objects)));
+    let Some((name, read)) = listed.or_else(|| files.iter().find_map(|file| input::dump(file)))
+    else {
         if args.survive.is_empty() && args.rto.is_none() && args.ignore.is_empty() {
             return Ok(None);
         }
@@ -161,6 +171,12 @@ fn read(
             )
         }
     }
+}
+
+#[cfg(not(feature = "live"))]
+fn list(_: &std::path::Path, _: Option<&str>, _: Exit) -> Result<(String, Objects), Exit> {
+    terminal::error("this build reaches no cluster: give it a dump of kubectl");
+    Err(Exit::Usage)
 }
 
 fn refuse_flags(flags: &[(&str, bool)]) -> Result<(), Exit> {

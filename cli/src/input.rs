@@ -4,6 +4,7 @@ mod chaos;
 mod dump;
 mod file;
 mod manifest;
+mod object_files;
 mod observed;
 mod scenario;
 mod without_adapter;
@@ -11,13 +12,14 @@ mod without_adapter;
 pub(crate) use chaos::{ChaosInput, chaos};
 pub(crate) use dump::dump;
 pub(crate) use file::STDIN_NAME;
-pub(crate) use manifest::ManifestInput;
+pub(crate) use manifest::{ManifestInput, ManifestPurpose};
+pub(crate) use object_files::{IncludedFile, include};
 pub(crate) use observed::observed;
 pub(crate) use scenario::{ScenarioInput, schema_of_scenario};
 
 use crate::measured_data::MeasuredData;
 use file::read;
-use manifest::{ManifestPurpose, manifest_of};
+use manifest::manifest_of;
 use quorate_engine::diagnostic::{Diagnostic, Finding, Severity, TextSpan};
 use scenario::{directory, is_scenario, scenario_of};
 use std::path::Path;
@@ -45,16 +47,22 @@ pub(crate) struct CheckedInput {
     pub(crate) bytes: Vec<u8>,
     /// In the order of their places in the text.
     pub(crate) diagnostics: Vec<Diagnostic>,
+    /// The files with the workloads of a manifest.
+    pub(crate) included: Vec<IncludedFile>,
 }
 
 impl CheckedInput {
-    fn failed(name: String, finding: Finding) -> Self {
-        let empty = Self {
+    pub(crate) fn new(name: String, bytes: Vec<u8>, diagnostics: Vec<Diagnostic>) -> Self {
+        Self {
             name,
-            bytes: Vec::new(),
-            diagnostics: Vec::new(),
-        };
-        empty.with_error(finding)
+            bytes,
+            diagnostics,
+            included: Vec::new(),
+        }
+    }
+
+    fn failed(name: String, finding: Finding) -> Self {
+        Self::new(name, Vec::new(), Vec::new()).with_error(finding)
     }
 
     /// The same with an error about the file as a whole.
@@ -85,7 +93,7 @@ pub(crate) fn check(file: &Path, cluster: Option<&str>, data: &MeasuredData) -> 
         };
     }
     vec![
-        match manifest_of(name, bytes, (cluster, data), ManifestPurpose::Build) {
+        match manifest_of(name, bytes, (cluster, data), ManifestPurpose::Check) {
             Ok(input) => input.checked,
             Err(checked) => checked,
         },
@@ -97,9 +105,10 @@ pub(crate) fn manifest(
     file: &Path,
     cluster: Option<&str>,
     data: &MeasuredData,
+    purpose: ManifestPurpose,
 ) -> Result<ManifestInput, CheckedInput> {
     let (name, bytes) = read(file)?;
-    manifest_of(name, bytes, (cluster, data), ManifestPurpose::Build)
+    manifest_of(name, bytes, (cluster, data), purpose)
 }
 
 /// Validates a manifest that is not written yet.
@@ -113,17 +122,6 @@ pub(crate) fn manifest_text(file: &Path, text: &str) -> Result<ManifestInput, Ch
 /// Reads a data file, and returns its name and content.
 pub(crate) fn bytes(file: &Path) -> Result<(String, Vec<u8>), CheckedInput> {
     read(file)
-}
-
-/// Reads a manifest for a report. It may miss its own objectives: the report shows by how much.
-#[cfg(feature = "reports")]
-pub(crate) fn manifest_to_assess(
-    file: &Path,
-    cluster: Option<&str>,
-    data: &MeasuredData,
-) -> Result<ManifestInput, CheckedInput> {
-    let (name, bytes) = read(file)?;
-    manifest_of(name, bytes, (cluster, data), ManifestPurpose::Try)
 }
 
 /// Reads a scenario and the manifests it refers to.
@@ -165,9 +163,6 @@ pub(crate) fn text_up_to(file: &Path, limit: usize) -> Result<String, String> {
 #[cfg(feature = "live")]
 pub(crate) fn faults(file: &Path) -> Result<Vec<quorate_fake_clouds::VendorFault>, CheckedInput> {
     let (name, bytes) = read(file)?;
-    quorate_fake_clouds::read_faults(&bytes).map_err(|diagnostics| CheckedInput {
-        name,
-        bytes,
-        diagnostics,
-    })
+    quorate_fake_clouds::read_faults(&bytes)
+        .map_err(|diagnostics| CheckedInput::new(name, bytes, diagnostics))
 }

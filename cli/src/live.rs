@@ -9,6 +9,7 @@ mod backup;
 mod cluster;
 mod dns;
 mod drill;
+pub(crate) mod existing;
 mod forget;
 mod measure;
 mod mesh;

@@ -53,11 +53,7 @@ impl MeasuredData {
             }),
             Err(bad) => {
                 let diagnostics = bad.iter().map(|row| diagnostic(&text, row)).collect();
-                Err(CheckedInput {
-                    name,
-                    bytes,
-                    diagnostics,
-                })
+                Err(CheckedInput::new(name, bytes, diagnostics))
             }
         }
     }

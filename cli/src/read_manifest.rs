@@ -3,7 +3,7 @@
 use crate::args::ClusterArgs;
 use crate::diagnostics;
 use crate::exit::Exit;
-use crate::input::{self, CheckedInput};
+use crate::input::{self, CheckedInput, ManifestPurpose};
 use crate::measured_data::MeasuredData;
 use crate::terminal;
 use quorate_engine::diagnostic::Severity;
@@ -23,13 +23,22 @@ pub(crate) fn read_manifest(
     cluster: Option<&str>,
     data: Option<&Path>,
 ) -> Result<Arc<Manifest>, Exit> {
+    read_manifest_for(file, (cluster, data), ManifestPurpose::Build)
+}
+
+/// The same for another purpose than to build the cluster.
+pub(crate) fn read_manifest_for(
+    file: &Path,
+    (cluster, data): (Option<&str>, Option<&Path>),
+    purpose: ManifestPurpose,
+) -> Result<Arc<Manifest>, Exit> {
     let coloured = terminal::stderr_coloured();
     let failed = |checked: CheckedInput| {
         terminal::eprint(&diagnostics::rendered(&[checked], coloured));
         Exit::Failed
     };
     let data = MeasuredData::read(data).map_err(failed)?;
-    let mut input = input::manifest(file, cluster, &data).map_err(failed)?;
+    let mut input = input::manifest(file, cluster, &data, purpose).map_err(failed)?;
     let diagnostics = &mut input.checked.diagnostics;
     diagnostics.retain(|one| one.finding.severity != Severity::Note);
     terminal::eprint(&diagnostics::rendered(&[input.checked], coloured));

@@ -107,7 +107,12 @@ fn manifests(
         MeasuredData::default()
     });
     for file in &args.files {
-        match input::manifest_to_assess(file, args.cluster.as_deref(), &measured) {
+        match input::manifest(
+            file,
+            args.cluster.as_deref(),
+            &measured,
+            input::ManifestPurpose::Try,
+        ) {
             Ok(input) => {
                 let name = file.display().to_string();
                 texts.push(ManifestText::of(&input.checked, args.cluster.as_deref()));

@@ -4,6 +4,7 @@ mod chaos;
 mod check;
 mod existing;
 mod measured_data;
+mod own_objects;
 mod plan;
 
 use std::io::{Read as _, Write as _};

@@ -12,7 +12,9 @@ mod pods;
 mod tests;
 
 pub use allocatable::allocatable;
-pub use labels::{EVICTION_ZONE, NAME, PROVIDER, spread_key, storage_key, with_storage_labels};
+pub use labels::{
+    EVICTION_ZONE, NAME, PROVIDER, WORKER, spread_key, storage_key, with_storage_labels,
+};
 pub(crate) use nodes::pool_size;
 pub use nodes::{NodeSite, pool_node, topology_node};
-pub use pods::{EVENLY, TAINTS_POLICY, has_minor, pod_template, spreads};
+pub use pods::{EVENLY, LOWEST_PRIORITY_TO_GROW, TAINTS_POLICY, has_minor, pod_template, spreads};

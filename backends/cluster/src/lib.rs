@@ -11,6 +11,7 @@ mod etcd;
 #[cfg(test)]
 mod fake;
 mod kubeadm;
+mod listing;
 mod maintenance;
 mod names;
 pub mod objects;
@@ -22,6 +23,7 @@ pub use etcd::{
     StoredSnapshot, SurveyedMachine, SurvivingMember, TakenSnapshot, restore_plan, verify_snapshot,
 };
 pub use kubeadm::{EncryptionKeys, RestoredKeys, UserCertificate, check_keys};
+pub use listing::{ClusterListing, ListingError};
 
 use quorate_engine::manifest::Manifest;
 use quorate_engine::resource::{Kind, ResourceId, ResourceSpec};

@@ -10,12 +10,19 @@ use std::ops::Range;
 /// Bytes of the text, and what takes their place.
 type Splice = (Range<usize>, String);
 
-/// None if the text has no manifest, or nothing at the path that could be changed.
-pub(super) fn edited(text: &str, operation: &PatchOperation) -> Option<String> {
+/// Changes the manifest, or else the object that begins at this line. None if the text has no such
+/// document, or nothing at the path that could be changed.
+pub(super) fn edited(
+    text: &str,
+    line: Option<usize>,
+    operation: &PatchOperation,
+) -> Option<String> {
     let documents = parse(text.as_bytes()).documents;
-    let is_manifest =
-        |root: &&YamlNode| root.get("kind").and_then(YamlNode::text) == Some("Cluster");
-    let root = documents.iter().find(is_manifest)?;
+    let is_meant = |root: &&YamlNode| match line {
+        Some(line) => root.head().line == line,
+        None => root.get("kind").and_then(YamlNode::text) == Some("Cluster"),
+    };
+    let root = documents.iter().find(is_meant)?;
     let (path, value) = match operation {
         PatchOperation::Add { path, value } | PatchOperation::Replace { path, value } => {
             (path, Some(value))
@@ -187,7 +194,8 @@ mod tests {
             Some(value) => PatchOperation::Add { path, value },
             None => PatchOperation::Remove { path },
         };
-        let changed = edited(&format!("kind: Cluster\n{text}"), &operation).expect("it applies");
+        let changed =
+            edited(&format!("kind: Cluster\n{text}"), None, &operation).expect("it applies");
         changed["kind: Cluster\n".len()..].to_owned()
     }
 

@@ -52,10 +52,11 @@ fn read_files(args: &ChaosArgs) -> Result<Vec<(String, Vec<u8>)>, Vec<CheckedInp
             ChaosInput::Scenario(input) => checked.extend(input.checked),
         }
     }
-    let mut files: Vec<(String, Vec<u8>)> = checked
-        .into_iter()
-        .map(|one| (one.name, one.bytes))
-        .collect();
+    let mut files = Vec::new();
+    for one in checked {
+        files.push((one.name, one.bytes));
+        files.extend(one.included.into_iter().map(|it| (it.path, it.bytes)));
+    }
     if let Some(directory) = &args.data {
         let rows = input::bytes(&rtt_file(directory));
         files.push(rows.map_err(|found| vec![found])?);

@@ -1,16 +1,23 @@
 //! Parses and validates a manifest.
 
+use super::object_files::{include, read_all};
+use super::scenario::directory;
 use super::{CheckedInput, without_adapter};
 use crate::measured_data::MeasuredData;
-use quorate_engine::diagnostic::Severity;
+use quorate_engine::diagnostic::{Finding, Severity};
 use quorate_engine::manifest::{Manifest, Resilience};
+use quorate_kubernetes::at_object;
 use quorate_validate::validate;
+use std::path::Path;
 
 /// What the caller does with a manifest.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum ManifestPurpose {
-    /// Builds the cluster: the manifest must meet its own objectives.
+pub(crate) enum ManifestPurpose {
+    /// Builds the cluster: the manifest must meet its own objectives. `workloadsFrom` is not read, so
+    /// that no file of an application can stop a repair.
     Build,
+    /// The same, with the workloads of `workloadsFrom`.
+    Check,
     /// Simulates or assesses the cluster: the manifest may miss its objectives.
     Try,
 }
@@ -28,31 +35,52 @@ pub(super) fn manifest_of(
     purpose: ManifestPurpose,
 ) -> Result<ManifestInput, CheckedInput> {
     let mut loaded = quorate_claudie::load(&bytes, cluster);
+    let mut included = Vec::new();
     if let Some(manifest) = &mut loaded.manifest {
         data.put(manifest);
-    }
-    if let Some(manifest) = &loaded.manifest {
-        let mut findings = match purpose {
-            ManifestPurpose::Build => validate(manifest),
-            ManifestPurpose::Try => validate(&without_objectives(manifest)),
-        };
-        // Errors have to be mended first.
-        let sound = findings.iter().all(|one| one.severity != Severity::Error);
-        if sound && purpose == ManifestPurpose::Build {
-            findings.extend(without_adapter::notice(manifest));
+        let entries = manifest.spec.workloads.len();
+        let mut findings = Vec::new();
+        if purpose != ManifestPurpose::Build {
+            match read_all(manifest, &directory(Path::new(&name))) {
+                Ok(files) => (findings, included) = (include(manifest, &files), files),
+                Err(finding) => findings.push(*finding),
+            }
+        }
+        if is_sound(&findings) {
+            let found = findings_of(manifest, purpose).into_iter();
+            findings.extend(found.map(|it| at_object(manifest, entries, it)));
         }
         let findings = quorate_claudie::with_possible_fixes(&loaded, findings);
         loaded = loaded.with_findings(findings);
     }
     let checked = CheckedInput {
-        name,
-        bytes,
-        diagnostics: loaded.diagnostics,
+        included,
+        ..CheckedInput::new(name, bytes, loaded.diagnostics)
     };
     match loaded.manifest {
         Some(manifest) if !checked.has_errors() => Ok(ManifestInput { manifest, checked }),
         _ => Err(checked),
     }
+}
+
+fn is_sound(findings: &[Finding]) -> bool {
+    findings.iter().all(|one| one.severity != Severity::Error)
+}
+
+fn findings_of(manifest: &Manifest, purpose: ManifestPurpose) -> Vec<Finding> {
+    if purpose == ManifestPurpose::Try {
+        return validate(&without_objectives(manifest));
+    }
+    let mut findings = validate(manifest);
+    if !manifest.spec.workloads_from.is_empty() {
+        // Without their objects, the workloads are not complete.
+        findings.retain(|one| !one.path.as_str().starts_with("spec.workloads"));
+    }
+    // Errors have to be mended first.
+    if is_sound(&findings) {
+        findings.extend(without_adapter::notice(manifest));
+    }
+    findings
 }
 
 /// Without objectives, a design that cannot survive a loss gets a warning instead of an error.

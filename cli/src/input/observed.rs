@@ -65,11 +65,7 @@ fn invalid(name: String, error: &serde_json::Error) -> CheckedInput {
         start: usize::MAX,
         end: usize::MAX,
     };
-    CheckedInput {
-        name,
-        bytes: Vec::new(),
-        diagnostics: vec![Diagnostic { finding, span }],
-    }
+    CheckedInput::new(name, Vec::new(), vec![Diagnostic { finding, span }])
 }
 
 #[cfg(test)]

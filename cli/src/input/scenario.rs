@@ -48,11 +48,7 @@ pub(super) fn scenario_of(
     let document = match document::read::<Scenario>(&bytes, &[]) {
         Ok(document) => document,
         Err(diagnostics) => {
-            return Err(vec![CheckedInput {
-                name,
-                bytes,
-                diagnostics,
-            }]);
+            return Err(vec![CheckedInput::new(name, bytes, diagnostics)]);
         }
     };
     let mut own = document.warnings.clone();
@@ -86,14 +82,7 @@ pub(super) fn scenario_of(
         let findings = quorate_sim::run::validate(&document.value, manifest);
         own.extend(findings.into_iter().map(|finding| document.locate(finding)));
     }
-    checked.insert(
-        0,
-        CheckedInput {
-            name: name.clone(),
-            bytes,
-            diagnostics: in_order(own),
-        },
-    );
+    checked.insert(0, CheckedInput::new(name.clone(), bytes, in_order(own)));
     if checked.iter().any(CheckedInput::has_errors) {
         return Err(checked);
     }

@@ -2,14 +2,19 @@
 
 use crate::args::{ObjectsArgs as Args, ObjectsSubject};
 use crate::exit::Exit;
-use crate::read_manifest::read_manifest;
+use crate::input::ManifestPurpose;
+use crate::read_manifest::read_manifest_for;
 use crate::terminal;
 use quorate_cluster::objects;
 use serde_json::{Value, json};
 
 /// Prints the objects for `kubectl apply`.
 pub(crate) fn run(args: &Args) -> Exit {
-    let manifest = match read_manifest(&args.file, args.cluster.as_deref(), None) {
+    let manifest = match read_manifest_for(
+        &args.file,
+        (args.cluster.as_deref(), None),
+        ManifestPurpose::Check,
+    ) {
         Ok(manifest) => manifest,
         Err(exit) => return exit,
     };

@@ -93,8 +93,14 @@ impl ReviewedDesigns {
 /// Reads the manifest before the change. None if it has errors: the change may be there to mend them.
 fn manifest_before(file: &Path, args: &ChaosArgs) -> Result<Option<Arc<Manifest>>, Exit> {
     let measured = MeasuredData::read(args.data.as_deref());
-    let read = measured
-        .and_then(|measured| input::manifest_to_assess(file, args.cluster.as_deref(), &measured));
+    let read = measured.and_then(|measured| {
+        input::manifest(
+            file,
+            args.cluster.as_deref(),
+            &measured,
+            input::ManifestPurpose::Try,
+        )
+    });
     match read {
         Ok(input) => Ok(Some(Arc::new(input.manifest))),
         Err(checked) if checked.bytes.is_empty() => Err(prepare::refuse(&[checked])),

@@ -1,9 +1,10 @@
 //! What does not hold, as findings at the lines that cause it.
 
 use super::sarif::SarifResult;
-use crate::input::CheckedInput;
+use crate::input::{CheckedInput, include};
 use quorate_engine::diagnostic::{Diagnostic, Finding, Path, Severity};
 use quorate_engine::document;
+use quorate_kubernetes::workload_at;
 use quorate_sim::outcome::RunOutcome;
 use quorate_sim::report::{ChaosCampaign, ScenarioRuns, failure_cause};
 use quorate_sim::run::expectation_of;
@@ -39,15 +40,18 @@ pub(super) fn failures(
         let Some(file) = files.iter().find(|file| file.name == suite.file) else {
             continue;
         };
-        results.extend(suite.failed_runs().into_iter().map(|run| SarifResult {
-            file: suite.file.clone(),
-            diagnostic: match suite.demand {
-                _ if suite.is_search => random_failure(suite, run, file, cluster),
+        for run in suite.failed_runs() {
+            let (object_file, diagnostic) = match suite.demand {
+                _ if suite.is_search => (None, random_failure(suite, run, file, cluster)),
                 Some(_) => failure(suite, run, file, cluster),
-                None => expectation(suite, run, file),
-            },
-            identity: identity(suite, run),
-        }));
+                None => (None, expectation(suite, run, file)),
+            };
+            results.push(SarifResult {
+                file: object_file.unwrap_or(&suite.file).clone(),
+                diagnostic,
+                identity: identity(suite, run),
+            });
+        }
     }
     results
 }
@@ -60,14 +64,18 @@ fn identity(suite: &ScenarioRuns, run: &RunOutcome) -> String {
     }
 }
 
-/// A failure of a manifest's suite, at the part of the manifest that lets users notice it.
-fn failure(
+/// A failure of a manifest's suite, at the part of the manifest that lets users notice it. If that is a
+/// workload with an object, it is at the object, and comes with the path of that file.
+fn failure<'a>(
     suite: &ScenarioRuns,
     run: &RunOutcome,
-    file: &CheckedInput,
+    file: &'a CheckedInput,
     cluster: Option<&str>,
-) -> Diagnostic {
-    let loaded = quorate_claudie::load(&file.bytes, cluster);
+) -> (Option<&'a String>, Diagnostic) {
+    let mut loaded = quorate_claudie::load(&file.bytes, cluster);
+    if let Some(manifest) = &mut loaded.manifest {
+        include(manifest, &file.included);
+    }
     let cause = run.diagnosis.cause.as_ref();
     let place = match (
         cause.and_then(|it| it.place.as_ref()),
@@ -77,7 +85,15 @@ fn failure(
         (None, Some(manifest)) => failed_part(&Arc::new(manifest), &suite.scenario),
         (None, None) => Path::root(),
     };
-    loaded.locate(finding("failure-not-survived", &place, suite, run))
+    let mut diagnostic = loaded.locate(finding("failure-not-survived", &place, suite, run));
+    let workload = (loaded.manifest.as_ref()).and_then(|it| workload_at(it, place.as_str()));
+    let object_file = workload.and_then(|(_, workload)| {
+        let object = workload.object.as_ref()?;
+        let own = file.included.iter().find(|it| it.name == object.file)?;
+        (diagnostic.span.line, diagnostic.span.column) = (object.line, 1);
+        Some(&own.path)
+    });
+    (object_file, diagnostic)
 }
 
 /// A run with random faults, at the cluster as a whole: no part of the manifest explains it.
@@ -143,11 +159,11 @@ mod tests {
             }],
             ..ChaosCampaign::default()
         };
-        let files = [CheckedInput {
-            name: "shop.yaml".to_owned(),
-            bytes: MANIFEST.as_bytes().to_vec(),
-            diagnostics: Vec::new(),
-        }];
+        let files = [CheckedInput::new(
+            "shop.yaml".to_owned(),
+            MANIFEST.as_bytes().to_vec(),
+            Vec::new(),
+        )];
         let found = failures(&campaign, &files, None);
         let identities = found.iter().map(|one| one.identity.as_str());
         let identities: Vec<&str> = identities.collect();

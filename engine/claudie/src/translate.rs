@@ -79,6 +79,8 @@ pub(super) fn translate(
         storage: storage(&target, &from, report),
 
         workloads: Vec::new(),
+        workloads_from: Vec::new(),
+        daemon_sets: Vec::new(),
         resilience: Resilience::default(),
         distances: Vec::new(),
         maintenance: None,

@@ -2,12 +2,14 @@
 
 use crate::error::ReadError;
 use crate::kind::Kind;
-use crate::metadata::{Metadata, Name, Nothing, Object, Owner, Reference};
+use crate::metadata::{Metadata, Name, Object, Owner, Reference};
 use crate::pod_spec::{PodSpec, RawPodSpec};
 use crate::stream::RawObject;
+use crate::volume::Claim;
 use quorate_placement::LabelSelector;
 use serde::Deserialize;
 use serde::de::IgnoredAny;
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 /// A Deployment, ReplicaSet, StatefulSet, DaemonSet, Job or CronJob.
@@ -23,8 +25,8 @@ pub struct Controller {
     pub selector: Option<LabelSelector>,
     /// The pods that it creates, before admission.
     pub pod: Arc<PodSpec>,
-    /// The names of a StatefulSet's claim templates.
-    pub claim_templates: Vec<String>,
+    /// A StatefulSet's claim templates, by their names.
+    pub claim_templates: BTreeMap<String, Claim>,
     /// What a Job does about a pod that is being deleted.
     pub retry: JobRetry,
 }
@@ -48,7 +50,7 @@ struct ControllerSpec {
     selector: Option<LabelSelector>,
     template: Option<Object<RawPodSpec>>,
     job_template: Option<Box<Object<ControllerSpec>>>,
-    volume_claim_templates: Vec<Object<Nothing>>,
+    volume_claim_templates: Vec<Object<Claim>>,
     backoff_limit: Option<u32>,
     backoff_limit_per_index: Option<u32>,
     pod_replacement_policy: String,
@@ -91,7 +93,9 @@ impl Controller {
             replicas: spec.replicas.unwrap_or(1) * u32::from(!is_suspended),
             selector: spec.selector,
             pod: Arc::new(pod.into_spec(&name.namespace, template.metadata.labels)),
-            claim_templates: claims.map(|claim| claim.metadata.name).collect(),
+            claim_templates: claims
+                .map(|claim| (claim.metadata.name, claim.spec))
+                .collect(),
             retry,
         };
         Ok((name, controller))

@@ -6,6 +6,7 @@
 
 mod controller;
 mod error;
+mod import;
 mod kind;
 mod metadata;
 mod node;
@@ -24,6 +25,7 @@ mod tests;
 
 pub use controller::{Autoscaler, Controller, JobRetry, PriorityClass};
 pub use error::ReadError;
+pub use import::{ObjectFile, at_object, import, workload_at};
 pub use kind::{Kind, are_objects};
 pub use metadata::{Name, Owner, OwnerKind};
 pub use node::{Node, node_from_json};

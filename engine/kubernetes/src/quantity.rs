@@ -48,7 +48,7 @@ impl<'de> Deserialize<'de> for Quantity {
 }
 
 /// Quantities by the names of their resources.
-#[derive(Debug, Clone, Default, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Deserialize)]
 #[serde(transparent)]
 pub(crate) struct Quantities(BTreeMap<String, Quantity>);
 

@@ -2,6 +2,7 @@
 
 use crate::error::ReadError;
 use crate::metadata::{Name, Object};
+use crate::quantity::Quantities;
 use crate::stream::RawObject;
 use quorate_placement::{Labels, NodeSelector, NodeSelectorTerm, Operator, Requirement, label};
 use serde::Deserialize;
@@ -22,9 +23,22 @@ pub struct Claim {
     /// Its storage class; none for the default.
     #[serde(rename = "storageClassName")]
     pub class: Option<String>,
+    resources: ClaimResources,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Default, Deserialize)]
+#[serde(default)]
+struct ClaimResources {
+    requests: Quantities,
 }
 
 impl Claim {
+    /// The bytes that it asks for.
+    #[must_use]
+    pub fn size(&self) -> u64 {
+        self.resources.requests.clone().into_list().get("storage")
+    }
+
     pub(crate) fn read(raw: &RawObject<'_>) -> Result<(Name, Self), ReadError> {
         let claim: Object<Self> = raw.parse()?;
         Ok((claim.metadata.name(), claim.spec))

@@ -6,6 +6,8 @@ use quorate_placement::label::{HOSTNAME, REGION, ZONE};
 
 /// The label with the provider of a node.
 pub const PROVIDER: &str = "quorate.dev/provider";
+/// The label of nodes that run workloads.
+pub const WORKER: &str = "node-role.kubernetes.io/worker";
 /// The label that identifies the pods of a workload; recommended by Kubernetes
 /// (<https://kubernetes.io/docs/concepts/overview/working-with-objects/common-labels/>).
 pub const NAME: &str = "app.kubernetes.io/name";
@@ -65,7 +67,12 @@ pub fn with_storage_labels(manifest: &Manifest, mut labels: Labels) -> Labels {
     let Some((key, real)) = real else {
         return labels;
     };
-    let mut spreads = manifest.spec.workloads.iter().filter_map(|it| it.spread);
+    let described = manifest
+        .spec
+        .workloads
+        .iter()
+        .filter(|it| it.object.is_none());
+    let mut spreads = described.filter_map(|it| it.spread);
     if let Some(spread) = spreads.find(|spread| usual_key(spread.across) == key) {
         labels.insert(spread_key(manifest, spread.across).to_owned(), real.clone());
     }

@@ -1,13 +1,13 @@
 //! The node that a machine of a pool becomes.
 
 use super::allocatable::allocatable;
-use super::labels::with_storage_labels;
+use super::labels::{WORKER, with_storage_labels};
 use super::pods::taint_effect;
 use crate::graph::pool_node_metadata;
 use crate::manifest::{Manifest, NodePool, ProviderKind, Resources, Role};
 use crate::resource::NodeMetadata;
 use crate::{catalog, topology};
-use quorate_placement::{Labels, Node, Taint, label};
+use quorate_placement::{Cluster, Labels, Node, PodTemplate, Taint, label};
 
 /// What sets a node apart from the others of its pool.
 #[derive(Debug, Clone, Copy)]
@@ -78,6 +78,25 @@ pub fn pool_node(manifest: &Manifest, pool: &NodePool, site: &NodeSite<'_>) -> N
     if pool.roles.contains(&Role::ControlPlane) {
         let role = label::CONTROL_PLANE.to_owned();
         node.labels.insert(role, String::new());
+    }
+    if pool.roles.contains(&Role::Worker) {
+        node.labels.insert(WORKER.to_owned(), String::new());
+    }
+    without_daemons(manifest, node)
+}
+
+/// The same node with what the manifest's DaemonSets leave of it.
+fn without_daemons(manifest: &Manifest, mut node: Node) -> Node {
+    if manifest.spec.daemon_sets.is_empty() {
+        return node;
+    }
+    let mut cluster = Cluster::default();
+    let daemons = manifest.spec.daemon_sets.iter();
+    let daemons = daemons.map(|it| cluster.add_template(PodTemplate::clone(it)));
+    let daemons: Vec<_> = daemons.collect();
+    let id = cluster.add_node_with_daemons(node.clone(), &daemons);
+    for (resource, amount) in &mut node.allocatable.0 {
+        *amount = cluster.free(id, resource);
     }
     node
 }

@@ -22,9 +22,21 @@ pub const EVENLY: Spread = Spread {
 /// The skew of kube-scheduler's own spread over nodes, which weighs less than a preferred provider.
 const DEFAULT_NODE_SKEW: u32 = 3;
 
-/// The template of a workload's pods, with the fields that `quorate objects` writes.
+/// No pool grows for a pod of a lower priority (Cluster Autoscaler's default).
+pub const LOWEST_PRIORITY_TO_GROW: i32 = -10;
+
+/// The template of a workload's pods: that of its object, or one with the fields that `quorate objects`
+/// writes.
 #[must_use]
 pub fn pod_template(manifest: &Manifest, workload: &Workload) -> PodTemplate {
+    if let Some(object) = &workload.object {
+        let mut pod = PodTemplate::clone(&object.pod);
+        let advised = workload.spread.filter(|it| Some(*it) != object.spread);
+        let own = LabelSelector::of(pod.labels.clone());
+        pod.spread
+            .extend(advised.map(|it| constraint(manifest, it, &own)));
+        return pod;
+    }
     let labels = Labels::from([(NAME.to_owned(), workload.name.clone())]);
     let selector = LabelSelector::of(labels.clone());
     let mut requests = ResourceList::new(workload.requests.cpu.0, workload.requests.memory.0);
@@ -54,6 +66,9 @@ pub fn pod_template(manifest: &Manifest, workload: &Workload) -> PodTemplate {
 /// ends the scheduler's own preference for different nodes, so one more asks for that.
 #[must_use]
 pub fn spreads(manifest: &Manifest, workload: &Workload) -> Vec<Spread> {
+    if workload.object.is_some() {
+        return workload.spread.into_iter().collect();
+    }
     let mut providers = workload.one_elsewhere().unwrap_or(EVENLY);
     if !has_minor(manifest, TAINTS_POLICY) {
         // A strict rule would block pods after the loss of a provider. The schedulers of these

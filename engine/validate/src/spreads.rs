@@ -23,7 +23,8 @@ pub(super) fn validate(
     for (path, workload) in with_paths(view.spec_path("workloads"), &view.spec.workloads) {
         budget(&path, workload, found);
         growth(&path, workload, found);
-        if let Some(spread) = workload.spread {
+        // The scheduler has all rules of an object, and `workload_room` asks it.
+        if let Some(spread) = workload.spread.filter(|_| workload.object.is_none()) {
             let path = path.field("spread");
             let skew = u64::from(spread.max_skew);
             super::pools::require_positive(
@@ -40,7 +41,7 @@ pub(super) fn validate(
 }
 
 fn budget(path: &Path, workload: &Workload, found: &mut Vec<Finding>) {
-    let Some(kept) = workload.min_available else {
+    let Some(kept) = workload.own_budget() else {
         return;
     };
     let path = path.field("minAvailable");

@@ -65,11 +65,11 @@ fn tolerations(path: &Path, workload: &Workload, found: &mut Vec<Finding>) {
 
 /// Volumes are only on workers without a taint, because the storage's own pods tolerate none.
 fn volumes(view: ManifestView<'_>, path: &Path, workload: &Workload, found: &mut Vec<Finding>) {
-    if !workload.is_stateful() || workload.tolerations.is_empty() {
+    let mut template = pod_template(view.manifest, workload);
+    if !workload.is_stateful() || template.tolerations.is_empty() {
         return;
     }
     let mut cluster = Cluster::default();
-    let mut template = pod_template(view.manifest, workload);
     template
         .node_selector
         .retain(|key, _| !key.starts_with("topology.") && !key.ends_with("/hostname"));

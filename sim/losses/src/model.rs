@@ -4,6 +4,7 @@ use quorate_kubernetes::{Controller, Kind, Name, Node, Objects, OwnerKind, Pod, 
 use quorate_manifest::time::Span;
 use quorate_placement::{self as placement, Cluster, LabelSelector, NodeId, NodeState, TemplateId};
 use std::collections::BTreeMap;
+use std::num::NonZeroUsize;
 use std::sync::Arc;
 
 /// The start of pods of which none shows its own, besides the delay of their probes.
@@ -11,6 +12,10 @@ pub(crate) const USUAL_START: Span = Span::from_secs(30);
 
 /// A pod that became ready later than this after its binding has been ready before.
 const LONGEST_START: Span = Span::from_secs(3_600);
+
+/// The fewest nodes that kube-scheduler compares for a pod. Beyond 200 nodes it compares more, which
+/// would make the time grow with the square of the cluster.
+const SCORED_NODES: NonZeroUsize = NonZeroUsize::new(100).unwrap();
 
 pub(crate) struct Model<'a> {
     pub(crate) objects: &'a Objects,
@@ -62,6 +67,7 @@ impl<'a> Model<'a> {
             labelled: BTreeMap::new(),
         };
         let mut cluster = Cluster::default();
+        cluster.score_at_most(SCORED_NODES);
         for node in &model.nodes {
             let id = cluster.add_node(node.placement.clone());
             if !node.is_ready {

@@ -60,6 +60,9 @@ pub struct PodPlacement {
     queue: Vec<Pod>,
     #[serde(skip)]
     cluster: Cluster,
+    /// Volumes were made for it. Otherwise it only asks for room, and all its pods move.
+    #[serde(skip)]
+    is_provisioned: bool,
     /// What is left of Ceph, if that is the storage.
     #[serde(skip)]
     ceph: Option<CephState>,
@@ -154,6 +157,7 @@ impl PodPlacement {
             lost: lost.clone(),
             input: site,
             cluster,
+            is_provisioned: false,
             ceph: None,
         }
     }
@@ -200,10 +204,9 @@ impl PodPlacement {
         next
     }
 
-    /// Whether the pods of a workload stay on a lost node. A placement without volumes only asks for
-    /// room, and there all pods move.
+    /// Whether the pods of a workload stay on a lost node.
     pub(crate) fn pods_stay(&self, workload: usize) -> bool {
-        !self.volumes.is_empty() && self.input.pods_stay(workload)
+        self.is_provisioned && self.input.pods_stay(workload)
     }
 
     /// Schedules the pending pods, and then these. A preempted pod with a local volume can go nowhere else.
@@ -214,7 +217,8 @@ impl PodPlacement {
             self.pods[pod.template.0][pod.id] = None;
         }
         for (pod, node) in scheduled.bound {
-            let is_local = self.pods_stay(pod.template.0) && self.input.storage.is_none();
+            let has_volume = self.volume(pod.template.0, pod.id).is_some();
+            let is_local = has_volume && self.input.storage.is_none();
             if is_local && scheduled.preempted.iter().any(|it| it.0 == pod) {
                 self.cluster.unbind(pod, node);
             } else {

@@ -100,6 +100,8 @@ pub struct DisplacedPod {
     pub from: usize,
     /// It has a volume, which has to be detached from the lost node first.
     pub volume: bool,
+    /// How long it stays on the lost node, if that is not the cluster's default.
+    pub toleration: Option<Span>,
 }
 
 /// A workload that the loss leaves fewer pods than it needs.

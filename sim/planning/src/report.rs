@@ -48,6 +48,9 @@ pub struct PlanningReport {
     pub seed: u64,
     /// The objectives of the manifest.
     pub objectives: Vec<ObjectiveResult>,
+    /// A sentence for each workload that no objective is about.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub not_judged: Vec<String>,
     /// The impact of each loss.
     pub failures: FailureTable,
     /// Simulated losses, if they were asked for.
@@ -135,6 +138,9 @@ pub fn report(
         fingerprint: format!("{:016x}", hash_name(&text)),
         seed: options.seed,
         objectives,
+        not_judged: (manifest.spec.workloads.iter())
+            .filter_map(|it| it.not_judged())
+            .collect(),
         failures,
         simulated_losses: proofs,
         availability,

@@ -121,7 +121,8 @@ impl SuiteCheck {
             let [at_worst, at_best] =
                 [served.placed, served.placed_at_best].map(|it| it < served.needs);
             // Without a quorum pods stay where they happen to be, and so do those with volumes.
-            let is_certain = at_worst == at_best && impact.has_quorum() && !workload.is_stateful();
+            let stays = workload.is_stateful() || workload.stays_without_data();
+            let is_certain = at_worst == at_best && impact.has_quorum() && !stays;
             let is_down = Some(at_worst).filter(|_| is_certain && workload.replicas > 0);
             claims.push(claim(ObstacleKind::Pods(workload.name.clone()), is_down));
         }

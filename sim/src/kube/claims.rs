@@ -106,7 +106,7 @@ impl SimKube {
     /// Whether a pod keeps its volume and its place in its workload until it is gone from the API.
     pub(super) fn outlasts_deletion(&self, workload: WorkloadId) -> bool {
         let spec = &self.workloads[usize::from(workload.0)].spec;
-        spec.data && spec.volumes != VolumeClass::Released
+        spec.stays || (spec.data && spec.volumes != VolumeClass::Released)
     }
 
     /// Gives a pending pod the template with the node affinity of its volume, if that has one.

@@ -34,15 +34,12 @@ impl SimKube {
                 pods: groups(Some(machine)),
             })
         });
-        let daemons = self
-            .workloads
-            .iter()
-            .filter(|it| it.spec.template.is_daemon);
         PodsView {
             templates: self.scheduler.templates().cloned().collect(),
             nodes: nodes.collect(),
             pending,
-            daemons: daemons.map(|workload| workload.template.0).collect(),
+            // Nodes have set the part of DaemonSets aside.
+            daemons: Vec::new(),
         }
     }
 

@@ -24,6 +24,8 @@ pub struct WorkloadSpec {
     pub template: PodTemplate,
     /// Each pod has a ReadWriteOnce volume.
     pub data: bool,
+    /// A pod without a volume is replaced only when it is gone, as in a StatefulSet.
+    pub stays: bool,
     /// The class of these volumes.
     pub volumes: VolumeClass,
     /// The least number of pods that a drain leaves; `None`: all but one.
@@ -46,9 +48,10 @@ impl WorkloadSpec {
             replicas: workload.replicas,
             template: pod_template(manifest, workload),
             data: workload.data.is_some(),
+            stays: workload.stays_without_data(),
             volumes: VolumeClass::default(),
-            min_available: workload.min_available,
-            toleration: None,
+            min_available: workload.own_budget(),
+            toleration: workload.own_toleration(),
         }
     }
 }

@@ -17,6 +17,9 @@ pub struct RunDiagnosis {
     /// Where the failure table says something else. One of the two is wrong: a bug of ours.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub differences: Vec<String>,
+    /// A sentence for each workload that no verdict is about.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub not_judged: Vec<String>,
     /// What the table is compared with; none if the first phase began with no loss.
     #[serde(skip)]
     pub aftermath: Option<Box<LossAftermath>>,

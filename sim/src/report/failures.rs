@@ -64,7 +64,11 @@ impl SuiteResult<'_> {
             count => format!("{count} {many}"),
         });
         let failures = count_text(self.rows.len(), "failure");
-        format!("{failures}: {}", texts.collect::<Vec<_>>().join(", "))
+        let rest = match self.not_judged().count() {
+            0 => String::new(),
+            count => format!("; {} not judged", count_text(count, "workload")),
+        };
+        format!("{failures}: {}{rest}", texts.collect::<Vec<_>>().join(", "))
     }
 
     /// Its table. `at` numbers the suites of a campaign.
@@ -95,6 +99,9 @@ impl SuiteResult<'_> {
         let runs = count_text(first.runs.len(), "run");
         let _ = writeln!(out, "{}, {runs} of each failure\n", plain(&first.file));
         out.push_str(&table(&self.table(0), width));
+        for line in self.not_judged() {
+            let _ = writeln!(out, "! {}", plain(line));
+        }
         for (heading, reasons) in self.reasons() {
             let _ = writeln!(out, "\n{heading}");
             for reason in reasons {
@@ -110,6 +117,12 @@ impl SuiteResult<'_> {
                 let _ = writeln!(out, "    {}", reason.failure.replay(reason.seed));
             }
         }
+    }
+
+    /// A sentence for each workload that no verdict is about.
+    fn not_judged(&self) -> impl Iterator<Item = &String> {
+        let first = self.rows[0].0.runs.first().into_iter();
+        first.flat_map(|run| &run.diagnosis.not_judged)
     }
 
     /// Why failures do not hold, under headings; none is empty.
@@ -212,7 +225,10 @@ impl SuiteResult<'_> {
         let (first, _) = &self.rows[0];
         let worst = self.rows.iter().map(|(_, impact)| impact.verdict).max();
         let title = format!("Failures of {}", first.file);
-        let blocks = tables.into_iter().map(PageBlock::Table).collect();
+        let cautions = self.not_judged().cloned().map(PageBlock::Caution);
+        let blocks = cautions
+            .chain(tables.into_iter().map(PageBlock::Table))
+            .collect();
         PageSection {
             tone: worst.map(super::tables::verdict_tone).unwrap_or_default(),
             ..PageSection::new(format!("suite-{at}"), title, self.text(), blocks)

@@ -94,8 +94,14 @@ fn next_pool_grows_if_a_provider_is_sold_out_or_lost() {
   - { measure: machines, of: w, in: grow, atLeast: 5 }
   - { measure: machines, of: w, in: grow, atMost: 5 }
   - { measure: machines, of: w, in: shrink, atMost: 2 }";
-    burst("{ do: provider.stock-out, where: { provider: htz }, for: 11m }", expect);
-    burst("{ do: provider.outage, where: { provider: htz }, for: 11m }", expect);
+    burst(
+        "{ do: provider.stock-out, where: { provider: htz }, for: 11m }",
+        expect,
+    );
+    burst(
+        "{ do: provider.outage, where: { provider: htz }, for: 11m }",
+        expect,
+    );
 }
 
 #[test]

@@ -26,8 +26,7 @@ const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
 const ATTEMPTS: usize = 4;
 /// The annotation with [`OwnedLabels`].
 const OWNED: &str = "quorate.dev/labels";
-/// The label of nodes that run workloads.
-pub(crate) const WORKER: &str = "node-role.kubernetes.io/worker";
+pub(crate) use quorate_engine::scheduling::WORKER;
 /// kubeadm's taints of control planes; the second one until 1.24.
 pub(crate) const CONTROL_PLANE: &str = "node-role.kubernetes.io/control-plane";
 const MASTER: &str = "node-role.kubernetes.io/master";

@@ -12,7 +12,7 @@ use serde_json::{Value, json};
 pub(crate) const NAMESPACE: &str = "rook-ceph";
 /// The pool of the default storage class.
 pub(crate) const POOL: &str = "replicated";
-const CLASS: &str = "rook-ceph-block";
+const CLASS: &str = quorate_engine::manifest::StorageEngine::RookCeph.class();
 
 /// Whether a release such as `v1.20.6` is 1.18 or later. Since then Ceph's CSI drivers have their
 /// own operator.

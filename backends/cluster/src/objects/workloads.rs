@@ -11,7 +11,7 @@ use quorate_engine::storage::local_volumes;
 use serde_json::{Value, json};
 
 /// The priority classes, and for each workload its placement and its PodDisruptionBudget. One with
-/// data counts as a StatefulSet, any other as a Deployment.
+/// data counts as a StatefulSet, any other as a Deployment. One that was read from its object has all that.
 #[must_use]
 pub fn workloads(manifest: &Manifest) -> Vec<Value> {
     let each = |workload: &Workload| {
@@ -24,7 +24,12 @@ pub fn workloads(manifest: &Manifest) -> Vec<Value> {
             classes.push(class);
         }
     }
-    let parts = manifest.spec.workloads.iter().flat_map(each);
+    let described = manifest
+        .spec
+        .workloads
+        .iter()
+        .filter(|it| it.object.is_none());
+    let parts = described.flat_map(each);
     classes.into_iter().chain(parts).collect()
 }
 

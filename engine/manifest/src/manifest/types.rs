@@ -20,6 +20,7 @@ mod repair;
 mod ssh;
 mod toleration;
 mod workload;
+mod workload_object;
 
 pub use control_plane::*;
 pub use data_set::*;
@@ -39,9 +40,13 @@ pub use repair::*;
 pub use ssh::*;
 pub use toleration::*;
 pub use workload::*;
+pub use workload_object::*;
 
+use quorate_placement::PodTemplate;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
+use std::sync::Arc;
 
 /// A Quorate manifest: one Kubernetes cluster across several providers.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
@@ -141,6 +146,16 @@ pub struct Cluster {
     /// What will run here, for simulation and planning.
     #[serde(default)]
     pub workloads: Vec<Workload>,
+    /// Files and folders with your own Deployments, StatefulSets, DaemonSets and Jobs, relative to the
+    /// manifest. An entry of `workloads` with the name of one of them adds what it does not say, such as
+    /// `traffic` and `needs`.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub workloads_from: Vec<String>,
+    /// The pods of the DaemonSets in `workloadsFrom`. Only Quorate writes this, into the manifests of
+    /// shrunk failures.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(with = "Vec<BTreeMap<String, serde_json::Value>>")]
+    pub daemon_sets: Vec<Arc<PodTemplate>>,
     /// What the cluster must survive, and how well.
     #[serde(default)]
     pub resilience: Resilience,

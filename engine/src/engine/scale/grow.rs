@@ -7,7 +7,7 @@ use crate::call::PodGroup;
 use crate::manifest::NodePool;
 use crate::observation::Observation;
 use crate::resource::ResourceId;
-use crate::scheduling::NodeSite;
+use crate::scheduling::{LOWEST_PRIORITY_TO_GROW, NodeSite};
 use crate::time::Time;
 use crate::topology::{FreeSite, Topology, free_sites};
 use quorate_placement::{NodeId, NodeState, Pod, Reason, ResourceList, TaintEffect};
@@ -15,9 +15,6 @@ use serde::Serialize;
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
-
-/// No pool grows for a pod of a lower priority (Cluster Autoscaler's default).
-const LOWEST_PRIORITY: i32 = -10;
 
 /// Pods that wait, and for which no pool grows.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
@@ -199,7 +196,7 @@ impl Market<'_, '_> {
     }
 
     fn buy(&mut self, pod: Pod) -> Option<NodeId> {
-        if self.forecast.cluster.template(pod.template).priority < LOWEST_PRIORITY {
+        if self.forecast.cluster.template(pod.template).priority < LOWEST_PRIORITY_TO_GROW {
             return None;
         }
         let mut ranked: Vec<usize> = (0..self.offers.len()).collect();
@@ -286,8 +283,8 @@ impl Market<'_, '_> {
         if let Some(rule) = &group.unknown_rule {
             return format!("it is not judged, because {rule}");
         }
-        if self.forecast.cluster.template(pod.template).priority < LOWEST_PRIORITY {
-            return format!("its priority is below {LOWEST_PRIORITY}");
+        if self.forecast.cluster.template(pod.template).priority < LOWEST_PRIORITY_TO_GROW {
+            return format!("its priority is below {LOWEST_PRIORITY_TO_GROW}");
         }
         let mut whys = BTreeSet::new();
         for at in 0..self.offers.len() {

@@ -271,7 +271,9 @@ pub(super) fn subjects(
             all.push(plain(SubjectKind::Ingress, &name, down));
         }
     }
-    all.extend(runs);
+    let judged = runs.into_iter().zip(&spec.workloads);
+    let judged = judged.filter(|(_, workload)| workload.not_judged().is_none());
+    all.extend(judged.map(|(subject, _)| subject));
     all.extend(stores);
     all
 }

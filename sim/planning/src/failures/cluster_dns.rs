@@ -31,6 +31,7 @@ pub(super) fn interrupted_dns(design: &Design, lost: &LostParts) -> Option<Inter
     let pod = DisplacedPod {
         from,
         volume: false,
+        toleration: None,
     };
     Some(InterruptedWorkload {
         missing: 1,

@@ -198,6 +198,7 @@ fn displaced(
                 displaced.push(DisplacedPod {
                     from: *from,
                     volume: workload.data.is_some(),
+                    toleration: workload.own_toleration(),
                 });
             }
         }

@@ -52,6 +52,8 @@ pub(crate) struct WorkloadRequest {
     pub(crate) strict_spread: Option<Spread>,
     /// The size of each pod's volume, in bytes.
     pub(crate) data: Option<u64>,
+    /// Its pods stay on a lost node, although they have no volumes.
+    stays: bool,
 }
 
 /// Numbers names in order of first use.
@@ -104,6 +106,7 @@ impl SchedulerInput {
                 strict_spread: spreads
                     .find(|it| it.when_unsatisfiable == WhenUnsatisfiable::DoNotSchedule),
                 data: workload.data.map(|data| data.size.0),
+                stays: workload.stays_without_data(),
             }
         });
         let requests = asks.collect();
@@ -119,7 +122,8 @@ impl SchedulerInput {
     /// that may still run; only Longhorn deletes such pods itself.
     pub(crate) fn pods_stay(&self, workload: usize) -> bool {
         let engine = self.storage.as_ref().map(|storage| storage.engine);
-        self.requests[workload].data.is_some() && engine != Some(StorageEngine::Longhorn)
+        let ask = &self.requests[workload];
+        ask.stays || (ask.data.is_some() && engine != Some(StorageEngine::Longhorn))
     }
 }
 

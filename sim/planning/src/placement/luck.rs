@@ -41,7 +41,7 @@ impl OtherPlaces {
         let decisive = all.iter().zip(&placement.pods).map(|(workload, pods)| {
             let placed = pods.iter().flatten().count();
             let fatal = (placed + 1).saturating_sub(workload.needed_pods(all) as usize);
-            let with_data = workload.is_stateful().then_some(1);
+            let with_data = (workload.is_stateful() || workload.stays_without_data()).then_some(1);
             with_data.into_iter().chain([fatal]).collect()
         });
         Self {

@@ -127,6 +127,7 @@ impl PodPlacement {
 
     /// Creates volumes for pods that have a node for the first time.
     pub(super) fn provision(&mut self) {
+        self.is_provisioned = true;
         let mut made = std::mem::take(&mut self.volumes);
         if made.is_empty() {
             for (workload, ask) in self.input.requests.iter().enumerate() {

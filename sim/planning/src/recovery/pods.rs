@@ -85,7 +85,7 @@ pub(super) fn pod_recovery(
         let ready = begins.iter().zip(slowest);
         let ready = ready.map(|(begin, slowest)| *begin + start_time(slowest, &times));
         let last = ready.max().unwrap_or(Span::ZERO);
-        *gone + times.toleration + times.sync + last
+        *gone + times.sync + last
     });
     RecoveryTimes::of(samples.collect())
 }
@@ -117,18 +117,19 @@ pub(super) fn workload_recovery(
             ready.sort_unstable();
             last = last.max(ready[workload.missing - 1]);
         }
-        *gone + times.toleration + times.sync + last
+        *gone + times.sync + last
     });
     RecoveryTimes::of(samples.collect())
 }
 
-/// How long a pod's new one waits for the taint of the lost node, and for its volume.
+/// How long a pod's new one waits for the taint of the lost node, the eviction, and its volume.
 fn start_delay(pod: &DisplacedPod, waits: &BTreeMap<usize, Span>, times: &KubeSettings) -> Span {
     let detach = match pod.volume {
         true => times.force_detach + times.attach,
         false => Span::ZERO,
     };
-    waits.get(&pod.from).copied().unwrap_or(Span::ZERO) + detach
+    let toleration = pod.toleration.unwrap_or(times.toleration);
+    waits.get(&pod.from).copied().unwrap_or(Span::ZERO) + toleration + detach
 }
 
 /// How long a pod takes to start, at this number of standard deviations from the median.

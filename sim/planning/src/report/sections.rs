@@ -121,12 +121,9 @@ impl PlanningReport {
             "Failure domains and their nodes",
             ChartDrawing::Map(self.map.clone()),
         );
-        PageSection::new(
-            "overview",
-            "Objectives",
-            lead,
-            vec![PageBlock::Table(table), PageBlock::Chart(map)],
-        )
+        let cautions = self.not_judged.iter().cloned().map(PageBlock::Caution);
+        let blocks = cautions.chain([PageBlock::Table(table), PageBlock::Chart(map)]);
+        PageSection::new("overview", "Objectives", lead, blocks.collect())
     }
 }
 

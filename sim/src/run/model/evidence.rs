@@ -72,6 +72,8 @@ impl ModelRun<'_> {
             evidence: &self.evidence,
         };
         run.diagnosis.cause = played.cause_of(&run);
+        let workloads = played.cluster.workloads.iter();
+        run.diagnosis.not_judged = workloads.filter_map(|it| it.not_judged()).collect();
         run.diagnosis.aftermath = self.watch.aftermath.map(|mut aftermath| {
             aftermath.entries = scenario
                 .clients

@@ -4,22 +4,11 @@ use super::*;
 
 fn web(replicas: u32, provider: Option<&str>) -> Workload {
     Workload {
-        name: "web".to_owned(),
         replicas,
-        requests: quorate_engine::manifest::Resources::default(),
-        extended_resources: [].into(),
-        node_selector: [].into(),
-        tolerations: Vec::new(),
-        priority: None,
-        data: None,
         prefer: provider.map(|provider| Preference {
             provider: provider.to_owned(),
         }),
-        traffic: None,
-        needs: Vec::new(),
-        spread: None,
-        min_available: None,
-        growth: None,
+        ..Workload::named("web")
     }
 }
 

@@ -1,10 +1,12 @@
 //! What the cluster carries and must survive: storage, workloads, objectives.
 
-use super::{DataSet, Resources, Toleration};
+use super::{DataSet, Resources, Toleration, WorkloadObject};
+use crate::time::Span;
 use crate::units::{Bytes, Duration, Percent, Rate};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 /// Replicated storage.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -52,6 +54,17 @@ pub enum StorageEngine {
     Longhorn,
     /// Ceph by Rook.
     RookCeph,
+}
+
+impl StorageEngine {
+    /// The name of its default storage class.
+    #[must_use]
+    pub const fn class(self) -> &'static str {
+        match self {
+            Self::Longhorn => "longhorn",
+            Self::RookCeph => "rook-ceph-block",
+        }
+    }
 }
 
 /// A failure domain: a provider contains regions, a region zones, a zone nodes.
@@ -120,19 +133,85 @@ pub struct Workload {
     /// How much it grows in a month, in pods; for planning.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub growth: Option<Percent>,
+    /// What its object in `workloadsFrom` says. Only Quorate writes this, into the manifests of shrunk
+    /// failures.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "Option<BTreeMap<String, serde_json::Value>>")]
+    pub object: Option<Arc<WorkloadObject>>,
 }
 
 impl Workload {
+    /// One pod that requests nothing.
+    #[must_use]
+    pub fn named(name: &str) -> Self {
+        Self {
+            name: name.to_owned(),
+            replicas: 1,
+            requests: Resources::default(),
+            extended_resources: BTreeMap::new(),
+            node_selector: BTreeMap::new(),
+            tolerations: Vec::new(),
+            priority: None,
+            data: None,
+            prefer: None,
+            traffic: None,
+            needs: Vec::new(),
+            spread: None,
+            min_available: None,
+            growth: None,
+            object: None,
+        }
+    }
+
+    /// Why no verdict is about it: "`web` is not judged: it has resource claims".
+    #[must_use]
+    pub fn not_judged(&self) -> Option<String> {
+        let rule = self.object.as_ref()?.unknown_rule.as_ref()?;
+        Some(format!("`{}` is not judged: {rule}", self.name))
+    }
+
+    /// Whether its object is of this kind.
+    #[must_use]
+    pub fn is_object(&self, kind: &str) -> bool {
+        self.object.as_ref().is_some_and(|it| it.kind == kind)
+    }
+
+    /// Whether it is a StatefulSet without volumes: nothing replaces its pod on a lost node until that
+    /// node is deleted.
+    #[must_use]
+    pub fn stays_without_data(&self) -> bool {
+        self.is_object("StatefulSet") && self.data.is_none()
+    }
+
+    /// How long its pods stay on an unreachable node, if that is not the cluster's default.
+    #[must_use]
+    pub fn own_toleration(&self) -> Option<Span> {
+        Some(self.object.as_ref()?.toleration?.0)
+    }
+
+    /// The pods that a drain leaves, if that is not all but one.
+    #[must_use]
+    pub fn own_budget(&self) -> Option<u32> {
+        self.object
+            .as_ref()
+            .map(|it| it.budget)
+            .or(self.min_available)
+    }
+
     /// Its PodDisruptionBudget: how many pods a drain leaves. By default all but one.
     #[must_use]
     pub fn disruption_budget(&self) -> u32 {
-        disruption_budget(self.replicas, self.min_available)
+        disruption_budget(self.replicas, self.own_budget())
     }
 
     /// How many pods it needs to do its work: what its author says in `minAvailable`, else one, or all if
     /// each has data of its own; and so many that they answer all requests, also those of the other workloads in `all`.
+    /// None are asked of one that is not judged.
     #[must_use]
     pub fn needed_pods(&self, all: &[Self]) -> u32 {
+        if self.object.iter().any(|it| it.unknown_rule.is_some()) {
+            return 0;
+        }
         let traffic = self.limited_traffic(all);
         let answering = traffic.map_or(1, |traffic| traffic.needed_pods());
         let usual = match self.is_stateful() && !self.is_database() {
@@ -143,7 +222,7 @@ impl Workload {
         asked.clamp(1, self.replicas.max(1))
     }
 
-    /// Whether it is a StatefulSet, and not a Deployment.
+    /// Whether its pods have volumes. Without an object it is a StatefulSet then, and else a Deployment.
     #[must_use]
     pub fn is_stateful(&self) -> bool {
         self.data.is_some()

@@ -86,8 +86,14 @@ pub(super) fn storage(manifest: &Manifest, moves: &mut Vec<ManifestChange>) {
 pub(super) fn workloads(manifest: &Manifest, moves: &mut Vec<ManifestChange>) {
     for (at, workload) in manifest.spec.workloads.iter().enumerate() {
         let path = format!("/spec/workloads/{at}");
+        let object = workload.object.as_ref();
+        let has_replicas = object.is_none() || workload.is_object("Deployment");
+        if !(has_replicas || workload.is_object("StatefulSet")) || workload.not_judged().is_some() {
+            continue;
+        }
         // A second pod with data would have an empty volume of its own.
-        if workload.replicas == 1 && !workload.is_stateful() {
+        let is_fixed = workload.is_stateful() || object.is_some_and(|it| it.is_autoscaled);
+        if workload.replicas == 1 && has_replicas && !is_fixed {
             moves.push(ManifestChange::new(
                 ChangedPart::setting(
                     format!("pods of {}", workload.name),

@@ -47,6 +47,7 @@ pub(super) struct PodWatch {
     path: Path,
     needed: u32,
     is_stateful: bool,
+    stays_without_data: bool,
     /// The counts when the pods were seen, and how often they had changed.
     seen: (WorkloadCounts, usize),
     pods: BTreeMap<PodId, SeenPod>,
@@ -71,6 +72,7 @@ impl PodWatch {
             path: spec_path("workloads").index(at),
             needed: workload.needed_pods(all),
             is_stateful: workload.is_stateful(),
+            stays_without_data: workload.stays_without_data(),
             seen: Default::default(),
             pods: BTreeMap::new(),
             working: 0,
@@ -232,6 +234,11 @@ impl PodWatch {
             ("a new pod is not ready yet", "replicas")
         } else if self.is_stateful && count(PodProgress::Terminating) > 0 {
             ("its volume still holds a pod on the lost node", "data")
+        } else if self.stays_without_data && count(PodProgress::Terminating) > 0 {
+            (
+                "a StatefulSet replaces no pod until its node is back or deleted",
+                "replicas",
+            )
         } else {
             ("Kubernetes has not started a new pod yet", "replicas")
         };

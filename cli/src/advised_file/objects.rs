@@ -1,0 +1,60 @@
+//! Advice for a workload that was read from an object: it is a change of that object.
+
+use quorate_engine::manifest::{Manifest, WorkloadObject};
+use quorate_engine::placement::SpreadConstraint;
+use quorate_engine::scheduling::pod_template;
+use quorate_planning::advice::PatchOperation;
+use serde_json::{Value, json};
+use std::sync::Arc;
+
+/// The object that an operation on `before` is about, and the same operation on that object. `after` has
+/// the result. None if it is about the manifest itself.
+pub(super) fn on_object<'a>(
+    (before, after): (&'a Manifest, &Manifest),
+    operation: &PatchOperation,
+) -> Option<(&'a WorkloadObject, PatchOperation)> {
+    let PatchOperation::Add { path, value } = operation else {
+        return None;
+    };
+    let (index, field) = path.strip_prefix("/spec/workloads/")?.split_once('/')?;
+    let at: usize = index.parse().ok()?;
+    let object = before.spec.workloads.get(at)?.object.as_deref()?;
+    let (path, value) = match field {
+        "replicas" => ("/spec/replicas", value.clone()),
+        "spread" => {
+            let added = pod_template(after, after.spec.workloads.get(at)?)
+                .spread
+                .pop()?;
+            (
+                "/spec/template/spec/topologySpreadConstraints/-",
+                constraint(&added),
+            )
+        }
+        _ => return None,
+    };
+    let path = path.to_owned();
+    Some((object, PatchOperation::Add { path, value }))
+}
+
+fn constraint(it: &SpreadConstraint) -> Value {
+    let labels = it.selector.as_ref().map(|selector| &selector.match_labels);
+    json!({
+        "maxSkew": it.max_skew, "topologyKey": it.topology_key, "whenUnsatisfiable": it.when_unsatisfiable,
+        "nodeTaintsPolicy": it.node_taints_policy, "labelSelector": {"matchLabels": labels},
+    })
+}
+
+/// The same manifest, whether advice stands in its objects or beside them, and wherever these begin.
+pub(super) fn as_simulated(mut manifest: Manifest) -> Manifest {
+    for at in 0..manifest.spec.workloads.len() {
+        let pod = pod_template(&manifest, &manifest.spec.workloads[at]);
+        let workload = &mut manifest.spec.workloads[at];
+        if let Some(object) = workload.object.as_mut().map(Arc::make_mut) {
+            (object.pod, object.line) = (Arc::new(pod), 0);
+            // A budget in per cent follows the replicas.
+            (object.spread, object.budget) = (None, 0);
+            workload.spread = None;
+        }
+    }
+    manifest
+}

@@ -1,0 +1,113 @@
+//! Manifests whose workloads are the user's own objects.
+
+use super::quorate;
+use std::fs;
+use tempfile::TempDir;
+
+const CLUSTER: &str = include_str!("../../../scenarios/objects/cluster.yaml");
+const SHOP: &str = include_str!("../../../scenarios/objects/k8s/shop.yaml");
+
+/// The example, with other objects.
+struct Project(TempDir);
+
+impl Project {
+    fn with(objects: &str) -> Self {
+        let project = Self(tempfile::tempdir().unwrap());
+        fs::create_dir(project.path("k8s")).unwrap();
+        fs::write(project.path("cluster.yaml"), CLUSTER).unwrap();
+        fs::write(project.path("k8s/shop.yaml"), objects).unwrap();
+        project
+    }
+
+    fn path(&self, name: &str) -> String {
+        self.0.path().join(name).display().to_string()
+    }
+
+    /// Runs a command for its manifest, and returns all that it prints.
+    fn run(&self, command: &str, more: &[&str], code: i32) -> String {
+        let manifest = self.path("cluster.yaml");
+        let output = quorate(&[&[command, &manifest], more].concat());
+        let text = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
+        assert_eq!(output.status.code(), Some(code), "{text}");
+        assert!(!text.contains("Errors of Quorate"), "{text}");
+        text
+    }
+
+    fn lose_worker(&self, more: &[&str], code: i32) -> String {
+        let args = [&["--failure", "node-workers", "--seeds", "8"], more].concat();
+        self.run("chaos", &args, code)
+    }
+}
+
+#[test]
+fn cause_names_the_workload_and_sarif_its_object() {
+    let project = Project::with(SHOP);
+    let text = project.lose_worker(&["--sarif", "-"], 1);
+    assert!(
+        text.contains("web needs cart; its only pod was on workers/"),
+        "{text}"
+    );
+    assert!(text.contains("k8s/shop.yaml\""), "{text}");
+    assert!(text.contains("\"startLine\": 35"), "{text}");
+    assert!(!project.run("objects", &[], 0).contains("name: web"));
+}
+
+#[test]
+fn short_toleration_helps_unless_it_is_a_stateful_set() {
+    let tolerates = "      tolerations: [{ key: node.kubernetes.io/unreachable, operator: Exists, \
+                     effect: NoExecute, tolerationSeconds: 10 }]\n      containers:\n        - name: cart";
+    let quick = SHOP.replace("      containers:\n        - name: cart", tolerates);
+    Project::with(&quick).lose_worker(&[], 0);
+    let set = quick.replace(
+        "Deployment\nmetadata: { name: cart",
+        "StatefulSet\nmetadata: { name: cart",
+    );
+    let text = Project::with(&set).lose_worker(&[], 1);
+    assert!(text.contains("a StatefulSet replaces no pod"), "{text}");
+}
+
+#[test]
+fn workload_with_an_unknown_rule_is_named_beside_the_verdicts() {
+    let other = "---\napiVersion: apps/v1\nkind: Deployment\nmetadata: { name: train }\n\
+                 spec: { template: { spec: { schedulerName: volcano } } }\n";
+    let project = Project::with(&(SHOP.replace("replicas: 1", "replicas: 3") + other));
+    let text = project.lose_worker(&[], 0);
+    assert!(
+        text.contains("`train` is not judged: it has the scheduler volcano"),
+        "{text}"
+    );
+    assert!(text.contains("1 holds; 1 workload not judged"), "{text}");
+}
+
+#[cfg(feature = "reports")]
+#[test]
+fn advice_is_a_change_of_the_object_and_keeps_its_comments() {
+    let project = Project::with(SHOP);
+    let text = project.lose_worker(
+        &["--advice", "--write-advice", &project.path("new.yaml")],
+        1,
+    );
+    assert!(
+        text.contains("+  replicas: 2 # it has little to do"),
+        "{text}"
+    );
+    let copy = fs::read_to_string(project.path("new.k8s-shop.yaml")).unwrap();
+    assert_eq!(copy, SHOP.replace("replicas: 1", "replicas: 2"));
+    Project::with(&copy).lose_worker(&[], 0);
+}
+
+#[test]
+fn files_that_are_not_the_final_objects_are_refused_but_stop_no_plan() {
+    let project =
+        Project::with("kind: Deployment\nmetadata:\n  {{- include \"labels\" . }}\n  a: [\n");
+    assert!(project.run("check", &[], 1).contains("helm template"));
+    project.run("plan", &["--offline"], 0);
+    fs::write(project.path("k8s/kustomization.yaml"), "").unwrap();
+    assert!(
+        project
+            .run("check", &[], 1)
+            .contains("kubectl kustomize k8s")
+    );
+    fs::remove_dir_all(project.path("k8s")).unwrap();
+    assert!(project.run("check", &[], 1).contains("cannot be read"));
+}

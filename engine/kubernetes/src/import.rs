@@ -1,0 +1,226 @@
+//! The user's own objects as the workloads of a manifest.
+//!
+//! An entry of `workloads` with the name of an object adds to it, and keeps its place in the list.
+//! The other objects follow.
+
+mod daemon;
+mod entry;
+#[cfg(test)]
+mod tests;
+mod volumes;
+mod workload;
+
+use crate::controller::Controller;
+use crate::metadata::{Name, OwnerKind};
+use crate::objects::Objects;
+use quorate_engine::diagnostic::{Finding, Path, nearest};
+use quorate_engine::manifest::{Manifest, Resources, Workload};
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+/// The longest name of a workload.
+const NAME_MAX: usize = 63;
+
+/// A file with objects.
+#[derive(Debug, Clone, Copy)]
+pub struct ObjectFile<'a> {
+    /// Its path, relative to the manifest.
+    pub name: &'a str,
+    /// JSON or YAML.
+    pub bytes: &'a [u8],
+}
+
+/// A controller with the place where it was read.
+struct Source<'a> {
+    kind: &'a OwnerKind,
+    name: &'a Name,
+    controller: &'a Controller,
+    file: &'a str,
+}
+
+fn sources_path() -> Path {
+    Path::root().field("spec").field("workloadsFrom")
+}
+
+fn entry_path(at: usize) -> Path {
+    Path::root().field("spec").field("workloads").index(at)
+}
+
+/// Puts the workloads of these files into a manifest, in place of its `workloadsFrom`.
+pub fn import(manifest: &mut Manifest, files: &[ObjectFile<'_>]) -> Vec<Finding> {
+    manifest.spec.workloads_from.clear();
+    let (mut objects, mut places) = (Objects::default(), BTreeMap::new());
+    for file in files {
+        if let Err(error) = objects.read(&mut { file.bytes }) {
+            let fix = match file.bytes.windows(2).any(|pair| pair == b"{{") {
+                true => "give the output of `helm template` instead of its templates",
+                false => "mend the file, or name only files with objects of Kubernetes",
+            };
+            let message = format!("{}: {error}", file.name);
+            return vec![Finding::error("objects-unreadable", &sources_path(), message).fix(fix)];
+        }
+        for (key, controller) in &objects.controllers {
+            if places.get(key).is_none_or(|(_, known)| known != controller) {
+                places.insert(key.clone(), (file.name, controller.clone()));
+            }
+        }
+    }
+    let sources = places.iter().filter(|(_, (_, it))| it.owner.is_none());
+    let sources = sources.map(|((kind, name), (file, controller))| Source {
+        kind,
+        name,
+        controller,
+        file,
+    });
+    let sources: Vec<_> = sources.collect();
+    if sources.is_empty() {
+        let message = "these files have no Deployment, StatefulSet, DaemonSet or Job";
+        let fix = "name the files that you apply, or the output of Helm or Kustomize";
+        return vec![Finding::error("no-workloads", &sources_path(), message).fix(fix)];
+    }
+    let mut found = Vec::new();
+    let entries = manifest.spec.workloads.len();
+    add_workloads(manifest, &objects, &sources, &mut found);
+    resolve_services(manifest, &objects, &sources, &mut found);
+    for (at, workload) in manifest.spec.workloads.iter().enumerate() {
+        found.extend(workload.not_judged().map(|why| {
+            let finding = Finding::warning("workload-not-judged", &entry_path(at), why)
+                .why("its pods take room, but no verdict says whether it survives")
+                .fix("add what is missing to the files, or remove the rule from a copy of them");
+            at_object(manifest, entries, finding)
+        }));
+    }
+    found
+}
+
+fn add_workloads(
+    manifest: &mut Manifest,
+    objects: &Objects,
+    sources: &[Source<'_>],
+    found: &mut Vec<Finding>,
+) {
+    let names: Vec<_> = sources.iter().map(|it| name_of(it, sources)).collect();
+    let entries = manifest.spec.workloads.len();
+    let mut unnamed_jobs = Vec::new();
+    for (source, name) in sources.iter().zip(&names) {
+        let mut known = manifest.spec.workloads[..entries].iter();
+        let at = known.position(|entry| entry.name == *name);
+        let mut workload = workload::of(manifest, objects, (source, sources), name);
+        let is_left_out = match source.kind {
+            OwnerKind::DaemonSet => {
+                let pod = Arc::new(objects.resolve(&source.controller.pod).template);
+                let daemon = daemon::without_unknown_resources(&pod);
+                daemon::one_pod_on_each_node(manifest, &mut workload);
+                manifest.spec.daemon_sets.push(daemon);
+                true
+            }
+            OwnerKind::Job | OwnerKind::CronJob => {
+                unnamed_jobs.extend(at.is_none().then_some(name.as_str()));
+                true
+            }
+            _ => workload.replicas == 0,
+        };
+        match at {
+            Some(at) => entry::add_to(&mut manifest.spec.workloads[at], workload, at, found),
+            None if is_left_out => {}
+            None => manifest.spec.workloads.push(workload),
+        }
+    }
+    if !unnamed_jobs.is_empty() {
+        let message = format!("Jobs take no room here: {}", unnamed_jobs.join(", "));
+        let fix = "name a Job in `workloads` if it always has to find a node";
+        found.push(Finding::note("jobs-left-out", &sources_path(), message).fix(fix));
+    }
+    for (at, entry) in manifest.spec.workloads[..entries].iter().enumerate() {
+        if entry.object.is_none() && entry.replicas == 1 && entry.requests == Resources::default() {
+            let message = format!("no object is called `{}`", entry.name);
+            let fix = match nearest(&entry.name, names.iter().map(String::as_str)) {
+                Some(near) => format!("did you mean `{near}`?"),
+                None => "use the name of an object, or give this workload its requests".to_owned(),
+            };
+            let path = entry_path(at).field("name");
+            found.push(Finding::error("workload-without-object", &path, message).fix(fix));
+        }
+    }
+}
+
+/// Its own name; with its namespace and then its kind in front, as far as others have the same.
+fn name_of(source: &Source<'_>, all: &[Source<'_>]) -> String {
+    let names = |it: &Source<'_>| {
+        let Name { namespace, name } = it.name;
+        let long = [
+            format!("{namespace}-{name}"),
+            format!("{}-{namespace}-{name}", it.kind),
+        ];
+        [name.clone(), long[0].clone(), long[1].clone()].map(|text| {
+            let label = text
+                .to_lowercase()
+                .replace(|c: char| !c.is_ascii_alphanumeric(), "-");
+            label[..label.len().min(NAME_MAX)]
+                .trim_matches('-')
+                .to_owned()
+        })
+    };
+    let (own, others): (_, Vec<_>) = (names(source), all.iter().map(names).collect());
+    let is_unique = |at: &usize| others.iter().filter(|it| it[*at] == own[*at]).count() == 1;
+    own[(0..2).find(is_unique).unwrap_or(2)].clone()
+}
+
+/// Lets `needs` name Services, and finds those that select no pod.
+fn resolve_services(
+    manifest: &mut Manifest,
+    objects: &Objects,
+    sources: &[Source<'_>],
+    found: &mut Vec<Finding>,
+) {
+    let mut backends = BTreeMap::<&str, Vec<String>>::new();
+    for (name, service) in &objects.services {
+        let Some(selector) = &service.selector else {
+            continue;
+        };
+        let selected = sources.iter().filter(|it| {
+            it.name.namespace == name.namespace
+                && selector.matches(&it.controller.pod.template.labels)
+        });
+        let selected: Vec<_> = selected.map(|it| name_of(it, sources)).collect();
+        if selected.is_empty() {
+            let message = format!("the Service {name} selects the pods of no workload");
+            let fix = "compare its selector with the labels of the pods";
+            found.push(Finding::warning("service-without-pods", &sources_path(), message).fix(fix));
+        }
+        backends.entry(&name.name).or_default().extend(selected);
+    }
+    let workloads = &mut manifest.spec.workloads;
+    let names: Vec<_> = workloads.iter().map(|it| it.name.clone()).collect();
+    for need in workloads.iter_mut().flat_map(|it| &mut it.needs) {
+        if let (false, Some([only])) = (
+            names.contains(need),
+            backends.get(&**need).map(Vec::as_slice),
+        ) {
+            need.clone_from(only);
+        }
+    }
+}
+
+/// A finding about an imported workload names its object. `entries`: how many workloads the text of the
+/// manifest has; a finding about another one stands at `workloadsFrom`.
+#[must_use]
+pub fn at_object(manifest: &Manifest, entries: usize, mut finding: Finding) -> Finding {
+    if let Some((at, workload)) = workload_at(manifest, finding.path.as_str())
+        && let Some(object) = &workload.object
+    {
+        finding.message = format!("{} ({object})", finding.message);
+        if at >= entries {
+            finding.path = sources_path();
+        }
+    }
+    finding
+}
+
+/// The workload that a path such as `spec.workloads[3].replicas` leads into, with its index.
+#[must_use]
+pub fn workload_at<'a>(manifest: &'a Manifest, path: &str) -> Option<(usize, &'a Workload)> {
+    let (index, _) = path.strip_prefix("spec.workloads[")?.split_once(']')?;
+    let at: usize = index.parse().ok()?;
+    Some((at, manifest.spec.workloads.get(at)?))
+}

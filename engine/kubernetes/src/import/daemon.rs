@@ -1,0 +1,56 @@
+//! DaemonSets: they take their part of every node, and can be workloads that others need.
+
+use quorate_engine::manifest::{Manifest, Resources, Role, Workload};
+use quorate_engine::scheduling::{LOWEST_PRIORITY_TO_GROW, NodeSite, pool_node};
+use quorate_placement::{
+    Cluster, LabelSelector, PodAffinityTerm, PodTemplate, ResourceList, Toleration, label,
+};
+use std::sync::Arc;
+
+/// A manifest does not say how much ephemeral storage a node has.
+pub(super) fn without_unknown_resources(pod: &PodTemplate) -> Arc<PodTemplate> {
+    let mut pod = pod.clone();
+    pod.requests.0.remove("ephemeral-storage");
+    Arc::new(pod)
+}
+
+/// Makes a DaemonSet a workload with one pod on each of its nodes, when pools have their least size.
+/// These pods request nothing, because every node has set their part aside, and no pool grows for them.
+pub(super) fn one_pod_on_each_node(manifest: &Manifest, workload: &mut Workload) {
+    let Some(object) = workload.object.as_mut().map(Arc::make_mut) else {
+        return;
+    };
+    let mut cluster = Cluster::default();
+    let template = cluster.add_template(PodTemplate::clone(&object.pod));
+    let (mut nodes, mut tolerations) = (0u64, Vec::new());
+    for pool in &manifest.spec.node_pools {
+        let region = pool.region.as_ref().unwrap_or(&pool.provider);
+        let site = NodeSite {
+            machine: &pool.name,
+            region,
+            zone: pool.zone.as_ref().unwrap_or(region),
+            machine_type: None,
+        };
+        let node = cluster.add_node(pool_node(manifest, pool, &site));
+        let is_node = pool
+            .roles
+            .iter()
+            .any(|it| matches!(it, Role::Worker | Role::ControlPlane));
+        if is_node && cluster.is_eligible(template, node) {
+            nodes += pool.node_range().0;
+            let taints = cluster.node(node).taints.iter();
+            tolerations.extend(taints.map(|it| Toleration::exists(&it.key, it.effect)));
+        }
+    }
+    let pod = Arc::make_mut(&mut object.pod);
+    pod.pod_anti_affinity.required.push(PodAffinityTerm {
+        selector: Some(LabelSelector::of(pod.labels.clone())),
+        topology_key: label::HOSTNAME.to_owned(),
+        ..PodAffinityTerm::default()
+    });
+    (pod.requests, pod.tolerations) = (ResourceList::default(), tolerations);
+    pod.priority = LOWEST_PRIORITY_TO_GROW - 1;
+    (object.budget, workload.min_available) = (0, None);
+    workload.requests = Resources::default();
+    workload.replicas = u32::try_from(nodes).unwrap_or(u32::MAX);
+}

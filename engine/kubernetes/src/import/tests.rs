@@ -1,0 +1,204 @@
+//! Objects become workloads.
+
+use super::*;
+use quorate_engine::document::shortest;
+use quorate_engine::manifest::{Domain, load};
+use quorate_engine::scheduling::{NodeSite, pool_node};
+use quorate_engine::yaml::document_text;
+use serde_json::{Value, json};
+
+const CLUSTER: &str = include_str!("../../../../scenarios/objects/cluster.yaml");
+const SHOP: &str = include_str!("../../../../scenarios/objects/k8s/shop.yaml");
+
+/// The example with these entries and more objects, and the codes of what is found.
+fn imported(entries: &Value, more: &[Value]) -> (Manifest, Vec<&'static str>) {
+    let mut manifest = load(CLUSTER.as_bytes(), None).manifest.unwrap();
+    let entries: Vec<Workload> = serde_json::from_value(entries.clone()).unwrap();
+    manifest.spec.workloads.extend(entries);
+    manifest.spec.storage = serde_json::from_value(json!({"engine": "longhorn"})).unwrap();
+    let more = json!({"apiVersion": "v1", "kind": "List", "items": more}).to_string();
+    let files = [("shop.yaml", SHOP), ("more.json", &more)].map(|(name, text)| ObjectFile {
+        name,
+        bytes: text.as_bytes(),
+    });
+    let found = import(&mut manifest, &files);
+    (manifest, found.iter().map(|it| it.code).collect())
+}
+
+fn controller(kind: &str, name: &str, spec: &Value, pod: &Value) -> Value {
+    let group = if kind == "Job" { "batch/v1" } else { "apps/v1" };
+    let mut object =
+        json!({"apiVersion": group, "kind": kind, "metadata": {"name": name}, "spec": spec});
+    object["spec"]["template"] = json!({"metadata": {"labels": {"app": name}}, "spec": pod});
+    object
+}
+
+fn named<'a>(manifest: &'a Manifest, name: &str) -> &'a Workload {
+    let mut all = manifest.spec.workloads.iter();
+    all.find(|it| it.name == name).unwrap()
+}
+
+fn claim(class: Option<&str>) -> Value {
+    json!({"apiVersion": "v1", "kind": "PersistentVolumeClaim", "metadata": {"name": "data"},
+           "spec": {"storageClassName": class, "resources": {"requests": {"storage": "10Gi"}}}})
+}
+
+#[test]
+fn entry_adds_to_its_object_and_the_others_follow() {
+    let (manifest, codes) = imported(&json!([]), &[]);
+    assert_eq!(codes, [""; 0]);
+    let [web, cart] = &manifest.spec.workloads[..] else {
+        panic!("{:?}", manifest.spec.workloads)
+    };
+    assert_eq!((web.replicas, web.requests.cpu.0), (3, 500));
+    assert_eq!(web.needs, ["cart"], "the Service's workload");
+    assert!(web.traffic.is_some());
+    assert_eq!((web.disruption_budget(), web.needed_pods(&[])), (2, 1));
+    assert_eq!(cart.disruption_budget(), 0);
+    assert_eq!(
+        cart.object.as_ref().unwrap().to_string(),
+        "Deployment shop/cart, shop.yaml:35"
+    );
+    // With Longhorn across providers, the label for zones has the provider.
+    assert_eq!(web.spread.unwrap().across, Domain::Provider);
+}
+
+#[test]
+fn manifest_with_its_objects_is_read_as_it_is_written() {
+    let (manifest, _) = imported(&json!([]), &[]);
+    let loaded = load(document_text(&shortest(&manifest)).as_bytes(), None);
+    assert_eq!(loaded.diagnostics, []);
+    assert_eq!(loaded.manifest, Some(manifest));
+}
+
+#[test]
+fn daemon_set_takes_its_part_of_each_node_and_has_a_pod_on_each_if_it_is_named() {
+    let (manifest, _) = imported(&json!([{"name": "logs"}]), &[]);
+    let site = NodeSite {
+        machine: "shop/workers/1",
+        region: "r",
+        zone: "z",
+        machine_type: None,
+    };
+    let node = pool_node(&manifest, &manifest.spec.node_pools[1], &site);
+    assert_eq!(node.allocatable.get("cpu"), 3_600 - 200);
+    let logs = named(&manifest, "logs");
+    assert_eq!((logs.replicas, logs.not_judged()), (6, None));
+}
+
+#[test]
+fn claims_are_data_if_each_pod_has_its_own_in_the_storage_of_the_manifest() {
+    let mounts =
+        json!({"volumes": [{"name": "v", "persistentVolumeClaim": {"claimName": "data"}}]});
+    let set = |class| json!({"replicas": 3, "volumeClaimTemplates": [claim(class)]});
+    let one = |kind, spec: Value, pod: &Value, claims: &[Value]| {
+        let objects = [&[controller(kind, "db", &spec, pod)], claims].concat();
+        let (manifest, _) = imported(&json!([]), &objects);
+        let db = named(&manifest, "db");
+        db.not_judged()
+            .map_or(Ok(db.data.map(|it| it.size.0 >> 30)), Err)
+    };
+    assert_eq!(one("StatefulSet", set(None), &json!({}), &[]), Ok(Some(10)));
+    assert_eq!(
+        one("StatefulSet", set(Some("longhorn")), &json!({}), &[]),
+        Ok(Some(10))
+    );
+    assert_eq!(
+        one("Deployment", json!({}), &mounts, &[claim(None)]),
+        Ok(Some(10))
+    );
+    for (found, why) in [
+        (
+            one("StatefulSet", set(Some("local-path")), &json!({}), &[]),
+            "storage class `local-path`",
+        ),
+        (
+            one("Deployment", json!({}), &mounts, &[]),
+            "its claim data is missing",
+        ),
+        (
+            one(
+                "Deployment",
+                json!({"replicas": 2}),
+                &mounts,
+                &[claim(None)],
+            ),
+            "several pods share",
+        ),
+    ] {
+        assert!(
+            found.as_ref().is_err_and(|it| it.contains(why)),
+            "{found:?}"
+        );
+    }
+}
+
+#[test]
+fn unknown_rules_are_named_and_no_pod_is_asked_of_their_workloads() {
+    for pod in [
+        json!({"schedulerName": "volcano"}),
+        json!({"priorityClassName": "missing"}),
+        json!({"nodeName": "a"}),
+        json!({"tolerations": [{"operator": "Exists"}]}),
+    ] {
+        let (manifest, codes) = imported(
+            &json!([]),
+            &[controller("Deployment", "x", &json!({}), &pod)],
+        );
+        assert_eq!(codes, ["workload-not-judged"], "{pod}");
+        assert_eq!(named(&manifest, "x").needed_pods(&[]), 0);
+    }
+}
+
+#[test]
+fn mistakes_of_entries_and_services_are_found() {
+    let service = json!({"apiVersion": "v1", "kind": "Service", "metadata": {"name": "s"},
+                         "spec": {"selector": {"app": "crat"}}});
+    let job = controller("Job", "migrate", &json!({}), &json!({}));
+    for (entries, more, expected) in [
+        (
+            json!([{"name": "cart", "replicas": 2}]),
+            None,
+            Some("said-by-object"),
+        ),
+        (
+            json!([{"name": "cart", "data": {"size": "1Gi"}}]),
+            None,
+            Some("said-by-object"),
+        ),
+        (
+            json!([{"name": "carts", "needs": ["web"]}]),
+            None,
+            Some("workload-without-object"),
+        ),
+        (
+            json!([{"name": "other", "requests": {"cpu": "1"}}]),
+            None,
+            None,
+        ),
+        (json!([]), Some(service), Some("service-without-pods")),
+        (json!([]), Some(job.clone()), Some("jobs-left-out")),
+        (json!([{"name": "migrate"}]), Some(job), None),
+    ] {
+        let (_, codes) = imported(&entries, more.as_slice());
+        assert_eq!(codes, expected.as_slice(), "{entries}");
+    }
+}
+
+#[test]
+fn objects_with_one_name_get_their_namespace_or_their_kind() {
+    let more =
+        ["Deployment", "StatefulSet"].map(|kind| controller(kind, "a.b", &json!({}), &json!({})));
+    let cart = controller("Deployment", "cart", &json!({}), &json!({}));
+    let (manifest, _) = imported(&json!([]), &[&more[..], &[cart]].concat());
+    let names: Vec<_> = manifest.spec.workloads.iter().map(|it| &it.name).collect();
+    let expected = [
+        "web",
+        "deployment-default-a-b",
+        "default-cart",
+        "shop-cart",
+        "statefulset-default-a-b",
+    ];
+    assert_eq!(names, expected);
+    assert_eq!(manifest.spec.workloads[0].needs, ["shop-cart"]);
+}

@@ -1,0 +1,56 @@
+//! The claims of a controller as the data of a workload, where each pod has volumes of its own.
+
+use super::Source;
+use crate::objects::Objects;
+use crate::volume::Claim;
+use quorate_engine::manifest::{DataSet, Manifest};
+use quorate_engine::units::Bytes;
+
+/// None without claims.
+///
+/// # Errors
+/// Why its volumes are not as Quorate's models have them.
+pub(super) fn data(
+    manifest: &Manifest,
+    objects: &Objects,
+    (source, all): (&Source<'_>, &[Source<'_>]),
+    replicas: u32,
+) -> Result<Option<DataSet>, String> {
+    let templates = &source.controller.claim_templates;
+    let mut claims: Vec<(&String, &Claim)> = templates.iter().collect();
+    // A template takes the place of a volume with its name.
+    let named = source.controller.pod.claims.iter();
+    for name in named.filter(|name| !templates.contains_key(*name)) {
+        let mounts = |it: &&Source<'_>| {
+            it.name.namespace == source.name.namespace && it.controller.pod.claims.contains(name)
+        };
+        let claim = objects.claims.get(&source.name.sibling(name));
+        claims.push((name, claim.ok_or(format!("its claim {name} is missing"))?));
+        if replicas > 1 || all.iter().filter(mounts).count() > 1 {
+            return Err(format!("several pods share its claim {name}"));
+        }
+    }
+    let own_class = manifest.spec.storage.as_ref().map(|it| it.engine.class());
+    for (name, claim) in &claims {
+        if let Some((class, own)) = claim
+            .class
+            .as_ref()
+            .zip(own_class)
+            .filter(|it| it.0 != it.1)
+        {
+            return Err(format!(
+                "its claim {name} has the storage class `{class}`, and not `{own}`"
+            ));
+        }
+        if claim.size() == 0 {
+            return Err(format!("its claim {name} has no size"));
+        }
+    }
+    let size = claims.iter().map(|(_, claim)| claim.size());
+    Ok(size.reduce(u64::saturating_add).map(|size| DataSet {
+        size: Bytes(size),
+        writes: None,
+        write_size: None,
+        replication: None,
+    }))
+}
