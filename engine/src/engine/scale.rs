@@ -102,6 +102,7 @@ impl Scaling {
                 || observed.history.created.contains(id)
                 || observed.listed().any(|(_, listed)| listed.id == *id)
         });
+        self.shapes.note_new(now, self.orders.machines());
         let failed = self.orders.failed(now, observed).into_iter();
         let given_up = failed.filter_map(|(machine, why)| self.give_up(now, machine, &why));
         let notices = given_up.collect();
@@ -132,7 +133,7 @@ impl Scaling {
             self.idle = IdleNodes::default();
             return Vec::new();
         };
-        self.shapes.learn(now, topology, pods, &self.orders);
+        self.shapes.learn(now, topology, pods);
         let has_spare = |pool: &NodePool| {
             (self.sizes.get(&pool.name).zip(pool.autoscale))
                 .is_some_and(|(size, it)| *size > it.min)

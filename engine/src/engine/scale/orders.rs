@@ -53,10 +53,6 @@ impl Orders {
         self.open.keys()
     }
 
-    pub(super) fn has(&self, machine: &ResourceId) -> bool {
-        self.open.contains_key(machine)
-    }
-
     pub(super) fn failure(&self, site: &FreeSite) -> Option<&PlaceFailure> {
         let place = (site.machine.pool().to_owned(), site.zone.clone());
         self.failures.get(&place)

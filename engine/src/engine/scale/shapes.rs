@@ -2,7 +2,6 @@
 //! pool has had.
 
 use super::TIME_TO_JOIN;
-use super::orders::Orders;
 use crate::call::{NodePods, PodsView};
 use crate::manifest::{Manifest, NodePool, Role};
 use crate::resource::ResourceId;
@@ -33,17 +32,20 @@ struct PoolShape {
 }
 
 impl Shapes {
-    pub(super) fn learn(
+    /// Notes machines that were no ready nodes until now.
+    pub(super) fn note_new<'a>(
         &mut self,
         now: Time,
-        topology: &Topology,
-        pods: &PodsView,
-        orders: &Orders,
+        machines: impl Iterator<Item = &'a ResourceId>,
     ) {
+        self.new_since.extend(machines.map(|id| (id.clone(), now)));
+    }
+
+    pub(super) fn learn(&mut self, now: Time, topology: &Topology, pods: &PodsView) {
         let managed = pods.nodes.iter();
         let managed = managed.filter_map(|node| Some((node.machine.as_ref()?, node)));
         let nodes: BTreeMap<_, _> = managed.collect();
-        self.note_ages(now, topology, &nodes, orders);
+        self.note_ages(now, topology, &nodes);
         for (index, pool) in super::scaled_pools(&topology.manifest) {
             let desired = topology.nodes.iter().filter(|node| node.pool == index);
             let ready = desired.filter_map(|it| nodes.get(&it.id).filter(|node| node.ready));
@@ -61,16 +63,13 @@ impl Shapes {
         now: Time,
         topology: &Topology,
         nodes: &BTreeMap<&ResourceId, &NodePods>,
-        orders: &Orders,
     ) {
         self.new_since.retain(|id, since| {
             let has_joined = nodes.contains_key(id) && now.since(*since) >= TIME_TO_JOIN;
             topology.node(id).is_some() && !has_joined
         });
         for worker in topology.with_role(Role::Worker) {
-            if orders.has(&worker.id) {
-                self.new_since.insert(worker.id.clone(), now);
-            } else if !nodes.contains_key(&worker.id) {
+            if !nodes.contains_key(&worker.id) {
                 self.new_since.entry(worker.id.clone()).or_insert(now);
             }
         }
