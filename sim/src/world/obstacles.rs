@@ -2,6 +2,7 @@
 //! which remembers where they were. Only reads.
 
 mod entries;
+mod volumes;
 
 use super::SimWorld;
 use crate::kube::{PodProgress, WorkloadId};

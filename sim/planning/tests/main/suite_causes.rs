@@ -113,3 +113,22 @@ fn faults_aim_at_the_primary_of_a_database() {
         assert!(run.holds(), "{verb}: {:#?}", run.expectations);
     }
 }
+
+#[test]
+fn pod_that_waits_for_its_volume_names_what_the_storage_lacks() {
+    let manifest = shop(|spec| {
+        spec["storage"] = json!({"engine": "rook-ceph", "replicas": 2, "spread": "provider"});
+        spec["workloads"] = json!([web("db", 2)]);
+        spec["workloads"][0]["data"] = json!({"size": "1Gi"});
+        for pool in spec["nodePools"].as_array_mut().unwrap() {
+            if pool["roles"] == json!(["worker"]) {
+                (pool["count"], pool["disks"]) = (json!(2), json!([{"size": "100Gi"}]));
+            }
+        }
+    });
+    let causes = ["provider-aws", "provider-gcp"].map(|it| played(&manifest, it).diagnosis.cause);
+    let lacks_quorum =
+        |text: &str| text.ends_with("Ceph has 1 of its 3 monitors left, which is no quorum");
+    let named = causes.iter().flatten().filter(|it| lacks_quorum(&it.text));
+    assert_eq!(named.count(), 1, "{causes:?}");
+}

@@ -242,8 +242,13 @@ impl PodWatch {
         } else {
             ("Kubernetes has not started a new pod yet", "replicas")
         };
+        let why = match is_lasting {
+            true => self.why_pending.clone(),
+            false if field == "data" => world.why_volume_waits(&self.name),
+            false => None,
+        };
         Obstacle {
-            wait: match self.why_pending.as_ref().filter(|_| is_lasting) {
+            wait: match why {
                 Some(why) => format!("{wait}: {why}"),
                 None => wait.to_owned(),
             },

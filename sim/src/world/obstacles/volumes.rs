@@ -1,0 +1,36 @@
+//! Why the volume of a pod cannot be used.
+
+use super::SimWorld;
+use quorate_engine::seam::{CopyState, VolumeSystem, VolumeView};
+
+impl SimWorld {
+    /// What the storage lacks for a volume of this workload, if that is why it cannot be attached.
+    #[must_use]
+    pub fn why_volume_waits(&self, workload: &str) -> Option<String> {
+        let data = self.data_view();
+        let owner = format!("/data-{workload}");
+        let is_own = |claim: &String| {
+            claim
+                .rsplit_once('-')
+                .is_some_and(|it| it.0.ends_with(&owner))
+        };
+        let good = |volume: &VolumeView| {
+            let copies = volume.copies.iter();
+            copies.filter(|it| it.state == CopyState::Good).count() as u32
+        };
+        let mut own = data
+            .volumes
+            .iter()
+            .filter(|it| it.claims.iter().any(is_own));
+        let volume = own.rfind(|it| good(it) < it.needed.max(1))?;
+        let (good, wanted, needed) = (good(volume), volume.wanted, volume.needed);
+        Some(match volume.system {
+            VolumeSystem::CephMonitors => {
+                format!("Ceph has {good} of its {wanted} monitors left, which is no quorum")
+            }
+            _ if volume.copies.is_empty() => "no disk has a copy of it".to_owned(),
+            _ if good == 0 => "no copy of it is on a node that works".to_owned(),
+            _ => format!("Ceph has {good} of the {needed} copies that it needs to write"),
+        })
+    }
+}
