@@ -63,8 +63,8 @@ spec:
     - { name: w-a, provider: a, region: lab, machineType: 1x1GiB, image: @NODE@, count: 1, roles: [worker] }
     - { name: w-b, provider: b, region: lab, machineType: 1x1GiB, image: @NODE@, count: 1, roles: [worker] }
     @BURST@- { name: own, provider: own, hosts: [{ address: @OWN_ADDRESS@ }], roles: [worker], labels: { burst: "yes" } }
-    @BURST@- { name: tainted, provider: b, region: lab, machineType: @CORES@x1GiB, image: @NODE@, autoscale: { min: 0, max: 3 }, roles: [worker], labels: { burst: "yes" }, taints: [{ key: gpu, effect: NoSchedule }] }
-    @BURST@- { name: cloud, provider: c, region: lab, machineType: @CORES@x1GiB, image: @NODE@, autoscale: { min: 0, max: 3 }, roles: [worker], labels: { burst: "yes" } }
+    @BURST@- { name: tainted, provider: b, region: lab, machineType: @CORES@x1GiB, capacity: { cpu: @CORES@, memory: 1Gi }, image: @NODE@, autoscale: { min: 0, max: 3 }, roles: [worker], labels: { burst: "yes" }, taints: [{ key: gpu, effect: NoSchedule }] }
+    @BURST@- { name: cloud, provider: c, region: lab, machineType: @CORES@x1GiB, capacity: { cpu: @CORES@, memory: 1Gi }, image: @NODE@, autoscale: { min: 0, max: 3 }, roles: [worker], labels: { burst: "yes" } }
     - { name: lb-a, provider: a, region: lab, machineType: 1x512MiB, image: @IMAGE@, count: 1, roles: [load-balancer] }
     - { name: lb-b, provider: b, region: lab, machineType: 1x512MiB, image: @IMAGE@, count: 1, roles: [load-balancer] }
     - { name: lb-c, provider: c, region: lab, machineType: 1x512MiB, image: @IMAGE@, count: 1, roles: [load-balancer] }
