@@ -18,7 +18,7 @@ pub(crate) enum ScenarioWorld {
 #[derive(Debug, Args)]
 pub(crate) struct ChaosArgs {
     /// Scenarios, manifests whose standard suite is run, or a dump of kubectl; `-` reads the standard input
-    #[arg(required_unless_present = "kubeconfig", value_name = "FILE")]
+    #[arg(required = true, value_name = "FILE")]
     pub(crate) files: Vec<PathBuf>,
     /// Run only this failure of a manifest's suite, named as in the printed `quorate replay` command
     #[arg(long = "failure", value_name = "NAME")]

@@ -7,7 +7,7 @@ use std::path::PathBuf;
 #[derive(Debug, Args)]
 pub(crate) struct ReportArgs {
     /// The manifest, two to compare, or a dump of kubectl; `-` reads the standard input
-    #[arg(required_unless_present = "kubeconfig", num_args = 1..=2, value_name = "FILE")]
+    #[arg(required = true, num_args = 1..=2, value_name = "FILE")]
     pub(crate) files: Vec<PathBuf>,
     /// With two manifests: report the risk, duration and cost of changing the first into the second
     #[arg(long)]

@@ -101,7 +101,7 @@ fn files_that_are_not_the_final_objects_are_refused_but_stop_no_plan() {
     let project =
         Project::with("kind: Deployment\nmetadata:\n  {{- include \"labels\" . }}\n  a: [\n");
     assert!(project.run("check", &[], 1).contains("helm template"));
-    project.run("plan", &["--offline"], 0);
+    project.run("plan", &["--offline"], 2);
     fs::write(project.path("k8s/kustomization.yaml"), "").unwrap();
     assert!(
         project

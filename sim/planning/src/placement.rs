@@ -217,7 +217,8 @@ impl PodPlacement {
             self.pods[pod.template.0][pod.id] = None;
         }
         for (pod, node) in scheduled.bound {
-            let has_volume = self.volume(pod.template.0, pod.id).is_some();
+            let has_volume =
+                self.is_provisioned && self.input.requests[pod.template.0].data.is_some();
             let is_local = has_volume && self.input.storage.is_none();
             if is_local && scheduled.preempted.iter().any(|it| it.0 == pod) {
                 self.cluster.unbind(pod, node);

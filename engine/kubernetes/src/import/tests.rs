@@ -172,7 +172,7 @@ fn mistakes_of_entries_and_services_are_found() {
             Some("workload-without-object"),
         ),
         (
-            json!([{"name": "other", "requests": {"cpu": "1"}}]),
+            json!([{"name": "other", "requests": {"cpu": "1", "memory": "1Gi"}}]),
             None,
             None,
         ),

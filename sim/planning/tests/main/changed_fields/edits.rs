@@ -257,6 +257,7 @@ impl Schema {
                 json!({"other": "value"}),
                 json!({"v": "2"}),
                 json!({"maxPods": 100}),
+                json!({"kind": "Deployment"}),
             ]
         } else if is("array") {
             all(&form["items"])
