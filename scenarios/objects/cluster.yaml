@@ -20,7 +20,7 @@ spec:
         - { name: api, kind: api, port: 6443 }
         - { name: https, kind: ingress, port: 443, targetPort: 30443 }
   dns:
-    - { provider: cf, zone: example.com, hostname: shop, loadBalancer: front, ttl: 30s, healthCheck: { interval: 10s, threshold: 3, timeout: 2s } }
+    - { provider: cf, zone: example.com, hostname: shop, loadBalancer: front, ttl: 60s, healthCheck: { interval: 10s, threshold: 3, timeout: 2s } }
 
   workloadsFrom: [k8s]
   workloads:

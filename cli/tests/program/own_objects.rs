@@ -96,6 +96,22 @@ fn advice_is_a_change_of_the_object_and_keeps_its_comments() {
     Project::with(&copy).lose_worker(&[], 0);
 }
 
+#[cfg(feature = "reports")]
+#[test]
+fn several_single_pods_get_their_second_ones_in_one_change() {
+    let cart = SHOP
+        .split("---\n")
+        .find(|it| it.contains("replicas: 1"))
+        .unwrap();
+    let project = Project::with(&format!("{SHOP}---\n{}", cart.replace("cart", "mail")));
+    let text = project.lose_worker(&["--advice"], 1);
+    assert!(
+        text.contains("2 workloads with a single pod get a second one"),
+        "{text}"
+    );
+    assert_eq!(text.matches("+  replicas: 2").count(), 2, "{text}");
+}
+
 #[test]
 fn files_that_are_not_the_final_objects_are_refused_but_stop_no_plan() {
     let project =

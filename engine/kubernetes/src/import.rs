@@ -185,7 +185,8 @@ fn resolve_services(
         let selected: Vec<_> = selected.map(|it| name_of(it, sources)).collect();
         if selected.is_empty() {
             let message = format!("the Service {name} selects the pods of no workload");
-            let fix = "compare its selector with the labels of the pods";
+            let fix = "compare its selector with the labels of the pods; if an operator makes them, describe \
+                       them in `workloads`";
             found.push(Finding::warning("service-without-pods", &sources_path(), message).fix(fix));
         }
         backends.entry(&name.name).or_default().extend(selected);

@@ -84,6 +84,7 @@ pub(super) fn storage(manifest: &Manifest, moves: &mut Vec<ManifestChange>) {
 }
 
 pub(super) fn workloads(manifest: &Manifest, moves: &mut Vec<ManifestChange>) {
+    let mut second_pods = Vec::new();
     for (at, workload) in manifest.spec.workloads.iter().enumerate() {
         let path = format!("/spec/workloads/{at}");
         let object = workload.object.as_ref();
@@ -94,12 +95,14 @@ pub(super) fn workloads(manifest: &Manifest, moves: &mut Vec<ManifestChange>) {
         // A second pod with data would have an empty volume of its own.
         let is_fixed = workload.is_stateful() || object.is_some_and(|it| it.is_autoscaled);
         if workload.replicas == 1 && has_replicas && !is_fixed {
+            let second_pod = add(format!("{path}/replicas"), json!(2));
+            second_pods.push(second_pod.clone());
             moves.push(ManifestChange::new(
                 ChangedPart::setting(
                     format!("pods of {}", workload.name),
                     format!("{} gets a second pod", workload.name),
                 ),
-                vec![add(format!("{path}/replicas"), json!(2))],
+                vec![second_pod],
             ));
         }
         let reached = manifest.spec.load_balancers.iter().any(|balancer| {
@@ -118,5 +121,12 @@ pub(super) fn workloads(manifest: &Manifest, moves: &mut Vec<ManifestChange>) {
                 vec![add(format!("{path}/spread"), value)],
             ));
         }
+    }
+    // A failure holds only when the last of them has one.
+    if second_pods.len() > 1 {
+        let count = second_pods.len();
+        let text = format!("{count} workloads with a single pod get a second one");
+        let part = ChangedPart::setting("pods of several workloads", text);
+        moves.push(ManifestChange::new(part, second_pods));
     }
 }
