@@ -49,7 +49,6 @@ pub struct PlanningReport {
     /// The objectives of the manifest.
     pub objectives: Vec<ObjectiveResult>,
     /// A sentence for each workload that no objective is about.
-    #[serde(skip_serializing_if = "Vec::is_empty")]
     pub not_judged: Vec<String>,
     /// The impact of each loss.
     pub failures: FailureTable,

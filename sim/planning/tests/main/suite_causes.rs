@@ -127,8 +127,16 @@ fn pod_that_waits_for_its_volume_names_what_the_storage_lacks() {
         }
     });
     let causes = ["provider-aws", "provider-gcp"].map(|it| played(&manifest, it).diagnosis.cause);
-    let lacks_quorum =
-        |text: &str| text.ends_with("Ceph has 1 of its 3 monitors left, which is no quorum");
+    let lacks_quorum = |text: &str| text.ends_with("its volume: Ceph's monitors have no quorum");
     let named = causes.iter().flatten().filter(|it| lacks_quorum(&it.text));
     assert_eq!(named.count(), 1, "{causes:?}");
+    let waiting = causes
+        .iter()
+        .flatten()
+        .filter(|it| it.text.contains("waits for its volume"));
+    assert_eq!(
+        waiting.count(),
+        1,
+        "a lost pod waits for nothing: {causes:?}"
+    );
 }

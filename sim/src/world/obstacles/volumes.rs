@@ -23,11 +23,9 @@ impl SimWorld {
             .iter()
             .filter(|it| it.claims.iter().any(is_own));
         let volume = own.rfind(|it| good(it) < it.needed.max(1))?;
-        let (good, wanted, needed) = (good(volume), volume.wanted, volume.needed);
+        let (good, needed) = (good(volume), volume.needed);
         Some(match volume.system {
-            VolumeSystem::CephMonitors => {
-                format!("Ceph has {good} of its {wanted} monitors left, which is no quorum")
-            }
+            VolumeSystem::CephMonitors => "Ceph's monitors have no quorum".to_owned(),
             _ if volume.copies.is_empty() => "no disk has a copy of it".to_owned(),
             _ if good == 0 => "no copy of it is on a node that works".to_owned(),
             _ => format!("Ceph has {good} of the {needed} copies that it needs to write"),

@@ -221,16 +221,16 @@ impl PodWatch {
                 .filter(|it| it.status.progress == progress)
                 .count()
         };
+        let any_living = |progress| {
+            let mut pods = self.pods.values();
+            pods.any(|it| !it.is_lost && it.status.progress == progress)
+        };
         let is_lasting = count(PodProgress::Unschedulable) as u32 > desired - needed;
         let (wait, field) = if is_lasting {
             ("no node can take a new pod", "requests")
-        } else if count(PodProgress::AwaitsVolume) > 0 {
+        } else if any_living(PodProgress::AwaitsVolume) {
             ("a pod still waits for its volume", "data")
-        } else if self
-            .pods
-            .values()
-            .any(|it| !it.is_lost && it.status.progress == PodProgress::Starting)
-        {
+        } else if any_living(PodProgress::Starting) {
             ("a new pod is not ready yet", "replicas")
         } else if self.is_stateful && count(PodProgress::Terminating) > 0 {
             ("its volume still holds a pod on the lost node", "data")
