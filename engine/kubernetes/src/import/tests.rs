@@ -134,6 +134,19 @@ fn claims_are_data_if_each_pod_has_its_own_in_the_storage_of_the_manifest() {
 }
 
 #[test]
+fn pods_with_data_are_all_needed_unless_a_budget_spares_some() {
+    let spec = json!({"replicas": 3, "volumeClaimTemplates": [claim(None)]});
+    let set = controller("StatefulSet", "db", &spec, &json!({}));
+    let budget = json!({"apiVersion": "policy/v1", "kind": "PodDisruptionBudget", "metadata": {"name": "db"},
+                        "spec": {"maxUnavailable": 1, "selector": {"matchLabels": {"app": "db"}}}});
+    let objects = [set, budget];
+    for (objects, needed) in [(&objects[..1], 3), (&objects[..], 2)] {
+        let (manifest, _) = imported(&json!([]), objects);
+        assert_eq!(named(&manifest, "db").needed_pods(&[]), needed);
+    }
+}
+
+#[test]
 fn unknown_rules_are_named_and_no_pod_is_asked_of_their_workloads() {
     for pod in [
         json!({"schedulerName": "volcano"}),

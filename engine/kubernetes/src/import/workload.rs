@@ -57,7 +57,9 @@ pub(super) fn of(
     });
     let budgets: Vec<_> = budgets.map(|(_, budget)| budget.rule).collect();
     let kept = |rule: &BudgetRule| rule.needed_of(replicas as usize).min(replicas as usize) as u32;
-    let is_minimum = |rule: &&BudgetRule| matches!(rule, BudgetRule::MinAvailable(_));
+    // Pods with data are all needed, unless a budget spares some.
+    let has_data = matches!(data, Ok(Some(_)));
+    let is_minimum = |rule: &&BudgetRule| has_data || matches!(rule, BudgetRule::MinAvailable(_));
     let spread = widest_spread(manifest, &pod);
     Workload {
         replicas,
