@@ -184,7 +184,7 @@ fn refuse_flags(flags: &[(&str, bool)]) -> Result<(), Exit> {
         return Ok(());
     };
     terminal::error(&format!(
-        "`{flag}` needs the providers and pools of a manifest, and this file is a dump of a cluster"
+        "`{flag}` needs the providers and pools of a manifest, and not the objects of a cluster"
     ));
     Err(Exit::Usage)
 }

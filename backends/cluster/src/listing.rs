@@ -120,6 +120,7 @@ fn unusable(error: KubeconfigError) -> ListingError {
     ListingError::Failed(match error {
         // The parser would quote lines, and these may have keys.
         KubeconfigError::Parse(_) => "it is no kubeconfig".to_owned(),
+        KubeconfigError::ReadConfig(error, _) => format!("it cannot be read: {error}"),
         KubeconfigError::LoadContext(name) => format!("it has no context `{name}`"),
         other => other.to_string(),
     })

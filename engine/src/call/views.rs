@@ -143,7 +143,7 @@ pub struct ClusterView {
     pub network: Option<ClusterNetwork>,
     /// Its certificate authorities, as the control plane that was asked showed them.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub ca: Option<ClusterCa>,
+    pub ca: Option<Box<ClusterCa>>,
     /// Those that are about to replace them.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub next_ca: Option<Box<ClusterCa>>,

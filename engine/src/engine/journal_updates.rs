@@ -62,7 +62,7 @@ impl Engine {
             return;
         };
         let replaced = |ca| self.journal.next_ca == Some(ca);
-        if let Some(ca) = view.ca
+        if let Some(ca) = view.ca.as_deref().copied()
             && (self.journal.ca.is_none() || replaced(ca))
         {
             self.record(JournalEntry::CaPinned { ca }, out);

@@ -102,7 +102,7 @@ impl<R: JobRunner> ClusterAccess<R> {
             data: Box::new(kubernetes.data),
             dns: kubernetes.dns,
             network: kubernetes.network,
-            ca,
+            ca: ca.map(Box::new),
             next_ca: next_ca.map(Box::new),
         })
     }

@@ -116,7 +116,7 @@ impl Fixture {
 
     /// The desired workers after one more observation, without the name of the cluster.
     fn after(&mut self, span: Span) -> Vec<String> {
-        self.now = self.now + span;
+        self.now += span;
         self.scaling
             .observe(self.now, &self.observed, &self.manifest);
         self.scaling

@@ -159,7 +159,7 @@ impl AgingWorld {
         let shown = self.stages.get(&ResourceId::new("shop/cp/1"));
         if let Some((set, stage)) = shown.copied() {
             let alone = stage == AuthorityStage::Alone;
-            view.ca = Some(hashes(if alone { set } else { set - 1 }));
+            view.ca = Some(hashes(if alone { set } else { set - 1 }).into());
             view.next_ca = (!alone).then(|| Box::new(hashes(set)));
         }
         view
@@ -209,7 +209,7 @@ fn no_certificate_ends_in_ten_years_of_a_service() {
     world.issued = control_planes.map(|id| (id, Time::ZERO)).collect();
     let ca = hashes(7);
     let cluster = world.observed.cluster.as_mut().unwrap();
-    cluster.as_mut().unwrap().ca = Some(ca);
+    cluster.as_mut().unwrap().ca = Some(ca.into());
     let mut engine = service(&world);
     world.run(&mut engine, Time::ZERO + YEAR.times(10));
     // One in eight months.
