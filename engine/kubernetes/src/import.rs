@@ -14,7 +14,7 @@ use crate::controller::Controller;
 use crate::metadata::{Name, OwnerKind};
 use crate::objects::Objects;
 use quorate_engine::diagnostic::{Finding, Path, nearest};
-use quorate_engine::manifest::{Manifest, Resources, Workload};
+use quorate_engine::manifest::{Manifest, Resources, Workload, WorkloadNeed};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
@@ -36,6 +36,8 @@ struct Source<'a> {
     name: &'a Name,
     controller: &'a Controller,
     file: &'a str,
+    /// The name of its workload.
+    workload: String,
 }
 
 fn sources_path() -> Path {
@@ -71,8 +73,10 @@ pub fn import(manifest: &mut Manifest, files: &[ObjectFile<'_>]) -> Vec<Finding>
         name,
         controller,
         file,
+        workload: String::new(),
     });
-    let sources: Vec<_> = sources.collect();
+    let mut sources: Vec<_> = sources.collect();
+    name_workloads(&mut sources);
     if sources.is_empty() {
         let message = "these files have no Deployment, StatefulSet, DaemonSet or Job";
         let fix = "name the files that you apply, or the output of Helm or Kustomize";
@@ -99,12 +103,14 @@ fn add_workloads(
     sources: &[Source<'_>],
     found: &mut Vec<Finding>,
 ) {
-    let names: Vec<_> = sources.iter().map(|it| name_of(it, sources)).collect();
     let entries = manifest.spec.workloads.len();
     let mut unnamed_jobs = Vec::new();
-    for (source, name) in sources.iter().zip(&names) {
+    for source in sources {
+        let name = &source.workload;
         let mut known = manifest.spec.workloads[..entries].iter();
-        let at = known.position(|entry| entry.name == *name);
+        let at = known.position(|entry| {
+            entry.name == *name || (is_reserved(&entry.name) && entry.name == source.name.name)
+        });
         let mut workload = workload::of(manifest, objects, (source, sources), name);
         let is_left_out = match source.kind {
             OwnerKind::DaemonSet => {
@@ -134,7 +140,7 @@ fn add_workloads(
     for (at, entry) in manifest.spec.workloads[..entries].iter().enumerate() {
         if entry.object.is_none() && entry.replicas == 1 && entry.requests == Resources::default() {
             let message = format!("no object is called `{}`", entry.name);
-            let fix = match nearest(&entry.name, names.iter().map(String::as_str)) {
+            let fix = match nearest(&entry.name, sources.iter().map(|it| &*it.workload)) {
                 Some(near) => format!("did you mean `{near}`?"),
                 None => "use the name of an object, or give this workload its requests".to_owned(),
             };
@@ -144,15 +150,17 @@ fn add_workloads(
     }
 }
 
-/// Its own name; with its namespace and then its kind in front, as far as others have the same.
-fn name_of(source: &Source<'_>, all: &[Source<'_>]) -> String {
-    let names = |it: &Source<'_>| {
-        let Name { namespace, name } = it.name;
-        let long = [
+/// Each gets its own name; with its namespace and then its kind in front, as far as others have the same.
+/// `api` and `etcd` are parts of the cluster.
+fn name_workloads(sources: &mut [Source<'_>]) {
+    let choices = |it: &Source<'_>| {
+        let (Name { namespace, name }, kind) = (it.name, it.kind);
+        let all = [
+            name.clone(),
             format!("{namespace}-{name}"),
-            format!("{}-{namespace}-{name}", it.kind),
+            format!("{kind}-{namespace}-{name}"),
         ];
-        [name.clone(), long[0].clone(), long[1].clone()].map(|text| {
+        all.map(|text| {
             let label = text
                 .to_lowercase()
                 .replace(|c: char| !c.is_ascii_alphanumeric(), "-");
@@ -161,9 +169,19 @@ fn name_of(source: &Source<'_>, all: &[Source<'_>]) -> String {
                 .to_owned()
         })
     };
-    let (own, others): (_, Vec<_>) = (names(source), all.iter().map(names).collect());
-    let is_unique = |at: &usize| others.iter().filter(|it| it[*at] == own[*at]).count() == 1;
-    own[(0..2).find(is_unique).unwrap_or(2)].clone()
+    let mut uses = BTreeMap::<String, usize>::new();
+    for name in sources.iter().flat_map(choices) {
+        *uses.entry(name).or_default() += 1;
+    }
+    for source in sources {
+        let [own, longer, longest] = choices(source);
+        let is_free = |name: &String| uses[name] == 1 && !is_reserved(name);
+        source.workload = [own, longer].into_iter().find(is_free).unwrap_or(longest);
+    }
+}
+
+fn is_reserved(name: &str) -> bool {
+    !matches!(WorkloadNeed::of(name), WorkloadNeed::Workload(_))
 }
 
 /// Lets `needs` name Services, and finds those that select no pod.
@@ -182,7 +200,7 @@ fn resolve_services(
             it.name.namespace == name.namespace
                 && selector.matches(&it.controller.pod.template.labels)
         });
-        let selected: Vec<_> = selected.map(|it| name_of(it, sources)).collect();
+        let selected: Vec<_> = selected.map(|it| it.workload.clone()).collect();
         if selected.is_empty() {
             let message = format!("the Service {name} selects the pods of no workload");
             let fix = "compare its selector with the labels of the pods; if an operator makes them, describe \
@@ -190,6 +208,10 @@ fn resolve_services(
             found.push(Finding::warning("service-without-pods", &sources_path(), message).fix(fix));
         }
         backends.entry(&name.name).or_default().extend(selected);
+    }
+    for source in sources.iter().filter(|it| is_reserved(&it.name.name)) {
+        let own = || vec![source.workload.clone()];
+        backends.entry(&source.name.name).or_insert_with(own);
     }
     let workloads = &mut manifest.spec.workloads;
     let names: Vec<_> = workloads.iter().map(|it| it.name.clone()).collect();

@@ -215,3 +215,14 @@ fn objects_with_one_name_get_their_namespace_or_their_kind() {
     assert_eq!(names, expected);
     assert_eq!(manifest.spec.workloads[0].needs, ["shop-cart"]);
 }
+
+#[test]
+fn own_object_called_api_is_meant_and_not_that_of_kubernetes() {
+    let api = controller("Deployment", "api", &json!({}), &json!({}));
+    let entries =
+        json!([{"name": "cart", "needs": ["api", "etcd"]}, {"name": "api", "needs": ["etcd"]}]);
+    let (manifest, codes) = imported(&entries, &[api]);
+    assert_eq!(codes, [""; 0]);
+    assert_eq!(named(&manifest, "cart").needs, ["default-api", "etcd"]);
+    assert_eq!(named(&manifest, "default-api").needs, ["etcd"]);
+}
