@@ -71,7 +71,12 @@ fn workload_with_an_unknown_rule_is_named_beside_the_verdicts() {
     let other = "---\napiVersion: apps/v1\nkind: Deployment\nmetadata: { name: train }\n\
                  spec: { template: { spec: { schedulerName: volcano } } }\n";
     let project = Project::with(&(SHOP.replace("replicas: 1", "replicas: 3") + other));
-    let text = project.lose_worker(&[], 0);
+    let text = project.lose_worker(&["--junit", "-"], 0);
+    assert_eq!(
+        text.matches("<skipped").count(),
+        8,
+        "one for each seed: {text}"
+    );
     assert!(
         text.contains("`train` is not judged: it has the scheduler volcano"),
         "{text}"

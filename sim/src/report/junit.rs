@@ -43,7 +43,8 @@ pub fn junit(campaign: &ChaosCampaign) -> String {
     text
 }
 
-/// The cases of a run. A bad verdict without an expectation of its own gets a case.
+/// The cases of a run. A bad verdict without an expectation of its own gets a case, and so does a
+/// workload that is not judged.
 fn cases(run: &RunOutcome) -> Vec<ExpectationOutcome> {
     let mut cases = run.expectations.clone();
     let missed = cases.iter_mut().find(|case| Some(&**case) == run.missed());
@@ -63,6 +64,18 @@ fn cases(run: &RunOutcome) -> Vec<ExpectationOutcome> {
             unit: MeasureUnit::None,
         });
     }
+    cases.extend(
+        run.diagnosis
+            .not_judged
+            .iter()
+            .map(|why| ExpectationOutcome {
+                name: why.clone(),
+                verdict: Verdict::Skipped,
+                detail: why.clone(),
+                value: None,
+                unit: MeasureUnit::None,
+            }),
+    );
     cases
 }
 
