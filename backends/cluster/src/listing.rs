@@ -59,7 +59,13 @@ impl ClusterListing {
             ..KubeConfigOptions::default()
         };
         let config = Config::from_custom_kubeconfig(kubeconfig, &options).await;
-        let client = Client::try_from(config.map_err(unusable)?).map_err(failed)?;
+        let config = config.map_err(unusable)?;
+        if config.proxy_url.is_some() {
+            let why = "Quorate cannot list through a proxy: unset HTTPS_PROXY or `proxy-url`, or give \
+                       it the output of kubectl";
+            return Err(ListingError::Failed(why.to_owned()));
+        }
+        let client = Client::try_from(config).map_err(failed)?;
         let context = options.context.unwrap_or_default();
         Ok(Self { client, context })
     }

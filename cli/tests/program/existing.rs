@@ -146,3 +146,19 @@ fn kubeconfig_only_lists_and_never_asks_for_secrets() {
     assert!(String::from_utf8_lossy(&output.stderr).contains("it has no context `test`"));
     assert_eq!((requests.len(), output.status.code()), (0, Some(3)));
 }
+
+#[cfg(feature = "live")]
+#[test]
+fn kubeconfig_with_a_proxy_is_refused_without_its_password() {
+    let config = "{apiVersion: v1, kind: Config, current-context: c, contexts: [{name: c, context: {cluster: c}}],
+        clusters: [{name: c, cluster: {server: 'http://127.0.0.1:1', proxy-url: 'http://me:hunter2@127.0.0.1:1'}}]}";
+    let file = tempfile::NamedTempFile::new().unwrap();
+    std::fs::write(&file, config).unwrap();
+    let output = quorate(&["chaos", "--kubeconfig", file.path().to_str().unwrap()]);
+    let text = String::from_utf8(output.stderr).unwrap();
+    assert_eq!(output.status.code(), Some(3));
+    assert!(
+        text.contains("cannot list through a proxy") && !text.contains("hunter2"),
+        "{text}"
+    );
+}
