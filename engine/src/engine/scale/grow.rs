@@ -8,6 +8,7 @@ use crate::manifest::NodePool;
 use crate::observation::Observation;
 use crate::resource::ResourceId;
 use crate::scheduling::{LOWEST_PRIORITY_TO_GROW, NodeSite};
+use crate::text::count_text;
 use crate::time::Time;
 use crate::topology::{FreeSite, Topology, free_sites};
 use quorate_placement::{NodeId, NodeState, Pod, Reason, ResourceList, TaintEffect};
@@ -29,7 +30,7 @@ pub struct WaitingPods {
 
 impl fmt::Display for WaitingPods {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let (pods, workload) = (pods(self.pods), &self.workload);
+        let (pods, workload) = (count_text(self.pods as usize, "pod"), &self.workload);
         write!(f, "no pool grows for {pods} of {workload}: {}", self.why)
     }
 }
@@ -51,20 +52,13 @@ pub(super) struct Purchase {
 
 impl Purchase {
     pub(super) fn reason(&self) -> String {
-        let count = self.pods.values().sum();
+        let count = self.pods.values().sum::<u32>() as usize;
         let finds = if count == 1 { "finds" } else { "find" };
         let whose = match Vec::from_iter(self.pods.keys()).as_slice() {
             [workload] => String::clone(workload),
             several => format!("{} workloads", several.len()),
         };
-        format!("{} of {whose} {finds} no room", pods(count))
-    }
-}
-
-fn pods(count: u32) -> String {
-    match count {
-        1 => "1 pod".to_owned(),
-        _ => format!("{count} pods"),
+        format!("{} of {whose} {finds} no room", count_text(count, "pod"))
     }
 }
 
