@@ -88,6 +88,12 @@ impl MeshPeer {
         })
     }
 
+    /// Whether its underlay is a provider's network in a region, and not that of the user's own servers.
+    #[must_use]
+    pub fn is_at_provider(&self) -> bool {
+        self.underlay.contains('/')
+    }
+
     fn fingerprint(&self) -> u64 {
         hash_name(&serde_json::to_string(self).expect("a peer is plain data"))
     }

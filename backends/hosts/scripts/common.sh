@@ -127,6 +127,23 @@ check_prepared() {
     [ -e "$etc/owner" ] || fail 1 "the machine is not prepared"
 }
 
+# proxied COMMAND...: runs a program with the machine's proxy, if the manifest has one.
+proxied() {
+    # shellcheck disable=SC2046 # assignments without spaces
+    env $(cat "$var/http-proxy" 2>/dev/null) "$@"
+}
+
+# public_key FILE, use_key FILE: wg gets private keys through a pipe. AppArmor's profile for it, as in
+# Ubuntu since 25.04, lets it read no file outside /etc/wireguard, not even as its standard input.
+public_key() {
+    printf '%s\n' "$(cat "$1")" | wg pubkey
+}
+use_key() {
+    # For wg an empty key means to remove it.
+    private=$(cat "$1") && [ -n "$private" ] || fail 1 "$1 has no key"
+    printf '%s\n' "$private" | wg set "$interface" private-key /dev/stdin
+}
+
 # peer_setting NAME: prints a stored setting of the mesh peer: address, port, mtu, plane or
 # fingerprint.
 peer_setting() {

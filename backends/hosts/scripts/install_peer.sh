@@ -1,5 +1,6 @@
 # Sets up the mesh interface of a machine, also for reboots, and what reaches the machine past the mesh.
-# After access.sh and set_access.sh. Prints its public key. Q_OWNER; Q_PRINT; Q_ADDRESS; Q_PORT; Q_MTU;
+# After access.sh, set_access.sh and other_firewalls.sh. Prints its public key.
+# Q_OWNER; Q_PRINT; Q_ADDRESS; Q_PORT; Q_MTU;
 # Q_UP: the script for boots; Q_AGENT: sha256 of the agent's binary, or empty where there is none.
 
 check_prepared
@@ -10,7 +11,7 @@ mkdir -p "$mesh"
 if [ ! -s "$mesh/key" ]; then
     wg genkey | write_file "$mesh/key"
 fi
-public=$(wg pubkey <"$mesh/key") || fail 1 "$mesh/key is not a valid key: remove the file"
+public=$(public_key "$mesh/key") || fail 1 "$mesh/key is not a valid key: remove the file"
 
 # WireGuard of the kernel if it has that, else our own agent. What runs already stays.
 plane=
@@ -32,6 +33,8 @@ if [ $plane = agent ]; then
         exit 0
     fi
 fi
+
+open_other_firewall
 
 # A new machine gets its filter also after an interruption. Peers of a release without filters lack this.
 [ -e "$mesh/peer" ] || mkdir -p "$access"

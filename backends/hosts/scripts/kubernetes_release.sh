@@ -11,10 +11,12 @@ uploaded_archive=$kubernetes/carried.tar
 # 403 then.
 download() {
     if has curl; then
-        code=$(curl -sSL --connect-timeout 15 -o "$2" -w '%{http_code}' "$1") ||
+        code=$(proxied curl -sSL --connect-timeout 15 -o "$2" -w '%{http_code}' "$1") || {
+            [ $? != 6 ] || fail_unresolved "$(echo "$1" | cut -d / -f 3)"
             fail 1 "cannot download $1"
+        }
         case $code in 2*) ;; 403 | 404) return 44 ;; *) fail 1 "cannot download $1: status $code" ;; esac
-    elif wget -q -T 15 -O "$2" "$1"; then
+    elif proxied wget -q -T 15 -O "$2" "$1"; then
         :
     else
         # GNU wget: the server has answered with an error.
@@ -113,6 +115,7 @@ Dir::Cache::Archives "$work";
 APT::Sandbox::User "root";
 END
         export APT_CONFIG="$work/apt.conf"
+        repository=$from
         run_package_tool apt-get -q update
         # Any build of exactly this release.
         (cd "$work" && run_package_tool apt-get -q download "kubeadm=$Q_KUBERNETES-*" \
@@ -131,6 +134,7 @@ gpgkey=file://$work/key.asc
 END
         has cpio || install_packages cpio
         dnf -q download --help >/dev/null 2>&1 || install_packages dnf-plugins-core
+        repository=$from
         run_package_tool dnf -q -y "--setopt=reposdir=$work" "--setopt=cachedir=$work/lists" \
             download "--destdir=$work" "kubeadm-$Q_KUBERNETES" "kubelet-$Q_KUBERNETES" \
             "kubectl-$Q_KUBERNETES" cri-tools kubernetes-cni

@@ -72,7 +72,7 @@ mesh_up() {
             sleep 0.1
         done
     fi
-    wg set "$interface" private-key "$mesh/key"
+    use_key "$mesh/key"
     port=$(peer_setting port)
     # Some implementations open a new socket even for the same port.
     if [ "$(wg show "$interface" listen-port)" != "$port" ]; then

@@ -2,17 +2,37 @@
 # archive with uploaded packages, for a machine without access to package servers; empty: there is
 # none.
 
+# fail_unresolved NAME: ends the script. A resolver may be late after a boot, so it is tried again.
+fail_unresolved() {
+    fail 1 "this machine cannot resolve $1: if its network names no name servers, set" \
+        "\`egress.resolvers\`; if it reaches the internet only through a proxy, set \`egress.proxy\`"
+}
+
 # run_package_tool COMMAND...: runs a package tool. If another program holds its lock, the machine is
-# busy.
+# busy. $repository: that of Kubernetes, while it is the only source.
 run_package_tool() {
     # Services that a package starts must not inherit our lock.
-    "$@" >"$var/packages.log" 2>&1 9>&- && return 0
-    code=$?
+    code=0
+    proxied "$@" >"$var/packages.log" 2>&1 9>&- || code=$?
+    # `apt-get update` only warns of this, and the next command finds no package.
+    unresolved=${unresolved:-$(sed -n -E -e "s/.*(failure resolving|Could not resolve) '([^']*)'.*/\2/p" \
+        -e 's/.*Could not resolve host: ([A-Za-z0-9.-]*).*/\1/p' "$var/packages.log" | head -n 1)}
+    [ "$code" != 0 ] || return 0
     tail -n 15 "$var/packages.log" >&2
-    if grep -Eqi 'could not get lock|unable to (acquire|lock)|is another process using it' \
+    if grep -Eqi 'could not get lock|lock was locked by|unable to (acquire|lock)|is another process using it' \
         "$var/packages.log"; then
         fail 75 "another program is using the package tool"
     fi
+    # The words of gpgv, sqv and dnf. No repetition changes that.
+    if grep -Eqi 'EXPKEYSIG|KEYEXPIRED|key .*(is not live|expired)' "$var/packages.log"; then
+        [ -z "${repository:-}" ] ||
+            fail 65 "the key that signs $repository has expired: until its owner has prolonged it, name" \
+                "another source in \`kubernetes.packages\`: an \`archive\`, a \`directory\`, or a" \
+                "\`repository\` with a key of its own"
+        fail 65 "the key of a package source of this machine has expired: renew the key there, or use" \
+            "a newer image"
+    fi
+    [ -z "$unresolved" ] || fail_unresolved "$unresolved"
     if grep -Eq "No match for argument|Unable to locate package|^E: Version '.* was not found" \
         "$var/packages.log"; then
         [ -z "${Q_UPLOADED:-}" ] ||
@@ -71,6 +91,7 @@ END
 
 install_packages() {
     wanted=$*
+    repository=
     unpack_uploaded
     if has apt-get; then
         export DEBIAN_FRONTEND=noninteractive

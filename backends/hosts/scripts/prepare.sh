@@ -1,5 +1,5 @@
 # Prepares a machine: checks that its first boot is complete, installs packages for the mesh, turns on
-# IP forwarding, and marks the owner. Can be repeated. Needs packages.sh before it and
+# IP forwarding, and marks the owner. Can be repeated. Needs packages.sh and egress.sh before it and
 # mark_prepared.sh at the end; the scripts for Kubernetes go in between. Q_OWNER: cluster, identity,
 # machine.
 
@@ -12,6 +12,8 @@ fi
 
 check_owner
 lock
+set_resolvers
+set_proxy
 
 missing=
 has wg || missing="$missing wireguard-tools"

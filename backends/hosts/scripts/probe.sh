@@ -75,9 +75,21 @@ done
 
 [ -e "$mesh/peer" ] || exit 0
 sed 's/^/peer /' "$mesh/peer"
-echo "access $(yes_or_no access_is_sound)"
+# Whether an earlier release has left something that does not work on this machine: a filter that keeps pods
+# from its resolver, or a script for boots that AppArmor stops.
+peer_is_outdated() {
+    if grep -qs '^nameserver 169\.254\.169\.254' /etc/resolv.conf /run/systemd/resolve/resolv.conf &&
+        grep -qs 'chain metadata' "$access/rules" && ! grep -q 'th dport 53 accept' "$access/rules"; then
+        return 0
+    fi
+    [ -e /etc/apparmor.d/wg ] && ! grep -q use_key "$mesh/up.sh"
+}
+peer_is_sound() {
+    access_is_sound && ! peer_is_outdated
+}
+echo "access $(yes_or_no peer_is_sound)"
 ! is_unfiltered || echo unfiltered
-echo "pubkey $(wg pubkey <"$mesh/key" 2>/dev/null)" || true
+echo "pubkey $(public_key "$mesh/key" 2>/dev/null)" || true
 if systemd; then
     echo "boot $(systemctl is-enabled quorate-mesh.service 2>/dev/null)" || true
 fi

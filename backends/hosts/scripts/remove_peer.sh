@@ -4,6 +4,7 @@
 check_owner
 lock
 remove_access
+close_other_firewall
 mesh_down
 rm -f "$unit"
 systemd && systemctl daemon-reload

@@ -10,6 +10,9 @@ for name in balancer api-proxy; do
 done
 [ ! -d "$kubernetes" ] || remove_kubernetes
 remove_access
+close_other_firewall
+set_proxy
+set_resolvers
 mesh_down
 rm -f "$unit" "$sysctls"
 ! systemd || systemctl daemon-reload

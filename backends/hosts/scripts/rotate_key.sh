@@ -6,22 +6,22 @@ check_prepared
 lock
 wg show "$interface" >/dev/null 2>&1 || fail 1 "$interface is not there"
 now=$(wg show "$interface" public-key)
-old=$(wg pubkey <"$mesh/key")
+old=$(public_key "$mesh/key")
 new=
-[ ! -s "$mesh/key.new" ] || new=$(wg pubkey <"$mesh/key.new")
+[ ! -s "$mesh/key.new" ] || new=$(public_key "$mesh/key.new")
 
 case $Q_DO in
 make)
     [ "$now" = "$old" ] || fail 75 "another key rotation is running on this machine"
     wg genkey | write_file "$mesh/key.new"
-    echo "key $(wg pubkey <"$mesh/key.new")"
+    echo "key $(public_key "$mesh/key.new")"
     ;;
 switch)
     [ "$new" = "$Q_NEW" ] || fail 65 "the new key does not exist any more"
     printf '%s\n' "$Q_RETURN" | write_file "$mesh/return.sh"
     # Start the dead man's switch first.
     run_later "$Q_PATIENCE" "$mesh/return.sh"
-    wg set "$interface" private-key "$mesh/key.new"
+    use_key "$mesh/key.new"
     # Turning keepalives off and on sends one at once, which starts a handshake.
     for peer in $(wg show "$interface" peers); do
         wg set "$interface" peer "$peer" persistent-keepalive off
@@ -41,7 +41,7 @@ confirm)
     set_links "$mesh/links"
     ;;
 return)
-    wg set "$interface" private-key "$mesh/key"
+    use_key "$mesh/key"
     rm -f "$mesh/key.new"
     set_links "$mesh/links"
     ;;

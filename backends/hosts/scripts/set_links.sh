@@ -1,5 +1,5 @@
 # Sets the peers of the mesh interface. Q_OWNER; Q_LINKS: the list, with its fingerprint in the first
-# line.
+# line; Q_PRIVATE: the address at which neighbours in its provider's network connect, if it has any.
 
 check_prepared
 lock
@@ -7,5 +7,9 @@ lock
 wg show "$interface" >/dev/null 2>&1 || fail 1 "$interface is not there"
 printf '%s\n' "$Q_LINKS" | write_file "$mesh/links.next"
 set_links "$mesh/links.next"
+if [ -n "$Q_PRIVATE" ] && ! ip -4 -o address | grep -qF " $Q_PRIVATE/"; then
+    fail 1 "its provider gives it the private address $Q_PRIVATE, but no interface has that, so its" \
+        "neighbours cannot reach it: reboot the machine, and apply again"
+fi
 # Stored last, so that the stored list is always an applied one.
 mv -f "$mesh/links.next" "$mesh/links"

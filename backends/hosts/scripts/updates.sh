@@ -28,7 +28,7 @@ look_for_updates() {
     has apt-get || return 0
     ! is_current "$lacking.looked" -mmin -360 || return 0
     : >"$lacking.looked"
-    setsid sh -c "apt-get -qq update; ($list_security) >\"\$1.new\" && mv -f \"\$1.new\" \"\$1\"" \
+    proxied setsid sh -c "apt-get -qq update; ($list_security) >\"\$1.new\" && mv -f \"\$1.new\" \"\$1\"" \
         quorate-updates "$lacking" </dev/null >/dev/null 2>&1 9>&- &
 }
 

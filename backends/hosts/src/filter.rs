@@ -3,7 +3,7 @@
 //! Makes text from a spec. Does not know how it is loaded. The ports of ssh are `$ssh`, because only
 //! the machine knows them.
 
-use quorate_engine::manifest::Protocol;
+use quorate_engine::manifest::{CniName, Protocol};
 use quorate_engine::resource::{MachineAccess, OpenPort, PacketFilter};
 use std::fmt::Write as _;
 
@@ -62,17 +62,39 @@ pub(crate) fn filter_rules(mesh_port: u16, access: &MachineAccess) -> String {
     text.push_str("    }\n");
     // On the user's own servers others may need it.
     if access.filter == PacketFilter::Closed && !access.metadata {
-        // What the machine itself asks is not forwarded.
+        // What the machine itself asks is not forwarded. At Google Cloud the metadata service is also the
+        // resolver, which CoreDNS needs. Azure has a second one for its agent, beside its resolver.
         text.push_str(
             "    chain metadata {
         type filter hook forward priority -10; policy accept;
+        ip daddr 169.254.169.254 meta l4proto { tcp, udp } th dport 53 accept
         ip daddr 169.254.169.254 drop
+        ip daddr 168.63.129.16 tcp dport { 80, 32526 } drop
     }
 ",
         );
     }
     text.push('}');
     text
+}
+
+/// The interfaces of mesh and pods, as ufw and firewalld name them; none if the user manages the machine's
+/// firewall.
+pub(crate) fn inside_interfaces(access: &MachineAccess, cni: Option<CniName>) -> &'static str {
+    match (&access.filter, cni) {
+        (PacketFilter::Off | PacketFilter::Later, _) => "",
+        (_, None | Some(CniName::Bridge)) => "quorate+",
+        (_, Some(CniName::Flannel)) => "quorate+ cni0 flannel+",
+        (_, Some(CniName::Calico)) => "quorate+ cali+ vxlan.calico",
+        (_, Some(CniName::Cilium)) => "quorate+ lxc+ cilium_+",
+    }
+}
+
+/// The ports at which clients reach a machine, for people.
+pub(crate) fn client_ports(access: &MachineAccess) -> String {
+    let own = access.ports.iter().map(|open| format!("{}/tcp", open.port));
+    let public = access.public_ports.iter().map(ToString::to_string);
+    own.chain(public).collect::<Vec<_>>().join(", ")
 }
 
 /// The rules for what no other rule lets in; none if that is nothing.

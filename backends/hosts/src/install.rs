@@ -3,14 +3,15 @@
 use crate::kubernetes;
 use crate::machine::RemoteMachine;
 use crate::scripts::{
-    ACCESS, HAPROXY_LIB, INSTALL_HAPROXY, MARK_PREPARED, MESH_DOWN, MESH_UP, PACKAGES, PODS,
-    PREPARE_MACHINE, REMOVE_HAPROXY, REMOVE_KUBERNETES, REMOVE_LINKS, REMOVE_PEER, RESET,
-    SET_LINKS,
+    ACCESS, EGRESS, HAPROXY_LIB, INSTALL_HAPROXY, MARK_PREPARED, MESH_DOWN, MESH_UP,
+    OTHER_FIREWALLS, PACKAGES, PODS, PREPARE_MACHINE, REMOVE_HAPROXY, REMOVE_KUBERNETES,
+    REMOVE_LINKS, REMOVE_PEER, RESET, SET_LINKS,
 };
 use crate::{
     JobRunner, LIMIT, MachineAdapter, MachineJob, PREPARE_LIMIT, haproxy, links, unsupported_call,
 };
 use quorate_engine::graph::internal_api_name;
+use quorate_engine::manifest::Egress;
 use quorate_engine::mesh::{links_fingerprint, tunnels};
 use quorate_engine::resource::{Kind, ResourceSpec};
 use quorate_engine::seam::{ApiError, Call, CallResult, ErrorClass, Reply};
@@ -81,21 +82,26 @@ impl<R: JobRunner> MachineAdapter<R> {
             plane,
             pods,
             iscsi,
+            egress,
         } = spec
         else {
             unreachable!("only the spec of a machine is prepared");
         };
         if kubernetes.is_empty() {
-            let parts = [PACKAGES, PREPARE_MACHINE, MARK_PREPARED];
+            let parts = [PACKAGES, EGRESS, PREPARE_MACHINE, MARK_PREPARED];
             let job = MachineJob::changing("prepare the machine", &parts, PREPARE_LIMIT)
                 .with("Q_PRINT", format!("{fingerprint:016x}"));
-            return at.run_with_packages(job).await.map(drop);
+            return at
+                .run_with_packages(with_egress(job, egress))
+                .await
+                .map(drop);
         }
         let node = kubernetes::NodeRequirements {
             version: kubernetes,
             control_plane: *plane,
             pods: pods.as_ref(),
             iscsi: *iscsi,
+            egress,
         };
         kubernetes::prepare(at, &self.release, &node, fingerprint).await
     }
@@ -106,6 +112,8 @@ impl<R: JobRunner> MachineAdapter<R> {
                 let parts = [
                     MESH_DOWN,
                     ACCESS,
+                    OTHER_FIREWALLS,
+                    EGRESS,
                     HAPROXY_LIB,
                     PODS,
                     REMOVE_KUBERNETES,
@@ -114,7 +122,7 @@ impl<R: JobRunner> MachineAdapter<R> {
                 MachineJob::changing("reset the machine", &parts, RESET_LIMIT)
             }
             Kind::Peer => {
-                let parts = [MESH_DOWN, ACCESS, REMOVE_PEER];
+                let parts = [MESH_DOWN, ACCESS, OTHER_FIREWALLS, REMOVE_PEER];
                 MachineJob::changing("remove the mesh peer", &parts, LIMIT)
             }
             Kind::Links => {
@@ -138,6 +146,14 @@ impl<R: JobRunner> MachineAdapter<R> {
     }
 }
 
+/// Adds the arguments of `egress.sh`.
+pub(crate) fn with_egress(job: MachineJob<'static>, egress: &Egress) -> MachineJob<'static> {
+    let resolvers: Vec<_> = egress.resolvers.iter().map(ToString::to_string).collect();
+    job.with("Q_HTTP_PROXY", egress.proxy.clone().unwrap_or_default())
+        .with("Q_NO_PROXY", egress.no_proxy.join(","))
+        .with("Q_RESOLVERS", resolvers.join(" "))
+}
+
 /// Sets the peers of a machine.
 async fn set_links<R: JobRunner>(
     call: &Call,
@@ -146,14 +162,21 @@ async fn set_links<R: JobRunner>(
     fingerprint: u64,
 ) -> CallResult {
     let table = &call.peers;
-    if !table.contains_key(&at.machine) {
+    let Some(own) = table.get(&at.machine) else {
         let message = format!("{}: the machine is not a peer of the mesh yet", call.target);
         return Err(ApiError::new(ErrorClass::Busy, message));
-    }
+    };
+    let mut others = table.values().filter(|peer| peer.machine != own.machine);
+    let has_neighbours = own.is_at_provider() && others.any(|peer| peer.underlay == own.underlay);
+    let private = own.private.filter(|_| has_neighbours);
     let fingerprint = links_fingerprint(fingerprint, table.fingerprint(), &at.machine);
     let list = links::write_links(&tunnels(&at.machine, table), keepalive_s, fingerprint);
     let job = MachineJob::changing("set the mesh links", &[MESH_UP, SET_LINKS], LIMIT)
-        .with("Q_LINKS", list);
+        .with("Q_LINKS", list)
+        .with(
+            "Q_PRIVATE",
+            private.map(|it| it.to_string()).unwrap_or_default(),
+        );
     at.run(job).await?;
     Ok(Reply::Done)
 }

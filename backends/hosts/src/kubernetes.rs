@@ -3,12 +3,13 @@
 //! The scripts in `scripts/` do the work. kubeadm runs later, from another crate.
 
 use crate::containerd::ContainerdVersions;
+use crate::install::with_egress;
 use crate::machine::RemoteMachine;
 use crate::scripts::{
-    ISCSI, KUBERNETES, MARK_PREPARED, PACKAGES, PODS, PREPARE_MACHINE, RELEASE, RUNTIME,
+    EGRESS, ISCSI, KUBERNETES, MARK_PREPARED, PACKAGES, PODS, PREPARE_MACHINE, RELEASE, RUNTIME,
 };
 use crate::{JobRunner, MachineJob, PREPARE_LIMIT, job, packages, upload};
-use quorate_engine::manifest::{PackageArchive, PackageRepository, Packages};
+use quorate_engine::manifest::{Egress, PackageArchive, PackageRepository, Packages};
 use quorate_engine::resource::PodBridge;
 use quorate_engine::seam::{ApiError, ErrorClass};
 use std::path::Path;
@@ -105,6 +106,7 @@ pub(crate) struct NodeRequirements<'a> {
     pub(crate) pods: Option<&'a PodBridge>,
     /// Whether it mounts volumes over iSCSI.
     pub(crate) iscsi: bool,
+    pub(crate) egress: &'a Egress,
 }
 
 /// Prepares a machine, and uploads packages if it requests them.
@@ -119,6 +121,7 @@ pub(crate) async fn prepare<R: JobRunner>(
         control_plane: plane,
         pods,
         iscsi,
+        egress,
     } = *node;
     let version = exact_version(version).ok_or_else(|| {
         let message = format!("{}: `{version}` is not a release of Kubernetes", at.machine);
@@ -128,6 +131,7 @@ pub(crate) async fn prepare<R: JobRunner>(
     let (source, from) = release.source.script_arguments(plane).await?;
     let mut parts = vec![
         PACKAGES,
+        EGRESS,
         PREPARE_MACHINE,
         RELEASE,
         RUNTIME,
@@ -152,6 +156,7 @@ pub(crate) async fn prepare<R: JobRunner>(
             job::standalone_script(&[PODS, "set_pod_routes"]),
         )
         .with("Q_ISCSI", if iscsi { "yes" } else { "" }.to_owned());
+    let job = with_egress(job, egress);
     let output = at.run_with_packages(job.clone()).await?;
     if !upload::RELEASE.is_made_in(&output) {
         return Ok(());

@@ -43,7 +43,7 @@ pub use x509::CertificateFields;
 
 use kubernetes::{PackageSource, ReleaseSettings};
 use machine::RemoteMachine;
-use quorate_engine::manifest::{Maintenance, Packages};
+use quorate_engine::manifest::{CniName, Maintenance, Packages};
 use quorate_engine::resource::ResourceId;
 use quorate_engine::seam::{ApiError, Call, CallResult, ErrorClass, Reply, Verb};
 use quorate_engine::units::Date;
@@ -96,6 +96,8 @@ pub struct MachineAdapter<R = SshRunner> {
     maintenance: Option<Maintenance>,
     /// See [`Self::with_authorities_after`].
     authorities_after: Option<Date>,
+    /// See [`Self::with_network_plugin`].
+    cni: Option<CniName>,
 }
 
 impl MachineAdapter {
@@ -127,6 +129,7 @@ impl<R: JobRunner> MachineAdapter<R> {
             distribution,
             maintenance: None,
             authorities_after: None,
+            cni: None,
             runner,
             cluster: settings.cluster,
             uid: settings.uid,
@@ -144,6 +147,13 @@ impl<R: JobRunner> MachineAdapter<R> {
     #[must_use]
     pub fn with_authorities_after(mut self, date: Option<Date>) -> Self {
         self.authorities_after = date;
+        self
+    }
+
+    /// Lets the pods of this plugin through other firewalls on machines.
+    #[must_use]
+    pub fn with_network_plugin(mut self, cni: Option<CniName>) -> Self {
+        self.cni = cni;
         self
     }
 

@@ -3,12 +3,14 @@
 //! A mistake in the last two could lock Quorate out. So the machine takes them back after a while,
 //! unless a job confirms them over a new connection.
 
-use crate::filter::filter_rules;
+use crate::filter::{client_ports, filter_rules, inside_interfaces};
 use crate::machine::RemoteMachine;
 use crate::scripts::{
-    ACCESS, CONFIRM_ACCESS, INSTALL_PEER, MESH_DOWN, MESH_UP, SET_ACCESS, UPLOAD_AGENT,
+    ACCESS, CONFIRM_ACCESS, INSTALL_PEER, MESH_DOWN, MESH_UP, OTHER_FIREWALLS, SET_ACCESS,
+    UPLOAD_AGENT,
 };
 use crate::{JobRunner, LIMIT, MachineAdapter, MachineJob, job};
+use quorate_engine::manifest::CniName;
 use quorate_engine::mesh::MeshKey;
 use quorate_engine::resource::{Kind, PacketFilter, ResourceSpec};
 use quorate_engine::seam::{ApiError, CallResult, ErrorClass, MachineReport, Reply};
@@ -20,7 +22,12 @@ use std::time::Duration;
 const UPLOAD_LIMIT: Duration = Duration::from_secs(180);
 
 /// The job that sets up a peer.
-fn peer_job(spec: &ResourceSpec, fingerprint: u64, trial: Duration) -> MachineJob<'static> {
+fn peer_job(
+    spec: &ResourceSpec,
+    fingerprint: u64,
+    trial: Duration,
+    cni: Option<CniName>,
+) -> MachineJob<'static> {
     let ResourceSpec::Peer {
         address,
         port,
@@ -31,7 +38,14 @@ fn peer_job(spec: &ResourceSpec, fingerprint: u64, trial: Duration) -> MachineJo
     else {
         unreachable!("only the spec of a peer is set up");
     };
-    let parts = [MESH_DOWN, MESH_UP, ACCESS, SET_ACCESS, INSTALL_PEER];
+    let parts = [
+        MESH_DOWN,
+        MESH_UP,
+        ACCESS,
+        SET_ACCESS,
+        OTHER_FIREWALLS,
+        INSTALL_PEER,
+    ];
     let keys = access.keys.iter().flatten().map(|key| format!("{key}\n"));
     let yes = |is: bool| if is { "yes".to_owned() } else { String::new() };
     // At boot, and after a trial, nobody is logged in, so the ports of ssh come from a file, too.
@@ -50,6 +64,8 @@ fn peer_job(spec: &ResourceSpec, fingerprint: u64, trial: Duration) -> MachineJo
         .with("Q_MTU", mtu.to_string())
         .with("Q_UP", job::standalone_script(&[MESH_UP, "mesh_up"]))
         .with("Q_RULES", filter_rules(*port, access))
+        .with("Q_INSIDE", inside_interfaces(access, cni).to_owned())
+        .with("Q_CLIENTS", client_ports(access))
         .with("Q_LATER", yes(access.filter == PacketFilter::Later))
         .with("Q_KEYS", keys.collect())
         .with("Q_KEYS_SET", yes(access.keys.is_some()))
@@ -67,7 +83,7 @@ impl<R: JobRunner> MachineAdapter<R> {
         fingerprint: u64,
     ) -> CallResult {
         let digest = self.agent_binary.as_deref().map(file_digest).transpose()?;
-        let job = peer_job(spec, fingerprint, self.trial);
+        let job = peer_job(spec, fingerprint, self.trial, self.cni);
         let job = job.with("Q_AGENT", digest.clone().unwrap_or_default());
         let mut output = at.run(job.clone()).await?;
         if output.stdout.lines().any(|line| line == "wants agent") {

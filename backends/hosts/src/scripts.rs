@@ -1,6 +1,8 @@
 //! The scripts that run on machines, in POSIX sh. The head of each file says what it needs.
 
 pub(crate) const PACKAGES: &str = include_str!("../scripts/packages.sh");
+pub(crate) const EGRESS: &str = include_str!("../scripts/egress.sh");
+pub(crate) const OTHER_FIREWALLS: &str = include_str!("../scripts/other_firewalls.sh");
 pub(crate) const PREPARE_MACHINE: &str = include_str!("../scripts/prepare.sh");
 pub(crate) const RELEASE: &str = include_str!("../scripts/kubernetes_release.sh");
 pub(crate) const UPLOAD_PACKAGES: &str = include_str!("../scripts/upload_packages.sh");

@@ -55,6 +55,7 @@ fn kubernetes(version: &str) -> ResourceSpec {
             mtu: 1420,
         }),
         iscsi: false,
+        egress: quorate_engine::manifest::Egress::default(),
     }
 }
 
@@ -77,6 +78,7 @@ async fn call_sends_the_owner_and_whether_the_job_changes_anything() {
         plane: false,
         pods: None,
         iscsi: false,
+        egress: quorate_engine::manifest::Egress::default(),
     };
     let links = ResourceSpec::Links { keepalive_s: 25 };
     let balancer = ResourceSpec::LoadBalancer {

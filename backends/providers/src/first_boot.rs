@@ -40,6 +40,13 @@ pub fn user_data(
             "ed25519_private": key.private.reveal(),
             "ed25519_public": key.public,
         },
+        // The guest agent in Google's images starts after cloud-init, and would replace that key. Other images
+        // do not read this file.
+        "write_files": [{
+            "path": "/etc/default/instance_configs.cfg",
+            "append": true,
+            "content": "\n[InstanceSetup]\nset_host_keys = false\n",
+        }],
     });
     if let Some(bytes) = longhorn_bytes {
         let (name, bytes) = ("longhorn_disk", bytes.to_string());
@@ -96,6 +103,8 @@ mod tests {
             assert_eq!(config["manage_etc_hosts"], "localhost");
             assert_eq!(config["ssh_keys"]["ed25519_private"], key.private.reveal());
             assert_eq!(config["ssh_keys"]["ed25519_public"], key.public);
+            let agent = config["write_files"][0]["content"].as_str().unwrap();
+            assert!(agent.contains("[InstanceSetup]\nset_host_keys = false\n"));
             let read = FirstBoot {
                 user: user.to_owned(),
                 authorized_keys: authorized.to_vec(),

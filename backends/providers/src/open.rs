@@ -52,12 +52,11 @@ fn access(kind: ProviderKind) -> VendorAccess {
         ProviderKind::Aws => aws::ACCESS,
         ProviderKind::Gcp => google::ACCESS,
         ProviderKind::Azure => azure::ACCESS,
-        ProviderKind::Openstack => openstack::ACCESS,
+        ProviderKind::Openstack | ProviderKind::Ovh => openstack::ACCESS,
         ProviderKind::Cloudflare => CLOUDFLARE,
         ProviderKind::Static
         | ProviderKind::Oci
         | ProviderKind::Exoscale
-        | ProviderKind::Ovh
         | ProviderKind::Cloudrift
         | ProviderKind::Verda
         | ProviderKind::Rfc2136

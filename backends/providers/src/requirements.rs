@@ -89,13 +89,12 @@ impl ProviderRequirements {
                 "AZURE_TENANT_ID, AZURE_CLIENT_ID, AZURE_CLIENT_SECRET and AZURE_SUBSCRIPTION_ID",
                 &["the role of docs/providers.md"],
             ),
-            ProviderKind::Openstack => (
+            ProviderKind::Openstack | ProviderKind::Ovh => (
                 "OS_CLOUD and clouds.yaml, or the variables of an openrc file",
                 &["the role `member` in one project"],
             ),
             ProviderKind::Oci
             | ProviderKind::Exoscale
-            | ProviderKind::Ovh
             | ProviderKind::Cloudrift
             | ProviderKind::Verda => return None,
         };
@@ -125,7 +124,7 @@ mod tests {
     #[test]
     fn support_tells_known_machine_types_from_mere_names() {
         assert_eq!(
-            ProviderSupport::of(ProviderKind::Ovh),
+            ProviderSupport::of(ProviderKind::Exoscale),
             ProviderSupport::Planned
         );
         assert_eq!(

@@ -51,6 +51,18 @@ pub(crate) struct InitArgs {
     /// Number of workers that are created
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..=100))]
     pub(crate) workers: Option<u32>,
+    /// Number of load balancers that are created; with none, clients reach the control planes [default: 2]
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(0..=7))]
+    pub(crate) load_balancers: Option<u32>,
+    /// The release of Kubernetes [default: a current one]
+    #[arg(long, value_name = "VERSION")]
+    pub(crate) kubernetes: Option<String>,
+    /// Who logs in to machines that are created; another user than root gets sudo [default: root]
+    #[arg(long, value_name = "NAME")]
+    pub(crate) ssh_user: Option<String>,
+    /// Where libvirt is [default: qemu:///system]
+    #[arg(long, value_name = "URI")]
+    pub(crate) libvirt: Option<String>,
     /// Size of the machines: at least 2 processors and 4 GiB, 4 and 8, or 8 and 16
     #[arg(long, value_enum)]
     pub(crate) size: Option<StarterSize>,

@@ -7,6 +7,11 @@ use quorate_engine::catalog;
 use quorate_engine::manifest::ProviderKind;
 use std::str::FromStr;
 
+/// The newest patch release of the oldest minor version that Kubernetes maintains.
+const KUBERNETES: &str = "1.35.12";
+/// One may fail.
+const LOAD_BALANCERS: u32 = 2;
+const LIBVIRT: &str = "qemu:///system";
 const AWS_IMAGE: &str = "resolve:ssm:/aws/service/canonical/ubuntu/server/24.04/stable/current/amd64/hvm/ebs-gp3/ami-id";
 const AZURE_IMAGE: &str = "Canonical:ubuntu-24_04-lts:server:latest";
 
@@ -70,14 +75,27 @@ pub(super) fn cluster(
         control_planes,
         workers,
         size,
+        load_balancers: args.load_balancers.unwrap_or(LOAD_BALANCERS),
+        kubernetes: args.kubernetes.as_deref().unwrap_or(KUBERNETES).to_owned(),
+        ssh_user: args.ssh_user.clone(),
+        libvirt: args.libvirt.as_deref().unwrap_or(LIBVIRT).to_owned(),
     })
 }
 
 /// Why a flag would have no effect.
 fn unused_flag(args: &InitArgs, clouds: &[StarterCloud]) -> Option<&'static str> {
     let mut kinds = clouds.iter().map(|cloud| cloud.kind);
-    if args.image.is_some() && !kinds.any(|kind| kind == StarterProvider::Libvirt) {
+    let has_libvirt = kinds.any(|kind| kind == StarterProvider::Libvirt);
+    if args.image.is_some() && !has_libvirt {
         return Some("leave out `--image`: only libvirt needs it");
+    }
+    if args.libvirt.is_some() && !has_libvirt {
+        return Some("leave out `--libvirt`, or add `--provider libvirt`");
+    }
+    if clouds.is_empty() && (args.load_balancers.is_some() || args.ssh_user.is_some()) {
+        return Some(
+            "leave out `--load-balancers` and `--ssh-user`: they are for machines at a cloud",
+        );
     }
     let is_unused = clouds.is_empty() && (args.workers.is_some() || args.size.is_some());
     is_unused.then_some("leave out `--workers` and `--size`: they are for machines at a cloud")

@@ -4,11 +4,9 @@ use crate::args::{StarterProvider, StarterSize};
 use quorate_engine::yaml::scalar_text;
 use std::fmt::Write as _;
 
-/// A release that Kubernetes maintains.
-const KUBERNETES: &str = "1.35.2";
-
-/// Load balancers: one may fail.
-const ENTRY_POINTS: u32 = 2;
+/// Hetzner's types, by size.
+const HETZNER_CHEAP: [&str; 3] = ["cx23", "cx33", "cx43"];
+const HETZNER_REGULAR: [&str; 3] = ["cpx22", "cpx32", "cpx42"];
 
 /// What a starter manifest describes.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -21,6 +19,11 @@ pub(super) struct StarterCluster {
     pub(super) control_planes: u32,
     pub(super) workers: u32,
     pub(super) size: StarterSize,
+    pub(super) load_balancers: u32,
+    pub(super) kubernetes: String,
+    pub(super) ssh_user: Option<String>,
+    /// The endpoint of libvirt.
+    pub(super) libvirt: String,
 }
 
 /// A provider that creates machines.
@@ -45,23 +48,47 @@ impl StarterCloud {
         }
     }
 
-    /// What else the provider needs: its credentials, or where it is.
-    fn access(&self) -> &'static str {
-        match self.kind {
+    /// Its credentials, or where it is, with a comma behind. AWS and Google Cloud get those of the vendor's own
+    /// tools, which work with single sign-on and without keys of service accounts, too.
+    fn access(&self, libvirt: &str) -> String {
+        let field = match self.kind {
+            StarterProvider::Aws | StarterProvider::Gcp | StarterProvider::Static => {
+                return String::new();
+            }
             StarterProvider::Hetzner => "credentials: { env: HCLOUD_TOKEN }",
             StarterProvider::Digitalocean => "credentials: { env: DIGITALOCEAN_TOKEN }",
-            StarterProvider::Aws => "credentials: { file: ~/.aws/credentials }",
-            StarterProvider::Gcp => "credentials: { file: ~/.config/gcloud/quorate.json }",
             StarterProvider::Azure => "credentials: { file: ~/.azure/quorate.json }",
-            StarterProvider::Libvirt | StarterProvider::Static => "endpoint: \"qemu:///system\"",
+            StarterProvider::Libvirt => &format!("endpoint: {}", serde_json::Value::from(libvirt)),
+        };
+        format!("{field}, ")
+    }
+
+    /// The second number of its range, if it is the first, second or a later provider.
+    fn network(&self, number: u32) -> u32 {
+        match self.kind {
+            // Machines there have an address of one of the first ranges on their public interface, too.
+            StarterProvider::Digitalocean => 70,
+            _ => number * 10,
         }
     }
 
+    /// The line with a type that is bought if the first one is not on sale; empty if that is rare.
+    fn further_types(&self, size: StarterSize) -> String {
+        if !HETZNER_CHEAP.contains(&self.machine_type(size)) {
+            return String::new();
+        }
+        let further = HETZNER_REGULAR[size as usize];
+        format!(
+            "      machineTypes: [{further}]   # if that is sold out, as it often is; three to four times the price\n"
+        )
+    }
+
     fn machine_type(&self, size: StarterSize) -> &'static str {
-        // Hetzner has its cheapest types only in Europe.
         let types = match (self.kind, self.region.as_str()) {
-            (StarterProvider::Hetzner, "ash" | "hil" | "sin") => ["cpx21", "cpx31", "cpx41"],
-            (StarterProvider::Hetzner, _) => ["cx23", "cx33", "cx43"],
+            (StarterProvider::Hetzner, "ash" | "hil") => ["cpx21", "cpx31", "cpx41"],
+            (StarterProvider::Hetzner, "sin") => HETZNER_REGULAR,
+            // Hetzner has its cheapest types only in Europe.
+            (StarterProvider::Hetzner, _) => HETZNER_CHEAP,
             (StarterProvider::Digitalocean, _) => ["s-2vcpu-4gb", "s-4vcpu-8gb", "s-8vcpu-16gb"],
             (StarterProvider::Aws, _) => ["c6i.large", "c6i.xlarge", "c6i.2xlarge"],
             (StarterProvider::Gcp, _) => ["e2-standard-2", "e2-standard-4", "e2-standard-8"],
@@ -72,11 +99,7 @@ impl StarterCloud {
                 ["2x4GiB", "4x8GiB", "8x16GiB"]
             }
         };
-        match size {
-            StarterSize::Small => types[0],
-            StarterSize::Medium => types[1],
-            StarterSize::Large => types[2],
-        }
+        types[size as usize]
     }
 }
 
@@ -94,18 +117,27 @@ spec:
   protect: true
 
   kubernetes:
-    version: {KUBERNETES}
-    cni: {{ name: flannel }}
+    version: {}
+    # Pods use the mesh, and nothing is installed for that. Network policies need `calico` or `cilium`.
+    cni: {{ name: bridge }}
 
-  providers:
+  # Addresses for 254 machines. It cannot be changed later.
+  mesh: {{ cidr: 10.88.0.0/24 }}
+
 ",
-            scalar_text(&self.name)
+            scalar_text(&self.name),
+            scalar_text(&self.kubernetes)
         );
+        if let Some(user) = &self.ssh_user {
+            let _ = writeln!(out, "  ssh:\n    user: {}\n", scalar_text(user));
+        }
+        out.push_str("  providers:\n");
         for (cloud, number) in self.clouds.iter().zip(1..) {
-            let (name, access) = (cloud.name(), cloud.access());
+            let (name, access) = (cloud.name(), cloud.access(&self.libvirt));
+            let number = cloud.network(number);
             let _ = writeln!(
                 out,
-                "    - {{ name: {name}, type: {name}, {access}, networkCidr: 10.{number}0.0.0/16 }}"
+                "    - {{ name: {name}, type: {name}, {access}networkCidr: 10.{number}.0.0/16 }}"
             );
         }
         if !self.hosts.is_empty() {
@@ -116,7 +148,9 @@ spec:
             self.own_pools(&mut out);
         } else {
             self.made_pools(&mut out);
-            self.entry_points(&mut out);
+            if self.load_balancers > 0 {
+                self.entry_points(&mut out);
+            }
         }
         out
     }
@@ -126,11 +160,17 @@ spec:
         let roles = [
             ("control", "control-plane", self.control_planes, self.size),
             ("workers", "worker", self.workers, self.size),
-            ("lb", "load-balancer", ENTRY_POINTS, StarterSize::Small),
+            (
+                "lb",
+                "load-balancer",
+                self.load_balancers,
+                StarterSize::Small,
+            ),
         ];
         for (pool, role, nodes, size) in roles {
             for (cloud, count) in self.clouds.iter().zip(self.shares(nodes)) {
                 let (name, machine) = (cloud.name(), cloud.machine_type(size));
+                let further = cloud.further_types(size);
                 let [region, image] = [&cloud.region, &cloud.image].map(|text| scalar_text(text));
                 let _ = write!(
                     out,
@@ -138,7 +178,7 @@ spec:
       provider: {name}
       region: {region}
       machineType: {machine}
-      image: {image}
+{further}      image: {image}
       count: {count}
       roles: [{role}]
 "
@@ -171,7 +211,7 @@ spec:
 
     /// Load balancers, and what simulations need to know.
     fn entry_points(&self, out: &mut String) {
-        let clouds = self.clouds.iter().take(ENTRY_POINTS as usize);
+        let clouds = self.clouds.iter().take(self.load_balancers as usize);
         let pools = clouds.map(|cloud| format!("lb-{}", cloud.name()));
         let _ = write!(
             out,
@@ -230,6 +270,47 @@ mod tests {
         }
     }
 
+    fn usual() -> StarterCluster {
+        StarterCluster {
+            name: "shop".to_owned(),
+            clouds: Vec::new(),
+            hosts: Vec::new(),
+            control_planes: 3,
+            workers: 2,
+            size: StarterSize::Small,
+            load_balancers: 2,
+            kubernetes: "1.35.12".to_owned(),
+            ssh_user: None,
+            libvirt: "qemu:///system".to_owned(),
+        }
+    }
+
+    #[test]
+    fn starter_manifest_at_one_cloud_lacks_only_a_name_in_every_region() {
+        for (kind, provider) in [
+            (StarterProvider::Hetzner, manifest::ProviderKind::Hetzner),
+            (
+                StarterProvider::Digitalocean,
+                manifest::ProviderKind::Digitalocean,
+            ),
+        ] {
+            for region in quorate_engine::catalog::regions(provider) {
+                let cluster = StarterCluster {
+                    clouds: vec![cloud(kind, region.name)],
+                    ..usual()
+                };
+                assert_eq!(
+                    problems(&cluster),
+                    ["load-balancer-without-name"],
+                    "{}",
+                    region.name
+                );
+                let is_cheap = cluster.text().contains("machineType: cx23");
+                assert_eq!(cluster.text().contains("machineTypes: [cpx22]"), is_cheap);
+            }
+        }
+    }
+
     /// Codes of errors and warnings.
     fn problems(cluster: &StarterCluster) -> Vec<&'static str> {
         let text = cluster.text();
@@ -263,7 +344,7 @@ mod tests {
                     hosts: hosts.collect(),
                     control_planes,
                     workers,
-                    size: StarterSize::Small,
+                    ..usual()
                 });
             }
         }
@@ -279,26 +360,11 @@ mod tests {
                     cloud(StarterProvider::Gcp, "europe-west3"),
                     cloud(StarterProvider::Azure, "germanywestcentral"),
                 ],
-                hosts: Vec::new(),
-                control_planes: 3,
-                workers: 2,
                 size,
+                ..usual()
             };
             assert!(cluster.text().contains("survive: provider"));
             assert_eq!(problems(&cluster), ["load-balancer-without-name"]);
         }
-    }
-
-    #[test]
-    fn starter_manifest_at_one_cloud_lacks_only_a_name() {
-        let cluster = StarterCluster {
-            name: "shop".to_owned(),
-            clouds: vec![cloud(StarterProvider::Hetzner, "fsn1")],
-            hosts: Vec::new(),
-            control_planes: 3,
-            workers: 2,
-            size: StarterSize::Small,
-        };
-        assert_eq!(problems(&cluster), ["load-balancer-without-name"]);
     }
 }

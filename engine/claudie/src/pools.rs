@@ -171,7 +171,6 @@ fn set_labels(pool: &mut NodePool, instance: &PoolUse<'_>, target: &ClusterTrans
     set("claudie.io/nodepool", instance.claudie_name);
     set("claudie.io/node-type", kind);
     set("kubernetes.io/os", "linux");
-    set("kubernetes.io/arch", "amd64");
     set("v1.kubeone.io/operating-system", "ubuntu");
     match &instance.pool {
         ClaudiePool::Dynamic(from, _) => {

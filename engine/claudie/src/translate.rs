@@ -84,6 +84,7 @@ pub(super) fn translate(
         resilience: Resilience::default(),
         distances: Vec::new(),
         maintenance: None,
+        egress: quorate_manifest::manifest::Egress::default(),
         volumes: Default::default(),
         repair: Default::default(),
     };

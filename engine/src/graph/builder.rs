@@ -98,6 +98,7 @@ impl<'a> GraphBuilder<'a> {
             plane: !kubernetes.is_empty() && node.has_role(Role::ControlPlane),
             pods: self.pods(node),
             iscsi: node.has_role(Role::Worker) && self.longhorn(),
+            egress: self.topology.manifest.spec.egress.clone(),
         };
         self.add(&host, &node.provider, spec, &[&node.id]);
         let peer = node.id.child("peer");

@@ -6,6 +6,7 @@ use crate::topology::{Node, Topology};
 
 /// The taint that kubeadm gives to control planes.
 const CONTROL_PLANE_TAINT: &str = "node-role.kubernetes.io/control-plane";
+const NVIDIA_GPU: &str = "nvidia.com/gpu";
 
 pub(super) fn node_metadata(topology: &Topology, node: &Node) -> NodeMetadata {
     let place = [
@@ -26,6 +27,11 @@ pub fn pool_node_metadata(
     all.extend(labels);
     all.insert("quorate.dev/provider".to_owned(), pool.provider.clone());
     all.insert("quorate.dev/pool".to_owned(), pool.name.clone());
+    if pool.extended_resources.get(NVIDIA_GPU) > Some(&0) {
+        // The chart of NVIDIA's device plugin starts it only on nodes with such a label.
+        all.entry(format!("{NVIDIA_GPU}.present"))
+            .or_insert_with(|| "true".to_owned());
+    }
     let mut taints = pool.taints.clone();
     let works = pool.roles.contains(&Role::Worker);
     if !works && !taints.iter().any(|taint| taint.key == CONTROL_PLANE_TAINT) {
@@ -39,5 +45,25 @@ pub fn pool_node_metadata(
         labels: all.into_iter().collect(),
         annotations: pool.annotations.clone().into_iter().collect(),
         taints,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn nodes_with_gpus_have_the_label_for_the_device_plugin() {
+        for (gpus, labelled) in [(0, false), (1, true)] {
+            let pool = NodePool {
+                extended_resources: [(NVIDIA_GPU.to_owned(), gpus)].into(),
+                ..NodePool::default()
+            };
+            let label = ("nvidia.com/gpu.present".to_owned(), "true".to_owned());
+            assert_eq!(
+                pool_node_metadata(&pool, []).labels.contains(&label),
+                labelled
+            );
+        }
     }
 }

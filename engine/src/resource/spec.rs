@@ -4,7 +4,7 @@ use super::{
     ForwardedPort, Kind, LocalVolumes, MachineAccess, NodeMetadata, NodeSettings, OpenPort,
     PodBridge, ProxyBackend, ResourceId, RolePorts,
 };
-use crate::manifest::{DnsCheck, Domain, Role, StorageEngine};
+use crate::manifest::{DnsCheck, Domain, Egress, Role, StorageEngine};
 use crate::random::{hash_name, mix};
 use crate::units::PortRange;
 use ipnet::Ipv4Net;
@@ -71,6 +71,9 @@ pub enum ResourceSpec {
         /// Volumes are attached by iSCSI, as Longhorn's are.
         #[serde(default, skip_serializing_if = "std::ops::Not::not")]
         iscsi: bool,
+        /// Its proxy and its name servers.
+        #[serde(default, skip_serializing_if = "Egress::is_default")]
+        egress: Egress,
     },
     /// See [`Kind::Peer`].
     Peer {

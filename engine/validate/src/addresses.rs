@@ -2,6 +2,7 @@
 //!
 //! Assigns no address: the topology does.
 
+pub(crate) mod node_ranges;
 mod overlaps;
 mod sizes;
 #[cfg(test)]
@@ -35,6 +36,7 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
     hosts(view, &ranges, found);
     mesh(view, found);
     pods(view, found);
+    node_ranges::validate(view, found);
     bridge(view, found);
     services(view, found);
     for (path, provider) in with_paths(view.spec_path("providers"), &view.spec.providers) {

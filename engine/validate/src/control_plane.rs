@@ -3,6 +3,7 @@
 
 mod api_server;
 mod arguments;
+mod removed;
 #[cfg(test)]
 pub(crate) mod tests;
 mod volumes;
@@ -33,6 +34,9 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
     ] {
         let path = path.field(name);
         arguments::validate(name, arguments, &path, found);
+        if kubernetes.minor() >= Some(removed::REFUSED_SINCE) {
+            removed::validate(name, arguments, &path, found);
+        }
         volumes::validate(volumes, &path.field("extraVolumes"), found);
     }
     arguments::dns_domain(kubernetes, &path, found);

@@ -16,7 +16,7 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
     archive_checksum(view, found);
     repository_fingerprint(view, found);
     let path = view.spec_path("kubernetes").field("version");
-    let Some((major, minor, _)) = version_parts(version) else {
+    let Some((major, minor, patch)) = version_parts(version) else {
         found.push(
             Finding::error(
                 "kubernetes-version-form",
@@ -28,6 +28,15 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
         );
         return;
     };
+    let plain = format!("{major}.{minor}.{patch}");
+    if version.trim_start_matches('v') != plain && !has_own_packages(view) {
+        let message = format!("the Kubernetes project has no packages of `{version}`");
+        found.push(
+            Finding::warning("kubernetes-version-without-packages", &path, message)
+                .why("machines would be created, and none of them would become a node")
+                .fix(format!("write `{plain}`, or name a source in `packages`")),
+        );
+    }
     if EtcdVersion::for_kubernetes(version).is_err() {
         found.push(
             Finding::error(
@@ -61,6 +70,15 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
                     SUPPORTED_MINORS.end()
                 )),
         );
+    }
+}
+
+/// Whether packages come from somewhere else than the project's repository.
+fn has_own_packages(view: ManifestView<'_>) -> bool {
+    let kubernetes = view.spec.kubernetes.as_ref();
+    match kubernetes.and_then(|k| k.packages.as_ref()) {
+        Some(Packages::Repository(repository)) => repository.url.is_some(),
+        other => other.is_some(),
     }
 }
 
@@ -175,6 +193,23 @@ pub(crate) mod tests {
                 .with("roles-without-kubernetes")
                 .with_error(),
             case("kubernetes-version-form", path, json!("latest")),
+            case(
+                "kubernetes-version-without-packages",
+                path,
+                json!("v1.35.2+k3s1"),
+            ),
+            case(
+                "kubernetes-version-without-packages",
+                path,
+                json!("1.35.2-1.1"),
+            ),
+            case(
+                "kubernetes-version-without-packages",
+                path,
+                json!("1.35.02"),
+            ),
+            RuleCase::clean(path, json!("1.36.0-rc.1"))
+                .and_set("/spec/kubernetes/packages", json!({"directory": "rc"})),
             case("kubernetes-version-unsupported", path, json!("1.34.9"))
                 .with("cluster-dns-on-one-node")
                 .with_warning(),

@@ -11,7 +11,9 @@ mod distances;
 mod dns;
 mod dns_names;
 pub mod domains;
+mod egress;
 mod etcd;
+mod kubelet;
 mod kubernetes;
 mod labels;
 mod largest_cluster;
@@ -168,6 +170,8 @@ pub const CODES: &[&str] = &[
     "host-inside-cidr",
     "mesh-too-small",
     "pods-too-small",
+    "node-range-impossible",
+    "max-pods-exceed-range",
     "bridge-pods-too-small",
     "services-too-small",
     "services-too-large",
@@ -218,11 +222,19 @@ pub const CODES: &[&str] = &[
     "kubernetes-version-unsupported",
     "needs-kubernetes",
     "checksum-malformed",
+    "kubernetes-version-without-packages",
+    // kubelet
+    "setting-refused",
+    "setting-ignored",
+    "eviction-defaults-lost",
+    // egress
+    "proxy-malformed",
     // cluster dns
     "cluster-dns-on-one-node",
     // control plane
     "argument-with-dash",
     "argument-owned",
+    "argument-removed",
     "argument-twice",
     "anonymous-auth-off",
     "volume-path-relative",
@@ -317,6 +329,8 @@ pub fn validate(manifest: &Manifest) -> Vec<Finding> {
         two_losses::validate,
         etcd::validate,
         kubernetes::validate,
+        kubelet::validate,
+        egress::validate,
         cluster_dns::validate,
         control_plane::validate,
         storage::validate,

@@ -68,11 +68,12 @@ fn without_credentials(kind: ProviderKind) -> Option<&'static str> {
         | Kind::Azure
         | Kind::Digitalocean
         | Kind::Openstack
+        | Kind::Ovh
         | Kind::Cloudflare => Some(
             "a simulation needs none; other commands use those of the vendor's own tools, which \
              may belong to another account",
         ),
-        Kind::Oci | Kind::Exoscale | Kind::Ovh | Kind::Cloudrift | Kind::Verda => {
+        Kind::Oci | Kind::Exoscale | Kind::Cloudrift | Kind::Verda => {
             Some("a simulation needs none, but nothing can be created there")
         }
         Kind::Rfc2136 => {
@@ -87,8 +88,15 @@ fn credentials(path: &Path, provider: &Provider, found: &mut Vec<Finding>) {
         && provider.credentials.is_none()
     {
         let message = format!("`{}` names no credentials", provider.name);
+        let finding = match provider.kind {
+            // Single sign-on there has nothing that a manifest could name.
+            ProviderKind::Aws | ProviderKind::Gcp => {
+                Finding::note("credentials-missing", path, message)
+            }
+            _ => Finding::warning("credentials-missing", path, message),
+        };
         found.push(
-            Finding::warning("credentials-missing", path, message)
+            finding
                 .why(why)
                 .fix("say where to find them: `credentials: { env: NAME }`, `file` or `secret`"),
         );

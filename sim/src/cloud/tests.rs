@@ -150,6 +150,7 @@ fn os(machine: &Resource) -> Arc<Resource> {
         plane: false,
         pods: None,
         iscsi: false,
+        egress: quorate_engine::manifest::Egress::default(),
     };
     on(machine, "host", spec)
 }

@@ -181,6 +181,8 @@ fn classify_exit(code: i32, job: &MachineJob<'_>, stderr: &str) -> (ErrorClass, 
     if any(&[
         "sudo: a password is required",
         "sudo: a terminal is required",
+        // The words of sudo-rs.
+        "interactive authentication is required",
         "sudoers",
         "run sudo",
     ]) {

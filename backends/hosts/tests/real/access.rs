@@ -38,6 +38,7 @@ impl AccessLab {
             plane: false,
             pods: None,
             iscsi: false,
+            egress: quorate_engine::manifest::Egress::default(),
         };
         assert_eq!(lab.make(host).await, Ok(Reply::Done));
         Some(lab)

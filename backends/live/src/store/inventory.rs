@@ -36,6 +36,9 @@ pub struct MachineFacts {
     pub private: Option<Ipv4Addr>,
     /// The ssh host key that it has to show.
     pub pin: Option<PinnedKey>,
+    /// The key that its provider names is not the machine's any more: a person has given it up.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub delivered_key_given_up: bool,
     /// The public key of its mesh interface.
     pub mesh_key: Option<MeshKey>,
     /// The time of the observation, in milliseconds since the Unix epoch.
@@ -109,7 +112,11 @@ impl MachineObservation {
                         .is_none_or(|id| *id == seen.provider_id)
                 };
                 let known = before.filter(same).unwrap_or_default();
-                let delivered = seen.host_key.as_ref().map(|key| PinnedKey {
+                let delivered = seen
+                    .host_key
+                    .as_ref()
+                    .filter(|_| !known.delivered_key_given_up);
+                let delivered = delivered.map(|key| PinnedKey {
                     key: key.clone(),
                     source: PinSource::Provider,
                 });
@@ -120,6 +127,7 @@ impl MachineObservation {
                     public: seen.address,
                     private: seen.private,
                     pin: delivered.or(known.pin),
+                    delivered_key_given_up: known.delivered_key_given_up,
                     mesh_key: known.mesh_key,
                     seen_ms: now_ms,
                 })
@@ -158,7 +166,11 @@ impl StateStore {
         self.pins.set(machine, None);
         let row = self.inventory()?.remove(machine);
         if let Some(row) = row {
-            let bare = MachineFacts { pin: None, ..row };
+            let bare = MachineFacts {
+                pin: None,
+                delivered_key_given_up: row.external.is_some(),
+                ..row
+            };
             self.write("drop a host key in", |writing| {
                 writing.put_machine(machine, &bare)
             })?;

@@ -67,6 +67,7 @@ impl OpenedProviders {
         });
         let hosts = hosts
             .with_maintenance(manifest.spec.maintenance.clone())
+            .with_network_plugin(kubernetes.map(|k| k.cni.name))
             .with_authorities_after(kubernetes.and_then(|k| k.ca_issued_after));
         Ok(Self {
             adapters,

@@ -5,6 +5,7 @@
 mod control_plane;
 mod data_set;
 mod distance;
+mod egress;
 mod etcd;
 mod firewall;
 mod kubernetes;
@@ -25,6 +26,7 @@ mod workload_object;
 pub use control_plane::*;
 pub use data_set::*;
 pub use distance::*;
+pub use egress::*;
 pub use etcd::*;
 pub use firewall::*;
 pub use kubernetes::*;
@@ -119,6 +121,9 @@ pub struct Cluster {
     /// everything else like all machines.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub firewall: Option<Firewall>,
+    /// How machines reach package sources and registries: a proxy, name servers.
+    #[serde(default, skip_serializing_if = "Egress::is_default")]
+    pub egress: Egress,
     /// The WireGuard network that joins all nodes.
     #[serde(default)]
     pub mesh: Mesh,

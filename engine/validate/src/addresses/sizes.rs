@@ -1,5 +1,6 @@
 //! Ranges must be large enough for all nodes, pods and services.
 
+use super::node_ranges::{POD_PREFIX, node_prefix};
 use crate::view::ManifestView;
 use ipnet::Ipv4Net;
 use quorate_engine::diagnostic::{Finding, Path};
@@ -9,8 +10,6 @@ use std::net::Ipv4Addr;
 
 /// The largest private range, 10.0.0.0/8.
 const PRIVATE_PREFIX_MIN: u8 = 8;
-/// The prefix of the pod range that each node is given by kubeadm's default.
-const POD_PREFIX: u8 = 24;
 /// kubeadm gives the tenth service address to DNS; 16 is the smallest range that has one.
 const SERVICE_PREFIX_MAX: u8 = 28;
 /// API servers refuse service ranges of more than 20 bits.
@@ -51,20 +50,21 @@ pub(super) fn mesh(view: ManifestView<'_>, found: &mut Vec<Finding>) {
 }
 
 pub(super) fn pods(view: ManifestView<'_>, found: &mut Vec<Finding>) {
-    let Some(net) = view.spec.kubernetes.as_ref().map(|k| k.pod_cidr) else {
+    let Some(kubernetes) = &view.spec.kubernetes else {
         return;
     };
+    let (net, each) = (kubernetes.pod_cidr, node_prefix(kubernetes));
     let runs_pods = |roles: &[Role]| roles.iter().any(|role| *role != Role::LoadBalancer);
     let members = view.spec.node_pools.iter().filter(|p| runs_pods(&p.roles));
     let most: u64 = members.map(|p| p.node_range().1).sum();
-    let room = match POD_PREFIX.checked_sub(net.prefix_len()) {
+    let room = match each.checked_sub(net.prefix_len()) {
         Some(bits) => 1u64 << bits,
         None => 0,
     };
     if room < most {
         let message =
-            format!("{net} has room for {room} nodes with a /24 each, and there may be {most}");
-        let prefix = 24u32.saturating_sub(most.next_power_of_two().trailing_zeros());
+            format!("{net} has room for {room} nodes with a /{each} each, and there may be {most}");
+        let prefix = u32::from(each).saturating_sub(most.next_power_of_two().trailing_zeros());
         found.push(
             Finding::error(
                 "pods-too-small",

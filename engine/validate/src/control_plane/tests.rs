@@ -35,6 +35,12 @@ pub(crate) fn cases() -> Vec<RuleCase> {
         )
         .with_error(),
         RuleCase::clean(KUBELET, json!({"clusterDomain": "cluster.local"})),
+        case(
+            "argument-removed",
+            "/spec/kubernetes/controllerManager",
+            arguments(json!({"pod-eviction-timeout": "30s"})),
+        )
+        .with_error(),
         case("argument-twice", SERVER, both).with_error(),
         case(
             "anonymous-auth-off",

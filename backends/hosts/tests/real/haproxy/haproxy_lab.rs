@@ -66,6 +66,7 @@ impl HaproxyLab {
             plane: false,
             pods: None,
             iscsi: false,
+            egress: quorate_engine::manifest::Egress::default(),
         };
         for node in &world.net.nodes[1..] {
             node.by_hand(&server(&format!("n{}", node.number)));

@@ -13,6 +13,7 @@ pub(super) fn host() -> ResourceSpec {
         plane: false,
         pods: None,
         iscsi: false,
+        egress: quorate_engine::manifest::Egress::default(),
     }
 }
 

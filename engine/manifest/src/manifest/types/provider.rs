@@ -86,7 +86,7 @@ pub enum ProviderKind {
     Oci,
     /// Exoscale.
     Exoscale,
-    /// OVHcloud.
+    /// OVHcloud's Public Cloud, through its OpenStack API.
     Ovh,
     /// CloudRift.
     Cloudrift,
@@ -123,7 +123,7 @@ impl ProviderKind {
 
     /// Types of which this version can create, prepare and change something. All others can only be
     /// planned and simulated.
-    pub const WITH_ADAPTER: [Self; 11] = [
+    pub const WITH_ADAPTER: [Self; 12] = [
         Self::Hetzner,
         Self::Aws,
         Self::Gcp,
@@ -132,6 +132,7 @@ impl ProviderKind {
         Self::Openstack,
         Self::Libvirt,
         Self::Static,
+        Self::Ovh,
         Self::Cloudflare,
         Self::Rfc2136,
         Self::Builtin,
@@ -140,7 +141,10 @@ impl ProviderKind {
     /// Whether new machines there get the `disks` of their pool.
     #[must_use]
     pub fn adds_disks(self) -> bool {
-        matches!(self, Self::Aws | Self::Gcp | Self::Azure | Self::Openstack)
+        matches!(
+            self,
+            Self::Aws | Self::Gcp | Self::Azure | Self::Openstack | Self::Ovh
+        )
     }
 
     /// Whether machines can be had there.

@@ -1,0 +1,82 @@
+# Lets the mesh and the pods through ufw and firewalld. These drop packets whatever Quorate's own filter
+# accepts. Part of other scripts. Q_PORT: the mesh's port; Q_INSIDE: the interfaces of mesh and pods, with
+# `+` for any ending; empty: the user manages the machine's firewall. Q_CLIENTS: ports for clients.
+#
+# Ports for clients stay as the owner of that firewall has set them.
+
+# The rules that Quorate has added, one a line: the program, then its words for the rule.
+opened=$var/opened
+
+# Prints the name of the firewall that is active, if any.
+other_firewall() {
+    if has ufw && grep -qx 'ENABLED=yes' /etc/ufw/ufw.conf 2>/dev/null; then
+        echo ufw
+    elif has firewall-cmd && firewall-cmd -q --state 2>/dev/null; then
+        echo firewalld
+    fi
+}
+
+# wanted_rules FIREWALL
+wanted_rules() {
+    case $1 in
+    ufw) echo "ufw allow $Q_PORT/udp" ;;
+    firewalld) echo "firewalld --add-port=$Q_PORT/udp" ;;
+    esac
+    for name in $Q_INSIDE; do
+        case $1 in
+        ufw) printf 'ufw %s in on %s\n' allow "$name" "route allow" "$name" ;;
+        firewalld) echo "firewalld --zone=trusted --add-interface=$name" ;;
+        esac
+    done
+}
+
+# add_rule FIREWALL WORD..., remove_rule FIREWALL WORD...: now, and for later boots.
+add_rule() {
+    if [ "$1" = ufw ]; then
+        "$@" comment Quorate
+    else
+        shift
+        firewall-cmd -q "$@" && firewall-cmd -q --permanent "$@"
+    fi >&2
+}
+remove_rule() {
+    case "$1 $2" in
+    "ufw route") shift 2 && ufw route delete "$@" ;;
+    ufw*) shift && ufw delete "$@" ;;
+    *)
+        shift
+        # shellcheck disable=SC2046 # a list of words
+        set -- $(echo "$*" | sed 's/--add-/--remove-/')
+        firewall-cmd -q "$@" && firewall-cmd -q --permanent "$@"
+        ;;
+    esac >&2
+}
+
+# close_other_firewall [RULES]: removes the rules of Quorate that are not among these.
+close_other_firewall() {
+    [ -e "$opened" ] || return 0
+    grep -vxF -e "${1:-}" "$opened" | while read -r rule; do
+        # shellcheck disable=SC2086 # a list of words
+        remove_rule $rule </dev/null || note "the firewall keeps the rule \`$rule\`"
+    done
+    { grep -xF -e "${1:-}" "$opened" || true; } | write_file "$opened"
+}
+
+open_other_firewall() {
+    firewall=$(other_firewall)
+    [ -n "$firewall" ] || return 0
+    if [ -z "$Q_INSIDE" ]; then
+        note "$firewall is active: it has to let in UDP port $Q_PORT, and all packets from $interface and" \
+            "from pods"
+        return 0
+    fi
+    rules=$(wanted_rules "$firewall")
+    close_other_firewall "$rules"
+    : >>"$opened"
+    echo "$rules" | grep -vxFf "$opened" | while read -r rule; do
+        # shellcheck disable=SC2086 # a list of words
+        add_rule $rule </dev/null || fail 1 "$firewall refuses the rule \`$rule\`"
+        echo "$rule" >>"$opened"
+    done
+    note "$firewall is active, and now lets the mesh and the pods in${Q_CLIENTS:+: for clients, open $Q_CLIENTS in it yourself}"
+}

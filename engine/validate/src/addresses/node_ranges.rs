@@ -1,0 +1,96 @@
+//! The range of pod addresses of each node: Kubernetes can hand it out, and it has room for the node's pods.
+
+use crate::view::ManifestView;
+use quorate_engine::diagnostic::Finding;
+use quorate_engine::manifest::{CniName, Kubernetes};
+
+/// The prefix of the pod range that each node is given by kubeadm's default.
+pub(super) const POD_PREFIX: u8 = 24;
+/// The controller manager counts at most 2^16 ranges.
+const MOST_BITS: u8 = 16;
+/// The kubelet's default.
+const MAX_PODS: u64 = 110;
+/// Network, gateway and broadcast.
+const RESERVED: u64 = 3;
+
+/// The argument of the controller manager that sets another prefix, and its value.
+fn given_prefix(kubernetes: &Kubernetes) -> Option<(&str, &str)> {
+    let mut arguments = kubernetes.controller_manager.extra_args.pairs().into_iter();
+    arguments.rfind(|(name, _)| ["node-cidr-mask-size", "node-cidr-mask-size-ipv4"].contains(name))
+}
+
+/// The prefix of each node's range. Only Flannel takes it from the controller manager.
+pub(super) fn node_prefix(kubernetes: &Kubernetes) -> u8 {
+    let given = given_prefix(kubernetes).filter(|_| kubernetes.cni.name == CniName::Flannel);
+    let given = given.and_then(|(_, value)| value.parse().ok());
+    given.filter(|prefix| *prefix <= 32).unwrap_or(POD_PREFIX)
+}
+
+pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
+    let Some(kubernetes) = &view.spec.kubernetes else {
+        return;
+    };
+    let path = view.spec_path("kubernetes");
+    let arguments = path.field("controllerManager").field("extraArgs");
+    let all = kubernetes.pod_cidr;
+    let possible = all.prefix_len()..=(all.prefix_len() + MOST_BITS).min(32);
+    if let Some((name, value)) = given_prefix(kubernetes)
+        && !value.parse().is_ok_and(|prefix| possible.contains(&prefix))
+    {
+        let message = format!("{all} cannot be divided by `{name}: {value}`");
+        let (least, most) = possible.into_inner();
+        return found.push(
+            Finding::error("node-range-impossible", &arguments, message)
+                .why("the controller manager does not start with it")
+                .fix(format!(
+                    "write a number from {least} to {most}; 24 is usual"
+                )),
+        );
+    }
+    // The other plugins give a node more addresses when it needs them, or have settings of their own.
+    if !matches!(kubernetes.cni.name, CniName::Flannel | CniName::Bridge) {
+        return;
+    }
+    let prefix = node_prefix(kubernetes);
+    let room = (1u64 << (32 - prefix)).saturating_sub(RESERVED);
+    let given = kubernetes.kubelet.get("maxPods").and_then(|it| it.as_u64());
+    let pods = given.unwrap_or(MAX_PODS);
+    if pods > room {
+        let path = given.map_or(arguments, |_| path.field("kubelet").field("maxPods"));
+        let message =
+            format!("a node takes {pods} pods, and its /{prefix} has addresses for {room}");
+        found.push(
+            Finding::warning("max-pods-exceed-range", &path, message)
+                .why("further pods are scheduled there, and never start")
+                .fix(format!("set `kubelet.maxPods` to {room} or less")),
+        );
+    }
+}
+
+#[cfg(test)]
+pub(crate) mod tests {
+    use crate::rule_cases::{RuleCase, assert_codes, case};
+    use serde_json::json;
+
+    pub(crate) fn cases() -> Vec<RuleCase> {
+        let manager = "/spec/kubernetes/controllerManager";
+        let mask = |size: &str| json!({"extraArgs": {"node-cidr-mask-size": size}});
+        let many = json!({"maxPods": 400});
+        let cases = [
+            case("node-range-impossible", manager, mask("15")).with("pods-too-small"),
+            case("node-range-impossible", manager, mask("/24")).with_error(),
+            case("pods-too-small", manager, mask("16")).with_error(),
+            case("max-pods-exceed-range", manager, mask("26")).with_warning(),
+            case("max-pods-exceed-range", "/spec/kubernetes/kubelet", many),
+            RuleCase::clean(manager, mask("23")),
+        ];
+        let flannel =
+            |one: RuleCase| one.and_set("/spec/kubernetes/cni", json!({"name": "flannel"}));
+        cases.map(flannel).into()
+    }
+
+    #[test]
+    fn node_range_rules_report_their_codes() {
+        assert_codes(cases());
+    }
+}

@@ -1,0 +1,71 @@
+//! The proxy of machines: an address that their programs can use, without a secret.
+
+use super::view::{ManifestView, with_paths};
+use quorate_engine::diagnostic::Finding;
+
+pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
+    let (egress, path) = (&view.spec.egress, view.spec_path("egress"));
+    if let Some(proxy) = &egress.proxy {
+        let path = path.field("proxy");
+        if proxy.contains('@') {
+            found.push(
+                Finding::error("proxy-malformed", &path, "the proxy's address has a login")
+                    .why("a manifest never contains credentials")
+                    .fix("remove the login, and let the proxy accept the machines' addresses"),
+            );
+        } else if !is_proxy_address(proxy) {
+            let message = format!("`{proxy}` is not the address of an HTTP proxy");
+            found.push(
+                Finding::error("proxy-malformed", &path, message)
+                    .why("machines could download nothing")
+                    .fix("write scheme, host and port, like `http://proxy.example.com:3128`"),
+            );
+        }
+    }
+    for (path, name) in with_paths(path.field("noProxy"), &egress.no_proxy) {
+        if !is_made_of(name, ".-_:/") {
+            let message = format!("`{name}` is not one name or address");
+            found.push(
+                Finding::error("proxy-malformed", &path, message)
+                    .why("apt, curl and containerd do not agree on patterns and lists")
+                    .fix("write one name in each entry, and `.example.com` for a whole domain"),
+            );
+        }
+    }
+}
+
+fn is_proxy_address(text: &str) -> bool {
+    let rest = text.strip_prefix("http://");
+    let rest = rest.or_else(|| text.strip_prefix("https://"));
+    rest.is_some_and(|rest| is_made_of(rest.trim_end_matches('/'), ".-_:[]"))
+}
+
+/// Whether a text has only letters, digits and these signs, and is not empty.
+fn is_made_of(text: &str, signs: &str) -> bool {
+    let allowed = |c: char| c.is_ascii_alphanumeric() || signs.contains(c);
+    !text.is_empty() && text.chars().all(allowed)
+}
+
+#[cfg(test)]
+pub(crate) mod tests {
+    use crate::rule_cases::{RuleCase, assert_codes, case};
+    use serde_json::json;
+
+    pub(crate) fn cases() -> Vec<RuleCase> {
+        let (at, proxy) = ("/spec/egress", "http://proxy.example.com:3128/");
+        let wrong = |egress| case("proxy-malformed", at, egress).with_error();
+        vec![
+            wrong(json!({"proxy": "proxy.example.com:3128"})),
+            wrong(json!({"proxy": "http://ana:secret@proxy.example.com"})),
+            wrong(json!({"proxy": "http://proxy\"\nExecStart=x"})),
+            wrong(json!({"proxy": proxy, "noProxy": ["a.example.com, b.example.com"]})),
+            wrong(json!({"proxy": proxy, "noProxy": ["*.example.com"]})),
+            RuleCase::clean(at, json!({"proxy": proxy, "noProxy": [".example.com"]})),
+        ]
+    }
+
+    #[test]
+    fn egress_rules_report_their_codes() {
+        assert_codes(cases());
+    }
+}

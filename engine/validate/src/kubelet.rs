@@ -1,0 +1,217 @@
+//! Settings of kubelets and kube-proxy with which they do not start, or that do something else than it seems.
+//!
+//! Kubelet 1.34 refuses each setting that is an error here. Knows only common fields.
+
+use super::view::ManifestView;
+use quorate_engine::diagnostic::{Finding, Path};
+use serde_json::Value;
+use std::collections::BTreeMap;
+
+/// Fields with whole numbers: the smallest and the largest value.
+const NUMBERS: [(&str, i64, i64); 4] = [
+    ("imageGCHighThresholdPercent", 0, 100),
+    ("imageGCLowThresholdPercent", 0, 100),
+    ("maxPods", 0, i32::MAX as i64),
+    ("containerLogMaxFiles", 2, i32::MAX as i64),
+];
+
+/// Fields with maps whose values are text, even if they are numbers.
+const MAPS_OF_TEXT: [&str; 6] = [
+    "evictionHard",
+    "evictionSoft",
+    "evictionSoftGracePeriod",
+    "evictionMinimumReclaim",
+    "kubeReserved",
+    "systemReserved",
+];
+
+/// The modes of kube-proxy on Linux; the empty one stands for the default.
+const PROXY_MODES: [&str; 4] = ["", "iptables", "ipvs", "nftables"];
+
+/// The settings of one component, and their place.
+struct Settings<'a> {
+    fields: &'a BTreeMap<String, Value>,
+    path: Path,
+}
+
+pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
+    let Some(kubernetes) = &view.spec.kubernetes else {
+        return;
+    };
+    let of = |name, fields| Settings {
+        fields,
+        path: view.spec_path("kubernetes").field(name),
+    };
+    let kubelet = of("kubelet", &kubernetes.kubelet);
+    let proxy = of("kubeProxy", &kubernetes.kube_proxy);
+    for settings in [&kubelet, &proxy] {
+        flags_as_fields(settings, found);
+    }
+    forms(&kubelet, found);
+    pairs(&kubelet, found);
+    evictions(&kubelet, found);
+    let mode = proxy.fields.get("mode").and_then(Value::as_str);
+    if let Some(mode) = mode.filter(|mode| !PROXY_MODES.contains(mode)) {
+        let message = format!("kube-proxy has no mode `{mode}`");
+        found.push(
+            Finding::error("setting-refused", &proxy.path.field("mode"), message)
+                .why("it would not start, and no service would answer")
+                .fix("write `iptables`, `nftables` or `ipvs`"),
+        );
+    }
+}
+
+impl Settings<'_> {
+    fn number(&self, field: &str) -> Option<i64> {
+        self.fields.get(field)?.as_i64()
+    }
+
+    fn entries(&self, field: &str) -> impl Iterator<Item = (&String, &Value)> + use<'_> {
+        let map = self.fields.get(field).and_then(Value::as_object);
+        map.into_iter().flatten()
+    }
+
+    fn refused(&self, field: &str, message: String, fix: impl Into<String>) -> Finding {
+        Finding::error("setting-refused", &self.path.field(field), message)
+            .why("no kubelet starts with it")
+            .fix(fix.into())
+    }
+}
+
+/// No field has a dash in its name, and flags of the same meaning do.
+fn flags_as_fields(settings: &Settings<'_>, found: &mut Vec<Finding>) {
+    for name in settings.fields.keys().filter(|name| name.contains('-')) {
+        let message = format!("`{name}` is written like a flag, and is no field");
+        found.push(
+            Finding::warning("setting-ignored", &settings.path.field(name), message)
+                .why("it has no effect")
+                .fix("write the name of the field, such as `maxPods` for `--max-pods`"),
+        );
+    }
+}
+
+fn forms(kubelet: &Settings<'_>, found: &mut Vec<Finding>) {
+    for (field, least, most) in NUMBERS {
+        let given = kubelet.fields.get(field).filter(|value| !value.is_null());
+        let fits = |number: i64| (least..=most).contains(&number);
+        if let Some(value) = given.filter(|value| !value.as_i64().is_some_and(fits)) {
+            let message = format!("`{field}` cannot be {value}");
+            let fix = format!("write a number from {least} to {most}, without quotes");
+            found.push(kubelet.refused(field, message, fix));
+        }
+    }
+    for field in MAPS_OF_TEXT {
+        for (key, value) in kubelet.entries(field).filter(|(_, it)| it.is_number()) {
+            let message = format!("`{key}` of `{field}` is a number, and has to be text");
+            found.push(kubelet.refused(field, message, format!("write `\"{value}\"`")));
+        }
+    }
+}
+
+/// Fields that limit or need each other.
+fn pairs(kubelet: &Settings<'_>, found: &mut Vec<Finding>) {
+    let [high, low] = ["imageGCHighThresholdPercent", "imageGCLowThresholdPercent"];
+    let (most, least) = (kubelet.number(high), kubelet.number(low));
+    let given = if most.is_some() { high } else { low };
+    let (most, least) = (most.unwrap_or(85), least.unwrap_or(80));
+    if least >= most {
+        let message =
+            format!("images would be removed from {most} % of the disk down to {least} %");
+        let fix = format!("set `{low}` below `{high}`");
+        found.push(kubelet.refused(given, message, fix));
+    }
+    let [parallel, serial] = ["maxParallelImagePulls", "serializeImagePulls"];
+    let is_serial = kubelet.fields.get(serial) == Some(&Value::Bool(true));
+    if is_serial && kubelet.number(parallel).is_some_and(|pulls| pulls > 1) {
+        let message = format!("`{parallel}` contradicts `{serial}`");
+        found.push(kubelet.refused(parallel, message, format!("remove `{serial}`")));
+    }
+    let enforced = "enforceNodeAllocatable";
+    let parts = kubelet.fields.get(enforced).and_then(Value::as_array);
+    for (part, group) in [
+        ("kube-reserved", "kubeReservedCgroup"),
+        ("system-reserved", "systemReservedCgroup"),
+    ] {
+        let is_enforced = parts.is_some_and(|parts| parts.contains(&part.into()));
+        if is_enforced && !kubelet.fields.contains_key(group) {
+            let message = format!("`{part}` is enforced on no control group");
+            found.push(kubelet.refused(enforced, message, format!("add `{group}`")));
+        }
+    }
+}
+
+fn evictions(kubelet: &Settings<'_>, found: &mut Vec<Finding>) {
+    let has = |field, signal: &str| kubelet.entries(field).any(|(key, _)| key == signal);
+    let periods = "evictionSoftGracePeriod";
+    for (signal, value) in kubelet.entries("evictionSoft") {
+        // These two values turn a threshold off.
+        if !has(periods, signal) && value != "0%" && value != "100%" {
+            let message = format!("the soft threshold of `{signal}` has no grace period");
+            let fix = format!("add `{periods}: {{ {signal}: 90s }}`");
+            found.push(kubelet.refused("evictionSoft", message, fix));
+        }
+    }
+    let (hard, merge) = ("evictionHard", "mergeDefaultEvictionSettings");
+    let is_merged = kubelet.fields.get(merge) == Some(&Value::Bool(true));
+    if kubelet.entries(hard).count() > 0 && !has(hard, "nodefs.available") && !is_merged {
+        let message = "this turns the default thresholds for disks off";
+        found.push(
+            Finding::warning("eviction-defaults-lost", &kubelet.path.field(hard), message)
+                .why("pods could fill the disk of their node")
+                .fix(format!("add `{merge}: true`")),
+        );
+    }
+}
+
+#[cfg(test)]
+pub(crate) mod tests {
+    use crate::rule_cases::{RuleCase, assert_codes, case};
+    use serde_json::json;
+
+    const AT: &str = "/spec/kubernetes/kubelet";
+
+    pub(crate) fn cases() -> Vec<RuleCase> {
+        let refused = |settings| case("setting-refused", AT, settings).with_error();
+        let memory = json!({"memory.available": "5%"});
+        let mode = json!({"mode": "userspace"});
+        vec![
+            refused(json!({"imageGCHighThresholdPercent": 80})),
+            refused(json!({"imageGCLowThresholdPercent": 90})),
+            refused(json!({"imageGCHighThresholdPercent": 101})),
+            refused(json!({"maxPods": "30"})),
+            refused(json!({"containerLogMaxFiles": 1})),
+            refused(json!({"systemReserved": {"cpu": 1}})),
+            refused(json!({"maxParallelImagePulls": 3, "serializeImagePulls": true})),
+            refused(json!({"enforceNodeAllocatable": ["pods", "kube-reserved"]})),
+            refused(json!({"evictionSoft": memory})),
+            case("setting-refused", "/spec/kubernetes/kubeProxy", mode).with_error(),
+            case("setting-ignored", AT, json!({"max-pods": 30})).with_warning(),
+            case(
+                "eviction-defaults-lost",
+                AT,
+                json!({"evictionHard": memory}),
+            )
+            .with_warning(),
+        ]
+    }
+
+    #[test]
+    fn kubelet_rules_report_their_codes() {
+        assert_codes(cases());
+    }
+
+    #[test]
+    fn usual_settings_have_no_finding() {
+        let settings = json!({
+            "imageGCHighThresholdPercent": 70,
+            "imageGCLowThresholdPercent": 60,
+            "maxParallelImagePulls": 3,
+            "systemReserved": {"cpu": "100m"},
+            "evictionHard": {"memory.available": "200Mi"},
+            "mergeDefaultEvictionSettings": true,
+            "evictionSoft": {"memory.available": "500Mi"},
+            "evictionSoftGracePeriod": {"memory.available": "90s"},
+        });
+        assert_codes(vec![RuleCase::clean(AT, settings)]);
+    }
+}
