@@ -8,6 +8,11 @@ on:
 permissions: {}
 
 jobs:
+  checks:
+    uses: ./.github/workflows/checks.yml
+    permissions:
+      contents: read
+
   packages:
     strategy:
       matrix:
@@ -40,7 +45,7 @@ jobs:
           path: dist
 
   release:
-    needs: packages
+    needs: [checks, packages]
     runs-on: ubuntu-24.04
     permissions:
       contents: write

@@ -65,7 +65,7 @@ pub(crate) use live::LiveCommand;
 #[cfg(feature = "live")]
 pub(crate) use mesh::{MeshCommand, MeshRotateArgs, MeshRunArgs};
 #[cfg(feature = "live")]
-pub(crate) use providers::{ProvidersArgs, ProvidersCommand};
+pub(crate) use providers::{ProvidersArgs, ProvidersCommand, ProvidersTestArgs};
 #[cfg(feature = "live")]
 pub(crate) use recover::RecoverArgs;
 #[cfg(feature = "reports")]

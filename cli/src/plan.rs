@@ -17,6 +17,8 @@ use crate::input;
 use crate::read_manifest::read_manifest;
 use crate::terminal;
 use consequences::Consequences;
+#[cfg(feature = "live")]
+pub(crate) use consequences::price;
 use quorate_engine::manifest::{Manifest, NodePool};
 use quorate_engine::observation::Observation;
 use quorate_engine::plan::{Plan, critical_path};

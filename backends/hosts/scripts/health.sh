@@ -8,7 +8,7 @@ if has ping; then
     for peer in $Q_PEERS; do
         ping -q -n -c 3 -i 0.3 -W 2 "$peer" >"$work/$peer.small" 2>/dev/null &
         # Fragmentation is forbidden, so this packet arrives only if the MTU is right.
-        ping -q -n -c 2 -i 0.3 -W 2 -M do -s "$Q_LARGE" "$peer" >"$work/$peer.large" 2>/dev/null &
+        ping -q -n -c 2 -i 0.3 -W 2 -M "do" -s "$Q_LARGE" "$peer" >"$work/$peer.large" 2>/dev/null &
     done
     wait
 fi

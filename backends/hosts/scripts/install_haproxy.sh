@@ -59,6 +59,7 @@ start_proxy() {
         return
     fi
     # Without a service manager: as a separate process, without our lock and pipes.
+    # shellcheck disable=SC2046 # a list of words
     setsid $(nice_prefix 10) "$haproxy" -W -f "$proxy_config" -p "$proxy_pid" \
         </dev/null >>"$proxy_log" 2>&1 9>&- &
     started=$!

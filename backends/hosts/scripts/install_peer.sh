@@ -99,6 +99,7 @@ elif [ $plane = agent ]; then
     if ! { agent_runs && agent_can_stay; }; then
         mesh_down
         # Without a service manager: as a separate process, without our lock and pipes.
+        # shellcheck disable=SC2046 # a list of words
         setsid $(nice_prefix 15) "$agent" mesh run --interface "$interface" --mtu "$Q_MTU" \
             </dev/null >"$var/mesh.log" 2>&1 9>&- &
         echo $! | write_file "$pidfile"

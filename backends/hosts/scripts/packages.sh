@@ -18,7 +18,6 @@ run_package_tool() {
     unresolved=${unresolved:-$(sed -n -E -e "s/.*(failure resolving|Could not resolve) '([^']*)'.*/\2/p" \
         -e 's/.*Could not resolve host: ([A-Za-z0-9.-]*).*/\1/p' "$var/packages.log" | head -n 1)}
     [ "$code" != 0 ] || return 0
-    tail -n 15 "$var/packages.log" >&2
     if grep -Eqi 'could not get lock|lock was locked by|unable to (acquire|lock)|is another process using it' \
         "$var/packages.log"; then
         fail 75 "another program is using the package tool"
@@ -33,6 +32,7 @@ run_package_tool() {
             "a newer image"
     fi
     [ -z "$unresolved" ] || fail_unresolved "$unresolved"
+    tail -n 15 "$var/packages.log" >&2
     if grep -Eq "No match for argument|Unable to locate package|^E: Version '.* was not found" \
         "$var/packages.log"; then
         [ -z "${Q_UPLOADED:-}" ] ||
@@ -101,6 +101,7 @@ install_packages() {
         run_package_tool apt-get -q update
         run_package_tool apt-get -q -y --no-install-recommends -o DPkg::Lock::Timeout=20 install "$@"
     elif has dnf; then
+        # shellcheck disable=SC2046 # a list of words
         set -- $(echo "$@" | sed 's/iproute2/iproute/; s/iputils-ping/iputils/
             s/conntrack/conntrack-tools/; s/iptables/iptables-nft/
             s/open-iscsi/iscsi-initiator-utils/; s/nfs-common/nfs-utils/')
@@ -113,6 +114,7 @@ install_packages() {
             run_package_tool dnf -q -y install "$@"
         fi
     elif has apk; then
+        # shellcheck disable=SC2046 # a list of words
         run_package_tool apk add --wait 20 $(echo "$@" | sed 's/wireguard-tools/wireguard-tools-wg/')
     else
         fail 65 "this machine has no apt-get, dnf or apk: install $* yourself"

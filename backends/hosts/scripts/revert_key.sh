@@ -3,7 +3,7 @@
 
 [ -s "$mesh/key.new" ] || exit 0
 lock
-[ -s "$mesh/key.new" ] && [ "$(public_key "$mesh/key.new")" = "$want" ] || exit 0
+[ -s "$mesh/key.new" ] && [ "$(public_key "$mesh/key.new")" = "${want:?}" ] || exit 0
 use_key "$mesh/key"
 rm -f "$mesh/key.new"
 set_links "$mesh/links"

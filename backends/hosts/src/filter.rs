@@ -198,6 +198,48 @@ mod tests {
         }
     }
 
+    /// A node between a pod and a server, each in a network namespace. `$1` are the node's rules. Prints the ports
+    /// at which the pod reaches the server: one that is dropped says nothing, and others refuse at once.
+    const POD_ASKS: &str = r#"
+        mount -t tmpfs test /run
+        echo 1 >/proc/sys/net/ipv4/ip_forward
+        for end in pod:198.51.100 server:192.0.2; do
+            name=${end%:*} net=${end#*:}
+            ip netns add "$name"
+            ip link add "$name" type veth peer name eth0 netns "$name"
+            ip address add "$net.1/24" dev "$name"
+            ip link set "$name" up
+            printf '%s\n' "address add $net.254/24 dev eth0" "link set eth0 up" "route add default via $net.1" |
+                ip -n "$name" -batch -
+        done
+        echo "$1" | nft -f -
+        for port in 53 80; do
+            ip netns exec pod curl -q -s --noproxy '*' -m 5 "http://192.0.2.254:$port/" || [ $? = 28 ] || echo $port
+        done"#;
+
+    #[test]
+    #[ignore = "needs root, nftables and curl"]
+    fn pods_reach_only_the_resolver_at_the_address_of_the_metadata_service() {
+        let isolated = |script: &str, rules: &str| {
+            let mut shell = std::process::Command::new("unshare");
+            shell
+                .args(["--net", "--mount", "sh", "-ec", script, "sh", rules])
+                .output()
+        };
+        if !isolated("nft --version; curl --version; ip -V", "").is_ok_and(|it| it.status.success())
+        {
+            eprintln!("SKIPPED: needs root, nftables, iproute2 and curl");
+            return;
+        }
+        // The server of this test stands in for the service.
+        let rules = filter_rules(51_820, &MachineAccess::default());
+        let rules = rules
+            .replace("169.254.169.254", "192.0.2.254")
+            .replace("$ssh", "22");
+        let output = isolated(POD_ASKS, &rules).unwrap();
+        assert_eq!(output.stdout, b"53\n", "{output:?}");
+    }
+
     #[test]
     fn own_servers_drop_only_ports_of_the_cluster() {
         let ports = |of: &str, protocol, ports: &str| ClusterPorts {

@@ -28,6 +28,7 @@ pub mod rotate;
 mod rtt;
 mod scripts;
 mod ssh;
+mod trial;
 mod upload;
 mod x509;
 
@@ -36,9 +37,11 @@ pub use health::LinkHealth;
 pub use host_keys::{HostKeyStore, MemoryHostKeys, key_fingerprint};
 pub use job::{JobOutput, JobRunner, MachineJob, SshTunnel};
 pub use known_hosts::keys_known_to_user;
+pub use kubernetes::brings_images;
 pub use maintenance::{MaintenanceStage, MaintenanceState};
 pub use packages::missing_programs;
 pub use ssh::{SshRunner, SshTimeouts};
+pub use trial::TrialMachine;
 pub use x509::CertificateFields;
 
 use kubernetes::{PackageSource, ReleaseSettings};
@@ -214,7 +217,7 @@ impl<R: JobRunner> MachineAdapter<R> {
     pub async fn cluster_identity(&self, machine: &ResourceId) -> Result<Option<u64>, ApiError> {
         let job = MachineJob::reading(
             "read the owner of the machine",
-            &[ACCESS, HAPROXY_LIB, PROBE],
+            &[ACCESS, HAPROXY_LIB, UPDATES, PROBE],
             LIMIT,
         );
         let output = self.machine(machine, &[])?.run(job).await?;

@@ -29,3 +29,4 @@ pub(crate) const UPDATES: &str = include_str!("../scripts/updates.sh");
 pub(crate) const MAINTAIN: &str = include_str!("../scripts/maintain.sh");
 pub(crate) const PROBE: &str = include_str!("../scripts/probe.sh");
 pub(crate) const UPLOAD_AGENT: &str = include_str!("../scripts/upload_agent.sh");
+pub(crate) const TRIAL: &str = include_str!("../scripts/trial.sh");

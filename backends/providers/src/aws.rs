@@ -31,8 +31,9 @@ pub use credentials::{UserKey, key, user_key};
 pub use signature::{AwsKey, AwsSignature};
 
 use crate::cloud::{
-    ApiChange, ApiCollection, ApiObject, CloudAdapter, DesiredObject, FirewallRule, ImageOffer,
-    LabelMap, MachineOrder, MachinePower, MachineTypeOffer, MachineView, ObjectFilter, VendorApi,
+    ApiChange, ApiCollection, ApiObject, CloudAdapter, DesiredObject, FieldError, FirewallRule,
+    ImageOffer, LabelMap, MachineOrder, MachinePower, MachineTypeOffer, MachineView, ObjectFilter,
+    VendorApi,
 };
 use crate::http::{ApiClient, ApiDialect, ApiRequest, ApiTimeouts, QueryPairs, RequestLimit};
 use crate::open::VendorAccess;
@@ -206,7 +207,7 @@ impl VendorApi for AwsApi {
         listing::labels_of(body)
     }
 
-    fn machine(instance: &ApiObject) -> Option<MachineView> {
+    fn machine(instance: &ApiObject) -> Result<MachineView, FieldError> {
         instances::view(instance)
     }
 

@@ -32,8 +32,9 @@ mod tests;
 pub use account::{AzureAccount, account};
 
 use crate::cloud::{
-    ApiChange, ApiCollection, ApiObject, CloudAdapter, DesiredObject, FirewallRule, ImageOffer,
-    LabelMap, MachineOrder, MachinePower, MachineTypeOffer, MachineView, ObjectFilter, VendorApi,
+    ApiChange, ApiCollection, ApiObject, CloudAdapter, DesiredObject, FieldError, FirewallRule,
+    ImageOffer, LabelMap, MachineOrder, MachinePower, MachineTypeOffer, MachineView, ObjectFilter,
+    VendorApi,
 };
 use crate::http::{ApiClient, ApiDialect, ApiRequest, ApiTimeouts, QueryPairs, RequestLimit};
 use crate::open::VendorAccess;
@@ -58,6 +59,7 @@ pub struct AzureApi {
     path: String,
     /// As lines of `authorized_keys`: the API wants one for each machine.
     ssh_keys: Vec<String>,
+    types: offers::KnownTypes,
 }
 
 pub(crate) const ACCESS: VendorAccess = VendorAccess {
@@ -115,6 +117,7 @@ impl VendorApi for AzureApi {
         let vendor = Self {
             path: format!("/subscriptions/{subscription}"),
             ssh_keys: instance.ssh_keys.clone(),
+            types: offers::KnownTypes::default(),
         };
         Ok((vendor, api))
     }
@@ -188,7 +191,7 @@ impl VendorApi for AzureApi {
         tags::read(body)
     }
 
-    fn machine(machine: &ApiObject) -> Option<MachineView> {
+    fn machine(machine: &ApiObject) -> Result<MachineView, FieldError> {
         machines::view(machine)
     }
 

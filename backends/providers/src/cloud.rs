@@ -23,6 +23,8 @@ mod create;
 mod date;
 mod delete;
 mod firewall_rule;
+#[cfg(test)]
+mod first_apply_tests;
 mod machine_reads;
 mod machine_view;
 mod observe;
@@ -37,7 +39,7 @@ mod role_firewalls;
 mod update;
 mod vendor;
 
-pub use api_object::ApiObject;
+pub use api_object::{ApiObject, FieldError, typed};
 pub use collections::{ApiChange, ApiCollection, ObjectFilter};
 pub use create::ends_creation;
 pub use date::is_past;
@@ -60,6 +62,7 @@ use quorate_engine::resource::{Kind, Resource};
 use quorate_engine::seam::{ApiError, Call, CallResult, ErrorClass, Verb};
 use quorate_engine::time::Span;
 use serde_json::Value;
+use std::collections::BTreeSet;
 use std::fmt;
 use std::sync::Arc;
 
@@ -136,6 +139,11 @@ impl<V: VendorApi> CloudAdapter<V> {
     #[must_use]
     pub fn offered_zones(&self) -> &OfferedZones {
         &self.zones
+    }
+
+    /// The regions in which the cluster may have machines; empty if none is known.
+    pub(crate) fn regions(&self) -> &BTreeSet<String> {
+        &self.instance.regions
     }
 
     /// The owner of everything that is created.

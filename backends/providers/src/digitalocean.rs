@@ -16,15 +16,16 @@
 
 mod answers;
 mod firewalls;
+mod objects;
 mod power;
 mod tags;
 #[cfg(test)]
 mod tests;
 
 use crate::cloud::{
-    ApiChange, ApiCollection, ApiObject, CloudAdapter, DesiredObject, FirewallRule, ImageOffer,
-    LabelMap, MachineOrder, MachinePower, MachineTypeOffer, MachineView, ObjectFilter, VendorApi,
-    token_client,
+    ApiChange, ApiCollection, ApiObject, CloudAdapter, DesiredObject, FieldError, FirewallRule,
+    ImageOffer, LabelMap, MachineOrder, MachinePower, MachineTypeOffer, MachineView, ObjectFilter,
+    VendorApi, token_client,
 };
 use crate::http::{ApiClient, ApiDialect, ApiRequest, ApiTimeouts, QueryPairs, RequestLimit};
 use crate::labels;
@@ -35,8 +36,8 @@ use firewalls::firewall_request;
 use ipnet::Ipv4Net;
 use quorate_engine::catalog;
 use quorate_engine::manifest::ProviderKind;
-use quorate_engine::resource::ResourceId;
-use quorate_engine::seam::{ApiError, ErrorClass, MachineState};
+use quorate_engine::resource::{Resource, ResourceId};
+use quorate_engine::seam::{ApiError, ErrorClass};
 use reqwest::Method;
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
@@ -121,27 +122,27 @@ impl VendorApi for DigitalOceanApi {
     }
 
     /// Leaves the image out: the vendor moves an image's name to its successor.
-    fn machine(droplet: &ApiObject) -> Option<MachineView> {
-        let address = |kind: &str| {
-            let mut nets = droplet.list("/networks/v4").iter();
-            let net = nets.find(|net| net["type"] == kind)?;
-            net["ip_address"].as_str()?.parse().ok()
-        };
-        let (public, private) = (address("public"), address("private"));
-        let state = match droplet.text("/status")? {
-            "active" if public.is_some() && private.is_some() => MachineState::Running,
-            "off" | "archive" => MachineState::Stopped,
-            _ => MachineState::Building,
-        };
-        Some(MachineView {
-            state,
-            deleting: false,
-            public,
-            private,
-            region: droplet.text("/region/slug").map(str::to_owned),
-            machine_type: droplet.text("/size_slug").map(str::to_owned),
-            image: None,
-        })
+    fn check_listed(of: &ApiCollection, object: &ApiObject) -> Result<(), FieldError> {
+        match *of {
+            Self::MACHINES => objects::view(object).map(drop),
+            _ => Ok(()),
+        }
+    }
+
+    fn machine(droplet: &ApiObject) -> Result<MachineView, FieldError> {
+        objects::view(droplet)
+    }
+
+    async fn quota_problems(
+        cloud: &CloudAdapter<Self>,
+        machines: &[Arc<Resource>],
+    ) -> Result<Vec<PreflightProblem>, ApiError> {
+        if machines.is_empty() {
+            return Ok(Vec::new());
+        }
+        Ok(Vec::from_iter(
+            objects::limit_problem(cloud, machines.len()).await?,
+        ))
     }
 
     fn power(droplet: &ApiObject) -> MachinePower {

@@ -30,8 +30,9 @@ pub use credentials::{GoogleAccount, account};
 pub use requests::list;
 
 use crate::cloud::{
-    ApiChange, ApiCollection, ApiObject, CloudAdapter, DesiredObject, FirewallRule, ImageOffer,
-    LabelMap, MachineOrder, MachinePower, MachineTypeOffer, MachineView, ObjectFilter, VendorApi,
+    ApiChange, ApiCollection, ApiObject, CloudAdapter, DesiredObject, FieldError, FirewallRule,
+    ImageOffer, LabelMap, MachineOrder, MachinePower, MachineTypeOffer, MachineView, ObjectFilter,
+    VendorApi,
 };
 use crate::http::{
     ApiClient, ApiDialect, ApiRefusal, ApiRequest, ApiTimeouts, QueryPairs, RequestLimit,
@@ -168,10 +169,15 @@ impl VendorApi for GoogleApi {
         cloud: &CloudAdapter<Self>,
         change: &ApiChange,
     ) -> Result<Value, ApiError> {
-        match power::is_request(change) {
-            true => power::send(cloud, change).await,
-            false => cloud.change_as_written(change).await,
+        if power::is_request(change) {
+            return power::send(cloud, change).await;
         }
+        let operation = cloud.change_as_written(change).await?;
+        // The labels of a firewall come last, and say that the changes before them were made.
+        if change.path.starts_with(firewalls::PATH) {
+            requests::complete(cloud, &operation).await?;
+        }
+        Ok(operation)
     }
 
     async fn delete_object(
@@ -244,7 +250,7 @@ impl VendorApi for GoogleApi {
         label_map
     }
 
-    fn machine(machine: &ApiObject) -> Option<MachineView> {
+    fn machine(machine: &ApiObject) -> Result<MachineView, FieldError> {
         machines::view(machine)
     }
 

@@ -11,15 +11,16 @@
 mod answers;
 mod firewalls;
 mod networks;
+mod objects;
 mod offers;
 mod servers;
 #[cfg(test)]
 mod tests;
 
 use crate::cloud::{
-    ApiChange, ApiCollection, ApiObject, CloudAdapter, DesiredObject, FirewallRule, ImageOffer,
-    LabelMap, MachineOrder, MachinePower, MachineTypeOffer, MachineView, ObjectFilter, VendorApi,
-    token_client,
+    ApiChange, ApiCollection, ApiObject, CloudAdapter, DesiredObject, FieldError, FirewallRule,
+    ImageOffer, LabelMap, MachineOrder, MachinePower, MachineTypeOffer, MachineView, ObjectFilter,
+    VendorApi, token_client,
 };
 use crate::http::{
     ApiClient, ApiDialect, ApiRefusal, ApiRequest, ApiTimeouts, QueryPairs, RequestLimit,
@@ -106,7 +107,11 @@ impl VendorApi for HetznerApi {
         serde_json::from_value(body["labels"].clone()).unwrap_or_default()
     }
 
-    fn machine(server: &ApiObject) -> Option<MachineView> {
+    fn check_listed(of: &ApiCollection, object: &ApiObject) -> Result<(), FieldError> {
+        objects::check(of, object)
+    }
+
+    fn machine(server: &ApiObject) -> Result<MachineView, FieldError> {
         servers::view(server)
     }
 

@@ -21,8 +21,9 @@ mod services;
 mod tests;
 
 use crate::cloud::{
-    ApiChange, ApiCollection, ApiObject, CloudAdapter, DesiredObject, FirewallRule, ImageOffer,
-    LabelMap, MachineOrder, MachinePower, MachineTypeOffer, MachineView, ObjectFilter, VendorApi,
+    ApiChange, ApiCollection, ApiObject, CloudAdapter, DesiredObject, FieldError, FirewallRule,
+    ImageOffer, LabelMap, MachineOrder, MachinePower, MachineTypeOffer, MachineView, ObjectFilter,
+    VendorApi,
 };
 use crate::http::{
     ApiClient, ApiDialect, ApiRequest, ApiTimeouts, Authorize, QueryPairs, RequestLimit,
@@ -227,7 +228,7 @@ impl VendorApi for OpenStackApi {
         parts::labels_of(body)
     }
 
-    fn machine(server: &ApiObject) -> Option<MachineView> {
+    fn machine(server: &ApiObject) -> Result<MachineView, FieldError> {
         machines::view(server)
     }
 

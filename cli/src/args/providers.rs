@@ -3,6 +3,7 @@
 use super::ClusterArgs;
 use crate::exit::PROVIDERS_CODES;
 use clap::{Args, Subcommand};
+use std::path::PathBuf;
 
 #[derive(Debug, Args)]
 pub(crate) struct ProvidersArgs {
@@ -18,5 +19,25 @@ pub(crate) enum ProvidersCommand {
     /// Check the providers of a manifest before anything is created there: credentials, permissions,
     /// regions, machine types, images
     #[command(after_help = PROVIDERS_CODES)]
-    Test(ClusterArgs),
+    Test(ProvidersTestArgs),
+}
+
+#[derive(Debug, Args)]
+pub(crate) struct ProvidersTestArgs {
+    #[command(flatten)]
+    pub(crate) wanted: ClusterArgs,
+    /// Also create one machine at each provider, check it, and delete it; says what that costs, and asks
+    #[arg(long)]
+    pub(crate) create: bool,
+    /// Do not ask for confirmation
+    #[arg(long, requires = "create")]
+    pub(crate) yes: bool,
+    /// Write the result of `--create` to this file, for a bug report
+    #[arg(
+        long,
+        value_name = "FILE",
+        requires = "create",
+        default_value = "providers-test.json"
+    )]
+    pub(crate) report: PathBuf,
 }

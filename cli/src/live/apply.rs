@@ -30,6 +30,7 @@ use quorate_engine::manifest::Manifest;
 use quorate_engine::seam::EngineExit;
 use quorate_live::{StateStore, StopRequests, drive};
 use quorate_sim::report::plain;
+use std::cell::RefCell;
 use std::path::Path;
 use std::sync::Arc;
 use std::time::Instant;
@@ -52,6 +53,8 @@ struct ApplyRequest<'a> {
     force: bool,
     json: bool,
     progress: bool,
+    /// Gets the steps that have failed, in place of a summary.
+    undone: Option<&'a RefCell<Vec<String>>>,
 }
 
 /// Runs `quorate apply`.
@@ -83,6 +86,7 @@ pub(crate) fn apply(args: &ApplyArgs) -> Exit {
         force: args.force_quorum,
         json: args.json,
         progress: !args.no_progress,
+        undone: None,
     })
 }
 
@@ -124,7 +128,36 @@ pub(crate) fn apply_until_initialised(
         force: false,
         json: false,
         progress: true,
+        undone: None,
     })
+}
+
+/// Applies or destroys a cluster that a command has designed itself, after it has asked. Returns the steps that
+/// have failed, too.
+pub(crate) fn unasked(
+    command: &'static str,
+    mode: Mode,
+    manifest: &Arc<Manifest>,
+    (state, agent): (&Path, Option<&Path>),
+) -> (Exit, Vec<String>) {
+    let undone = RefCell::default();
+    let exit = execute(&ApplyRequest {
+        command,
+        mode,
+        manifest: Arc::clone(manifest),
+        given: None,
+        state: Some(state),
+        agent,
+        agreed: None,
+        recovers: None,
+        yes: true,
+        consent: ConsentArgs::default(),
+        force: false,
+        json: false,
+        progress: true,
+        undone: Some(&undone),
+    });
+    (exit, undone.into_inner())
 }
 
 /// Runs `quorate destroy`.
@@ -151,6 +184,7 @@ pub(crate) fn destroy(args: &DestroyArgs) -> Exit {
         force: false,
         json: args.json,
         progress: !args.no_progress,
+        undone: None,
     })
 }
 
@@ -237,6 +271,17 @@ async fn run(
     let counts = progress.end();
     if wanted.recovers.is_some() && recovery::is_initialised(store) {
         return Exit::Fine;
+    }
+    if let (Some(undone), Ok(ended)) = (wanted.undone, &ended) {
+        if let EngineExit::Incomplete(steps) = &ended.ending {
+            undone.replace(
+                steps
+                    .iter()
+                    .map(|(step, error)| format!("{step}: {error}"))
+                    .collect(),
+            );
+        }
+        return summary::exit_of(&ended.ending);
     }
     let took = begun.elapsed();
     let views = mesh::check_mesh(world, wanted.mode, &ended, signals).await;

@@ -1,6 +1,7 @@
 //! `quorate providers`: lists the types of providers, or tests those of a manifest.
 
 mod checkup;
+mod trial;
 
 use crate::args::{ProvidersArgs, ProvidersCommand};
 use crate::exit::Exit;
@@ -20,7 +21,8 @@ named: the same, if the manifest says what its machines have (`capacity`)
 /// Runs a `quorate providers` command.
 pub(crate) fn run(args: &ProvidersArgs) -> Exit {
     match &args.command {
-        Some(ProvidersCommand::Test(wanted)) => checkup::run(wanted, args.json),
+        Some(ProvidersCommand::Test(test)) if test.create => trial::run(test, args.json),
+        Some(ProvidersCommand::Test(test)) => checkup::run(&test.wanted, args.json),
         None => {
             terminal::print(&if args.json { list_json() } else { list() });
             Exit::Fine

@@ -49,7 +49,7 @@ impl Consequences {
 }
 
 #[cfg(feature = "reports")]
-fn price(before: Option<&Desired>, after: Option<&Arc<Manifest>>) -> Option<String> {
+pub(crate) fn price(before: Option<&Desired>, after: Option<&Arc<Manifest>>) -> Option<String> {
     let before = before.map(|state| &state.topology.manifest);
     let data = quorate_planning::data::PlanningData::built_in();
     quorate_planning::change::price_sentence(before, after?, &data)
@@ -57,6 +57,6 @@ fn price(before: Option<&Desired>, after: Option<&Arc<Manifest>>) -> Option<Stri
 
 /// A build without reports has no prices.
 #[cfg(not(feature = "reports"))]
-fn price(_: Option<&Desired>, _: Option<&Arc<Manifest>>) -> Option<String> {
+pub(crate) fn price(_: Option<&Desired>, _: Option<&Arc<Manifest>>) -> Option<String> {
     None
 }

@@ -113,7 +113,7 @@ impl NodeJobs {
     /// Jobs for a machine of this cluster.
     pub(super) fn on(machine: &ResourceId, documents: &KubeadmConfig<'_>) -> Self {
         let settings = documents.settings();
-        let offline = settings.packages.is_some();
+        let offline = quorate_hosts::brings_images(settings.packages.as_ref());
         let ours = settings.cni.name == CniName::Bridge;
         let basics = vec![
             ("Q_VERSION", documents.release().tag().to_owned()),

@@ -7,7 +7,10 @@ pub(super) const REGIONS: [&str; 2] = ["eu-central-1", "eu-west-1"];
 const ZONES: [&str; 3] = ["a", "b", "c"];
 
 /// Names with their architecture.
-const TYPES: [(&str, &str); 6] = [
+const TYPES: [(&str, &str); 9] = [
+    ("c6i.2xlarge", "x86_64"),
+    ("c6i.large", "x86_64"),
+    ("c6i.xlarge", "x86_64"),
     ("m6i.xlarge", "x86_64"),
     ("m7i.large", "x86_64"),
     ("t3.large", "x86_64"),

@@ -17,11 +17,12 @@ const LOCATIONS: [(&str, &str); 6] = [
 ];
 
 /// Names, cores and architectures.
-const SIZES: [(&str, u32, &str); 6] = [
+const SIZES: [(&str, u32, &str); 7] = [
     ("Standard_B2s", 2, "x64"),
     ("Standard_B4ms", 4, "x64"),
     ("Standard_D2s_v5", 2, "x64"),
     ("Standard_D4s_v5", 4, "x64"),
+    ("Standard_D8s_v5", 8, "x64"),
     ("Standard_D2ps_v5", 2, "Arm64"),
     ("Standard_E4s_v5", 4, "x64"),
 ];

@@ -26,6 +26,17 @@ impl FakeDigitalOcean {
             ("GET", ["firewalls", id]) => self.get_firewall(id),
             ("PUT", ["firewalls", id]) => self.update_firewall(context, id),
             ("DELETE", ["firewalls", id]) => self.delete_firewall(context, id),
+            ("GET", ["account"]) => {
+                let account = serde_json::json!({
+                    "droplet_limit": self.account.quota.unwrap_or(10_000), "floating_ip_limit": 3,
+                    "email": "shop@example.com", "uuid": "0", "email_verified": true,
+                    "status": "active", "status_message": "",
+                });
+                Ok(VendorAnswer::new(
+                    200,
+                    serde_json::json!({ "account": account }),
+                ))
+            }
             ("GET", ["account", "keys"]) => self.list_keys(context),
             ("POST", ["account", "keys"]) => self.create_key(context),
             ("GET", ["account", "keys", named]) => self.get_key(named),

@@ -19,7 +19,7 @@ pub(super) const INSTANCES_MAX: u32 = 6_000;
 const NOT_OFFERED: (&str, &str) = ("n2-standard-4", "europe-west3-c");
 
 /// Names, cores, memory in GiB.
-const TYPES: [(&str, u32, u32); 8] = [
+const TYPES: [(&str, u32, u32); 10] = [
     ("e2-micro", 2, 1),
     ("e2-small", 2, 2),
     ("e2-medium", 2, 4),
@@ -28,6 +28,8 @@ const TYPES: [(&str, u32, u32); 8] = [
     ("n2-standard-2", 2, 8),
     ("n2-standard-4", 4, 16),
     ("t2a-standard-1", 1, 4),
+    ("e2-standard-8", 8, 32),
+    ("g2-standard-4", 4, 16),
 ];
 
 /// Projects, families, and the newest image of each.

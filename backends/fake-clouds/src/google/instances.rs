@@ -45,6 +45,11 @@ impl FakeGoogle {
         check_labels(fields)?;
         check_image(fields, project)?;
         let mut body = body_of(context);
+        if machine_type.starts_with("g2-") && body["scheduling"]["onHostMaintenance"] != "TERMINATE"
+        {
+            let message = "Instances with guest accelerators do not support live migration.";
+            return fields.wrong("scheduling.onHostMaintenance", message);
+        }
         self.attach(context, fields, (project, place), &mut body)?;
         body["machineType"] = found["selfLink"].clone();
         body["zone"] = json!(link(project, place));

@@ -2,6 +2,7 @@
 
 mod certificates;
 mod containerd;
+mod egress;
 mod haproxy;
 mod iscsi;
 mod maintenance;

@@ -74,6 +74,36 @@ fn packages_script_names_a_source_with_a_refused_signature() {
 }
 
 #[test]
+fn packages_script_names_what_no_repetition_or_only_patience_mends() {
+    let folder = tempfile::tempdir().unwrap();
+    let sandbox = folder.path();
+    for name in ["bin", "opt", "var"] {
+        fs::create_dir(sandbox.join(name)).unwrap();
+    }
+    let expired = "The following signatures were invalid: EXPKEYSIG 234654DA9A296436";
+    let locked = "dpkg: error: dpkg frontend lock was locked by another process with pid 520";
+    let unresolved = "W: Failed to fetch http://mirror.example/InRelease  Temporary failure resolving 'mirror.example'";
+    // What `update` prints and its exit code. After it, no package is found.
+    for (printed, exit, code, advice) in [
+        (expired, 100, 65, "has expired"),
+        (locked, 2, 75, "another program is using"),
+        (unresolved, 0, 1, "cannot resolve mirror.example: "),
+    ] {
+        let apt = format!(
+            "#!/bin/sh\n[ \"$2\" != update ] || {{ echo \"{printed}\"; exit {exit}; }}\n\
+             echo 'E: Unable to locate package quorate-tool'; exit 100"
+        );
+        write_program(&sandbox.join("bin/apt-get"), &apt);
+        let output = install(sandbox, "quorate-tool", "");
+        let said = String::from_utf8_lossy(&output.stderr);
+        assert!(
+            output.status.code() == Some(code) && said.contains(advice),
+            "{output:?}"
+        );
+    }
+}
+
+#[test]
 #[ignore = "needs Debian's package tools"]
 fn packages_script_uses_only_uploaded_packages() {
     if !Path::new("/usr/bin/apt-get").exists() {

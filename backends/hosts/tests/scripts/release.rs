@@ -11,7 +11,7 @@ use std::process::{Command, Output};
 const SCRIPT: &str = concat!(
     include_str!("../../scripts/common.sh"),
     // Nothing of this machine's own.
-    "\nopt=$SANDBOX/opt\nkubernetes=$opt/kubernetes\n",
+    "\nopt=$SANDBOX/opt\nkubernetes=$opt/kubernetes\nvar=$SANDBOX\n",
     "run_package_tool() { \"$@\"; }\n",
     include_str!("../../scripts/kubernetes_release.sh"),
     "\ninstall_release\n",

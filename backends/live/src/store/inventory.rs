@@ -286,6 +286,30 @@ mod tests {
     }
 
     #[test]
+    fn a_key_that_was_given_up_is_not_pinned_again_by_the_next_list() {
+        let dir = tempfile::tempdir().unwrap();
+        let mut store = StateStore::open(dir.path(), "shop", "test").unwrap();
+        let machine = ResourceId::new("shop/w/1");
+        let list = |store: &mut StateStore, external: &str| {
+            let listed = [seen(external, Some("ssh-ed25519 A"))];
+            let written = store.write("list", |writing| writing.record_observations(&listed));
+            written.unwrap();
+            store
+                .pins()
+                .get(&ResourceId::new("shop/w/1"))
+                .map(|pin| pin.key)
+        };
+        list(&mut store, "i-1");
+        assert!(store.unpin(&machine).unwrap());
+        assert_eq!(list(&mut store, "i-1"), None);
+        store.pins().trust(&machine, "ssh-ed25519 B").unwrap();
+        store.append(&[]).unwrap();
+        assert_eq!(list(&mut store, "i-1").as_deref(), Some("ssh-ed25519 B"));
+        let successor = list(&mut store, "i-2");
+        assert_eq!(successor.as_deref(), Some("ssh-ed25519 A"));
+    }
+
+    #[test]
     fn apply_to_keeps_the_pinned_key_of_the_same_machine() {
         let first = seen("i-1", Some("ssh-ed25519 A")).apply_to(None, 1);
         assert_eq!(held_to(first.as_ref()), Some("ssh-ed25519 A"));

@@ -34,7 +34,9 @@ pub(super) const PARAMETERS: ApiDialect = ApiDialect {
     ..DIALECT
 };
 
-const CLOCK_FIX: &str = "set this machine's clock: signatures are valid for some minutes only";
+/// EC2 has one code for a session that has ended and for a signature of another time.
+const CLOCK_FIX: &str = "temporary keys, as of single sign-on, have expired: get new ones; with other keys, \
+    set this machine's clock";
 
 const PERMISSION_FIX: &str = "give the user the permissions that the manual lists for AWS";
 

@@ -17,6 +17,9 @@ pub(super) const KEY_FIX: &str = "give an access key in AWS_ACCESS_KEY_ID and AW
 const EXPORT_FIX: &str = "get keys for it by `eval \"$(aws configure export-credentials --format env)\"`, \
     and run again";
 
+const NAMED_EXPORT_FIX: &str = "remove `credentials` from the provider, get keys by `eval \"$(aws configure \
+    export-credentials --format env)\"`, and run again";
+
 /// The region that is asked for the list of all, if the user's settings name none.
 const HOME: &str = "us-east-1";
 
@@ -129,6 +132,11 @@ fn find_access(
     let profile = user.first(&["AWS_PROFILE", "AWS_DEFAULT_PROFILE"]);
     let profile = profile.unwrap_or_else(|| "default".to_owned());
     let config = profile_in(&file(user, "AWS_CONFIG_FILE", ".aws/config"), &profile);
+    let export = if named.is_some() {
+        NAMED_EXPORT_FIX
+    } else {
+        EXPORT_FIX
+    };
     let mut found = match named {
         Some(text) if text.trim_start().starts_with('{') => serde_json::from_str(&text).ok(),
         Some(text) => AwsAccess::of_profile(&profile_in(&text, &profile)),
@@ -148,7 +156,7 @@ fn find_access(
         let role = config.keys().any(|name| is_source(name));
         return Err(PreflightProblem {
             what: format!("the AWS profile `{profile}` has no access key"),
-            fix: if role { EXPORT_FIX } else { KEY_FIX }.to_owned(),
+            fix: if role { export } else { KEY_FIX }.to_owned(),
         });
     };
     let region = user.first(&["AWS_REGION", "AWS_DEFAULT_REGION"]);

@@ -6,7 +6,8 @@ use super::machine_types::zones_with;
 use super::query::Parameters;
 use super::{AwsApi, GROUPS};
 use crate::cloud::{
-    ApiCollection, ApiObject, CloudAdapter, LabelMap, MachineOrder, MachineView, VendorApi,
+    ApiCollection, ApiObject, CloudAdapter, FieldError, LabelMap, MachineOrder, MachineView,
+    VendorApi, typed,
 };
 use crate::labels;
 use base64::Engine;
@@ -14,8 +15,10 @@ use base64::engine::general_purpose::STANDARD;
 use quorate_engine::random::hash_name;
 use quorate_engine::resource::ResourceId;
 use quorate_engine::seam::{ApiError, ErrorClass, MachineState};
+use serde::Deserialize;
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
+use std::net::Ipv4Addr;
 
 /// The smallest root disk, in GiB. Images bring 8, which the images of Kubernetes alone almost fill.
 const DISK_GIB: u64 = 40;
@@ -55,12 +58,28 @@ fn split(machine: &ResourceId) -> (&str, u32) {
     (pool, number.parse().unwrap_or(1))
 }
 
+/// The fields of an instance on which Quorate decides. One that does not run has no addresses.
+#[derive(Deserialize)]
+#[serde(rename_all = "camelCase")]
+struct Instance {
+    instance_state: InstanceState,
+    instance_type: String,
+    ip_address: Option<Ipv4Addr>,
+    private_ip_address: Option<Ipv4Addr>,
+    /// Added by the listing.
+    region: Option<String>,
+}
+
+#[derive(Deserialize)]
+struct InstanceState {
+    name: String,
+}
+
 /// Leaves the image out: a name leads to another one with each release.
-pub(super) fn view(instance: &ApiObject) -> Option<MachineView> {
-    let address = |field: &str| instance.text(field)?.parse().ok();
-    let public = address("/ipAddress");
-    let status = instance.text("/instanceState/name")?;
-    Some(MachineView {
+pub(super) fn view(instance: &ApiObject) -> Result<MachineView, FieldError> {
+    let instance: Instance = typed(&instance.body)?;
+    let (public, status) = (instance.ip_address, instance.instance_state.name.as_str());
+    Ok(MachineView {
         state: match status {
             "running" if public.is_some() => MachineState::Running,
             "stopping" | "stopped" => MachineState::Stopped,
@@ -69,9 +88,9 @@ pub(super) fn view(instance: &ApiObject) -> Option<MachineView> {
         },
         deleting: status == "shutting-down",
         public,
-        private: address("/privateIpAddress"),
-        region: instance.text("/region").map(str::to_owned),
-        machine_type: instance.text("/instanceType").map(str::to_owned),
+        private: instance.private_ip_address,
+        region: instance.region,
+        machine_type: Some(instance.instance_type),
         image: None,
     })
 }

@@ -19,6 +19,9 @@ use std::time::Duration;
 /// An unused region is looked at again after this time.
 const LOOK_AGAIN: Duration = Duration::from_secs(300);
 
+/// How long a region outside the manifests may take. An observation lists several collections in its time.
+const ELSEWHERE_MAX: Duration = Duration::from_secs(3);
+
 /// Of instances that exist. Ended ones are listed for about an hour.
 const LIVE: [&str; 5] = ["pending", "running", "shutting-down", "stopping", "stopped"];
 
@@ -136,7 +139,7 @@ impl AwsApi {
         let places: Vec<&String> = places.collect();
         let mut each: Vec<BoxFuture<'_, Result<Vec<Value>, ApiError>>> = Vec::new();
         for region in &places {
-            each.push(Box::pin(self.list_in(region, of, query)));
+            each.push(Box::pin(self.list_in_time(region, of, query)));
         }
         let mut all = Vec::new();
         for (region, answer) in places.iter().zip(join_all(each).await) {
@@ -152,6 +155,33 @@ impl AwsApi {
             all.extend(found);
         }
         Ok(all)
+    }
+
+    /// Whether no manifest of the cluster has machines in a region.
+    fn is_elsewhere(&self, region: &str) -> bool {
+        !self.expected.is_empty() && !self.expected.contains(region)
+    }
+
+    /// As [`Self::list_in`], but does not wait long for a region outside the manifests.
+    async fn list_in_time(
+        &self,
+        region: &str,
+        of: &ApiCollection,
+        query: &[(String, String)],
+    ) -> Result<Vec<Value>, ApiError> {
+        let list = self.list_in(region, of, query);
+        if !self.is_elsewhere(region) {
+            return list.await;
+        }
+        let late = || {
+            ApiError::new(
+                ErrorClass::Retryable,
+                format!("AWS: {region} does not answer"),
+            )
+        };
+        tokio::time::timeout(ELSEWHERE_MAX, list)
+            .await
+            .map_err(|_| late())?
     }
 
     /// The region that has what a query names, if that is known.
@@ -179,12 +209,19 @@ impl AwsApi {
         query: &[(String, String)],
         error: &ApiError,
     ) -> bool {
-        let elsewhere = !self.expected.is_empty() && !self.expected.contains(region);
+        let elsewhere = self.is_elsewhere(region);
         // A cluster whose state is lost may be anywhere.
         let of_all_owners = query.iter().any(|(name, _)| name == "tag-key");
         match error.class {
             // Organisations forbid the regions that they do not use.
             ErrorClass::Auth => elsewhere,
+            ErrorClass::Retryable if of_all_owners && elsewhere => {
+                tracing::warn!(
+                    "{}: clusters in {region} are not searched for",
+                    error.detail
+                );
+                true
+            }
             ErrorClass::Retryable => (elsewhere || is_unused) && !of_all_owners,
             _ => false,
         }

@@ -8,7 +8,8 @@ use serde_json::Value;
 use std::time::Duration;
 
 /// The versions for paths with these words, in lower case. The first one that fits counts.
-const VERSIONS: [(&str, &str); 5] = [
+const VERSIONS: [(&str, &str); 6] = [
+    ("/microsoft.authorization/", "2022-04-01"),
     ("/microsoft.compute/galleries/", "2026-03-03"),
     ("/microsoft.compute/skus", "2021-07-01"),
     ("/microsoft.compute/", "2026-04-01"),

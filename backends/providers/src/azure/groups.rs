@@ -1,15 +1,17 @@
 //! Resource groups: one for each region of a cluster, with all that the region has.
 //!
 //! It is made for the first network or firewall there, and deleted with the network. Azure deletes a group
-//! with everything in it, so this module looks first whether something in it is not ours.
+//! with everything in it, so this module looks first whether something in it is not ours. A list shows
+//! only what the caller may read, while the deletion needs no right on the contents.
 
 use super::arm::{self, is_deleting};
 use super::{AzureAdapter, tags};
-use crate::cloud::{ApiCollection, ApiObject, DesiredObject};
+use crate::cloud::{ApiCollection, ApiObject, DesiredObject, typed};
 use crate::labels::{self, OwnershipLabels};
 use quorate_engine::resource::ResourceId;
 use quorate_engine::seam::{ApiError, ErrorClass};
 use reqwest::Method;
+use serde::Deserialize;
 use serde_json::{Value, json};
 
 pub(super) const GROUPS: ApiCollection =
@@ -62,6 +64,47 @@ pub(super) async fn list(cloud: &AzureAdapter, name: Option<&str>) -> Result<Vec
     Ok(found)
 }
 
+/// What one role of the caller allows.
+#[derive(Deserialize)]
+#[serde(rename_all = "camelCase")]
+struct Permission {
+    actions: Vec<String>,
+    #[serde(default)]
+    not_actions: Vec<String>,
+}
+
+impl Permission {
+    fn reads_everything(&self) -> bool {
+        let is_all = |action: &String| action == "*" || action.eq_ignore_ascii_case("*/read");
+        let hides = |action: &String| {
+            action.ends_with('*') || action.to_ascii_lowercase().ends_with("/read")
+        };
+        self.actions.iter().any(is_all) && !self.not_actions.iter().any(hides)
+    }
+}
+
+/// Refuses unless the caller sees all that is in a group.
+async fn check_sight(cloud: &AzureAdapter, group: &ApiObject) -> Result<(), ApiError> {
+    let path = format!("{}/providers/Microsoft.Authorization/permissions", group.id);
+    let roles = match arm::list(cloud.api(), &path, &[]).await {
+        Err(error) if error.class == ErrorClass::Auth => Vec::new(),
+        answer => answer?,
+    };
+    if roles
+        .iter()
+        .flat_map(typed::<Permission>)
+        .any(|it| it.reads_everything())
+    {
+        return Ok(());
+    }
+    let detail = format!(
+        "the resource group {0} stays, because it may have resources of others that these credentials \
+         cannot see: add `*/read` to their role, or look into it and run `az group delete --name {0}`",
+        group.name
+    );
+    Err(ApiError::new(ErrorClass::Invalid, detail))
+}
+
 /// Deletes a group with all of ours in it.
 pub(super) async fn delete(cloud: &AzureAdapter, group: &ApiObject) -> Result<Value, ApiError> {
     let inside = format!("{}/resources", group.id);
@@ -83,6 +126,7 @@ pub(super) async fn delete(cloud: &AzureAdapter, group: &ApiObject) -> Result<Va
         );
         return Err(ApiError::new(ErrorClass::Busy, detail));
     }
+    check_sight(cloud, group).await?;
     arm::change(cloud.api(), Method::DELETE, &group.id, &Value::Null, &[]).await
 }
 

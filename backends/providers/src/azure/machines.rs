@@ -5,8 +5,9 @@ use super::arm::{self, same_id};
 use super::images::image_name;
 use super::power::{NO_POWER, state};
 use super::{AzureAdapter, tags};
-use crate::cloud::{ApiObject, MachineView};
+use crate::cloud::{ApiObject, FieldError, MachineView, typed};
 use quorate_engine::seam::ApiError;
+use serde::Deserialize;
 use serde_json::{Value, json};
 
 /// Machines with what belongs to them: their power state in `power`, their interface in `interface`, and
@@ -69,18 +70,40 @@ fn ip_configuration(interface: &Value) -> &Value {
     &interface["properties"]["ipConfigurations"][0]["properties"]
 }
 
-pub(super) fn view(machine: &ApiObject) -> Option<MachineView> {
-    let provisioning = machine.text("/properties/provisioningState")?;
+/// The fields of a virtual machine on which Quorate decides, beside those that [`list`] adds.
+#[derive(Deserialize)]
+struct VirtualMachine {
+    location: String,
+    properties: Properties,
+}
+
+#[derive(Deserialize)]
+#[serde(rename_all = "camelCase")]
+struct Properties {
+    provisioning_state: String,
+    hardware_profile: HardwareProfile,
+}
+
+#[derive(Deserialize)]
+#[serde(rename_all = "camelCase")]
+struct HardwareProfile {
+    vm_size: String,
+}
+
+pub(super) fn view(machine: &ApiObject) -> Result<MachineView, FieldError> {
+    let VirtualMachine {
+        location,
+        properties,
+    } = typed(&machine.body)?;
+    let provisioning = properties.provisioning_state.as_str();
     let address = |text: &Value| text.as_str()?.parse().ok();
-    Some(MachineView {
+    Ok(MachineView {
         state: state(provisioning, machine.text("/power")),
         deleting: provisioning == "Deleting",
         public: address(&machine.body["public"]),
         private: address(&ip_configuration(&machine.body["interface"])["privateIPAddress"]),
-        region: machine.text("/location").map(str::to_owned),
-        machine_type: machine
-            .text("/properties/hardwareProfile/vmSize")
-            .map(str::to_owned),
+        region: Some(location),
+        machine_type: Some(properties.hardware_profile.vm_size),
         image: image_name(&machine.body["properties"]["storageProfile"]["imageReference"]),
     })
 }

@@ -8,10 +8,49 @@ use quorate_engine::resource::{Resource, ResourceSpec};
 use quorate_engine::seam::{ApiError, ErrorClass};
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::Arc;
+use std::sync::{Arc, Mutex, PoisonError};
 
 /// Azure has hundreds of types. Messages list those that begin like a wanted one: `Standard_D`.
 const FAMILY_CHARS: usize = 10;
+
+/// What the list of types says about one of them in one region.
+#[derive(Debug, Clone)]
+pub(super) struct TypeInRegion {
+    /// The name of the quota for its cores.
+    pub(super) family: Option<String>,
+    pub(super) cores: Option<u64>,
+    /// The region has zones, and all are closed to the subscription.
+    pub(super) zones_closed: bool,
+}
+
+/// The types that [`machine_types`] has read, by region and name in lower case.
+#[derive(Debug, Default)]
+pub(super) struct KnownTypes(Mutex<BTreeMap<(String, String), TypeInRegion>>);
+
+impl KnownTypes {
+    fn note(&self, region: &str, name: &str, offer: &Value) {
+        let cores = capability(offer, "vCPUs");
+        let has_zones = !offer["locationInfo"][0]["zones"][0].is_null();
+        let facts = TypeInRegion {
+            family: offer["family"].as_str().map(str::to_owned),
+            cores: cores.and_then(|cores| cores.parse().ok()),
+            zones_closed: has_zones && zones_of(offer).is_empty(),
+        };
+        let mut all = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        all.insert((normal_name(region), name.to_ascii_lowercase()), facts);
+    }
+
+    pub(super) fn get(&self, region: &str, name: &str) -> Option<TypeInRegion> {
+        let all = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        all.get(&(normal_name(region), name.to_ascii_lowercase()))
+            .cloned()
+    }
+}
+
+fn capability<'a>(offer: &'a Value, name: &str) -> Option<&'a str> {
+    let mut all = offer["capabilities"].as_array()?.iter();
+    all.find(|it| it["name"] == name)?["value"].as_str()
+}
 
 /// The types of the wanted machines, and similar ones, in the wanted regions.
 pub(super) async fn machine_types(
@@ -40,6 +79,7 @@ pub(super) async fn machine_types(
             if !families.contains(&family(&offer.name)) {
                 continue;
             }
+            cloud.vendor().types.note(region, &offer.name, shown);
             let zones = zones_of(shown);
             cloud.offered_zones().note(region, &offer.name, zones);
             match offers.get_mut(&offer.name) {
@@ -76,9 +116,7 @@ pub(super) fn machine_type(offer: &Value) -> Option<MachineTypeOffer> {
         .collect();
     let mut regions = list(&offer["locations"]);
     regions.retain(|region| !closed.contains(region));
-    let mut capabilities = offer["capabilities"].as_array().into_iter().flatten();
-    let architecture = capabilities.find(|it| it["name"] == "CpuArchitectureType");
-    let architecture = architecture.and_then(|it| it["value"].as_str());
+    let architecture = capability(offer, "CpuArchitectureType");
     Some(MachineTypeOffer {
         name: offer["name"].as_str()?.to_owned(),
         architecture: architecture.map(str::to_owned),

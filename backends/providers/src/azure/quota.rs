@@ -1,10 +1,9 @@
-//! Whether a subscription may have the cores of the wanted machines.
+//! Whether a subscription may have the wanted machines: their cores, and their zones.
 
 use super::{AzureAdapter, arm};
 use crate::PreflightProblem;
 use crate::cloud::QuotaNeed;
-use quorate_engine::catalog::{self, normal_name};
-use quorate_engine::manifest::ProviderKind;
+use quorate_engine::catalog::normal_name;
 use quorate_engine::resource::{Resource, ResourceSpec};
 use quorate_engine::seam::ApiError;
 use std::collections::BTreeMap;
@@ -13,39 +12,47 @@ use std::sync::Arc;
 /// The names of the quotas for cores of all types: of usual machines, and of spot machines.
 const CORES: [&str; 2] = ["cores", "lowPriorityCores"];
 
-/// Regions in which new machines need more cores than are left. Types that the catalogue lacks are not
-/// counted.
+/// Regions in which new machines need more cores than are left, or have no zone.
 pub(super) async fn problems(
     cloud: &AzureAdapter,
     machines: &[Arc<Resource>],
 ) -> Result<Vec<PreflightProblem>, ApiError> {
-    let mut problems = Vec::new();
-    for ((region, spot), needed) in cores(machines) {
-        let quota = CORES[usize::from(spot)];
+    let closed = machines.iter().filter_map(|it| closed_zones(cloud, it));
+    let mut problems: Vec<_> = closed.collect();
+    for (region, quotas) in cores(cloud, machines) {
         let usages = format!("Microsoft.Compute/locations/{region}/usages");
         let usages = cloud.vendor().all(&usages);
         let found = arm::list(cloud.api(), &usages, &[]).await?;
-        let usage = found.iter().find(|usage| usage["name"]["value"] == quota);
-        let number = |name: &str| usage.and_then(|usage| usage[name].as_u64());
-        let (Some(limit), Some(used)) = (number("limit"), number("currentValue")) else {
-            continue;
-        };
-        let need = QuotaNeed {
-            region: &region,
-            quota,
-            unit: "cores",
-            needed,
-            used,
-            limit,
-        };
-        problems.extend(need.problem("ask for a higher quota in the Azure portal (Quotas)"));
+        for (quota, needed) in &quotas {
+            let is_named = |name: &str| name.eq_ignore_ascii_case(quota);
+            let usage = found
+                .iter()
+                .find(|it| it["name"]["value"].as_str().is_some_and(is_named));
+            let number = |name: &str| usage.and_then(|usage| usage[name].as_u64());
+            let (Some(limit), Some(used)) = (number("limit"), number("currentValue")) else {
+                continue;
+            };
+            let need = QuotaNeed {
+                region: Some(&region),
+                quota,
+                unit: "cores",
+                needed: *needed,
+                used,
+                limit,
+            };
+            problems.extend(need.problem("ask for a higher quota in the Azure portal (Quotas)"));
+        }
     }
     Ok(problems)
 }
 
-/// The cores of machines by region, for spot machines apart.
-fn cores(machines: &[Arc<Resource>]) -> BTreeMap<(String, bool), u64> {
-    let mut cores = BTreeMap::new();
+/// The cores of machines by region and quota. Each family of types has a quota of its own, which does not count
+/// spot machines.
+fn cores(
+    cloud: &AzureAdapter,
+    machines: &[Arc<Resource>],
+) -> BTreeMap<String, BTreeMap<String, u64>> {
+    let mut all = BTreeMap::<_, BTreeMap<_, _>>::new();
     for resource in machines {
         if let ResourceSpec::Machine {
             region,
@@ -53,11 +60,51 @@ fn cores(machines: &[Arc<Resource>]) -> BTreeMap<(String, bool), u64> {
             spot,
             ..
         } = &resource.spec
-            && let Some(known) = catalog::machine(ProviderKind::Azure, machine_type)
+            && let Some(known) = cloud.vendor().types.get(region, machine_type)
+            && let Some(cores) = known.cores
         {
-            let of_region = cores.entry((normal_name(region), *spot)).or_insert(0);
-            *of_region += known.cpu.0 / 1_000;
+            let of_region = all.entry(normal_name(region)).or_default();
+            let family = known.family.filter(|_| !spot);
+            for quota in family
+                .into_iter()
+                .chain([CORES[usize::from(*spot)].to_owned()])
+            {
+                *of_region.entry(quota).or_insert(0) += cores;
+            }
         }
     }
-    cores
+    all
+}
+
+/// A machine that is to be in a zone, while all are closed to each type that it may have. It is not created without
+/// one, because plans and reports count on its zone.
+fn closed_zones(cloud: &AzureAdapter, machine: &Resource) -> Option<PreflightProblem> {
+    let ResourceSpec::Machine {
+        region,
+        zone,
+        machine_type,
+        ..
+    } = &machine.spec
+    else {
+        return None;
+    };
+    let further = cloud.pool_of(&machine.id).into_iter();
+    let mut types = further
+        .flat_map(|pool| &pool.machine_types)
+        .chain([machine_type]);
+    let is_closed = |name: &String| {
+        cloud
+            .vendor()
+            .types
+            .get(region, name)
+            .is_some_and(|it| it.zones_closed)
+    };
+    (zone != region && types.all(is_closed)).then(|| PreflightProblem {
+        what: format!(
+            "machine type {machine_type}: all zones of {region} are closed to this subscription"
+        ),
+        fix: format!(
+            "choose another type or region, or write `zone: {region}` for machines without a zone"
+        ),
+    })
 }

@@ -203,10 +203,26 @@ impl<V: VendorApi> AccountInventory<V> {
         if open.iter().any(|name| name == region) {
             return None;
         }
-        let fix = match open.is_empty() {
+        let is_here = |other: &&MachineTypeOffer| {
+            let mut regions = other.regions.iter().flatten();
+            other.architecture == offered.architecture && regions.any(|name| name == region)
+        };
+        let here: Vec<_> = self
+            .types
+            .iter()
+            .filter(is_here)
+            .map(|it| &*it.name)
+            .collect();
+        let mut fix = match open.is_empty() {
             true => "choose another type: no region offers this one now".to_owned(),
             false => format!("choose another type, or one of {}", open.join(", ")),
         };
+        if !here.is_empty() {
+            fix = format!(
+                "{fix}; on sale there, also for `machineTypes`: {}",
+                here.join(", ")
+            );
+        }
         let what = format!("machine type {machine_type}: not available in {region} now");
         Some(problem(what, fix))
     }

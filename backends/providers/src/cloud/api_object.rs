@@ -9,7 +9,19 @@ use crate::labels::{HOST_KEY, OwnershipLabels};
 use quorate_engine::drift::RULES;
 use quorate_engine::resource::{FirewallRules, Kind, ResourceSpec};
 use quorate_engine::seam::{ApiError, ErrorClass, MachineState, ProviderResource};
+use serde::Deserialize;
 use serde_json::Value;
+
+/// A field of an answer is missing or has another type. It names the field.
+pub type FieldError = serde_path_to_error::Error<serde_json::Error>;
+
+/// Reads an answer, or a part of it, into a type.
+///
+/// # Errors
+/// A field that the type requires is missing, or has another type.
+pub fn typed<'a, T: Deserialize<'a>>(answer: &'a Value) -> Result<T, FieldError> {
+    serde_path_to_error::deserialize(answer)
+}
 
 /// An object of a cloud's API.
 #[derive(Debug, Clone, PartialEq)]
@@ -76,9 +88,9 @@ impl<V: VendorApi> CloudAdapter<V> {
             .ownership
             .as_ref()
             .expect("it was found by its labels");
-        let unread = || {
+        let unread = |why: &dyn std::fmt::Display| {
             let of = collection_of::<V>(kind);
-            let why = format!("{} {} has missing fields", of.one, object.id);
+            let why = format!("{} {}: {why}", of.one, object.id);
             self.unreadable_answer(ErrorClass::Invalid, "GET", &of, &why)
         };
         let host_key = object.all_labels.get(HOST_KEY);
@@ -95,7 +107,7 @@ impl<V: VendorApi> CloudAdapter<V> {
         };
         match kind {
             Kind::Machine => {
-                let shows = V::machine(object).ok_or_else(unread)?;
+                let shows = V::machine(object).map_err(|why| unread(&why))?;
                 observed.state = shows.state;
                 (observed.address, observed.private) = (shows.public, shows.private);
                 // Another type that the manifest allows is no drift.
@@ -118,7 +130,8 @@ impl<V: VendorApi> CloudAdapter<V> {
                 observed.fields.insert(RULES.to_owned(), rules.to_text());
             }
             _ => {
-                let cidr = V::machine_cidr(object).ok_or_else(unread)?;
+                let cidr =
+                    V::machine_cidr(object).ok_or_else(|| unread(&"it has no address range"))?;
                 observed.fields.insert("cidr".to_owned(), cidr);
             }
         }

@@ -67,7 +67,7 @@ fn all_choices<'a>(machine: &'a Resource, pool: Option<&'a PoolOptions>) -> Vec<
 
 impl<V: VendorApi> CloudAdapter<V> {
     /// The options of a machine's pool.
-    pub(super) fn pool_of(&self, machine: &ResourceId) -> Option<&PoolOptions> {
+    pub(crate) fn pool_of(&self, machine: &ResourceId) -> Option<&PoolOptions> {
         self.instance.pools.get(machine.as_str().split('/').nth(1)?)
     }
 

@@ -32,7 +32,7 @@ impl<V: VendorApi> CloudAdapter<V> {
         let Some(object) = found else {
             return Ok(Reply::Done);
         };
-        if kind == Kind::Machine && V::machine(&object).is_some_and(|machine| machine.deleting) {
+        if kind == Kind::Machine && V::machine(&object).is_ok_and(|machine| machine.deleting) {
             return Ok(Reply::Done);
         }
         match kind {

@@ -15,7 +15,12 @@ impl<V: VendorApi> CloudAdapter<V> {
         query: &[(String, String)],
     ) -> Result<Vec<ApiObject>, ApiError> {
         let found = V::list_objects(self, of, query).await?;
-        let objects = found.into_iter().map(|body| self.parse_object(of, body));
+        let objects = found.into_iter().map(|body| {
+            let object = self.parse_object(of, body)?;
+            V::check_listed(of, &object)
+                .map_err(|why| format!("{} {}: {why}", of.one, object.id))?;
+            Ok::<_, String>(object)
+        });
         objects
             .collect::<Result<_, _>>()
             .map_err(|why| self.unreadable_answer(ErrorClass::Invalid, "GET", of, &why))

@@ -38,7 +38,7 @@ impl<V: VendorApi> CloudAdapter<V> {
         let Some(machine) = self.find(Kind::Machine, id).await? else {
             return refused(ErrorClass::NotFound, "does not exist");
         };
-        if V::machine(&machine).is_some_and(|view| view.deleting) {
+        if V::machine(&machine).is_ok_and(|view| view.deleting) {
             return refused(ErrorClass::NotFound, "is being deleted");
         }
         let request = match V::power(&machine) {

@@ -101,7 +101,7 @@ impl<V: VendorApi> CloudAdapter<V> {
         self.note_names(&mut names, Kind::Firewall, &firewalls);
         let networks = networks.into_iter();
         let ours = machines.iter().filter_map(|machine| {
-            let region = V::machine(machine)?.region?;
+            let region = V::machine(machine).ok()?.region?;
             Some((self.our_labels(machine)?.id.clone(), region))
         });
         Ok(AccountInventory {

@@ -6,8 +6,8 @@ use crate::PreflightProblem;
 /// What new machines need of one quota.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct QuotaNeed<'a> {
-    /// The region that has the quota.
-    pub region: &'a str,
+    /// The region that has the quota; none if it counts for the whole account.
+    pub region: Option<&'a str>,
     /// The vendor's name of the quota.
     pub quota: &'a str,
     /// What it counts: `cores`.
@@ -34,8 +34,9 @@ impl QuotaNeed<'_> {
         } = self;
         let left = limit.saturating_sub(*used);
         (*needed > left).then(|| {
+            let place = region.map_or("the account".to_owned(), |name| format!("region {name}"));
             let what = format!(
-                "region {region}: the new machines need {needed} {unit}, and the quota `{quota}` has \
+                "{place}: the new machines need {needed} {unit}, and the quota `{quota}` has \
                  {left} of {limit} left"
             );
             problem(what, format!("{fix}, or choose fewer or smaller machines"))

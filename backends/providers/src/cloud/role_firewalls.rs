@@ -116,7 +116,7 @@ impl<V: VendorApi> CloudAdapter<V> {
             let labels = machine.ownership.as_ref();
             let labels = labels.expect("it was found by its labels");
             let pool = labels.id.as_str().split('/').nth(1).unwrap_or_default();
-            let place = V::machine(&machine).and_then(|view| view.region);
+            let place = V::machine(&machine).ok().and_then(|view| view.region);
             if place.as_deref() != Some(region) {
                 continue;
             }

@@ -9,8 +9,8 @@
 //! machine with its address and its interface.
 
 use super::{
-    ApiChange, ApiCollection, ApiObject, CloudAdapter, DesiredObject, FirewallRule, ImageOffer,
-    LabelMap, MachineOrder, MachinePower, MachineTypeOffer, MachineView, ObjectFilter,
+    ApiChange, ApiCollection, ApiObject, CloudAdapter, DesiredObject, FieldError, FirewallRule,
+    ImageOffer, LabelMap, MachineOrder, MachinePower, MachineTypeOffer, MachineView, ObjectFilter,
 };
 use crate::http::{
     ApiClient, ApiDialect, ApiRefusal, ApiRequest, ApiTimeouts, QueryPairs, RequestLimit,
@@ -150,8 +150,20 @@ pub trait VendorApi: Sized + Send + Sync + 'static {
     /// The labels of an object, wherever the vendor stores them.
     fn labels_of(body: &Value) -> LabelMap;
 
-    /// `None` if a required field is missing.
-    fn machine(machine: &ApiObject) -> Option<MachineView>;
+    /// Checks that a listed object has the fields whose absence would look like "none": its labels, its rules,
+    /// its machines. Vendors that leave out empty fields have nothing to check.
+    ///
+    /// # Errors
+    /// A field is missing, or has another type.
+    fn check_listed(_of: &ApiCollection, _object: &ApiObject) -> Result<(), FieldError> {
+        Ok(())
+    }
+
+    /// Reads a machine.
+    ///
+    /// # Errors
+    /// A field is missing, or has another type.
+    fn machine(machine: &ApiObject) -> Result<MachineView, FieldError>;
 
     /// How a machine is started or reset in its present state. It is not being deleted.
     fn power(machine: &ApiObject) -> MachinePower;

@@ -9,7 +9,8 @@ for _ in $(seq 30); do
     mkfs.ext4 -q -m 0 -L longhorn "$disk"
     mkdir -p "$2"
     echo "LABEL=longhorn $2 ext4 defaults,nofail 0 2" >>"$3"
-    exec mount "$disk" "$2"
+    mount "$disk" "$2"
+    exit
   done
   sleep 2
 done

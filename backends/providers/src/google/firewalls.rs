@@ -7,7 +7,7 @@ use super::GoogleAdapter;
 use super::firewall_rules::{firewall_of, region, rules_of, unfinished_word, vendor_rules};
 use super::names::described_labels;
 use super::networks::ensure_vpc;
-use super::requests::{list, read};
+use super::requests::{complete, list, read};
 use crate::Owner;
 use crate::cloud::{ApiChange, ApiObject, DesiredObject, FirewallRule};
 use crate::http::unless_missing;
@@ -102,30 +102,44 @@ pub(super) async fn create_firewall(
         return Err(ApiError::new(ErrorClass::Exists, detail));
     }
     ensure_vpc(cloud, body["region"].as_str().unwrap_or_default()).await?;
+    let mut operations = Vec::new();
     for new in parts {
-        put_part(cloud, old(new), new).await?;
+        operations.extend(put_part(cloud, old(new), new).await?);
     }
-    cloud.api().change(Method::POST, PATH, Some(main)).await?;
+    // A rule that fails later would count as one that somebody has closed.
+    for operation in &operations {
+        complete(cloud, operation).await?;
+    }
+    complete(
+        cloud,
+        &cloud.api().change(Method::POST, PATH, Some(main)).await?,
+    )
+    .await?;
     firewall_of(wanted).ok_or_else(|| {
         let detail = "Google Cloud: a new firewall has lost its labels";
         ApiError::new(ErrorClass::Unknown, detail)
     })
 }
 
-/// Makes one rule. If its answer is lost, it is read: the firewall is whole only if all are there.
-async fn put_part(cloud: &GoogleAdapter, old: Option<&Value>, new: &Value) -> Result<(), ApiError> {
+/// Begins to make one rule, and returns the operation. If its answer is lost, the rule is read: the firewall is
+/// whole only if all are there.
+async fn put_part(
+    cloud: &GoogleAdapter,
+    old: Option<&Value>,
+    new: &Value,
+) -> Result<Option<Value>, ApiError> {
     let Some(ApiChange { method, path, body }) = rule_change(old, new) else {
-        return Ok(());
+        return Ok(None);
     };
     match cloud.api().change(method, &path, Some(&body)).await {
         Err(error) if error.class == ErrorClass::Unknown => {
             let made = read(cloud.api(), &path_of_rule(new)).await?;
             match made.is_some_and(|made| rule_change(Some(&made), new).is_none()) {
-                true => Ok(()),
+                true => Ok(None),
                 false => Err(error),
             }
         }
-        outcome => outcome.map(|_| ()),
+        outcome => outcome.map(Some),
     }
 }
 

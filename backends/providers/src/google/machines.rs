@@ -8,12 +8,13 @@ use super::names::{
 };
 use super::requests::{self, NewObject, list_everywhere};
 use super::zones::zone_of;
-use crate::cloud::{ApiChange, ApiObject, MachineOrder, MachineView};
+use crate::cloud::{ApiChange, ApiObject, FieldError, MachineOrder, MachineView, typed};
 use crate::labels::{self, HOST_KEY};
 use quorate_engine::manifest::Role;
 use quorate_engine::resource::ResourceId;
 use quorate_engine::seam::{ApiError, ErrorClass, MachineState};
 use reqwest::Method;
+use serde::Deserialize;
 use serde_json::{Value, json};
 use std::net::Ipv4Addr;
 
@@ -21,14 +22,17 @@ use std::net::Ipv4Addr;
 const TAGGED: [Role; 2] = [Role::ControlPlane, Role::LoadBalancer];
 
 /// The vendor's own default is the size of the image, often 10 GB: too little for the images of pods.
-const BOOT_DISK_GB: &str = "50";
+const BOOT_DISK_GB: u64 = 50;
+
+/// Series whose types come with GPUs.
+const WITH_GPUS: [&str; 6] = ["a2", "a3", "a4", "a4x", "g2", "g4"];
 
 /// All instances that match, in all zones.
 pub(super) async fn machines(
     cloud: &GoogleAdapter,
     query: &[(String, String)],
 ) -> Result<Vec<Value>, ApiError> {
-    let mut all = list_everywhere(cloud.api(), "instances", query).await?;
+    let mut all = list_everywhere(cloud, "instances", query).await?;
     for machine in &mut all {
         let name = machine["name"].as_str().unwrap_or_default();
         let known = known_name(name, &labels_of(machine));
@@ -37,11 +41,36 @@ pub(super) async fn machines(
     Ok(all)
 }
 
-pub(super) fn view(machine: &ApiObject) -> Option<MachineView> {
-    let address = |pointer: &str| machine.text(pointer)?.parse::<Ipv4Addr>().ok();
-    let public = address("/networkInterfaces/0/accessConfigs/0/natIP");
-    let private = address("/networkInterfaces/0/networkIP");
-    let status = machine.text("/status")?;
+/// The fields of an instance on which Quorate decides. One that does not run may lack its addresses.
+#[derive(Deserialize)]
+#[serde(rename_all = "camelCase")]
+struct Instance {
+    status: String,
+    zone: Value,
+    machine_type: Value,
+    network_interfaces: Vec<Interface>,
+}
+
+#[derive(Deserialize)]
+struct Interface {
+    #[serde(rename = "networkIP")]
+    private: Option<Ipv4Addr>,
+    #[serde(rename = "accessConfigs", default)]
+    access: Vec<AccessConfig>,
+}
+
+#[derive(Deserialize)]
+struct AccessConfig {
+    #[serde(rename = "natIP")]
+    public: Option<Ipv4Addr>,
+}
+
+pub(super) fn view(machine: &ApiObject) -> Result<MachineView, FieldError> {
+    let machine: Instance = typed(&machine.body)?;
+    let interface = machine.network_interfaces.first();
+    let public = interface.and_then(|it| it.access.first()?.public);
+    let private = interface.and_then(|it| it.private);
+    let status = machine.status.as_str();
     let state = match status {
         "RUNNING" if public.is_some() && private.is_some() => MachineState::Running,
         "PENDING_STOP" | "STOPPING" | "DEPROVISIONING" | "STOPPED" | "TERMINATED" => {
@@ -51,14 +80,14 @@ pub(super) fn view(machine: &ApiObject) -> Option<MachineView> {
         // Starting, or in repair.
         _ => MachineState::Building,
     };
-    Some(MachineView {
+    Ok(MachineView {
         state,
         // A stop looks the same.
         deleting: false,
         public,
         private,
-        region: Some(region_of(last_part(&machine.body["zone"])).to_owned()),
-        machine_type: Some(last_part(&machine.body["machineType"]).to_owned()),
+        region: Some(region_of(last_part(&machine.zone)).to_owned()),
+        machine_type: Some(last_part(&machine.machine_type).to_owned()),
         // The image's name is not shown, and a family moves to its next image.
         image: None,
     })
@@ -75,11 +104,24 @@ fn disk_type(machine_type: &str) -> &'static str {
     }
 }
 
+pub(super) fn has_gpus(machine_type: &str) -> bool {
+    let series = machine_type.split('-').next();
+    series.is_some_and(|series| WITH_GPUS.contains(&series))
+}
+
+/// What the disks of a machine take of the quota for flash. The newer kind has a quota of its own.
+pub(super) fn ssd_gb(machine_type: &str, further_gib: &[u64]) -> u64 {
+    match disk_type(machine_type) {
+        "pd-balanced" => BOOT_DISK_GB + further_gib.iter().sum::<u64>(),
+        _ => 0,
+    }
+}
+
 /// The boot disk and the additional ones. Google's GB are GiB.
 fn disks(order: &MachineOrder<'_>, zone: &str) -> Vec<Value> {
     let kind = format!("zones/{zone}/diskTypes/{}", disk_type(order.machine_type));
     let disk = |size: &str| json!({"autoDelete": true, "initializeParams": {"diskSizeGb": size, "diskType": kind}});
-    let mut boot = disk(BOOT_DISK_GB);
+    let mut boot = disk(&BOOT_DISK_GB.to_string());
     boot["boot"] = json!(true);
     boot["initializeParams"]["sourceImage"] = json!(image_path(order.image));
     let further = order.disks_gib.iter().map(|gib| disk(&gib.to_string()));
@@ -124,6 +166,10 @@ pub(super) async fn machine_body(
             "onHostMaintenance": "TERMINATE",
             "automaticRestart": false,
         });
+    } else if has_gpus(order.machine_type) {
+        // The vendor cannot move such a machine to another host, and refuses the default, which does that.
+        instance["scheduling"] =
+            json!({"onHostMaintenance": "TERMINATE", "automaticRestart": true});
     }
     let key = given.get(labels::KEY);
     Ok(json!({"zone": zone, "key": key, "instance": instance}))

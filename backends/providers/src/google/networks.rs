@@ -34,7 +34,7 @@ pub(super) async fn networks(
 ) -> Result<Vec<Value>, ApiError> {
     let (whole, subnets) = tokio::try_join!(
         list(cloud.api(), UNFINISHED.path, query, "items"),
-        list_everywhere(cloud.api(), "subnetworks", query),
+        list_everywhere(cloud, "subnetworks", query),
     )?;
     let one = |vpc: &Value| {
         let mut subnets = subnets.iter();

@@ -1,15 +1,16 @@
-//! Whether a project may have the wanted machines in their regions. Each region shows its quotas.
+//! Whether a project may have the wanted machines. The project and each region show their quotas.
 //!
 //! Source: "Compute Engine quotas and limits", and the metrics in the vendor's discovery document.
 
 use super::GoogleAdapter;
+use super::machines::{has_gpus, ssd_gb};
 use super::requests::read;
 use crate::PreflightProblem;
 use crate::cloud::QuotaNeed;
 use quorate_engine::catalog;
 use quorate_engine::manifest::ProviderKind;
 use quorate_engine::resource::{Resource, ResourceSpec};
-use quorate_engine::seam::ApiError;
+use quorate_engine::seam::{ApiError, ErrorClass};
 use serde_json::Value;
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -27,23 +28,50 @@ pub(super) async fn problems(
     cloud: &GoogleAdapter,
     machines: &[Arc<Resource>],
 ) -> Result<Vec<PreflightProblem>, ApiError> {
-    let mut regions = BTreeMap::<&str, Vec<&ResourceSpec>>::new();
+    let mut regions = BTreeMap::<&str, Vec<NewMachine<'_>>>::new();
     for machine in machines {
         if let ResourceSpec::Machine { region, .. } = &machine.spec {
-            regions.entry(region).or_default().push(&machine.spec);
+            let disks = cloud
+                .pool_of(&machine.id)
+                .map_or(&[][..], |pool| &pool.disks_gib);
+            regions
+                .entry(region)
+                .or_default()
+                .push((&machine.spec, disks));
         }
     }
     let mut problems = Vec::new();
-    for (name, machines) in regions {
+    for (name, machines) in &regions {
         let region = read(cloud.api(), &format!("/regions/{name}")).await?;
         let region = region.unwrap_or_default();
-        problems.extend(problems_in(name, &region["quotas"], &machines));
+        problems.extend(problems_in(Some(name), &region["quotas"], machines));
+    }
+    let all: Vec<_> = regions.into_values().flatten().collect();
+    if !all.is_empty() {
+        let project = match read(cloud.api(), "").await {
+            // The role of earlier releases lacks `compute.projects.get`.
+            Err(error) if error.class == ErrorClass::Auth => None,
+            answer => answer?,
+        };
+        problems.extend(problems_in(
+            None,
+            &project.unwrap_or_default()["quotas"],
+            &all,
+        ));
     }
     Ok(problems)
 }
 
-/// The quotas of a region that have no room for these machines.
-fn problems_in(region: &str, quotas: &Value, machines: &[&ResourceSpec]) -> Vec<PreflightProblem> {
+/// A machine, and the sizes of its additional disks in GiB.
+type NewMachine<'a> = (&'a ResourceSpec, &'a [u64]);
+
+/// The quotas of a region, or of the whole project, that have no room for these machines. Each of the two shows
+/// other metrics.
+fn problems_in(
+    region: Option<&str>,
+    quotas: &Value,
+    machines: &[NewMachine<'_>],
+) -> Vec<PreflightProblem> {
     let quotas = quotas.as_array().map_or(&[][..], Vec::as_slice);
     let number = |metric: &str, field: &str| {
         let quota = quotas.iter().find(|quota| quota["metric"] == metric)?;
@@ -52,7 +80,7 @@ fn problems_in(region: &str, quotas: &Value, machines: &[&ResourceSpec]) -> Vec<
     };
     let has_spot = number(SPOT, "limit").is_some_and(|limit| limit > 0);
     let mut needs = BTreeMap::<(String, &str), u64>::new();
-    for machine in machines {
+    for (machine, disks) in machines {
         let ResourceSpec::Machine {
             machine_type, spot, ..
         } = machine
@@ -64,9 +92,15 @@ fn problems_in(region: &str, quotas: &Value, machines: &[&ResourceSpec]) -> Vec<
         };
         need("INSTANCES", "instances", 1);
         need("IN_USE_ADDRESSES", "public addresses", 1);
+        need("SSD_TOTAL_GB", "GB of disks", ssd_gb(machine_type, disks));
+        // At least one each.
+        need("GPUS_ALL_REGIONS", "GPUs", has_gpus(machine_type).into());
         if let Some(known) = catalog::machine(ProviderKind::Gcp, machine_type) {
             let metric = cores_metric(machine_type, *spot && has_spot);
             need(&metric, "cores", known.cpu.0 / 1_000);
+            if !spot {
+                need("CPUS_ALL_REGIONS", "cores", known.cpu.0 / 1_000);
+            }
         }
     }
     let problems = needs.into_iter().filter_map(|((metric, unit), needed)| {
@@ -114,8 +148,8 @@ mod tests {
             {"metric": "IN_USE_ADDRESSES", "limit": 8.0, "usage": 5.0},
         ]);
         let named = |quotas: &Value, machines: &[ResourceSpec]| {
-            let machines: Vec<_> = machines.iter().collect();
-            let found = problems_in("europe-west3", quotas, &machines);
+            let machines: Vec<_> = machines.iter().map(|it| (it, &[][..])).collect();
+            let found = problems_in(Some("europe-west3"), quotas, &machines);
             let names = found.iter().filter_map(|it| it.what.split('`').nth(1));
             names.map(str::to_owned).collect::<Vec<_>>()
         };

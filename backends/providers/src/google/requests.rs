@@ -5,7 +5,7 @@
 
 use super::GoogleAdapter;
 use super::answers::{failed_operation, next_page};
-use super::names::path_of;
+use super::names::{path_of, region_of};
 use crate::http::{ApiBody, ApiClient, ApiRequest, QueryPairs, unless_missing};
 use quorate_engine::random::{hash_name, mix};
 use quorate_engine::seam::{ApiError, ErrorClass};
@@ -57,20 +57,29 @@ pub async fn list(
 }
 
 /// A collection in all zones or regions. If one of them does not answer, the list would lack its
-/// objects: that is an error.
+/// objects: that is an error, unless no manifest of the cluster has machines in its region.
 pub(super) async fn list_everywhere(
-    api: &ApiClient,
+    cloud: &GoogleAdapter,
     collection: &str,
     query: &[(String, String)],
 ) -> Result<Vec<Value>, ApiError> {
     let path = format!("/aggregated/{collection}");
     let mut all = Vec::new();
-    for mut page in pages(api, &path, query).await? {
+    // As `zones/europe-west3-a` or `regions/europe-west3`.
+    let matters = |place: &str| {
+        let region = match place.split_once('/') {
+            Some(("zones", zone)) => region_of(zone),
+            Some(("regions", region)) => region,
+            _ => return true,
+        };
+        cloud.regions().is_empty() || cloud.regions().contains(region)
+    };
+    for mut page in pages(cloud.api(), &path, query).await? {
         let Value::Object(places) = page["items"].take() else {
             continue;
         };
         for (place, mut part) in places {
-            if part["warning"]["code"] == "UNREACHABLE" {
+            if part["warning"]["code"] == "UNREACHABLE" && matters(&place) {
                 let detail = format!("Google Cloud: GET {path}: {place} does not answer");
                 return Err(ApiError::new(ErrorClass::Retryable, detail));
             }
@@ -163,6 +172,18 @@ pub(super) async fn finish(cloud: &GoogleAdapter, operation: &Value) -> Result<b
         }
         None => Ok(ended["status"] == "DONE"),
     }
+}
+
+/// Waits until an operation has succeeded.
+pub(super) async fn complete(cloud: &GoogleAdapter, operation: &Value) -> Result<(), ApiError> {
+    if finish(cloud, operation).await? {
+        return Ok(());
+    }
+    let detail = format!(
+        "Google Cloud still changes {}",
+        path_of(&operation["targetLink"])
+    );
+    Err(ApiError::new(ErrorClass::Busy, detail))
 }
 
 /// A UUID of version 4 as the vendor wants it.

@@ -1,8 +1,10 @@
 //! Servers: their request, their state, and the labels that put them behind firewalls.
 
+use super::objects::{Named, Server};
 use super::{GROUPS, HetznerAdapter, HetznerApi, action};
 use crate::cloud::{
-    ApiChange, ApiObject, MachineOrder, MachinePower, MachineView, PowerRequest, VendorApi,
+    ApiChange, ApiObject, FieldError, MachineOrder, MachinePower, MachineView, PowerRequest,
+    VendorApi, typed,
 };
 use crate::labels;
 use quorate_engine::resource::ResourceId;
@@ -25,19 +27,17 @@ pub(super) fn group_name(machine: &ResourceId) -> String {
     )
 }
 
-pub(super) fn view(server: &ApiObject) -> Option<MachineView> {
-    let status = server.text("/status")?;
-    let locked = server.body["locked"] == true;
-    let address = |net: &Value| net["ip"].as_str()?.parse().ok();
-    let private = server.list("/private_net").iter().find_map(address);
-    Some(MachineView {
-        state: state(status, locked, private.is_some()),
-        deleting: status == "deleting",
-        public: address(&server.body["public_net"]["ipv4"]),
+pub(super) fn view(server: &ApiObject) -> Result<MachineView, FieldError> {
+    let server: Server = typed(&server.body)?;
+    let private = server.private_net.iter().find_map(|net| net.ip);
+    Ok(MachineView {
+        state: state(&server.status, server.locked, private.is_some()),
+        deleting: server.status == "deleting",
+        public: server.public_net.ipv4.and_then(|net| net.ip),
         private,
-        region: name_of(&server.body["location"]),
-        machine_type: name_of(&server.body["server_type"]),
-        image: name_of(&server.body["image"]),
+        region: server.location.and_then(Named::text),
+        machine_type: server.server_type.text(),
+        image: server.image.and_then(Named::text),
     })
 }
 
@@ -66,12 +66,6 @@ pub(super) fn power(server: &ApiObject) -> MachinePower {
         "initializing" | "starting" => MachinePower::Starting,
         other => MachinePower::Changing(other.to_owned()),
     }
-}
-
-/// The name that manifests use for an image, a type or a location.
-fn name_of(body: &Value) -> Option<String> {
-    let name = body["name"].as_str().map(str::to_owned);
-    name.or_else(|| Some(body["id"].as_u64()?.to_string()))
 }
 
 pub(super) async fn body(

@@ -8,7 +8,9 @@ use super::ports::{
 };
 use super::services::{Services, services};
 use super::{OpenStackAdapter, power};
-use crate::cloud::{ApiObject, MachineOrder, MachineView, ObjectFilter, VendorApi, ends_creation};
+use crate::cloud::{
+    ApiObject, FieldError, MachineOrder, MachineView, ObjectFilter, VendorApi, ends_creation, typed,
+};
 use crate::http::{ApiRefusal, unless_missing};
 use crate::labels;
 use base64::Engine;
@@ -16,21 +18,40 @@ use base64::engine::general_purpose::STANDARD;
 use quorate_engine::random::hash_name;
 use quorate_engine::seam::{ApiError, ErrorClass};
 use reqwest::Method;
+use serde::Deserialize;
 use serde_json::{Value, json};
-use std::net::Ipv4Addr;
+use std::collections::BTreeMap;
+use std::net::{IpAddr, Ipv4Addr};
+
+/// The fields of a server on which Quorate decides.
+#[derive(Deserialize)]
+struct Server {
+    #[expect(dead_code, reason = "`power` reads it with the fields of extensions")]
+    status: String,
+    /// By the names of networks. Missing while the server's cell does not answer.
+    #[serde(default)]
+    addresses: BTreeMap<String, Vec<Address>>,
+}
+
+#[derive(Deserialize)]
+struct Address {
+    addr: IpAddr,
+    #[serde(rename = "OS-EXT-IPS:type")]
+    kind: Option<String>,
+}
 
 /// Reads a server. Nova lists addresses by the names of networks.
-pub(super) fn view(server: &ApiObject) -> Option<MachineView> {
-    server.text("/status")?;
+pub(super) fn view(server: &ApiObject) -> Result<MachineView, FieldError> {
+    let read: Server = typed(&server.body)?;
     let region = server.all_labels.get(labels::REGION);
     let own = own_network(server, region.map_or("", String::as_str));
     let own = own.as_ref();
-    let networks = server.body["addresses"].as_object().into_iter().flatten();
-    let addresses = networks.flat_map(|(network, all)| {
-        let all = all.as_array().into_iter().flatten();
-        all.filter_map(move |one| {
-            let address: Ipv4Addr = one["addr"].as_str()?.parse().ok()?;
-            let floating = one["OS-EXT-IPS:type"] == "floating";
+    let addresses = read.addresses.iter().flat_map(|(network, all)| {
+        all.iter().filter_map(move |one| {
+            let IpAddr::V4(address) = one.addr else {
+                return None;
+            };
+            let floating = one.kind.as_deref() == Some("floating");
             Some((address, floating, Some(network) == own))
         })
     });
@@ -46,7 +67,7 @@ pub(super) fn view(server: &ApiObject) -> Option<MachineView> {
         Some(_) => find(|(_, floating, _)| !floating),
         None => find(|(_, _, private)| *private),
     };
-    Some(MachineView {
+    Ok(MachineView {
         state: power::state(server, public.is_some() && private.is_some()),
         deleting: power::is_deleting(server),
         public,

@@ -58,7 +58,7 @@ pub(super) async fn problems(
             // Without a limit the number is -1.
             let [limit, used] = fields.map(|field| limits[field].as_u64());
             let need = QuotaNeed {
-                region,
+                region: Some(region),
                 quota,
                 unit,
                 needed: wanted.iter().filter_map(size).sum(),

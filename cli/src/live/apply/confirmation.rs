@@ -83,7 +83,7 @@ async fn show_plan(
         return Err(Exit::Failed);
     }
     plan::refuse_fixed_settings(preview)?;
-    if !wanted.json {
+    if !wanted.json && wanted.undone.is_none() {
         let observed = engine.observation().expect("it has observed");
         let manifests = (&world.manifest, &world.former[..]);
         let text = plan::plan_text(manifests, preview.plan.clone(), observed);

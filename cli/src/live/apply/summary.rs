@@ -56,11 +56,15 @@ pub(super) fn print_summary(
     } else {
         terminal::eprint(&text(wanted, &ending, took, state, &counts.text()));
     }
+    exit_of(&ending)
+}
+
+pub(super) fn exit_of(ending: &EngineExit) -> Exit {
     match ending {
         EngineExit::Converged => Exit::Fine,
         EngineExit::Incomplete(_) => Exit::Failed,
         EngineExit::Cancelled => Exit::Stopped,
-        EngineExit::Stale { shown, found } => explain_stale_plan(shown, found),
+        EngineExit::Stale { shown, found } => explain_stale_plan(*shown, *found),
     }
 }
 

@@ -69,7 +69,7 @@ fn open(manifest: &Arc<Manifest>, wanted: &ClusterArgs) -> Result<OpenedProvider
 }
 
 /// Tests all providers at the same time.
-async fn test_all(manifest: &Arc<Manifest>, opened: OpenedProviders) -> FoundProblems {
+pub(super) async fn test_all(manifest: &Arc<Manifest>, opened: OpenedProviders) -> FoundProblems {
     let mut found = FoundProblems::new();
     let mut tests = JoinSet::new();
     for (name, adapter) in opened.adapters {

@@ -76,7 +76,8 @@ fn view(machine: ResourceId, links: &[LinkHealth]) -> MeshStatus {
     }
 }
 
-fn trouble(link: &LinkHealth) -> Option<String> {
+/// What is wrong with a tunnel, if anything.
+pub(crate) fn trouble(link: &LinkHealth) -> Option<String> {
     let what = match (link.ping_ok, link.ping_large_ok) {
         (Some(false), _) => "no packet comes back",
         (Some(true), Some(false)) => "large packets are lost: the MTU is too large for the path",

@@ -119,7 +119,7 @@ fn recorded_answers_are_read() {
         let read = ApiObject::parse::<HetznerApi>(value.clone());
         let read = read.unwrap_or_else(|| panic!("{name}"));
         let whole = match of {
-            HetznerApi::MACHINES => HetznerApi::machine(&read).is_some(),
+            HetznerApi::MACHINES => HetznerApi::machine(&read).is_ok(),
             HetznerApi::NETWORKS => HetznerApi::network_cidr(&read).is_some(),
             HetznerApi::TYPES => HetznerApi::machine_type(value).is_some(),
             HetznerApi::REGIONS => HetznerApi::region(value).is_some(),

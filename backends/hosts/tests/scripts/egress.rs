@@ -1,0 +1,132 @@
+//! `scripts/egress.sh` and `scripts/other_firewalls.sh`, with stand-ins for systemd, ufw and firewalld.
+
+use super::release::program;
+use std::fs;
+use std::path::Path;
+use std::process::Command;
+
+const LIBRARIES: &str = concat!(
+    include_str!("../../scripts/common.sh"),
+    include_str!("../../scripts/egress.sh"),
+    include_str!("../../scripts/other_firewalls.sh"),
+    // Nothing of this machine's own.
+    "\nvar=$SANDBOX\nPATH=$SANDBOX/bin:/usr/bin:/bin\nsystemd() { true; }\n",
+    "has() { [ -x \"$SANDBOX/bin/$1\" ]; }\n",
+);
+
+/// Runs a script. Returns what it prints, and the calls of stand-ins that change something.
+fn run(sandbox: &Path, script: &str) -> (String, String) {
+    let text = LIBRARIES.replace("/etc/", "$SANDBOX/etc/") + script;
+    let mut shell = Command::new("sh");
+    let output = shell.args(["-c", &text]).env("SANDBOX", sandbox).output();
+    let output = output.expect("there is a shell");
+    assert!(output.status.success(), "{output:?}");
+    let calls = fs::read_to_string(sandbox.join("calls")).unwrap_or_default();
+    fs::write(sandbox.join("calls"), "").expect("the folder is ours");
+    let printed = [output.stdout, output.stderr].concat();
+    (String::from_utf8(printed).expect("text"), calls)
+}
+
+fn stand_in(sandbox: &Path, name: &str) {
+    let log =
+        "case \"$*\" in *is-active* | *--state*) ;; *) echo \"$*\" >>\"$SANDBOX/calls\" ;; esac";
+    program(&sandbox.join("bin").join(name), log);
+}
+
+#[test]
+fn a_proxy_reaches_downloads_and_containerd_and_goes_again() {
+    let folder = tempfile::tempdir().unwrap();
+    let sandbox = folder.path();
+    for name in ["systemctl", "containerd"] {
+        stand_in(sandbox, name);
+    }
+    let set = "Q_HTTP_PROXY=http://proxy:3128 Q_NO_PROXY=.lan; set_proxy; proxied printenv https_proxy no_proxy";
+    let restart = "daemon-reload\ntry-restart containerd.service\n";
+    let printed = "http://proxy:3128\nlocalhost,127.0.0.1,.lan\n";
+    assert_eq!(run(sandbox, set), (printed.to_owned(), restart.to_owned()));
+    let unit = sandbox.join("etc/systemd/system/containerd.service.d/quorate-proxy.conf");
+    let text = fs::read_to_string(&unit).unwrap();
+    assert!(
+        text.contains("\nEnvironment=https_proxy=http://proxy:3128\n"),
+        "{text}"
+    );
+    assert_eq!(run(sandbox, set).1, "", "nothing restarts a second time");
+    assert_eq!(run(sandbox, "set_proxy").1, restart);
+    assert!(!unit.exists() && !sandbox.join("http-proxy").exists());
+    assert_eq!(run(sandbox, "set_proxy; set_resolvers").1, "");
+}
+
+#[test]
+fn resolvers_go_to_systemd_resolved() {
+    let folder = tempfile::tempdir().unwrap();
+    let sandbox = folder.path();
+    stand_in(sandbox, "systemctl");
+    let (_, calls) = run(sandbox, "Q_RESOLVERS='192.0.2.1 192.0.2.2'; set_resolvers");
+    assert_eq!(calls, "restart systemd-resolved.service\n");
+    let file = sandbox.join("etc/systemd/resolved.conf.d/quorate.conf");
+    assert_eq!(
+        fs::read_to_string(&file).unwrap(),
+        "[Resolve]\nDNS=192.0.2.1 192.0.2.2\n"
+    );
+    assert_eq!(run(sandbox, "set_resolvers").1, calls);
+    assert!(!file.exists());
+}
+
+#[test]
+fn ufw_gets_the_rules_of_the_mesh_once_and_loses_them_again() {
+    let folder = tempfile::tempdir().unwrap();
+    let sandbox = folder.path();
+    stand_in(sandbox, "ufw");
+    let open = |port: u16, inside: &str| {
+        run(
+            sandbox,
+            &format!("Q_PORT={port} Q_INSIDE='{inside}' Q_CLIENTS=6443/tcp; open_other_firewall"),
+        )
+    };
+    assert_eq!(
+        open(1, "quorate+"),
+        (String::new(), String::new()),
+        "it is not active"
+    );
+    fs::create_dir_all(sandbox.join("etc/ufw")).unwrap();
+    fs::write(sandbox.join("etc/ufw/ufw.conf"), "ENABLED=yes\n").unwrap();
+    let (said, calls) = open(1, "");
+    assert!(
+        said.contains("it has to let in UDP port 1") && calls.is_empty(),
+        "{said}{calls}"
+    );
+    let (said, calls) = open(1, "quorate+");
+    assert!(said.contains("open 6443/tcp in it yourself"), "{said}");
+    assert_eq!(calls.lines().count(), 3, "{calls}");
+    assert_eq!(open(1, "quorate+").1, "");
+    assert_eq!(
+        open(2, "quorate+").1,
+        "delete allow 1/udp\nallow 2/udp comment Quorate\n"
+    );
+    let removed =
+        "delete allow in on quorate+\nroute delete allow in on quorate+\ndelete allow 2/udp\n";
+    assert_eq!(run(sandbox, "close_other_firewall").1, removed);
+}
+
+#[test]
+fn firewalld_trusts_the_mesh_now_and_after_a_reboot() {
+    let folder = tempfile::tempdir().unwrap();
+    let sandbox = folder.path();
+    stand_in(sandbox, "firewall-cmd");
+    let (_, calls) = run(
+        sandbox,
+        "Q_PORT=1 Q_INSIDE=quorate+ Q_CLIENTS=; open_other_firewall",
+    );
+    let rules = [
+        "--add-port=1/udp",
+        "--zone=trusted --add-interface=quorate+",
+    ];
+    let added = rules
+        .map(|rule| format!("-q {rule}\n-q --permanent {rule}\n"))
+        .concat();
+    assert_eq!(calls, added);
+    assert_eq!(
+        run(sandbox, "close_other_firewall").1,
+        added.replace("--add-", "--remove-")
+    );
+}

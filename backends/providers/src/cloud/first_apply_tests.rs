@@ -1,0 +1,322 @@
+//! What new accounts and bad days do to a first `apply`. A proxy in front of each fake cloud changes single answers
+//! to those that the vendor's documents or its users show.
+
+use crate::fake_server::{FakeHttpServer, FakeReaction, ReceivedRequest, forward};
+use crate::host_key::HostKey;
+use crate::{ProviderAdapter, ProviderInstance, Secret, open};
+use quorate_engine::mesh::PeerTable;
+use quorate_engine::resource::Resource;
+use quorate_engine::seam::{AdapterId, Call, CallResult, IdempotencyKey, Verb};
+use quorate_fake_clouds::{CloudVendor, FakeCloud, FakeCloudSettings, serve};
+use serde_json::{Value, from_value, json};
+use std::sync::Arc;
+use tokio::net::TcpListener;
+
+struct Account {
+    adapter: Arc<dyn ProviderAdapter>,
+    region: &'static str,
+    image: &'static str,
+    _servers: (FakeCloud, FakeHttpServer),
+}
+
+impl Account {
+    /// `change` gets the path of each request, and its answer.
+    async fn at(
+        vendor: CloudVendor,
+        change: impl Fn(&str, &mut Value) + Send + Sync + 'static,
+    ) -> Self {
+        let google = json!({"type": "access_token", "token": "t", "project_id": "lab"}).to_string();
+        let azure = json!({"clientId": "c", "clientSecret": "t", "tenantId": "t", "subscriptionId": "5ca1ab1e-0000-4000-8000-000000000001"}).to_string();
+        let (kind, base, secret, region, image) = match vendor {
+            CloudVendor::Google => ("gcp", "", google, "europe-west3", "ubuntu-2404-lts-amd64"),
+            CloudVendor::Azure => (
+                "azure",
+                "",
+                azure,
+                "westeurope",
+                "Debian:debian-12:12-gen2:latest",
+            ),
+            CloudVendor::Hetzner => ("hetzner", "/v1", "t".to_owned(), "fsn1", "ubuntu-24.04"),
+            _ => (
+                "digitalocean",
+                "",
+                "t".to_owned(),
+                "fra1",
+                "ubuntu-24-04-x64",
+            ),
+        };
+        let settings = FakeCloudSettings {
+            speed: 300.0,
+            ..FakeCloudSettings::new(vendor)
+        };
+        let listener = TcpListener::bind(("127.0.0.1", 0)).await.unwrap();
+        let address = listener.local_addr().unwrap();
+        let cloud = serve(listener, settings).await.unwrap();
+        let proxy = FakeHttpServer::start(move |request: &ReceivedRequest| {
+            if request.path.ends_with("/token") {
+                return FakeReaction::json(200, &json!({"access_token": "t", "expires_in": 3_600}));
+            }
+            let answer = tokio::task::block_in_place(|| forward(request, address));
+            let FakeReaction::Answer(status @ 200, _, text) = &answer else {
+                return answer;
+            };
+            let mut body = serde_json::from_str(text).unwrap_or_default();
+            change(&request.path, &mut body);
+            FakeReaction::json(*status, &body)
+        })
+        .await;
+        let provider = from_value(json!({"name": "p", "type": kind})).unwrap();
+        let mut instance = ProviderInstance::new("shop", 1, provider, Some(Secret::new(secret)));
+        instance.regions.insert(region.to_owned());
+        instance.ssh_keys.push(HostKey::generate().public);
+        let adapter = open(instance, Some(format!("{}{base}", proxy.url()))).unwrap();
+        Self {
+            adapter,
+            region,
+            image,
+            _servers: (cloud, proxy),
+        }
+    }
+
+    fn resource(id: &str, spec: Value) -> Arc<Resource> {
+        Arc::new(from_value(json!({"id": id, "provider": "p", "spec": spec})).unwrap())
+    }
+
+    fn network(&self) -> Arc<Resource> {
+        let spec = json!({"kind": "network", "region": self.region, "cidr": "10.0.0.0/24"});
+        Self::resource(&format!("shop/network.p/{}", self.region), spec)
+    }
+
+    fn firewall(&self) -> Arc<Resource> {
+        let spec = json!({"kind": "firewall", "region": self.region, "mesh_port": 51_820, "public_ports": []});
+        Self::resource(&format!("shop/firewall.p/{}", self.region), spec)
+    }
+
+    fn machine(&self, number: u32, machine_type: &str, zone: &str) -> Arc<Resource> {
+        let spec = json!({"kind": "machine", "region": self.region, "zone": zone, "image": self.image,
+            "machine_type": machine_type, "spot": false, "roles": [], "existing": null});
+        Self::resource(&format!("shop/w/{number}"), spec)
+    }
+
+    /// What is said before seven machines are created, as many as `quorate init` writes.
+    async fn problems(&self, machine_type: &str, zone: &str) -> String {
+        let machines: Vec<_> = (1..=7)
+            .map(|it| self.machine(it, machine_type, zone))
+            .collect();
+        let found = self.adapter.preflight(&machines).await;
+        let lines = found.iter().map(|it| format!("{}: {}\n", it.what, it.fix));
+        lines.collect::<Vec<_>>().concat()
+    }
+
+    async fn call(&self, verb: Verb, resource: &Arc<Resource>) -> CallResult {
+        let call = Call {
+            adapter: AdapterId::Provider(Arc::from("p")),
+            verb,
+            target: resource.id.clone(),
+            kind: resource.spec.kind(),
+            resource: Some(Arc::clone(resource)),
+            key: IdempotencyKey(7),
+            addresses: Vec::new(),
+            peers: PeerTable::default(),
+            serial: None,
+        };
+        self.adapter.call(&call).await
+    }
+
+    async fn create_machine(&self, machine_type: &str) {
+        let machine = self.machine(1, machine_type, self.region);
+        for resource in [self.network(), self.firewall(), machine] {
+            self.call(Verb::Create, &resource).await.unwrap();
+        }
+    }
+}
+
+fn each(list: &mut Value) -> impl Iterator<Item = &mut Value> {
+    list.as_array_mut().into_iter().flatten()
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn google_names_the_quotas_of_a_trial_project() {
+    let quota =
+        |metric: &str, limit: f64| json!([{"metric": metric, "limit": limit, "usage": 0.0}]);
+    let account = Account::at(CloudVendor::Google, move |path, answer| {
+        if path.ends_with("/regions/europe-west3") {
+            answer["quotas"] = quota("SSD_TOTAL_GB", 250.0);
+        } else if path.ends_with("/projects/lab") {
+            answer["quotas"] = quota("CPUS_ALL_REGIONS", 12.0);
+        }
+    });
+    let said = account
+        .await
+        .problems("e2-standard-2", "europe-west3")
+        .await;
+    assert!(
+        said.contains("need 350 GB of disks, and the quota `SSD_TOTAL_GB`"),
+        "{said}"
+    );
+    assert!(
+        said.contains("the account: the new machines need 14 cores"),
+        "{said}"
+    );
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_dead_zone_at_google_counts_only_in_a_region_of_the_cluster() {
+    for (zone, listed) in [("me-central2-a", true), ("europe-west3-b", false)] {
+        let account = Account::at(CloudVendor::Google, move |path, answer| {
+            if path.ends_with("/aggregated/instances") {
+                answer["items"][format!("zones/{zone}")] =
+                    json!({"warning": {"code": "UNREACHABLE"}});
+            }
+        });
+        let account = account.await;
+        let list = account.call(Verb::List, &account.network()).await;
+        assert_eq!(list.is_ok(), listed, "{zone}: {list:?}");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_firewall_at_google_fails_if_one_of_its_rules_fails_later() {
+    let account = Account::at(CloudVendor::Google, |path, answer| {
+        let target = answer.get("targetLink").and_then(Value::as_str);
+        if path.ends_with("/wait") && target.is_some_and(|link| link.contains("/firewalls/")) {
+            answer["status"] = json!("DONE");
+            answer["error"] =
+                json!({"errors": [{"code": "QUOTA_EXCEEDED", "message": "no more rules"}]});
+        }
+    });
+    let account = account.await;
+    let error = account
+        .call(Verb::Create, &account.firewall())
+        .await
+        .unwrap_err();
+    assert!(error.detail.contains("no more rules"), "{error}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn google_creates_machines_with_gpus() {
+    let account = Account::at(CloudVendor::Google, |_, _| ()).await;
+    account.create_machine("g2-standard-4").await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn azure_names_a_family_without_quota() {
+    let account = Account::at(CloudVendor::Azure, |path, answer| {
+        if path.ends_with("/skus") {
+            each(&mut answer["value"]).for_each(|it| it["family"] = json!("standardDSv5Family"));
+        } else if path.ends_with("/usages") {
+            answer["value"] =
+                json!([{"name": {"value": "standardDSv5Family"}, "currentValue": 0, "limit": 0}]);
+        }
+    });
+    let said = account.await.problems("Standard_D2s_v5", "1").await;
+    assert!(
+        said.contains("need 14 cores, and the quota `standardDSv5Family` has 0"),
+        "{said}"
+    );
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn azure_names_a_type_whose_zones_are_all_closed() {
+    let account = Account::at(CloudVendor::Azure, |path, answer| {
+        if path.ends_with("/skus") {
+            let closed = json!([{"type": "Zone", "restrictionInfo": {"zones": ["1", "2", "3"]}}]);
+            each(&mut answer["value"]).for_each(|it| it["restrictions"] = closed.clone());
+        }
+    });
+    let account = account.await;
+    let said = account.problems("Standard_D2s_v5", "1").await;
+    assert!(said.contains("write `zone: westeurope`"), "{said}");
+    assert_eq!(account.problems("Standard_D2s_v5", "westeurope").await, "");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_resource_group_stays_unless_all_of_it_can_be_seen() {
+    for (role, deleted) in [
+        (
+            json!({"actions": ["Microsoft.Compute/*", "Microsoft.Network/*"]}),
+            false,
+        ),
+        (
+            json!({"actions": ["*"], "notActions": ["Microsoft.Storage/*"]}),
+            false,
+        ),
+        (
+            json!({"actions": ["*"], "notActions": ["Microsoft.Authorization/*/Write"]}),
+            true,
+        ),
+        (json!({"actions": ["*/read"]}), true),
+    ] {
+        let shown = role.clone();
+        let account = Account::at(CloudVendor::Azure, move |path, answer| {
+            if path.ends_with("/permissions") {
+                answer["value"] = json!([shown]);
+            }
+        });
+        let account = account.await;
+        account
+            .call(Verb::Create, &account.network())
+            .await
+            .unwrap();
+        match account.call(Verb::Delete, &account.network()).await {
+            Ok(_) => assert!(deleted, "{role}"),
+            Err(error) => assert!(
+                !deleted && error.detail.contains("`*/read`"),
+                "{role}: {error}"
+            ),
+        }
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn hetzner_names_the_types_that_are_on_sale() {
+    let account = Account::at(CloudVendor::Hetzner, |path, answer| {
+        if path.ends_with("/server_types") {
+            for offer in each(&mut answer["server_types"]).filter(|it| it["name"] != "cpx22") {
+                each(&mut offer["locations"]).for_each(|it| it["available"] = json!(false));
+            }
+        }
+    });
+    let said = account.await.problems("cx23", "fsn1").await;
+    assert!(said.ends_with("also for `machineTypes`: cpx22\n"), "{said}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn digitalocean_names_its_limit_of_droplets() {
+    let account = Account::at(CloudVendor::DigitalOcean, |path, answer| {
+        if path.ends_with("/account") {
+            answer["account"]["droplet_limit"] = json!(3);
+        }
+    });
+    let said = account.await.problems("s-2vcpu-4gb", "fra1").await;
+    assert!(
+        said.contains("need 7 instances, and the quota `droplet_limit` has 3"),
+        "{said}"
+    );
+}
+
+/// Without its labels a machine would look like one of somebody else, and ours would be created again.
+#[tokio::test(flavor = "multi_thread")]
+async fn a_missing_field_is_an_error_that_names_it() {
+    for (vendor, machine_type, many, field) in [
+        (CloudVendor::Hetzner, "cx23", "servers", "labels"),
+        (CloudVendor::Hetzner, "cx23", "servers", "private_net"),
+        (CloudVendor::DigitalOcean, "s-2vcpu-4gb", "droplets", "tags"),
+    ] {
+        let account = Account::at(vendor, move |_, answer| {
+            for machine in answer.get_mut(many).into_iter().flat_map(each) {
+                machine.as_object_mut().unwrap().remove(field);
+            }
+        });
+        let account = account.await;
+        account.create_machine(machine_type).await;
+        let error = account
+            .call(Verb::List, &account.network())
+            .await
+            .unwrap_err();
+        assert!(
+            error.detail.contains(&format!("missing field `{field}`")),
+            "{error}"
+        );
+    }
+}

@@ -1,0 +1,168 @@
+//! The checks of the test's machines and records, once they were created as far as possible.
+
+use crate::live::status::mesh;
+use crate::live::world::LiveWorld;
+use quorate_engine::graph::{mesh_mtu, record_id};
+use quorate_engine::journal::JournalState;
+use quorate_engine::mesh::MeshPeer;
+use quorate_engine::resource::ResourceId;
+use quorate_engine::seam::{ApiError, ErrorClass};
+use quorate_live::{Inventory, MachineFacts, PinSource};
+use serde::Serialize;
+use std::net::Ipv4Addr;
+use std::sync::Arc;
+use std::time::Duration;
+use tokio::task::JoinSet;
+
+/// Tunnels need a new handshake after the reboot.
+const TUNNEL_ATTEMPTS: u32 = 10;
+const TUNNEL_PAUSE: Duration = Duration::from_secs(3);
+
+/// The result of one check at one provider.
+#[derive(Debug, Serialize)]
+pub(super) struct CheckResult {
+    pub(super) provider: String,
+    pub(super) check: &'static str,
+    /// None if it has passed.
+    pub(super) problem: Option<String>,
+}
+
+impl CheckResult {
+    pub(super) fn new(
+        provider: &str,
+        check: &'static str,
+        outcome: Result<(), impl ToString>,
+    ) -> Self {
+        Self {
+            provider: provider.to_owned(),
+            check,
+            problem: outcome.err().map(|problem| problem.to_string()),
+        }
+    }
+}
+
+type Addresses = Vec<(ResourceId, Ipv4Addr)>;
+
+/// Runs all checks, those of different machines at the same time. The world's manifest has the user's Kubernetes.
+pub(super) async fn check_all(world: Arc<LiveWorld>, inventory: Inventory) -> Vec<CheckResult> {
+    let known = inventory.iter();
+    let addresses: Addresses = known
+        .filter_map(|(id, it)| Some((id.clone(), it.public?)))
+        .collect();
+    let (mut machines, mut results) = (JoinSet::new(), Vec::new());
+    for pool in &world.manifest.spec.node_pools {
+        let mut all = inventory.iter();
+        let found = all.find(|(_, facts)| facts.provider.as_ref() == Some(&pool.provider));
+        let created = found.map(drop).ok_or("it was not created");
+        results.push(CheckResult::new(&pool.provider, "machine", created));
+        if let Some((id, facts)) = found {
+            let (world, addresses) = (Arc::clone(&world), addresses.clone());
+            let (id, facts) = (id.clone(), facts.clone());
+            machines.spawn(async move { check_machine(&world, (&id, &facts), &addresses).await });
+        }
+    }
+    results.extend(machines.join_all().await.into_iter().flatten());
+    let peers = world.peers();
+    for peer in peers.iter().filter(|_| peers.len() > 1) {
+        let provider = inventory
+            .get(&peer.machine)
+            .and_then(|it| it.provider.as_deref());
+        let outcome = check_tunnels(&world, peer, &addresses).await;
+        results.push(CheckResult::new(
+            provider.unwrap_or_default(),
+            "tunnels",
+            outcome,
+        ));
+    }
+    let created = JournalState::replay(&world.journal).created;
+    for dns in &world.manifest.spec.dns {
+        let id = record_id(
+            &world.manifest.metadata.name,
+            &dns.provider,
+            &dns.full_name(),
+        );
+        let written = created
+            .contains(&id)
+            .then_some(())
+            .ok_or("it was not written");
+        results.push(CheckResult::new(&dns.provider, "DNS record", written));
+    }
+    results
+}
+
+async fn check_machine(
+    world: &LiveWorld,
+    (id, facts): (&ResourceId, &MachineFacts),
+    addresses: &Addresses,
+) -> Vec<CheckResult> {
+    let provider = facts.provider.as_deref().unwrap_or_default();
+    let mut results = Vec::new();
+    let mut note = |check, outcome: Result<(), ApiError>| {
+        let passed = outcome.is_ok();
+        results.push(CheckResult::new(
+            provider,
+            check,
+            outcome.map_err(|it| it.detail),
+        ));
+        passed
+    };
+    let machine = match world.hosts.trial_machine(id, addresses) {
+        Ok(machine) => machine,
+        Err(error) => return vec![CheckResult::new(provider, "login", Err(error.detail))],
+    };
+    if !note("login", machine.log_in().await.map(drop)) {
+        return results;
+    }
+    if let Some(private) = facts.private {
+        note("private address", machine.has_address(private).await);
+    }
+    let spec = &world.manifest.spec;
+    if let Some(kubernetes) = &spec.kubernetes {
+        if let Some(name) = world.hosts.first_name(&spec.egress) {
+            note("resolver", machine.resolves(&name).await);
+        }
+        let installed = machine.installs(&kubernetes.version, &spec.egress).await;
+        if note("packages", installed)
+            && !quorate_hosts::brings_images(kubernetes.packages.as_ref())
+        {
+            note("registry", machine.pulls().await);
+        }
+    }
+    if note("reboot", machine.reboots().await) {
+        // Both logins have accepted only the pinned key.
+        let is_delivered = facts
+            .pin
+            .as_ref()
+            .is_some_and(|pin| pin.source == PinSource::Provider);
+        let unknown = || {
+            ApiError::new(
+                ErrorClass::Auth,
+                "the provider does not name the key that it was given",
+            )
+        };
+        note("host key", is_delivered.then_some(()).ok_or_else(unknown));
+    }
+    results
+}
+
+async fn check_tunnels(
+    world: &LiveWorld,
+    from: &MeshPeer,
+    addresses: &Addresses,
+) -> Result<(), String> {
+    let (peers, mtu) = (world.peers(), mesh_mtu(&world.manifest));
+    let mut problem = String::new();
+    for _ in 0..TUNNEL_ATTEMPTS {
+        let links = world
+            .hosts
+            .mesh_health(&from.machine, &peers, mtu, addresses)
+            .await;
+        let links = links.map_err(|error| error.detail)?;
+        match links.iter().find_map(mesh::trouble) {
+            Some(trouble) => problem = trouble,
+            None => return Ok(()),
+        }
+        tokio::time::sleep(TUNNEL_PAUSE).await;
+    }
+    Err(problem)
+}
