@@ -79,7 +79,7 @@ sed 's/^/peer /' "$mesh/peer"
 # from its resolver, or a script for boots that AppArmor stops.
 peer_is_outdated() {
     if grep -qs '^nameserver 169\.254\.169\.254' /etc/resolv.conf /run/systemd/resolve/resolv.conf &&
-        grep -qs 'chain metadata' "$access/rules" && ! grep -q 'th dport 53 accept' "$access/rules"; then
+        grep -qs 'chain metadata' "$access/rules" && ! grep -q '254 udp dport 53' "$access/rules"; then
         return 0
     fi
     [ -e /etc/apparmor.d/wg ] && ! grep -q use_key "$mesh/up.sh"

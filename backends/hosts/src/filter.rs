@@ -67,7 +67,8 @@ pub(crate) fn filter_rules(mesh_port: u16, access: &MachineAccess) -> String {
         text.push_str(
             "    chain metadata {
         type filter hook forward priority -10; policy accept;
-        ip daddr 169.254.169.254 meta l4proto { tcp, udp } th dport 53 accept
+        ip daddr 169.254.169.254 udp dport 53 accept
+        ip daddr 169.254.169.254 tcp dport 53 accept
         ip daddr 169.254.169.254 drop
         ip daddr 168.63.129.16 tcp dport { 80, 32526 } drop
     }

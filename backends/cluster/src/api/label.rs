@@ -30,6 +30,9 @@ pub(crate) use quorate_engine::scheduling::WORKER;
 /// kubeadm's taints of control planes; the second one until 1.24.
 pub(crate) const CONTROL_PLANE: &str = "node-role.kubernetes.io/control-plane";
 const MASTER: &str = "node-role.kubernetes.io/master";
+/// Labels that every kubelet sets. They stay even if Quorate has set them, too: without them, DaemonSets that
+/// select them would lose their pods.
+const OF_KUBELET: [&str; 2] = ["kubernetes.io/arch", "kubernetes.io/os"];
 /// Kubernetes' taint of cordoned nodes.
 const UNSCHEDULABLE: &str = "node.kubernetes.io/unschedulable";
 
@@ -121,7 +124,9 @@ fn label_patch(
         wanted.insert(WORKER, "");
     }
     let there = meta.labels.clone().unwrap_or_default();
-    let labels = edits(&there, &wanted, &before.labels);
+    let mut removable = before.labels.clone();
+    removable.retain(|key| !OF_KUBELET.contains(&key.as_str()));
+    let labels = edits(&there, &wanted, &removable);
     let noted = by_key(&place.annotations);
     let mut annotations = edits(&notes, &noted, &before.annotations);
     // The storage system owns this annotation, so it takes precedence over the manifest.

@@ -38,6 +38,15 @@ fn after(node: &Node, patch: &Value) -> Node {
 }
 
 #[test]
+fn label_patch_never_removes_a_label_of_the_kubelet() {
+    let bare = node(json!({"metadata": {"labels": {}}, "spec": {}}));
+    let first = place(&[("kubernetes.io/arch", "amd64"), ("disk", "ssd")], &[]);
+    let labelled = after(&bare, &label_patch(&bare, &first, true, None).unwrap());
+    let patch = label_patch(&labelled, &place(&[], &[]), true, None).unwrap();
+    assert_eq!(patch["metadata"]["labels"], json!({"disk": null}));
+}
+
+#[test]
 fn label_patch_changes_only_owned_labels() {
     let bare = node(json!({"metadata": {"labels": {"theirs": "1"}}, "spec": {}}));
     let first = place(&[("disk", "ssd"), ("zone", "a")], &[]);
