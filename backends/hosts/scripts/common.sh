@@ -134,7 +134,7 @@ proxied() {
 }
 
 # public_key FILE, use_key FILE: wg gets private keys through a pipe. AppArmor's profile for it, as in
-# Ubuntu since 25.04, lets it read no file outside /etc/wireguard, not even as its standard input.
+# Ubuntu since 25.04, lets it read no file outside /etc/wireguard.
 public_key() {
     printf '%s\n' "$(cat "$1")" | wg pubkey
 }

@@ -138,7 +138,7 @@ mod tests {
             ProviderKind::Azure => {
                 r#"{"tenantId": "t", "clientId": "t", "clientSecret": "t", "subscriptionId": "t"}"#
             }
-            ProviderKind::Openstack => {
+            ProviderKind::Openstack | ProviderKind::Ovh => {
                 r#"{"username": "t", "password": "t", "project_name": "t",
                     "auth_url": "https://openstack.example/v3"}"#
             }

@@ -122,10 +122,10 @@ mod tests {
     }
 
     #[test]
-    fn support_tells_known_machine_types_from_mere_names() {
+    fn support_tells_built_types_from_mere_names() {
         assert_eq!(
-            ProviderSupport::of(ProviderKind::Exoscale),
-            ProviderSupport::Planned
+            ProviderSupport::of(ProviderKind::Ovh),
+            ProviderSupport::Built
         );
         assert_eq!(
             ProviderSupport::of(ProviderKind::Verda),

@@ -10,13 +10,14 @@ const LIBRARIES: &str = concat!(
     include_str!("../../scripts/egress.sh"),
     include_str!("../../scripts/other_firewalls.sh"),
     // Nothing of this machine's own.
-    "\nvar=$SANDBOX\nPATH=$SANDBOX/bin:/usr/bin:/bin\nsystemd() { true; }\n",
+    "\nPATH=$SANDBOX/bin:/usr/bin:/bin\nsystemd() { true; }\n",
     "has() { [ -x \"$SANDBOX/bin/$1\" ]; }\n",
 );
 
 /// Runs a script. Returns what it prints, and the calls of stand-ins that change something.
 fn run(sandbox: &Path, script: &str) -> (String, String) {
-    let text = LIBRARIES.replace("/etc/", "$SANDBOX/etc/") + script;
+    let text = LIBRARIES.replace("/var/lib/quorate", "$SANDBOX");
+    let text = text.replace("/etc/", "$SANDBOX/etc/") + script;
     let mut shell = Command::new("sh");
     let output = shell.args(["-c", &text]).env("SANDBOX", sandbox).output();
     let output = output.expect("there is a shell");

@@ -84,7 +84,27 @@ async fn a_region_without_machines_may_fail() {
     assert_eq!(refused, Err(ErrorClass::Auth));
     let down = list(&["us-east-1"], "tag:quorate.dev/uid").await;
     assert_eq!(down, Err(ErrorClass::Retryable));
-    // A cluster whose state is lost may be there.
-    let adopting = list(&["eu-central-1"], "tag-key").await;
+    // The search for a cluster whose state is lost needs the regions of its manifest, and no other.
+    assert_eq!(list(&["eu-central-1"], "tag-key").await, Ok(Vec::new()));
+    let adopting = list(&["us-east-1"], "tag-key").await;
     assert_eq!(adopting, Err(ErrorClass::Retryable));
+}
+
+#[tokio::test]
+async fn a_silent_region_without_machines_is_not_waited_for() {
+    let fake = FakeHttpServer::start(|request: &ReceivedRequest| {
+        if request.text.contains("Action=DescribeRegions") {
+            return answer(
+                200,
+                "<regionInfo><item><regionName>me-south-1</regionName></item></regionInfo>",
+            );
+        }
+        FakeReaction::Hang
+    })
+    .await;
+    let cloud = adapter(&fake, &["eu-central-1"]);
+    let list = cloud.vendor().list_everywhere(&AwsApi::MACHINES, &[]);
+    // The time of an observation.
+    let found = tokio::time::timeout(std::time::Duration::from_secs(15), list).await;
+    assert_eq!(found, Ok(Ok(Vec::new())));
 }

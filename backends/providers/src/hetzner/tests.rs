@@ -104,6 +104,7 @@ impl ProjectStore {
         thing["id"] = json!(self.serial);
         if many == "servers" {
             thing["status"] = json!("initializing");
+            thing["locked"] = json!(false);
             thing["server_type"] = json!({"id": 1, "name": body["server_type"]});
             thing["image"] = json!({"id": 2, "name": body["image"]});
             thing["location"] = json!({"name": body["location"]});
