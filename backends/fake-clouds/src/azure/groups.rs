@@ -38,6 +38,13 @@ impl FakeAzure {
         ))
     }
 
+    /// What the caller may do in a group: everything.
+    pub(super) fn list_permissions(&self, path: &str) -> AzureResult<VendorAnswer> {
+        self.open_group(path, false)?;
+        let owner = json!({"actions": ["*"], "notActions": []});
+        Ok(VendorAnswer::new(200, json!({"value": [owner]})))
+    }
+
     /// Refuses a request for something in a group that is missing, or that is being deleted if it is to
     /// `change`. `path` is that of anything in the group.
     pub(super) fn open_group(&self, path: &str, change: bool) -> AzureResult<()> {

@@ -28,19 +28,8 @@ impl FakeAzure {
             ("GET", ["resourcegroups"]) => Ok(self.list_groups()),
             (_, ["resourcegroups", _]) => self.on_group(context, &path),
             ("GET", ["resourcegroups", _, "resources"]) => self.list_resources(&path),
-            (
-                "GET",
-                [
-                    "resourcegroups",
-                    _,
-                    "providers",
-                    "microsoft.authorization",
-                    "permissions",
-                ],
-            ) => {
-                self.open_group(&path, false)?;
-                let owner = json!({"actions": ["*"], "notActions": []});
-                Ok(VendorAnswer::new(200, json!({"value": [owner]})))
+            ("GET", ["resourcegroups", _, "providers", _, "permissions"]) => {
+                self.list_permissions(&path)
             }
             ("GET", ["resourcegroups", _, "providers", space, kind]) => {
                 self.list(context, &format!("{space}/{kind}"), &path)
