@@ -30,6 +30,17 @@ wanted_rules() {
     done
 }
 
+# has_rule FIREWALL WORD...
+has_rule() {
+    if [ "$1" = ufw ]; then
+        ufw show added | sed 's/ comment .*//' | grep -qxF "$*"
+    else
+        shift
+        # shellcheck disable=SC2046 # a list of words
+        firewall-cmd -q $(echo "$*" | sed 's/--add-/--query-/')
+    fi
+}
+
 # add_rule FIREWALL WORD..., remove_rule FIREWALL WORD...: now, and for later boots.
 add_rule() {
     if [ "$1" = ufw ]; then
@@ -75,8 +86,14 @@ open_other_firewall() {
     : >>"$opened"
     echo "$rules" | grep -vxFf "$opened" | while read -r rule; do
         # shellcheck disable=SC2086 # a list of words
-        add_rule $rule </dev/null || fail 1 "$firewall refuses the rule \`$rule\`"
-        echo "$rule" >>"$opened"
+        set -- $rule
+        # One that is there already is the owner's, and stays when the machine leaves.
+        ! has_rule "$@" </dev/null || continue
+        if add_rule "$@" </dev/null; then
+            echo "$rule" >>"$opened"
+        else
+            note "$firewall refuses the rule \`$rule\`: add one like it yourself"
+        fi
     done
     note "$firewall is active, and now lets the mesh and the pods in${Q_CLIENTS:+: for clients, open $Q_CLIENTS in it yourself}"
 }

@@ -31,8 +31,8 @@ run_package_tool() {
         fail 65 "the key of a package source of this machine has expired: renew the key there, or use" \
             "a newer image"
     fi
-    [ -z "$unresolved" ] || fail_unresolved "$unresolved"
     tail -n 15 "$var/packages.log" >&2
+    [ -z "$unresolved" ] || fail_unresolved "$unresolved"
     if grep -Eq "No match for argument|Unable to locate package|^E: Version '.* was not found" \
         "$var/packages.log"; then
         [ -z "${Q_UPLOADED:-}" ] ||

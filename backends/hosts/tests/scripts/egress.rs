@@ -29,8 +29,12 @@ fn run(sandbox: &Path, script: &str) -> (String, String) {
 }
 
 fn stand_in(sandbox: &Path, name: &str) {
-    let log =
-        "case \"$*\" in *is-active* | *--state*) ;; *) echo \"$*\" >>\"$SANDBOX/calls\" ;; esac";
+    let log = r#"case "$*" in
+        *is-active* | *--state*) ;;
+        *--query-*) exit 1 ;;
+        "show added") cat "$SANDBOX/owners" 2>/dev/null ;;
+        *) echo "$*" >>"$SANDBOX/calls" ;;
+    esac"#;
     program(&sandbox.join("bin").join(name), log);
 }
 
@@ -107,6 +111,13 @@ fn ufw_gets_the_rules_of_the_mesh_once_and_loses_them_again() {
     let removed =
         "delete allow in on quorate+\nroute delete allow in on quorate+\ndelete allow 2/udp\n";
     assert_eq!(run(sandbox, "close_other_firewall").1, removed);
+
+    fs::write(sandbox.join("owners"), "ufw allow 1/udp comment 'VPN'\n").unwrap();
+    let calls = open(1, "quorate+").1 + &run(sandbox, "close_other_firewall").1;
+    assert!(
+        !calls.contains("1/udp"),
+        "a rule of the owner stays as it is: {calls}"
+    );
 }
 
 #[test]
