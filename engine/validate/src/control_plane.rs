@@ -33,10 +33,7 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
         ("scheduler", &scheduler.extra_args, &scheduler.extra_volumes),
     ] {
         let path = path.field(name);
-        arguments::validate(name, arguments, &path, found);
-        if kubernetes.minor() >= Some(removed::REFUSED_SINCE) {
-            removed::validate(name, arguments, &path, found);
-        }
+        arguments::validate(kubernetes.minor(), name, arguments, &path, found);
         volumes::validate(volumes, &path.field("extraVolumes"), found);
     }
     arguments::dns_domain(kubernetes, &path, found);

@@ -1,5 +1,6 @@
 //! Arguments of the components: those that other parts of the cluster set, and how they are written.
 
+use super::removed;
 use quorate_engine::diagnostic::{Finding, Path};
 use quorate_engine::manifest::{ExtraArgs, Kubernetes};
 
@@ -79,6 +80,7 @@ pub(super) fn argument_path(arguments: &ExtraArgs, at: usize, name: &str, path: 
 }
 
 pub(super) fn validate(
+    minor: Option<u32>,
     component: &str,
     arguments: &ExtraArgs,
     path: &Path,
@@ -93,6 +95,14 @@ pub(super) fn validate(
                 Finding::error("argument-with-dash", &path, message)
                     .why("kubeadm adds the dashes itself, and the component would not start")
                     .fix(format!("write `{bare}`")),
+            );
+        }
+        if let Some(instead) = removed::successor(minor, component, bare) {
+            let message = format!("Kubernetes has removed the argument `{bare}`");
+            found.push(
+                Finding::error("argument-removed", &path, message)
+                    .why("the component does not start with it")
+                    .fix(instead),
             );
         }
         let mut owned = OWNED.iter();

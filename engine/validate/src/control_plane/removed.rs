@@ -1,18 +1,21 @@
 //! Well-known arguments that Kubernetes has removed. A component does not start with one.
 
-use super::arguments::argument_path;
-use quorate_engine::diagnostic::{Finding, Path};
-use quorate_engine::manifest::ExtraArgs;
-
 /// The programs of this minor version refuse all of them. Older ones were not asked.
-pub(super) const REFUSED_SINCE: u32 = 34;
+const REFUSED_SINCE: u32 = 34;
 
 const BIND: &str = "write `bind-address`";
 const NO_PLAIN_HTTP: &str = "remove it: there is no port without TLS";
 const LOGS: &str = "remove it: logs go to standard error, and the container runtime keeps them";
 
-/// What to do instead, if a component has lost this argument.
-fn successor(component: &str, argument: &str) -> Option<&'static str> {
+/// What to do instead, if a component of this minor version has lost this argument.
+pub(super) fn successor(
+    minor: Option<u32>,
+    component: &str,
+    argument: &str,
+) -> Option<&'static str> {
+    if minor < Some(REFUSED_SINCE) {
+        return None;
+    }
     Some(match (component, argument) {
         (_, "address") => BIND,
         (_, "port") | ("apiServer", "insecure-port" | "insecure-bind-address") => NO_PLAIN_HTTP,
@@ -43,23 +46,4 @@ fn successor(component: &str, argument: &str) -> Option<&'static str> {
         }
         _ => return None,
     })
-}
-
-pub(super) fn validate(
-    component: &str,
-    arguments: &ExtraArgs,
-    path: &Path,
-    found: &mut Vec<Finding>,
-) {
-    for (at, (name, _)) in arguments.pairs().into_iter().enumerate() {
-        if let Some(instead) = successor(component, name) {
-            let path = argument_path(arguments, at, name, path);
-            let message = format!("Kubernetes has removed the argument `{name}`");
-            found.push(
-                Finding::error("argument-removed", &path, message)
-                    .why("the component does not start with it")
-                    .fix(instead),
-            );
-        }
-    }
 }
