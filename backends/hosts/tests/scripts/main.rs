@@ -7,6 +7,7 @@ mod haproxy;
 mod iscsi;
 mod maintenance;
 mod marks;
+mod outdated_peer;
 mod packages;
 mod release;
 mod repository_key;
