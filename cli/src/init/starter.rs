@@ -79,7 +79,7 @@ impl StarterCloud {
         }
         let further = HETZNER_REGULAR[size as usize];
         format!(
-            "      machineTypes: [{further}]   # if that is sold out, as it often is; three to four times the price\n"
+            "      machineTypes: [{further}]   # if that is sold out, as it often is; about four times the price\n"
         )
     }
 

@@ -1,6 +1,6 @@
 //! Settings of kubelets and kube-proxy with which they do not start, or that do something else than it seems.
 //!
-//! Kubelet 1.34 refuses each setting that is an error here. Knows only common fields.
+//! Knows only common fields.
 
 use super::view::ManifestView;
 use quorate_engine::diagnostic::{Finding, Path};

@@ -133,7 +133,7 @@ impl Trial<'_> {
         let price = crate::plan::price(None, Some(&self.manifest));
         let price = price.map(|it| format!("{it} "));
         format!(
-            "This creates {}, each with a network and a firewall, and deletes all after about five minutes:\n{}{}\
+            "This creates {}, each with a network and a firewall, and deletes all after the checks:\n{}{}\
              The test costs at most one hour of that.\n",
             count_text(spec.node_pools.len(), "machine"),
             lines.concat(),
