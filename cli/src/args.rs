@@ -61,7 +61,7 @@ pub(crate) use input::{CheckArgs, ClusterArgs, LiveArgs, PlanArgs, SchemaArgs, S
 pub(crate) use input::{ObjectsArgs, ObjectsSubject};
 pub(crate) use installed::{CompletionsArgs, ExamplesArgs, ManArgs};
 #[cfg(feature = "live")]
-pub(crate) use live::LiveCommand;
+pub(crate) use live::{FailoverCommand, LiveCommand};
 #[cfg(feature = "live")]
 pub(crate) use mesh::{MeshCommand, MeshRotateArgs, MeshRunArgs};
 #[cfg(feature = "live")]

@@ -10,6 +10,7 @@ mod cluster;
 mod dns;
 mod drill;
 pub(crate) mod existing;
+mod failover;
 mod forget;
 mod measure;
 mod mesh;
@@ -47,6 +48,7 @@ pub(crate) fn run(command: &LiveCommand) -> Exit {
         LiveCommand::Recover(args) => recover::run(args),
         LiveCommand::Forget(args) => forget::run(args),
         LiveCommand::Mesh(command) => mesh::run(command),
+        LiveCommand::Failover(command) => failover::run(command),
         LiveCommand::Kubeconfig(args) => cluster::kubeconfig(args),
         LiveCommand::Objects(args) => objects::run(args),
         LiveCommand::Etcd(EtcdCommand::Snapshot(args)) => cluster::snapshot(args),

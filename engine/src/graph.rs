@@ -5,6 +5,7 @@
 mod access;
 mod builder;
 mod cluster_ports;
+mod failover;
 mod load_balancing;
 mod metadata;
 mod names;
@@ -12,6 +13,7 @@ mod networks;
 mod subnets;
 
 pub use cluster_ports::component_ports;
+pub use failover::{FAILOVER_PORT, detour_hubs};
 pub use metadata::pool_node_metadata;
 pub use names::{api_name, certificate_names, internal_api_name, record_id, record_ids};
 pub use networks::{

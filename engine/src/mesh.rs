@@ -103,6 +103,12 @@ impl MeshPeer {
         std::iter::once(Ipv4Net::from(self.address)).chain(self.pods)
     }
 
+    /// Whether one of the two can connect to the other. If not, they need a hub.
+    #[must_use]
+    pub fn has_tunnel_to(&self, other: &Self) -> bool {
+        self.endpoint(other).is_some() || other.endpoint(self).is_some()
+    }
+
     /// The endpoint at which `from` connects to it. None if it has to connect first. Private
     /// addresses behind a NAT can be reached only from behind the same NAT.
     fn endpoint(&self, from: &Self) -> Option<SocketAddrV4> {

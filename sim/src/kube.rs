@@ -122,6 +122,7 @@ impl SimKube {
             KubeEvent::Election => self.on_election(g),
             KubeEvent::Sync => self.on_sync(g),
             KubeEvent::Publish => self.on_publish(g),
+            KubeEvent::Withdrawn => self.update_proxies(g),
             KubeEvent::Taint { zone } => self.on_taint(g, zone),
             KubeEvent::Evict { pod, epoch } => self.on_evict(g, pod, epoch),
             KubeEvent::Started { pod, start } => self.on_started(g, pod, start),

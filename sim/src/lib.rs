@@ -3,6 +3,7 @@
 pub mod cloud;
 pub mod database;
 pub mod etcd;
+pub mod failover;
 pub mod kernel;
 pub mod kube;
 pub mod net;

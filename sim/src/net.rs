@@ -4,6 +4,7 @@
 //! Its state at the time of sending decides about a packet. Must not know what packets carry, nor
 //! whether a process listens at the other end.
 
+mod detours;
 mod faults;
 mod flow;
 mod hubs;
@@ -19,6 +20,7 @@ use quorate_engine::catalog::Distances;
 use quorate_engine::manifest::ProviderKind;
 use quorate_engine::random::{Seed, SeededRng, hash_name, mix};
 use quorate_engine::time::{Span, Time};
+use std::collections::BTreeMap;
 
 /// The place of an endpoint.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
@@ -88,6 +90,8 @@ pub struct SimNet {
     /// Then the last of these handshakes is over.
     handshakes_until: Time,
     hubs: hubs::NetHubs,
+    /// The hub of each detour, by sender and receiver.
+    detours: BTreeMap<(u16, u16), u16>,
 }
 
 impl SimNet {
@@ -106,6 +110,7 @@ impl SimNet {
             reopened: Vec::new(),
             handshakes_until: Time::ZERO,
             hubs: hubs::NetHubs::default(),
+            detours: BTreeMap::new(),
         }
     }
 
@@ -167,6 +172,10 @@ impl SimNet {
     /// packet again, which only adds delay.
     #[inline]
     pub fn packet_delay(&mut self, now: Time, from: u16, to: u16) -> Option<Span> {
+        if self.is_detoured(from, to) {
+            let hub = self.open_detour(now, from, to)?;
+            return Some(self.direct_delay(now, from, hub)? + self.direct_delay(now, hub, to)?);
+        }
         match self.hub_between(from, to) {
             Some(hub) => self.delay_through(now, [from, hub, to]),
             None => self.direct_delay(now, from, to),
@@ -210,6 +219,9 @@ impl SimNet {
     #[must_use]
     #[inline]
     pub fn is_stalled(&self, now: Time, from: u16, to: u16) -> bool {
+        if self.is_detoured(from, to) {
+            return self.open_detour(now, to, from).is_none();
+        }
         let (from, to) = (usize::from(to), usize::from(from));
         if self.faults.is_empty() || !self.faults.cut(from, to) {
             return false;
@@ -222,6 +234,9 @@ impl SimNet {
     #[must_use]
     #[inline]
     pub fn is_open(&self, now: Time, from: u16, to: u16) -> bool {
+        if self.is_detoured(from, to) {
+            return self.open_detour(now, from, to).is_some();
+        }
         match self.hub_between(from, to) {
             Some(hub) => self.is_open_through(now, [from, hub, to]),
             None => self.is_directly_open(now, from, to),
@@ -299,7 +314,8 @@ impl SimNet {
 
     /// Whether any link may be cut or slow now.
     #[inline]
-    fn is_disturbed(&self, now: Time) -> bool {
+    #[must_use]
+    pub fn is_disturbed(&self, now: Time) -> bool {
         !self.faults.is_empty() || now < self.handshakes_until
     }
 

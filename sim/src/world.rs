@@ -20,6 +20,7 @@ mod driver;
 mod env;
 mod event_number;
 mod events;
+mod failover;
 mod faults;
 mod figures;
 mod invariants;
@@ -51,6 +52,7 @@ pub use setup::WorldSettings;
 
 use crate::cloud::SimCloud;
 use crate::etcd::SimEtcd;
+use crate::failover::SimFailover;
 use crate::kube::{KubeEvent, SimKube, WorkloadId};
 use crate::outcome::TimelineNote;
 use crate::serving::SimServing;
@@ -112,6 +114,7 @@ pub struct SimWorld {
     /// Reads that wait for etcd.
     waiting_reads: Vec<reads::WaitingRead>,
     storage: SimStorage,
+    failover: SimFailover,
     tally: EventTally,
 }
 
@@ -204,7 +207,10 @@ impl SimWorld {
             WorldEvent::Kube(event) => {
                 self.with_kube(|kube, env| kube.handle(env, event));
                 // Endpoints have changed, or a node is gone with its node ports.
-                if matches!(event, KubeEvent::Publish | KubeEvent::Collect { .. }) {
+                if matches!(
+                    event,
+                    KubeEvent::Publish | KubeEvent::Withdrawn | KubeEvent::Collect { .. }
+                ) {
                     self.paths_changed();
                 }
             }
@@ -231,6 +237,7 @@ impl SimWorld {
                 self.with_serving(|serving, env| serving.handle(env, event));
             }
             WorldEvent::ObserveDatabases => self.observe_databases(),
+            WorldEvent::FailoverTick => self.tick_failover(),
             WorldEvent::ObserveStorage => self.observe_storage(),
             WorldEvent::WritePassedOn(request, endpoint) => self.propose_write(request, endpoint),
             WorldEvent::WriteAnswered(request) => self.answer_write(request, true),
@@ -277,5 +284,6 @@ impl SimWorld {
     fn paths_changed(&mut self) {
         self.with_traffic(|traffic, env| traffic.changed(env));
         self.answer_reads();
+        self.wake_failover();
     }
 }

@@ -203,6 +203,7 @@ impl<R: JobRunner> ClusterAdapter<R> {
             | ResourceSpec::Links { .. }
             | ResourceSpec::LoadBalancer { .. }
             | ResourceSpec::ApiProxy { .. }
+            | ResourceSpec::FailoverAgent { .. }
             | ResourceSpec::RecordSet { .. } => Err(unsupported_call(call)),
         }
     }

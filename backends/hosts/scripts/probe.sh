@@ -72,6 +72,8 @@ for name in balancer api-proxy; do
     [ ! -e "$var/$name" ] || echo "proxy $name $(cat "$var/$name") $(proxy_digest)" \
         "$(yes_or_no proxy_is_sound)"
 done
+[ ! -e "$var/failover" ] || echo "agent failover $(cat "$var/failover") $(failover_digest)" \
+    "$(yes_or_no is_active quorate-failover.service)"
 
 [ -e "$mesh/peer" ] || exit 0
 sed 's/^/peer /' "$mesh/peer"
@@ -103,3 +105,4 @@ if wg show "$interface" >/dev/null 2>&1; then
     ip -4 route show dev "$interface" | awk '{ print "live-route " $1 }'
 fi
 [ ! -e "$mesh/links" ] || sed 's/^/links /' "$mesh/links"
+sed 's/^/detour /' /run/quorate-detours 2>/dev/null || true

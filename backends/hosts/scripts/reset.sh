@@ -4,6 +4,7 @@
 [ -e "$etc" ] || [ -e "$var" ] || [ -e "$opt" ] || [ -e "$unit" ] || exit 0
 check_owner
 lock
+remove_failover
 for name in balancer api-proxy; do
     select_proxy "$name"
     remove_proxy

@@ -4,6 +4,7 @@
 
 use crate::job::JobRunner;
 use crate::links;
+use crate::routes::{Detours, parse_detour};
 use crate::{LIMIT, MachineAdapter, MachineJob};
 use quorate_engine::mesh::MeshPeer;
 use quorate_engine::resource::ResourceId;
@@ -34,6 +35,8 @@ pub struct LinkHealth {
     pub ping_large_ok: Option<bool>,
     /// The average round trip of small packets.
     pub rtt: Option<Duration>,
+    /// The hub, if the failover agent has set a detour around their tunnel. Between NATs any hub is as good as another.
+    pub detour: Option<ResourceId>,
 }
 
 impl<R: JobRunner> MachineAdapter<R> {
@@ -60,13 +63,13 @@ impl<R: JobRunner> MachineAdapter<R> {
             .with("Q_LARGE", mtu.saturating_sub(PING_OVERHEAD).to_string());
         let output = at.run(job).await?.stdout;
         Ok(peers
-            .into_iter()
-            .map(|peer| peer_health(peer, &output))
+            .iter()
+            .map(|peer| peer_health(peer, &peers, &output))
             .collect())
     }
 }
 
-fn peer_health(peer: &MeshPeer, output: &str) -> LinkHealth {
+fn peer_health(peer: &MeshPeer, all: &[&MeshPeer], output: &str) -> LinkHealth {
     let facts = |name| {
         output
             .lines()
@@ -87,7 +90,11 @@ fn peer_health(peer: &MeshPeer, output: &str) -> LinkHealth {
     let ping = ping.find(|words| words.len() == 4 && words[0] == address);
     let got = |place: usize| ping.as_ref().map(|words| words[place] != "0");
     let rtt_ms: Option<f64> = ping.as_ref().and_then(|words| words[3].parse().ok());
+    let detours: Detours = facts("detour").filter_map(parse_detour).collect();
+    let hub = detours.get(&peer.address).filter(|_| live.is_some());
+    let hub = hub.and_then(|hub| all.iter().find(|it| it.address == *hub));
     LinkHealth {
+        detour: hub.map(|hub| hub.machine.clone()),
         machine: peer.machine.clone(),
         handshake_age: age.map(Duration::from_secs),
         rx: live.as_ref().map_or(0, |live| live.received),
@@ -121,6 +128,7 @@ mod tests {
     fn peer_health_reads_handshakes_and_pings() {
         let output = format!(
             "now 1700000100\n\
+             detour 10.88.0.2 10.88.0.4\n\
              ping 10.88.0.2 3 0 0.512\n\
              ping 10.88.0.3 0 0 -\n\
              live-peer {}\t(none)\t192.0.2.2:51820\t10.88.0.2/32\t1700000070\t7\t8\toff\n\
@@ -128,7 +136,7 @@ mod tests {
             MeshKey([2; 32]),
             MeshKey([3; 32]),
         );
-        let well = peer_health(&peer(2), &output);
+        let well = peer_health(&peer(2), &[&peer(4)], &output);
         assert_eq!(well.handshake_age, Some(Duration::from_secs(30)));
         assert_eq!((well.rx, well.tx), (7, 8));
         assert_eq!(
@@ -136,10 +144,11 @@ mod tests {
             (Some(true), Some(false))
         );
         assert_eq!(well.rtt, Some(Duration::from_micros(512)));
-        let silent = peer_health(&peer(3), &output);
+        let silent = peer_health(&peer(3), &[&peer(4)], &output);
         assert_eq!((silent.handshake_age, silent.rtt), (None, None));
         assert_eq!((silent.ping_ok, silent.tx), (Some(false), 9));
-        let unseen = peer_health(&peer(4), &output);
+        assert_eq!((well.detour, silent.detour), (Some(peer(4).machine), None));
+        let unseen = peer_health(&peer(4), &[&peer(4)], &output);
         assert_eq!((unseen.ping_ok, unseen.rx), (None, 0));
     }
 }

@@ -3,9 +3,9 @@
 use crate::kubernetes;
 use crate::machine::RemoteMachine;
 use crate::scripts::{
-    ACCESS, EGRESS, HAPROXY_LIB, INSTALL_HAPROXY, MARK_PREPARED, MESH_DOWN, MESH_UP,
-    OTHER_FIREWALLS, PACKAGES, PODS, PREPARE_MACHINE, REMOVE_HAPROXY, REMOVE_KUBERNETES,
-    REMOVE_LINKS, REMOVE_PEER, RESET, SET_LINKS,
+    ACCESS, EGRESS, FAILOVER_LIB, HAPROXY_LIB, INSTALL_HAPROXY, MARK_PREPARED, MESH_DOWN, MESH_UP,
+    OTHER_FIREWALLS, PACKAGES, PODS, PREPARE_MACHINE, REMOVE_FAILOVER, REMOVE_HAPROXY,
+    REMOVE_KUBERNETES, REMOVE_LINKS, REMOVE_PEER, RESET, SET_LINKS,
 };
 use crate::{
     JobRunner, LIMIT, MachineAdapter, MachineJob, PREPARE_LIMIT, haproxy, links, unsupported_call,
@@ -56,6 +56,7 @@ impl<R: JobRunner> MachineAdapter<R> {
                 Ok(Reply::Done)
             }
             ResourceSpec::Peer { .. } => self.install_peer(at, &resource.spec, fingerprint).await,
+            ResourceSpec::FailoverAgent { .. } => self.install_failover(at, &resource.spec).await,
             ResourceSpec::Links { keepalive_s } => {
                 set_links(call, at, *keepalive_s, fingerprint).await
             }
@@ -114,6 +115,7 @@ impl<R: JobRunner> MachineAdapter<R> {
                     ACCESS,
                     OTHER_FIREWALLS,
                     EGRESS,
+                    FAILOVER_LIB,
                     HAPROXY_LIB,
                     PODS,
                     REMOVE_KUBERNETES,
@@ -127,6 +129,10 @@ impl<R: JobRunner> MachineAdapter<R> {
             }
             Kind::Links => {
                 MachineJob::changing("remove the mesh links", &[MESH_UP, REMOVE_LINKS], LIMIT)
+            }
+            Kind::FailoverAgent => {
+                let parts = [FAILOVER_LIB, REMOVE_FAILOVER];
+                MachineJob::changing("remove the failover agent", &parts, LIMIT)
             }
             Kind::LoadBalancer => remove_haproxy("balancer"),
             Kind::ApiProxy => remove_haproxy("api-proxy"),

@@ -6,6 +6,7 @@
 //! This crate chooses the script and its arguments, and interprets the output. The engine decides
 //! when to call and what to do about an error.
 
+mod agents;
 mod authorities;
 mod certificates;
 mod containerd;
@@ -25,6 +26,7 @@ mod packages;
 mod peer;
 mod probe;
 pub mod rotate;
+mod routes;
 mod rtt;
 mod scripts;
 mod ssh;
@@ -40,6 +42,7 @@ pub use known_hosts::keys_known_to_user;
 pub use kubernetes::brings_images;
 pub use maintenance::{MaintenanceStage, MaintenanceState};
 pub use packages::missing_programs;
+pub use routes::{AllowedAddresses, Detours, MeshRoutes, tunnel_address};
 pub use ssh::{SshRunner, SshTimeouts};
 pub use trial::TrialMachine;
 pub use x509::CertificateFields;
@@ -50,7 +53,7 @@ use quorate_engine::manifest::{CniName, Maintenance, Packages};
 use quorate_engine::resource::ResourceId;
 use quorate_engine::seam::{ApiError, Call, CallResult, ErrorClass, Reply, Verb};
 use quorate_engine::units::Date;
-use scripts::{ACCESS, HAPROXY_LIB, PROBE, UPDATES};
+use scripts::{ACCESS, FAILOVER_LIB, HAPROXY_LIB, PROBE, UPDATES};
 use std::net::{Ipv4Addr, SocketAddrV4};
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex};
@@ -71,7 +74,7 @@ pub struct MachineSettings {
     pub destinations: Arc<dyn SshDestinations>,
     /// The pinned host keys.
     pub host_keys: Arc<dyn HostKeyStore>,
-    /// The `quorate` binary for machines whose kernel has no WireGuard.
+    /// The `quorate` binary: the failover agent, and the mesh agent of machines whose kernel has no WireGuard.
     pub agent_binary: Option<PathBuf>,
     /// Where the packages of Kubernetes come from; none: the package repository of the project.
     pub packages: Option<Packages>,
@@ -176,7 +179,7 @@ impl<R: JobRunner> MachineAdapter<R> {
         };
         match call.verb {
             Verb::Probe => {
-                let parts = [ACCESS, HAPROXY_LIB, UPDATES, PROBE];
+                let parts = [ACCESS, FAILOVER_LIB, HAPROXY_LIB, UPDATES, PROBE];
                 let job = MachineJob::reading("observe the machine", &parts, LIMIT)
                     .with("Q_UPDATES", self.wanted_updates().to_owned());
                 let output = at.run(job).await?;
@@ -217,7 +220,7 @@ impl<R: JobRunner> MachineAdapter<R> {
     pub async fn cluster_identity(&self, machine: &ResourceId) -> Result<Option<u64>, ApiError> {
         let job = MachineJob::reading(
             "read the owner of the machine",
-            &[ACCESS, HAPROXY_LIB, UPDATES, PROBE],
+            &[ACCESS, FAILOVER_LIB, HAPROXY_LIB, UPDATES, PROBE],
             LIMIT,
         );
         let output = self.machine(machine, &[])?.run(job).await?;

@@ -3,23 +3,18 @@
 //! A mistake in the last two could lock Quorate out. So the machine takes them back after a while,
 //! unless a job confirms them over a new connection.
 
+use crate::agents::MESH_AGENT;
 use crate::filter::{client_ports, filter_rules, inside_interfaces};
 use crate::machine::RemoteMachine;
 use crate::scripts::{
     ACCESS, CONFIRM_ACCESS, INSTALL_PEER, MESH_DOWN, MESH_UP, OTHER_FIREWALLS, SET_ACCESS,
-    UPLOAD_AGENT,
 };
 use crate::{JobRunner, LIMIT, MachineAdapter, MachineJob, job};
 use quorate_engine::manifest::CniName;
 use quorate_engine::mesh::MeshKey;
 use quorate_engine::resource::{Kind, PacketFilter, ResourceSpec};
 use quorate_engine::seam::{ApiError, CallResult, ErrorClass, MachineReport, Reply};
-use sha2::{Digest, Sha256};
-use std::path::Path;
 use std::time::Duration;
-
-/// The mesh agent has about 15 MB, which takes this long at 1 Mb/s.
-const UPLOAD_LIMIT: Duration = Duration::from_secs(180);
 
 /// The job that sets up a peer.
 fn peer_job(
@@ -82,20 +77,8 @@ impl<R: JobRunner> MachineAdapter<R> {
         spec: &ResourceSpec,
         fingerprint: u64,
     ) -> CallResult {
-        let digest = self.agent_binary.as_deref().map(file_digest).transpose()?;
         let job = peer_job(spec, fingerprint, self.trial, self.cni);
-        let job = job.with("Q_AGENT", digest.clone().unwrap_or_default());
-        let mut output = at.run(job.clone()).await?;
-        if output.stdout.lines().any(|line| line == "wants agent") {
-            let (Some(path), Some(digest)) = (&self.agent_binary, digest) else {
-                unreachable!("scripts request the agent only if its digest was sent");
-            };
-            let mut upload =
-                MachineJob::changing("upload the mesh agent", &[UPLOAD_AGENT], UPLOAD_LIMIT);
-            upload.input = Some(path);
-            at.run(upload.with("Q_AGENT", digest)).await?;
-            output = at.run(job).await?;
-        }
+        let output = self.run_with_agent(at, job, MESH_AGENT).await?;
         let lines = output.stdout.lines();
         let mut keys = lines.filter_map(|line| line.strip_prefix("key "));
         let key: Option<MeshKey> = keys.next_back().and_then(|key| key.parse().ok());
@@ -145,13 +128,4 @@ impl<R: JobRunner> MachineAdapter<R> {
         );
         Err(ApiError::new(ErrorClass::Invalid, message))
     }
-}
-
-/// The SHA-256 of a file, in hexadecimal.
-fn file_digest(path: &Path) -> Result<String, ApiError> {
-    let bytes = std::fs::read(path).map_err(|error| {
-        let message = format!("cannot read the mesh agent {}: {error}", path.display());
-        ApiError::new(ErrorClass::Invalid, message)
-    })?;
-    Ok(format!("{:x}", Sha256::digest(bytes)))
 }

@@ -3,6 +3,7 @@
 //! A resource that does not work as it was installed has the fingerprint 0.
 
 use crate::links::{self, LivePeer};
+use crate::routes::{MeshRoutes, parse_detour};
 use quorate_engine::resource::{Kind, NodeSettings};
 use quorate_engine::seam::{MachineReport, StateSerial};
 use std::collections::BTreeMap;
@@ -45,7 +46,8 @@ pub(crate) fn parse_probe(probe: &str, owner: &str) -> MachineReport {
         facts
             .all("proxy")
             .iter()
-            .filter_map(|line| parse_haproxy(line)),
+            .chain(facts.all("agent"))
+            .filter_map(|line| parse_service(line)),
     );
     view.installed.sort_unstable();
     let settings = facts.all("setting").iter().copied();
@@ -99,13 +101,14 @@ fn parse_node(line: &str) -> Option<(Kind, u64)> {
     Some((kind, fingerprint))
 }
 
-/// From a line about a HAProxy: name, fingerprint, stored and current digest of its files, whether
+/// From a line about a HAProxy or an agent: name, fingerprint, stored and current digest of its files, whether
 /// it runs.
-fn parse_haproxy(line: &str) -> Option<(Kind, u64)> {
+fn parse_service(line: &str) -> Option<(Kind, u64)> {
     let (name, rest) = line.split_once(' ')?;
     let kind = match name {
         "balancer" => Kind::LoadBalancer,
         "api-proxy" => Kind::ApiProxy,
+        "failover" => Kind::FailoverAgent,
         _ => return None,
     };
     let fingerprint = match rest.split(' ').collect::<Vec<_>>()[..] {
@@ -196,10 +199,11 @@ impl<'a> ProbeFacts<'a> {
             && self.first("access").is_none_or(|access| access == "yes")
     }
 
-    /// The fingerprint of the stored list, if the interface has exactly its peers and routes.
+    /// The fingerprint of the stored list, if the interface has exactly its peers and routes, with the
+    /// detours of the failover agent.
     fn links_print(&self) -> u64 {
         let list = self.all("links").join("\n");
-        let Some((fingerprint, wanted)) = links::read_links(&list) else {
+        let Some((fingerprint, mut wanted)) = links::read_links(&list) else {
             return 0;
         };
         let live: Option<Vec<LivePeer>> = self
@@ -210,12 +214,21 @@ impl<'a> ProbeFacts<'a> {
         let Some(live) = live else { return 0 };
         let routes = self.all("live-route");
         let routed = |net: &String| routes.contains(&net.strip_suffix("/32").unwrap_or(net));
+        let is_routed = wanted.values().flat_map(|peer| &peer.allowed).all(routed);
+        let detours = self
+            .all("detour")
+            .iter()
+            .filter_map(|line| parse_detour(line));
+        let allowed = MeshRoutes::read(&list).map(|routes| routes.allowed(&detours.collect()));
+        for (key, allowed) in allowed.into_iter().flatten() {
+            wanted.entry(key).and_modify(|peer| peer.allowed = allowed);
+        }
         let equal = live.len() == wanted.len()
             && self.has("live-key")
             && live.iter().all(|live| {
                 !live.preshared && wanted.get(&live.key).is_some_and(|peer| *peer == live.peer)
             })
-            && wanted.values().flat_map(|peer| &peer.allowed).all(routed);
+            && is_routed;
         if equal { fingerprint } else { 0 }
     }
 }

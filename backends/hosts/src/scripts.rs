@@ -30,3 +30,6 @@ pub(crate) const MAINTAIN: &str = include_str!("../scripts/maintain.sh");
 pub(crate) const PROBE: &str = include_str!("../scripts/probe.sh");
 pub(crate) const UPLOAD_AGENT: &str = include_str!("../scripts/upload_agent.sh");
 pub(crate) const TRIAL: &str = include_str!("../scripts/trial.sh");
+pub(crate) const FAILOVER_LIB: &str = include_str!("../scripts/failover_lib.sh");
+pub(crate) const INSTALL_FAILOVER: &str = include_str!("../scripts/install_failover.sh");
+pub(crate) const REMOVE_FAILOVER: &str = include_str!("../scripts/remove_failover.sh");

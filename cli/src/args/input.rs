@@ -73,7 +73,7 @@ pub(crate) struct LiveArgs {
     /// The state directory, or `s3://BUCKET/PREFIX` [default: ./.quorate/CLUSTER]
     #[arg(long, value_name = "DIR")]
     pub(crate) state: Option<PathBuf>,
-    /// The quorate binary to copy to machines whose kernel has no WireGuard [default: this one]
+    /// The quorate binary to copy to machines, for failover and where the kernel has no WireGuard [default: this one]
     #[arg(long, value_name = "FILE")]
     pub(crate) agent: Option<PathBuf>,
     /// Use round-trip times from DIR/rtt.csv, written by `quorate measure rtt`

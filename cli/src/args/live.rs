@@ -55,6 +55,9 @@ pub(crate) enum LiveCommand {
     /// Run the userspace WireGuard agent, or replace the keys of the mesh
     #[command(subcommand)]
     Mesh(MeshCommand),
+    /// The agent that `spec.failover` installs on machines
+    #[command(subcommand)]
+    Failover(FailoverCommand),
     /// Run quorate's own authoritative name server
     #[command(subcommand)]
     Dns(DnsCommand),
@@ -64,4 +67,12 @@ pub(crate) enum LiveCommand {
     /// Run a simulated cloud, to test programs that use a cloud's API
     #[command(subcommand)]
     Sim(SimCommand),
+}
+
+#[derive(Debug, Subcommand)]
+pub(crate) enum FailoverCommand {
+    /// Move this machine's traffic away from lost nodes and broken paths, until the process is stopped
+    Run,
+    /// Take back the detours and packet rules that a stopped agent has left on this machine
+    Undo,
 }

@@ -86,6 +86,7 @@ pub(super) fn translate(
         maintenance: None,
         egress: quorate_manifest::manifest::Egress::default(),
         volumes: Default::default(),
+        failover: None,
         repair: Default::default(),
     };
     let manifest = Manifest {

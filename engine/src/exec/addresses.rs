@@ -75,6 +75,7 @@ impl AddressBook {
                 | ResourceSpec::ControlPlane { .. }
                 | ResourceSpec::Worker { .. }
                 | ResourceSpec::ApiProxy { .. }
+                | ResourceSpec::FailoverAgent { .. }
                 | ResourceSpec::StoragePool { .. },
             )
             | None => {}

@@ -48,6 +48,7 @@ impl<'a> GraphBuilder<'a> {
         for node in &self.topology.nodes {
             self.node(node);
         }
+        self.failover_agents();
         self.records();
         self.storage();
         self.resources

@@ -34,15 +34,14 @@ pub fn tunnels(me: &ResourceId, table: &PeerTable) -> Vec<MeshTunnel> {
     let mut tunnels: BTreeMap<&ResourceId, MeshTunnel> = BTreeMap::new();
     let mut unreachable = Vec::new();
     for peer in table.values().filter(|peer| peer.machine != *me) {
-        let endpoint = peer.endpoint(own);
-        if endpoint.is_none() && own.endpoint(peer).is_none() {
+        if !peer.has_tunnel_to(own) {
             unreachable.push(peer);
             continue;
         }
         let tunnel = MeshTunnel {
             machine: peer.machine.clone(),
             key: peer.key,
-            endpoint,
+            endpoint: peer.endpoint(own),
             keepalive: own.dial_out && !peer.dial_out,
             allowed: peer.networks().collect(),
         };

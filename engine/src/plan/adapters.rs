@@ -21,6 +21,7 @@ pub(super) fn adapter_of(kind: Kind, verb: Verb, provider: &str) -> AdapterId {
             | Kind::Links
             | Kind::LoadBalancer
             | Kind::ApiProxy
+            | Kind::FailoverAgent
             | Kind::Worker,
             _,
         ) => AdapterId::Machines,

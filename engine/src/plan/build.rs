@@ -9,6 +9,7 @@ mod certificates;
 mod cluster_services;
 mod data;
 mod drains;
+mod failover;
 mod filters;
 mod maintenance;
 mod members;
@@ -74,6 +75,7 @@ pub fn plan(desired: &Desired, observed: &Observation) -> Plan {
     build.remove_old_records();
     build.storage(init);
     build.cluster_dns();
+    build.failover_agents(init);
 
     // A machine is removed last: after its successor is ready, its data and pods have moved and
     // traffic avoids it.

@@ -40,6 +40,8 @@ pub enum Kind {
     /// A machine as the replicated storage knows it. The storage finds machines itself, so it has no
     /// spec. An update ends an evacuation, and a deletion makes the storage forget the machine.
     StorageNode,
+    /// The process on a machine that moves traffic away from lost nodes and broken paths.
+    FailoverAgent,
 }
 
 impl Kind {
@@ -64,6 +66,7 @@ impl Kind {
             Self::Worker => Some("worker"),
             Self::LoadBalancer => Some("balancer"),
             Self::ApiProxy => Some("api-proxy"),
+            Self::FailoverAgent => Some("failover"),
             Self::Network
             | Self::Firewall
             | Self::Machine
@@ -93,6 +96,7 @@ impl fmt::Display for Kind {
             Self::StoragePool => "storage pool",
             Self::ClusterDns => "cluster DNS",
             Self::StorageNode => "storage node",
+            Self::FailoverAgent => "failover agent",
         })
     }
 }

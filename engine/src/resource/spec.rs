@@ -151,6 +151,15 @@ pub enum ResourceSpec {
         /// The API servers.
         servers: Vec<ProxyBackend>,
     },
+    /// See [`Kind::FailoverAgent`]. All addresses are those of the mesh.
+    FailoverAgent {
+        /// Its own machine.
+        address: Ipv4Addr,
+        /// A majority of these decides that a machine is lost.
+        witnesses: Vec<Ipv4Addr>,
+        /// Detours lead through one of these.
+        hubs: Vec<Ipv4Addr>,
+    },
     /// See [`Kind::RecordSet`].
     RecordSet {
         /// The zone.
@@ -197,6 +206,7 @@ impl ResourceSpec {
             Self::Worker { .. } => Kind::Worker,
             Self::LoadBalancer { .. } => Kind::LoadBalancer,
             Self::ApiProxy { .. } => Kind::ApiProxy,
+            Self::FailoverAgent { .. } => Kind::FailoverAgent,
             Self::RecordSet { .. } => Kind::RecordSet,
             Self::StoragePool { .. } => Kind::StoragePool,
         }
@@ -216,6 +226,7 @@ impl ResourceSpec {
             | Self::EtcdMember { .. }
             | Self::LoadBalancer { .. }
             | Self::ApiProxy { .. }
+            | Self::FailoverAgent { .. }
             | Self::RecordSet { .. }
             | Self::StoragePool { .. } => None,
         }
@@ -250,6 +261,7 @@ impl ResourceSpec {
             | Self::Worker { .. }
             | Self::LoadBalancer { .. }
             | Self::ApiProxy { .. }
+            | Self::FailoverAgent { .. }
             | Self::StoragePool { .. } => &[],
         }
     }

@@ -13,6 +13,7 @@ mod dns_names;
 pub mod domains;
 mod egress;
 mod etcd;
+mod failover;
 mod kubelet;
 mod kubernetes;
 mod labels;
@@ -182,6 +183,9 @@ pub const CODES: &[&str] = &[
     "keepalive-out-of-bounds",
     "keepalive-outlives-nat",
     "etcd-behind-nat",
+    // failover
+    "failover-without-witnesses",
+    "failover-too-many-machines",
     // mtu
     "mesh-mtu-too-large",
     "mesh-mtu-too-small",
@@ -323,6 +327,7 @@ pub fn validate(manifest: &Manifest) -> Vec<Finding> {
         dns::validate,
         addresses::validate,
         mesh::validate,
+        failover::validate,
         mtu::validate,
         distances::validate,
         quorum::validate,

@@ -2,7 +2,7 @@
 
 use super::view::{ManifestView, with_paths};
 use quorate_engine::diagnostic::{Finding, Path};
-use quorate_engine::graph::component_ports;
+use quorate_engine::graph::{FAILOVER_PORT, component_ports};
 use quorate_engine::manifest::{Kubernetes, LbKind, LbRole, NodePool, Protocol, Role};
 use std::collections::BTreeMap;
 
@@ -125,6 +125,9 @@ fn ports_in_use(
 fn port_clashes(view: ManifestView<'_>, pool: &NodePool, found: &mut Vec<Finding>) {
     let kubernetes = view.spec.kubernetes.as_ref();
     let mut taken = ports_in_use(kubernetes, pool, view.spec.ssh.port);
+    if view.spec.failover.is_some() {
+        taken.insert(FAILOVER_PORT, "the failover agent".to_owned());
+    }
     for (path, balancer) in with_paths(view.spec_path("loadBalancers"), &view.spec.load_balancers) {
         if !balancer.pools.contains(&pool.name) {
             continue;

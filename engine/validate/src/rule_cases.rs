@@ -174,6 +174,7 @@ fn each_code_has_a_case() {
         super::storage::sizes::tests::cases(),
         super::storage::workers::tests::cases(),
         super::volumes::tests::cases(),
+        super::failover::tests::cases(),
         super::repair::tests::cases(),
         super::maintenance::tests::cases(),
         super::spreads::tests::cases(),

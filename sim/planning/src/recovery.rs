@@ -143,6 +143,10 @@ pub fn recovery(
     let gaps: Vec<_> = (0..LOSSES).map(|_| leader.draw(&mut rng)).collect();
     let gone = pods::detection_times(design, lost, leader_lost, seed, name);
     let gone = gone.as_deref();
+    // The last pods of a Service stay in it.
+    let withdrawn = gone.filter(|_| losses.interrupted.is_empty());
+    let withdrawn = withdrawn.and_then(|_| pods::withdrawal_times(design, &gaps));
+    let avoided = withdrawn.as_deref().or(gone);
     let until_ready = |interrupted: &[InterruptedWorkload]| {
         pods::workload_recovery(design, lost, gone, interrupted, seed, name)
     };
@@ -150,7 +154,7 @@ pub fn recovery(
         leader_lost,
         leader: RecoveryTimes::of(gaps.iter().copied().flatten().collect()),
         write: client_access::first_write(design, lost, &gaps, seed, name),
-        clean: client_access::ingress_recovery(design, lost, gone, seed, name),
+        clean: client_access::ingress_recovery(design, lost, avoided, seed, name),
         names: client_access::name_recovery(design, lost, seed, name),
         cluster_dns: losses.cluster_dns.as_deref().and_then(until_ready),
         workloads: until_ready(&losses.interrupted)

@@ -72,6 +72,7 @@ impl SimCloud {
             | Kind::Worker
             | Kind::LoadBalancer
             | Kind::ApiProxy
+            | Kind::FailoverAgent
             | Kind::StoragePool
             | Kind::ClusterDns
             | Kind::StorageNode => false,

@@ -107,6 +107,7 @@ impl<'a> ResourcePlace<'a> {
             | ResourceSpec::Worker { .. }
             | ResourceSpec::LoadBalancer { .. }
             | ResourceSpec::ApiProxy { .. }
+            | ResourceSpec::FailoverAgent { .. }
             | ResourceSpec::RecordSet { .. }
             | ResourceSpec::StoragePool { .. } => Self::default(),
         }

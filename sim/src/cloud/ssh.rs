@@ -29,7 +29,7 @@ const fn install_time(kind: Kind) -> Option<LognormalTime> {
         // 30 to 120 s: packages, container runtime, images.
         Kind::Host => Some(lognormal(55_000, 0.3)),
         // Five peers with their links were configured in 1.9 to 2.3 s on a local network.
-        Kind::Peer => Some(lognormal(2_000, 0.2)),
+        Kind::Peer | Kind::FailoverAgent => Some(lognormal(2_000, 0.2)),
         // One file and one command.
         Kind::Links | Kind::ApiProxy => Some(lognormal(600, 0.2)),
         // 5 to 10 s.
@@ -58,6 +58,7 @@ const fn removal_time(kind: Kind) -> LognormalTime {
         | Kind::Links
         | Kind::LoadBalancer
         | Kind::ApiProxy
+        | Kind::FailoverAgent
         | Kind::Network
         | Kind::Firewall
         | Kind::Machine
@@ -73,6 +74,7 @@ const fn prerequisites(kind: Kind) -> &'static [Kind] {
     match kind {
         Kind::Peer | Kind::LoadBalancer => &[Kind::Host],
         Kind::Links => &[Kind::Peer],
+        Kind::FailoverAgent => &[Kind::Links],
         Kind::ApiProxy => &[Kind::Host],
         Kind::Worker => &[Kind::Host, Kind::Links, Kind::ApiProxy],
         Kind::Host

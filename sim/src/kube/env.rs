@@ -54,6 +54,8 @@ pub enum KubeEvent {
     Sync,
     /// Changed endpoints reach the nodes.
     Publish,
+    /// So do the changes of a failover agent, which need no controller.
+    Withdrawn,
     /// The eviction limiter of a zone allows the next taint.
     Taint {
         /// The index of the zone.

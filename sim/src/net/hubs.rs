@@ -39,8 +39,12 @@ impl SimNet {
         self.hubs.between.get(&(from, to)).copied()
     }
 
-    pub(super) fn is_open_through(&self, now: Time, [from, hub, to]: [u16; 3]) -> bool {
+    pub(super) fn forwards(&self, hub: u16) -> bool {
         !self.hubs.stopped.contains(&hub)
+    }
+
+    pub(super) fn is_open_through(&self, now: Time, [from, hub, to]: [u16; 3]) -> bool {
+        self.forwards(hub)
             && [(from, hub), (hub, to), (from, to)]
                 .iter()
                 .all(|(from, to)| self.is_directly_open(now, *from, *to))

@@ -154,16 +154,26 @@ impl SimTraffic {
             .front_end
             .load_balancers
             .forward(at.load_balancer, at.role);
-        if !forward.is_some_and(|forward| forward.settings.shutdown_sessions) {
-            return;
+        if forward.is_some_and(|forward| forward.settings.shutdown_sessions) {
+            self.end_connections(env, (at.load_balancer, machine), Some(at.role));
         }
+    }
+
+    /// Ends the established connections of a load balancer to a backend: those of one role, or all.
+    pub fn end_connections<G: TrafficEnv>(
+        &mut self,
+        env: &mut G,
+        (load_balancer, machine): (u16, u16),
+        role: Option<u16>,
+    ) {
+        let has_role = |own: u16| role.is_none_or(|role| role == own);
         for clients in &mut self.populations {
-            if clients.settings.role != at.role {
+            if !has_role(clients.settings.role) {
                 continue;
             }
             for connection in &mut clients.connections {
                 if connection.is_some_and(|connection| {
-                    connection.load_balancer == at.load_balancer && connection.backend == machine
+                    connection.load_balancer == load_balancer && connection.backend == machine
                 }) {
                     *connection = None;
                 }
@@ -173,10 +183,10 @@ impl SimTraffic {
             let journey = &self.journeys[slot];
             let settings = &self.populations[usize::from(journey.population)].settings;
             let concerned = journey.is_open
-                && settings.role == at.role
-                && journey.goes_through(at.load_balancer, machine);
+                && has_role(settings.role)
+                && journey.goes_through(load_balancer, machine);
             let ends = (
-                PathEnd::Machine(at.load_balancer),
+                PathEnd::Machine(load_balancer),
                 PathEnd::Client(settings.site),
             );
             if concerned && matches!(env.path(ends.0, ends.1), PathState::Open { .. }) {

@@ -13,6 +13,7 @@ use quorate_engine::manifest::{NodePool, Role};
 use quorate_engine::resource::{Kind, Resource, ResourceId, ResourceSpec};
 use quorate_engine::scheduling::{NodeSite, pool_node};
 use quorate_engine::topology::static_host;
+use quorate_failover::AgentSettings;
 use std::net::Ipv4Addr;
 use std::sync::Arc;
 
@@ -69,6 +70,7 @@ impl SimWorld {
         state.boot += 1;
         let boot = state.boot;
         self.shared.net.set_forwarding(endpoint, true);
+        self.configure_failover(endpoint);
         self.with_kube(|kube, env| kube.machine_started(env, endpoint));
         let start = self.start_delay(endpoint, boot);
         self.shared.after(start, WorldEvent::Boot(endpoint, boot));
@@ -152,6 +154,7 @@ impl SimWorld {
         state.alive = false;
         state.boot += 1;
         self.shared.net.set_forwarding(endpoint, false);
+        self.configure_failover(endpoint);
         self.with_traffic(|traffic, env| traffic.machine_lost(env, endpoint));
     }
 
@@ -183,6 +186,18 @@ impl SimWorld {
             ResourceSpec::LoadBalancer { .. } => self.configure_load_balancer(endpoint, resource),
             ResourceSpec::ApiProxy { .. } => {
                 self.shared.machine_mut(endpoint).proxy = Some(Arc::clone(resource));
+            }
+            ResourceSpec::FailoverAgent {
+                address,
+                witnesses,
+                hubs,
+            } => {
+                self.shared.machine_mut(endpoint).failover = Some(AgentSettings {
+                    address: *address,
+                    witnesses: witnesses.clone(),
+                    hubs: hubs.clone(),
+                });
+                self.configure_failover(endpoint);
             }
             ResourceSpec::Worker { place, .. } => {
                 let status = self.kube.status(endpoint);
@@ -281,6 +296,10 @@ impl SimWorld {
                 self.with_kube(|kube, env| kube.remove_node(env, endpoint));
             }
             Kind::ApiProxy => self.shared.machine_mut(endpoint).proxy = None,
+            Kind::FailoverAgent => {
+                self.shared.machine_mut(endpoint).failover = None;
+                self.configure_failover(endpoint);
+            }
             Kind::LoadBalancer => self.remove_load_balancer(endpoint),
             Kind::Peer | Kind::Links => self.mesh_changed(machine, endpoint),
             Kind::Host => {

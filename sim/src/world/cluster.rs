@@ -306,6 +306,7 @@ impl SimWorld {
             | ResourceSpec::Worker { .. }
             | ResourceSpec::LoadBalancer { .. }
             | ResourceSpec::ApiProxy { .. }
+            | ResourceSpec::FailoverAgent { .. }
             | ResourceSpec::RecordSet { .. } => panic!("{} is not for the cluster", resource.id),
         }
     }

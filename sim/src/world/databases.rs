@@ -42,6 +42,13 @@ impl WorldDatabase {
 pub(super) struct WorldDatabases(BTreeMap<WorkloadId, WorldDatabase>);
 
 impl WorldDatabases {
+    pub(super) fn primary_pods(&self) -> Vec<PodId> {
+        self.0
+            .values()
+            .filter_map(|it| Some(it.primary_pod?.1))
+            .collect()
+    }
+
     pub(super) fn get(&self, workload: WorkloadId) -> Option<&WorldDatabase> {
         self.0.get(&workload)
     }

@@ -32,6 +32,7 @@ pub(super) fn event_number(event: &WorldEvent) -> u64 {
         WorldEvent::Serving(event) => 13 << 60 ^ u64::from(event.0),
         WorldEvent::ObserveDatabases => 13 << 60 ^ 1 << 52,
         WorldEvent::ObserveStorage => 13 << 60 ^ 2 << 52,
+        WorldEvent::FailoverTick => 13 << 60 ^ 3 << 52,
         WorldEvent::WritePassedOn(id, endpoint) => {
             15 << 60 ^ u64::from(*endpoint) << 44 ^ request_number(*id)
         }
@@ -88,6 +89,7 @@ fn kube_number(event: KubeEvent) -> u64 {
         KubeEvent::Election => 3 << 52,
         KubeEvent::Sync => 4 << 52,
         KubeEvent::Publish => 5 << 52,
+        KubeEvent::Withdrawn => 13 << 52,
         KubeEvent::Taint { zone } => 6 << 52 ^ u64::from(zone),
         KubeEvent::Evict { pod, epoch } => 7 << 52 ^ u64::from(pod.0) << 16 ^ u64::from(epoch),
         KubeEvent::Started { pod, start } => 8 << 52 ^ u64::from(pod.0) << 16 ^ u64::from(start),

@@ -41,6 +41,8 @@ pub(crate) enum WorldEvent {
     ObserveDatabases,
     /// The storage checks its copies.
     ObserveStorage,
+    /// The failover agents ping and decide.
+    FailoverTick,
     /// An API server with a slow processor sends a write to etcd: request, endpoint.
     WritePassedOn(RequestId, u16),
     /// etcd's database on a slow disk has handled a write, which is answered now.

@@ -10,6 +10,7 @@ use quorate_engine::journal::JournalEntry;
 use quorate_engine::mesh::{MeshKey, MeshTunnel, PeerTable, tunnels};
 use quorate_engine::resource::ResourceId;
 use std::collections::BTreeSet;
+use std::net::Ipv4Addr;
 
 /// The mesh state of a machine.
 #[derive(Debug, Clone, Default)]
@@ -31,6 +32,18 @@ impl MeshEnd {
 }
 
 impl SharedState {
+    /// The other machines in the links of one: address, endpoint, and whether a tunnel ends there.
+    pub(super) fn peers_of(&self, endpoint: u16) -> Vec<(Ipv4Addr, u16, bool)> {
+        let machine = self.machine(endpoint).expect("only machines have links");
+        let table = &machine.mesh.peers;
+        let others = table.values().filter(|peer| peer.machine != machine.id);
+        let peers = others.filter_map(|peer| {
+            let has_tunnel = peer.has_tunnel_to(table.get(&machine.id)?);
+            Some((peer.address, self.find(&peer.machine)?, has_tunnel))
+        });
+        peers.collect()
+    }
+
     /// Whether two machines have a tunnel between them.
     pub(crate) fn linked(&self, a: u16, b: u16) -> bool {
         let Some((one, other)) = self.machine(a).zip(self.machine(b)) else {
@@ -57,6 +70,7 @@ impl SimWorld {
             key,
             peers,
         };
+        self.configure_failover(endpoint);
     }
 
     /// The endpoints that a machine behind NAT reaches only through another one, each with that one.

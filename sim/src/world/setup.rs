@@ -81,6 +81,7 @@ impl SimWorld {
             next_write: 1,
             waiting_reads: Vec::new(),
             storage: crate::storage::SimStorage::default(),
+            failover: crate::failover::SimFailover::default(),
             tally: EventTally::default(),
         };
         world.shared.take_settings(manifest);

@@ -22,6 +22,7 @@ use quorate_engine::manifest::{Distance, Maintenance, Manifest};
 use quorate_engine::random::{Seed, SeededRng, hash_name};
 use quorate_engine::resource::{Resource, ResourceId};
 use quorate_engine::time::{Span, Time};
+use quorate_failover::AgentSettings;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 
@@ -54,6 +55,8 @@ pub(crate) struct SimMachine {
     pub(crate) api_from: Option<Time>,
     /// Its API proxy, if it is a node.
     pub(super) proxy: Option<Arc<Resource>>,
+    /// The settings of its failover agent.
+    pub(super) failover: Option<AgentSettings>,
     /// Its kubelet has its connection to the API server on this machine, which has lost its member of etcd.
     pub(super) hangs_on: Option<u16>,
     /// Its mesh state.
@@ -245,6 +248,7 @@ impl SharedState {
             api_from: None,
             hangs_on: None,
             proxy: None,
+            failover: None,
             mesh: MeshEnd::default(),
             member: None,
             member_from: None,

@@ -71,6 +71,7 @@ fn kind(event: &WorldEvent) -> usize {
             KubeEvent::Election => 12,
             KubeEvent::Sync => 13,
             KubeEvent::Publish
+            | KubeEvent::Withdrawn
             | KubeEvent::Taint { .. }
             | KubeEvent::Evict { .. }
             | KubeEvent::Started { .. }
@@ -90,6 +91,7 @@ fn kind(event: &WorldEvent) -> usize {
         | WorldEvent::ApiEnds(_)
         | WorldEvent::Respawn(..)
         | WorldEvent::NameServersUp(_)
+        | WorldEvent::FailoverTick
         | WorldEvent::PathsChanged
         | WorldEvent::MembersConnected => 17,
     }

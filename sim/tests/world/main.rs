@@ -11,6 +11,7 @@ mod destroy;
 mod determinism;
 mod endpoint;
 mod etcd_comparison;
+mod failover;
 mod faults;
 mod few_heartbeats;
 mod growth;

@@ -31,6 +31,7 @@ fn probe() -> String {
          setting kubelet.podPidsLimit 4096\n\
          proxy balancer 00000000000000e1 s2 s2 yes\n\
          proxy api-proxy 00000000000000e2 s3 s3 yes\n\
+         agent failover 00000000000000e3 s4 s4 yes\n\
          peer address 10.88.0.1\n\
          peer port 51820\n\
          peer mtu 1420\n\
@@ -63,6 +64,7 @@ fn parse_probe_lists_installed_resources() {
         (Kind::Worker, 0xD3),
         (Kind::LoadBalancer, 0xE1),
         (Kind::ApiProxy, 0xE2),
+        (Kind::FailoverAgent, 0xE3),
     ];
     assert_eq!(view.installed, prints);
     assert_eq!(view.mesh_key, Some(MeshKey([1; 32])));
@@ -176,6 +178,7 @@ fn parse_probe_reports_changed_kubernetes() {
         ("s2 s2 yes", "s2 sX yes".to_owned(), Kind::LoadBalancer),
         ("s2 s2 yes", "s2 s2 no".to_owned(), Kind::LoadBalancer),
         ("s3 s3 yes", "s3 s3 no".to_owned(), Kind::ApiProxy),
+        ("s4 s4 yes", "s4 s4 no".to_owned(), Kind::FailoverAgent),
     ];
     seen(&cases);
 }

@@ -63,6 +63,7 @@ impl LibvirtMetadata {
             | Kind::Worker
             | Kind::LoadBalancer
             | Kind::ApiProxy
+            | Kind::FailoverAgent
             | Kind::RecordSet
             | Kind::StoragePool
             | Kind::ClusterDns

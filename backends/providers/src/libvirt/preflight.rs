@@ -189,6 +189,7 @@ impl LibvirtAdapter {
                 | Kind::Worker
                 | Kind::LoadBalancer
                 | Kind::ApiProxy
+                | Kind::FailoverAgent
                 | Kind::RecordSet
                 | Kind::StoragePool
                 | Kind::ClusterDns

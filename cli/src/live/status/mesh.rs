@@ -82,7 +82,7 @@ pub(crate) fn trouble(link: &LinkHealth) -> Option<String> {
         (Some(false), _) => "no packet comes back",
         (Some(true), Some(false)) => "large packets are lost: the MTU is too large for the path",
         (None, _) if link.handshake_age.is_none() => "there was never a handshake",
-        _ => return None,
+        _ => &format!("reached only through {}", link.detour.as_ref()?),
     };
     Some(format!("{}: {what}", link.machine))
 }
@@ -121,6 +121,7 @@ mod tests {
             machine: ResourceId::new("shop/w/2"),
             handshake_age: shaken.then_some(Duration::from_secs(7)),
             rx: 0,
+            detour: None,
             tx: 0,
             ping_ok: small,
             ping_large_ok: large,
@@ -134,6 +135,13 @@ mod tests {
             (link(Some(true), Some(true), true), None),
             (link(Some(false), Some(false), true), Some("no packet")),
             (link(Some(true), Some(false), true), Some("MTU")),
+            (
+                LinkHealth {
+                    detour: Some(ResourceId::new("shop/lb/1")),
+                    ..link(Some(true), Some(true), true)
+                },
+                Some("only through shop/lb/1"),
+            ),
             (link(None, None, true), None),
             (link(None, None, false), Some("handshake")),
         ] {

@@ -7,6 +7,7 @@ mod data_set;
 mod distance;
 mod egress;
 mod etcd;
+mod failover;
 mod firewall;
 mod kubernetes;
 mod load_balancer;
@@ -28,6 +29,7 @@ pub use data_set::*;
 pub use distance::*;
 pub use egress::*;
 pub use etcd::*;
+pub use failover::*;
 pub use firewall::*;
 pub use kubernetes::*;
 pub use load_balancer::*;
@@ -127,6 +129,10 @@ pub struct Cluster {
     /// The WireGuard network that joins all nodes.
     #[serde(default)]
     pub mesh: Mesh,
+    /// With it, also `{}`, traffic leaves lost nodes and broken paths within seconds. Without it, Kubernetes
+    /// needs about a minute for a node, and never notices a path.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub failover: Option<Failover>,
     /// Entry points in front of the API servers and of the workers.
     #[serde(default)]
     pub load_balancers: Vec<LoadBalancer>,

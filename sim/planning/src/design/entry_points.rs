@@ -2,6 +2,7 @@
 //! availability count the same ones.
 
 use super::{Design, LostParts};
+use quorate_engine::graph::detour_hubs;
 use quorate_engine::manifest::{LbKind, LbRole, LoadBalancer, Role};
 
 impl Design {
@@ -35,7 +36,7 @@ impl Design {
     }
 
     /// Whether a backend of an ingress is left that no longer reaches another worker, because their hub is
-    /// lost. Both stay Ready, so a share of all requests fails.
+    /// lost and no detour is left. Both stay Ready, so a share of all requests fails.
     pub(crate) fn has_lost_hub(&self, role: &LbRole, lost: &LostParts) -> bool {
         let mut pairs = self.hubs.iter().filter(|pair| !lost.leaves(pair.hub));
         role.kind == LbKind::Ingress
@@ -45,5 +46,8 @@ impl Design {
                     && self.nodes()[second].has_role(Role::Worker)
                     && self.backends(role).contains(&first)
             })
+            && !detour_hubs(&self.topology)
+                .into_iter()
+                .any(|hub| lost.leaves(hub))
     }
 }

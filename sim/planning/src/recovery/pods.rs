@@ -7,6 +7,7 @@ use crate::placement::held_back;
 use quorate_engine::manifest::Role;
 use quorate_engine::random::Seed;
 use quorate_engine::time::Span;
+use quorate_sim::failover::DETECTION;
 use quorate_sim::kube::KubeSettings;
 use std::collections::BTreeMap;
 
@@ -50,6 +51,17 @@ pub(super) fn detection_times(
         takeover + (times.grace - renewed) + look + times.proxy_lag
     });
     Some(samples.collect())
+}
+
+/// For each time without a leader of etcd: when failover agents have taken the lost pods out of their Services. None
+/// without such agents.
+pub(super) fn withdrawal_times(design: &Design, gaps: &[Option<Span>]) -> Option<Vec<Span>> {
+    design.manifest.spec.failover.filter(|it| it.endpoints)?;
+    let lag = KubeSettings::of(&design.manifest).proxy_lag;
+    let written = gaps
+        .iter()
+        .map(|gap| gap.unwrap_or_default().max(DETECTION));
+    Some(written.map(|at| at + lag).collect())
 }
 
 /// Until all moved pods are ready. None if no pod moves.

@@ -1,0 +1,159 @@
+//! Connections through this machine that lead to a lost one. New endpoints help only new connections.
+//!
+//! One that is still being opened is forgotten, so that its next SYN gets another pod. One that is open gets a reset,
+//! so that its client connects again and does not wait for minutes.
+
+mod tracked;
+
+use crate::system::{ErrorLog, list, run};
+use std::collections::BTreeSet;
+use std::convert::Infallible;
+use std::io;
+use std::net::Ipv4Addr;
+use std::time::Duration;
+use tokio::sync::watch;
+use tracked::{PROBE_NUMBER, probe, tracked};
+
+/// Between two searches for connections that are being opened. A SYN is repeated after a second at the earliest.
+/// A search reads the kernel's whole table, so the time doubles after each that finds nothing.
+const SEARCH_INTERVAL: Duration = Duration::from_millis(500);
+const LAST_SEARCH_INTERVAL: Duration = Duration::from_secs(8);
+
+/// The kernel ends the resets after this time unless they are renewed, so an agent that hangs cuts nobody off.
+const RESETS_LIFE: Duration = Duration::from_secs(5);
+const RENEWAL: Duration = Duration::from_secs(2);
+
+/// So often clients that only wait are probed after a loss.
+const PROBES: u32 = 3;
+
+const NO_RULES: &str = "table ip quorate-failover\ndelete table ip quorate-failover\n";
+
+/// Where connections lead to nothing.
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+pub(crate) struct DeadEnds {
+    /// Lost machines, and their withdrawn pods.
+    pub(crate) lost: BTreeSet<Ipv4Addr>,
+    /// Withdrawn pods whose open connections end.
+    pub(crate) gone_pods: BTreeSet<Ipv4Addr>,
+    /// Machines to which the connections of HAProxy end, and those through the Service of the API.
+    pub(crate) gone_machines: BTreeSet<Ipv4Addr>,
+}
+
+pub(crate) async fn keep(wanted: watch::Receiver<DeadEnds>) -> Infallible {
+    tokio::select! {
+        never = keep_resets(wanted.clone()) => never,
+        never = keep_forgetting(wanted) => never,
+    }
+}
+
+pub(crate) async fn undo() -> io::Result<()> {
+    run("nft -f -", NO_RULES).await.map(drop)
+}
+
+async fn keep_resets(mut wanted: watch::Receiver<DeadEnds>) -> Infallible {
+    let (mut errors, mut has_rules, mut probes) = (ErrorLog::default(), false, PROBES);
+    loop {
+        let ends = wanted.borrow_and_update().clone();
+        if !ends.gone_machines.is_empty() {
+            has_rules = true;
+            errors.check("reset connections", reset(&ends, probes > 0).await);
+        } else if has_rules {
+            has_rules = errors.check("end the resets", undo().await).is_none();
+        }
+        probes = match tokio::time::timeout(RENEWAL, wanted.changed()).await {
+            Ok(_) => PROBES,
+            Err(_) => probes.saturating_sub(1),
+        };
+    }
+}
+
+async fn reset(ends: &DeadEnds, with_probes: bool) -> io::Result<()> {
+    run("nft -f -", &rules(ends)).await?;
+    if !with_probes {
+        return Ok(());
+    }
+    // The rules decide which of them end. To the others a probe does no harm.
+    let is_gone = |server| ends.gone_pods.contains(&server) || ends.gone_machines.contains(&server);
+    probe(
+        tracked("ESTABLISHED")
+            .await?
+            .into_iter()
+            .filter(|it| is_gone(*it.server.ip())),
+    )
+}
+
+fn rules(ends: &DeadEnds) -> String {
+    let life = RESETS_LIFE.as_secs();
+    // A client would take a reset for its SYN as a refusal, and not try again.
+    let reset = "tcp flags & syn == 0 goto end";
+    // A reset for a pod on a bridge is sent without translation, so the packet gets its first destination back.
+    let mut text = format!(
+        "{NO_RULES}table ip quorate-failover {{
+    set pods {{ type ipv4_addr; timeout {life}s; }}
+    set machines {{ type ipv4_addr; timeout {life}s; }}
+    chain end {{
+        ct status dnat meta l4proto tcp ip daddr set ct original ip daddr tcp dport set ct original proto-dst
+        meta l4proto tcp reject with tcp reset
+    }}
+    chain resets {{
+        ip daddr @pods {reset}
+        ip daddr @machines tcp dport 6443 ct status dnat {reset}
+    }}
+    chain probes {{
+        type filter hook output priority -300;
+        tcp sequence {PROBE_NUMBER} tcp ackseq {PROBE_NUMBER} notrack
+    }}
+    chain forwarded {{
+        type filter hook forward priority -20;
+        jump resets
+    }}
+    chain own {{
+        type filter hook output priority -20;
+        jump resets
+        ip daddr @machines meta skuid haproxy {reset}
+    }}
+}}
+"
+    );
+    for (set, addresses) in [("pods", &ends.gone_pods), ("machines", &ends.gone_machines)] {
+        if !addresses.is_empty() {
+            text += &format!(
+                "add element ip quorate-failover {set} {{ {} }}\n",
+                list(addresses)
+            );
+        }
+    }
+    text
+}
+
+async fn keep_forgetting(mut wanted: watch::Receiver<DeadEnds>) -> Infallible {
+    let (mut errors, mut pause) = (ErrorLog::default(), SEARCH_INTERVAL);
+    loop {
+        if tokio::time::timeout(pause, wanted.changed()).await.is_ok() {
+            pause = SEARCH_INTERVAL;
+        }
+        let lost = wanted.borrow_and_update().lost.clone();
+        let has_found = !lost.is_empty()
+            && errors.check("forget connections", forget_unanswered(&lost).await) == Some(true);
+        pause = if has_found {
+            SEARCH_INTERVAL
+        } else {
+            LAST_SEARCH_INTERVAL.min(pause * 2)
+        };
+    }
+}
+
+/// Returns whether there were any.
+async fn forget_unanswered(lost: &BTreeSet<Ipv4Addr>) -> io::Result<bool> {
+    let opening = tracked("SYN_SENT").await?.into_iter();
+    let opening = opening.filter(|it| it.dialled != it.server);
+    let servers: BTreeSet<_> = opening.map(|it| *it.server.ip()).collect();
+    for server in servers.intersection(lost) {
+        run(
+            &format!("conntrack --delete --proto tcp --state SYN_SENT --reply-src {server}"),
+            "",
+        )
+        .await?;
+    }
+    Ok(!servers.is_disjoint(lost))
+}

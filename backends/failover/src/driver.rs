@@ -1,0 +1,179 @@
+//! The loop around the agent's decisions.
+
+use crate::connections::{self, DeadEnds};
+use crate::endpoints::{self, NodeStates};
+use crate::ping::Pinger;
+use crate::reports::{self, Report, WithdrawnPods};
+use crate::system::{ErrorLog, Stored, list};
+use crate::tunnels;
+use quorate_failover::{FailoverAgent, MachineState, TICK_MS};
+use quorate_hosts::{Detours, tunnel_address};
+use std::collections::BTreeMap;
+use std::convert::Infallible;
+use std::io;
+use std::net::{Ipv4Addr, SocketAddr};
+use std::time::Duration;
+use tokio::net::TcpStream;
+use tokio::sync::watch;
+use tokio::task::JoinSet;
+use tokio::time::{MissedTickBehavior, interval};
+
+/// Between two readings of the stored files.
+const RELOAD: Duration = Duration::from_millis(300);
+
+struct Driver {
+    agent: FailoverAgent,
+    stored: Stored,
+    /// For the log.
+    lost: Vec<Ipv4Addr>,
+    /// What each other witness has said last during the present loss.
+    withdrawn_by_others: BTreeMap<Ipv4Addr, WithdrawnPods>,
+    withdrawn: watch::Receiver<WithdrawnPods>,
+    nodes: watch::Sender<NodeStates>,
+    detours: watch::Sender<Detours>,
+    dead_ends: watch::Sender<DeadEnds>,
+}
+
+/// Runs the agent until its process is ended. [`crate::undo`] has to follow.
+///
+/// # Errors
+/// Quorate has not set it up on this machine, or it cannot open its sockets.
+pub async fn run() -> io::Result<Infallible> {
+    let stored = Stored::read()?;
+    let listener = reports::listen(stored.settings.address).await?;
+    let pinger = Pinger::open()?;
+    let mut tasks = JoinSet::new();
+    let mut driver = Driver::start(stored, &mut tasks);
+    let [mut ticks, mut reloads] = [Duration::from_millis(TICK_MS), RELOAD].map(interval);
+    ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
+    reloads.set_missed_tick_behavior(MissedTickBehavior::Delay);
+    let (mut questions, mut errors) = (JoinSet::new(), ErrorLog::default());
+    loop {
+        tokio::select! {
+            _ = ticks.tick() => {
+                let messages = driver.agent.tick();
+                let direct = messages.direct_pings.into_iter().map(tunnel_address);
+                pinger.send(messages.pings.into_iter().chain(direct));
+                for agent in messages.questions {
+                    questions.spawn(reports::ask(agent));
+                }
+                driver.publish();
+            }
+            _ = reloads.tick() => {
+                let stored = errors.check("read the settings", Stored::read());
+                if let Some(stored) = stored.filter(|it| *it != driver.stored) {
+                    driver.configure(stored);
+                }
+            }
+            from = pinger.answer() => driver.ping_answered(from?),
+            Ok((stream, from)) = listener.accept() => driver.answer(stream, from),
+            Some(answer) = questions.join_next() => {
+                if let Some((from, report)) = answer? {
+                    driver.reported(from, report);
+                }
+            }
+            Some(ended) = tasks.join_next() => return Ok(ended?),
+        }
+    }
+}
+
+impl Driver {
+    fn start(stored: Stored, tasks: &mut JoinSet<Infallible>) -> Self {
+        let (withdraws, withdrawn) = watch::channel(WithdrawnPods::new());
+        let mut driver = Self {
+            agent: FailoverAgent::new(stored.settings.clone()),
+            stored: stored.clone(),
+            lost: Vec::new(),
+            withdrawn_by_others: BTreeMap::new(),
+            withdrawn,
+            nodes: watch::Sender::default(),
+            detours: watch::Sender::default(),
+            dead_ends: watch::Sender::default(),
+        };
+        let own = stored.settings.address;
+        driver.configure(stored);
+        tasks.spawn(endpoints::keep(own, driver.nodes.subscribe(), withdraws));
+        tasks.spawn(tunnels::keep(driver.detours.subscribe()));
+        tasks.spawn(connections::keep(driver.dead_ends.subscribe()));
+        driver
+    }
+
+    fn configure(&mut self, stored: Stored) {
+        self.agent.set_settings(stored.settings.clone());
+        self.agent.set_peers(stored.routes.machines());
+        self.stored = stored;
+        // New links have ended all detours.
+        self.detours.send_if_modified(|it| !it.is_empty());
+    }
+
+    fn peers(&self) -> impl Iterator<Item = Ipv4Addr> {
+        self.stored.routes.machines().map(|(address, _)| address)
+    }
+
+    fn ping_answered(&mut self, from: Ipv4Addr) {
+        let detours = self.detours.borrow();
+        match detours.keys().find(|it| tunnel_address(**it) == from) {
+            Some(machine) => self.agent.direct_ping_answered(*machine),
+            None => self.agent.ping_answered(from),
+        }
+    }
+
+    fn answer(&mut self, stream: TcpStream, from: SocketAddr) {
+        if self.peers().any(|peer| peer == from.ip()) {
+            let report = Report {
+                machines: self.agent.answer(),
+                withdrawn: self.withdrawn.borrow().clone(),
+            };
+            tokio::spawn(reports::send(stream, report));
+        }
+    }
+
+    fn reported(&mut self, from: Ipv4Addr, report: Report) {
+        self.agent.reported(from, report.machines);
+        if self.stored.settings.witnesses.contains(&from) {
+            self.withdrawn_by_others.insert(from, report.withdrawn);
+            self.publish();
+        }
+    }
+
+    /// Tells the tasks what should be.
+    fn publish(&mut self) {
+        let agent = &self.agent;
+        let lost: Vec<_> = agent.lost().collect();
+        if lost != self.lost {
+            eprintln!("lost machines: [{}]", list(&lost));
+            self.lost = lost;
+        }
+        let has_loss = !self.lost.is_empty();
+        self.withdrawn_by_others
+            .retain(|from, _| has_loss && agent.state_of(*from) == MachineState::Answers);
+        let machines = self.peers().chain([self.stored.settings.address]);
+        let machines = machines.filter(|_| has_loss && agent.is_witness());
+        update(
+            &self.nodes,
+            machines.map(|it| (it, agent.state_of(it))).collect(),
+        );
+        update(&self.detours, agent.detours().collect());
+        update(&self.dead_ends, self.find_dead_ends());
+    }
+
+    fn find_dead_ends(&self) -> DeadEnds {
+        let (own, mut ends) = (self.withdrawn.borrow(), DeadEnds::default());
+        for machine in &self.lost {
+            let lists = self.withdrawn_by_others.values().chain([&*own]);
+            let pods = lists.filter_map(|it| it.get(machine)).flatten();
+            ends.lost.extend(pods.clone().chain([machine]));
+            if self.agent.state_of(*machine) == MachineState::Gone {
+                // A pod in the host's network has the address of everything else there, such as etcd or Ceph.
+                ends.gone_pods.extend(pods.filter(|pod| *pod != machine));
+                ends.gone_machines.insert(*machine);
+            }
+        }
+        ends
+    }
+}
+
+/// Wakes the receiver only for another value.
+fn update<T: PartialEq>(sender: &watch::Sender<T>, value: T) {
+    sender.send_if_modified(|known| std::mem::replace(known, value) != *known);
+}

@@ -1,0 +1,55 @@
+//! Reports between agents: whoever connects gets one as JSON.
+//!
+//! An agent reads only from connections that it has opened itself. Pods send with the address of their node, so
+//! anything else could be a pod's.
+
+use quorate_engine::graph::FAILOVER_PORT;
+use quorate_failover::AgentReport;
+use serde::{Deserialize, Serialize};
+use std::collections::{BTreeMap, BTreeSet};
+use std::io;
+use std::net::Ipv4Addr;
+use std::time::Duration;
+use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
+use tokio::net::{TcpListener, TcpSocket, TcpStream};
+use tokio::time::timeout;
+
+/// A later answer is out of date.
+const LIMIT: Duration = Duration::from_millis(900);
+const MOST_BYTES: u64 = 1 << 20;
+
+/// The addresses of withdrawn pods, by node.
+pub(crate) type WithdrawnPods = BTreeMap<Ipv4Addr, BTreeSet<Ipv4Addr>>;
+
+/// Agents of different releases exchange it: add fields only with a default.
+#[derive(Debug, Serialize, Deserialize)]
+pub(crate) struct Report {
+    pub(crate) machines: AgentReport,
+    pub(crate) withdrawn: WithdrawnPods,
+}
+
+pub(crate) async fn listen(own: Ipv4Addr) -> io::Result<TcpListener> {
+    let failed =
+        |error| io::Error::other(format!("cannot listen on {own}:{FAILOVER_PORT}: {error}"));
+    TcpListener::bind((own, FAILOVER_PORT))
+        .await
+        .map_err(failed)
+}
+
+pub(crate) async fn send(mut to: TcpStream, report: Report) {
+    let text = serde_json::to_vec(&report).expect("a report is plain data");
+    // The other agent asks again.
+    let _ = timeout(LIMIT, to.write_all(&text)).await;
+}
+
+pub(crate) async fn ask(agent: Ipv4Addr) -> Option<(Ipv4Addr, Report)> {
+    let mut text = Vec::new();
+    let read = async {
+        let socket = TcpSocket::new_v4()?;
+        socket.bind_device(Some(crate::system::INTERFACE.as_bytes()))?;
+        let stream = socket.connect((agent, FAILOVER_PORT).into()).await?;
+        stream.take(MOST_BYTES).read_to_end(&mut text).await
+    };
+    timeout(LIMIT, read).await.ok()?.ok()?;
+    Some((agent, serde_json::from_slice(&text).ok()?))
+}

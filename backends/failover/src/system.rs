@@ -1,0 +1,86 @@
+//! Files and programs of the machine, and the agent's log.
+
+use quorate_failover::AgentSettings;
+use quorate_hosts::MeshRoutes;
+use std::io;
+use std::process::Stdio;
+use std::time::Duration;
+use tokio::io::AsyncWriteExt as _;
+use tokio::process::Command;
+
+pub(crate) const INTERFACE: &str = "quorate0";
+
+const SETTINGS: &str = "/var/lib/quorate/failover.json";
+const LINKS: &str = "/var/lib/quorate/mesh/links";
+
+const PROGRAM_LIMIT: Duration = Duration::from_secs(10);
+
+/// What Quorate has stored on the machine.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct Stored {
+    pub(crate) settings: AgentSettings,
+    pub(crate) routes: MeshRoutes,
+}
+
+impl Stored {
+    pub(crate) fn read() -> io::Result<Self> {
+        Ok(Self {
+            settings: read(SETTINGS, |text| serde_json::from_str(text).ok())?,
+            routes: read(LINKS, |text| MeshRoutes::read(text.trim_end()))?,
+        })
+    }
+}
+
+fn read<T>(path: &str, parse: impl FnOnce(&str) -> Option<T>) -> io::Result<T> {
+    let failed = |why| io::Error::other(format!("{path}, which `quorate apply` writes: {why}"));
+    let text = std::fs::read_to_string(path).map_err(|error| failed(error.to_string()))?;
+    parse(&text).ok_or_else(|| failed("it was changed".to_owned()))
+}
+
+/// Runs a program, without a shell, and returns what it prints. No word of the command has a space.
+pub(crate) async fn run(command: &str, input: &str) -> io::Result<String> {
+    let mut words = command.split_whitespace();
+    let program = words.next().expect("a command has a program");
+    let work = async {
+        let mut child = Command::new(program)
+            .args(words)
+            .stdin(Stdio::piped())
+            .stdout(Stdio::piped())
+            .stderr(Stdio::piped())
+            .kill_on_drop(true)
+            .spawn()?;
+        let stdin = child.stdin.as_mut().expect("it is a pipe");
+        stdin.write_all(input.as_bytes()).await?;
+        child.wait_with_output().await
+    };
+    let why = match tokio::time::timeout(PROGRAM_LIMIT, work).await {
+        Ok(Ok(output)) if output.status.success() => {
+            return Ok(String::from_utf8_lossy(&output.stdout).into_owned());
+        }
+        Ok(Ok(output)) => String::from_utf8_lossy(&output.stderr).into_owned(),
+        Ok(Err(error)) => error.to_string(),
+        Err(_) => "it does not end".to_owned(),
+    };
+    Err(io::Error::other(format!("{program}: {}", why.trim())))
+}
+
+/// Logs the errors of work that is repeated, and each only once in a row.
+#[derive(Default)]
+pub(crate) struct ErrorLog(Option<String>);
+
+impl ErrorLog {
+    pub(crate) fn check<T>(&mut self, what: &str, result: io::Result<T>) -> Option<T> {
+        let error = result.as_ref().err().map(ToString::to_string);
+        if let Some(new) = error.as_ref().filter(|_| error != self.0) {
+            eprintln!("cannot {what}: {new}");
+        }
+        self.0 = error;
+        result.ok()
+    }
+}
+
+/// The items with commas between them.
+pub(crate) fn list(items: impl IntoIterator<Item = impl ToString>) -> String {
+    let items: Vec<_> = items.into_iter().map(|it| it.to_string()).collect();
+    items.join(",")
+}

@@ -1,0 +1,112 @@
+//! Sets detours in WireGuard: the addresses of a machine move to the tunnel of its hub.
+
+use crate::system::{ErrorLog, INTERFACE, Stored, list, run};
+use quorate_hosts::{AllowedAddresses, Detours, tunnel_address};
+use std::convert::Infallible;
+use std::io;
+use std::path::Path;
+use std::time::Duration;
+use tokio::sync::watch;
+
+/// Exists as long as the interface may differ from the stored links. Observations and `quorate status` read it.
+const DETOURS: &str = "/run/quorate-detours";
+
+/// Marks our routes. They are in the table `local`, because the links own the interface's routes in `main`.
+const OURS: &str = "table local proto 113";
+
+/// A restart of the mesh ends all detours, so they are set again after this time.
+const AGAIN: Duration = Duration::from_secs(1);
+
+pub(crate) async fn keep(mut wanted: watch::Receiver<Detours>) -> Infallible {
+    let mut errors = ErrorLog::default();
+    loop {
+        let detours = wanted.borrow_and_update().clone();
+        let result = match detours.is_empty() {
+            true => undo().await,
+            false => set(&detours).await,
+        };
+        errors.check("set the detours", result);
+        let _ = tokio::time::timeout(AGAIN, wanted.changed()).await;
+    }
+}
+
+async fn set(detours: &Detours) -> io::Result<()> {
+    let stored = Stored::read()?;
+    let lines: String = detours
+        .iter()
+        .map(|(to, hub)| format!("{to} {hub}\n"))
+        .collect();
+    let new = format!("{DETOURS}.new");
+    std::fs::write(&new, lines)?;
+    std::fs::rename(new, DETOURS)?;
+    let own = tunnel_address(stored.settings.address);
+    let mut routes = format!("route replace local {own} dev lo {OURS}\n");
+    for to in detours.keys().copied().map(tunnel_address) {
+        routes += &format!("route replace {to} dev {INTERFACE} src {own} {OURS}\n");
+    }
+    run("ip -batch -", &routes).await?;
+    set_allowed(&stored, detours).await
+}
+
+pub(crate) async fn undo() -> io::Result<()> {
+    if !Path::new(DETOURS).exists() {
+        return Ok(());
+    }
+    set_allowed(&Stored::read()?, &Detours::new()).await?;
+    run(&format!("ip route flush {OURS}"), "").await?;
+    std::fs::remove_file(DETOURS)
+}
+
+async fn set_allowed(stored: &Stored, detours: &Detours) -> io::Result<()> {
+    let live = run(&format!("wg show {INTERFACE} allowed-ips"), "").await?;
+    let changes = changes(&live, &stored.routes.allowed(detours))?;
+    if !changes.is_empty() {
+        run(&format!("wg set {INTERFACE}{changes}"), "").await?;
+        let detours = detours
+            .iter()
+            .map(|(to, hub)| format!("{to} through {hub}"));
+        eprintln!("detours: [{}]", list(detours));
+    }
+    Ok(())
+}
+
+/// The arguments of `wg set` for the peers that differ in the output of `wg show allowed-ips`.
+fn changes(live: &str, wanted: &AllowedAddresses) -> io::Result<String> {
+    let peer = |line: &str| {
+        let mut words = line.split_whitespace().map(str::to_owned);
+        Some((words.next()?, words.collect()))
+    };
+    let live: AllowedAddresses = live.lines().filter_map(peer).collect();
+    // Quorate is setting new links, or replacing a key.
+    if !live.keys().eq(wanted.keys()) {
+        return Err(io::Error::other(
+            "the interface has other peers than the stored links",
+        ));
+    }
+    let changed = wanted
+        .iter()
+        .filter(|(key, allowed)| live[*key] != **allowed);
+    Ok(changed
+        .map(|(key, it)| format!(" peer {key} allowed-ips {}", list(it)))
+        .collect())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_peers_that_differ_change_and_none_while_a_key_is_replaced() {
+        let peer =
+            |key: &str, all: &str| (key.to_owned(), all.split(' ').map(str::to_owned).collect());
+        let wanted = [
+            peer("A=", "10.88.0.1/32 10.88.0.3/32"),
+            peer("B=", "10.88.0.2/32"),
+        ]
+        .into();
+        let live = "B=\t10.88.0.2/32\nA=\t(none)\n";
+        let expected = " peer A= allowed-ips 10.88.0.1/32,10.88.0.3/32";
+        assert_eq!(changes(live, &wanted).unwrap(), expected);
+        assert!(changes(&format!("{live}NEW=\t10.88.0.1/32\n"), &wanted).is_err());
+    }
+}

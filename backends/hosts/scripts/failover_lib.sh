@@ -1,0 +1,19 @@
+# The files of the failover agent. Part of other scripts.
+
+# Not the file of the mesh agent: a program that does not run here must not replace that one.
+failover_program=$opt/bin/quorate-failover
+failover_unit=/etc/systemd/system/quorate-failover.service
+
+failover_digest() {
+    cat "$failover_unit" "$var/failover.json" 2>/dev/null | sha256sum | cut -d ' ' -f 1
+}
+
+# The unit takes back what the agent has done.
+remove_failover() {
+    if [ -e "$failover_unit" ]; then
+        systemctl disable --quiet --now quorate-failover.service
+        rm -f "$failover_unit"
+        systemctl daemon-reload
+    fi
+    rm -f "$failover_program" "$var/failover.json" "$var/failover"
+}

@@ -1,0 +1,5 @@
+# Removes the failover agent. Q_OWNER.
+
+check_owner
+lock
+remove_failover

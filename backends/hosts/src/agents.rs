@@ -1,0 +1,73 @@
+//! Brings Quorate's own program to machines, as their mesh agent or their failover agent.
+
+use crate::machine::RemoteMachine;
+use crate::scripts::{FAILOVER_LIB, INSTALL_FAILOVER, PACKAGES, UPLOAD_AGENT};
+use crate::{JobOutput, JobRunner, MachineAdapter, MachineJob, PREPARE_LIMIT};
+use quorate_engine::graph::FAILOVER_PORT;
+use quorate_engine::resource::ResourceSpec;
+use quorate_engine::seam::{ApiError, CallResult, ErrorClass, Reply};
+use sha2::{Digest, Sha256};
+use std::path::Path;
+use std::time::Duration;
+
+/// The program has about 15 MB, which takes this long at 1 Mb/s.
+const UPLOAD_LIMIT: Duration = Duration::from_secs(180);
+
+/// The title of an upload, and the name of its file.
+type AgentUpload = (&'static str, &'static str);
+
+pub(crate) const MESH_AGENT: AgentUpload = ("upload the mesh agent", "quorate");
+const FAILOVER_AGENT: AgentUpload = ("upload the failover agent", "quorate-failover");
+
+impl<R: JobRunner> MachineAdapter<R> {
+    /// The agent reads the spec as its settings.
+    pub(crate) async fn install_failover(
+        &self,
+        at: &RemoteMachine<'_, R>,
+        spec: &ResourceSpec,
+    ) -> CallResult {
+        let parts = [PACKAGES, FAILOVER_LIB, INSTALL_FAILOVER];
+        let settings = serde_json::to_string(spec).expect("a spec is plain data");
+        let job = MachineJob::changing("set up the failover agent", &parts, PREPARE_LIMIT)
+            .with("Q_PRINT", format!("{:016x}", spec.fingerprint()))
+            .with("Q_SETTINGS", settings)
+            .with("Q_PORT", FAILOVER_PORT.to_string());
+        self.run_with_agent(at, job, FAILOVER_AGENT).await?;
+        Ok(Reply::Done)
+    }
+
+    /// Runs a job. If it asks for the program, uploads that, and runs it again.
+    pub(crate) async fn run_with_agent(
+        &self,
+        at: &RemoteMachine<'_, R>,
+        job: MachineJob<'_>,
+        (title, file): AgentUpload,
+    ) -> Result<JobOutput, ApiError> {
+        let digest = self.agent_binary.as_deref().map(file_digest).transpose()?;
+        let job = job.with("Q_AGENT", digest.clone().unwrap_or_default());
+        let output = at.run_with_packages(job.clone()).await?;
+        if !output.stdout.lines().any(|line| line == "wants agent") {
+            return Ok(output);
+        }
+        let Some(digest) = digest else {
+            let message = format!("cannot {title}: name Quorate's program with --agent");
+            return Err(ApiError::new(ErrorClass::Invalid, message));
+        };
+        let upload = MachineJob {
+            input: self.agent_binary.as_deref(),
+            ..MachineJob::changing(title, &[UPLOAD_AGENT], UPLOAD_LIMIT)
+        };
+        at.run(upload.with("Q_AGENT", digest).with("Q_TO", file.to_owned()))
+            .await?;
+        at.run_with_packages(job).await
+    }
+}
+
+/// The SHA-256 of a file, in hexadecimal.
+fn file_digest(path: &Path) -> Result<String, ApiError> {
+    let bytes = std::fs::read(path).map_err(|error| {
+        let message = format!("cannot read the agent {}: {error}", path.display());
+        ApiError::new(ErrorClass::Invalid, message)
+    })?;
+    Ok(format!("{:x}", Sha256::digest(bytes)))
+}

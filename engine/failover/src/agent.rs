@@ -1,0 +1,314 @@
+//! The agent of one machine: whom it pings and asks, and which machines it takes for lost. All times are ticks.
+//!
+//! Kernels answer pings, so a machine whose agent has ended is not lost. Witnesses ping all machines. Other agents
+//! ping one after the other, so that the traffic at rest grows only with the number of machines. An agent that
+//! misses a machine asks witnesses and hubs for their reports.
+
+mod detours;
+
+use crate::path::{LASTING, PathWatch, SILENT};
+use detours::Detour;
+use serde::{Deserialize, Serialize};
+use std::collections::{BTreeMap, BTreeSet};
+use std::net::Ipv4Addr;
+
+/// Between pings at rest.
+const PING_INTERVAL: u64 = 2;
+
+/// After so long a silence an agent pings all machines: others may be missing, too.
+const ALARMING: u32 = 5;
+
+/// After so long a silence all is decided, unless a path changes.
+const DECIDED: u32 = 35;
+
+/// Between questions until then, and afterwards.
+const QUESTION_INTERVAL: u64 = 5;
+const LATE_QUESTION_INTERVAL: u64 = 20;
+
+/// So long an agent pings all machines after an alarm or a question: until the next question.
+const ALERT: u32 = 25;
+
+/// A report counts so long: one answer may be missing.
+const REPORT_LIFE: u32 = 45;
+
+/// After so long a silence, connections are given up. They outlast a shorter one, and the time that a detour takes.
+const GONE: u32 = 25;
+
+/// Until the witnesses agree on a loss: the next ping, its silence, and a question.
+pub const DETECTION_TICKS: u64 = PING_INTERVAL + SILENT as u64 + 1;
+
+/// What an agent is told about its cluster.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct AgentSettings {
+    /// Its own machine.
+    pub address: Ipv4Addr,
+    /// A majority of these machines decides that another one is lost.
+    pub witnesses: Vec<Ipv4Addr>,
+    /// Detours lead through one of these.
+    pub hubs: Vec<Ipv4Addr>,
+}
+
+/// What an agent answers to another one.
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
+pub struct AgentReport {
+    /// Silent machines, with the ticks of their silence.
+    pub silent: BTreeMap<Ipv4Addr, u32>,
+    /// Machines to which it can pass packets on.
+    pub reaches: BTreeSet<Ipv4Addr>,
+}
+
+/// What to send at one tick.
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+pub struct AgentMessages {
+    /// Pings that take the same way as all other packets.
+    pub pings: Vec<Ipv4Addr>,
+    /// Pings that take the direct tunnel in spite of a detour.
+    pub direct_pings: Vec<Ipv4Addr>,
+    /// Questions for a report.
+    pub questions: Vec<Ipv4Addr>,
+}
+
+/// What an agent knows of a machine.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum MachineState {
+    /// No answer of it is overdue.
+    Answers,
+    /// It may be lost.
+    Unknown,
+    /// It is silent for this agent and for a majority of the witnesses. New connections should avoid it.
+    Lost,
+    /// It has been lost for so long that open connections should end, too.
+    Gone,
+}
+
+impl MachineState {
+    /// Whether it is lost or gone.
+    #[must_use]
+    pub fn is_lost(self) -> bool {
+        self >= Self::Lost
+    }
+}
+
+#[derive(Debug, Clone, Default)]
+struct Peer {
+    /// Two machines behind different NATs have none.
+    has_tunnel: bool,
+    path: PathWatch,
+    detour: Option<Detour>,
+    /// Its last report, with its age.
+    report: Option<(AgentReport, u32)>,
+    /// It was lost at the last tick.
+    was_lost: bool,
+}
+
+/// The agent of one machine.
+#[derive(Debug, Clone)]
+pub struct FailoverAgent {
+    settings: AgentSettings,
+    peers: BTreeMap<Ipv4Addr, Peer>,
+    /// The peers in the order of their pings. It is shuffled, so that each provider comes up soon.
+    turns: Vec<Ipv4Addr>,
+    ticks: u64,
+    /// So long it still pings all peers.
+    alert: u32,
+}
+
+impl FailoverAgent {
+    /// An agent without peers.
+    #[must_use]
+    pub fn new(settings: AgentSettings) -> Self {
+        Self {
+            settings,
+            peers: BTreeMap::new(),
+            turns: Vec::new(),
+            ticks: 0,
+            alert: ALERT,
+        }
+    }
+
+    /// Takes other settings, and keeps what it knows.
+    pub fn set_settings(&mut self, settings: AgentSettings) {
+        self.settings = settings;
+    }
+
+    /// Takes the other machines of the mesh, each with whether there is a tunnel to it.
+    pub fn set_peers(&mut self, peers: impl IntoIterator<Item = (Ipv4Addr, bool)>) {
+        let mut known = std::mem::take(&mut self.peers);
+        for (address, has_tunnel) in peers {
+            let peer = known.remove(&address).unwrap_or_default();
+            self.peers.insert(address, Peer { has_tunnel, ..peer });
+        }
+        for peer in self.peers.values_mut() {
+            peer.detour.take_if(|it| known.contains_key(&it.hub));
+        }
+        let own = self.settings.address;
+        self.turns = self.peers.keys().copied().collect();
+        self.turns.sort_by_key(|peer| rank([own, *peer]));
+    }
+
+    /// Whether its machine is a witness.
+    #[must_use]
+    pub fn is_witness(&self) -> bool {
+        self.settings.witnesses.contains(&self.settings.address)
+    }
+
+    /// One tick has passed.
+    pub fn tick(&mut self) -> AgentMessages {
+        self.ticks += 1;
+        self.alert = self.alert.saturating_sub(1);
+        for peer in self.peers.values_mut() {
+            peer.path.tick();
+            if peer.path.silence() == ALARMING {
+                self.alert = ALERT;
+            }
+            peer.report.take_if(|(_, age)| {
+                *age += 1;
+                *age > REPORT_LIFE || peer.path.is_silent()
+            });
+        }
+        AgentMessages {
+            direct_pings: self.review_detours(),
+            pings: self.pings(),
+            questions: self.questions(),
+        }
+    }
+
+    fn pings(&mut self) -> Vec<Ipv4Addr> {
+        let is_time = self.ticks.is_multiple_of(PING_INTERVAL);
+        let to_all = self.alert > 0 || self.is_witness();
+        let turn = (self.ticks / PING_INTERVAL).checked_rem(self.turns.len() as u64);
+        let next = turn.map(|turn| self.turns[turn as usize]);
+        let mut pings = Vec::new();
+        for (address, peer) in &mut self.peers {
+            let is_watched = to_all || peer.detour.is_some() || next == Some(*address);
+            if peer.path.needs_ping() || (is_time && is_watched) {
+                peer.path.pinged();
+                pings.push(*address);
+            }
+        }
+        pings
+    }
+
+    fn questions(&mut self) -> Vec<Ipv4Addr> {
+        let lost: BTreeSet<Ipv4Addr> = self.lost().collect();
+        let is_witness = self.is_witness();
+        let (mut of_witnesses, mut of_hubs, mut has_news) = (false, false, false);
+        for (address, peer) in &mut self.peers {
+            let (silence, is_lost) = (peer.path.silence(), lost.contains(address));
+            has_news |= is_lost && !peer.was_lost;
+            peer.was_lost = is_lost;
+            let is_due = match silence {
+                ..SILENT => continue,
+                SILENT..DECIDED => self.ticks.is_multiple_of(QUESTION_INTERVAL),
+                DECIDED.. => self.ticks.is_multiple_of(LATE_QUESTION_INTERVAL),
+            };
+            of_witnesses |= is_due || (is_witness && !is_lost && silence < GONE);
+            of_hubs |= is_due;
+        }
+        let asked = self.peers.iter().filter(|(address, peer)| {
+            // A question makes an agent ping all machines, so this is how all learn of a loss at once.
+            let is_asked = (is_witness && has_news)
+                || (of_witnesses && self.settings.witnesses.contains(address))
+                || (of_hubs && self.settings.hubs.contains(address));
+            is_asked && !peer.path.is_silent()
+        });
+        asked.map(|(address, _)| *address).collect()
+    }
+
+    /// The machines whose reports count.
+    fn informers(&self) -> impl Iterator<Item = Ipv4Addr> {
+        let witnesses = self.settings.witnesses.iter();
+        witnesses.chain(&self.settings.hubs).copied()
+    }
+
+    /// A machine has answered a ping.
+    pub fn ping_answered(&mut self, from: Ipv4Addr) {
+        if let Some(peer) = self.peers.get_mut(&from) {
+            peer.path.answered();
+        }
+    }
+
+    /// Answers the question of another agent.
+    pub fn answer(&mut self) -> AgentReport {
+        self.alert = ALERT;
+        let silent = self.peers.iter().filter(|(_, it)| it.path.is_silent());
+        let reached = self.peers.iter().filter(|(_, it)| it.takes_detours());
+        AgentReport {
+            silent: silent.map(|(at, it)| (*at, it.path.silence())).collect(),
+            reaches: reached.map(|(address, _)| *address).collect(),
+        }
+    }
+
+    /// Another agent has answered a question.
+    pub fn reported(&mut self, from: Ipv4Addr, report: AgentReport) {
+        if let Some(peer) = self.peers.get_mut(&from) {
+            peer.report = Some((report, 0));
+        }
+    }
+
+    fn report_of(&self, from: Ipv4Addr, max_age: u32) -> Option<&AgentReport> {
+        let (report, age) = self.peers.get(&from)?.report.as_ref()?;
+        (*age <= max_age).then_some(report)
+    }
+
+    /// What it knows of a machine.
+    #[must_use]
+    pub fn state_of(&self, machine: Ipv4Addr) -> MachineState {
+        let own = self.settings.address;
+        let silence = match self.peers.get(&machine) {
+            Some(peer) if peer.path.is_silent() => peer.path.silence(),
+            Some(peer) if !peer.path.is_overdue() => return MachineState::Answers,
+            None if machine == own => return MachineState::Answers,
+            Some(_) | None => return MachineState::Unknown,
+        };
+        // An older report is about another silence.
+        let report = |from| self.report_of(from, silence);
+        let witnesses = &self.settings.witnesses;
+        let is_agreed = |ticks: u32| {
+            let silences = witnesses.iter().filter_map(|it| match *it == own {
+                true => Some(silence),
+                false => report(*it)?.silent.get(&machine).copied(),
+            });
+            silences.filter(|it| *it >= ticks).count() > (witnesses.len() / 2).max(1)
+        };
+        let mut reports = self.informers().filter_map(report);
+        if is_agreed(GONE) && !reports.any(|it| it.reaches.contains(&machine)) {
+            MachineState::Gone
+        } else if is_agreed(SILENT) {
+            MachineState::Lost
+        } else {
+            MachineState::Unknown
+        }
+    }
+
+    /// The machines that are lost or gone.
+    pub fn lost(&self) -> impl Iterator<Item = Ipv4Addr> {
+        let silent = self.peers.iter().filter(|(_, it)| it.path.is_silent());
+        let silent = silent.map(|(address, _)| *address);
+        silent.filter(|machine| self.state_of(*machine).is_lost())
+    }
+
+    /// Whether it misses no answer and has no detour.
+    #[must_use]
+    pub fn is_at_rest(&self) -> bool {
+        let mut peers = self.peers.values();
+        peers.all(|peer| !peer.path.is_overdue() && peer.detour.is_none())
+    }
+
+    /// If its paths stay as they are, and it decides nothing new for so many ticks, it never will.
+    #[must_use]
+    pub fn settling_ticks(&self) -> u64 {
+        u64::from(LASTING) + PING_INTERVAL * self.turns.len() as u64
+    }
+}
+
+/// A number by which to shuffle. Agents of different releases have to agree on it.
+fn rank<const N: usize>(addresses: [Ipv4Addr; N]) -> u64 {
+    addresses.iter().fold(0, |hash: u64, address| {
+        let hash = (hash ^ u64::from(address.to_bits())).wrapping_mul(0x9E37_79B9_7F4A_7C15);
+        hash ^ hash >> 29
+    })
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,308 @@
+use super::*;
+
+/// Agents on a network without delay. Machine `n` is at provider `n % 3`; 0 to 2 are witnesses, and 3 to 8 hubs.
+struct Mesh {
+    agents: Vec<FailoverAgent>,
+    /// Pairs without a path, the smaller number first.
+    cut: BTreeSet<(u8, u8)>,
+    /// Machines whose agent does not run.
+    stopped: BTreeSet<u8>,
+    loss_percent: u64,
+    random: u64,
+    sent: usize,
+}
+
+fn address(machine: u8) -> Ipv4Addr {
+    Ipv4Addr::new(10, 88, 0, machine)
+}
+
+fn number(address: Ipv4Addr) -> u8 {
+    address.octets()[3]
+}
+
+impl Mesh {
+    fn new(size: u8, witnesses: u8) -> Self {
+        let agent = |own| {
+            let mut agent = FailoverAgent::new(AgentSettings {
+                address: address(own),
+                witnesses: (0..witnesses).map(address).collect(),
+                hubs: (3..9).map(address).collect(),
+            });
+            let others = (0..size).filter(|it| *it != own);
+            agent.set_peers(others.map(|it| (address(it), true)));
+            agent
+        };
+        let mut mesh = Self {
+            agents: (0..size).map(agent).collect(),
+            cut: BTreeSet::new(),
+            stopped: BTreeSet::new(),
+            loss_percent: 0,
+            random: 1,
+            sent: 0,
+        };
+        mesh.run(30);
+        mesh
+    }
+
+    fn pairs(&self) -> impl Iterator<Item = (u8, u8)> + use<> {
+        let size = self.agents.len() as u8;
+        (0..size).flat_map(move |a| (a + 1..size).map(move |b| (a, b)))
+    }
+
+    fn cut(&mut self, is_cut: impl Fn(u8, u8) -> bool) {
+        let pairs = self.pairs();
+        self.cut = pairs
+            .filter(|(a, b)| is_cut(*a, *b) || is_cut(*b, *a))
+            .collect();
+    }
+
+    fn draw(&mut self, below: u64) -> u64 {
+        self.random = self
+            .random
+            .wrapping_mul(6_364_136_223_846_793_005)
+            .wrapping_add(1);
+        (self.random >> 33) % below
+    }
+
+    fn has_path(&self, a: u8, b: u8) -> bool {
+        !self.cut.contains(&(a.min(b), a.max(b)))
+    }
+
+    fn hubs(&self, a: u8, b: u8) -> [Option<u8>; 2] {
+        [(a, b), (b, a)].map(|(from, to)| {
+            let peer = &self.agents[usize::from(from)].peers[&address(to)];
+            peer.detour.as_ref().map(|it| number(it.hub))
+        })
+    }
+
+    /// As WireGuard decides.
+    fn connects(&self, a: u8, b: u8) -> bool {
+        let is_direct = |a, b| self.hubs(a, b) == [None; 2] && self.has_path(a, b);
+        match self.hubs(a, b) {
+            [Some(hub), Some(other)] if hub == other => is_direct(a, hub) && is_direct(hub, b),
+            _ => is_direct(a, b),
+        }
+    }
+
+    fn is_whole(&self) -> bool {
+        self.pairs().all(|(a, b)| self.connects(a, b))
+    }
+
+    fn round_trip(&mut self, a: u8, b: u8) -> bool {
+        self.sent += 1;
+        self.connects(a, b) && self.draw(100).min(self.draw(100)) >= self.loss_percent
+    }
+
+    fn tick(&mut self, own: u8) {
+        let at = usize::from(own);
+        let messages = self.agents[at].tick();
+        for to in messages.pings {
+            if self.round_trip(own, number(to)) {
+                self.agents[at].ping_answered(to);
+            }
+        }
+        for to in messages.direct_pings {
+            if self.has_path(own, number(to)) && self.hubs(own, number(to))[1].is_some() {
+                self.agents[at].direct_ping_answered(to);
+            }
+        }
+        for to in messages.questions {
+            if self.round_trip(own, number(to)) && !self.stopped.contains(&number(to)) {
+                let report = self.agents[usize::from(number(to))].answer();
+                self.agents[at].reported(to, report);
+            }
+        }
+    }
+
+    fn run(&mut self, ticks: u64) {
+        for _ in 0..ticks {
+            for own in 0..self.agents.len() as u8 {
+                if !self.stopped.contains(&own) {
+                    self.tick(own);
+                }
+            }
+        }
+    }
+
+    fn always(&mut self, ticks: u64, holds: impl Fn(&Self) -> bool) {
+        for tick in 0..ticks {
+            self.run(1);
+            assert!(holds(self), "at tick {tick}");
+        }
+    }
+
+    fn lost(&self, by: usize) -> Vec<u8> {
+        self.agents[by].lost().map(number).collect()
+    }
+
+    fn none_is_lost(&self) -> bool {
+        self.agents.iter().all(|it| it.lost().next().is_none())
+    }
+
+    fn has_no_detour(&self) -> bool {
+        self.agents.iter().all(|it| it.detours().next().is_none())
+    }
+}
+
+#[test]
+fn a_provider_is_lost_for_the_majority_only_and_returns() {
+    let mut mesh = Mesh::new(12, 3);
+    mesh.cut(|a, b| a % 3 == 0 && b % 3 != 0);
+    mesh.run(DETECTION_TICKS);
+    assert_eq!(mesh.agents[1].state_of(address(9)), MachineState::Lost);
+    mesh.always(300, |mesh| {
+        mesh.lost(1) == [0, 3, 6, 9] && mesh.lost(0).is_empty() && mesh.has_no_detour()
+    });
+    mesh.cut.clear();
+    mesh.run(5);
+    mesh.always(100, |mesh| mesh.none_is_lost() && mesh.has_no_detour());
+}
+
+#[test]
+fn all_of_a_large_cluster_give_up_one_node_within_three_seconds() {
+    let mut mesh = Mesh::new(60, 3);
+    mesh.cut(|a, _| a == 59);
+    mesh.run(30);
+    for agent in &mesh.agents[..59] {
+        assert_eq!(agent.state_of(address(59)), MachineState::Gone);
+    }
+}
+
+#[test]
+fn one_witness_or_half_of_them_decide_nothing() {
+    for (witnesses, deaf) in [(1, 1), (3, 1), (4, 2), (5, 2)] {
+        let mut mesh = Mesh::new(12, witnesses);
+        mesh.cut(|a, b| a < deaf && b == 11);
+        mesh.always(100, Mesh::none_is_lost);
+    }
+}
+
+#[test]
+fn a_report_of_an_earlier_silence_does_not_count() {
+    let mut mesh = Mesh::new(12, 3);
+    mesh.cut(|a, _| a == 11);
+    mesh.run(15);
+    assert_eq!(mesh.lost(0), [11]);
+    mesh.stopped.extend([1, 2]);
+    mesh.cut.clear();
+    mesh.run(2);
+    mesh.cut(|a, b| (a, b) == (0, 11));
+    mesh.always(30, |mesh| mesh.lost(0).is_empty());
+}
+
+#[test]
+fn connections_stay_while_somebody_reaches_the_machine() {
+    let mut mesh = Mesh::new(12, 3);
+    mesh.stopped.insert(11);
+    mesh.cut(|a, b| a < 2 && b == 11);
+    mesh.run(DETECTION_TICKS);
+    mesh.always(200, |mesh| {
+        mesh.agents[0].state_of(address(11)) == MachineState::Lost
+    });
+}
+
+#[test]
+fn an_hour_with_lost_packets_and_pausing_agents_moves_nothing() {
+    let mut mesh = Mesh::new(9, 3);
+    mesh.loss_percent = 2;
+    for _ in 0..1_200 {
+        mesh.stopped = BTreeSet::from([mesh.draw(9) as u8, mesh.draw(9) as u8]);
+        mesh.always(30, |mesh| mesh.none_is_lost() && mesh.has_no_detour());
+    }
+}
+
+#[test]
+fn traffic_at_rest_is_twenty_pings_a_second_for_each_machine() {
+    for size in [12, 48] {
+        let mut mesh = Mesh::new(size, 3);
+        mesh.sent = 0;
+        mesh.run(10);
+        assert_eq!(mesh.sent, 20 * usize::from(size) - 30);
+    }
+}
+
+#[test]
+fn two_providers_meet_through_the_third_and_return_together() {
+    let mut mesh = Mesh::new(12, 3);
+    mesh.cut(|a, b| (a % 3, b % 3) == (0, 1));
+    mesh.always(45, Mesh::none_is_lost);
+    mesh.always(300, Mesh::is_whole);
+    let hubs: BTreeSet<_> = mesh
+        .pairs()
+        .filter_map(|(a, b)| mesh.hubs(a, b)[0])
+        .collect();
+    assert_eq!(hubs, BTreeSet::from([5, 8]), "both share the load");
+    mesh.cut.clear();
+    mesh.always(55, Mesh::is_whole);
+    assert!(mesh.has_no_detour());
+}
+
+#[test]
+fn an_agent_that_gets_fewer_ticks_follows_the_return_of_the_other() {
+    for slowness in 2..6 {
+        let mut mesh = Mesh::new(12, 3);
+        mesh.cut(|a, b| (a, b) == (9, 10));
+        mesh.run(60);
+        mesh.cut.clear();
+        mesh.stopped.insert(10);
+        let mut apart = 0;
+        for _ in 0..200 {
+            mesh.run(slowness);
+            mesh.tick(10);
+            apart += u32::from(!mesh.connects(9, 10));
+        }
+        assert!(apart <= 5 && mesh.has_no_detour(), "{slowness}: {apart}");
+    }
+}
+
+#[test]
+fn a_flapping_path_is_not_used() {
+    let mut mesh = Mesh::new(12, 3);
+    mesh.cut(|a, b| (a, b) == (9, 10));
+    mesh.run(60);
+    for _ in 0..10 {
+        let cut = std::mem::take(&mut mesh.cut);
+        mesh.always(30, Mesh::is_whole);
+        mesh.cut = cut;
+        mesh.always(10, Mesh::is_whole);
+    }
+}
+
+#[test]
+fn a_detour_does_not_cut_off_a_machine_without_an_agent() {
+    for lasts in (30..120).step_by(7) {
+        let mut mesh = Mesh::new(12, 3);
+        mesh.stopped.insert(10);
+        mesh.cut(|a, b| (a, b) == (9, 10));
+        mesh.run(lasts);
+        mesh.cut.clear();
+        mesh.run(41);
+        mesh.always(100, Mesh::is_whole);
+    }
+}
+
+#[test]
+fn after_random_cuts_all_that_a_hub_reaches_are_connected() {
+    for seed in 0..40 {
+        let mut mesh = Mesh::new(10, 3);
+        mesh.random = seed;
+        for _ in 0..6 {
+            let percent = mesh.draw(50);
+            mesh.cut = mesh.pairs().filter(|_| mesh.draw(100) < percent).collect();
+            let ticks = mesh.draw(80);
+            mesh.run(ticks);
+        }
+        mesh.run(250);
+        for (a, b) in mesh.pairs() {
+            let has_hub = (3..9).any(|hub| mesh.has_path(a, hub) && mesh.has_path(hub, b));
+            let can = has_hub || mesh.has_path(a, b);
+            assert_eq!(mesh.connects(a, b), can, "seed {seed}: {a} and {b}");
+        }
+        mesh.cut.clear();
+        mesh.run(150);
+        assert!(
+            mesh.agents.iter().all(FailoverAgent::is_at_rest),
+            "seed {seed}"
+        );
+    }
+}

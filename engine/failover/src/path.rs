@@ -1,0 +1,66 @@
+//! What pings have shown about one path. All times are ticks.
+
+/// A ping is overdue: more follow at each tick.
+const OVERDUE: u32 = 3;
+
+/// A path is silent. At least six pings in a row have had no answer then. If 2 % of all packets are lost, that
+/// happens by chance to fewer than one of 200 million pings.
+pub(crate) const SILENT: u32 = 8;
+
+/// A silence is no news any more, and is watched with fewer packets.
+pub(crate) const LASTING: u32 = 100;
+
+/// Between pings during a lasting silence.
+const LASTING_INTERVAL: u32 = 5;
+
+#[derive(Debug, Clone, Copy, Default)]
+pub(crate) struct PathWatch {
+    /// Since the first ping after the last answer.
+    waited: Option<u32>,
+    /// Since the last answer.
+    unheard: u32,
+    /// Since the first answer after the last silence.
+    working: Option<u32>,
+}
+
+impl PathWatch {
+    pub(crate) fn tick(&mut self) {
+        let older = |ticks: u32| ticks.saturating_add(1);
+        self.waited = self.waited.map(older);
+        self.unheard = older(self.unheard);
+        self.working = self.working.map(older).filter(|_| !self.is_silent());
+    }
+
+    pub(crate) fn pinged(&mut self) {
+        self.waited.get_or_insert(0);
+    }
+
+    pub(crate) fn answered(&mut self) {
+        (self.waited, self.unheard) = (None, 0);
+        self.working.get_or_insert(0);
+    }
+
+    /// How long an answer has been missing.
+    pub(crate) fn silence(&self) -> u32 {
+        self.waited.unwrap_or(0)
+    }
+
+    pub(crate) fn is_overdue(&self) -> bool {
+        self.silence() >= OVERDUE
+    }
+
+    pub(crate) fn is_silent(&self) -> bool {
+        self.silence() >= SILENT
+    }
+
+    /// Whether a missing answer calls for another ping now.
+    pub(crate) fn needs_ping(&self) -> bool {
+        let silence = self.silence();
+        self.is_overdue() && (silence < LASTING || silence.is_multiple_of(LASTING_INTERVAL))
+    }
+
+    /// Whether it has just answered, and was not silent for so long.
+    pub(crate) fn has_worked_for(&self, ticks: u32) -> bool {
+        self.unheard < SILENT && self.working.is_some_and(|working| working >= ticks)
+    }
+}

@@ -1,0 +1,82 @@
+//! Detours of the failover agents, and their pings. As in WireGuard, a packet passes only if its receiver expects
+//! it from the same hub.
+
+use super::SimNet;
+use quorate_engine::time::{Span, Time};
+
+/// The endpoints that a packet passes, and how many they are.
+type Way = ([u16; 3], usize);
+
+impl SimNet {
+    /// Sets the hubs through which an endpoint sends, each after the receiver.
+    pub fn set_detours(&mut self, from: u16, hubs: impl IntoIterator<Item = (u16, u16)>) {
+        self.detours.retain(|(sender, _), _| *sender != from);
+        self.detours
+            .extend(hubs.into_iter().map(|(to, hub)| ((from, to), hub)));
+    }
+
+    /// Whether any endpoint has one.
+    #[must_use]
+    #[inline]
+    pub fn has_detours(&self) -> bool {
+        !self.detours.is_empty()
+    }
+
+    /// Whether one of the two has a detour to the other.
+    #[inline]
+    pub(super) fn is_detoured(&self, a: u16, b: u16) -> bool {
+        self.has_detours()
+            && [(a, b), (b, a)]
+                .iter()
+                .any(|it| self.detours.contains_key(it))
+    }
+
+    /// The hub of two endpoints with a detour, if packets pass through it in this direction.
+    pub(super) fn open_detour(&self, now: Time, from: u16, to: u16) -> Option<u16> {
+        let hub_of = |a, b| {
+            self.detours
+                .get(&(a, b))
+                .copied()
+                .or(self.hub_between(a, b))
+        };
+        let hub = hub_of(from, to).filter(|hub| hub_of(to, from) == Some(*hub))?;
+        let is_open = |a, b| !self.is_detoured(a, b) && self.is_directly_open(now, a, b);
+        (self.forwards(hub) && is_open(from, hub) && is_open(hub, to)).then_some(hub)
+    }
+
+    fn way(&self, now: Time, (from, to): (u16, u16), direct: bool) -> Option<Way> {
+        let hub = if direct {
+            // Each end has the address for such pings only during its own detour.
+            self.detours.get(&(from, to))?;
+            self.is_directly_open(now, from, to).then_some(None)?
+        } else if self.is_detoured(from, to) {
+            Some(self.open_detour(now, from, to)?)
+        } else {
+            self.is_open(now, from, to)
+                .then(|| self.hub_between(from, to))?
+        };
+        Some((
+            [from, hub.unwrap_or(to), to],
+            2 + usize::from(hub.is_some()),
+        ))
+    }
+
+    /// The round trip of a packet that nobody repeats; none if it is lost. `direct`: in spite of a detour.
+    pub fn ping(&mut self, now: Time, (from, to): (u16, u16), direct: bool) -> Option<Span> {
+        let mut trip = Span::ZERO;
+        for ends in [(from, to), (to, from)] {
+            let (way, length) = self.way(now, ends, direct)?;
+            for hop in way[..length].windows(2) {
+                let (from, to) = (usize::from(hop[0]), usize::from(hop[1]));
+                let effect = self.faults.on(from, to);
+                let link = self.link(from, to);
+                if link.draws.below(1_000) < u64::from(effect.loss_permille) {
+                    return None;
+                }
+                let jitter = link.draws.below((link.path.jitter + effect.jitter).0 + 1);
+                trip += link.path.delay + effect.add + Span(jitter);
+            }
+        }
+        Some(trip)
+    }
+}

@@ -1,0 +1,92 @@
+//! What the failover agents do to the network, to endpoints and to connections.
+
+use super::shared::SharedState;
+use super::{SimWorld, WorldEvent};
+use crate::failover::{FailoverEnv, FailoverNote, TICK};
+use crate::outcome::TimelineTrack;
+use quorate_engine::text::count_text;
+use quorate_engine::time::{Span, Time};
+
+impl FailoverEnv for SharedState {
+    fn now(&self) -> Time {
+        self.queue.now()
+    }
+
+    fn runs(&self, machine: u16) -> bool {
+        Self::runs(self, machine)
+    }
+
+    fn is_disturbed(&self) -> bool {
+        self.net.is_disturbed(self.now())
+    }
+
+    fn ping(&mut self, from: u16, to: u16, direct: bool) -> Option<Span> {
+        let now = self.queue.now();
+        let answers = Self::runs(self, to) && self.linked(from, to);
+        answers.then(|| self.net.ping(now, (from, to), direct))?
+    }
+}
+
+impl SimWorld {
+    /// A machine has started or stopped, or has got other links or other settings for its agent.
+    pub(super) fn configure_failover(&mut self, endpoint: u16) {
+        let machine = self.shared.machine(endpoint).filter(|it| it.alive);
+        match machine.and_then(|machine| machine.failover.clone()) {
+            Some(settings) => {
+                let peers = self.shared.peers_of(endpoint);
+                self.failover.configure(endpoint, settings, &peers);
+            }
+            None => {
+                self.failover.stop(endpoint);
+                self.shared.net.set_detours(endpoint, []);
+            }
+        }
+        self.wake_failover();
+    }
+
+    pub(super) fn wake_failover(&mut self) {
+        if self.failover.wake() {
+            self.shared.after(TICK, WorldEvent::FailoverTick);
+        }
+    }
+
+    pub(super) fn tick_failover(&mut self) {
+        let notes = self.failover.tick(&mut self.shared);
+        if self.failover.is_awake() {
+            self.shared.after(TICK, WorldEvent::FailoverTick);
+        }
+        for note in notes {
+            match note {
+                FailoverNote::Detours(machine, detours) => self.set_detours(machine, detours),
+                FailoverNote::Gone(machine, backend) => {
+                    self.with_traffic(|traffic, env| {
+                        traffic.end_connections(env, (machine, backend), None)
+                    });
+                }
+            }
+        }
+        for (witness, nodes) in self.failover.witnesses().collect::<Vec<_>>() {
+            // Each is the only pod of the Service for writes.
+            let primaries = self.databases.primary_pods();
+            let pods = self.with_kube(|kube, env| kube.withdraw(env, witness, &nodes, &primaries));
+            if pods > 0 {
+                let (witness, pods) = (self.shared.label(witness), count_text(pods, "pod"));
+                let text = format!("{witness} withdraws {pods} of lost nodes");
+                self.shared.note(TimelineTrack::Kube, text);
+            }
+        }
+    }
+
+    fn set_detours(&mut self, machine: u16, detours: Vec<(u16, u16)>) {
+        let had_some = self.shared.net.has_detours();
+        self.shared.net.set_detours(machine, detours);
+        if self.shared.net.has_detours() != had_some {
+            let text = match had_some {
+                true => "the mesh has no detours any more",
+                false => "the mesh takes detours",
+            };
+            self.shared.note(TimelineTrack::Entry, text);
+        }
+        self.paths_changed();
+    }
+}

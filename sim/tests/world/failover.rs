@@ -1,0 +1,116 @@
+//! What clients see of a loss with the failover agents, beside the same cluster without them.
+
+use crate::processes::{felt, secs};
+use crate::started;
+use quorate_engine::document;
+use quorate_engine::manifest;
+use quorate_engine::time::Span;
+use quorate_sim::outcome::RunOutcome;
+use quorate_sim::run::PreparedScenario;
+use quorate_sim::scenario::Scenario;
+use std::collections::BTreeMap;
+
+const THREE_CLOUDS: &str = include_str!("../../../scenarios/manifests/three-clouds.yaml");
+
+const PARTITION: &str = "do: net.partition, between: [{provider: htz}, {provider: rack}]";
+const RACK_LOST: &str = "do: net.partition, where: {provider: rack}";
+
+fn with_failover(manifest: &str, settings: &str) -> String {
+    format!("{manifest}  failover: {settings}\n")
+}
+
+/// The cluster of the first manifest is changed to the second one. Then the fault lasts for 90 s.
+fn played([first, second]: [&str; 2], fault: &str) -> RunOutcome {
+    let text = format!(
+        "{{apiVersion: quorate.dev/v1, kind: Scenario, name: s, manifest: first,
+          clients: [{{name: shop, through: web/https, rate: 20/s, connectTimeout: 300ms, timeout: 1s}}],
+          phases: [{{name: change, for: 1m, changes: [{{apply: second}}]}},
+                   {{name: loss, for: 150s, faults: [{{{fault}, at: 5s, for: 90s}}]}}],
+          expect: [{{measure: replaced, atMost: 0}}, {{measure: pods-missing, of: web, atMost: 2m}}]}}"
+    );
+    let read = document::read::<Scenario>(text.as_bytes(), &[]);
+    let scenario = read.unwrap_or_else(|found| panic!("{found:#?}")).value;
+    let manifests = [("first", first), ("second", second)].map(|(name, text)| {
+        let loaded = manifest::load(text.as_bytes(), None);
+        (name.to_owned(), loaded.manifest.expect("it is sound"))
+    });
+    let run = started::run(
+        &PreparedScenario::new(scenario, &BTreeMap::from(manifests)),
+        1,
+    );
+    assert!(
+        run.verdict.is_acceptable(),
+        "{:?}: {:?}",
+        run.verdict,
+        run.expectations
+    );
+    run
+}
+
+fn recovery(run: &RunOutcome) -> Span {
+    felt(run.series.costs.last().expect("there was a fault"), "shop").recovery
+}
+
+fn has_note(run: &RunOutcome, words: &str) -> bool {
+    run.notes.iter().any(|note| note.text.contains(words))
+}
+
+#[test]
+fn clients_are_served_within_five_seconds_of_any_lost_provider() {
+    let manifest = with_failover(THREE_CLOUDS, "{}");
+    for provider in ["htz", "aws", "gcp", "rack"] {
+        let fault = format!("do: net.partition, where: {{provider: {provider}}}");
+        let run = played([&manifest; 2], &fault);
+        assert!(recovery(&run) <= secs(5), "{provider}: {}", recovery(&run));
+    }
+}
+
+#[test]
+fn the_field_installs_and_removes_agents_on_a_living_cluster() {
+    let manifest = with_failover(THREE_CLOUDS, "{}");
+    assert!(recovery(&played([THREE_CLOUDS, &manifest], RACK_LOST)) <= secs(5));
+    assert!(recovery(&played([&manifest, THREE_CLOUDS], RACK_LOST)) >= secs(40));
+    let only_detours = with_failover(THREE_CLOUDS, "{endpoints: false}");
+    assert!(recovery(&played([&manifest, &only_detours], RACK_LOST)) >= secs(40));
+}
+
+#[test]
+fn two_providers_that_lose_each_other_take_a_detour_and_return() {
+    let manifest = with_failover(THREE_CLOUDS, "{}");
+    let run = played([&manifest; 2], PARTITION);
+    assert!(recovery(&run) <= secs(10), "{}", recovery(&run));
+    assert!(has_note(&run, "no detours any more") && !has_note(&run, "withdraws"));
+    let without = with_failover(THREE_CLOUDS, "{detours: false}");
+    assert!(recovery(&played([&manifest, &without], PARTITION)) >= secs(85));
+}
+
+#[test]
+fn no_pod_is_withdrawn_when_all_workers_are_lost() {
+    let manifest = with_failover(THREE_CLOUDS, "{}");
+    let run = played([&manifest; 2], "do: net.partition, where: {role: worker}");
+    assert!(!has_note(&run, "withdraws"));
+    assert!(has_note(&played([&manifest; 2], RACK_LOST), "withdraws"));
+}
+
+#[test]
+fn machines_behind_two_nats_outlast_their_hub() {
+    let pool = "    - { name: office, provider: office, roles: [worker], capacity: { cpu: 16, memory: 64Gi },
+        hosts: [{ address: 198.51.100.2, behindNat: true }] }";
+    let plain = THREE_CLOUDS
+        .replace("sshUser: ops", "behindNat: true")
+        .replace(
+            "  nodePools:",
+            &format!("    - {{ name: office, type: static }}\n  nodePools:\n{pool}"),
+        );
+    let manifest = with_failover(&plain, "{}");
+    let worst = |second: &str| {
+        let faults =
+            ["htz", "aws", "gcp"].map(|it| format!("do: net.partition, where: {{provider: {it}}}"));
+        faults
+            .iter()
+            .map(|fault| recovery(&played([&plain, second], fault)))
+            .max()
+    };
+    assert!(worst(&plain) >= Some(secs(85)));
+    assert!(worst(&manifest) <= Some(secs(10)));
+}
