@@ -55,6 +55,7 @@ spec:
       endpoint: @NAMES@
     @BURST@- { name: own, type: static }
   mesh: { cidr: 10.88.0.0/24 }
+  @FAILOVER@failover: {}
   nodePools:
     @IN_A@- { name: cp-a, provider: a, region: lab, machineType: @TYPE_CP@, image: @NODE@, count: 1, roles: [control-plane] }
     @IN_D@- { name: cp-d, provider: d, region: lab, machineType: @TYPE_CP@, image: @NODE@, count: 1, roles: [control-plane] }
@@ -62,6 +63,7 @@ spec:
     - { name: cp-c, provider: c, region: lab, machineType: @TYPE_CP@, image: @NODE@, count: 1, roles: [control-plane] }
     - { name: w-a, provider: a, region: lab, machineType: 1x1GiB, image: @NODE@, count: 1, roles: [worker] }
     - { name: w-b, provider: b, region: lab, machineType: 1x1GiB, image: @NODE@, count: 1, roles: [worker] }
+    @WORKER_C@- { name: w-c, provider: c, region: lab, machineType: 1x1GiB, image: @NODE@, count: 1, roles: [worker] }
     @BURST@- { name: own, provider: own, hosts: [{ address: @OWN_ADDRESS@ }], roles: [worker], labels: { burst: "yes" } }
     @BURST@- { name: tainted, provider: b, region: lab, machineType: @CORES@x1GiB, capacity: { cpu: @CORES@, memory: 1Gi }, image: @NODE@, autoscale: { min: 0, max: 3 }, roles: [worker], labels: { burst: "yes" }, taints: [{ key: gpu, effect: NoSchedule }] }
     @BURST@- { name: cloud, provider: c, region: lab, machineType: @CORES@x1GiB, capacity: { cpu: @CORES@, memory: 1Gi }, image: @NODE@, autoscale: { min: 0, max: 3 }, roles: [worker], labels: { burst: "yes" } }
@@ -73,10 +75,12 @@ spec:
       pools: [lb-a, lb-b, lb-c]
       roles:
         - { name: api, kind: api, port: 6443 }
+        @WEB@- { name: web, kind: ingress, port: 80, targetPort: 30080 }
   dns:
     - provider: names
       zone: qlab.test
       hostname: api
+      @WEB@alternativeNames: [www]
       loadBalancer: edge
       ttl: 2s
       healthCheck: { interval: 1s, threshold: 2, timeout: 500ms }
