@@ -1,6 +1,6 @@
 //! The user's own file with advice in it: as a difference, or as a copy. Comments and layout stay.
 
-mod edit;
+pub(crate) mod edit;
 mod objects;
 
 use crate::exit::Exit;

@@ -41,7 +41,8 @@ mod surface;
 pub(crate) use chaos::{ChaosArgs, ReplayArgs, ScenarioWorld};
 #[cfg(feature = "live")]
 pub(crate) use cluster::{
-    AdoptArgs, ApplyArgs, ConsentArgs, DestroyArgs, ForgetArgs, KubeconfigArgs, RunArgs, StatusArgs,
+    AdoptArgs, ApplyArgs, ConsentArgs, DEFAULT_INTERVAL_S, DEFAULT_NOTICE_S, DestroyArgs,
+    ForgetArgs, KubeconfigArgs, RunArgs, StatusArgs,
 };
 #[cfg(feature = "reports")]
 pub(crate) use data::{DataCommand, DataShowArgs, DataUpdateArgs};
@@ -61,7 +62,9 @@ pub(crate) use input::{CheckArgs, ClusterArgs, LiveArgs, PlanArgs, SchemaArgs, S
 pub(crate) use input::{ObjectsArgs, ObjectsSubject};
 pub(crate) use installed::{CompletionsArgs, ExamplesArgs, ManArgs};
 #[cfg(feature = "live")]
-pub(crate) use live::{FailoverCommand, LiveCommand};
+pub(crate) use live::{FailoverCommand, LiveCommand, StandbyArgs};
+#[cfg(all(feature = "live", feature = "reports"))]
+pub(crate) use live::{TrafficArgs, TrafficCommand};
 #[cfg(feature = "live")]
 pub(crate) use mesh::{MeshCommand, MeshRotateArgs, MeshRunArgs};
 #[cfg(feature = "live")]

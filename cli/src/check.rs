@@ -52,6 +52,19 @@ pub(crate) fn run(args: &CheckArgs) -> Exit {
         terminal::print(&format!("{text}\n"));
     } else {
         let mut text = diagnostics::rendered(&checked, terminal::stdout_coloured());
+        // Not for a scenario's manifests, nor for Claudie's format, which has no place for the field.
+        let is_named =
+            |one: &CheckedInput| args.files.iter().any(|it| it.as_os_str() == &*one.name);
+        for one in checked.iter().filter(|it| is_named(it) && !it.has_errors()) {
+            let loaded = quorate_engine::manifest::load(&one.bytes, args.cluster.as_deref());
+            if let Some(hint) = loaded
+                .manifest
+                .as_ref()
+                .and_then(quorate_validate::failover_hint)
+            {
+                text += &format!("hint: {}: {hint}\n", quorate_report::plain(&one.name));
+            }
+        }
         let files = count_text(checked.len(), "file");
         text.push_str(&format!("{files} checked: {counts}\n"));
         terminal::print(&text);

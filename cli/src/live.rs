@@ -27,6 +27,8 @@ mod snapshot_folder;
 mod state;
 mod status;
 mod systemd_unit;
+#[cfg(feature = "reports")]
+mod traffic;
 mod unready_nodes;
 pub(crate) mod world;
 
@@ -41,6 +43,9 @@ pub(crate) fn run(command: &LiveCommand) -> Exit {
         LiveCommand::Providers(args) => providers::run(args),
         LiveCommand::Apply(args) => apply::apply(args),
         LiveCommand::Run(args) => run::run(args),
+        LiveCommand::Standby(args) => run::installed::run(args),
+        #[cfg(feature = "reports")]
+        LiveCommand::Traffic(command) => traffic::run(command),
         LiveCommand::Destroy(args) => apply::destroy(args),
         LiveCommand::Status(args) => status::run(args),
         LiveCommand::State(command) => state::run(command),

@@ -144,7 +144,10 @@ impl PlanCheck<'_> {
             (Verb::Create, Kind::Host) => (machine.clone(), Kind::Machine),
             (Verb::Create, Kind::Peer) => (machine.child("host"), Kind::Host),
             (Verb::Create, Kind::Links) => (machine.child("peer"), Kind::Peer),
-            (Verb::Create, Kind::Worker | Kind::LoadBalancer | Kind::FailoverAgent)
+            (
+                Verb::Create,
+                Kind::Worker | Kind::LoadBalancer | Kind::FailoverAgent | Kind::Standby,
+            )
             | (Verb::AddLearner | Verb::Init, _) => (machine.child("links"), Kind::Links),
             // The packages of another version come before anything that uses them.
             (

@@ -133,6 +133,7 @@ mod tests {
     fn closed_ports_of_a_firewall_are_told_from_opened_ones() {
         let open = |port: &u16| OpenPort {
             port: *port,
+            protocol: Default::default(),
             from: Vec::new(),
         };
         let spec = |ports: &[u16]| ResourceSpec::Firewall {

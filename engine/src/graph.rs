@@ -12,8 +12,8 @@ mod names;
 mod networks;
 mod subnets;
 
-pub use cluster_ports::component_ports;
-pub use failover::{FAILOVER_PORT, detour_hubs};
+pub use cluster_ports::{component_ports, node_ports};
+pub use failover::{FAILOVER_PORT, SERVICES_PORT, detour_hubs};
 pub use metadata::pool_node_metadata;
 pub use names::{api_name, certificate_names, internal_api_name, record_id, record_ids};
 pub use networks::{
@@ -31,7 +31,7 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, OnceLock};
 
 /// The port of API servers.
-const API_PORT: u16 = 6443;
+pub const API_PORT: u16 = 6443;
 
 /// The port of the API proxy on every node's loopback address.
 pub const API_PROXY_PORT: u16 = 7443;

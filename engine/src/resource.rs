@@ -16,7 +16,7 @@ pub use rules::{ANYWHERE, FirewallRules, is_inside};
 pub use settings::NodeSettings;
 pub use spec::ResourceSpec;
 
-use crate::manifest::{BackendCheck, Taint};
+use crate::manifest::{BackendCheck, Protocol, Taint};
 use ipnet::Ipv4Net;
 use serde::{Deserialize, Serialize};
 use std::net::Ipv4Addr;
@@ -63,6 +63,56 @@ pub struct ForwardedPort {
     /// A client always gets the same backend.
     #[serde(default)]
     pub sticky: bool,
+    /// TCP or UDP.
+    #[serde(default, skip_serializing_if = "Protocol::is_tcp")]
+    pub protocol: Protocol,
+    /// It is open only while a Service of type LoadBalancer has it, and leads to that one's node port.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub service: bool,
+    /// These backends get traffic only while no other one works.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub avoided: Vec<Ipv4Addr>,
+}
+
+impl ForwardedPort {
+    /// Whether the failover agent of the load balancer sets it up.
+    #[must_use]
+    pub fn needs_agent(&self) -> bool {
+        self.service || !self.protocol.is_tcp()
+    }
+}
+
+/// A load balancer with ports for Services.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ServiceBalancer {
+    /// Its name in the manifest.
+    pub name: String,
+    /// The ports that Services may take.
+    pub ports: Vec<(u16, Protocol)>,
+    /// The mesh addresses of the machines to which clients are to connect.
+    pub machines: Vec<Ipv4Addr>,
+}
+
+/// What only some failover agents do. All addresses are those of the mesh.
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
+#[serde(default)]
+pub struct AgentDuties {
+    /// A witness evicts the stateless pods of lost nodes that have this default toleration, in seconds.
+    pub evicts: Option<u64>,
+    /// A witness withdraws the pods of these machines, although they answer.
+    pub avoided: Vec<Ipv4Addr>,
+    /// A control plane gives the ports of these to Services.
+    pub balancers: Vec<ServiceBalancer>,
+    /// A load balancer asks these control planes which Service has which port.
+    pub controllers: Vec<Ipv4Addr>,
+}
+
+impl AgentDuties {
+    /// Whether there are none.
+    #[must_use]
+    pub fn is_empty(&self) -> bool {
+        *self == Self::default()
+    }
 }
 
 /// A machine that gets forwarded traffic, through the mesh.

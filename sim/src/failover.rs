@@ -86,6 +86,12 @@ impl SimFailover {
         own.peers = peers.iter().map(|peer| (peer.0, peer.1)).collect();
     }
 
+    /// The machine that an agent knows at an address.
+    #[must_use]
+    pub fn peer_of(&self, machine: u16, address: Ipv4Addr) -> Option<u16> {
+        self.agents.get(&machine)?.peers.get(&address).copied()
+    }
+
     /// Ends the agent of a machine.
     pub fn stop(&mut self, machine: u16) {
         self.agents.remove(&machine);

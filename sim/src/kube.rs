@@ -11,6 +11,7 @@ mod drain;
 mod election;
 mod endpoints;
 mod env;
+mod failover;
 mod kubelet;
 mod lifecycle;
 mod node;
@@ -78,6 +79,8 @@ pub struct SimKube {
     pending: BTreeSet<PodId>,
     leases: [LeaderLease; 2],
     endpoints: Arc<EndpointTable>,
+    /// Failover agents keep the pods of these machines out of the endpoints.
+    avoided: BTreeSet<u16>,
     work: PendingWork,
     ticking: bool,
     drains: BTreeMap<u16, RunningDrain>,
@@ -101,6 +104,7 @@ impl SimKube {
             pending: BTreeSet::new(),
             leases: [LeaderLease::default(); 2],
             endpoints: Arc::default(),
+            avoided: BTreeSet::new(),
             work: PendingWork::default(),
             ticking: false,
             drains: BTreeMap::new(),

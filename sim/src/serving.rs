@@ -102,10 +102,16 @@ impl SimServing {
     }
 
     /// A client's request has reached a machine that leads to the workload. [`ServingEnv::answer`] ends
-    /// it, or nothing does.
-    pub fn serve<G: ServingEnv>(&mut self, env: &mut G, request: u64, from: u16, workload: u16) {
+    /// it, or nothing does. `pick` decides about the pod.
+    pub fn serve<G: ServingEnv>(
+        &mut self,
+        env: &mut G,
+        (request, pick): (u64, u64),
+        from: u16,
+        workload: u16,
+    ) {
         let sender = RequestSender::Client(request);
-        self.send(env, sender, from, workload, mix(request));
+        self.send(env, sender, from, workload, pick);
     }
 
     /// A step of a request is over.

@@ -263,7 +263,8 @@ impl SimWorld {
                     request,
                     endpoint,
                     workload,
-                } => self.serve(request, endpoint, workload),
+                    connection,
+                } => self.serve((request, connection), endpoint, workload),
                 ModelEffect::Served { request, ok } => {
                     self.with_traffic(|traffic, env| traffic.served(env, request, ok));
                 }

@@ -204,6 +204,7 @@ impl<R: JobRunner> ClusterAdapter<R> {
             | ResourceSpec::LoadBalancer { .. }
             | ResourceSpec::ApiProxy { .. }
             | ResourceSpec::FailoverAgent { .. }
+            | ResourceSpec::Standby { .. }
             | ResourceSpec::RecordSet { .. } => Err(unsupported_call(call)),
         }
     }

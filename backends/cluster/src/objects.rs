@@ -16,6 +16,7 @@ pub(crate) mod node_labels;
 pub mod placement;
 mod releases;
 mod rook;
+mod services;
 mod workloads;
 
 pub(crate) use apply::FIELD_MANAGER;
@@ -26,6 +27,7 @@ pub(crate) use rook::{
     NAMESPACE as CEPH_NAMESPACE, POOL as CEPH_POOL, class_of as ceph_class_of,
     provider_of as ceph_provider_of, replicated as ceph_replicated,
 };
+pub use services::services;
 pub use workloads::{storage, workloads};
 
 use crate::ClusterAccess;

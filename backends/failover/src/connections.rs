@@ -6,6 +6,7 @@
 mod tracked;
 
 use crate::system::{ErrorLog, list, run};
+use quorate_engine::graph::API_PORT;
 use std::collections::BTreeSet;
 use std::convert::Infallible;
 use std::io;
@@ -97,7 +98,7 @@ fn rules(ends: &DeadEnds) -> String {
     }}
     chain resets {{
         ip daddr @pods {reset}
-        ip daddr @machines tcp dport 6443 ct status dnat {reset}
+        ip daddr @machines tcp dport {API_PORT} ct status dnat {reset}
     }}
     chain probes {{
         type filter hook output priority -300;

@@ -5,14 +5,15 @@ use crate::endpoints::{self, NodeStates};
 use crate::ping::Pinger;
 use crate::reports::{self, Report, WithdrawnPods};
 use crate::system::{ErrorLog, Stored, list};
-use crate::tunnels;
+use crate::{evictions, services, tunnels};
+use quorate_engine::graph::FAILOVER_PORT;
 use quorate_failover::{FailoverAgent, MachineState, TICK_MS};
 use quorate_hosts::{Detours, tunnel_address};
 use std::collections::BTreeMap;
 use std::convert::Infallible;
 use std::io;
 use std::net::{Ipv4Addr, SocketAddr};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 use tokio::net::TcpStream;
 use tokio::sync::watch;
 use tokio::task::JoinSet;
@@ -21,9 +22,16 @@ use tokio::time::{MissedTickBehavior, interval};
 /// Between two readings of the stored files.
 const RELOAD: Duration = Duration::from_millis(300);
 
+/// So long connections to a machine are reset after it has left the mesh.
+const FAREWELL: Duration = Duration::from_secs(10);
+
 struct Driver {
     agent: FailoverAgent,
     stored: Stored,
+    /// The same, for the tasks.
+    shared: watch::Sender<Stored>,
+    /// Machines that have left the mesh, and when.
+    removed: BTreeMap<Ipv4Addr, Instant>,
     /// For the log.
     lost: Vec<Ipv4Addr>,
     /// What each other witness has said last during the present loss.
@@ -40,7 +48,7 @@ struct Driver {
 /// Quorate has not set it up on this machine, or it cannot open its sockets.
 pub async fn run() -> io::Result<Infallible> {
     let stored = Stored::read()?;
-    let listener = reports::listen(stored.settings.address).await?;
+    let listener = reports::listen(stored.settings.address, FAILOVER_PORT).await?;
     let pinger = Pinger::open()?;
     let mut tasks = JoinSet::new();
     let mut driver = Driver::start(stored, &mut tasks);
@@ -50,12 +58,12 @@ pub async fn run() -> io::Result<Infallible> {
     let (mut questions, mut errors) = (JoinSet::new(), ErrorLog::default());
     loop {
         tokio::select! {
-            _ = ticks.tick() => {
+            _ = ticks.tick(), if driver.has_failover() => {
                 let messages = driver.agent.tick();
                 let direct = messages.direct_pings.into_iter().map(tunnel_address);
                 pinger.send(messages.pings.into_iter().chain(direct));
                 for agent in messages.questions {
-                    questions.spawn(reports::ask(agent));
+                    questions.spawn(reports::ask(agent, FAILOVER_PORT));
                 }
                 driver.publish();
             }
@@ -83,6 +91,8 @@ impl Driver {
         let mut driver = Self {
             agent: FailoverAgent::new(stored.settings.clone()),
             stored: stored.clone(),
+            shared: watch::Sender::new(stored.clone()),
+            removed: BTreeMap::new(),
             lost: Vec::new(),
             withdrawn_by_others: BTreeMap::new(),
             withdrawn,
@@ -93,6 +103,12 @@ impl Driver {
         let own = stored.settings.address;
         driver.configure(stored);
         tasks.spawn(endpoints::keep(own, driver.nodes.subscribe(), withdraws));
+        tasks.spawn(endpoints::pins::keep(driver.shared.subscribe()));
+        tasks.spawn(evictions::keep(
+            driver.shared.subscribe(),
+            driver.nodes.subscribe(),
+        ));
+        tasks.spawn(services::keep(driver.shared.subscribe()));
         tasks.spawn(tunnels::keep(driver.detours.subscribe()));
         tasks.spawn(connections::keep(driver.dead_ends.subscribe()));
         driver
@@ -101,9 +117,26 @@ impl Driver {
     fn configure(&mut self, stored: Stored) {
         self.agent.set_settings(stored.settings.clone());
         self.agent.set_peers(stored.routes.machines());
+        let before: Vec<_> = self.peers().map(|it| (it, Instant::now())).collect();
+        self.removed.extend(before);
+        for (address, _) in stored.routes.machines() {
+            self.removed.remove(&address);
+        }
+        self.shared.send_replace(stored.clone());
         self.stored = stored;
         // New links have ended all detours.
         self.detours.send_if_modified(|it| !it.is_empty());
+    }
+
+    /// Without failover an agent only serves load balancers, once it has taken back what it did before.
+    fn has_failover(&self) -> bool {
+        let settings = &self.stored.settings;
+        !(settings.witnesses.is_empty()
+            && settings.hubs.is_empty()
+            && self.removed.is_empty()
+            && self.lost.is_empty()
+            && self.nodes.borrow().is_empty()
+            && self.detours.borrow().is_empty())
     }
 
     fn peers(&self) -> impl Iterator<Item = Ipv4Addr> {
@@ -138,7 +171,8 @@ impl Driver {
 
     /// Tells the tasks what should be.
     fn publish(&mut self) {
-        let agent = &self.agent;
+        self.removed.retain(|_, since| since.elapsed() < FAREWELL);
+        let (agent, avoided) = (&self.agent, &self.stored.duties.avoided);
         let lost: Vec<_> = agent.lost().collect();
         if lost != self.lost {
             eprintln!("lost machines: [{}]", list(&lost));
@@ -148,10 +182,12 @@ impl Driver {
         self.withdrawn_by_others
             .retain(|from, _| has_loss && agent.state_of(*from) == MachineState::Answers);
         let machines = self.peers().chain([self.stored.settings.address]);
-        let machines = machines.filter(|_| has_loss && agent.is_witness());
+        let machines = machines.filter(|_| (has_loss || !avoided.is_empty()) && agent.is_witness());
         update(
             &self.nodes,
-            machines.map(|it| (it, agent.state_of(it))).collect(),
+            machines
+                .map(|it| (it, agent.state_of(it).avoided_if(avoided.contains(&it))))
+                .collect(),
         );
         update(&self.detours, agent.detours().collect());
         update(&self.dead_ends, self.find_dead_ends());
@@ -159,6 +195,7 @@ impl Driver {
 
     fn find_dead_ends(&self) -> DeadEnds {
         let (own, mut ends) = (self.withdrawn.borrow(), DeadEnds::default());
+        ends.gone_machines.extend(self.removed.keys());
         for machine in &self.lost {
             let lists = self.withdrawn_by_others.values().chain([&*own]);
             let pods = lists.filter_map(|it| it.get(machine)).flatten();

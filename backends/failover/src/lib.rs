@@ -1,17 +1,21 @@
 //! The failover agent on a real machine: `quorate failover run`.
 //!
-//! [`quorate_failover`] decides. `driver` gives it ticks, pings and reports, and publishes what should be. Three tasks
+//! [`quorate_failover`] decides. `driver` gives it ticks, pings and reports, and publishes what should be. Tasks
 //! make that true, each at its own pace, so that nothing slow delays a ping: `tunnels` sets detours, `endpoints`
-//! takes pods out of Services, and `connections` ends connections to them.
+//! takes pods out of Services, `connections` ends connections to them, and `evictions` deletes them later. `services`
+//! sets up the ports of load balancers that are for Services or UDP.
 //!
-//! Does not know the manifest or the state: it reads two files that `quorate_hosts` stores on the machine.
+//! Does not know the manifest or the state: it reads files that `quorate_hosts` stores on the machine.
 
+mod api;
 mod checksum;
 mod connections;
 mod driver;
 mod endpoints;
+mod evictions;
 mod ping;
 mod reports;
+mod services;
 mod system;
 mod tunnels;
 
@@ -21,8 +25,9 @@ pub use driver::run;
 /// them ready again.
 ///
 /// # Errors
-/// `wg`, `ip` or `nft` fails.
+/// `wg`, `ip`, `nft` or the API fails.
 pub async fn undo() -> std::io::Result<()> {
     let tunnels = tunnels::undo().await;
-    connections::undo().await.and(tunnels)
+    let connections = connections::undo().await;
+    endpoints::pins::undo().await.and(connections).and(tunnels)
 }

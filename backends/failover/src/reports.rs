@@ -3,8 +3,8 @@
 //! An agent reads only from connections that it has opened itself. Pods send with the address of their node, so
 //! anything else could be a pod's.
 
-use quorate_engine::graph::FAILOVER_PORT;
 use quorate_failover::AgentReport;
+use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
@@ -28,26 +28,23 @@ pub(crate) struct Report {
     pub(crate) withdrawn: WithdrawnPods,
 }
 
-pub(crate) async fn listen(own: Ipv4Addr) -> io::Result<TcpListener> {
-    let failed =
-        |error| io::Error::other(format!("cannot listen on {own}:{FAILOVER_PORT}: {error}"));
-    TcpListener::bind((own, FAILOVER_PORT))
-        .await
-        .map_err(failed)
+pub(crate) async fn listen(own: Ipv4Addr, port: u16) -> io::Result<TcpListener> {
+    let failed = |error| io::Error::other(format!("cannot listen on {own}:{port}: {error}"));
+    TcpListener::bind((own, port)).await.map_err(failed)
 }
 
-pub(crate) async fn send(mut to: TcpStream, report: Report) {
+pub(crate) async fn send(mut to: TcpStream, report: impl Serialize) {
     let text = serde_json::to_vec(&report).expect("a report is plain data");
     // The other agent asks again.
     let _ = timeout(LIMIT, to.write_all(&text)).await;
 }
 
-pub(crate) async fn ask(agent: Ipv4Addr) -> Option<(Ipv4Addr, Report)> {
+pub(crate) async fn ask<T: DeserializeOwned>(agent: Ipv4Addr, port: u16) -> Option<(Ipv4Addr, T)> {
     let mut text = Vec::new();
     let read = async {
         let socket = TcpSocket::new_v4()?;
         socket.bind_device(Some(crate::system::INTERFACE.as_bytes()))?;
-        let stream = socket.connect((agent, FAILOVER_PORT).into()).await?;
+        let stream = socket.connect((agent, port).into()).await?;
         stream.take(MOST_BYTES).read_to_end(&mut text).await
     };
     timeout(LIMIT, read).await.ok()?.ok()?;

@@ -1,5 +1,6 @@
 //! Files and programs of the machine, and the agent's log.
 
+use quorate_engine::resource::AgentDuties;
 use quorate_failover::AgentSettings;
 use quorate_hosts::MeshRoutes;
 use std::io;
@@ -13,25 +14,36 @@ pub(crate) const INTERFACE: &str = "quorate0";
 const SETTINGS: &str = "/var/lib/quorate/failover.json";
 const LINKS: &str = "/var/lib/quorate/mesh/links";
 
-const PROGRAM_LIMIT: Duration = Duration::from_secs(10);
+/// A script may wait 10 s for the machine's lock.
+const PROGRAM_LIMIT: Duration = Duration::from_secs(30);
 
 /// What Quorate has stored on the machine.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Stored {
     pub(crate) settings: AgentSettings,
+    pub(crate) duties: AgentDuties,
     pub(crate) routes: MeshRoutes,
 }
 
 impl Stored {
     pub(crate) fn read() -> io::Result<Self> {
+        #[derive(serde::Deserialize)]
+        struct Spec {
+            #[serde(flatten)]
+            settings: AgentSettings,
+            #[serde(default)]
+            duties: AgentDuties,
+        }
+        let Spec { settings, duties } = read(SETTINGS, |text| serde_json::from_str(text).ok())?;
         Ok(Self {
-            settings: read(SETTINGS, |text| serde_json::from_str(text).ok())?,
+            settings,
+            duties,
             routes: read(LINKS, |text| MeshRoutes::read(text.trim_end()))?,
         })
     }
 }
 
-fn read<T>(path: &str, parse: impl FnOnce(&str) -> Option<T>) -> io::Result<T> {
+pub(crate) fn read<T>(path: &str, parse: impl FnOnce(&str) -> Option<T>) -> io::Result<T> {
     let failed = |why| io::Error::other(format!("{path}, which `quorate apply` writes: {why}"));
     let text = std::fs::read_to_string(path).map_err(|error| failed(error.to_string()))?;
     parse(&text).ok_or_else(|| failed("it was changed".to_owned()))

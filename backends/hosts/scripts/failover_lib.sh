@@ -14,6 +14,8 @@ remove_failover() {
         systemctl disable --quiet --now quorate-failover.service
         rm -f "$failover_unit"
         systemctl daemon-reload
+        # Forwarded ports outlast a restart of the agent.
+        nft delete table ip quorate-udp 2>/dev/null || true
     fi
-    rm -f "$failover_program" "$var/failover.json" "$var/failover"
+    rm -f "$failover_program" "$var/failover.json" "$var/failover" "$var/service-table.json"
 }

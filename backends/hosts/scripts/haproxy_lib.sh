@@ -1,4 +1,4 @@
-# Helpers for Quorate's own HAProxies: load balancer and API proxy. Part of other scripts.
+# Helpers for Quorate's own HAProxies: load balancer, API proxy, and that for Services. Part of other scripts.
 
 # select_proxy NAME: selects one of them and sets its paths.
 select_proxy() {
@@ -65,7 +65,7 @@ write_hosts_block() {
 # Prints a digest of its files.
 proxy_digest() {
     {
-        cat "$proxy_config" 2>/dev/null || true
+        cat "$proxy_config" "$var/$proxy.json" 2>/dev/null || true
         [ "$proxy" != api-proxy ] || hosts_block
     } | sha256sum | cut -d ' ' -f 1
 }
@@ -98,6 +98,6 @@ remove_proxy() {
         [ -z "$master" ] || kill "$master" 2>/dev/null || true
     fi
     rm -f "$proxy_config" "$proxy_config.new" "$proxy_config.before" "$proxy_pid" "$proxy_log"
-    rm -f "/run/quorate-$proxy.sock" "$var/$proxy"
+    rm -f "/run/quorate-$proxy.sock" "$var/$proxy" "$var/$proxy.json"
     [ "$proxy" != api-proxy ] || write_hosts_block ""
 }

@@ -1,7 +1,8 @@
 # Installs a HAProxy, or reloads a running one with a new configuration. Open connections stay, and
 # new ones are accepted all the time. If the new configuration does not work, the old one stays in
 # use. Q_OWNER; Q_PRINT: fingerprint of the spec; Q_PROXY: its name; Q_CONFIG: its configuration;
-# Q_HOSTS: lines for /etc/hosts.
+# Q_HOSTS: lines for /etc/hosts. For the failover agent of a load balancer, Q_FORWARDS: the ports that it
+# sets up; Q_PUBLIC: the address for clients.
 
 check_prepared
 lock
@@ -101,6 +102,8 @@ said=$("$haproxy" -c -f "$proxy_config.new" 2>&1) || {
 if [ -n "$(proxy_master)" ]; then binds=$proxy_config; else binds=/dev/null; fi
 awk '$1 == "bind" { print $2 }' "$proxy_config.new" | while read -r bind; do
     ! grep -qF " bind $bind" "$binds" || continue
+    # A role takes its port back from a Service: for a moment both listen.
+    [ "$proxy" != balancer ] || ! grep -qsF " bind $bind" "$etc/services.cfg" || continue
     ss -Hltn "sport = :${bind##*:}" | awk -v host="${bind%:*}" '
         BEGIN { every["0.0.0.0"]; every["[::]"]; every["*"] }
         { at = $4; sub(/:[0-9]*$/, "", at); if (at == host || at in every || host in every) exit 1 }' ||
@@ -163,5 +166,11 @@ if [ -n "$restart" ] || [ -e "$before" ] || ! cmp -s "$proxy_config.new" "$proxy
 fi
 rm -f "$proxy_config.new" "$before"
 [ "$proxy" != api-proxy ] || write_hosts_block "$Q_HOSTS"
+if [ "${Q_FORWARDS:-[]}" != '[]' ]; then
+    printf '%s\n' "${Q_PUBLIC:-}" | write_file "$var/public"
+    printf '%s\n' "$Q_FORWARDS" | write_file "$var/$proxy.json"
+else
+    rm -f "$var/$proxy.json"
+fi
 # Last, because the mark means that all of the above is done.
 echo "$Q_PRINT $(proxy_digest)" | write_file "$var/$proxy"

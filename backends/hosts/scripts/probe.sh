@@ -74,6 +74,11 @@ for name in balancer api-proxy; do
 done
 [ ! -e "$var/failover" ] || echo "agent failover $(cat "$var/failover") $(failover_digest)" \
     "$(yes_or_no is_active quorate-failover.service)"
+# Q_STANDBY: the program and the home that it should have; empty if they are not known here.
+standby_is_current() {
+    is_active quorate-standby.service && grep -qsF "# Has: ${Q_STANDBY:-}" /etc/systemd/system/quorate-standby.service
+}
+[ ! -e "$var/standby" ] || echo "agent standby $(cat "$var/standby") - - $(yes_or_no standby_is_current)"
 
 [ -e "$mesh/peer" ] || exit 0
 sed 's/^/peer /' "$mesh/peer"

@@ -3,3 +3,5 @@
 check_owner
 lock
 remove_failover
+select_proxy services
+remove_proxy

@@ -5,3 +5,7 @@ select_proxy "$Q_PROXY"
 check_owner
 lock
 remove_proxy
+if [ "$proxy" = balancer ]; then
+    select_proxy services
+    remove_proxy
+fi

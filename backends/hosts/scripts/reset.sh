@@ -4,8 +4,9 @@
 [ -e "$etc" ] || [ -e "$var" ] || [ -e "$opt" ] || [ -e "$unit" ] || exit 0
 check_owner
 lock
+remove_standby
 remove_failover
-for name in balancer api-proxy; do
+for name in balancer services api-proxy; do
     select_proxy "$name"
     remove_proxy
 done

@@ -1,4 +1,4 @@
-//! Brings Quorate's own program to machines, as their mesh agent or their failover agent.
+//! Brings Quorate's own program to machines, as their mesh agent, failover agent or standby.
 
 use crate::machine::RemoteMachine;
 use crate::scripts::{FAILOVER_LIB, INSTALL_FAILOVER, PACKAGES, UPLOAD_AGENT};

@@ -4,7 +4,7 @@
 //! the machine knows them.
 
 use quorate_engine::manifest::{CniName, Protocol};
-use quorate_engine::resource::{MachineAccess, OpenPort, PacketFilter};
+use quorate_engine::resource::{MachineAccess, PacketFilter};
 use std::fmt::Write as _;
 
 /// Interfaces of pods, by network plugin: Quorate's own bridge, Flannel, Calico, Cilium.
@@ -48,9 +48,9 @@ pub(crate) fn filter_rules(mesh_port: u16, access: &MachineAccess) -> String {
     put("udp sport 67 udp dport 68 accept");
     put("udp sport 547 udp dport 546 accept");
     put(&format!("udp dport {mesh_port} accept"));
-    put(&accept("$ssh", &access.ssh));
-    for OpenPort { port, from } in &access.ports {
-        put(&accept(&port.to_string(), from));
+    put(&accept(Protocol::Tcp, "$ssh", &access.ssh));
+    for open in &access.ports {
+        put(&accept(open.protocol, &open.port.to_string(), &open.from));
     }
     for port in &access.public_ports {
         put(&format!("tcp dport {port} accept"));
@@ -93,7 +93,10 @@ pub(crate) fn inside_interfaces(access: &MachineAccess, cni: Option<CniName>) ->
 
 /// The ports at which clients reach a machine, for people.
 pub(crate) fn client_ports(access: &MachineAccess) -> String {
-    let own = access.ports.iter().map(|open| format!("{}/tcp", open.port));
+    let own = access
+        .ports
+        .iter()
+        .map(|open| format!("{}/{}", open.port, open.protocol.name()));
     let public = access.public_ports.iter().map(ToString::to_string);
     own.chain(public).collect::<Vec<_>>().join(", ")
 }
@@ -103,13 +106,9 @@ fn dropped(filter: &PacketFilter) -> Option<Vec<String>> {
     let rules: Vec<_> = match filter {
         PacketFilter::Closed => vec!["drop".to_owned()],
         PacketFilter::Only(ports) => {
-            let rules = ports.iter().map(|one| {
-                let protocol = match one.protocol {
-                    Protocol::Tcp => "tcp",
-                    Protocol::Udp => "udp",
-                };
-                format!("{protocol} dport {} drop", one.ports)
-            });
+            let rules = ports
+                .iter()
+                .map(|one| format!("{} dport {} drop", one.protocol.name(), one.ports));
             rules.collect()
         }
         PacketFilter::Off | PacketFilter::Later => Vec::new(),
@@ -117,13 +116,14 @@ fn dropped(filter: &PacketFilter) -> Option<Vec<String>> {
     (!rules.is_empty()).then_some(rules)
 }
 
-/// The rule that opens TCP ports to blocks of addresses; without any, to all.
-fn accept(ports: &str, from: &[impl ToString]) -> String {
+/// The rule that opens ports to blocks of addresses; without any, to all.
+fn accept(protocol: Protocol, ports: &str, from: &[impl ToString]) -> String {
+    let protocol = protocol.name();
     let blocks: Vec<_> = from.iter().map(ToString::to_string).collect();
     match blocks.is_empty() {
-        true => format!("tcp dport {ports} accept"),
+        true => format!("{protocol} dport {ports} accept"),
         false => format!(
-            "ip saddr {{ {} }} tcp dport {ports} accept",
+            "ip saddr {{ {} }} {protocol} dport {ports} accept",
             blocks.join(", ")
         ),
     }
@@ -132,7 +132,7 @@ fn accept(ports: &str, from: &[impl ToString]) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use quorate_engine::resource::ClusterPorts;
+    use quorate_engine::resource::{ClusterPorts, OpenPort};
 
     #[test]
     fn filter_rules_open_what_the_spec_opens() {
@@ -145,10 +145,12 @@ mod tests {
             ports: vec![
                 OpenPort {
                     port: 443,
+                    protocol: Protocol::Tcp,
                     from: Vec::new(),
                 },
                 OpenPort {
                     port: 6443,
+                    protocol: Protocol::Tcp,
                     from: office,
                 },
             ],

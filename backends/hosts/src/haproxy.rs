@@ -14,9 +14,11 @@ mod api_proxy;
 
 pub(crate) use api_proxy::{api_proxy, hosts_lines};
 
+use ipnet::IpNet;
 use quorate_engine::manifest::BackendCheck;
 use quorate_engine::resource::{ForwardedPort, ProxyBackend};
 use quorate_engine::time::Span;
+use serde::{Deserialize, Serialize};
 use std::fmt::Write as _;
 
 /// Time between checks while the state of a server may be changing. A short one is part of what
@@ -42,41 +44,76 @@ const READINESS_PORT: u16 = 7444;
 #[must_use]
 pub(crate) fn load_balancer(forwards: &[ForwardedPort]) -> String {
     let mut text = common_config("balancer", 20_000);
-    for forward in forwards {
-        let name = forward.role.replace('/', "-");
-        // One socket for each family: a common one would show IPv4 clients with IPv6 addresses,
-        // also in the PROXY protocol. The install script removes the second one if the machine has
-        // no IPv6.
-        let port = forward.port;
-        let head = format!(
-            "\nfrontend {name}:{port}\n    bind 0.0.0.0:{port}\n    bind [::]:{port} v6only\n"
-        );
-        text.push_str(&head);
-        writeln!(text, "    default_backend {name}").expect("text grows");
-        let backs: &[_] = match forward.api {
-            true => &[("", BackendKind::Alive), ("-whole", BackendKind::Ready)],
-            false => &[("", BackendKind::Other)],
-        };
-        for (suffix, back) in backs {
-            writeln!(text, "\nbackend {name}{suffix}").expect("text grows");
-            // A hash of the client's address instead of a table, so that a client keeps its server
-            // after a reload and on every load balancer.
-            text.push_str(if forward.sticky {
-                "    balance source\n    hash-type consistent\n"
-            } else {
-                "    balance roundrobin\n"
-            });
-            backend_checks(&mut text, &forward.check, *back, forward.proxy_protocol);
-            if *back == BackendKind::Alive {
-                let ailing = format!("nbsrv({name}-whole) lt {}", forward.backends.len());
-                prefer_ready(&mut text, &name, &ailing, &forward.backends);
-            }
-            for backend in &forward.backends {
-                server_line(&mut text, backend, forward.target_port, "");
-            }
-        }
+    for forward in forwards.iter().filter(|it| !it.needs_agent()) {
+        port_config(&mut text, forward, &ServiceOptions::default());
     }
     text
+}
+
+/// What a Service can ask of its port, and a role cannot.
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
+pub struct ServiceOptions {
+    /// The port at which a node says whether it has a pod, if it forwards to no other node.
+    pub health_port: Option<u16>,
+    /// Only these clients may connect; none: all.
+    pub sources: Option<Vec<IpNet>>,
+}
+
+/// The configuration for the TCP ports that Services have. It has a HAProxy of its own, so that a new Service
+/// does not reload the one in front of the API.
+pub(crate) fn services(ports: &[(ForwardedPort, ServiceOptions)]) -> String {
+    let mut text = common_config("services", 20_000);
+    for (forward, options) in ports {
+        port_config(&mut text, forward, options);
+    }
+    text
+}
+
+fn port_config(text: &mut String, forward: &ForwardedPort, options: &ServiceOptions) {
+    let (name, port) = (forward.role.replace('/', "-"), forward.port);
+    // One socket for each family: a common one would show IPv4 clients with IPv6 addresses,
+    // also in the PROXY protocol. The install script removes the second one if the machine has
+    // no IPv6.
+    *text += &format!(
+        "\nfrontend {name}:{port}\n    bind 0.0.0.0:{port}\n    bind [::]:{port} v6only\n"
+    );
+    if let Some(sources) = &options.sources {
+        for source in sources {
+            *text += &format!("    tcp-request connection accept if {{ src {source} }}\n");
+        }
+        text.push_str("    tcp-request connection reject\n");
+    }
+    writeln!(text, "    default_backend {name}").expect("text grows");
+    let backs: &[_] = match (forward.api, options.health_port) {
+        (true, _) => &[("", BackendKind::Alive), ("-whole", BackendKind::Ready)],
+        (false, Some(port)) => &[("", BackendKind::WithPods(port))],
+        (false, None) => &[("", BackendKind::Other)],
+    };
+    for (suffix, back) in backs {
+        writeln!(text, "\nbackend {name}{suffix}").expect("text grows");
+        // A hash of the client's address instead of a table, so that a client keeps its server
+        // after a reload and on every load balancer.
+        text.push_str(if forward.sticky {
+            "    balance source\n    hash-type consistent\n"
+        } else {
+            "    balance roundrobin\n"
+        });
+        backend_checks(text, &forward.check, *back, forward.proxy_protocol);
+        let is_avoided = |it: &ProxyBackend| forward.avoided.contains(&it.address);
+        if *back == BackendKind::Alive {
+            let mut preferred = forward.backends.clone();
+            preferred.retain(|it| !is_avoided(it));
+            let ailing = format!("nbsrv({name}-whole) lt {}", preferred.len());
+            prefer_ready(text, &name, &ailing, &preferred);
+        }
+        if !forward.avoided.is_empty() {
+            text.push_str("    option allbackups\n");
+        }
+        for backend in &forward.backends {
+            let more = if is_avoided(backend) { " backup" } else { "" };
+            server_line(text, backend, forward.target_port, more);
+        }
+    }
 }
 
 /// While only some API servers are ready (`ailing`), new connections go to those. If all or none
@@ -109,6 +146,8 @@ enum BackendKind {
     Alive,
     /// API servers that are ready, as their own nodes publish it.
     Ready,
+    /// Nodes with a pod of the Service, as they say at this port.
+    WithPods(u16),
     Other,
 }
 
@@ -164,7 +203,9 @@ fn backend_checks(
     // A node publishes a change only after two equal checks.
     let (fall, rise) = match back {
         BackendKind::Ready => (1, 1),
-        BackendKind::Alive | BackendKind::Other => (check.fall.max(1), check.rise.max(1)),
+        BackendKind::Alive | BackendKind::WithPods(_) | BackendKind::Other => {
+            (check.fall.max(1), check.rise.max(1))
+        }
     };
     let more = match back {
         BackendKind::Alive => " on-marked-down shutdown-sessions".to_owned(),
@@ -172,6 +213,11 @@ fn backend_checks(
             put(format!("option httpchk GET {READYZ_PATH}"));
             put("http-check expect status 200".to_owned());
             format!(" port {READINESS_PORT}")
+        }
+        // A check at a port of its own has no header of the PROXY protocol.
+        BackendKind::WithPods(port) => {
+            put("option httpchk GET /healthz".to_owned());
+            format!(" port {port}")
         }
         BackendKind::Other => String::new(),
     };

@@ -5,7 +5,7 @@ use crate::machine::RemoteMachine;
 use crate::scripts::{
     ACCESS, EGRESS, FAILOVER_LIB, HAPROXY_LIB, INSTALL_HAPROXY, MARK_PREPARED, MESH_DOWN, MESH_UP,
     OTHER_FIREWALLS, PACKAGES, PODS, PREPARE_MACHINE, REMOVE_FAILOVER, REMOVE_HAPROXY,
-    REMOVE_KUBERNETES, REMOVE_LINKS, REMOVE_PEER, RESET, SET_LINKS,
+    REMOVE_KUBERNETES, REMOVE_LINKS, REMOVE_PEER, REMOVE_STANDBY, RESET, SET_LINKS, STANDBY_LIB,
 };
 use crate::{
     JobRunner, LIMIT, MachineAdapter, MachineJob, PREPARE_LIMIT, haproxy, links, unsupported_call,
@@ -13,7 +13,7 @@ use crate::{
 use quorate_engine::graph::internal_api_name;
 use quorate_engine::manifest::Egress;
 use quorate_engine::mesh::{links_fingerprint, tunnels};
-use quorate_engine::resource::{Kind, ResourceSpec};
+use quorate_engine::resource::{ForwardedPort, Kind, ResourceSpec};
 use quorate_engine::seam::{ApiError, Call, CallResult, ErrorClass, Reply};
 use std::time::Duration;
 
@@ -34,13 +34,12 @@ impl<R: JobRunner> MachineAdapter<R> {
             }
             ResourceSpec::LoadBalancer { forwards } => {
                 let config = haproxy::load_balancer(forwards);
-                at.run_with_packages(install_haproxy(
-                    "balancer",
-                    fingerprint,
-                    config,
-                    String::new(),
-                ))
-                .await?;
+                let of_agent: Vec<_> = forwards.iter().filter(|it| it.needs_agent()).collect();
+                let of_agent = serde_json::to_string(&of_agent).expect("a spec is plain data");
+                let job = install_haproxy("balancer", fingerprint, config, String::new())
+                    .with("Q_FORWARDS", of_agent)
+                    .with("Q_PUBLIC", at.destination.address.clone());
+                at.run_with_packages(job).await?;
                 Ok(Reply::Done)
             }
             ResourceSpec::ApiProxy {
@@ -57,6 +56,7 @@ impl<R: JobRunner> MachineAdapter<R> {
             }
             ResourceSpec::Peer { .. } => self.install_peer(at, &resource.spec, fingerprint).await,
             ResourceSpec::FailoverAgent { .. } => self.install_failover(at, &resource.spec).await,
+            ResourceSpec::Standby { .. } => self.install_standby(at, fingerprint).await,
             ResourceSpec::Links { keepalive_s } => {
                 set_links(call, at, *keepalive_s, fingerprint).await
             }
@@ -116,6 +116,7 @@ impl<R: JobRunner> MachineAdapter<R> {
                     OTHER_FIREWALLS,
                     EGRESS,
                     FAILOVER_LIB,
+                    STANDBY_LIB,
                     HAPROXY_LIB,
                     PODS,
                     REMOVE_KUBERNETES,
@@ -131,8 +132,11 @@ impl<R: JobRunner> MachineAdapter<R> {
                 MachineJob::changing("remove the mesh links", &[MESH_UP, REMOVE_LINKS], LIMIT)
             }
             Kind::FailoverAgent => {
-                let parts = [FAILOVER_LIB, REMOVE_FAILOVER];
+                let parts = [FAILOVER_LIB, HAPROXY_LIB, REMOVE_FAILOVER];
                 MachineJob::changing("remove the failover agent", &parts, LIMIT)
+            }
+            Kind::Standby => {
+                MachineJob::changing("remove the standby", &[STANDBY_LIB, REMOVE_STANDBY], LIMIT)
             }
             Kind::LoadBalancer => remove_haproxy("balancer"),
             Kind::ApiProxy => remove_haproxy("api-proxy"),
@@ -179,12 +183,23 @@ async fn set_links<R: JobRunner>(
     let list = links::write_links(&tunnels(&at.machine, table), keepalive_s, fingerprint);
     let job = MachineJob::changing("set the mesh links", &[MESH_UP, SET_LINKS], LIMIT)
         .with("Q_LINKS", list)
+        .with("Q_PUBLIC", at.destination.address.clone())
         .with(
             "Q_PRIVATE",
             private.map(|it| it.to_string()).unwrap_or_default(),
         );
     at.run(job).await?;
     Ok(Reply::Done)
+}
+
+/// The script with which a machine gives its own HAProxy for Services these ports. `owner` is its mark.
+#[must_use]
+pub fn services_script(owner: &str, ports: &[(ForwardedPort, haproxy::ServiceOptions)]) -> String {
+    let job = match ports {
+        [] => remove_haproxy("services"),
+        ports => install_haproxy("services", 0, haproxy::services(ports), String::new()),
+    };
+    job.with("Q_OWNER", owner.to_owned()).text()
 }
 
 /// Installs a HAProxy, or changes its configuration.

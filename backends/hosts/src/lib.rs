@@ -30,13 +30,16 @@ mod routes;
 mod rtt;
 mod scripts;
 mod ssh;
+mod standby;
 mod trial;
 mod upload;
 mod x509;
 
 pub use destination::{SshDestination, SshDestinations, SshIdentity};
+pub use haproxy::ServiceOptions;
 pub use health::LinkHealth;
 pub use host_keys::{HostKeyStore, MemoryHostKeys, key_fingerprint};
+pub use install::services_script;
 pub use job::{JobOutput, JobRunner, MachineJob, SshTunnel};
 pub use known_hosts::keys_known_to_user;
 pub use kubernetes::brings_images;
@@ -44,6 +47,7 @@ pub use maintenance::{MaintenanceStage, MaintenanceState};
 pub use packages::missing_programs;
 pub use routes::{AllowedAddresses, Detours, MeshRoutes, tunnel_address};
 pub use ssh::{SshRunner, SshTimeouts};
+pub use standby::StandbySetup;
 pub use trial::TrialMachine;
 pub use x509::CertificateFields;
 
@@ -104,6 +108,7 @@ pub struct MachineAdapter<R = SshRunner> {
     authorities_after: Option<Date>,
     /// See [`Self::with_network_plugin`].
     cni: Option<CniName>,
+    standbys: Option<StandbySetup>,
 }
 
 impl MachineAdapter {
@@ -136,6 +141,7 @@ impl<R: JobRunner> MachineAdapter<R> {
             maintenance: None,
             authorities_after: None,
             cni: None,
+            standbys: None,
             runner,
             cluster: settings.cluster,
             uid: settings.uid,
@@ -181,7 +187,11 @@ impl<R: JobRunner> MachineAdapter<R> {
             Verb::Probe => {
                 let parts = [ACCESS, FAILOVER_LIB, HAPROXY_LIB, UPDATES, PROBE];
                 let job = MachineJob::reading("observe the machine", &parts, LIMIT)
-                    .with("Q_UPDATES", self.wanted_updates().to_owned());
+                    .with("Q_UPDATES", self.wanted_updates().to_owned())
+                    .with(
+                        "Q_STANDBY",
+                        self.standbys.iter().map(StandbySetup::expected).collect(),
+                    );
                 let output = at.run(job).await?;
                 let mut report = probe::parse_probe(&output.stdout, &at.owner);
                 if report.marked {

@@ -109,6 +109,7 @@ fn parse_service(line: &str) -> Option<(Kind, u64)> {
         "balancer" => Kind::LoadBalancer,
         "api-proxy" => Kind::ApiProxy,
         "failover" => Kind::FailoverAgent,
+        "standby" => Kind::Standby,
         _ => return None,
     };
     let fingerprint = match rest.split(' ').collect::<Vec<_>>()[..] {

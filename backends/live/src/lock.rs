@@ -29,6 +29,13 @@ pub struct LockHolder {
 }
 
 impl LockHolder {
+    /// The command of a standby on a machine. It gives a state in a bucket to any other one that asks.
+    pub const STANDBY: &str = "quorate standby";
+
+    pub(crate) fn is_standby(&self) -> bool {
+        self.command == Self::STANDBY
+    }
+
     /// This process, on this computer.
     pub(crate) fn of_this_process(command: &str) -> Self {
         Self {

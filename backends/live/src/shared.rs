@@ -83,6 +83,15 @@ impl SharedState {
         self.log.before()
     }
 
+    /// Calls this when another process asks for the lock.
+    pub(crate) fn when_wanted(&self, then: impl FnOnce() + Send + 'static) {
+        let wanted = self.log.wanted();
+        drop(self.requests.spawn(async {
+            wanted.await;
+            then();
+        }));
+    }
+
     /// The right to act.
     pub(crate) fn lease(&self) -> &Arc<Lease> {
         &self.lease

@@ -26,10 +26,10 @@ pub use error::StoreError;
 pub use inventory::{Inventory, MachineFacts};
 pub use pins::{HostKeyChanged, PinSource, PinnedKey, PinnedKeys};
 pub use place::make_private_dir;
-pub use runs::{RunRecord, unix_ms};
+pub use runs::{PROGRAM, RunRecord, unix_ms};
 
 pub(crate) use inventory::MachineObservation;
-pub(crate) use runs::{MAX_TRACE_BYTES, PROGRAM, TraceLine};
+pub(crate) use runs::{MAX_TRACE_BYTES, TraceLine};
 pub(crate) use transaction::WriteTransaction;
 
 use crate::lock::StateLock;

@@ -1,5 +1,6 @@
 // The lab's web server: answers each request on port 8080, and keeps connections open. A request has to arrive
-// in one piece. After SIGTERM it goes on for three seconds, until no node sends to it any more.
+// in one piece. After SIGTERM it goes on for three seconds, until no node sends to it any more. It sends datagrams
+// back, and so it does with a header of the PROXY protocol.
 #include <netinet/in.h>
 #include <signal.h>
 #include <sys/epoll.h>
@@ -18,21 +19,41 @@ static void watch(int poll, int socket) {
   epoll_ctl(poll, EPOLL_CTL_ADD, socket, &event);
 }
 
+static int answer(int client) {
+  char request[2048];
+  ssize_t size = read(client, request, sizeof request);
+  if (size <= 0) return -1;
+  if (request[0] == '\r') return send(client, request, size, MSG_NOSIGNAL);
+  return send(client, ANSWER, sizeof ANSWER - 1, MSG_NOSIGNAL);
+}
+
+static void echo(int datagrams) {
+  char text[2048];
+  struct sockaddr from;
+  socklen_t length = sizeof from;
+  ssize_t size = recvfrom(datagrams, text, sizeof text, 0, &from, &length);
+  if (size >= 0) sendto(datagrams, text, size, 0, &from, length);
+}
+
 int main(void) {
   struct sockaddr_in any = {.sin_family = AF_INET, .sin_port = htons(8080)};
   int listener = socket(AF_INET, SOCK_STREAM | SOCK_NONBLOCK, 0), poll = epoll_create1(0);
   if (bind(listener, (struct sockaddr *)&any, sizeof any) || listen(listener, 512)) return 1;
+  int datagrams = socket(AF_INET, SOCK_DGRAM | SOCK_NONBLOCK, 0);
+  if (bind(datagrams, (struct sockaddr *)&any, sizeof any)) return 1;
+  watch(poll, datagrams);
   signal(SIGTERM, stop);
   signal(SIGALRM, stop);
   watch(poll, listener);
   for (;;) {
     struct epoll_event event;
-    char request[2048];
     if (epoll_wait(poll, &event, 1, -1) != 1) continue;
     int ready = event.data.fd;
     if (ready == listener)
       watch(poll, accept(listener, 0, 0));
-    else if (read(ready, request, sizeof request) <= 0 || send(ready, ANSWER, sizeof ANSWER - 1, MSG_NOSIGNAL) < 0)
+    else if (ready == datagrams)
+      echo(datagrams);
+    else if (answer(ready) < 0)
       close(ready);
   }
 }

@@ -55,27 +55,33 @@ spec:
       endpoint: @NAMES@
     @BURST@- { name: own, type: static }
   mesh: { cidr: 10.88.0.0/24 }
-  @FAILOVER@failover: {}
+  @FAILOVER@failover: { pods: true }
   nodePools:
     @IN_A@- { name: cp-a, provider: a, region: lab, machineType: @TYPE_CP@, image: @NODE@, count: 1, roles: [control-plane] }
     @IN_D@- { name: cp-d, provider: d, region: lab, machineType: @TYPE_CP@, image: @NODE@, count: 1, roles: [control-plane] }
     - { name: cp-b, provider: b, region: lab, machineType: @TYPE_CP@, image: @NODE@, count: 1, roles: [control-plane] }
     - { name: cp-c, provider: c, region: lab, machineType: @TYPE_CP@, image: @NODE@, count: 1, roles: [control-plane] }
-    - { name: w-a, provider: a, region: lab, machineType: 1x1GiB, image: @NODE@, count: 1, roles: [worker] }
+    @USES_A@- { name: w-a, provider: a, region: lab, machineType: 1x1GiB, image: @NODE@, count: 1, roles: [worker] }
     - { name: w-b, provider: b, region: lab, machineType: 1x1GiB, image: @NODE@, count: 1, roles: [worker] }
     @WORKER_C@- { name: w-c, provider: c, region: lab, machineType: 1x1GiB, image: @NODE@, count: 1, roles: [worker] }
     @BURST@- { name: own, provider: own, hosts: [{ address: @OWN_ADDRESS@ }], roles: [worker], labels: { burst: "yes" } }
     @BURST@- { name: tainted, provider: b, region: lab, machineType: @CORES@x1GiB, capacity: { cpu: @CORES@, memory: 1Gi }, image: @NODE@, autoscale: { min: 0, max: 3 }, roles: [worker], labels: { burst: "yes" }, taints: [{ key: gpu, effect: NoSchedule }] }
     @BURST@- { name: cloud, provider: c, region: lab, machineType: @CORES@x1GiB, capacity: { cpu: @CORES@, memory: 1Gi }, image: @NODE@, autoscale: { min: 0, max: 3 }, roles: [worker], labels: { burst: "yes" } }
-    - { name: lb-a, provider: a, region: lab, machineType: 1x512MiB, image: @IMAGE@, count: 1, roles: [load-balancer] }
+    @USES_A@- { name: lb-a, provider: a, region: lab, machineType: 1x512MiB, image: @IMAGE@, count: 1, roles: [load-balancer] }
     - { name: lb-b, provider: b, region: lab, machineType: 1x512MiB, image: @IMAGE@, count: 1, roles: [load-balancer] }
     - { name: lb-c, provider: c, region: lab, machineType: 1x512MiB, image: @IMAGE@, count: 1, roles: [load-balancer] }
   loadBalancers:
     - name: edge
-      pools: [lb-a, lb-b, lb-c]
+      pools:
+        @USES_A@- lb-a
+        - lb-b
+        - lb-c
       roles:
         - { name: api, kind: api, port: 6443 }
-        @WEB@- { name: web, kind: ingress, port: 80, targetPort: 30080 }
+        @WEB@- { name: web, kind: ingress, port: 80, @WEB_TARGET@ }
+        @SERVICES@- { name: tcp, kind: ingress, port: 81, service: true }
+        @SERVICES@- { name: udp, kind: ingress, port: 81, protocol: udp, service: true }
+        @SERVICES@- { name: fixed, kind: ingress, port: 82, protocol: udp, targetPort: 30082 }
   dns:
     - provider: names
       zone: qlab.test

@@ -12,7 +12,7 @@ type Splice = (Range<usize>, String);
 
 /// Changes the manifest, or else the object that begins at this line. None if the text has no such
 /// document, or nothing at the path that could be changed.
-pub(super) fn edited(
+pub(crate) fn edited(
     text: &str,
     line: Option<usize>,
     operation: &PatchOperation,

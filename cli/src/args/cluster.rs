@@ -42,12 +42,15 @@ pub(crate) struct ConsentArgs {
     pub(crate) lost_provider: Vec<String>,
 }
 
+pub(crate) const DEFAULT_INTERVAL_S: u64 = 30;
+pub(crate) const DEFAULT_NOTICE_S: u64 = 300;
+
 #[derive(Debug, Args)]
 pub(crate) struct RunArgs {
     #[command(flatten)]
     pub(crate) wanted: ClusterArgs,
     /// Seconds between checks while the cluster matches the manifest
-    #[arg(long, value_name = "SECONDS", default_value_t = 30,
+    #[arg(long, value_name = "SECONDS", default_value_t = DEFAULT_INTERVAL_S,
           value_parser = clap::value_parser!(u64).range(1..=86_400))]
     pub(crate) interval: u64,
     /// Replace a machine that was set up if it does not answer for this many seconds; it is restarted after half of them
@@ -55,7 +58,7 @@ pub(crate) struct RunArgs {
           value_parser = clap::value_parser!(u64).range(30..=604_800))]
     pub(crate) patience: u64,
     /// Announce for this many seconds that a changed manifest removes machines or names, before its plan begins
-    #[arg(long, value_name = "SECONDS", default_value_t = 300,
+    #[arg(long, value_name = "SECONDS", default_value_t = DEFAULT_NOTICE_S,
           value_parser = clap::value_parser!(u64).range(0..=604_800))]
     pub(crate) notice: u64,
     /// Address on which to serve /metrics, /healthz and /readyz; port 0 picks a free port

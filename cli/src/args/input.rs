@@ -118,4 +118,6 @@ pub(crate) enum ObjectsSubject {
     Workloads,
     /// Storage classes and, with Rook, the Ceph cluster and its pools
     Storage,
+    /// Services that keep requests away from lost nodes; printed only if asked for
+    Services,
 }

@@ -6,7 +6,9 @@ use super::{
     SimCommand, StateCommand, StatusArgs,
 };
 use crate::exit::{APPLY_CODES, CHAOS_CODES, STATUS_CODES};
-use clap::Subcommand;
+use clap::{Args, Subcommand};
+use std::net::SocketAddr;
+use std::path::PathBuf;
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum LiveCommand {
@@ -17,6 +19,12 @@ pub(crate) enum LiveCommand {
     Apply(ApplyArgs),
     /// Run as a service that keeps the cluster as the manifest describes it
     Run(RunArgs),
+    /// Do the work of `run` while no other command has the state; `spec.standbys` installs this on machines
+    Standby(StandbyArgs),
+    /// Move users' traffic away from a provider that is half broken, and back
+    #[cfg(feature = "reports")]
+    #[command(subcommand)]
+    Traffic(TrafficCommand),
     /// Delete everything that belongs to a cluster, even if the cluster no longer works
     #[command(after_help = APPLY_CODES)]
     Destroy(DestroyArgs),
@@ -75,4 +83,40 @@ pub(crate) enum FailoverCommand {
     Run,
     /// Take back the detours and packet rules that a stopped agent has left on this machine
     Undo,
+}
+
+#[derive(Debug, Args)]
+pub(crate) struct StandbyArgs {
+    /// The state, as `s3://BUCKET/PREFIX`; it has the manifest that was applied last
+    #[arg(long, value_name = "URL")]
+    pub(crate) state: PathBuf,
+    /// Address on which to serve /metrics, /healthz and /readyz; port 0 picks a free port
+    #[arg(long, value_name = "ADDR", default_value = "127.0.0.1:9467")]
+    pub(crate) listen: SocketAddr,
+    /// Test the access to the state, the providers and the machines, and exit
+    #[arg(long)]
+    pub(crate) check: bool,
+}
+
+#[cfg(feature = "reports")]
+#[derive(Debug, Subcommand)]
+pub(crate) enum TrafficCommand {
+    /// Write `avoid: true` at a provider of the manifest, and apply that
+    #[command(after_help = APPLY_CODES)]
+    Avoid(TrafficArgs),
+    /// Remove `avoid` from a provider of the manifest, and apply that
+    #[command(after_help = APPLY_CODES)]
+    Restore(TrafficArgs),
+}
+
+#[cfg(feature = "reports")]
+#[derive(Debug, Args)]
+pub(crate) struct TrafficArgs {
+    #[command(flatten)]
+    pub(crate) wanted: super::ClusterArgs,
+    /// The provider's name in the manifest
+    pub(crate) provider: String,
+    /// Execute the plan without asking
+    #[arg(long, short)]
+    pub(crate) yes: bool,
 }

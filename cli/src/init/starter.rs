@@ -128,6 +128,15 @@ spec:
             scalar_text(&self.name),
             scalar_text(&self.kubernetes)
         );
+        if self.has_failover() {
+            out.push_str(
+                "  # Requests and pods leave lost nodes sooner. For that `apply` copies this program to the machines; if they
+  # have another processor, give it theirs with `--agent`.
+  failover: { pods: true }
+
+",
+            );
+        }
         if let Some(user) = &self.ssh_user {
             let _ = writeln!(out, "  ssh:\n    user: {}\n", scalar_text(user));
         }
@@ -153,6 +162,15 @@ spec:
             }
         }
         out
+    }
+
+    /// Whether it has witnesses enough.
+    fn has_failover(&self) -> bool {
+        let machines =
+            self.control_planes + self.workers + self.load_balancers + self.hosts.len() as u32;
+        self.control_planes >= 3
+            && (!self.clouds.is_empty() || self.hosts.len() >= 3)
+            && u64::from(machines) <= quorate_validate::MOST_FAILOVER_MACHINES
     }
 
     /// Machines of each role, spread over the providers.
@@ -321,6 +339,7 @@ mod tests {
             .unwrap_or_else(|| panic!("{text}\n{found:#?}"));
         assert!(found.is_empty(), "{text}\n{found:#?}");
         assert_eq!(manifest.spec.protect, Some(true));
+        assert_eq!(quorate_validate::failover_hint(&manifest), None);
         let found = quorate_validate::validate(&manifest);
         let errors = found.iter().filter(|one| one.severity == Severity::Error);
         assert_eq!(errors.count(), 0, "{text}\n{found:#?}");

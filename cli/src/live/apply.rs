@@ -92,9 +92,14 @@ pub(crate) fn apply(args: &ApplyArgs) -> Exit {
 
 /// Applies a manifest for a command that has already asked for confirmation.
 pub(crate) fn apply_confirmed(wanted: &args::ClusterArgs) -> Exit {
+    apply_plainly(wanted, true)
+}
+
+/// `quorate apply` with no other flag than perhaps `--yes`.
+pub(crate) fn apply_plainly(wanted: &args::ClusterArgs, yes: bool) -> Exit {
     apply(&ApplyArgs {
         wanted: wanted.clone(),
-        yes: true,
+        yes,
         plan: None,
         consent: ConsentArgs::default(),
         force_quorum: false,

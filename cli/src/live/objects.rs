@@ -18,13 +18,12 @@ pub(crate) fn run(args: &Args) -> Exit {
         Ok(manifest) => manifest,
         Err(exit) => return exit,
     };
-    let mut all = Vec::new();
-    if args.only != Some(ObjectsSubject::Workloads) {
-        all.extend(objects::storage(&manifest));
-    }
-    if args.only != Some(ObjectsSubject::Storage) {
-        all.extend(objects::workloads(&manifest));
-    }
+    let all = match args.only {
+        None => [objects::storage(&manifest), objects::workloads(&manifest)].concat(),
+        Some(ObjectsSubject::Storage) => objects::storage(&manifest),
+        Some(ObjectsSubject::Workloads) => objects::workloads(&manifest),
+        Some(ObjectsSubject::Services) => objects::services(&manifest),
+    };
     if all.is_empty() {
         terminal::eprint(
             "there are no objects to print: the manifest has no such workloads or storage\n",

@@ -3,6 +3,7 @@
 //! It uses the same engine and driver as `apply`. This file adds what a service needs: it reads a
 //! changed manifest, ignores one with mistakes, and reports its state over HTTP.
 
+pub(super) mod installed;
 mod metrics;
 mod opening;
 mod renewed_keys;
@@ -61,7 +62,7 @@ pub(crate) fn run(args: &RunArgs) -> Exit {
         Ok(manifest) => manifest,
         Err(exit) => return exit,
     };
-    runtime::runtime().block_on(standby::serve(args, manifest))
+    runtime::runtime().block_on(standby::serve(args, manifest, COMMAND))
 }
 
 fn refuse(text: &str) -> Exit {

@@ -139,7 +139,7 @@ pub(crate) fn open_state(
             if waiting.recv_timeout(SLOW_OPENING) == Err(RecvTimeoutError::Timeout) {
                 terminal::eprint(&format!(
                     "{} was not released: if its last user has died, this command takes over within \
-                     15 s\n",
+                     15 s, and from a standby within 30 s\n",
                     plain(&shown)
                 ));
             }

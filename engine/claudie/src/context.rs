@@ -5,7 +5,7 @@ use super::names::{as_label, free_name};
 use super::pool_uses::{PoolUse, pool_uses};
 use super::rules::{ClaudieIndex, ClaudiePool, clusters_path, load_balancers_path};
 use quorate_manifest::diagnostic::{Path, TextSpan};
-use quorate_manifest::manifest::{Credentials, Protocol};
+use quorate_manifest::manifest::Credentials;
 use quorate_manifest::yaml::YamlNode;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -96,7 +96,7 @@ impl<'i> ClusterTranslation<'i> {
     }
 }
 
-/// The load balancers of a cluster. One without machines or without roles over TCP does nothing and
+/// The load balancers of a cluster. One without machines or without roles does nothing and
 /// is left out.
 pub(super) fn load_balancers_of<'i>(
     index: &ClaudieIndex<'i>,
@@ -105,7 +105,7 @@ pub(super) fn load_balancers_of<'i>(
     let theirs = &index.input.spec.load_balancers;
     let forwards = |balancer: &LbCluster| {
         let mut roles = theirs.roles.iter();
-        roles.any(|role| role.protocol == Protocol::Tcp && balancer.roles.contains(&role.name))
+        roles.any(|role| role.is_forwarded() && balancer.roles.contains(&role.name))
     };
     let all = theirs.clusters.iter().enumerate();
     all.filter(|(_, balancer)| balancer.targeted_k8s == cluster.name)

@@ -57,8 +57,8 @@ pub(super) fn load_balancers(
     out
 }
 
-/// The roles that a load balancer forwards, in its order and with their places: each once, only the
-/// first one on each port, and none over UDP.
+/// The roles that a load balancer forwards, in its order and with their places: each once, and only the
+/// first one on each port.
 fn forwarded_roles<'i>(
     target: &ClusterTranslation<'i>,
     balancer: &LbCluster,
@@ -69,8 +69,10 @@ fn forwarded_roles<'i>(
         let number = all.iter().position(|role| role.name == *name);
         let number = number.expect("the rules have checked the role");
         let role = &all[number];
-        let taken = |(other, _): &(&ClaudieLbRole, Path)| other.port == role.port;
-        if role.protocol == Protocol::Tcp && !out.iter().any(taken) {
+        let taken = |(other, _): &(&ClaudieLbRole, Path)| {
+            (other.port, other.protocol) == (role.port, role.protocol)
+        };
+        if role.is_forwarded() && !out.iter().any(taken) {
             out.push((role, roles_path().index(number)));
         }
     }
@@ -117,8 +119,8 @@ fn translate_role(
             }
         }
     }
-    // API servers do not understand the PROXY protocol.
-    let proxied = kind == LbKind::Ingress;
+    // API servers do not understand the PROXY protocol, and it needs TCP.
+    let proxied = kind == LbKind::Ingress && role.protocol == Protocol::Tcp;
     LbRole {
         name: role.name.clone(),
         kind,
@@ -126,6 +128,7 @@ fn translate_role(
         target_port: (role.target_port != role.port).then(|| port(role.target_port)),
         protocol: role.protocol,
         target_pools,
+        service: false,
         proxy_protocol: proxied && role.settings.is_none_or(|settings| settings.proxy_protocol),
         sticky_sessions: role
             .settings

@@ -168,7 +168,7 @@ port: 80, => port: 64512, => Error claudie-port: Claudie reserves
 targetPort: 80 => targetPort: 6443 => Error claudie-port: the API server is reached at 6443
 targetPools: [wrk] => targetPools: [lbs] => Error claudie-role: the role `web` forwards
 targetPools: [wrk] => targetPools: [ctl] => Warning claudie-ignored-target: `ctl` runs no workloads
-protocol: tcp => protocol: udp => Warning claudie-ignored-udp: the role `web` is ignored
+protocol: tcp => protocol: udp =>
 targetPools: [wrk] => targetPools: [wrk], settings: {proxyProtocol: true, stickySessions: true} =>
 pools: [lbs] => pools: [] => Warning claudie-lb-machines: the load balancer has no machines
 roles: [web] => roles: [] => Warning claudie-role: the load balancer has no role

@@ -87,6 +87,7 @@ pub(super) fn translate(
         egress: quorate_manifest::manifest::Egress::default(),
         volumes: Default::default(),
         failover: None,
+        standbys: None,
         repair: Default::default(),
     };
     let manifest = Manifest {
@@ -191,6 +192,7 @@ fn providers(
         name_servers: Vec::new(),
         nat: false,
         failure_groups: Vec::new(),
+        avoid: false,
     };
     for (number, provider) in target.index.input.spec.providers.iter().enumerate() {
         let Some(name) = target.providers.get(provider.name.as_str()) else {

@@ -6,7 +6,6 @@ use super::input::{ClaudieCluster, DynamicPool, InputManifest, ProxyMode};
 use super::pools::PLACE_LABELS;
 use super::rules::{ClaudieIndex, ClaudiePool, clusters_path, providers_path, roles_path};
 use quorate_manifest::diagnostic::Path;
-use quorate_manifest::manifest::Protocol;
 use quorate_manifest::yaml::quote;
 use std::collections::BTreeSet;
 
@@ -62,13 +61,12 @@ pub(super) fn report_unsupported(
                 fix,
             );
         }
-        if role.protocol == Protocol::Udp {
+        if !role.is_forwarded() {
             let message = format!(
-                "the role {} is ignored: Quorate's load balancers forward TCP only, and one \
-                 without another role is left out",
+                "the role {} is ignored: API servers need TCP",
                 quote(&role.name)
             );
-            let fix = "use the provider's own load balancer to forward UDP to a node port";
+            let fix = "write `protocol: tcp`";
             let place = roles_path().index(number).field("protocol");
             report.warning("claudie-ignored-udp", &place, message, fix);
         } else if role.is_api()

@@ -73,6 +73,8 @@ pub struct AgentMessages {
 pub enum MachineState {
     /// No answer of it is overdue.
     Answers,
+    /// It is not lost, but traffic is to stay away from it: see [`Self::avoided_if`].
+    Avoided,
     /// It may be lost.
     Unknown,
     /// It is silent for this agent and for a majority of the witnesses. New connections should avoid it.
@@ -82,6 +84,16 @@ pub enum MachineState {
 }
 
 impl MachineState {
+    /// The state of a machine that the manifest may avoid.
+    #[must_use]
+    pub fn avoided_if(self, is_avoided: bool) -> Self {
+        match self {
+            // Those of a provider that is half broken are often late.
+            Self::Answers | Self::Unknown if is_avoided => Self::Avoided,
+            other => other,
+        }
+    }
+
     /// Whether it is lost or gone.
     #[must_use]
     pub fn is_lost(self) -> bool {

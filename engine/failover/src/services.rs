@@ -1,4 +1,4 @@
-//! Which pods of lost nodes leave their Services.
+//! Which pods of lost and avoided nodes leave their Services.
 
 use crate::MachineState;
 use std::collections::BTreeSet;
@@ -23,13 +23,20 @@ pub fn pods_to_withdraw<P: Ord>(
 ) -> BTreeSet<P> {
     let (mut withdrawn, mut kept) = (BTreeSet::new(), BTreeSet::new());
     for endpoints in services {
-        let serves = |it: &ServiceEndpoint<P>| it.ready && it.node == MachineState::Answers;
-        let pods = match endpoints.iter().any(serves) {
-            true => &mut withdrawn,
-            false => &mut kept,
-        };
-        let lost = endpoints.into_iter().filter(|it| it.node.is_lost());
-        pods.extend(lost.map(|it| it.pod));
+        let best = endpoints
+            .iter()
+            .filter(|it| it.ready)
+            .map(|it| it.node)
+            .min();
+        let best = best.filter(|it| *it <= MachineState::Avoided);
+        for ServiceEndpoint { pod, node, .. } in endpoints {
+            if node.is_lost() || node == MachineState::Avoided {
+                match best.is_some_and(|best| best < node) {
+                    true => withdrawn.insert(pod),
+                    false => kept.insert(pod),
+                };
+            }
+        }
     }
     withdrawn.retain(|pod| !kept.contains(pod));
     withdrawn
@@ -38,7 +45,7 @@ pub fn pods_to_withdraw<P: Ord>(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use MachineState::{Answers, Gone, Lost, Unknown};
+    use MachineState::{Answers, Avoided, Gone, Lost, Unknown};
 
     fn withdrawn(services: &[&[(char, bool, MachineState)]]) -> String {
         let endpoint = |&(pod, ready, node): &(_, _, _)| ServiceEndpoint { pod, ready, node };
@@ -55,6 +62,22 @@ mod tests {
             ('d', true, Answers),
         ];
         assert_eq!(withdrawn(&[&service]), "ab");
+    }
+
+    #[test]
+    fn an_avoided_pod_is_better_than_a_lost_one_or_none() {
+        for (other, expected) in [
+            (('b', true, Answers), "a"),
+            (('b', false, Answers), ""),
+            (('b', true, Avoided), ""),
+            (('b', true, Lost), "b"),
+        ] {
+            assert_eq!(
+                withdrawn(&[&[('a', true, Avoided), other]]),
+                expected,
+                "{other:?}"
+            );
+        }
     }
 
     #[test]

@@ -76,6 +76,7 @@ impl AddressBook {
                 | ResourceSpec::Worker { .. }
                 | ResourceSpec::ApiProxy { .. }
                 | ResourceSpec::FailoverAgent { .. }
+                | ResourceSpec::Standby { .. }
                 | ResourceSpec::StoragePool { .. },
             )
             | None => {}

@@ -2,7 +2,7 @@
 
 use super::API_PORT;
 use super::cluster_ports::cluster_ports;
-use crate::manifest::{Firewall, LbKind, Manifest, NodePool, Role};
+use crate::manifest::{Firewall, LbKind, Manifest, NodePool, Protocol, Role};
 use crate::resource::{MachineAccess, OpenPort, PacketFilter, ResourceSpec, RolePorts};
 use crate::topology::{Node, Topology};
 use crate::units::PortRange;
@@ -71,6 +71,7 @@ pub(super) fn region_firewall(manifest: &Manifest, provider: &str, region: &str)
         public_ports: public_ports(manifest),
         ssh: OpenPort {
             port: manifest.spec.ssh.port,
+            protocol: Protocol::Tcp,
             from: firewall(manifest).ssh,
         },
         roles: roles.into_iter().flatten().collect(),
@@ -91,6 +92,7 @@ fn public_ports(manifest: &Manifest) -> Vec<PortRange> {
 fn to_all(port: u16) -> OpenPort {
     OpenPort {
         port,
+        protocol: Protocol::Tcp,
         from: Vec::new(),
     }
 }
@@ -106,9 +108,13 @@ fn load_balancer_ports(manifest: &Manifest, pool: &NodePool) -> Vec<OpenPort> {
     let open = roles.map(|role| match role.kind {
         LbKind::Api => OpenPort {
             port: role.port,
+            protocol: Protocol::Tcp,
             from: firewall(manifest).api,
         },
-        LbKind::Ingress => to_all(role.port),
+        LbKind::Ingress => OpenPort {
+            protocol: role.protocol,
+            ..to_all(role.port)
+        },
     });
     open.collect()
 }
@@ -119,6 +125,7 @@ fn api_server_port(manifest: &Manifest, pool: &NodePool) -> Vec<OpenPort> {
     match serves && !has_api_balancer(manifest) {
         true => vec![OpenPort {
             port: API_PORT,
+            protocol: Protocol::Tcp,
             from: firewall(manifest).api,
         }],
         false => Vec::new(),
@@ -134,10 +141,11 @@ pub(super) fn has_api_balancer(manifest: &Manifest) -> bool {
 
 /// Each port once, in order, open to everybody to whom one of its entries opens it.
 fn merged(ports: impl IntoIterator<Item = OpenPort>) -> Vec<OpenPort> {
-    let mut all = BTreeMap::<u16, OpenPort>::new();
+    let mut all = BTreeMap::<_, OpenPort>::new();
     for open in ports {
-        match all.get_mut(&open.port) {
-            None => drop(all.insert(open.port, open)),
+        let key = (open.port, open.protocol);
+        match all.get_mut(&key) {
+            None => drop(all.insert(key, open)),
             Some(known) if known.from.is_empty() || open.from.is_empty() => known.from.clear(),
             Some(known) => {
                 known.from.extend(open.from);
@@ -203,11 +211,14 @@ mod tests {
         let entry = json!([{"name": "in", "pools": ["lb"], "roles": [
             {"name": "api", "kind": "api", "port": 8443, "targetPort": 6443},
             {"name": "web", "kind": "ingress", "port": 443},
+            {"name": "quic", "kind": "ingress", "port": 443, "protocol": "udp"},
         ]}]);
         let office = json!({"api": ["192.0.2.0/24"], "ssh": ["198.51.100.0/24"], "ports": [9100]});
         let desired = with_balancers(entry, office);
         let ports = |pool| serde_json::to_value(access(&desired, pool).ports).unwrap();
-        let own = json!([{"port": 443}, {"port": 8443, "from": ["192.0.2.0/24"]}]);
+        let own = json!([
+            {"port": 443}, {"port": 443, "protocol": "udp"}, {"port": 8443, "from": ["192.0.2.0/24"]},
+        ]);
         for (pool, open) in [("cp", &json!([])), ("w", &json!([])), ("lb", &own)] {
             assert_eq!(ports(pool), *open, "{pool}");
             let public = access(&desired, pool).public_ports;
@@ -280,6 +291,7 @@ mod tests {
     fn merged_ports_are_open_to_all_that_one_entry_lets_in() {
         let from = |port, blocks: &[&str]| OpenPort {
             port,
+            protocol: Protocol::Tcp,
             from: blocks.iter().map(|block| block.parse().unwrap()).collect(),
         };
         let (one, other) = ("192.0.2.0/24", "198.51.100.0/24");

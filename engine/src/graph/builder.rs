@@ -49,6 +49,7 @@ impl<'a> GraphBuilder<'a> {
             self.node(node);
         }
         self.failover_agents();
+        self.standbys();
         self.records();
         self.storage();
         self.resources

@@ -88,7 +88,9 @@ fn named((of, protocol, first, last): PortRow) -> ClusterPorts {
     }
 }
 
-fn node_ports(kubernetes: &Kubernetes) -> PortRange {
+/// The range of node ports.
+#[must_use]
+pub fn node_ports(kubernetes: &Kubernetes) -> PortRange {
     let arguments = kubernetes.api_server.extra_args.pairs();
     let mut arguments = arguments.into_iter();
     let given = arguments.find(|(name, _)| *name == NODE_PORTS_ARGUMENT);

@@ -1,41 +1,108 @@
-//! The failover agents: which machines are their witnesses and hubs.
+//! Quorate's own processes on machines: failover agents with their witnesses, hubs and duties, and standbys.
 
 use super::builder::GraphBuilder;
-use crate::manifest::Role;
-use crate::resource::ResourceSpec;
+use super::load_balancing::{entry_nodes, roles_on};
+use crate::manifest::{NodeTimers, Role};
+use crate::random::hash_name;
+use crate::resource::{AgentDuties, ResourceSpec, ServiceBalancer};
 use crate::topology::{Node, Topology};
 use std::collections::BTreeMap;
+use std::net::Ipv4Addr;
 
 /// The TCP port at which agents answer each other, on their mesh address.
 pub const FAILOVER_PORT: u16 = 7445;
+
+/// The same for what control planes and load balancers tell each other about Services.
+pub const SERVICES_PORT: u16 = 7446;
 
 /// Every agent that misses a machine asks all hubs, so there are few. With two, a region outlasts the loss of one.
 const HUBS_IN_A_REGION: usize = 2;
 
 impl GraphBuilder<'_> {
-    /// Adds an agent for each machine, if the manifest asks for them.
+    /// Adds an agent for each machine if the manifest has failover, and else where load balancers need one.
     pub(super) fn failover_agents(&mut self) {
         let topology = self.topology;
-        let failover = topology.manifest.spec.failover;
-        let Some(failover) = failover.filter(|it| it.endpoints || it.detours) else {
+        if !topology.manifest.spec.has_agents() {
             return;
-        };
-        let witnesses = topology
-            .with_role(Role::ControlPlane)
-            .filter(|_| failover.endpoints);
-        let witnesses: Vec<_> = witnesses.map(|node| node.mesh_address).collect();
-        let hubs = detour_hubs(topology).into_iter();
-        let hubs: Vec<_> = hubs.map(|at| topology.nodes[at].mesh_address).collect();
+        }
+        let failover = topology.manifest.spec.failover;
+        let is_everywhere = failover.is_some_and(|it| it.endpoints || it.detours);
+        let witnesses = topology.with_role(Role::ControlPlane);
+        let witnesses = addresses(witnesses.filter(|_| failover.is_some_and(|it| it.endpoints)));
+        let hubs = addresses(
+            detour_hubs(topology)
+                .into_iter()
+                .map(|at| &topology.nodes[at]),
+        );
         for node in &topology.nodes {
+            let duties = duties(topology, node);
+            let forwards = roles_on(topology, node).any(|(_, role)| role.needs_agent());
+            if !is_everywhere && !forwards && duties.is_empty() {
+                continue;
+            }
             let spec = ResourceSpec::FailoverAgent {
                 address: node.mesh_address,
                 witnesses: witnesses.clone(),
                 hubs: hubs.clone(),
+                duties,
             };
             let links = node.id.child("links");
             self.add(&node.id.child("failover"), &node.provider, spec, &[&links]);
         }
     }
+
+    /// Adds a standby for the first machine of each pool that is to have one.
+    pub(super) fn standbys(&mut self) {
+        let (topology, spec) = (self.topology, &self.topology.manifest.spec);
+        for pool in spec.standbys.iter().flat_map(|it| &it.pools) {
+            let mut nodes = topology.nodes.iter();
+            let Some(node) = nodes.find(|it| topology.pool_name(it) == pool) else {
+                continue;
+            };
+            let names = serde_json::to_string(&(&spec.providers, &spec.load_balancers, &spec.dns));
+            let standby = ResourceSpec::Standby {
+                names: hash_name(&names.expect("a manifest is plain data")),
+            };
+            let links = node.id.child("links");
+            self.add(
+                &node.id.child("standby"),
+                &node.provider,
+                standby,
+                &[&links],
+            );
+        }
+    }
+}
+
+fn duties(topology: &Topology, node: &Node) -> AgentDuties {
+    let (spec, mut duties) = (&topology.manifest.spec, AgentDuties::default());
+    if roles_on(topology, node).any(|(_, role)| role.service) {
+        duties.controllers = addresses(topology.with_role(Role::ControlPlane));
+    }
+    if !node.has_role(Role::ControlPlane) {
+        return duties;
+    }
+    for balancer in &spec.load_balancers {
+        let roles = balancer.roles.iter().filter(|role| role.service);
+        let ports: Vec<_> = roles.map(|role| (role.port, role.protocol)).collect();
+        if !ports.is_empty() {
+            duties.balancers.push(ServiceBalancer {
+                name: balancer.name.clone(),
+                ports,
+                machines: addresses(entry_nodes(topology, balancer)),
+            });
+        }
+    }
+    if spec.failover.is_some_and(|it| it.endpoints) {
+        duties.avoided = addresses(topology.nodes.iter().filter(|it| spec.avoids(&it.provider)));
+    }
+    let kubernetes = spec.kubernetes.as_ref().filter(|_| spec.evicts_early());
+    duties.evicts = kubernetes.map(|it| NodeTimers::of(it).toleration.as_secs());
+    duties
+}
+
+fn addresses<'a>(nodes: impl Iterator<Item = &'a Node>) -> Vec<Ipv4Addr> {
+    nodes.map(|node| node.mesh_address).collect()
 }
 
 /// The machines through which detours may lead, as indices of [`Topology::nodes`]. Machines that stay come first.

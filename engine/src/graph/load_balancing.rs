@@ -2,7 +2,7 @@
 
 use super::builder::GraphBuilder;
 use super::{API_PORT, record_id};
-use crate::manifest::{LbKind, Role};
+use crate::manifest::{LbKind, LbRole, LoadBalancer, Role};
 use crate::resource::{ForwardedPort, ProxyBackend, ResourceSpec};
 use crate::topology::{Node, Topology};
 
@@ -16,9 +16,7 @@ impl GraphBuilder<'_> {
                 .iter()
                 .find(|lb| lb.name == dns.load_balancer);
             let Some(balancer) = balancer else { continue };
-            let machines: Vec<_> = self
-                .topology
-                .load_balancer_nodes(balancer)
+            let machines: Vec<_> = entry_nodes(self.topology, balancer)
                 .map(|node| node.id.clone())
                 .collect();
             for name in dns.full_names() {
@@ -45,39 +43,57 @@ pub(super) fn backends<'a>(nodes: impl Iterator<Item = &'a Node>) -> Vec<ProxyBa
     nodes.map(backend).collect()
 }
 
+/// The machines of a load balancer to which clients are led: those at avoided providers only if it has no others.
+pub(super) fn entry_nodes<'a>(
+    topology: &'a Topology,
+    balancer: &'a LoadBalancer,
+) -> impl Iterator<Item = &'a Node> {
+    let is_avoided = |node: &Node| topology.manifest.spec.avoids(&node.provider);
+    let has_no_other = topology.load_balancer_nodes(balancer).all(is_avoided);
+    let nodes = topology.load_balancer_nodes(balancer);
+    nodes.filter(move |node| has_no_other || !is_avoided(node))
+}
+
+/// The roles of the load balancers on this node.
+pub(super) fn roles_on<'a>(
+    topology: &'a Topology,
+    node: &'a Node,
+) -> impl Iterator<Item = (&'a LoadBalancer, &'a LbRole)> {
+    let balancers = topology.manifest.spec.load_balancers.iter();
+    let here = balancers.filter(|lb| lb.pools.iter().any(|p| p == topology.pool_name(node)));
+    here.flat_map(|balancer| balancer.roles.iter().map(move |role| (balancer, role)))
+}
+
 /// The ports that the load balancers on this node forward.
 pub(super) fn forwards(topology: &Topology, node: &Node) -> Vec<ForwardedPort> {
-    let balancers = &topology.manifest.spec.load_balancers;
-    let here = balancers
-        .iter()
-        .filter(|lb| lb.pools.iter().any(|p| p == topology.pool_name(node)));
-    let mut forwards = Vec::new();
-    for balancer in here {
-        for role in &balancer.roles {
-            let api = role.kind == LbKind::Api;
-            let wanted = if api {
-                Role::ControlPlane
-            } else {
-                Role::Worker
-            };
-            let targeted = |node: &&Node| {
-                let pool = topology.pool_name(node);
-                role.target_pools.is_empty() || role.target_pools.iter().any(|p| p == pool)
-            };
-            let backends = backends(topology.with_role(wanted).filter(targeted));
-            forwards.push(ForwardedPort {
-                role: format!("{}/{}", balancer.name, role.name),
-                api,
-                port: role.port,
-                target_port: role
-                    .target_port
-                    .unwrap_or(if api { API_PORT } else { role.port }),
-                backends,
-                check: balancer.health_check,
-                proxy_protocol: role.proxy_protocol,
-                sticky: role.sticky_sessions,
-            });
+    let forward = |(balancer, role): (&LoadBalancer, &LbRole)| {
+        let api = role.kind == LbKind::Api;
+        let wanted = if api {
+            Role::ControlPlane
+        } else {
+            Role::Worker
+        };
+        let targeted = |node: &&Node| {
+            let pool = topology.pool_name(node);
+            role.target_pools.is_empty() || role.target_pools.iter().any(|p| p == pool)
+        };
+        let targets = || topology.with_role(wanted).filter(targeted);
+        let avoided = targets().filter(|it| topology.manifest.spec.avoids(&it.provider));
+        ForwardedPort {
+            role: format!("{}/{}", balancer.name, role.name),
+            api,
+            port: role.port,
+            target_port: role
+                .target_port
+                .unwrap_or(if api { API_PORT } else { role.port }),
+            backends: backends(targets()),
+            check: balancer.health_check,
+            proxy_protocol: role.proxy_protocol,
+            sticky: role.sticky_sessions,
+            protocol: role.protocol,
+            service: role.service,
+            avoided: avoided.map(|node| node.mesh_address).collect(),
         }
-    }
-    forwards
+    };
+    roles_on(topology, node).map(forward).collect()
 }

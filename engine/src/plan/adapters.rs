@@ -22,6 +22,7 @@ pub(super) fn adapter_of(kind: Kind, verb: Verb, provider: &str) -> AdapterId {
             | Kind::LoadBalancer
             | Kind::ApiProxy
             | Kind::FailoverAgent
+            | Kind::Standby
             | Kind::Worker,
             _,
         ) => AdapterId::Machines,

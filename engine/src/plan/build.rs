@@ -70,12 +70,13 @@ pub fn plan(desired: &Desired, observed: &Observation) -> Plan {
     build.workers(init, control_planes.last_update);
 
     build.load_balancers(&mut rerouting);
+    build.failover_agents(init);
     build.records();
     build.second_lists(&mut rerouting, &control_planes.joined);
     build.remove_old_records();
     build.storage(init);
     build.cluster_dns();
-    build.failover_agents(init);
+    build.standbys();
 
     // A machine is removed last: after its successor is ready, its data and pods have moved and
     // traffic avoids it.

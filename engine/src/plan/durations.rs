@@ -20,7 +20,7 @@ pub fn expected_duration(verb: Verb, kind: Kind) -> Span {
         // Boot, cloud-init and packages: 30 to 120 s.
         (Verb::Create, Kind::Host) => 90,
         (Verb::Update, Kind::Host) => 60,
-        (Verb::Create | Verb::Update, Kind::Peer | Kind::FailoverAgent) => 3,
+        (Verb::Create | Verb::Update, Kind::Peer | Kind::FailoverAgent | Kind::Standby) => 3,
         (Verb::Create | Verb::Update, Kind::Links | Kind::ApiProxy) => 1,
         (Verb::Create | Verb::Update, Kind::LoadBalancer) => 8,
         // kubeadm on a lab of three libvirt networks: init 15 to 27 s, join 11 to 30 s.

@@ -10,11 +10,14 @@ use serde::{Deserialize, Serialize};
 /// The port of ssh, unless the manifest names another one.
 const SSH_PORT: u16 = 22;
 
-/// A TCP port that is open to the outside.
+/// A port that is open to the outside.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct OpenPort {
     /// The port.
     pub port: u16,
+    /// TCP or UDP.
+    #[serde(default, skip_serializing_if = "Protocol::is_tcp")]
+    pub protocol: Protocol,
     /// The addresses to which it is open; none: all.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub from: Vec<Ipv4Net>,
@@ -26,6 +29,7 @@ impl OpenPort {
     pub fn ssh() -> Self {
         Self {
             port: SSH_PORT,
+            protocol: Protocol::Tcp,
             from: Vec::new(),
         }
     }

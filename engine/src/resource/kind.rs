@@ -42,6 +42,8 @@ pub enum Kind {
     StorageNode,
     /// The process on a machine that moves traffic away from lost nodes and broken paths.
     FailoverAgent,
+    /// Quorate itself on a machine, which keeps the cluster while no other command has the state.
+    Standby,
 }
 
 impl Kind {
@@ -67,6 +69,7 @@ impl Kind {
             Self::LoadBalancer => Some("balancer"),
             Self::ApiProxy => Some("api-proxy"),
             Self::FailoverAgent => Some("failover"),
+            Self::Standby => Some("standby"),
             Self::Network
             | Self::Firewall
             | Self::Machine
@@ -97,6 +100,7 @@ impl fmt::Display for Kind {
             Self::ClusterDns => "cluster DNS",
             Self::StorageNode => "storage node",
             Self::FailoverAgent => "failover agent",
+            Self::Standby => "standby",
         })
     }
 }

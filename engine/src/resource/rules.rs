@@ -43,7 +43,7 @@ impl FirewallRules {
         }
         for part in roles {
             for open in &part.ports {
-                let what = format!("tcp {}", open.port);
+                let what = format!("{} {}", open.protocol.name(), open.port);
                 rules.add(what, Some(part.role), open.blocks());
             }
         }
@@ -168,6 +168,7 @@ mod tests {
             public_ports: Vec::new(),
             ssh: OpenPort {
                 port: 2222,
+                protocol: Default::default(),
                 from: vec!["192.0.2.0/24".parse().unwrap()],
             },
             roles: vec![RolePorts {
@@ -175,6 +176,7 @@ mod tests {
                 pools: vec!["lb".to_owned()],
                 ports: vec![OpenPort {
                     port: 443,
+                    protocol: Default::default(),
                     from: Vec::new(),
                 }],
             }],

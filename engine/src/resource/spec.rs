@@ -1,8 +1,8 @@
 //! The desired state of each kind of resource, and its fingerprint.
 
 use super::{
-    ForwardedPort, Kind, LocalVolumes, MachineAccess, NodeMetadata, NodeSettings, OpenPort,
-    PodBridge, ProxyBackend, ResourceId, RolePorts,
+    AgentDuties, ForwardedPort, Kind, LocalVolumes, MachineAccess, NodeMetadata, NodeSettings,
+    OpenPort, PodBridge, ProxyBackend, ResourceId, RolePorts,
 };
 use crate::manifest::{DnsCheck, Domain, Egress, Role, StorageEngine};
 use crate::random::{hash_name, mix};
@@ -159,6 +159,14 @@ pub enum ResourceSpec {
         witnesses: Vec<Ipv4Addr>,
         /// Detours lead through one of these.
         hubs: Vec<Ipv4Addr>,
+        /// What else it does.
+        #[serde(default, skip_serializing_if = "AgentDuties::is_empty")]
+        duties: AgentDuties,
+    },
+    /// See [`Kind::Standby`].
+    Standby {
+        /// A hash of what health checks of names need of the manifest. A standby reads that when it starts.
+        names: u64,
     },
     /// See [`Kind::RecordSet`].
     RecordSet {
@@ -207,6 +215,7 @@ impl ResourceSpec {
             Self::LoadBalancer { .. } => Kind::LoadBalancer,
             Self::ApiProxy { .. } => Kind::ApiProxy,
             Self::FailoverAgent { .. } => Kind::FailoverAgent,
+            Self::Standby { .. } => Kind::Standby,
             Self::RecordSet { .. } => Kind::RecordSet,
             Self::StoragePool { .. } => Kind::StoragePool,
         }
@@ -227,6 +236,7 @@ impl ResourceSpec {
             | Self::LoadBalancer { .. }
             | Self::ApiProxy { .. }
             | Self::FailoverAgent { .. }
+            | Self::Standby { .. }
             | Self::RecordSet { .. }
             | Self::StoragePool { .. } => None,
         }
@@ -262,6 +272,7 @@ impl ResourceSpec {
             | Self::LoadBalancer { .. }
             | Self::ApiProxy { .. }
             | Self::FailoverAgent { .. }
+            | Self::Standby { .. }
             | Self::StoragePool { .. } => &[],
         }
     }

@@ -51,6 +51,8 @@ mod workload_nodes;
 mod workload_room;
 mod workloads;
 
+pub use failover::{MOST_FAILOVER_MACHINES, failover_hint};
+
 use quorate_engine::diagnostic::Finding;
 use quorate_engine::manifest::Manifest;
 use quorate_engine::text::plain;
@@ -83,6 +85,8 @@ pub const CODES: &[&str] = &[
     "unused-load-balancer-pool",
     // orchestrator
     "orchestrator-nowhere",
+    "standby-pool-unfit",
+    "standbys-in-one-place",
     "backup-shares-fate",
     // providers
     "provider-without-machines",
@@ -135,6 +139,7 @@ pub const CODES: &[&str] = &[
     // ports
     "port-zero",
     "load-balancer-over-udp",
+    "service-port-with-target",
     "proxy-protocol-to-api",
     "api-target-port",
     "port-clash",
@@ -185,6 +190,7 @@ pub const CODES: &[&str] = &[
     "etcd-behind-nat",
     // failover
     "failover-without-witnesses",
+    "provider-avoided",
     "failover-too-many-machines",
     // mtu
     "mesh-mtu-too-large",

@@ -2,9 +2,10 @@
 
 use super::view::{ManifestView, suggest_name, with_paths};
 use quorate_engine::diagnostic::{Finding, Path};
-use quorate_engine::manifest::Role;
+use quorate_engine::manifest::{Domain, Role};
 
 pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
+    standbys(view, found);
     for (path, name) in named_providers(view) {
         if view.provider(name).is_none() {
             let known = view.spec.providers.iter().map(|it| it.name.as_str());
@@ -29,6 +30,33 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
                 .why("the backups are out of reach when they are needed")
                 .fix("use a bucket at another provider"),
         );
+    }
+}
+
+fn standbys(view: ManifestView<'_>, found: &mut Vec<Finding>) {
+    let Some(names) = view.spec.standbys.as_ref().map(|it| &it.pools) else {
+        return;
+    };
+    let list = view.spec_path("standbys").field("pools");
+    super::references::pools(view, list.clone(), names, found);
+    for (at, name) in names.iter().enumerate() {
+        let why = match view.pool(name) {
+            _ if names[..at].contains(name) => "is named twice",
+            Some(pool) if pool.node_range().0 == 0 => "may have no machine",
+            _ => continue,
+        };
+        let finding = Finding::error(
+            "standby-pool-unfit",
+            &list.index(at),
+            format!("`{name}` {why}"),
+        );
+        found.push(finding.fix("name another pool, such as one of control planes"));
+    }
+    let pools: Option<Vec<_>> = names.iter().map(|name| view.pool(name)).collect();
+    if pools.is_some_and(|it| view.place_count(it.into_iter(), Domain::Provider) < 2) {
+        let message = "no standby is left after the loss of one provider";
+        let finding = Finding::warning("standbys-in-one-place", &list, message);
+        found.push(finding.fix("name pools at several providers"));
     }
 }
 
@@ -66,7 +94,17 @@ pub(crate) mod tests {
 
     pub(crate) fn cases() -> Vec<RuleCase> {
         let at_htz = json!([{"provider": "htz"}]);
+        let standbys = |code, pools: &[&str]| {
+            case(
+                code,
+                "/spec/standbys",
+                json!({"pools": pools, "home": "standby"}),
+            )
+        };
         vec![
+            standbys("standbys-in-one-place", &["workers-htz"]),
+            standbys("standby-pool-unfit", &["workers-htz"; 2]).with("standbys-in-one-place"),
+            standbys("unknown-pool", &["workers-htz", "none"]),
             case("orchestrator-nowhere", PLACES, json!({"at": []})),
             case(
                 "unknown-provider",

@@ -2,7 +2,7 @@
 
 use super::view::{ManifestView, with_paths};
 use quorate_engine::diagnostic::{Finding, Path};
-use quorate_engine::graph::{FAILOVER_PORT, component_ports};
+use quorate_engine::graph::{FAILOVER_PORT, SERVICES_PORT, component_ports};
 use quorate_engine::manifest::{Kubernetes, LbKind, LbRole, NodePool, Protocol, Role};
 use std::collections::BTreeMap;
 
@@ -49,22 +49,20 @@ fn require_port(path: &Path, port: u16, found: &mut Vec<Finding>) {
 }
 
 fn protocol(path: &Path, role: &LbRole, found: &mut Vec<Finding>) {
-    if role.protocol == Protocol::Udp {
+    let is_api = role.kind == LbKind::Api;
+    if role.protocol == Protocol::Udp && (is_api || role.proxy_protocol) {
+        let (message, fix) = match is_api {
+            true => ("API servers need TCP", "remove `protocol`"),
+            false => ("the PROXY protocol needs TCP", "remove `proxyProtocol`"),
+        };
         found.push(
-            Finding::error(
-                "load-balancer-over-udp",
-                &path.field("protocol"),
-                "load balancers forward TCP only",
-            )
-            .why(
-                "load balancers run HAProxy, which would listen on the TCP port with this number \
-                 instead",
-            )
-            .fix(
-                "remove the role, and use the provider's own load balancer to forward UDP to a \
-                 node port of the workers",
-            ),
+            Finding::error("load-balancer-over-udp", &path.field("protocol"), message).fix(fix),
         );
+    }
+    if role.service && (is_api || role.target_port.is_some()) {
+        let message = "the Service that takes this port decides where it leads";
+        let finding = Finding::error("service-port-with-target", &path.field("service"), message);
+        found.push(finding.fix("use `kind: ingress` without `targetPort`, or remove `service`"));
     }
     if role.kind == LbKind::Ingress {
         return;
@@ -92,25 +90,19 @@ fn protocol(path: &Path, role: &LbRole, found: &mut Vec<Finding>) {
     }
 }
 
-/// What listens on TCP ports of a pool's nodes apart from load balancers. `ssh_port`: that of machines
+/// What listens on ports of a pool's nodes apart from load balancers. `ssh_port`: that of machines
 /// that providers create.
 fn ports_in_use(
     kubernetes: Option<&Kubernetes>,
     pool: &NodePool,
     ssh_port: u16,
-) -> BTreeMap<u16, String> {
+) -> BTreeMap<(u16, Protocol), String> {
     let mut taken = BTreeMap::new();
     let mut take = |port: u16, who: &str| {
-        taken.insert(port, who.to_owned());
+        taken.insert((port, Protocol::Tcp), who.to_owned());
     };
     if pool.roles.contains(&Role::ControlPlane) {
         take(API_SERVER_PORT, "the API server");
-    }
-    let components = kubernetes.map(|kubernetes| component_ports(kubernetes, pool));
-    let components = components.into_iter().flatten();
-    for part in components.filter(|part| part.protocol == Protocol::Tcp) {
-        let who = format!("`{}`", part.of);
-        (part.ports.first..=part.ports.last).for_each(|port| take(port, &who));
     }
     take(22, "sshd");
     if pool.hosts.is_empty() {
@@ -119,23 +111,32 @@ fn ports_in_use(
     for host in &pool.hosts {
         take(host.ssh_port, "sshd");
     }
+    let components = kubernetes.map(|kubernetes| component_ports(kubernetes, pool));
+    for part in components.into_iter().flatten() {
+        let ports = part.ports.first..=part.ports.last;
+        taken.extend(ports.map(|port| ((port, part.protocol), format!("`{}`", part.of))));
+    }
     taken
 }
 
 fn port_clashes(view: ManifestView<'_>, pool: &NodePool, found: &mut Vec<Finding>) {
     let kubernetes = view.spec.kubernetes.as_ref();
     let mut taken = ports_in_use(kubernetes, pool, view.spec.ssh.port);
-    if view.spec.failover.is_some() {
-        taken.insert(FAILOVER_PORT, "the failover agent".to_owned());
+    taken.insert((view.spec.mesh.port, Protocol::Udp), "the mesh".to_owned());
+    let mut roles = view.spec.load_balancers.iter().flat_map(|it| &it.roles);
+    for (port, is_used) in [
+        (FAILOVER_PORT, view.spec.has_agents()),
+        (SERVICES_PORT, roles.any(|it| it.service)),
+    ] {
+        taken.extend(is_used.then(|| ((port, Protocol::Tcp), "the failover agent".to_owned())));
     }
     for (path, balancer) in with_paths(view.spec_path("loadBalancers"), &view.spec.load_balancers) {
         if !balancer.pools.contains(&pool.name) {
             continue;
         }
-        let over_tcp = |(_, role): &(Path, &LbRole)| role.protocol == Protocol::Tcp;
-        for (path, role) in with_paths(path.field("roles"), &balancer.roles).filter(over_tcp) {
+        for (path, role) in with_paths(path.field("roles"), &balancer.roles) {
             let who = format!("`{}/{}`", balancer.name, role.name);
-            if let Some(other) = taken.insert(role.port, who.clone())
+            if let Some(other) = taken.insert((role.port, role.protocol), who.clone())
                 && other != who
                 && !found
                     .iter()
@@ -170,7 +171,8 @@ pub(crate) mod tests {
             case("port-zero", "/spec/nodePools/3/hosts/0/sshPort", json!(0)),
             case("port-zero", "/spec/ssh/port", json!(0)),
             case("port-zero", "/spec/firewall", json!({"ports": [8080, 0]})),
-            case("load-balancer-over-udp", &role(1, "protocol"), json!("udp")).with_error(),
+            case("load-balancer-over-udp", &role(0, "protocol"), json!("udp")).with_error(),
+            case("service-port-with-target", &role(0, "service"), json!(true)).with_error(),
             case(
                 "proxy-protocol-to-api",
                 &role(0, "proxyProtocol"),
@@ -211,11 +213,13 @@ pub(crate) mod tests {
     }
 
     #[test]
-    fn udp_role_reports_only_its_protocol() {
+    fn udp_ports_clash_only_with_each_other() {
         let path = "/spec/loadBalancers/1/roles/-";
-        let role = json!({"name": "quic", "kind": "ingress", "port": 443, "protocol": "udp"});
+        let role =
+            |port| json!({"name": "quic", "kind": "ingress", "port": port, "protocol": "udp"});
         assert_codes(vec![
-            case("load-balancer-over-udp", path, role).with_error(),
+            RuleCase::clean(path, role(443)),
+            case("port-clash", path, role(51_820)),
         ]);
     }
 }

@@ -46,7 +46,12 @@ fn provider(view: ManifestView<'_>, path: &Path, name: &str, found: &mut Vec<Fin
     }
 }
 
-fn pools(view: ManifestView<'_>, list: Path, names: &[String], found: &mut Vec<Finding>) {
+pub(super) fn pools(
+    view: ManifestView<'_>,
+    list: Path,
+    names: &[String],
+    found: &mut Vec<Finding>,
+) {
     for (path, name) in with_paths(list, names) {
         if view.pool(name).is_none() {
             let known = view.spec.node_pools.iter().map(|p| p.name.as_str());

@@ -102,6 +102,8 @@ pub struct DisplacedPod {
     pub volume: bool,
     /// How long it stays on the lost node, if that is not the cluster's default.
     pub toleration: Option<Span>,
+    /// Failover agents evict it, so it waits for no taint.
+    pub is_evicted_early: bool,
 }
 
 /// A workload that the loss leaves fewer pods than it needs.

@@ -73,6 +73,7 @@ impl SimCloud {
             | Kind::LoadBalancer
             | Kind::ApiProxy
             | Kind::FailoverAgent
+            | Kind::Standby
             | Kind::StoragePool
             | Kind::ClusterDns
             | Kind::StorageNode => false,

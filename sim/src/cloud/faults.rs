@@ -108,6 +108,7 @@ impl<'a> ResourcePlace<'a> {
             | ResourceSpec::LoadBalancer { .. }
             | ResourceSpec::ApiProxy { .. }
             | ResourceSpec::FailoverAgent { .. }
+            | ResourceSpec::Standby { .. }
             | ResourceSpec::RecordSet { .. }
             | ResourceSpec::StoragePool { .. } => Self::default(),
         }

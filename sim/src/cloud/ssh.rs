@@ -33,7 +33,7 @@ const fn install_time(kind: Kind) -> Option<LognormalTime> {
         // One file and one command.
         Kind::Links | Kind::ApiProxy => Some(lognormal(600, 0.2)),
         // 5 to 10 s.
-        Kind::LoadBalancer => Some(lognormal(7_000, 0.15)),
+        Kind::LoadBalancer | Kind::Standby => Some(lognormal(7_000, 0.15)),
         // 10 to 20 s: kubeadm join.
         Kind::Worker => Some(lognormal(14_000, 0.15)),
         Kind::EtcdMember
@@ -59,6 +59,7 @@ const fn removal_time(kind: Kind) -> LognormalTime {
         | Kind::LoadBalancer
         | Kind::ApiProxy
         | Kind::FailoverAgent
+        | Kind::Standby
         | Kind::Network
         | Kind::Firewall
         | Kind::Machine
@@ -74,7 +75,7 @@ const fn prerequisites(kind: Kind) -> &'static [Kind] {
     match kind {
         Kind::Peer | Kind::LoadBalancer => &[Kind::Host],
         Kind::Links => &[Kind::Peer],
-        Kind::FailoverAgent => &[Kind::Links],
+        Kind::FailoverAgent | Kind::Standby => &[Kind::Links],
         Kind::ApiProxy => &[Kind::Host],
         Kind::Worker => &[Kind::Host, Kind::Links, Kind::ApiProxy],
         Kind::Host

@@ -9,17 +9,15 @@
 use super::election::ElectedComponent;
 use super::pod::{PodId, PodState};
 use super::workload::WorkloadId;
-use super::{ApiCaller, KubeEnv, KubeEvent, SimKube};
-use quorate_failover::{MachineState, ServiceEndpoint, pods_to_withdraw};
-use std::collections::BTreeMap;
+use super::{KubeEnv, SimKube};
 use std::sync::Arc;
 
 /// Ready pods by workload: one entry for each, in order of machine.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub(super) struct EndpointTable {
-    machines: Vec<Vec<u16>>,
+    pub(super) machines: Vec<Vec<u16>>,
     /// The pods themselves, in the same order.
-    pods: Vec<Vec<PodId>>,
+    pub(super) pods: Vec<Vec<PodId>>,
 }
 
 impl SimKube {
@@ -80,49 +78,6 @@ impl SimKube {
         self.update_proxies(g);
     }
 
-    /// The failover agent of a control plane marks pods of lost nodes as not ready, and takes them out of the
-    /// endpoints itself. Each workload has a Service, and so has each pod in `alone`. Returns how many it has marked.
-    pub fn withdraw<G: KubeEnv>(
-        &mut self,
-        g: &mut G,
-        witness: u16,
-        nodes: &BTreeMap<u16, MachineState>,
-        alone: &[PodId],
-    ) -> usize {
-        let table = Arc::clone(&self.endpoints);
-        let services = table.machines.iter().zip(&table.pods);
-        let services =
-            services.map(|(machines, pods)| machines.iter().copied().zip(pods.iter().copied()));
-        let endpoint = |(machine, pod)| ServiceEndpoint {
-            pod: (machine, pod),
-            ready: true,
-            node: nodes
-                .get(&machine)
-                .copied()
-                .unwrap_or(MachineState::Unknown),
-        };
-        let mut withdrawn = pods_to_withdraw(services.clone().map(|it| it.map(endpoint).collect()));
-        withdrawn.retain(|(_, pod)| self.pods.contains_key(pod) && !alone.contains(pod));
-        if withdrawn.is_empty() || !g.api_writable(ApiCaller::ControlPlane(witness)) {
-            return 0;
-        }
-        for (machine, pod) in &withdrawn {
-            self.set_ready(*pod, false);
-            self.node_mut(*machine)
-                .expect("it has a pod")
-                .has_pending_work = true;
-        }
-        let left = services.map(|it| {
-            it.filter(|pod| !withdrawn.contains(pod))
-                .unzip::<_, _, Vec<_>, Vec<_>>()
-        });
-        let (machines, pods) = left.unzip();
-        self.endpoints = Arc::new(EndpointTable { machines, pods });
-        g.after(self.settings.proxy_lag, KubeEvent::Withdrawn);
-        self.queue_follow_ups(g);
-        withdrawn.len()
-    }
-
     /// Each kube-proxy that reaches the API reads the endpoints.
     pub(super) fn update_proxies<G: KubeEnv>(&mut self, g: &mut G) {
         for machine in self.node_numbers() {
@@ -135,7 +90,8 @@ impl SimKube {
 
     /// Builds the current list of endpoints for the nodes.
     pub(super) fn publish(&mut self) {
-        let all = (0..self.workloads.len()).map(|at| self.ready_pods(WorkloadId(at as u16)));
+        let all = (0..self.workloads.len())
+            .map(|at| self.without_avoided(self.ready_pods(WorkloadId(at as u16))));
         let parts =
             |pods: Vec<(u16, PodId)>| -> (Vec<u16>, Vec<PodId>) { pods.into_iter().unzip() };
         let (machines, pods) = all.map(parts).unzip();

@@ -32,6 +32,8 @@ pub struct WorkloadSpec {
     pub min_available: Option<u32>,
     /// How long its pods tolerate a NoExecute taint; `None` for the cluster's default.
     pub toleration: Option<Span>,
+    /// Failover agents may evict its pods.
+    pub is_evicted_early: bool,
 }
 
 impl WorkloadSpec {
@@ -52,6 +54,7 @@ impl WorkloadSpec {
             volumes: VolumeClass::default(),
             min_available: workload.own_budget(),
             toleration: workload.own_toleration(),
+            is_evicted_early: workload.is_evicted_early(),
         }
     }
 }

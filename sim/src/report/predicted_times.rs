@@ -61,7 +61,7 @@ pub struct PredictedTime {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum PredictionAgreement {
-    /// Both medians are within a fifth of one another, or within [`INSTANT_MS`].
+    /// Both medians are within a fifth of one another, or within [`INSTANT_MS`]; downtimes within a factor of two.
     Close,
     /// They are not.
     Off,
@@ -112,7 +112,7 @@ pub fn predicted_times(
     predicted: &[RunOutcome],
     measured: &[RunOutcome],
 ) -> Vec<PredictedTime> {
-    let (guessed, seen) = (times(predicted), times(measured));
+    let (guessed, seen) = (times(scenario, predicted), times(scenario, measured));
     let mut keys: Vec<&TimeKey> = guessed.keys().chain(seen.keys()).collect();
     keys.sort_unstable();
     keys.dedup();
@@ -129,7 +129,11 @@ pub fn predicted_times(
             (Some(p), Some(m)) if p.p50 > 0 => Some(m.p50 as f64 / p.p50 as f64),
             _ => None,
         };
-        let verdict = PredictionAgreement::of(predicted.as_ref(), measured.as_ref());
+        let is_near = key.rank == DOWNTIME && ratio.is_some_and(|it| (0.5..=2.0).contains(&it));
+        let verdict = match PredictionAgreement::of(predicted.as_ref(), measured.as_ref()) {
+            PredictionAgreement::Off if is_near => PredictionAgreement::Close,
+            other => other,
+        };
         PredictedTime {
             fault: format!("{fault} in \"{}\"", phase.name),
             what: key.what.clone(),
@@ -161,10 +165,13 @@ struct TimeKey {
     what: String,
 }
 
-fn times(runs: &[RunOutcome]) -> BTreeMap<TimeKey, Vec<u64>> {
+fn times(scenario: &Scenario, runs: &[RunOutcome]) -> BTreeMap<TimeKey, Vec<u64>> {
     let mut all: BTreeMap<TimeKey, Vec<u64>> = BTreeMap::new();
     for cost in runs.iter().flat_map(|run| &run.series.costs) {
-        for (rank, what, ms) in times_of_fault(cost) {
+        for (rank, what, ms) in times_of_fault(cost)
+            .into_iter()
+            .chain(downtimes(scenario, cost))
+        {
             let key = TimeKey {
                 phase: cost.phase,
                 fault: cost.fault,
@@ -175,6 +182,18 @@ fn times(runs: &[RunOutcome]) -> BTreeMap<TimeKey, Vec<u64>> {
         }
     }
     all
+}
+
+/// The rank of downtimes. They count requests, so chance changes them more than other times.
+const DOWNTIME: u8 = 7;
+
+/// The failed requests of each population, as the time in which it sends so many.
+fn downtimes(scenario: &Scenario, cost: &FaultCost) -> impl Iterator<Item = (u8, String, u64)> {
+    scenario.clients.iter().filter_map(|clients| {
+        let felt = cost.clients.iter().find(|felt| felt.of == clients.name)?;
+        let ms = (felt.failed * 1_000_000).checked_div(clients.rate.0)?;
+        Some((DOWNTIME, format!("{}: downtime", felt.of), ms))
+    })
 }
 
 fn times_of_fault(cost: &FaultCost) -> Vec<(u8, String, u64)> {
@@ -309,6 +328,25 @@ mod tests {
             PredictionAgreement::of(None, spread(1, 5).as_ref()),
             PredictionAgreement::Alone
         );
+    }
+
+    #[test]
+    fn downtimes_are_close_within_a_factor_of_two() {
+        let text = r#"{"apiVersion":"quorate.dev/v1","kind":"Scenario","name":"s","manifest":"m",
+            "clients":[{"name":"kubectl","through":"a/b","rate":"5/s"}],
+            "phases":[{"name":"p","for":"3s","faults":[{"do":"node.kill"}]}],"expect":[]}"#;
+        let scenario = serde_json::from_str(text).unwrap();
+        for (failed, verdict) in [
+            (6, PredictionAgreement::Close),
+            (7, PredictionAgreement::Off),
+        ] {
+            let mut measured = run(None, 0);
+            measured.series.costs[0].clients[0].failed = failed;
+            let row = predicted_times(&scenario, &[run(None, 0)], &vec![measured; 5])
+                .pop()
+                .unwrap();
+            assert_eq!((row.predicted.unwrap().p50, row.verdict), (600, verdict));
+        }
     }
 
     #[test]

@@ -86,7 +86,8 @@ pub(super) fn predicted_times(at: usize, all: &[PredictedTime]) -> PageTable {
     ];
     let caption = "Predicted and measured, in seconds from the fault. Predicted: median (10 to 90 % of \
                    simulated runs). Measured: least / median / most. Close: the medians differ by \
-                   less than a fifth, or by less than 0.1 s.";
+                   less than a fifth, or by less than 0.1 s. Downtime is the failed requests over their \
+                   rate, and close within a factor of two.";
     let mut table = PageTable::new(format!("times-{at}"), caption, columns);
     for one in all {
         let tone = match one.verdict {

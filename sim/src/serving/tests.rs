@@ -92,7 +92,8 @@ fn fixture(needs: &[ServingNeed]) -> ServingFixture {
 impl ServingFixture {
     fn ask(&mut self, requests: std::ops::Range<u64>) {
         for request in requests {
-            self.serving.serve(&mut self.env, request, 9, WEB);
+            self.serving
+                .serve(&mut self.env, (request, mix(request)), 9, WEB);
         }
     }
 

@@ -119,7 +119,10 @@ impl LoadBalancerSet {
         let none_left = backends.is_empty();
         let backend = backends.backend(at)?;
         let machine = backend.machine;
-        backend.resting = restful && ok && backend.is_fully_up(&settings);
+        backend.resting = restful
+            && ok
+            && backend.is_fully_up(&settings)
+            && env.accepts_every_check(at.role, machine);
         if !backend.resting {
             let next = backend.next_check_after(&settings);
             env.after(next, TrafficEvent::Check(at));

@@ -282,6 +282,10 @@ pub trait TrafficEnv {
     fn accepts_check(&self, _role: u16, _machine: u16) -> bool {
         true
     }
+    /// Whether that does not depend on the pod that the check meets.
+    fn accepts_every_check(&self, _role: u16, _machine: u16) -> bool {
+        true
+    }
 
     /// Whether what checks the addresses of this record set runs now.
     fn checks_record(&self, _record: u16) -> bool {

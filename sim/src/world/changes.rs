@@ -191,7 +191,9 @@ impl SimWorld {
                 address,
                 witnesses,
                 hubs,
+                duties,
             } => {
+                self.shared.machine_mut(endpoint).duties = duties.clone();
                 self.shared.machine_mut(endpoint).failover = Some(AgentSettings {
                     address: *address,
                     witnesses: witnesses.clone(),
@@ -235,6 +237,7 @@ impl SimWorld {
             | ResourceSpec::EtcdMember { .. }
             | ResourceSpec::ControlPlane { .. }
             | ResourceSpec::RecordSet { .. }
+            | ResourceSpec::Standby { .. }
             | ResourceSpec::StoragePool { .. } => {}
         }
     }
@@ -298,6 +301,7 @@ impl SimWorld {
             Kind::ApiProxy => self.shared.machine_mut(endpoint).proxy = None,
             Kind::FailoverAgent => {
                 self.shared.machine_mut(endpoint).failover = None;
+                self.shared.machine_mut(endpoint).duties = Default::default();
                 self.configure_failover(endpoint);
             }
             Kind::LoadBalancer => self.remove_load_balancer(endpoint),
@@ -314,6 +318,7 @@ impl SimWorld {
             | Kind::RecordSet
             | Kind::StoragePool
             | Kind::ClusterDns
+            | Kind::Standby
             | Kind::StorageNode => {}
         }
     }

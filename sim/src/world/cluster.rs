@@ -307,6 +307,7 @@ impl SimWorld {
             | ResourceSpec::LoadBalancer { .. }
             | ResourceSpec::ApiProxy { .. }
             | ResourceSpec::FailoverAgent { .. }
+            | ResourceSpec::Standby { .. }
             | ResourceSpec::RecordSet { .. } => panic!("{} is not for the cluster", resource.id),
         }
     }

@@ -74,6 +74,8 @@ pub(crate) enum ModelEffect {
         request: RequestId,
         endpoint: u16,
         workload: WorkloadId,
+        /// It decides about the pod.
+        connection: u64,
     },
     /// Its answer.
     Served {

@@ -6,6 +6,7 @@ use crate::failover::{FailoverEnv, FailoverNote, TICK};
 use crate::outcome::TimelineTrack;
 use quorate_engine::text::count_text;
 use quorate_engine::time::{Span, Time};
+use std::collections::BTreeSet;
 
 impl FailoverEnv for SharedState {
     fn now(&self) -> Time {
@@ -41,6 +42,17 @@ impl SimWorld {
                 self.shared.net.set_detours(endpoint, []);
             }
         }
+        let mut avoided = BTreeSet::new();
+        for witness in self.shared.api_servers() {
+            let duties = self
+                .shared
+                .machine(witness)
+                .filter(|it| it.alive)
+                .map(|it| &it.duties);
+            let addresses = duties.iter().flat_map(|it| &it.avoided);
+            avoided.extend(addresses.filter_map(|it| self.failover.peer_of(witness, *it)));
+        }
+        self.with_kube(|kube, env| kube.avoid(env, avoided));
         self.wake_failover();
     }
 
@@ -69,11 +81,23 @@ impl SimWorld {
             // Each is the only pod of the Service for writes.
             let primaries = self.databases.primary_pods();
             let pods = self.with_kube(|kube, env| kube.withdraw(env, witness, &nodes, &primaries));
-            if pods > 0 {
-                let (witness, pods) = (self.shared.label(witness), count_text(pods, "pod"));
-                let text = format!("{witness} withdraws {pods} of lost nodes");
-                self.shared.note(TimelineTrack::Kube, text);
+            self.note_pods(witness, "withdraws", pods);
+            if self
+                .shared
+                .machine(witness)
+                .is_some_and(|it| it.duties.evicts.is_some())
+            {
+                let pods = self.with_kube(|kube, env| kube.evict_early(env, witness, &nodes));
+                self.note_pods(witness, "evicts", pods);
             }
+        }
+    }
+
+    fn note_pods(&mut self, witness: u16, verb: &str, pods: usize) {
+        if pods > 0 {
+            let (witness, pods) = (self.shared.label(witness), count_text(pods, "pod"));
+            let text = format!("{witness} {verb} {pods} of lost nodes");
+            self.shared.note(TimelineTrack::Kube, text);
         }
     }
 

@@ -35,7 +35,7 @@ impl SimWorld {
             let backends = forward.backends.iter();
             let backends = backends.map(|backend| self.shared.find(&backend.machine));
             let backends: Vec<Option<u16>> = backends.collect();
-            self.set_backends(endpoint, role, &backends);
+            self.set_backends(endpoint, forward, &backends);
             all.push(backends);
         }
         let balancer = ConfiguredLoadBalancer {
@@ -83,14 +83,18 @@ impl SimWorld {
                 }
             }
             if changed {
-                let role = self.role_number(&forward.role);
-                self.set_backends(endpoint, role, backends);
+                self.set_backends(endpoint, forward, backends);
             }
         }
     }
 
-    fn set_backends(&mut self, endpoint: u16, role: u16, backends: &[Option<u16>]) {
-        let backends: Vec<u16> = backends.iter().copied().flatten().collect();
+    /// HAProxy would still use avoided backends when all others fail.
+    fn set_backends(&mut self, endpoint: u16, forward: &ForwardedPort, backends: &[Option<u16>]) {
+        let role = self.role_number(&forward.role);
+        let has_others = forward.avoided.len() < backends.len();
+        let all = forward.backends.iter().zip(backends);
+        let used = all.filter(|(it, _)| !(has_others && forward.avoided.contains(&it.address)));
+        let backends: Vec<u16> = used.filter_map(|(_, endpoint)| *endpoint).collect();
         self.with_traffic(|traffic, env| traffic.set_backends(env, endpoint, role, &backends));
     }
 }

@@ -141,6 +141,7 @@ impl SimWorld {
     pub(super) fn on_kube(&mut self, note: KubeNote) {
         match note {
             KubeNote::Node { machine, ready } => {
+                self.wake_failover();
                 let how = if ready { "Ready" } else { "NotReady" };
                 let text = format!("node {} {how}", self.shared.label(machine));
                 self.shared.note(TimelineTrack::Kube, text);

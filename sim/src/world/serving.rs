@@ -36,8 +36,15 @@ impl SimWorld {
     }
 
     /// A request has reached a node that leads to the workload.
-    pub(super) fn serve(&mut self, request: RequestId, endpoint: u16, workload: WorkloadId) {
+    pub(super) fn serve(
+        &mut self,
+        (request, connection): (RequestId, u64),
+        endpoint: u16,
+        workload: WorkloadId,
+    ) {
         let number = u64::from(request.slot) << 32 | u64::from(request.generation);
-        self.with_serving(|serving, env| serving.serve(env, number, endpoint, workload.0));
+        self.with_serving(|serving, env| {
+            serving.serve(env, (number, connection), endpoint, workload.0)
+        });
     }
 }

@@ -20,7 +20,7 @@ use crate::scenario::FaultProcess;
 use quorate_engine::catalog::{Distances, csv_line};
 use quorate_engine::manifest::{Distance, Maintenance, Manifest};
 use quorate_engine::random::{Seed, SeededRng, hash_name};
-use quorate_engine::resource::{Resource, ResourceId};
+use quorate_engine::resource::{AgentDuties, Resource, ResourceId};
 use quorate_engine::time::{Span, Time};
 use quorate_failover::AgentSettings;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
@@ -57,6 +57,8 @@ pub(crate) struct SimMachine {
     pub(super) proxy: Option<Arc<Resource>>,
     /// The settings of its failover agent.
     pub(super) failover: Option<AgentSettings>,
+    /// What else that agent does.
+    pub(super) duties: AgentDuties,
     /// Its kubelet has its connection to the API server on this machine, which has lost its member of etcd.
     pub(super) hangs_on: Option<u16>,
     /// Its mesh state.
@@ -249,6 +251,7 @@ impl SharedState {
             hangs_on: None,
             proxy: None,
             failover: None,
+            duties: AgentDuties::default(),
             mesh: MeshEnd::default(),
             member: None,
             member_from: None,

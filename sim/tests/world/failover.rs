@@ -8,7 +8,7 @@ use quorate_engine::time::Span;
 use quorate_sim::outcome::RunOutcome;
 use quorate_sim::run::PreparedScenario;
 use quorate_sim::scenario::Scenario;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 const THREE_CLOUDS: &str = include_str!("../../../scenarios/manifests/three-clouds.yaml");
 
@@ -113,4 +113,27 @@ fn machines_behind_two_nats_outlast_their_hub() {
     };
     assert!(worst(&plain) >= Some(secs(85)));
     assert!(worst(&manifest) <= Some(secs(10)));
+}
+
+#[test]
+fn stateless_pods_of_a_lost_provider_run_elsewhere_within_90_seconds() {
+    let replaced = |settings| {
+        let manifest = with_failover(THREE_CLOUDS, settings);
+        let run = played([&manifest; 2], RACK_LOST);
+        let pods = run.series.costs.last().unwrap().replacement_pods.iter();
+        let early = pods.filter(|(_, after)| *after < secs(90));
+        early.map(|(of, _)| of.clone()).collect::<BTreeSet<_>>()
+    };
+    // `orders` has volumes.
+    assert_eq!(replaced("{pods: true}"), ["web".to_owned()].into());
+    assert_eq!(replaced("{}"), [].into());
+}
+
+#[test]
+fn clients_do_not_notice_the_broken_pods_of_an_avoided_provider() {
+    let manifest = with_failover(THREE_CLOUDS, "{}");
+    let avoiding = manifest.replace("type: static", "type: static\n      avoid: true");
+    let fault = "do: pods.partition, where: {provider: rack, pick: all}";
+    assert_eq!(recovery(&played([&manifest, &avoiding], fault)), Span::ZERO);
+    assert!(recovery(&played([&avoiding, &manifest], fault)) >= secs(60));
 }

@@ -26,11 +26,11 @@ pub fn health_checks(manifest: &Manifest) -> BTreeMap<String, HealthCheck> {
             .find(|lb| lb.name == dns.load_balancer);
         let roles = balancer.map_or(&[][..], |balancer| &balancer.roles);
         let tcp = |role: &&LbRole| role.protocol == manifest::Protocol::Tcp;
-        // API servers first: they report their own readiness.
+        // API servers first: they report their own readiness. No Service need have taken its port.
         let role = roles
             .iter()
             .filter(tcp)
-            .min_by_key(|role| role.kind != LbKind::Api);
+            .min_by_key(|role| (role.kind != LbKind::Api, role.service));
         let Some(role) = role else { continue };
         for name in dns.full_names() {
             let name = name.to_ascii_lowercase();

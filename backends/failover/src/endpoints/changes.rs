@@ -1,13 +1,14 @@
 //! From Kubernetes' objects to the patches that withdraw pods. Sends nothing.
 
-use super::NodeStates;
+use super::{NodeStates, pins};
+use crate::api::{ObjectPatch, mesh_node};
 use crate::reports::WithdrawnPods;
-use k8s_openapi::api::core::v1::{Node, Service};
+use k8s_openapi::api::core::v1::{Node, Pod, Service};
 use k8s_openapi::api::discovery::v1::{Endpoint, EndpointSlice};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 use kube::ResourceExt as _;
-use quorate_failover::{ServiceEndpoint, pods_to_withdraw};
-use serde_json::{Value, json};
+use quorate_failover::{MachineState, ServiceEndpoint, pods_to_withdraw};
+use serde_json::json;
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::Ipv4Addr;
 
@@ -18,13 +19,8 @@ pub(super) struct ClusterLists {
     pub(super) nodes: Vec<Node>,
     pub(super) services: Vec<Service>,
     pub(super) slices: Vec<EndpointSlice>,
-}
-
-#[derive(Debug)]
-pub(super) struct ObjectPatch {
-    pub(super) path: String,
-    pub(super) content_type: &'static str,
-    pub(super) body: Value,
+    /// The pods of avoided nodes.
+    pub(super) avoided: Vec<Pod>,
 }
 
 #[derive(Debug, Default)]
@@ -32,6 +28,8 @@ pub(super) struct Changes {
     pub(super) pods: Vec<ObjectPatch>,
     /// Only for those that still have such a pod as ready.
     pub(super) slices: Vec<ObjectPatch>,
+    /// Avoided pods that a Service needs again.
+    pub(super) returns: Vec<ObjectPatch>,
     pub(super) withdrawn: WithdrawnPods,
 }
 
@@ -48,7 +46,8 @@ type ServiceRef<'a> = (&'a str, &'a str);
 
 impl ClusterLists {
     pub(super) fn changes(&self, states: &NodeStates, now: &Time) -> Changes {
-        let nodes = self.nodes.iter().filter_map(|it| mesh_node(it, states));
+        let nodes = self.nodes.iter().filter_map(mesh_node);
+        let nodes = nodes.filter(|(_, address)| states.contains_key(address));
         let (nodes, slices) = (nodes.collect(), self.slices_that_follow_pods());
         // Not every pod of a Service need have each of its ports and families of addresses.
         let mut services = BTreeMap::<_, Vec<_>>::new();
@@ -84,7 +83,16 @@ impl ClusterLists {
             }
             changes.slices.extend(slice_patch(slice, &ready));
         }
-        changes.pods = withdrawn.iter().map(|pod| pod_patch(pod, now)).collect();
+        let marks = withdrawn
+            .iter()
+            .map(|pod| pod_patch(pod, states[&pod.node], now));
+        changes.pods = marks.collect();
+        let uids: BTreeSet<_> = withdrawn.iter().map(|pod| Some(pod.uid)).collect();
+        let needed = self
+            .avoided
+            .iter()
+            .filter(|pod| !uids.contains(&pod.metadata.uid.as_deref()));
+        changes.returns = needed.filter_map(|pod| pins::release(pod, now)).collect();
         changes
     }
 
@@ -106,16 +114,6 @@ impl ClusterLists {
         });
         slices.collect()
     }
-}
-
-/// The name of a node, and its address in the mesh.
-fn mesh_node<'a>(node: &'a Node, states: &NodeStates) -> Option<(&'a str, Ipv4Addr)> {
-    let addresses = node.status.as_ref()?.addresses.iter().flatten();
-    let mut addresses = addresses.filter_map(|it| it.address.parse().ok());
-    Some((
-        node.metadata.name.as_deref()?,
-        addresses.find(|it| states.contains_key(it))?,
-    ))
 }
 
 /// The pods on these nodes, each with its index and its endpoint.
@@ -153,12 +151,19 @@ fn is_ready(endpoint: &Endpoint) -> bool {
 }
 
 /// It is refused for another pod of the same name.
-fn pod_patch(pod: &PodRef<'_>, now: &Time) -> ObjectPatch {
+fn pod_patch(pod: &PodRef<'_>, node: MachineState, now: &Time) -> ObjectPatch {
+    let (reason, message) = match node.is_lost() {
+        true => (
+            "QuorateNodeLost",
+            "A majority of the control planes does not reach its node.",
+        ),
+        false => (pins::REASON, "Traffic avoids its provider."),
+    };
     let condition = json!({
         "type": "Ready",
         "status": "False",
-        "reason": "QuorateNodeLost",
-        "message": "A majority of the control planes does not reach its node.",
+        "reason": reason,
+        "message": message,
         "lastTransitionTime": now,
     });
     ObjectPatch {

@@ -25,6 +25,9 @@ fn forward(role: &str, port: u16) -> ForwardedPort {
         check: BackendCheck::default(),
         proxy_protocol: false,
         sticky: false,
+        protocol: Default::default(),
+        service: false,
+        avoided: Vec::new(),
     }
 }
 

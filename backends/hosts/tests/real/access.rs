@@ -119,6 +119,7 @@ impl AccessLab {
 fn port(port: u16, from: &[&str]) -> OpenPort {
     OpenPort {
         port,
+        protocol: Default::default(),
         from: from.iter().map(|block| block.parse().unwrap()).collect(),
     }
 }

@@ -14,7 +14,7 @@ pub(super) const TRIES: u32 = 8;
 /// The key of the object with which conditional writes are tested.
 const PROBE: &str = "probe";
 
-/// The object store. Every request is one try, except for `read` and `creates_once`.
+/// The object store. Every request is one try, except for `read`, `announce` and `creates_once`.
 #[derive(Clone)]
 pub(super) struct Requests(Arc<dyn ObjectStore>);
 
@@ -64,6 +64,11 @@ impl Requests {
         bytes: usize,
     ) -> Result<Option<Vec<u8>>, ObjectError> {
         repeated(|| self.get(key, bytes)).await
+    }
+
+    /// Stores an object of which only the key matters.
+    pub(super) async fn announce(&self, key: &str) -> Result<(), ObjectError> {
+        repeated(|| self.put(key, b"yes")).await
     }
 
     /// Whether the store refuses to create an object that exists. Some accept the request and ignore its

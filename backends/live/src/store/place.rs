@@ -128,6 +128,13 @@ impl StateStore {
         }
     }
 
+    /// Calls this when another command asks a standby for its state in a bucket.
+    pub fn when_wanted(&self, then: impl FnOnce() + Send + 'static) {
+        if let Some(shared) = &self.shared {
+            shared.when_wanted(then);
+        }
+    }
+
     /// Gives the lock back. What is left can be read, and shows the state as this process has left it.
     #[must_use]
     pub fn give_up(mut self) -> Self {

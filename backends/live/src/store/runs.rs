@@ -10,7 +10,7 @@ use std::ops::RangeInclusive;
 use std::time::{SystemTime, UNIX_EPOCH};
 
 /// What runs record as their program. Builds of one version can have different engines.
-pub(crate) const PROGRAM: &str = concat!(env!("CARGO_PKG_VERSION"), "+", env!("ENGINE_CHECKSUM"));
+pub const PROGRAM: &str = concat!(env!("CARGO_PKG_VERSION"), "+", env!("ENGINE_CHECKSUM"));
 
 /// How many runs keep their traces; older ones keep only the record.
 const MAX_TRACES: usize = 50;

@@ -72,6 +72,16 @@ struct AdapterLimitsForm {
     poll: Option<Span>,
 }
 
+impl crate::RunRecord {
+    /// What it was to do.
+    ///
+    /// # Errors
+    /// If another release has stored that in another form.
+    pub fn read_task(&self) -> Result<Task, serde_json::Error> {
+        TaskForm::task(&self.task)
+    }
+}
+
 impl TaskForm {
     /// The text of a task, and the task that is read from that text.
     pub(crate) fn of(task: &Task) -> (String, Task) {

@@ -91,6 +91,7 @@ fn wanted(pools: &[&str]) -> [Arc<Resource>; 3] {
         pools: pools.iter().map(|pool| (*pool).to_owned()).collect(),
         ports: vec![OpenPort {
             port: 443,
+            protocol: Default::default(),
             from: vec!["192.0.2.0/24".parse().unwrap()],
         }],
     };

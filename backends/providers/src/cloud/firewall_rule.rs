@@ -63,9 +63,13 @@ impl FirewallRule {
     /// The traffic that only machines with one role let in.
     #[must_use]
     pub fn for_role(ports: &[OpenPort]) -> BTreeSet<Self> {
-        let rules = ports
-            .iter()
-            .map(|open| ("tcp", Some(PortRange::from(open.port)), open.blocks()));
+        let rules = ports.iter().map(|open| {
+            (
+                open.protocol.name(),
+                Some(PortRange::from(open.port)),
+                open.blocks(),
+            )
+        });
         Self::merged(rules)
     }
 
@@ -136,6 +140,7 @@ mod tests {
     fn open(port: u16, from: &[&str]) -> OpenPort {
         OpenPort {
             port,
+            protocol: Default::default(),
             from: from.iter().map(|block| block.parse().unwrap()).collect(),
         }
     }
@@ -166,7 +171,11 @@ mod tests {
             (OpenPort::ssh(), &[http, node_ports]),
         ];
         for (ssh, public) in cases {
-            let balancers = [open(443, &[]), open(6443, &office)];
+            let quic = OpenPort {
+                protocol: quorate_engine::manifest::Protocol::Udp,
+                ..open(443, &[])
+            };
+            let balancers = [open(443, &[]), quic, open(6443, &office)];
             let spec = spec(ssh, public, &balancers);
             let mut shown = FirewallRules::default();
             show_rules(&mut shown, None, &FirewallRule::for_all(&spec));

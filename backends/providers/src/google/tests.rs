@@ -190,6 +190,7 @@ fn wanted(public_ports: &[u16], balancers: &[u16]) -> [Arc<Resource>; 3] {
     let region = "europe-west3".to_owned();
     let open = |port: &u16| OpenPort {
         port: *port,
+        protocol: Default::default(),
         from: Vec::new(),
     };
     let roles = RolePorts {

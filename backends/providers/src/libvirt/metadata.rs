@@ -64,6 +64,7 @@ impl LibvirtMetadata {
             | Kind::LoadBalancer
             | Kind::ApiProxy
             | Kind::FailoverAgent
+            | Kind::Standby
             | Kind::RecordSet
             | Kind::StoragePool
             | Kind::ClusterDns

@@ -190,6 +190,7 @@ impl LibvirtAdapter {
                 | Kind::LoadBalancer
                 | Kind::ApiProxy
                 | Kind::FailoverAgent
+                | Kind::Standby
                 | Kind::RecordSet
                 | Kind::StoragePool
                 | Kind::ClusterDns

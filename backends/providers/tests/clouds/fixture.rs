@@ -288,6 +288,7 @@ impl<V: cloud::VendorApi> VendorFixture<V> {
             pools: vec!["lb".to_owned()],
             ports: vec![OpenPort {
                 port: 443,
+                protocol: Default::default(),
                 from: Vec::new(),
             }],
         });

@@ -4,7 +4,7 @@ use super::files;
 use crate::live::ask_again;
 use crate::live::world::LiveWorld;
 use quorate_engine::engine::{Engine, Preview};
-use quorate_engine::resource::Resource;
+use quorate_engine::resource::{Kind, Resource};
 use quorate_engine::seam::Verb;
 use quorate_providers::PreflightProblem;
 use std::sync::Arc;
@@ -38,6 +38,14 @@ pub(crate) async fn preflight(
                 found
             });
         }
+    }
+    let mut steps = preview.plan.steps.iter();
+    if steps.any(|it| it.kind == Kind::Standby && it.verb != Verb::Delete) {
+        problems.extend(world.hosts.standby_setup().err().map(|error| PreflightProblem {
+            what: error.detail,
+            fix: "standbys need `--state s3://BUCKET/PREFIX`, and their folder; a relative path starts at the \
+                  current directory".to_owned(),
+        }));
     }
     problems.extend(files::missing_files(&world.manifest, &preview.plan).await);
     problems

@@ -6,7 +6,7 @@ use quorate_live::{StopRequest, process_signals};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 use tokio::signal::unix::{Signal, SignalKind, signal};
-use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
+use tokio::sync::mpsc::UnboundedSender;
 use tokio::time::Instant;
 
 /// The time between two reads of the manifest's file.
@@ -21,12 +21,16 @@ pub(super) enum ServiceRequest {
     Reload,
 }
 
-/// Listens for signals, and watches the manifest's file.
-pub(super) fn watch_requests(file: &Path) -> std::io::Result<UnboundedReceiver<ServiceRequest>> {
-    let (sender, requests) = unbounded_channel();
+/// Listens for signals, and watches the manifest's file if there is one.
+pub(super) fn watch_requests(
+    file: Option<&Path>,
+    sender: UnboundedSender<ServiceRequest>,
+) -> std::io::Result<()> {
     let mut stops = process_signals()?;
     let hangups = signal(SignalKind::hangup())?;
-    tokio::spawn(watch_file(file.to_owned(), hangups, sender.clone()));
+    if let Some(file) = file {
+        tokio::spawn(watch_file(file.to_owned(), hangups, sender.clone()));
+    }
     tokio::spawn(async move {
         while let Some(signal) = stops.recv().await {
             if sender.send(ServiceRequest::Stop(signal)).is_err() {
@@ -34,7 +38,7 @@ pub(super) fn watch_requests(file: &Path) -> std::io::Result<UnboundedReceiver<S
             }
         }
     });
-    Ok(requests)
+    Ok(())
 }
 
 /// Asks for a reload when the file has changed and then stopped changing. With SIGHUP its writer says that it is

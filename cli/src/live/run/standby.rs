@@ -5,20 +5,20 @@
 //! provider whose addresses have to leave the names.
 
 use super::metrics::{ServiceMetrics, StateAccess};
-use super::{COMMAND, Service, ServiceRequest, refuse, reload, watch_requests, web};
+use super::{Service, ServiceRequest, installed, refuse, reload, watch_requests, web};
 use crate::args::RunArgs;
 use crate::exit::Exit;
 use crate::live::world::{self, LiveWorld};
 use crate::terminal;
 use quorate_engine::journal::JournalState;
 use quorate_engine::manifest::Manifest;
-use quorate_live::{LockError, StateStore, StoreError};
+use quorate_live::{LockError, LockHolder, StateStore, StoreError};
 use quorate_objects::{BucketUrl, ObjectError};
 use quorate_sim::report::plain;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
-use tokio::sync::mpsc::UnboundedReceiver;
+use tokio::sync::mpsc::{UnboundedReceiver, unbounded_channel};
 use tokio::sync::oneshot;
 use tokio::task::JoinSet;
 
@@ -34,13 +34,15 @@ pub(super) fn is_of_bucket(error: &StoreError) -> bool {
 }
 
 /// Runs the service whenever it can have the state, until it is stopped.
-pub(super) async fn serve(args: &RunArgs, manifest: Arc<Manifest>) -> Exit {
-    let requests = match watch_requests(&args.wanted.file) {
-        Ok(requests) => requests,
-        Err(error) => return refuse(&format!("cannot listen for signals: {error}")),
-    };
+pub(super) async fn serve(args: &RunArgs, manifest: Arc<Manifest>, command: &'static str) -> Exit {
+    let (is_installed, (sender, requests)) = (command == LockHolder::STANDBY, unbounded_channel());
+    if let Err(error) = watch_requests((!is_installed).then_some(&args.wanted.file), sender.clone())
+    {
+        return refuse(&format!("cannot listen for signals: {error}"));
+    }
     let mut standby = Standby {
         args,
+        command,
         place: world::state_dir(args.wanted.live.state.as_deref(), &manifest.metadata.name),
         manifest,
         metrics: Arc::new(ServiceMetrics::new(Duration::from_secs(args.interval))),
@@ -60,6 +62,12 @@ pub(super) async fn serve(args: &RunArgs, manifest: Arc<Manifest>) -> Exit {
             Ok(store) => store,
             Err(exit) => return exit,
         };
+        if is_installed {
+            standby.manifest = match installed::take_over(&store, sender.clone()) {
+                Ok(manifest) => manifest,
+                Err(why) => return refuse(&why),
+            };
+        }
         if listening.is_err() {
             listening = web::serve(args.listen, Arc::clone(&standby.metrics)).await;
         }
@@ -84,6 +92,7 @@ fn log(text: &str) {
 
 struct Standby<'a> {
     args: &'a RunArgs,
+    command: &'static str,
     place: PathBuf,
     manifest: Arc<Manifest>,
     metrics: Arc<ServiceMetrics>,
@@ -126,10 +135,13 @@ impl Standby<'_> {
                 true => StateStore::open_after_others,
                 false => StateStore::open,
             };
-            let name = self.manifest.metadata.name.clone();
+            let (name, command) = (self.manifest.metadata.name.clone(), self.command);
             let take = move |place: &Path| {
-                let mut store = open(place, &name, COMMAND)?;
-                world::renew_identity(&mut store).map(|()| store)
+                let mut store = open(place, &name, command)?;
+                if command != LockHolder::STANDBY {
+                    world::renew_identity(&mut store)?;
+                }
+                Ok(store)
             };
             match self.ask(take).await? {
                 Ok(store) => {

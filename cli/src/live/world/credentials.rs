@@ -106,7 +106,7 @@ fn text(credentials: &Credentials, whose: &str) -> Result<Option<String>, Prefli
 }
 
 /// `~/` is the home directory, as in a shell.
-fn expanded(path: &str) -> PathBuf {
+pub(super) fn expanded(path: &str) -> PathBuf {
     match (path.strip_prefix("~/"), env::home_dir()) {
         (Some(rest), Some(home)) => home.join(rest),
         _ => PathBuf::from(path),

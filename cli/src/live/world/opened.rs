@@ -6,8 +6,10 @@ use super::former::{abandoned_names, former_manifests, former_names};
 use super::{problem, ssh_access};
 use quorate_engine::journal::{JournalEntry, JournalState};
 use quorate_engine::manifest::Manifest;
-use quorate_hosts::{MachineAdapter, MachineSettings, SshTimeouts};
-use quorate_live::{Inventory, PinnedKeys, StateStore, StoreError, random_u64};
+use quorate_hosts::{MachineAdapter, MachineSettings, SshTimeouts, StandbySetup};
+use quorate_live::{
+    Inventory, LockHolder, PROGRAM, PinnedKeys, StateStore, StoreError, random_u64,
+};
 use quorate_providers::PreflightProblem;
 use std::path::Path;
 use std::sync::Arc;
@@ -66,6 +68,7 @@ impl OpenedProviders {
             timeouts: SshTimeouts::default(),
         });
         let hosts = hosts
+            .with_standbys(store.and_then(|store| standby_setup(manifest, store)))
             .with_maintenance(manifest.spec.maintenance.clone())
             .with_network_plugin(kubernetes.map(|k| k.cni.name))
             .with_authorities_after(kubernetes.and_then(|k| k.ca_issued_after));
@@ -78,4 +81,19 @@ impl OpenedProviders {
             uid,
         })
     }
+}
+
+/// None if the manifest has no standbys, or the state is in no bucket.
+fn standby_setup(manifest: &Manifest, store: &StateStore) -> Option<StandbySetup> {
+    let standbys = manifest.spec.standbys.as_ref()?;
+    let state = quorate_objects::BucketUrl::parse(store.place().to_str()?).ok()?;
+    // A standby passes its own home on.
+    let is_standby = store.command() == LockHolder::STANDBY;
+    let home = super::credentials::expanded(if is_standby { "." } else { &standbys.home });
+    Some(StandbySetup::new(
+        state.to_string(),
+        PROGRAM,
+        &home,
+        !is_standby,
+    ))
 }

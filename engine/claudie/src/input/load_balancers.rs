@@ -37,6 +37,11 @@ pub(crate) struct ClaudieLbRole {
 }
 
 impl ClaudieLbRole {
+    /// Whether it can lead anywhere.
+    pub(crate) fn is_forwarded(&self) -> bool {
+        self.protocol.is_tcp() || !self.is_api()
+    }
+
     /// Whether it forwards to the API servers.
     pub(crate) fn is_api(&self) -> bool {
         self.target_port == crate::API_PORT

@@ -42,6 +42,9 @@ impl Manifest {
                 *name = pools.previous(name).to_owned();
             }
         }
+        for name in spec.standbys.iter_mut().flat_map(|it| &mut it.pools) {
+            *name = pools.previous(name).to_owned();
+        }
         let volumes = &mut spec.volumes;
         for entry in volumes
             .may_lose

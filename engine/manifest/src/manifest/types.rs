@@ -154,6 +154,10 @@ pub struct Cluster {
     /// Where `quorate run` runs, for simulation and planning. Without it: at a place that no failure hits.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub orchestrator: Option<OrchestratorPlaces>,
+    /// Machines of the cluster that do the work of `quorate run` while no other command has the state. The state
+    /// has to be in a bucket.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub standbys: Option<Standbys>,
     /// What will run here, for simulation and planning.
     #[serde(default)]
     pub workloads: Vec<Workload>,

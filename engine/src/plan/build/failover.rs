@@ -1,36 +1,62 @@
-//! The failover agent of every machine. No other step waits for one.
+//! Quorate's own processes on machines: failover agents and standbys.
 
 use super::PlanBuilder;
 use crate::call::Verb;
 use crate::plan::draft::StepRef;
-use crate::resource::Kind;
+use crate::resource::{Kind, ResourceId, ResourceSpec};
+use crate::topology::Node;
 use std::sync::Arc;
 
 impl PlanBuilder<'_> {
     /// Installs, updates and removes agents. They keep their old witnesses until new control planes have joined.
     pub(super) fn failover_agents(&mut self, init: Option<StepRef>) {
-        let topology = Arc::clone(&self.desired.topology);
         let mut joins = self.draft.joins();
         joins.retain(|join| self.draft.get(*join).kind == Kind::ControlPlane);
-        for node in &topology.nodes {
-            let (id, kind) = (node.id.child("failover"), Kind::FailoverAgent);
-            if self.desired.get(&id).is_none() {
-                if self
-                    .installed(self.condition(&node.id), &node.id, kind)
-                    .is_some()
-                {
-                    let target = (&id, kind, node.provider.as_str());
-                    self.draft.step_without_spec(
-                        Verb::Delete,
-                        target,
-                        "the manifest has no failover",
-                    );
-                }
-            } else if let Some(step) = self.install(&id, None) {
+        for node in &Arc::clone(&self.desired.topology).nodes {
+            if let Some(step) = self.install_or_remove(node, Kind::FailoverAgent) {
                 for join in joins.iter().chain(&init) {
                     self.draft.after_end(step, *join);
                 }
+                // It begins with the ports of its load balancer.
+                self.after_attempt(step, &node.id.child("balancer"));
             }
         }
+    }
+
+    /// The same for standbys. A new one tests its credentials on the other machines, so it waits for them.
+    pub(super) fn standbys(&mut self) {
+        let topology = Arc::clone(&self.desired.topology);
+        for node in &topology.nodes {
+            if let Some(step) = self.install_or_remove(node, Kind::Standby) {
+                for other in &topology.nodes {
+                    self.after_attempt(step, &other.id.child("peer"));
+                }
+            }
+        }
+    }
+
+    /// Returns the step that installs or updates it.
+    fn install_or_remove(&mut self, node: &Node, kind: Kind) -> Option<StepRef> {
+        let id = node.id.child(kind.on_machine()?);
+        if self.desired.get(&id).is_some() {
+            return self.install(&id, None);
+        }
+        self.installed(self.condition(&node.id), &node.id, kind)?;
+        let target = (&id, kind, node.provider.as_str());
+        self.draft
+            .step_without_spec(Verb::Delete, target, "not in the manifest");
+        None
+    }
+
+    /// What a load balancer needs before clients are led to it.
+    pub(super) fn parts_of_balancer(&self, machine: &ResourceId) -> Vec<ResourceId> {
+        let mut parts = vec![machine.child("balancer")];
+        if let Some(ResourceSpec::LoadBalancer { forwards }) =
+            self.desired.get(&parts[0]).map(|it| &it.spec)
+            && forwards.iter().any(|it| it.needs_agent())
+        {
+            parts.push(machine.child("failover"));
+        }
+        parts
     }
 }

@@ -46,7 +46,13 @@ impl PlanBuilder<'_> {
 
 fn open_ports(access: &MachineAccess) -> Vec<String> {
     let fixed = ["ssh", "the mesh"].map(str::to_owned);
-    let ports = access.ports.iter().map(|open| open.port.to_string());
+    let ports = access
+        .ports
+        .iter()
+        .map(|open| match open.protocol.is_tcp() {
+            true => open.port.to_string(),
+            false => format!("{}/udp", open.port),
+        });
     let public = access.public_ports.iter().map(ToString::to_string);
     fixed.into_iter().chain(ports).chain(public).collect()
 }

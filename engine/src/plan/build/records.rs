@@ -43,7 +43,8 @@ impl PlanBuilder<'_> {
             let has_balancer = |id| self.observed.installed(id, Kind::LoadBalancer).is_some();
             // Without one that works, the old addresses are better than those of machines that have failed.
             let has_only_new = verb == Verb::Update && !machines.iter().any(has_balancer);
-            for balancer in machines.iter().map(|machine| machine.child("balancer")) {
+            let parts = machines.iter().flat_map(|it| self.parts_of_balancer(it));
+            for balancer in parts.collect::<Vec<_>>() {
                 match has_only_new {
                     true => self.after_creation(step, &balancer),
                     false => self.after_attempt(step, &balancer),

@@ -158,6 +158,7 @@ impl PlanBuilder<'_> {
             before.push(node_deleted);
         }
         before.extend(self.leave_dns(machine));
+        let closed = self.close_connections(how, machine, &before, &earlier.rerouted);
         let host = machine.child("host");
         let target = match how {
             RemovalMethod::Delete(provider) => (machine, Kind::Machine, provider.as_str()),
@@ -167,7 +168,7 @@ impl PlanBuilder<'_> {
         for step in before {
             self.draft.after(last, step);
         }
-        for step in &earlier.rerouted {
+        for step in earlier.rerouted.iter().chain(&closed) {
             self.draft.after_end(last, *step);
         }
         let first = first.unwrap_or(last);
@@ -177,6 +178,29 @@ impl PlanBuilder<'_> {
         }
         let last = self.forget_storage_node(machine, &[last]).unwrap_or(last);
         self.take_turn((machine, Disruption::Destroy), first, last);
+    }
+
+    /// Stops a load balancer before its machine vanishes. Clients with open connections would wait for their
+    /// time-outs. A reset does this itself.
+    fn close_connections(
+        &mut self,
+        how: &RemovalMethod,
+        machine: &ResourceId,
+        before: &[StepRef],
+        rerouted: &[StepRef],
+    ) -> Option<StepRef> {
+        let installed = self.observed.installed(machine, Kind::LoadBalancer);
+        installed.filter(|_| *how != RemovalMethod::Reset)?;
+        let target = (&machine.child("balancer"), Kind::LoadBalancer, "");
+        let why = "its last clients learn that it goes";
+        let stop = self.draft.step_without_spec(Verb::Delete, target, why);
+        for step in before {
+            self.draft.after(stop, *step);
+        }
+        for step in rerouted {
+            self.draft.after_end(stop, *step);
+        }
+        Some(stop)
     }
 
     /// Lets a step that moves pods or data away wait for the steps in `before`, and until new nodes have joined.

@@ -114,6 +114,14 @@ impl LostServices {
     }
 }
 
-fn places(spec: &Cluster) -> &[OrchestratorPlace] {
-    spec.orchestrator.as_ref().map_or(&[], |it| &it.at)
+fn places(spec: &Cluster) -> Vec<OrchestratorPlace> {
+    let names = spec.standbys.iter().flat_map(|it| &it.pools);
+    let pools = names.filter_map(|name| spec.node_pools.iter().find(|it| it.name == *name));
+    let standbys = pools.map(|pool| OrchestratorPlace {
+        provider: pool.provider.clone(),
+        region: pool.region.clone(),
+        zone: None,
+    });
+    let named = spec.orchestrator.iter().flat_map(|it| it.at.clone());
+    named.chain(standbys).collect()
 }

@@ -29,6 +29,7 @@ pub(super) fn interrupted_dns(design: &Design, lost: &LostParts) -> Option<Inter
     let first = design.nodes_with_role(Role::ControlPlane).next();
     let from = first.filter(|node| !lost.leaves(*node) && !is_on_each_node(&design.manifest))?;
     let pod = DisplacedPod {
+        is_evicted_early: false,
         from,
         volume: false,
         toleration: None,

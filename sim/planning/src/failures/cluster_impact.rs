@@ -26,7 +26,16 @@ pub(super) fn cluster_impact(
         let failover = replication.filter(|_| hit > 0);
         let (placed, placed_at_best, moved) = match reacts {
             true => {
-                let ways = || afters.iter().map(|after| pods_after(before, after, at));
+                let ways = || {
+                    afters.iter().map(|after| {
+                        pods_after(
+                            before,
+                            after,
+                            at,
+                            design.manifest.spec.evicts_early() && workload.is_evicted_early(),
+                        )
+                    })
+                };
                 let (placed, moved) = ways().min().expect("there is a placement after the loss");
                 (placed, ways().max().map_or(placed, |(best, _)| best), moved)
             }
@@ -104,10 +113,15 @@ fn with_needs(
 
 /// The pods of a workload that run, and how many of them had to move. Pods on nodes from which
 /// nothing is evicted count as missing, even if there is room for them.
-fn pods_after(before: &PodPlacement, after: &PodPlacement, workload: usize) -> (u32, u32) {
+fn pods_after(
+    before: &PodPlacement,
+    after: &PodPlacement,
+    workload: usize,
+    is_evicted_early: bool,
+) -> (u32, u32) {
     let (mut placed, mut moved) = (0, 0);
     for (number, was) in before.pods[workload].iter().enumerate() {
-        if was.is_some_and(|node| after.held_back.contains(&node)) {
+        if !is_evicted_early && was.is_some_and(|node| after.held_back.contains(&node)) {
             continue;
         }
         if after.is_running(workload, number) {

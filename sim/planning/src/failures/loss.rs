@@ -188,17 +188,19 @@ fn displaced(
     let workloads = design.manifest.spec.workloads.iter().enumerate();
     let of = |(at, workload): (usize, &Workload)| {
         let mut displaced = Vec::new();
+        let is_evicted_early = design.manifest.spec.evicts_early() && workload.is_evicted_early();
         let pods = before.pods[at].iter().zip(&after.pods[at]);
         for (number, (was, is)) in pods.enumerate() {
             if let Some(from) = was
                 && was != is
-                && !after.held_back.contains(from)
+                && (is_evicted_early || !after.held_back.contains(from))
                 && after.is_running(at, number)
             {
                 displaced.push(DisplacedPod {
                     from: *from,
                     volume: workload.data.is_some(),
                     toleration: workload.own_toleration(),
+                    is_evicted_early,
                 });
             }
         }

@@ -136,6 +136,9 @@ pub(super) fn workload_recovery(
 
 /// How long a pod's new one waits for the taint of the lost node, the eviction, and its volume.
 fn start_delay(pod: &DisplacedPod, waits: &BTreeMap<usize, Span>, times: &KubeSettings) -> Span {
+    if pod.is_evicted_early {
+        return Span::ZERO;
+    }
     let detach = match pod.volume {
         true => times.force_detach + times.attach,
         false => Span::ZERO,

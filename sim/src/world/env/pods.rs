@@ -9,8 +9,8 @@ impl WorldTrafficEnv<'_> {
     /// A number for each connection to the port of a workload: it decides about the pod.
     pub(super) fn connection_number(&self, request: ServedRequest) -> u64 {
         let first = mix(u64::from(request.id.slot) << 32 | u64::from(request.id.generation));
-        // Another attempt meets another pod, which only matters while some are cut off.
-        if request.dials == 0 || self.shared.machine_faults.is_empty() {
+        // Another attempt meets another pod.
+        if request.dials == 0 {
             return first;
         }
         mix(first ^ u64::from(request.dials))
@@ -37,15 +37,25 @@ impl WorldTrafficEnv<'_> {
         self.reaches_pod(workload, node, mix(now ^ u64::from(node)))
     }
 
+    /// A node port only translates addresses, so TCP's handshake ends at the pod.
     fn reaches_pod(&self, workload: Option<WorkloadId>, node: u16, connection: u64) -> bool {
-        if self.shared.machine_faults.is_empty() {
-            return true;
-        }
         let pods = workload.map_or(&[][..], |workload| self.kube.endpoints(node, workload));
         let chosen = match pods.len() as u64 {
             0 => None,
             count => pods.get((connection % count) as usize),
         };
-        chosen.is_none_or(|pod| self.shared.reaches_pod(node, *pod))
+        chosen.is_none_or(|pod| self.reaches_pods_of(node, *pod))
+    }
+
+    /// Whether packets reach every pod that a health check of this role can meet.
+    pub(super) fn reaches_all_pods(&self, role: u16, node: u16) -> bool {
+        let workload = self.workloads.get(usize::from(role)).copied().flatten();
+        let pods = workload.map_or(&[][..], |workload| self.kube.endpoints(node, workload));
+        pods.chunk_by(u16::eq)
+            .all(|pods| self.reaches_pods_of(node, pods[0]))
+    }
+
+    fn reaches_pods_of(&self, node: u16, machine: u16) -> bool {
+        self.shared.runs(machine) && self.shared.is_open_for_pods(node, machine)
     }
 }

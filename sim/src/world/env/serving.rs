@@ -41,12 +41,6 @@ impl WorldServingEnv<'_> {
         database.is_some_and(|database| !database.serves())
     }
 
-    fn is_open(&self, from: u16, to: u16) -> bool {
-        let (now, net) = (self.shared.now(), &self.shared.net);
-        let open = || net.is_open(now, from, to) && net.is_open(now, to, from);
-        from == to || (self.shared.reaches_pod(from, to) && open())
-    }
-
     /// The time from one machine to another, and back.
     fn ways(&mut self, from: u16, to: u16) -> Option<(Span, Span)> {
         if from == to {
@@ -91,7 +85,7 @@ impl serving::ServingEnv for WorldServingEnv<'_> {
         let container = self.kube.container(&env, pod);
         let container = container.filter(|container| container.machine == machine);
         let Some(container) = container.filter(|_| !self.is_without_primary(workload)) else {
-            return match self.shared.runs(machine) && self.is_open(from, machine) {
+            return match self.shared.runs(machine) && self.shared.is_open_for_pods(from, machine) {
                 true => RequestRoute::Refused,
                 false => RequestRoute::Silent,
             };
@@ -108,7 +102,7 @@ impl serving::ServingEnv for WorldServingEnv<'_> {
     }
 
     fn container(&self, pod: ServingPod, from: u16) -> ContainerState {
-        if !self.shared.runs(pod.machine) || !self.is_open(from, pod.machine) {
+        if !self.shared.runs(pod.machine) || !self.shared.is_open_for_pods(from, pod.machine) {
             return ContainerState::Silent;
         }
         let env = KubeReadEnv {

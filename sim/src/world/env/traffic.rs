@@ -55,7 +55,9 @@ impl WorldTrafficEnv<'_> {
             return ServeResult::After(self.answer_time(endpoint));
         };
         if self.serving.has_workload(workload.0) {
+            let connection = self.connection_number(request);
             self.shared.outbox.push_back(ModelEffect::Serve {
+                connection,
                 request: request.id,
                 endpoint,
                 workload,
@@ -150,6 +152,10 @@ impl traffic::TrafficEnv for WorldTrafficEnv<'_> {
 
     fn accepts_check(&self, role: u16, endpoint: u16) -> bool {
         self.reaches_some_pod(role, endpoint)
+    }
+
+    fn accepts_every_check(&self, role: u16, endpoint: u16) -> bool {
+        self.reaches_all_pods(role, endpoint)
     }
 
     fn checks_record(&self, record: u16) -> bool {

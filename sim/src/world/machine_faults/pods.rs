@@ -13,4 +13,11 @@ impl SharedState {
         let cut = |endpoint| self.machine_faults.has(endpoint, MachineFault::PodsCutOff);
         node == pod || !(cut(node) || cut(pod))
     }
+
+    /// Whether the network below carries them, too, in both directions.
+    pub(crate) fn is_open_for_pods(&self, from: u16, to: u16) -> bool {
+        let (now, net) = (self.now(), &self.net);
+        let open = || net.is_open(now, from, to) && net.is_open(now, to, from);
+        from == to || (self.reaches_pod(from, to) && open())
+    }
 }

@@ -1,6 +1,5 @@
 use super::*;
-use quorate_failover::MachineState;
-use serde_json::from_value;
+use serde_json::{Value, from_value};
 
 /// A Service with a slice for each of its two pods. Node 1 is lost, and node 2 answers.
 fn objects() -> Value {
@@ -32,14 +31,19 @@ fn objects() -> Value {
 }
 
 fn changes_with(path: &str, value: Value) -> Changes {
+    changes_of(MachineState::Lost, Vec::new(), (path, value))
+}
+
+fn changes_of(first: MachineState, avoided: Vec<Pod>, (path, value): (&str, Value)) -> Changes {
     let mut objects = objects();
     *objects.pointer_mut(path).unwrap() = value;
     let lists = ClusterLists {
+        avoided,
         nodes: from_value(objects["nodes"].take()).unwrap(),
         services: from_value(objects["services"].take()).unwrap(),
         slices: from_value(objects["slices"].take()).unwrap(),
     };
-    let states = [(1, MachineState::Lost), (2, MachineState::Answers)];
+    let states = [(1, first), (2, MachineState::Answers)];
     let states = states.map(|(n, state)| (Ipv4Addr::new(10, 88, 0, n), state));
     lists.changes(
         &states.into(),
@@ -87,5 +91,34 @@ fn a_pod_stays_if_no_other_serves_its_clients_or_nobody_would_bring_it_back() {
         let changes = changes_with(path, value);
         let count = changes.pods.len() + changes.slices.len() + changes.withdrawn.len();
         assert_eq!(count, 0, "{path}: {changes:?}");
+    }
+}
+
+#[test]
+fn an_avoided_pod_returns_when_no_other_is_ready() {
+    let changes = |other_is_ready: bool, containers: &str| {
+        let pod = json!({
+            "metadata": {"namespace": "shop", "name": "web-1", "uid": "u1"},
+            "status": {"conditions": [
+                {"type": "Ready", "status": "False", "reason": pins::REASON},
+                {"type": "ContainersReady", "status": containers},
+            ]},
+        });
+        let other = (
+            "/slices/1/endpoints/1/conditions/ready",
+            json!(other_is_ready),
+        );
+        changes_of(MachineState::Avoided, vec![from_value(pod).unwrap()], other)
+    };
+    let condition = |patches: &[ObjectPatch]| patches[0].body["status"]["conditions"][0].clone();
+    assert_eq!(
+        condition(&changes(true, "True").pods)["reason"],
+        pins::REASON
+    );
+    assert!(changes(true, "True").returns.is_empty());
+    for containers in ["True", "False"] {
+        let alone = changes(false, containers);
+        assert_eq!(condition(&alone.returns)["status"], containers);
+        assert!(alone.pods.is_empty());
     }
 }

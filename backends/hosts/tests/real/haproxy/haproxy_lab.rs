@@ -137,6 +137,9 @@ pub(super) fn balancer_with(nodes: &[TestMachine], check: BackendCheck) -> Resou
         check,
         proxy_protocol: port == TOLD,
         sticky: port == STICKY,
+        protocol: Default::default(),
+        service: false,
+        avoided: Vec::new(),
     };
     ResourceSpec::LoadBalancer {
         forwards: vec![

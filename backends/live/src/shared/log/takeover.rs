@@ -1,6 +1,7 @@
 //! Takes the lock of a shared state, keeps it, and gives it back.
 //!
-//! `lease/T` is the sign of life of term T, which others watch before they take over.
+//! `lease/T` is the sign of life of term T, which others watch before they take over. `wanted/T` asks a standby
+//! to end that term. That only saves waiting: who may act does not depend on it.
 
 use super::{LogError, SharedLog};
 use crate::lock::LockHolder;
@@ -20,6 +21,9 @@ const DONE: &[u8] = b"done";
 const SLOW_TAKEOVER: Duration = Duration::from_secs(3);
 /// How many terms it begins at most.
 const TERMS_MAX: u32 = 3;
+
+/// A standby lets others take a free lock first.
+const COURTESY: Duration = Duration::from_secs(5);
 
 const NO_CONDITIONS: &str = "the object store ignores `If-None-Match`, so two commands could change the \
     cluster at the same time: use one that supports conditional writes";
@@ -46,6 +50,10 @@ fn lease_key(term: u64) -> String {
     format!("lease/{term:020}")
 }
 
+fn wanted_key(term: u64) -> String {
+    format!("wanted/{term:020}")
+}
+
 impl SharedLog {
     /// Takes the lock. If the last holder did not end properly, this waits until it surely has
     /// stopped.
@@ -64,7 +72,18 @@ impl SharedLog {
             // In a term of its own, this process has done nothing yet.
             let own = self.term.as_ref().is_some_and(|term| term.writer == writer);
             if if_held != IfHeld::Force && !own {
+                let asks =
+                    !holder.is_standby() && self.term.iter().any(|it| it.holder.is_standby());
+                if asks {
+                    self.requests
+                        .announce(&wanted_key(self.term_number()))
+                        .await?;
+                }
+                let if_held = if asks { IfHeld::Wait } else { if_held };
                 self.await_end_of_term(&mut watch, if_held).await?;
+                if holder.is_standby() {
+                    sleep(COURTESY).await;
+                }
             }
             let sent = (self.clock)();
             if !self.begin_term(writer, holder).await? {
@@ -108,6 +127,9 @@ impl SharedLog {
         if before > 0 {
             // Only to tidy up: nobody watches it any more.
             drop(self.requests.delete(&lease_key(before)).await);
+        }
+        if self.before.as_ref().is_some_and(LockHolder::is_standby) {
+            drop(self.requests.delete(&wanted_key(before)).await);
         }
         Ok(true)
     }
@@ -176,6 +198,16 @@ impl SharedLog {
                     }
                     sleep(RETRY).await;
                 }
+            }
+        }
+    }
+
+    /// Returns when another process asks for the lock.
+    pub(in crate::shared) fn wanted(&self) -> impl Future<Output = ()> + Send + use<> {
+        let (requests, key) = (self.requests.clone(), wanted_key(self.term_number()));
+        async move {
+            while !matches!(requests.get(&key, 0).await, Ok(Some(_))) {
+                sleep(BEAT).await;
             }
         }
     }

@@ -236,6 +236,42 @@ fn take_replaces_a_dead_holder_within_15_s() {
     }
 }
 
+#[test]
+fn a_standby_gives_way_to_a_command_but_not_to_another_standby() {
+    for seed in 0..50 {
+        let world = SharedWorld::new(seed, false);
+        simulated(seed, async {
+            let (standby, person) = (
+                LockHolder::of_this_process(LockHolder::STANDBY),
+                holder("c"),
+            );
+            let [mut first, mut second, mut command] = [(); 3].map(|()| new_log(&world));
+            let lease = Arc::new(first.take("a", &standby, IfHeld::Refuse).await.unwrap());
+            let works = async {
+                tokio::select! {
+                    () = first.keep_alive(Arc::clone(&lease)) => {}
+                    () = first.wanted() => lease.end(),
+                }
+                first.release().await;
+            };
+            let asks = async {
+                sleep(Duration::from_secs(60) + world.pick(5_000)).await;
+                assert!(lease.is_valid());
+                let taken = command.take("c", &person, IfHeld::Refuse);
+                timeout(Duration::from_secs(8), taken)
+                    .await
+                    .unwrap()
+                    .unwrap();
+                assert!(!lease.is_valid());
+            };
+            tokio::select! {
+                _ = second.take("b", &standby, IfHeld::Wait) => panic!("seed {seed}: the standby was first"),
+                _ = async { tokio::join!(works, asks) } => {}
+            }
+        });
+    }
+}
+
 /// The file of a state with many transactions is read from a snapshot and the records after it, and the
 /// older records are deleted.
 #[test]

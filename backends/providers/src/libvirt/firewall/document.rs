@@ -24,7 +24,7 @@ fn rule(action: &str, direction: &str, priority: u16, what: XmlElement) -> XmlEl
 
 /// The rules that open a port to its blocks of addresses.
 fn open_port(open: &OpenPort, priority: u16) -> Vec<XmlElement> {
-    let to = || element("tcp").with_attribute("dstportstart", open.port);
+    let to = || element(open.protocol.name()).with_attribute("dstportstart", open.port);
     let accept = |what| rule("accept", "in", priority, what);
     if open.from.is_empty() {
         return vec![accept(to())];
@@ -180,6 +180,7 @@ mod tests {
                 .to_vec(),
             ssh: OpenPort {
                 port: 2222,
+                protocol: Default::default(),
                 from: vec!["192.0.2.0/24".parse().unwrap()],
             },
             roles: vec![RolePorts {
@@ -187,6 +188,7 @@ mod tests {
                 pools: vec!["cp".to_owned()],
                 ports: vec![OpenPort {
                     port: 6443,
+                    protocol: Default::default(),
                     from: Vec::new(),
                 }],
             }],

@@ -1,5 +1,6 @@
 //! What the failover agents on the machines do.
 
+use super::{Cluster, LbRole};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -11,6 +12,10 @@ pub struct Failover {
     pub endpoints: bool,
     /// Two machines that lose each other send through a third one.
     pub detours: bool,
+    /// Pods of Deployments without volumes leave such a node as soon as it is NotReady, and not five minutes
+    /// later. Needs `endpoints`.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub pods: bool,
 }
 
 impl Default for Failover {
@@ -18,6 +23,30 @@ impl Default for Failover {
         Self {
             endpoints: true,
             detours: true,
+            pods: false,
         }
+    }
+}
+
+impl Cluster {
+    /// Whether failover agents evict the stateless pods of lost nodes.
+    #[must_use]
+    pub fn evicts_early(&self) -> bool {
+        self.failover.is_some_and(|it| it.endpoints && it.pods)
+    }
+
+    /// Whether any machine may have a failover agent.
+    #[must_use]
+    pub fn has_agents(&self) -> bool {
+        let mut roles = self.load_balancers.iter().flat_map(|it| &it.roles);
+        self.failover.is_some() || roles.any(LbRole::needs_agent)
+    }
+
+    /// Whether traffic is to stay away from this provider.
+    #[must_use]
+    pub fn avoids(&self, provider: &str) -> bool {
+        self.providers
+            .iter()
+            .any(|it| it.avoid && it.name == provider)
     }
 }

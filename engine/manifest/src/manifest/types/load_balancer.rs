@@ -32,7 +32,7 @@ pub struct LbRole {
     /// Where backends listen; by default the same.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub target_port: Option<u16>,
-    /// Transport. Load balancers forward TCP only: `udp` is refused, with what to do instead.
+    /// Transport. Simulated clients use TCP at every role.
     #[serde(default)]
     pub protocol: Protocol,
     /// Pools whose nodes are the backends; by default all with the fitting role.
@@ -44,6 +44,17 @@ pub struct LbRole {
     /// One client, one backend.
     #[serde(default)]
     pub sticky_sessions: bool,
+    /// A Service of type LoadBalancer may take this port. It names the backends' port, in place of `targetPort`.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub service: bool,
+}
+
+impl LbRole {
+    /// Whether the failover agent of the load balancer sets it up.
+    #[must_use]
+    pub fn needs_agent(&self) -> bool {
+        self.service || !self.protocol.is_tcp()
+    }
 }
 
 /// What a load balancer stands in front of.
@@ -57,7 +68,9 @@ pub enum LbKind {
 }
 
 /// Transport protocols.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
+#[derive(
+    Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default, Serialize, Deserialize, JsonSchema,
+)]
 #[serde(rename_all = "lowercase")]
 pub enum Protocol {
     /// TCP.
@@ -65,6 +78,23 @@ pub enum Protocol {
     Tcp,
     /// UDP.
     Udp,
+}
+
+impl Protocol {
+    /// Whether it is TCP.
+    #[must_use]
+    pub fn is_tcp(&self) -> bool {
+        *self == Self::Tcp
+    }
+
+    /// As manifests and firewalls write it.
+    #[must_use]
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::Tcp => "tcp",
+            Self::Udp => "udp",
+        }
+    }
 }
 
 /// How a load balancer watches its backends (HAProxy's words).

@@ -32,6 +32,17 @@ pub struct OrchestratorPlace {
     pub zone: Option<String>,
 }
 
+/// Machines on which Quorate installs itself.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+pub struct Standbys {
+    /// The first machine of each of these pools gets one.
+    pub pools: Vec<String>,
+    /// A folder with their credentials. It is copied to these machines, as their home and working directory.
+    /// Its file `environment` sets variables, as `NAME=value`.
+    pub home: String,
+}
+
 impl Cluster {
     /// Whether only `quorate run` checks the addresses of this name. Quorate's own name servers do that
     /// themselves, and so does a provider that is asked to.

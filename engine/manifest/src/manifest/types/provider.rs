@@ -39,6 +39,10 @@ pub struct Provider {
     /// Shared causes: groups (an account, a backbone, a building) that fail together.
     #[serde(default)]
     pub failure_groups: Vec<String>,
+    /// Users' traffic stays away from its load balancers, nodes and pods, as far as others can take it. Nothing
+    /// there is stopped. `quorate traffic` writes this.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub avoid: bool,
 }
 
 /// One of the name servers of a provider.

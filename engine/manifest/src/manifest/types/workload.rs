@@ -183,6 +183,13 @@ impl Workload {
         self.is_object("StatefulSet") && self.data.is_none()
     }
 
+    /// Whether `failover.pods` moves its pods.
+    #[must_use]
+    pub fn is_evicted_early(&self) -> bool {
+        let is_deployment = self.object.is_none() || self.is_object("Deployment");
+        is_deployment && !self.is_stateful() && self.own_toleration().is_none()
+    }
+
     /// How long its pods stay on an unreachable node, if that is not the cluster's default.
     #[must_use]
     pub fn own_toleration(&self) -> Option<Span> {

@@ -1,0 +1,91 @@
+//! Services for the user's workloads, with the settings that keep requests on nodes that work.
+
+use super::placement::NAME;
+use quorate_engine::graph::node_ports;
+use quorate_engine::manifest::{LbRole, Manifest, Workload, major_minor};
+use serde_json::{Value, json};
+
+/// One for each workload that has clients, or that another one calls. A database has those of its operator.
+#[must_use]
+pub fn services(manifest: &Manifest) -> Vec<Value> {
+    let all = &manifest.spec.workloads;
+    let is_called = |it: &Workload| all.iter().any(|other| other.needs.contains(&it.name));
+    let described = all
+        .iter()
+        .filter(|it| it.object.is_none() && !it.is_database());
+    let used = described.filter(|it| it.traffic.is_some() || is_called(it));
+    used.map(|it| service(manifest, it)).collect()
+}
+
+fn service(manifest: &Manifest, workload: &Workload) -> Value {
+    let mut spec = json!({
+        "selector": {NAME: workload.name},
+        "ports": [{"name": "http", "port": 80, "targetPort": "http"}],
+    });
+    let kubernetes = manifest.spec.kubernetes.as_ref();
+    if kubernetes.and_then(|it| major_minor(&it.version)) >= Some((1, 34)) {
+        spec["trafficDistribution"] = json!("PreferSameNode");
+    }
+    if let Some((role, range)) = own_role(manifest, workload).zip(kubernetes.map(node_ports)) {
+        let protocol = role.protocol.name().to_uppercase();
+        spec["ports"][0] = json!({"name": role.name, "port": role.port, "protocol": protocol, "targetPort": role.name});
+        let target = role.target_port.unwrap_or(role.port);
+        if role.service {
+            spec["type"] = json!("LoadBalancer");
+            // Only this type tells load balancers in time that a node's last pod goes.
+            spec["externalTrafficPolicy"] = json!("Local");
+        } else if (range.first..=range.last).contains(&target) {
+            spec["type"] = json!("NodePort");
+            spec["ports"][0]["nodePort"] = json!(target);
+        }
+    }
+    json!({"apiVersion": "v1", "kind": "Service", "metadata": {"name": workload.name}, "spec": spec})
+}
+
+/// The role of its clients, unless it shares that: then a gateway has the port.
+fn own_role<'a>(manifest: &'a Manifest, workload: &Workload) -> Option<&'a LbRole> {
+    let (spec, through) = (&manifest.spec, &workload.traffic.as_ref()?.through);
+    let ways = spec.workloads.iter().flat_map(|it| &it.traffic);
+    let is_alone = ways.filter(|it| it.through == *through).count() == 1;
+    let (balancer, role) = through.split_once('/').filter(|_| is_alone)?;
+    let balancer = spec.load_balancers.iter().find(|it| it.name == balancer)?;
+    balancer.roles.iter().find(|it| it.name == role)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn each_service_has_the_type_that_its_role_needs() {
+        let text = "{apiVersion: quorate.dev/v1, kind: Cluster, metadata: {name: shop}, spec: {
+            kubernetes: {version: 1.35.1}, providers: [], nodePools: [],
+            loadBalancers: [{name: in, pools: [], roles: [
+                {name: a, kind: ingress, port: 80, service: true}, {name: b, kind: ingress, port: 81, targetPort: 30081},
+                {name: c, kind: ingress, port: 82, service: true}]}],
+            workloads: [
+                {name: a, traffic: {rate: 1/s, through: in/a}, needs: [called]}, {name: b, traffic: {rate: 1/s, through: in/b}},
+                {name: c, traffic: {rate: 1/s, through: in/c}}, {name: d, traffic: {rate: 1/s, through: in/c}},
+                {name: called}, {name: unused}]}}";
+        let all = services(
+            &quorate_engine::manifest::load(text.as_bytes(), None)
+                .manifest
+                .unwrap(),
+        );
+        let of = |field| {
+            all.iter()
+                .map(|it| it["spec"][field].clone())
+                .collect::<Value>()
+        };
+        assert_eq!(
+            of("type"),
+            json!(["LoadBalancer", "NodePort", null, null, null])
+        );
+        assert_eq!(
+            of("externalTrafficPolicy"),
+            json!(["Local", null, null, null, null])
+        );
+        assert_eq!(of("trafficDistribution"), json!(vec!["PreferSameNode"; 5]));
+        assert_eq!(of("ports")[1][0]["nodePort"], 30_081);
+    }
+}

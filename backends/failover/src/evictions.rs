@@ -1,0 +1,138 @@
+//! A witness deletes the stateless pods of nodes that are gone, as Kubernetes does five minutes later.
+
+use crate::api;
+use crate::endpoints::NodeStates;
+use crate::system::{ErrorLog, Stored};
+use http::Method;
+use k8s_openapi::api::core::v1::{Node, Pod, Toleration, Volume};
+use kube::ResourceExt as _;
+use quorate_failover::{MachineState, SeenNode, nodes_to_evict};
+use serde_json::json;
+use std::convert::Infallible;
+use std::io;
+use std::net::Ipv4Addr;
+use std::time::Duration;
+use tokio::sync::watch;
+
+const UNREACHABLE: &str = "node.kubernetes.io/unreachable";
+const SAFE_TO_EVICT: &str = "cluster-autoscaler.kubernetes.io/safe-to-evict";
+const INTERVAL: Duration = Duration::from_secs(3);
+
+pub(crate) async fn keep(
+    stored: watch::Receiver<Stored>,
+    states: watch::Receiver<NodeStates>,
+) -> Infallible {
+    let (own, mut errors) = (stored.borrow().settings.address, ErrorLog::default());
+    loop {
+        tokio::time::sleep(INTERVAL).await;
+        let (evicts, states) = (stored.borrow().duties.evicts, states.borrow().clone());
+        if let Some(toleration) = evicts
+            && states.values().any(|it| *it == MachineState::Gone)
+        {
+            errors.check("evict pods", round(own, &states, toleration).await);
+        }
+    }
+}
+
+async fn round(own: Ipv4Addr, states: &NodeStates, toleration: u64) -> io::Result<()> {
+    let client = api::connect(own).await?;
+    let nodes: Vec<Node> = api::cached(&client, "/api/v1/nodes").await?;
+    let seen: Vec<_> = nodes.iter().filter_map(|it| seen(it, states)).collect();
+    // A webhook may refuse one pod.
+    let mut result = Ok(());
+    for node in nodes_to_evict(&seen) {
+        let mut pods = api::pods_on(&client, node).await?;
+        pods.retain(|pod| is_stateless(pod, toleration));
+        for pod in pods {
+            let (namespace, name) = (pod.namespace().unwrap_or_default(), pod.name_any());
+            let path = format!("/api/v1/namespaces/{namespace}/pods/{name}");
+            let options = json!({"preconditions": {"resourceVersion": pod.resource_version()}});
+            match api::send(&client, (Method::DELETE, &path), &options).await {
+                Ok(true) => eprintln!("{namespace}/{name} is evicted from {node}"),
+                Ok(false) => {}
+                Err(error) => result = Err(error),
+            }
+        }
+    }
+    result
+}
+
+fn seen<'a>(node: &'a Node, states: &NodeStates) -> Option<SeenNode<&'a str>> {
+    let (name, address) = api::mesh_node(node)?;
+    let taints = || node.spec.iter().flat_map(|it| &it.taints).flatten();
+    Some(SeenNode {
+        node: name,
+        state: *states.get(&address)?,
+        is_unreachable: taints().any(|it| it.key == UNREACHABLE && it.effect == "NoSchedule"),
+        takes_pods: taints().all(|it| it.effect == "PreferNoSchedule"),
+    })
+}
+
+/// Whether another pod takes its place, it writes nothing that outlasts it, and its author has not said how long
+/// it stays.
+fn is_stateless(pod: &Pod, default_toleration: u64) -> bool {
+    let is_its_own = |it: &Volume| {
+        it.config_map.is_some()
+            || it.secret.is_some()
+            || it.projected.is_some()
+            || it.downward_api.is_some()
+            || it.empty_dir.is_some()
+            || it.image.is_some()
+    };
+    let is_default = |it: &Toleration| {
+        it.key.as_deref() == Some(UNREACHABLE)
+            && it.toleration_seconds == default_toleration.try_into().ok()
+    };
+    pod.metadata.deletion_timestamp.is_none()
+        && pod
+            .owner_references()
+            .iter()
+            .any(|it| it.kind == "ReplicaSet")
+        && pod
+            .annotations()
+            .get(SAFE_TO_EVICT)
+            .is_none_or(|it| it != "false")
+        && pod.spec.as_ref().is_some_and(|spec| {
+            spec.volumes.iter().flatten().all(is_its_own)
+                && spec.tolerations.iter().flatten().any(is_default)
+        })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_plain_pods_of_deployments_are_evicted() {
+        for (path, value, expected) in [
+            ("/spec/volumes/0", json!({"emptyDir": {}}), true),
+            (
+                "/spec/volumes/0",
+                json!({"persistentVolumeClaim": {}}),
+                false,
+            ),
+            ("/spec/volumes/0", json!({"hostPath": {}}), false),
+            ("/spec/volumes/0", json!({"rbd": {}}), false),
+            ("/spec/tolerations/0/tolerationSeconds", json!(900), false),
+            ("/spec/tolerations/0", json!({"operator": "Exists"}), false),
+            (
+                "/metadata/ownerReferences/0/kind",
+                json!("StatefulSet"),
+                false,
+            ),
+            (
+                "/metadata/annotations",
+                json!({SAFE_TO_EVICT: "false"}),
+                false,
+            ),
+        ] {
+            let mut pod = json!({
+                "metadata": {"ownerReferences": [{"kind": "ReplicaSet"}], "annotations": {}},
+                "spec": {"volumes": [{"projected": {}}], "tolerations": [{"key": UNREACHABLE, "tolerationSeconds": 300}]},
+            });
+            *pod.pointer_mut(path).unwrap() = value;
+            let typed = serde_json::from_value(pod.clone()).unwrap();
+            assert_eq!(is_stateless(&typed, 300), expected, "{pod}");
+        }
+    }
+}

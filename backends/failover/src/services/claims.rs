@@ -1,0 +1,277 @@
+//! Which Service gets which port, and what its status says. Sends nothing.
+//!
+//! The status is the only memory: a Service keeps the ports that stand there. Free ones go to the oldest.
+
+use super::{EntryPoint, Port, ServicePort};
+use ipnet::IpNet;
+use k8s_openapi::api::core::v1::{
+    self as core, LoadBalancerIngress, PortStatus, Service, ServiceSpec,
+};
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::{Condition, Time};
+use kube::ResourceExt as _;
+use quorate_engine::manifest::Protocol;
+use quorate_engine::resource::ServiceBalancer;
+use quorate_hosts::ServiceOptions;
+use serde_json::{Value, json};
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, BTreeSet};
+use std::net::Ipv4Addr;
+
+/// With the name of a load balancer after it: a `loadBalancerClass`, and the type of our condition.
+const PREFIX: &str = "quorate.dev/";
+/// In place of that name, which has no capitals.
+const NO_BALANCER: &str = "LoadBalancer";
+const PROXY_PROTOCOL: &str = "quorate.dev/proxy-protocol";
+const SOURCE_RANGES: &str = "service.beta.kubernetes.io/load-balancer-source-ranges";
+
+/// What a Service gets.
+pub(super) struct Claim<'a> {
+    pub(super) service: &'a Service,
+    balancer: Option<&'a ServiceBalancer>,
+    pub(super) ports: Vec<ServicePort>,
+    /// Why it does not get all.
+    pub(super) refusals: Vec<String>,
+}
+
+/// The uid of the Service at each port of each load balancer.
+type Owners<'a> = BTreeMap<(&'a str, Port), Option<String>>;
+
+pub(super) fn claims<'a>(
+    services: &'a [Service],
+    balancers: &'a [ServiceBalancer],
+) -> Vec<Claim<'a>> {
+    let ours = services.iter().filter_map(|service| {
+        let spec = service.spec.as_ref()?;
+        let is_ours = spec
+            .load_balancer_class
+            .iter()
+            .all(|it| it.starts_with(PREFIX));
+        let serves_it = current_balancer(service).is_some() || ingress(service).is_empty();
+        (is_ours && serves_it).then_some((service, spec))
+    });
+    let mut ours: Vec<_> = ours.collect();
+    ours.sort_by_key(|(it, _)| (it.creation_timestamp(), it.uid()));
+    let mut owners = Owners::new();
+    for (service, _) in &ours {
+        let held = ingress(service).iter().flat_map(|it| &it.ports).flatten();
+        let held = held.filter_map(|it| port_of(it.port, &it.protocol));
+        for key in held.filter_map(|port| Some((current_balancer(service)?, port))) {
+            owners.entry(key).or_insert(service.uid());
+        }
+    }
+    let claim = |(service, spec): (&'a Service, &ServiceSpec)| {
+        let class = spec
+            .load_balancer_class
+            .as_ref()
+            .map(|it| &it[PREFIX.len()..]);
+        let allowed = balancers
+            .iter()
+            .filter(|it| class.is_none_or(|name| name == it.name));
+        let offers = allowed.map(|balancer| offer((service, spec), balancer, &owners));
+        let best = offers.min_by_key(|it| {
+            let stays = it
+                .balancer
+                .is_some_and(|it| Some(&*it.name) == current_balancer(service));
+            Reverse((stays, it.ports.len()))
+        });
+        let best = best.unwrap_or_else(|| Claim {
+            service,
+            balancer: None,
+            ports: Vec::new(),
+            refusals: vec!["its class names no load balancer with a role for Services".to_owned()],
+        });
+        for (balancer, port) in best.balancer.iter().cycle().zip(&best.ports) {
+            owners.insert((&balancer.name, port.port), service.uid());
+        }
+        best
+    };
+    ours.into_iter().map(claim).collect()
+}
+
+/// What it would get at one load balancer.
+fn offer<'a>(
+    (service, spec): (&'a Service, &ServiceSpec),
+    balancer: &'a ServiceBalancer,
+    owners: &Owners<'_>,
+) -> Claim<'a> {
+    let (name, mut ports, mut refusals) = (&balancer.name, Vec::new(), Vec::new());
+    let proxy_protocol = service.annotations().get(PROXY_PROTOCOL).and_then(|text| {
+        let value = text.trim().to_lowercase().parse().ok();
+        refusals.extend(
+            value
+                .is_none()
+                .then(|| format!("{PROXY_PROTOCOL} is neither true nor false")),
+        );
+        value
+    });
+    let granted = |wanted: &core::ServicePort, protocol| {
+        let port = port_of(wanted.port, protocol).filter(|it| balancer.ports.contains(it));
+        let port = port.ok_or(format!(
+            "needs a role with `service: true` at the load balancer {name}"
+        ))?;
+        if owners
+            .get(&(name, port))
+            .is_some_and(|it| *it != service.uid())
+        {
+            return Err(format!(
+                "of the load balancer {name} belongs to another Service"
+            ));
+        }
+        let node_port = wanted.node_port.and_then(|it| it.try_into().ok());
+        Ok(ServicePort {
+            balancer: name.clone(),
+            port,
+            node_port: node_port
+                .ok_or("needs a node port: remove allocateLoadBalancerNodePorts")?,
+            sticky: spec.session_affinity.as_deref() == Some("ClientIP"),
+            proxy_protocol,
+            options: ServiceOptions {
+                health_port: spec
+                    .health_check_node_port
+                    .and_then(|it| it.try_into().ok()),
+                sources: sources(service, spec),
+            },
+        })
+    };
+    for wanted in spec.ports.iter().flatten() {
+        let protocol = wanted.protocol.as_deref().unwrap_or("TCP");
+        match granted(wanted, protocol) {
+            Ok(port) => ports.push(port),
+            Err(why) => refusals.push(format!("{protocol} port {} {why}", wanted.port)),
+        }
+    }
+    Claim {
+        service,
+        balancer: (!ports.is_empty()).then_some(balancer),
+        ports,
+        refusals,
+    }
+}
+
+/// A range that cannot be read lets nobody in.
+fn sources(service: &Service, spec: &ServiceSpec) -> Option<Vec<IpNet>> {
+    let field = spec
+        .load_balancer_source_ranges
+        .as_ref()
+        .map(|it| it.join(","));
+    let mut given = field.iter().chain(service.annotations().get(SOURCE_RANGES));
+    let ranges = given.find(|it| !it.trim().is_empty())?.split(',');
+    Some(IpNet::aggregate(
+        &ranges.filter_map(|it| it.trim().parse().ok()).collect(),
+    ))
+}
+
+fn port_of(number: i32, protocol: &str) -> Option<Port> {
+    let mut known = [Protocol::Tcp, Protocol::Udp].into_iter();
+    Some((
+        number.try_into().ok()?,
+        known.find(|it| it.name().eq_ignore_ascii_case(protocol))?,
+    ))
+}
+
+fn ingress(service: &Service) -> &[LoadBalancerIngress] {
+    let balancer = service
+        .status
+        .as_ref()
+        .and_then(|it| it.load_balancer.as_ref());
+    balancer
+        .and_then(|it| it.ingress.as_deref())
+        .unwrap_or_default()
+}
+
+fn conditions(service: &Service) -> impl Iterator<Item = &Condition> {
+    service
+        .status
+        .iter()
+        .flat_map(|it| &it.conditions)
+        .flatten()
+}
+
+/// Without one, addresses in its status are those of another controller.
+fn current_balancer(service: &Service) -> Option<&str> {
+    let name = conditions(service).find_map(|it| it.type_.strip_prefix(PREFIX));
+    name.filter(|it| *it != NO_BALANCER)
+}
+
+impl Claim<'_> {
+    /// The merge patch for its status, unless that is right. `entries`: the load balancers that answer.
+    pub(super) fn status_patch(
+        &self,
+        entries: &BTreeMap<Ipv4Addr, EntryPoint>,
+        now: Time,
+    ) -> Option<Value> {
+        let ports = self.ports.iter().map(|it| PortStatus {
+            port: it.port.0.into(),
+            protocol: it.port.1.name().to_uppercase(),
+            error: None,
+        });
+        let entry = |address: &str| {
+            let is_ip = address.parse::<Ipv4Addr>().is_ok();
+            LoadBalancerIngress {
+                ip: is_ip.then(|| address.to_owned()),
+                // Else kube-proxy would lead pods past the load balancer, without the PROXY protocol.
+                ip_mode: is_ip.then(|| "Proxy".to_owned()),
+                hostname: (!is_ip).then(|| address.to_owned()),
+                ports: Some(ports.clone().collect()),
+            }
+        };
+        let wanted: Vec<_> = self.addresses(entries).into_iter().map(entry).collect();
+        let (status, reason) = match self.refusals.is_empty() {
+            true => ("True", "PortsGranted"),
+            false => ("False", "PortsRefused"),
+        };
+        let own = Condition {
+            type_: format!(
+                "{PREFIX}{}",
+                self.balancer.map_or(NO_BALANCER, |it| &it.name)
+            ),
+            status: status.to_owned(),
+            reason: reason.to_owned(),
+            message: self.refusals.join("; "),
+            last_transition_time: now,
+            observed_generation: None,
+        };
+        let said =
+            conditions(self.service).find(|it| it.type_ == own.type_ && it.message == own.message);
+        if said.is_some() && ingress(self.service) == wanted {
+            return None;
+        }
+        let others = conditions(self.service).filter(|it| !it.type_.starts_with(PREFIX));
+        let conditions: Vec<_> = others.chain([said.unwrap_or(&own)]).collect();
+        Some(json!({
+            "metadata": {"resourceVersion": self.service.resource_version()},
+            "status": {"loadBalancer": {"ingress": wanted}, "conditions": conditions},
+        }))
+    }
+
+    /// An address comes when it serves. None goes while a load balancer is silent: another control plane may
+    /// reach that, and would bring its address back.
+    fn addresses<'a>(&'a self, entries: &'a BTreeMap<Ipv4Addr, EntryPoint>) -> BTreeSet<&'a str> {
+        let machines = self.balancer.iter().flat_map(|it| &it.machines);
+        let entries: Vec<_> = machines.map(|it| entries.get(it)).collect();
+        let listed = ingress(self.service)
+            .iter()
+            .filter_map(|it| it.ip.as_deref().or(it.hostname.as_deref()));
+        let kept = listed.filter(|address| {
+            entries
+                .iter()
+                .any(|it| it.is_none_or(|it| it.address == *address))
+        });
+        let serves = |entry: &&&EntryPoint| {
+            self.ports
+                .iter()
+                .all(|it| entry.open.contains(&(it.port, it.node_port)))
+        };
+        kept.chain(
+            entries
+                .iter()
+                .flatten()
+                .filter(serves)
+                .map(|it| &*it.address),
+        )
+        .collect()
+    }
+}
+
+#[cfg(test)]
+mod tests;

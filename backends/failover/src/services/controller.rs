@@ -1,0 +1,131 @@
+//! The part of a control plane: reads Services, offers the table, and writes their status.
+
+use super::claims::{Claim, claims};
+use super::{EntryPoint, INTERVAL, ServiceReport, ServiceTable, ask_all};
+use crate::api;
+use crate::system::{ErrorLog, Stored};
+use http::Method;
+use k8s_openapi::api::core::v1::{Node, Service};
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
+use kube::{Client, Resource as _, ResourceExt as _};
+use quorate_engine::resource::ServiceBalancer;
+use serde_json::json;
+use std::collections::BTreeMap;
+use std::convert::Infallible;
+use std::io;
+use std::net::Ipv4Addr;
+use std::time::{Duration, Instant};
+use tokio::sync::watch;
+
+const EXCLUDED: &str = "node.kubernetes.io/exclude-from-external-load-balancers";
+
+/// Not from the cache, so a control plane that is cut off has no table, rather than an old one.
+const SERVICES: &str = "/api/v1/services?fieldSelector=spec.type%3DLoadBalancer";
+
+const SESSION_LIFE: Duration = Duration::from_secs(20);
+
+/// What is too dear for each round.
+struct Session {
+    client: Client,
+    nodes: BTreeMap<Ipv4Addr, bool>,
+    since: Instant,
+}
+
+pub(super) async fn keep(
+    stored: &watch::Receiver<Stored>,
+    report: &watch::Sender<ServiceReport>,
+) -> Infallible {
+    let (own, mut session) = (stored.borrow().settings.address, None);
+    let (mut reads, mut writes) = (ErrorLog::default(), ErrorLog::default());
+    loop {
+        let balancers = stored.borrow().duties.balancers.clone();
+        let read = match balancers.is_empty() {
+            true => None,
+            false => reads.check("read Services", read(own, session.take()).await),
+        };
+        if let Some((open, services)) = read {
+            let written = round(&open, (&services, &balancers), (own, report)).await;
+            writes.check("write the status of a Service", written);
+            session = Some(open);
+        } else {
+            report.send_modify(|it| it.table = None);
+        }
+        tokio::time::sleep(INTERVAL).await;
+    }
+}
+
+async fn read(own: Ipv4Addr, session: Option<Session>) -> io::Result<(Session, Vec<Service>)> {
+    let session = match session.filter(|it| it.since.elapsed() < SESSION_LIFE) {
+        Some(session) => session,
+        None => {
+            let client = api::connect(own).await?;
+            let nodes: Vec<Node> = api::cached(&client, "/api/v1/nodes").await?;
+            let node =
+                |it: &Node| Some((api::mesh_node(it)?.1, !it.labels().contains_key(EXCLUDED)));
+            Session {
+                client,
+                nodes: nodes.iter().filter_map(node).collect(),
+                since: Instant::now(),
+            }
+        }
+    };
+    let services = api::list(&session.client, SERVICES).await?;
+    Ok((session, services))
+}
+
+async fn round(
+    session: &Session,
+    (services, balancers): (&[Service], &[ServiceBalancer]),
+    own: (Ipv4Addr, &watch::Sender<ServiceReport>),
+) -> io::Result<()> {
+    let claims = claims(services, balancers);
+    let table = ServiceTable {
+        ports: claims.iter().flat_map(|it| it.ports.clone()).collect(),
+        nodes: session.nodes.clone(),
+    };
+    own.1.send_modify(|it| it.table = Some(table));
+    let machines: Vec<_> = balancers
+        .iter()
+        .flat_map(|it| it.machines.clone())
+        .collect();
+    let reports = ask_all(&machines, own).await.into_iter();
+    let entries = reports
+        .filter_map(|(at, it)| Some((at, it.entry?)))
+        .collect();
+    let mut result = Ok(());
+    for claim in &claims {
+        result = result.and(write_status(&session.client, claim, &entries).await);
+    }
+    result
+}
+
+async fn write_status(
+    client: &Client,
+    claim: &Claim<'_>,
+    entries: &BTreeMap<Ipv4Addr, EntryPoint>,
+) -> io::Result<()> {
+    let (service, now) = (claim.service, Time(jiff::Timestamp::now()));
+    let Some(patch) = claim.status_patch(entries, now.clone()) else {
+        return Ok(());
+    };
+    let namespace = format!(
+        "/api/v1/namespaces/{}",
+        service.namespace().unwrap_or_default()
+    );
+    let path = format!("{namespace}/services/{}/status", service.name_any());
+    // `kubectl describe` shows no conditions of a Service.
+    if api::send(client, (Method::PATCH, &path), &patch).await? && !claim.refusals.is_empty() {
+        let event = json!({
+            "metadata": {"generateName": "quorate-"}, "involvedObject": service.object_ref(&()),
+            "type": "Warning", "reason": "PortsRefused", "message": claim.refusals.join("; "),
+            "source": {"component": "quorate"}, "firstTimestamp": now, "lastTimestamp": now,
+        });
+        api::send(
+            client,
+            (Method::POST, &format!("{namespace}/events")),
+            &event,
+        )
+        .await?;
+    }
+    Ok(())
+}

@@ -1,0 +1,147 @@
+//! The part of a load balancer: joins its roles with the table of Services, and sets up the result.
+//!
+//! Only roles open ports, whatever a table says. The last table is stored, so nothing closes while no control plane
+//! answers, also after a reboot.
+
+use super::{EntryPoint, INTERVAL, ServiceReport, ServiceTable, ask_all};
+use crate::system::{ErrorLog, Stored, read, run};
+use quorate_engine::resource::{ForwardedPort, ProxyBackend, ResourceId};
+use quorate_hosts::{ServiceOptions, services_script};
+use std::convert::Infallible;
+use std::path::Path;
+use std::{fs, io};
+use tokio::sync::watch;
+
+const ROLES: &str = "/var/lib/quorate/balancer.json";
+const TABLE: &str = "/var/lib/quorate/service-table.json";
+const PUBLIC: &str = "/var/lib/quorate/public";
+const OWNER: &str = "/etc/quorate/owner";
+/// It exists while HAProxy for Services runs.
+const RUNNING: &str = "/run/quorate-services.pid";
+
+pub(super) type OpenPorts = Vec<(ForwardedPort, ServiceOptions)>;
+
+pub(super) async fn keep(
+    stored: &watch::Receiver<Stored>,
+    report: &watch::Sender<ServiceReport>,
+    udp: &watch::Sender<Option<OpenPorts>>,
+) -> Infallible {
+    let (own, mut errors) = (stored.borrow().settings.address, ErrorLog::default());
+    let mut table: Option<ServiceTable> = read(TABLE, |it| serde_json::from_str(it).ok()).ok();
+    let mut in_haproxy = None;
+    loop {
+        let controllers = stored.borrow().duties.controllers.clone();
+        let reports = ask_all(&controllers, (own, report)).await;
+        if let Some(new) = reports.into_values().find_map(|it| it.table)
+            && !controllers.is_empty()
+            && table.as_ref() != Some(&new)
+        {
+            errors.check("store the Services", store(&new));
+            table = Some(new);
+        }
+        let entry = set_up(table.as_ref(), &mut in_haproxy, udp).await;
+        report.send_modify(|it| it.entry = errors.check("forward ports", entry).flatten());
+        tokio::time::sleep(INTERVAL).await;
+    }
+}
+
+fn store(table: &ServiceTable) -> io::Result<()> {
+    let new = format!("{TABLE}.new");
+    fs::write(&new, serde_json::to_vec(table)?)?;
+    fs::rename(new, TABLE)
+}
+
+/// Returns nothing on a machine without roles for Services.
+async fn set_up(
+    table: Option<&ServiceTable>,
+    in_haproxy: &mut Option<OpenPorts>,
+    udp: &watch::Sender<Option<OpenPorts>>,
+) -> io::Result<Option<EntryPoint>> {
+    let line = |path| read(path, |text| Some(text.trim().to_owned()));
+    let roles: Vec<ForwardedPort> = match Path::new(ROLES).try_exists()? {
+        true => read(ROLES, |text| serde_json::from_str(text).ok())?,
+        false => Vec::new(),
+    };
+    let has_services = roles.iter().any(|role| role.service);
+    let ports = roles.into_iter().filter_map(|role| match role.service {
+        true => of_service(role, table?),
+        false => Some((role, ServiceOptions::default())),
+    });
+    let (over_tcp, over_udp): (OpenPorts, OpenPorts) = ports.partition(|it| it.0.protocol.is_tcp());
+    let open = over_tcp.iter().chain(&over_udp);
+    let open = open
+        .map(|(it, _)| ((it.port, it.protocol), it.target_port))
+        .collect();
+    udp.send_replace(Some(over_udp));
+    let has_stopped = !over_tcp.is_empty() && !is_running();
+    if (table.is_some() || !has_services) && (has_stopped || in_haproxy.as_ref() != Some(&over_tcp))
+    {
+        run("sh", &services_script(&line(OWNER)?, &over_tcp)).await?;
+        *in_haproxy = Some(over_tcp);
+    }
+    has_services
+        .then(|| line(PUBLIC).map(|address| EntryPoint { address, open }))
+        .transpose()
+}
+
+fn is_running() -> bool {
+    let pid = read(RUNNING, |text| text.trim().parse::<u32>().ok());
+    pid.is_ok_and(|pid| Path::new(&format!("/proc/{pid}")).exists())
+}
+
+fn of_service(
+    mut role: ForwardedPort,
+    table: &ServiceTable,
+) -> Option<(ForwardedPort, ServiceOptions)> {
+    let (balancer, _) = role.role.split_once('/')?;
+    let mut ports = table.ports.iter();
+    let service =
+        ports.find(|it| it.balancer == balancer && it.port == (role.port, role.protocol))?;
+    role.target_port = service.node_port;
+    role.sticky |= service.sticky;
+    role.proxy_protocol = service.proxy_protocol.unwrap_or(role.proxy_protocol);
+    for (&address, is_included) in &table.nodes {
+        if role.backends.iter().any(|it| it.address == address) {
+            role.avoided.extend((!is_included).then_some(address));
+        } else if service.options.health_port.is_some() && *is_included {
+            // Workers leave a role before they are drained, and may have the only pods until then.
+            let machine = ResourceId::new(format!("node/{address}"));
+            role.backends.push(ProxyBackend { machine, address });
+            role.avoided.push(address);
+        }
+    }
+    Some((role, service.options.clone()))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use serde_json::{from_value, json};
+
+    #[test]
+    fn a_worker_that_leaves_is_the_last_resort_of_a_local_service() {
+        let role = |name| {
+            let backends = [1, 2].map(
+                |it| json!({"machine": format!("shop/w/{it}"), "address": format!("10.88.0.{it}")}),
+            );
+            from_value(json!({"role": name, "api": false, "port": 80, "target_port": 80, "backends": backends, "check": {}})).unwrap()
+        };
+        let table = from_value(json!({
+            "nodes": {"10.88.0.1": true, "10.88.0.2": false, "10.88.0.3": true, "10.88.0.4": false},
+            "ports": [{"balancer": "edge", "port": [80, "tcp"], "node_port": 30_080, "sticky": false,
+                       "options": {"health_port": 31_000, "sources": ["192.0.2.0/24"]}}],
+        }))
+        .unwrap();
+        assert_eq!(of_service(role("other/web"), &table), None);
+        let script = services_script("", &[of_service(role("edge/web"), &table).unwrap()]);
+        let servers = script.lines().filter(|it| it.contains(":30080 id "));
+        assert_eq!(
+            servers
+                .map(|it| it.ends_with(" backup"))
+                .collect::<Vec<_>>(),
+            [false, true, true]
+        );
+        assert!(script.contains(" port 31000\n"));
+        assert!(script.contains("{ src 192.0.2.0/24 }\n    tcp-request connection reject\n"));
+    }
+}

@@ -1,0 +1,60 @@
+# Installs a standby, after it has shown that it could work. Standard input: its home, as a compressed tar.
+# Q_OWNER; Q_PRINT; Q_AGENT: sha256 of its program; Q_STATE: the bucket; Q_STANDBY: what identifies program and home.
+
+check_prepared
+lock
+systemd || fail 65 "a standby needs systemd"
+if [ ! -x "$standby_program" ] || [ "$(sha256 <"$standby_program")" != "$Q_AGENT" ]; then
+    cat >/dev/null
+    echo "wants agent"
+    exit 0
+fi
+
+# From here on there is something to remove.
+echo 0 | write_file "$var/standby"
+new=$standby_home.new
+rm -rf "$new"
+mkdir -p "$new" "$standby_data"
+tar -x -z -m -f - -C "$new"
+ln -s "$standby_data" "$new/.quorate"
+
+# systemd reads the file of variables, here as later.
+said=$var/standby.log
+: >"$said"
+if ! systemd-run --quiet --collect --service-type=oneshot -p TimeoutStartSec=300 -p "WorkingDirectory=$new" \
+    -p "Environment=HOME=$new" -p "EnvironmentFile=-$new/environment" -p "StandardError=append:$said" \
+    "$standby_program" standby --check --state "$Q_STATE" 2>/dev/null; then
+    rm -rf "$new"
+    [ -s "$said" ] || echo "the program does not run on $(uname -m): give --agent a static one" >"$said"
+    fail 65 "a standby could not work here with the files of spec.standbys.home: $(tr -s '\n ' ' ' <"$said")"
+fi
+rm -rf "$standby_home" "$said"
+mv "$new" "$standby_home"
+
+write_if_changed "$standby_unit" <<END
+# Has: $Q_STANDBY
+[Unit]
+Description=Standby of Quorate
+After=network-online.target
+StartLimitIntervalSec=0
+[Service]
+WorkingDirectory=$standby_home
+Environment=HOME=$standby_home
+EnvironmentFile=-$standby_home/environment
+ExecStart=$standby_program standby --state $Q_STATE
+RuntimeDirectory=quorate-standby
+Environment=TMPDIR=/run/quorate-standby
+UMask=0077
+NoNewPrivileges=yes
+KillMode=mixed
+# It may wait for a step that reboots this machine. Another standby continues that.
+TimeoutStopSec=30
+Restart=always
+RestartSec=10
+[Install]
+WantedBy=multi-user.target
+END
+systemctl daemon-reload
+enable_at_boot quorate-standby.service
+echo "$Q_PRINT" | write_file "$var/standby"
+systemctl restart --no-block quorate-standby.service

@@ -1,0 +1,173 @@
+//! Installs Quorate on a machine as a standby, with the folder that the user has made for it.
+
+use crate::machine::RemoteMachine;
+use crate::scripts::{INSTALL_STANDBY, STANDBY_LIB};
+use crate::{JobRunner, MachineAdapter, MachineJob, PREPARE_LIMIT};
+use flate2::Compression;
+use flate2::write::GzEncoder;
+use quorate_engine::seam::{ApiError, CallResult, ErrorClass, Reply};
+use sha2::{Digest, Sha256};
+use std::fs;
+use std::io::{self, Write as _};
+use std::path::Path;
+use tempfile::NamedTempFile;
+
+/// Enough for credentials and the files that a manifest names, and too little for a person's home.
+const MOST_BYTES: u64 = 16 << 20;
+
+/// A standby makes its own.
+const SNAPSHOTS: &str = ".quorate";
+
+/// What standbys get.
+pub struct StandbySetup {
+    state: String,
+    /// Their home as a tar, or why it cannot be read.
+    home: io::Result<Vec<u8>>,
+    /// It differs if they need an update.
+    identity: String,
+    /// Whether standbys with another identity count as outdated.
+    is_compared: bool,
+}
+
+impl StandbySetup {
+    /// `state` is the URL of a bucket, and `program` names this release. A standby compares nothing: its own
+    /// files may be the old ones.
+    #[must_use]
+    pub fn new(state: String, program: &str, home: &Path, is_compared: bool) -> Self {
+        let mut tar = tar::Builder::new(Vec::new());
+        let home = append(&mut tar, home, Path::new("")).and_then(|()| tar.into_inner());
+        let digest = home
+            .as_ref()
+            .map(|tar| format!("{:x}", Sha256::digest(tar)));
+        Self {
+            identity: format!("{program} {}", digest.unwrap_or_default()),
+            state,
+            home,
+            is_compared,
+        }
+    }
+
+    /// The beginning of the identity of a standby that needs no update.
+    pub(crate) fn expected(&self) -> String {
+        match self.is_compared {
+            true => self.identity.clone(),
+            false => String::new(),
+        }
+    }
+
+    fn archive(&self) -> io::Result<NamedTempFile> {
+        let tar = self
+            .home
+            .as_ref()
+            .map_err(|it| io::Error::other(it.to_string()))?;
+        let mut gzip = GzEncoder::new(NamedTempFile::new()?, Compression::fast());
+        gzip.write_all(tar)?;
+        gzip.finish()
+    }
+}
+
+/// Equal files give an equal tar. Links are followed.
+fn append(tar: &mut tar::Builder<Vec<u8>>, folder: &Path, name: &Path) -> io::Result<()> {
+    let named = |path: &Path, error| io::Error::other(format!("{}: {error}", path.display()));
+    let entries = fs::read_dir(folder).map_err(|error| named(folder, error))?;
+    let mut entries = entries
+        .map(|it| Ok(it?.file_name()))
+        .collect::<io::Result<Vec<_>>>()?;
+    entries.sort_unstable();
+    for entry in entries.iter().filter(|it| *it != SNAPSHOTS) {
+        let (path, name) = (folder.join(entry), name.join(entry));
+        let about = fs::metadata(&path).map_err(|error| named(&path, error))?;
+        if about.is_dir() {
+            append(tar, &path, &name)?;
+        } else if tar.get_ref().len() as u64 + about.len() > MOST_BYTES {
+            return Err(io::Error::other(format!(
+                "it has more than {} MiB",
+                MOST_BYTES >> 20
+            )));
+        } else if about.is_file() {
+            let bytes = fs::read(&path).map_err(|error| named(&path, error))?;
+            let mut head = tar::Header::new_gnu();
+            head.set_size(bytes.len() as u64);
+            head.set_mode(0o600);
+            tar.append_data(&mut head, name, &bytes[..])?;
+        }
+    }
+    Ok(())
+}
+
+impl<R: JobRunner> MachineAdapter<R> {
+    /// Lets it install standbys.
+    #[must_use]
+    pub fn with_standbys(mut self, setup: Option<StandbySetup>) -> Self {
+        self.standbys = setup;
+        self
+    }
+
+    /// What standbys get.
+    ///
+    /// # Errors
+    /// `Invalid`: the state is in no bucket, or their home cannot be read.
+    pub fn standby_setup(&self) -> Result<&StandbySetup, ApiError> {
+        let setup = self.standbys.as_ref().ok_or_else(|| {
+            ApiError::new(
+                ErrorClass::Invalid,
+                "spec.standbys needs the state in a bucket",
+            )
+        })?;
+        setup.home.as_ref().map(|_| setup).map_err(unusable_home)
+    }
+
+    pub(crate) async fn install_standby(
+        &self,
+        at: &RemoteMachine<'_, R>,
+        fingerprint: u64,
+    ) -> CallResult {
+        let setup = self.standby_setup()?;
+        let archive = setup.archive().map_err(|error| unusable_home(&error))?;
+        let job = MachineJob::changing(
+            "set up the standby",
+            &[STANDBY_LIB, INSTALL_STANDBY],
+            PREPARE_LIMIT,
+        )
+        .with("Q_PRINT", format!("{fingerprint:016x}"))
+        .with("Q_STATE", setup.state.clone())
+        .with("Q_STANDBY", setup.identity.clone());
+        let job = MachineJob {
+            input: Some(archive.path()),
+            ..job
+        };
+        self.run_with_agent(at, job, ("upload the standby", "quorate-standby"))
+            .await?;
+        Ok(Reply::Done)
+    }
+}
+
+fn unusable_home(error: &io::Error) -> ApiError {
+    ApiError::new(ErrorClass::Invalid, format!("spec.standbys.home: {error}"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_other_credentials_outdate_a_standby() {
+        let home = tempfile::tempdir().unwrap();
+        let setup = || StandbySetup::new(String::new(), "1.0", home.path(), true);
+        let with = |file: &str, bytes: &[u8]| {
+            let path = home.path().join(file);
+            fs::create_dir_all(path.parent().unwrap()).unwrap();
+            fs::write(path, bytes).unwrap();
+            setup().expected()
+        };
+        let first = with(".ssh/key", b"a");
+        assert_eq!(with(".quorate/shop/snapshot", b"a"), first);
+        assert_ne!(with(".ssh/key", b"b"), first);
+        // Who lacks the folder compares only the release.
+        assert_eq!(with("film", &vec![0; 17 << 20]), "1.0 ");
+        assert_eq!(
+            setup().home.unwrap_err().to_string(),
+            "it has more than 16 MiB"
+        );
+    }
+}

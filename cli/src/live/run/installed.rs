@@ -1,0 +1,176 @@
+//! `quorate standby`: the service without a file. It takes its manifest from the state, and ends when another command
+//! asks for that. Its unit starts it again.
+
+use super::{ServiceRequest, refuse, standby};
+use crate::args::{
+    ClusterArgs, DEFAULT_INTERVAL_S, DEFAULT_NOTICE_S, LiveArgs, RunArgs, StandbyArgs,
+};
+use crate::exit::Exit;
+use crate::live::runtime;
+use crate::live::world::{self, LiveWorld};
+use crate::terminal;
+use quorate_engine::engine::Mode;
+use quorate_engine::manifest::{DEFAULT_PATIENCE_S, Manifest};
+use quorate_engine::observation::Observation;
+use quorate_engine::seam::{EngineExit, ErrorClass};
+use quorate_live::{LockHolder, PROGRAM, StateStore, StopRequest};
+use quorate_objects::BucketUrl;
+use std::sync::Arc;
+use std::time::Duration;
+use tokio::sync::mpsc::UnboundedSender;
+
+/// Running steps get so long before the state is given away. The next holder continues them.
+const HANDOVER: Duration = Duration::from_secs(20);
+
+/// Each start reads the whole state, so one that may not act is in no hurry with the next.
+const IDLE: Duration = Duration::from_secs(300);
+
+pub(crate) fn run(args: &StandbyArgs) -> Exit {
+    if !BucketUrl::is_meant(&args.state) {
+        return refuse("a standby needs the state in a bucket: `--state s3://BUCKET/PREFIX`");
+    }
+    let store = match StateStore::open_read_only(&args.state) {
+        Ok(store) => store,
+        Err(error) => return refuse(&error.to_string()),
+    };
+    let manifest = match manifest_in(&store) {
+        Ok(manifest) if args.check => return runtime::block_on(check(&manifest, &store)),
+        Ok(manifest) => manifest,
+        Err(why) => {
+            drop(store);
+            let exit = refuse(&why);
+            std::thread::sleep(if args.check { Duration::ZERO } else { IDLE });
+            return exit;
+        }
+    };
+    drop(store);
+    let live = LiveArgs {
+        state: Some(args.state.clone()),
+        agent: None,
+        data: None,
+    };
+    let args = RunArgs {
+        wanted: ClusterArgs {
+            file: args.state.clone(),
+            live,
+            cluster: None,
+        },
+        interval: DEFAULT_INTERVAL_S,
+        patience: DEFAULT_PATIENCE_S,
+        notice: DEFAULT_NOTICE_S,
+        listen: args.listen,
+        unit: false,
+    };
+    runtime::runtime().block_on(standby::serve(&args, manifest, LockHolder::STANDBY))
+}
+
+/// Returns the manifest to keep, and sees to it that the service stops when another command asks for the state.
+pub(super) fn take_over(
+    store: &StateStore,
+    requests: UnboundedSender<ServiceRequest>,
+) -> Result<Arc<Manifest>, String> {
+    store.when_wanted(move || {
+        terminal::eprint("another command asks for the state\n");
+        std::thread::spawn(move || {
+            while requests
+                .send(ServiceRequest::Stop(StopRequest::Terminate))
+                .is_ok()
+            {
+                std::thread::sleep(HANDOVER);
+            }
+        });
+    });
+    manifest_in(store)
+}
+
+fn manifest_in(store: &StateStore) -> Result<Arc<Manifest>, String> {
+    let runs = store.runs().map_err(|error| error.to_string())?;
+    let last = runs.last().ok_or("nothing was applied from this state")?;
+    let waits = |why: &str| format!("{why}, so this standby waits for the next `quorate apply`");
+    if last.program != PROGRAM {
+        return Err(waits(&format!(
+            "the state was last used by Quorate {}, and this is {PROGRAM}",
+            last.program
+        )));
+    }
+    let task = last.read_task().map_err(|error| error.to_string())?;
+    match reason_to_wait(task.mode, last.ending.as_deref()) {
+        Some(why) => Err(waits(why)),
+        None if task.manifest.spec.standbys.is_none() => Err(waits("the manifest has no standbys")),
+        None => Ok(task.manifest),
+    }
+}
+
+/// A standby only keeps what a person has wanted last. A run whose process was lost has no ending.
+fn reason_to_wait(mode: Mode, ending: Option<&str>) -> Option<&'static str> {
+    match (mode, ending.map(serde_json::from_str)) {
+        (Mode::Destroy, _) => Some("the cluster was to be destroyed"),
+        (Mode::Keep { .. }, _)
+        | (_, None | Some(Ok(EngineExit::Converged | EngineExit::Incomplete(_)))) => None,
+        _ => Some("the last change was stopped"),
+    }
+}
+
+async fn check(manifest: &Arc<Manifest>, store: &StateStore) -> Exit {
+    let world = match LiveWorld::open(manifest, Some(store), None) {
+        Ok(world) => world,
+        Err(problems) => {
+            world::print_problems(&problems);
+            return Exit::Failed;
+        }
+    };
+    let observed = world.observe().await;
+    match observed.map(|engine| engine.observation().and_then(obstacle)) {
+        Ok(None) => Exit::Fine,
+        Ok(Some(why)) | Err(why) => refuse(&why),
+    }
+}
+
+/// What keeps a standby from its work. A part of the providers and machines may be away.
+fn obstacle(seen: &Observation) -> Option<String> {
+    let providers = seen.providers.values().map(|it| it.as_ref().err());
+    let machines = seen.machines.values().map(|it| it.as_ref().err());
+    [providers.collect::<Vec<_>>(), machines.collect()]
+        .iter()
+        .find_map(|answers| {
+            let mut errors = answers.iter().flatten();
+            let are_most = errors.clone().count() > answers.len() / 2;
+            Some(
+                errors
+                    .find(|it| are_most || it.class == ErrorClass::Auth)?
+                    .to_string(),
+            )
+        })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_standby_continues_a_lost_change_but_none_that_was_stopped() {
+        let keep = Mode::Keep {
+            interval: Default::default(),
+        };
+        for (mode, ending, acts) in [
+            (Mode::Apply, Some(EngineExit::Converged), true),
+            (Mode::Apply, None, true),
+            (keep, Some(EngineExit::Cancelled), true),
+            (Mode::Apply, Some(EngineExit::Cancelled), false),
+            (
+                Mode::Apply,
+                Some(EngineExit::Stale { shown: 1, found: 2 }),
+                false,
+            ),
+            (Mode::Destroy, None, false),
+        ] {
+            let ending = ending.map(|it| serde_json::to_string(&it).unwrap());
+            assert_eq!(
+                reason_to_wait(mode, ending.as_deref()).is_none(),
+                acts,
+                "{mode:?} {ending:?}"
+            );
+        }
+        assert!(reason_to_wait(Mode::Apply, Some("stopped at once")).is_some());
+    }
+}

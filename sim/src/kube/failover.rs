@@ -1,0 +1,114 @@
+//! What the failover agents of control planes write to the API.
+
+use super::endpoints::EndpointTable;
+use super::pod::PodId;
+use super::{ApiCaller, KubeEnv, KubeEvent, SimKube};
+use quorate_engine::placement::TaintEffect;
+use quorate_failover::{MachineState, SeenNode, ServiceEndpoint, nodes_to_evict, pods_to_withdraw};
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+impl SimKube {
+    /// The failover agent of a control plane marks pods of lost nodes as not ready, and takes them out of the
+    /// endpoints itself. Each workload has a Service, and so has each pod in `alone`. Returns how many it has marked.
+    pub fn withdraw<G: KubeEnv>(
+        &mut self,
+        g: &mut G,
+        witness: u16,
+        nodes: &BTreeMap<u16, MachineState>,
+        alone: &[PodId],
+    ) -> usize {
+        let table = Arc::clone(&self.endpoints);
+        let services = table.machines.iter().zip(&table.pods);
+        let services =
+            services.map(|(machines, pods)| machines.iter().copied().zip(pods.iter().copied()));
+        let endpoint = |(machine, pod)| ServiceEndpoint {
+            pod: (machine, pod),
+            ready: true,
+            node: nodes
+                .get(&machine)
+                .copied()
+                .unwrap_or(MachineState::Unknown),
+        };
+        let mut withdrawn = pods_to_withdraw(services.clone().map(|it| it.map(endpoint).collect()));
+        withdrawn.retain(|(_, pod)| self.pods.contains_key(pod) && !alone.contains(pod));
+        if withdrawn.is_empty() || !g.api_writable(ApiCaller::ControlPlane(witness)) {
+            return 0;
+        }
+        for (machine, pod) in &withdrawn {
+            self.set_ready(*pod, false);
+            self.node_mut(*machine)
+                .expect("it has a pod")
+                .has_pending_work = true;
+        }
+        let left = services.map(|it| {
+            it.filter(|pod| !withdrawn.contains(pod))
+                .unzip::<_, _, Vec<_>, Vec<_>>()
+        });
+        let (machines, pods) = left.unzip();
+        self.endpoints = Arc::new(EndpointTable { machines, pods });
+        g.after(self.settings.proxy_lag, KubeEvent::Withdrawn);
+        self.queue_follow_ups(g);
+        withdrawn.len()
+    }
+
+    /// It deletes the stateless pods of nodes that are gone. Returns how many.
+    pub fn evict_early<G: KubeEnv>(
+        &mut self,
+        g: &mut G,
+        witness: u16,
+        states: &BTreeMap<u16, MachineState>,
+    ) -> usize {
+        let seen = states.iter().filter_map(|(machine, state)| {
+            let node = self.node(*machine).filter(|it| !it.removed)?;
+            let mut taints = self.scheduler.node(node.id).taints.iter();
+            Some(SeenNode {
+                node: *machine,
+                state: *state,
+                is_unreachable: !node.ready,
+                takes_pods: !node.cordoned
+                    && taints.all(|it| it.effect == TaintEffect::PreferNoSchedule),
+            })
+        });
+        let mut evicted = Vec::new();
+        for machine in nodes_to_evict(&seen.collect::<Vec<_>>()) {
+            for id in &self.node(machine).expect("it was seen").pods {
+                let pod = &self.pods[id];
+                let spec = &self.workloads[usize::from(pod.workload.0)].spec;
+                if spec.is_evicted_early && !pod.terminating {
+                    evicted.push((*id, pod.workload, machine));
+                }
+            }
+        }
+        if evicted.is_empty() || !g.api_writable(ApiCaller::ControlPlane(witness)) {
+            return 0;
+        }
+        for (id, workload, machine) in &evicted {
+            self.evict(g, *id, *workload, *machine);
+        }
+        self.queue_follow_ups(g);
+        evicted.len()
+    }
+
+    /// From now on it keeps the pods of these machines out of the endpoints.
+    pub fn avoid<G: KubeEnv>(&mut self, g: &mut G, machines: BTreeSet<u16>) {
+        if machines != self.avoided {
+            self.avoided = machines;
+            self.work.endpoints = true;
+            self.queue_follow_ups(g);
+        }
+    }
+
+    pub(super) fn without_avoided(&self, mut ready: Vec<(u16, PodId)>) -> Vec<(u16, PodId)> {
+        if !self.avoided.is_empty() {
+            let endpoints = ready.iter().map(|(machine, pod)| ServiceEndpoint {
+                pod: *pod,
+                ready: true,
+                node: MachineState::Answers.avoided_if(self.avoided.contains(machine)),
+            });
+            let withdrawn = pods_to_withdraw([endpoints.collect()]);
+            ready.retain(|(_, pod)| !withdrawn.contains(pod));
+        }
+        ready
+    }
+}
