@@ -43,6 +43,8 @@ items:
                 - --entrypoints.web.proxyprotocol.trustedips=10.88.0.0/24
                 - --entrypoints.web.transport.lifecycle.requestacceptgracetimeout=5s
                 - --providers.providersthrottleduration=100ms
+                # Through the address of the Service, where a repeated SYN gets another pod.
+                - --providers.kubernetesgateway.nativelbbydefault=true
                 - --providers.kubernetesgateway.statusaddress.service.name=traefik
                 - --providers.kubernetesgateway.statusaddress.service.namespace=users
               # Through a route: it listens before it has read them.

@@ -183,12 +183,16 @@ impl Driver {
             .retain(|from, _| has_loss && agent.state_of(*from) == MachineState::Answers);
         let machines = self.peers().chain([self.stored.settings.address]);
         let machines = machines.filter(|_| (has_loss || !avoided.is_empty()) && agent.is_witness());
-        update(
-            &self.nodes,
-            machines
-                .map(|it| (it, agent.state_of(it).avoided_if(avoided.contains(&it))))
-                .collect(),
-        );
+        // Each change costs the API server a round of lists. Without a loss, a late ping decides nothing.
+        let state = |it| {
+            if has_loss {
+                agent.state_of(it)
+            } else {
+                MachineState::Answers
+            }
+        };
+        let states = machines.map(|it| (it, state(it).avoided_if(avoided.contains(&it))));
+        update(&self.nodes, states.collect());
         update(&self.detours, agent.detours().collect());
         update(&self.dead_ends, self.find_dead_ends());
     }

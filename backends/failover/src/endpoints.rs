@@ -36,6 +36,8 @@ struct Witness {
     withdrawn: watch::Sender<WithdrawnPods>,
     /// Slices may have changed without their pods.
     is_unfinished: bool,
+    /// That of the last round, if it has read its lists.
+    client: Option<kube::Client>,
 }
 
 pub(crate) async fn keep(
@@ -49,6 +51,7 @@ pub(crate) async fn keep(
         nodes,
         withdrawn,
         is_unfinished: false,
+        client: None,
     };
     loop {
         let avoids = witness
@@ -70,11 +73,15 @@ pub(crate) async fn keep(
 impl Witness {
     /// Returns whether it has changed something.
     async fn round(&mut self) -> io::Result<bool> {
+        let client = self.client.take();
         if self.nodes.borrow().is_empty() {
             self.withdrawn.send_replace(WithdrawnPods::new());
             return Ok(false);
         }
-        let client = api::connect(self.own).await?;
+        let client = match client {
+            Some(client) => client,
+            None => api::connect(self.own).await?,
+        };
         let (nodes, services, slices) = tokio::try_join!(
             cached(&client, "/api/v1/nodes"),
             cached(&client, "/api/v1/services"),
@@ -86,6 +93,7 @@ impl Witness {
                 avoided.extend(api::pods_on(&client, name).await?);
             }
         }
+        self.client = Some(client.clone());
         let lists = ClusterLists {
             nodes,
             services,

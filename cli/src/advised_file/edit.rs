@@ -130,12 +130,24 @@ fn lines_after(text: &str, node: &YamlNode, indent: usize, lines: &str) -> Splic
     (at..at, lines.collect())
 }
 
-/// Removes an item of a list that has others.
+/// Removes an item of a list that has others, or a field of a mapping other than its first.
 fn remove(text: &str, root: &YamlNode, steps: &[&str]) -> Option<Splice> {
     let (last, parents) = steps.split_last()?;
     let list = parents
         .iter()
         .try_fold(root, |node, step| child(node, step))?;
+    if let YamlValue::Mapping(entries) = &list.value {
+        let at = entries.iter().position(|it| it.key == *last)?;
+        let (before, field) = (&entries[at.checked_sub(1)?], &entries[at]);
+        let bytes = match is_in_line(text, list) {
+            true => before.value.span.end..field.value.span.end,
+            false => {
+                text[..field.key_span.start].trim_end().len()
+                    ..line_end(text, end(text, &field.value))
+            }
+        };
+        return Some((bytes, String::new()));
+    }
     let YamlValue::Sequence(items) = &list.value else {
         return None;
     };

@@ -1,6 +1,6 @@
 //! Which pods of lost and avoided nodes leave their Services.
 
-use crate::MachineState;
+use crate::MachineState::{self, Answers, Avoided, Gone, Lost, Unknown};
 use std::collections::BTreeSet;
 
 /// A pod behind a Service.
@@ -23,19 +23,21 @@ pub fn pods_to_withdraw<P: Ord>(
 ) -> BTreeSet<P> {
     let (mut withdrawn, mut kept) = (BTreeSet::new(), BTreeSet::new());
     for endpoints in services {
-        let best = endpoints
-            .iter()
-            .filter(|it| it.ready)
-            .map(|it| it.node)
-            .min();
-        let best = best.filter(|it| *it <= MachineState::Avoided);
+        let serves = |states: [MachineState; 2]| {
+            endpoints
+                .iter()
+                .any(|it| it.ready && states.contains(&it.node))
+        };
+        // One late ping must not bring avoided pods back.
+        let (spares_lost, spares_avoided) =
+            (serves([Answers, Avoided]), serves([Answers, Unknown]));
         for ServiceEndpoint { pod, node, .. } in endpoints {
-            if node.is_lost() || node == MachineState::Avoided {
-                match best.is_some_and(|best| best < node) {
-                    true => withdrawn.insert(pod),
-                    false => kept.insert(pod),
-                };
-            }
+            match node {
+                Answers | Unknown => continue,
+                Lost | Gone if spares_lost => withdrawn.insert(pod),
+                Avoided if spares_avoided => withdrawn.insert(pod),
+                Lost | Gone | Avoided => kept.insert(pod),
+            };
         }
     }
     withdrawn.retain(|pod| !kept.contains(pod));
@@ -45,7 +47,6 @@ pub fn pods_to_withdraw<P: Ord>(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use MachineState::{Answers, Avoided, Gone, Lost, Unknown};
 
     fn withdrawn(services: &[&[(char, bool, MachineState)]]) -> String {
         let endpoint = |&(pod, ready, node): &(_, _, _)| ServiceEndpoint { pod, ready, node };
@@ -68,6 +69,7 @@ mod tests {
     fn an_avoided_pod_is_better_than_a_lost_one_or_none() {
         for (other, expected) in [
             (('b', true, Answers), "a"),
+            (('b', true, Unknown), "a"),
             (('b', false, Answers), ""),
             (('b', true, Avoided), ""),
             (('b', true, Lost), "b"),

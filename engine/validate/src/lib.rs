@@ -139,6 +139,7 @@ pub const CODES: &[&str] = &[
     // ports
     "port-zero",
     "load-balancer-over-udp",
+    "dns-check-without-tcp",
     "service-port-with-target",
     "proxy-protocol-to-api",
     "api-target-port",

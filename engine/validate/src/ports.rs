@@ -34,6 +34,24 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
             protocol(&path, role, found);
         }
     }
+    for (path, dns) in with_paths(view.spec_path("dns"), &spec.dns) {
+        let balancers = spec
+            .load_balancers
+            .iter()
+            .filter(|it| it.name == dns.load_balancer);
+        let first = balancers
+            .flat_map(|it| &it.roles)
+            .map(|it| it.protocol)
+            .min();
+        if dns.health_check.is_some() && first == Some(Protocol::Udp) {
+            let message = format!("`{}` has no TCP port for a health check", dns.load_balancer);
+            found.push(
+                Finding::warning("dns-check-without-tcp", &path.field("healthCheck"), message)
+                    .why("a lost address stays in the name, although simulations take it out")
+                    .fix("give the load balancer a TCP role"),
+            );
+        }
+    }
     for pool in &spec.node_pools {
         port_clashes(view, pool, found);
     }
@@ -171,7 +189,10 @@ pub(crate) mod tests {
             case("port-zero", "/spec/nodePools/3/hosts/0/sshPort", json!(0)),
             case("port-zero", "/spec/ssh/port", json!(0)),
             case("port-zero", "/spec/firewall", json!({"ports": [8080, 0]})),
-            case("load-balancer-over-udp", &role(0, "protocol"), json!("udp")).with_error(),
+            case("load-balancer-over-udp", &role(0, "protocol"), json!("udp"))
+                .with("dns-check-without-tcp")
+                .with_error(),
+            case("dns-check-without-tcp", &role(1, "protocol"), json!("udp")),
             case("service-port-with-target", &role(0, "service"), json!(true)).with_error(),
             case(
                 "proxy-protocol-to-api",

@@ -22,7 +22,7 @@ const NAME: &str = "quorate-avoided-pods";
 const GROUP: &str = "admissionregistration.k8s.io/v1";
 /// It exists while this agent may have left a policy.
 const MARK: &str = "/var/lib/quorate/avoided-pods";
-const INTERVAL: Duration = Duration::from_secs(5);
+const INTERVAL: Duration = Duration::from_secs(15);
 
 pub(crate) async fn keep(mut stored: watch::Receiver<Stored>) -> Infallible {
     let mut errors = ErrorLog::default();

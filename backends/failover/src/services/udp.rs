@@ -186,6 +186,19 @@ fn rules(ports: &[Translation]) -> String {
 
 /// Rules decide only about the first packet of a client.
 async fn forget_flows(before: &[Translation], now: &[Translation]) {
+    // Clients that have begun while the port was closed for them.
+    let is_known = |new: &Translation| {
+        before
+            .iter()
+            .any(|it| (it.port, &it.sources) == (new.port, &new.sources))
+    };
+    for port in now.iter().filter(|it| !is_known(it)).map(|it| it.port) {
+        let _ = run(
+            &format!("conntrack --delete --proto udp --dport {port} --reply-port-src {port}"),
+            "",
+        )
+        .await;
+    }
     for (port, backend) in outdated_flows(before, now) {
         // It fails if there is none.
         let _ = run(

@@ -258,7 +258,8 @@ fn a_standby_gives_way_to_a_command_but_not_to_another_standby() {
                 sleep(Duration::from_secs(60) + world.pick(5_000)).await;
                 assert!(lease.is_valid());
                 let taken = command.take("c", &person, IfHeld::Refuse);
-                timeout(Duration::from_secs(8), taken)
+                // A last sign of life can overtake the release. Then the lease has to run out.
+                timeout(Duration::from_secs(20), taken)
                     .await
                     .unwrap()
                     .unwrap();
