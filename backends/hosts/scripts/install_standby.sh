@@ -42,8 +42,7 @@ WorkingDirectory=$standby_home
 Environment=HOME=$standby_home
 EnvironmentFile=-$standby_home/environment
 ExecStart=$standby_program standby --state $Q_STATE
-RuntimeDirectory=quorate-standby
-Environment=TMPDIR=/run/quorate-standby
+PrivateTmp=yes
 UMask=0077
 NoNewPrivileges=yes
 KillMode=mixed

@@ -1,8 +1,10 @@
-// The lab's web server: answers each request on port 8080, and keeps connections open. A request has to arrive
-// in one piece. After SIGTERM it goes on for three seconds, until no node sends to it any more. It sends datagrams
-// back, and so it does with a header of the PROXY protocol.
+// The lab's web server: answers each request on port 8080, and keeps connections of HTTP/1.1 open.
+// A request has to arrive in one piece. After SIGTERM it goes on for three seconds, until no node sends to it any more.
+// It sends datagrams back, and so it does with a header of the PROXY protocol.
+#define _GNU_SOURCE
 #include <netinet/in.h>
 #include <signal.h>
+#include <string.h>
 #include <sys/epoll.h>
 #include <sys/socket.h>
 #include <unistd.h>
@@ -24,7 +26,8 @@ static int answer(int client) {
   ssize_t size = read(client, request, sizeof request);
   if (size <= 0) return -1;
   if (request[0] == '\r') return send(client, request, size, MSG_NOSIGNAL);
-  return send(client, ANSWER, sizeof ANSWER - 1, MSG_NOSIGNAL);
+  if (send(client, ANSWER, sizeof ANSWER - 1, MSG_NOSIGNAL) < 0) return -1;
+  return memmem(request, size, "HTTP/1.0", 8) ? -1 : 0;
 }
 
 static void echo(int datagrams) {
