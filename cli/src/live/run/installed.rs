@@ -12,9 +12,11 @@ use crate::terminal;
 use quorate_engine::engine::Mode;
 use quorate_engine::manifest::{DEFAULT_PATIENCE_S, Manifest};
 use quorate_engine::observation::Observation;
-use quorate_engine::seam::{EngineExit, ErrorClass};
+use quorate_engine::seam::{ApiError, EngineExit, ErrorClass};
 use quorate_live::{LockHolder, PROGRAM, StateStore, StopRequest};
 use quorate_objects::BucketUrl;
+use std::collections::BTreeMap;
+use std::fmt::Display;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::mpsc::UnboundedSender;
@@ -128,19 +130,15 @@ async fn check(manifest: &Arc<Manifest>, store: &StateStore) -> Exit {
 
 /// What keeps a standby from its work. A part of the providers and machines may be away.
 fn obstacle(seen: &Observation) -> Option<String> {
-    let providers = seen.providers.values().map(|it| it.as_ref().err());
-    let machines = seen.machines.values().map(|it| it.as_ref().err());
-    [providers.collect::<Vec<_>>(), machines.collect()]
-        .iter()
-        .find_map(|answers| {
-            let mut errors = answers.iter().flatten();
-            let are_most = errors.clone().count() > answers.len() / 2;
-            Some(
-                errors
-                    .find(|it| are_most || it.class == ErrorClass::Auth)?
-                    .to_string(),
-            )
-        })
+    fn among<T>(answers: &BTreeMap<impl Display, Result<T, ApiError>>) -> Option<String> {
+        let mut errors = answers
+            .iter()
+            .filter_map(|(of, it)| Some((of, it.as_ref().err()?)));
+        let are_most = errors.clone().count() > answers.len() / 2;
+        let (of, error) = errors.find(|(_, it)| are_most || it.class == ErrorClass::Auth)?;
+        Some(format!("it cannot reach {of}: {error}"))
+    }
+    among(&seen.providers).or_else(|| among(&seen.machines))
 }
 
 #[cfg(test)]
