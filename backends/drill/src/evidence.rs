@@ -168,6 +168,7 @@ impl DrillRecord {
             | ScenarioMeasure::FailedCalls => "a drill runs no orchestrator",
             ScenarioMeasure::Diagnosed => "`quorate check` says it",
             ScenarioMeasure::WorkloadDown => "a drill measures `pods-missing`",
+            ScenarioMeasure::WorkersApart => "a drill sends nothing between pods",
             ScenarioMeasure::PodsMissing => {
                 let of = expected.of.as_ref()?;
                 let is_known = self.observations.pods_missing.contains_key(of);

@@ -114,6 +114,7 @@ fn not_measured(measure: ScenarioMeasure) -> Option<String> {
         ScenarioMeasure::Diagnosed => "`quorate check` says it",
         ScenarioMeasure::PodsMissing
         | ScenarioMeasure::WorkloadDown
+        | ScenarioMeasure::WorkersApart
         | ScenarioMeasure::LostVolumes
         | ScenarioMeasure::Repair => "there are no workloads on the wire",
     };

@@ -38,7 +38,6 @@ fn standbys(view: ManifestView<'_>, found: &mut Vec<Finding>) {
         return;
     };
     let list = view.spec_path("standbys").field("pools");
-    super::references::pools(view, list.clone(), names, found);
     for (at, name) in names.iter().enumerate() {
         let why = match view.pool(name) {
             _ if names[..at].contains(name) => "is named twice",

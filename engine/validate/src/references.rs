@@ -33,6 +33,14 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
             found.push(Finding::error("unknown-load-balancer", &path, message).fix(fix));
         }
     }
+    if let Some(standbys) = &spec.standbys {
+        pools(
+            view,
+            view.spec_path("standbys").field("pools"),
+            &standbys.pools,
+            found,
+        );
+    }
     workloads(view, found);
     unused(view, found);
 }
@@ -46,12 +54,7 @@ fn provider(view: ManifestView<'_>, path: &Path, name: &str, found: &mut Vec<Fin
     }
 }
 
-pub(super) fn pools(
-    view: ManifestView<'_>,
-    list: Path,
-    names: &[String],
-    found: &mut Vec<Finding>,
-) {
+fn pools(view: ManifestView<'_>, list: Path, names: &[String], found: &mut Vec<Finding>) {
     for (path, name) in with_paths(list, names) {
         if view.pool(name).is_none() {
             let known = view.spec.node_pools.iter().map(|p| p.name.as_str());

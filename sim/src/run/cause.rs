@@ -67,6 +67,10 @@ impl PlayedRun<'_> {
                 let gaps = all().filter(|it| it.obstacle.kind == ObstacleKind::Leader);
                 Some(self.sentence(likeliest(gaps)?, None))
             }
+            ScenarioMeasure::WorkersApart => {
+                let parted = all().filter(|it| it.obstacle.kind == ObstacleKind::Network);
+                Some(self.sentence(likeliest(parted)?, None))
+            }
             ScenarioMeasure::WorkloadDown | ScenarioMeasure::PodsMissing => {
                 let of_pods = |it: &&ObstacleEpisode| match &it.obstacle.kind {
                     ObstacleKind::Pods(name) => is_meant(name),
@@ -96,9 +100,14 @@ impl PlayedRun<'_> {
         let outage = || Some(self.sentence(likeliest(outages.clone())?, None));
         let end = Time(phase.to.since(Time::ZERO + CALM).0).max(phase.from);
         let clients = || self.cause_for_clients(|_| true, &last, (end, phase.to));
+        let parted = last
+            .iter()
+            .find(|it| it.obstacle.kind == ObstacleKind::Network);
         match goal {
             PhaseGoal::Served => clients(),
-            PhaseGoal::Available | PhaseGoal::Working => outage().or_else(clients),
+            PhaseGoal::Available | PhaseGoal::Working => outage()
+                .or_else(clients)
+                .or_else(|| Some(self.sentence(parted?, None))),
             PhaseGoal::Converged => outage()
                 .filter(|_| {
                     outages

@@ -163,6 +163,7 @@ pub(crate) fn name(expected: &Expectation) -> String {
         ScenarioMeasure::Diagnosed => "the checker warns:",
         ScenarioMeasure::PodsMissing => "longest time with pods missing",
         ScenarioMeasure::WorkloadDown => "longest time without the needed pods",
+        ScenarioMeasure::WorkersApart => "longest time with workers apart",
         ScenarioMeasure::FailedCalls => "failed calls",
     }
     .to_owned();
@@ -214,6 +215,7 @@ fn verdict_if_above(measure: ScenarioMeasure) -> Verdict {
         | ScenarioMeasure::FailedOutsideElections
         | ScenarioMeasure::PodsMissing
         | ScenarioMeasure::WorkloadDown
+        | ScenarioMeasure::WorkersApart
         | ScenarioMeasure::Diagnosed
         | ScenarioMeasure::Elections
         | ScenarioMeasure::Crashes
@@ -243,6 +245,7 @@ pub(super) fn bound(measure: ScenarioMeasure, amount: &ExpectedAmount) -> Option
             | ScenarioMeasure::Recovery
             | ScenarioMeasure::Repair
             | ScenarioMeasure::WorkloadDown
+            | ScenarioMeasure::WorkersApart
             | ScenarioMeasure::PodsMissing,
             ExpectedAmount::Text(text),
         ) => text
@@ -256,6 +259,7 @@ pub(super) fn bound(measure: ScenarioMeasure, amount: &ExpectedAmount) -> Option
             | ScenarioMeasure::Recovery
             | ScenarioMeasure::Repair
             | ScenarioMeasure::WorkloadDown
+            | ScenarioMeasure::WorkersApart
             | ScenarioMeasure::PodsMissing,
             ExpectedAmount::Count(0),
         ) => Some(0),

@@ -226,6 +226,7 @@ impl ScenarioValidator<'_> {
             ScenarioMeasure::Leaderless
             | ScenarioMeasure::Converged
             | ScenarioMeasure::LostVolumes
+            | ScenarioMeasure::WorkersApart
             | ScenarioMeasure::Replaced
             | ScenarioMeasure::Elections
             | ScenarioMeasure::Crashes => return,
@@ -248,6 +249,7 @@ fn unit(measure: ScenarioMeasure) -> &'static str {
         | ScenarioMeasure::Recovery
         | ScenarioMeasure::Repair
         | ScenarioMeasure::WorkloadDown
+        | ScenarioMeasure::WorkersApart
         | ScenarioMeasure::PodsMissing => "a duration",
         ScenarioMeasure::Availability => "a percentage",
         ScenarioMeasure::FailedOutsideElections

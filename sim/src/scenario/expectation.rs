@@ -99,6 +99,8 @@ pub enum ScenarioMeasure {
     /// The longest time in which a workload has fewer working pods than it needs, or a database has no
     /// primary. Without `of`: any workload. Duration.
     WorkloadDown,
+    /// The longest time in which Ready workers do not reach each other, so that calls between pods fail. Duration.
+    WorkersApart,
     /// Calls that a provider's API refused, answered with an error or left unanswered. Count.
     FailedCalls,
 }

@@ -191,6 +191,11 @@ impl ScenarioParts<'_> {
         let parts = [
             ("leaderless", true),
             ("workload-down", !workloads.is_empty()),
+            // Other failures wait until everything works.
+            (
+                "workers-apart",
+                !workloads.is_empty() && matches!(failure.course, FailureCourse::Shown),
+            ),
         ];
         for (measure, _) in parts.into_iter().filter(|(_, exists)| *exists) {
             expected.push(match failure.course {

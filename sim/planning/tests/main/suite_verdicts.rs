@@ -230,6 +230,16 @@ fn snapshots_are_lost_with_the_orchestrator_and_the_bucket() {
 }
 
 #[test]
+fn a_partition_that_retries_hide_from_clients_holds_only_with_detours() {
+    let text = include_str!("../../../../scenarios/manifests/three-clouds.yaml");
+    for (more, holds) in [("", false), ("  failover: {}\n", true)] {
+        let loaded = quorate_engine::manifest::load(format!("{text}{more}").as_bytes(), None);
+        let cut = played(&loaded.manifest.unwrap(), "partition-aws-and-htz");
+        assert_eq!(cut.missed().is_none(), holds, "{more}");
+    }
+}
+
+#[test]
 fn partitions_and_lost_spot_workers_are_shown_and_fail_no_run() {
     let manifest = shop(|spec| spec["nodePools"][3]["spot"] = json!(true));
     let cut = played(&manifest, "partition-aws-and-gcp");

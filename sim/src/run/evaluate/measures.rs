@@ -27,6 +27,7 @@ pub(super) fn measure(
         ScenarioMeasure::FailedOutsideElections => outside_elections(evidence, of, from, to)?,
         ScenarioMeasure::PodsMissing => pods_missing(evidence, of, from, to)?,
         ScenarioMeasure::WorkloadDown => workload_down(evidence, of, from, to),
+        ScenarioMeasure::WorkersApart => workers_apart(evidence, from, to),
         ScenarioMeasure::Repair => repair::repair(evidence, of, from, to)?,
         ScenarioMeasure::LostWrites if expected.of.is_some() => {
             repair::lost_writes(evidence, of, from, to)?
@@ -66,6 +67,7 @@ pub(super) fn is_calm(evidence: &RunEvidence, expected: &Expectation) -> bool {
         | ScenarioMeasure::Recovery
         | ScenarioMeasure::Repair
         | ScenarioMeasure::WorkloadDown
+        | ScenarioMeasure::WorkersApart
         | ScenarioMeasure::PodsMissing => expected.phase.is_some(),
         ScenarioMeasure::FailedOutsideElections
         | ScenarioMeasure::LostWrites
@@ -143,6 +145,18 @@ fn converged(evidence: &RunEvidence, from: Time, to: Time) -> MeasuredValue {
         Some(at) => MeasuredValue::ms(at.since(last), ""),
         None => MeasuredValue::never("the orchestrator still found something to do at the end"),
     }
+}
+
+fn workers_apart(evidence: &RunEvidence, from: Time, to: Time) -> MeasuredValue {
+    let (mut began, mut end, mut longest) = (from, None, Span::ZERO);
+    let all = evidence.obstacles_within(from, to);
+    for episode in all.filter(|it| it.obstacle.kind == ObstacleKind::Network) {
+        if end.replace(episode.to) != Some(episode.from) {
+            began = episode.from;
+        }
+        longest = longest.max(episode.to.since(began));
+    }
+    MeasuredValue::ms(longest, "")
 }
 
 /// `of` is empty for any workload.

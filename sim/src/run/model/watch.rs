@@ -59,7 +59,8 @@ impl ClusterWatch {
     pub(super) fn look(&mut self, world: &SimWorld, since: Time) {
         let (now, lost) = (world.now(), world.lost_machines());
         let is_other_loss = lost != self.lost;
-        if is_other_loss || self.of_requests.1 != world.notes().len() {
+        // Detours end it without a line in the timeline.
+        if is_other_loss || self.is_parted() || self.of_requests.1 != world.notes().len() {
             self.of_requests = (world.obstacles_of_requests(&lost), world.notes().len());
         }
         let mut found = self.of_requests.0.clone();
@@ -140,7 +141,12 @@ impl ClusterWatch {
 
     /// Whether no part of the cluster is down.
     pub(super) fn is_working(&self) -> bool {
-        !self.open.keys().any(ObstacleKind::is_outage)
+        !self.open.keys().any(ObstacleKind::is_outage) && !self.is_parted()
+    }
+
+    /// Whether calls between pods fail. Load balancers hide most of that from clients, by their retries.
+    fn is_parted(&self) -> bool {
+        !self.workloads.is_empty() && self.open.contains_key(&ObstacleKind::Network)
     }
 
     /// Whether each workload with data has the pods that it needs.
