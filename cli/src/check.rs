@@ -57,10 +57,13 @@ pub(crate) fn run(args: &CheckArgs) -> Exit {
             |one: &CheckedInput| args.files.iter().any(|it| it.as_os_str() == &*one.name);
         for one in checked.iter().filter(|it| is_named(it) && !it.has_errors()) {
             let loaded = quorate_engine::manifest::load(&one.bytes, args.cluster.as_deref());
-            if let Some(hint) = loaded
-                .manifest
-                .as_ref()
-                .and_then(quorate_validate::failover_hint)
+            let hints = [
+                quorate_validate::failover_hint,
+                quorate_validate::volumes_hint,
+            ];
+            for hint in hints
+                .iter()
+                .filter_map(|hint| hint(loaded.manifest.as_ref()?))
             {
                 text += &format!("hint: {}: {hint}\n", quorate_report::plain(&one.name));
             }

@@ -153,6 +153,10 @@ pub enum Verb {
     /// Cluster: tell the replicated storage to move all copies away from a machine, and to put no new
     /// ones there. It does not wait for that.
     Evacuate,
+    /// Cluster: cordon a node, and delete its pods whose volumes can move. They keep their volumes until they have ended.
+    Evict,
+    /// Cluster: declare that the evicted pods of a node have ended, so that others get their volumes.
+    Detach,
 }
 
 impl Verb {
@@ -182,6 +186,8 @@ impl fmt::Display for Verb {
             Self::Start => "start",
             Self::Restart => "restart",
             Self::Evacuate => "evacuate",
+            Self::Evict => "evict",
+            Self::Detach => "detach",
         })
     }
 }

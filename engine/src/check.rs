@@ -12,10 +12,11 @@ mod reboots;
 mod renewals;
 mod serving;
 mod upgrades;
+mod writers;
 
 use crate::call::{AdapterId, NodeView, Verb};
 use crate::observation::Observation;
-use crate::plan::{Plan, Step};
+use crate::plan::{Plan, Step, WaitCondition};
 use crate::quorum::{EtcdVersion, Policy};
 use crate::resource::{Kind, ResourceId};
 use std::collections::{BTreeMap, BTreeSet};
@@ -67,6 +68,7 @@ pub fn check(
         check.reboot(at, step);
         check.authorities(at, step);
         check.serving(at, step);
+        check.writers(at, step);
     }
     check.membership(version, policy);
     check.copies();
@@ -160,7 +162,7 @@ impl PlanCheck<'_> {
             matches!(
                 self.plan.steps[*index].verb,
                 Verb::Create | Verb::Await | Verb::Update
-            )
+            ) && self.plan.steps[*index].until != Some(WaitCondition::Off)
         };
         let planned: Vec<usize> = self
             .by_resource

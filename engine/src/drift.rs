@@ -122,6 +122,7 @@ mod tests {
             state: MachineState::Running,
             address: None,
             private: None,
+            powered_off: false,
             host_key: None,
             fields: fields.into(),
         };
@@ -166,6 +167,7 @@ mod tests {
                 state: MachineState::Running,
                 address: None,
                 private: None,
+                powered_off: false,
                 host_key: None,
                 fields: [(RULES.to_owned(), shown)].into(),
             };

@@ -24,6 +24,7 @@ mod schedule;
 mod settings;
 mod volume;
 mod workload;
+mod writers;
 
 #[cfg(test)]
 mod tests;
@@ -81,6 +82,8 @@ pub struct SimKube {
     endpoints: Arc<EndpointTable>,
     /// Failover agents keep the pods of these machines out of the endpoints.
     avoided: BTreeSet<u16>,
+    /// The machine and the volume of each pod whose container has started, until its kubelet or machine ends it.
+    mounts: BTreeMap<PodId, (u16, WorkloadId, u32)>,
     work: PendingWork,
     ticking: bool,
     drains: BTreeMap<u16, RunningDrain>,
@@ -105,6 +108,7 @@ impl SimKube {
             leases: [LeaderLease::default(); 2],
             endpoints: Arc::default(),
             avoided: BTreeSet::new(),
+            mounts: BTreeMap::new(),
             work: PendingWork::default(),
             ticking: false,
             drains: BTreeMap::new(),

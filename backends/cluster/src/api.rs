@@ -17,10 +17,11 @@ mod takes_pods;
 mod tokens;
 
 pub(crate) use addons::is_ready;
+pub(crate) use drain::{cordon, is_terminating};
 pub(crate) use error::api_error;
 pub(crate) use exec::{Container, exec};
 pub(crate) use label::{CONTROL_PLANE, WORKER};
-pub(crate) use nodes::{Scope, is_control_plane, milli, node_ready, unschedulable};
+pub(crate) use nodes::{Scope, is_control_plane, is_evictable, milli, node_ready, unschedulable};
 
 #[cfg(test)]
 mod tests;

@@ -155,7 +155,9 @@ impl<R: JobRunner> ClusterAdapter<R> {
         }
         match call.verb {
             Verb::Read => Ok(Reply::Cluster(self.access.observe_with_data(call).await?)),
-            Verb::Evacuate | Verb::Update | Verb::Delete if call.kind == Kind::StorageNode => {
+            Verb::Evacuate | Verb::Evict | Verb::Detach | Verb::Update | Verb::Delete
+                if call.kind == Kind::StorageNode =>
+            {
                 Box::pin(self.access.change_storage_node(call)).await
             }
             Verb::Init => Box::pin(self.init(call)).await,
@@ -179,7 +181,9 @@ impl<R: JobRunner> ClusterAdapter<R> {
             | Verb::Probe
             | Verb::Start
             | Verb::Restart
-            | Verb::Evacuate => Err(unsupported_call(call)),
+            | Verb::Evacuate
+            | Verb::Evict
+            | Verb::Detach => Err(unsupported_call(call)),
         }
     }
 

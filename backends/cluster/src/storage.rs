@@ -9,6 +9,7 @@ mod longhorn;
 mod places;
 mod requests;
 mod volumes;
+mod writers;
 
 #[cfg(test)]
 mod tests;
@@ -90,7 +91,11 @@ impl<R: JobRunner> ClusterAccess<R> {
         }
         let wanted = self.manifest.spec.storage.as_ref().map(|it| it.engine);
         let mut view = merge(systems, wanted);
-        view.volumes.extend(local::volumes(&places, volumes, pods));
+        let local = local::volumes(&places, volumes, pods);
+        if self.manifest.spec.moves_volumes_with_proof() {
+            view.writers = writers::by_machine(&places, pods, &local);
+        }
+        view.volumes.extend(local);
         view.volumes
             .sort_by(|a, b| (a.system, &a.name).cmp(&(b.system, &b.name)));
         view
@@ -102,7 +107,7 @@ impl<R: JobRunner> ClusterAccess<R> {
         has(Role::Worker) || !(has(Role::ControlPlane) || has(Role::LoadBalancer))
     }
 
-    /// Evacuates a machine, undoes that, or makes the storage forget the machine. Each can be repeated.
+    /// Evacuates a machine, undoes that, takes its volumes, or makes the storage forget it. Each can be repeated.
     ///
     /// # Errors
     /// `Busy`: the storage cannot do it yet. Others as for the API.
@@ -115,6 +120,9 @@ impl<R: JobRunner> ClusterAccess<R> {
     }
 
     async fn change(&self, requests: &Requests, verb: Verb, node: &str) -> Result<(), ApiError> {
+        if matches!(verb, Verb::Evict | Verb::Detach) {
+            return Box::pin(writers::change(requests, self.cluster(), verb, node)).await;
+        }
         let (nodes, volumes, longhorn, ceph) = tokio::try_join!(
             requests.list::<Node>("/api/v1/nodes", ""),
             volumes::list(requests),

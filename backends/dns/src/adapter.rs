@@ -203,6 +203,7 @@ impl OwnedRecordSet {
             state: MachineState::Running,
             address: None,
             private: None,
+            powered_off: false,
             host_key: None,
             fields,
         }

@@ -157,7 +157,9 @@ impl Builtin {
             | Verb::Drain
             | Verb::Start
             | Verb::Restart
-            | Verb::Evacuate => Err(unsupported_verb(call.verb)),
+            | Verb::Evacuate
+            | Verb::Evict
+            | Verb::Detach => Err(unsupported_verb(call.verb)),
         }
     }
 

@@ -191,7 +191,9 @@ impl Rfc2136 {
             | Verb::Drain
             | Verb::Start
             | Verb::Restart
-            | Verb::Evacuate => Err(unsupported_verb(call.verb)),
+            | Verb::Evacuate
+            | Verb::Evict
+            | Verb::Detach => Err(unsupported_verb(call.verb)),
         }
     }
 }

@@ -218,7 +218,9 @@ impl<R: JobRunner> MachineAdapter<R> {
             | Verb::Drain
             | Verb::Start
             | Verb::Restart
-            | Verb::Evacuate => Err(unsupported_call(call)),
+            | Verb::Evacuate
+            | Verb::Evict
+            | Verb::Detach => Err(unsupported_call(call)),
         }
     }
 

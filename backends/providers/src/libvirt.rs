@@ -175,7 +175,9 @@ impl LibvirtAdapter {
                 | Verb::Drain
                 | Verb::Start
                 | Verb::Restart
-                | Verb::Evacuate,
+                | Verb::Evacuate
+                | Verb::Evict
+                | Verb::Detach,
                 _,
             ) => {
                 let message = format!("libvirt cannot {} a {}", call.verb, call.kind);

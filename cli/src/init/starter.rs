@@ -131,8 +131,8 @@ spec:
         if self.has_failover() {
             out.push_str(
                 "  # Requests and pods leave lost nodes sooner. For that `apply` copies this program to the machines; if they
-  # have another processor, give it theirs with `--agent`.
-  failover: { pods: true }
+  # have another processor, give it theirs with `--agent`. Volumes move only from machines that are known to be off.
+  failover: { pods: true, volumes: true }
 
 ",
             );

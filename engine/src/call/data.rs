@@ -5,6 +5,7 @@
 use crate::manifest::StorageEngine;
 use crate::resource::ResourceId;
 use serde::{Deserialize, Serialize};
+use std::collections::{BTreeMap, BTreeSet};
 
 /// The data of a cluster.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
@@ -24,6 +25,9 @@ pub struct DataView {
     pub unread: Option<String>,
     /// Why the replicated storage cannot make a new volume now.
     pub unusable: Option<String>,
+    /// With `failover.volumes`: the claims of the pods on each node whose volumes can follow them elsewhere.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub writers: BTreeMap<ResourceId, BTreeSet<String>>,
 }
 
 impl DataView {

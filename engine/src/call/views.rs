@@ -25,6 +25,9 @@ pub struct ProviderResource {
     pub fingerprint: u64,
     /// Its state.
     pub state: MachineState,
+    /// It is a stopped machine whose processes have ended for good: it is neither still stopping nor suspended.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub powered_off: bool,
     /// Public address, where it has one.
     pub address: Option<Ipv4Addr>,
     /// Address in the provider's private network, where it has one.

@@ -121,7 +121,10 @@ impl Executor {
         let creates =
             planned.verb == Verb::Create && matches!(planned.adapter, AdapterId::Provider(_));
         let removes = matches!(planned.verb, Verb::Delete | Verb::RemoveMember)
-            || planned.until == Some(WaitCondition::Absent);
+            || matches!(
+                planned.until,
+                Some(WaitCondition::Absent | WaitCondition::Off)
+            );
         if removes && error.class == ErrorClass::NotFound {
             if mutates {
                 self.record_result(step, Ok(()), context);
@@ -230,7 +233,15 @@ impl Executor {
 /// How far a reading step has come with this reply.
 fn wait_progress(step: &Step, reply: &Reply, should_run: bool) -> WaitProgress {
     match (step.until, reply) {
-        (None, _) | (Some(WaitCondition::Absent), Reply::Absent) => WaitProgress::Reached,
+        (None, _) | (Some(WaitCondition::Absent | WaitCondition::Off), Reply::Absent) => {
+            WaitProgress::Reached
+        }
+        (Some(WaitCondition::Off), Reply::Exists(machine)) => match machine.powered_off {
+            true => WaitProgress::Reached,
+            false => {
+                WaitProgress::Failed(ApiError::new(ErrorClass::Refused, "it is no longer off"))
+            }
+        },
         (Some(WaitCondition::Absent), Reply::Exists(_))
         | (Some(WaitCondition::Running), Reply::Absent) => WaitProgress::Pending,
         (Some(WaitCondition::Running), Reply::Exists(resource)) => {

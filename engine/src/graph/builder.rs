@@ -206,6 +206,8 @@ impl<'a> GraphBuilder<'a> {
                 spread: storage.spread,
                 manifest: storage.manifest.clone(),
                 near: storage::local_volumes(&self.topology.manifest),
+                keeps_pods: self.longhorn()
+                    && !self.topology.manifest.spec.moves_volumes_by_force(),
             };
             self.add(&self.topology.id("storage"), "", spec, &[]);
         }

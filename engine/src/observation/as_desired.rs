@@ -81,6 +81,7 @@ impl Observation {
                 state: MachineState::Running,
                 address: public.get(id).copied(),
                 private: None,
+                powered_off: false,
                 host_key: None,
                 fields: resource.spec.shown_fields(),
             });

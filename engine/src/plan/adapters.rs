@@ -56,6 +56,8 @@ pub(super) fn member_change(verb: Verb, id: &ResourceId) -> Option<MemberChange>
         | Verb::Drain
         | Verb::Start
         | Verb::Restart
-        | Verb::Evacuate => None,
+        | Verb::Evacuate
+        | Verb::Evict
+        | Verb::Detach => None,
     }
 }

@@ -22,6 +22,7 @@ mod settings;
 mod successors;
 mod surplus_members;
 mod upgrade;
+mod writers;
 
 pub(crate) use upgrade::{same_version, upgrade_refusal};
 
@@ -54,6 +55,7 @@ pub fn plan(desired: &Desired, observed: &Observation) -> Plan {
     build.remove_dead_members();
     build.find_needed_members();
     build.find_needed_copies();
+    build.free_volumes();
     build.machines();
     build.storage_nodes();
     build.left_nodes();

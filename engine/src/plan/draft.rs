@@ -47,6 +47,8 @@ pub(super) enum Milestone {
     MemberRemoved(ResourceId),
     /// The etcd member of this machine does not lead.
     LeaderMoved(ResourceId),
+    /// Other nodes can attach the volumes of this machine.
+    Detached(ResourceId),
     /// The resource is deleted, and its name is free.
     Gone(ResourceId),
 }
@@ -163,6 +165,19 @@ impl PlanDraft {
     pub(super) fn wait_for_data(&mut self, step: StepRef, until: WaitCondition, expected: Span) {
         let step = &mut self.graph[step];
         (step.until, step.expected, step.deadline) = (Some(until), expected, DATA_WAIT);
+    }
+
+    /// Adds a step that succeeds only if the provider shows a machine as off or gone.
+    pub(super) fn confirm_off(&mut self, machine: &ResourceId, provider: &str) -> StepRef {
+        let (target, why) = (
+            (machine, Kind::Machine, provider),
+            "the provider confirms that it is off",
+        );
+        // Added as a read, so that no step takes it for the creation of the machine.
+        let index = self.step_without_spec(Verb::Read, target, why);
+        let step = &mut self.graph[index];
+        (step.verb, step.until) = (Verb::Await, Some(WaitCondition::Off));
+        index
     }
 
     /// Adds a step that lets time pass. Later steps wait for the creation of the resource, not for

@@ -35,7 +35,8 @@ pub fn expected_duration(verb: Verb, kind: Kind) -> Span {
         (Verb::Create | Verb::Update, Kind::ClusterDns) => 10,
         (Verb::Drain, _) => 60,
         (Verb::Start | Verb::Restart, _) => 3,
-        (Verb::Evacuate, _) | (Verb::Create | Verb::Update, Kind::StorageNode) => 2,
+        (Verb::Evacuate | Verb::Evict | Verb::Detach, _)
+        | (Verb::Create | Verb::Update, Kind::StorageNode) => 2,
         (Verb::Delete, Kind::Machine) => 10,
         (Verb::Delete, _) => 2,
     };
@@ -54,6 +55,8 @@ pub fn copy_duration(bytes: u64) -> Span {
 pub fn deadline(verb: Verb, kind: Kind) -> Span {
     let minutes = match (verb, kind) {
         (Verb::List | Verb::Read | Verb::Probe, _) => 1,
+        // The start of the machine waits for them.
+        (Verb::Evict | Verb::Detach, _) => 1,
         (Verb::Create, Kind::Machine) => 20,
         (Verb::Create | Verb::Update, Kind::Host) => 20,
         // Others allow a drain 15 min (kOps) or 30 min (Claudie).
@@ -72,9 +75,15 @@ pub fn reversibility(verb: Verb, kind: Kind) -> Reversibility {
             Reversibility::Irreversible
         }
         (Verb::Init, _) => Reversibility::Irreversible,
-        (Verb::RemoveMember | Verb::Drain | Verb::Restart | Verb::Evacuate, _) => {
-            Reversibility::Costly
-        }
+        (
+            Verb::RemoveMember
+            | Verb::Drain
+            | Verb::Restart
+            | Verb::Evacuate
+            | Verb::Evict
+            | Verb::Detach,
+            _,
+        ) => Reversibility::Costly,
         (Verb::Create, Kind::Machine | Kind::Host | Kind::ControlPlane | Kind::Worker) => {
             Reversibility::Costly
         }

@@ -106,6 +106,7 @@ mod tests {
             state: MachineState::Running,
             address: None,
             private: None,
+            powered_off: false,
             host_key: None,
             fields: std::collections::BTreeMap::new(),
         }

@@ -187,6 +187,8 @@ pub enum WaitCondition {
     Evacuated,
     /// The replicated storage can make a volume. The step reads the cluster.
     StorageUsable,
+    /// The machine is switched off or gone. Else the step fails at once.
+    Off,
 }
 
 impl WaitCondition {
@@ -198,6 +200,7 @@ impl WaitCondition {
             Self::MeshChanged => 3,
             Self::Evacuated => 4,
             Self::StorageUsable => 5,
+            Self::Off => 6,
             Self::Elapsed(span) => mix(span.0) | 1 << 63,
         }
     }

@@ -195,6 +195,9 @@ pub enum ResourceSpec {
         /// Providers at which volumes can stay local.
         #[serde(default, skip_serializing_if = "Vec::is_empty")]
         near: Vec<LocalVolumes>,
+        /// Longhorn deletes no pod of a lost node by force.
+        #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+        keeps_pods: bool,
     },
 }
 

@@ -74,6 +74,15 @@ pub fn failover_hint(manifest: &Manifest) -> Option<&'static str> {
     )
 }
 
+/// The same for `failover.volumes`.
+#[must_use]
+pub fn volumes_hint(manifest: &Manifest) -> Option<&'static str> {
+    (manifest.spec.storage.is_some() && !manifest.spec.moves_volumes_with_proof()).then_some(
+        "with `volumes: true` in `spec.failover`, a volume leaves a machine that is off within two minutes, and waits \
+         while its old pod may still write",
+    )
+}
+
 #[cfg(test)]
 pub(crate) mod tests {
     use crate::rule_cases::{RuleCase, assert_codes, case};

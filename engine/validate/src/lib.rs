@@ -51,7 +51,7 @@ mod workload_nodes;
 mod workload_room;
 mod workloads;
 
-pub use failover::{MOST_FAILOVER_MACHINES, failover_hint};
+pub use failover::{MOST_FAILOVER_MACHINES, failover_hint, volumes_hint};
 
 use quorate_engine::diagnostic::Finding;
 use quorate_engine::manifest::Manifest;

@@ -160,7 +160,9 @@ impl SimCloud {
             | Verb::MoveLeader
             | Verb::RemoveMember
             | Verb::Drain
-            | Verb::Evacuate => invalid(format!("a provider cannot {}", call.verb)),
+            | Verb::Evacuate
+            | Verb::Evict
+            | Verb::Detach => invalid(format!("a provider cannot {}", call.verb)),
         }
     }
 }

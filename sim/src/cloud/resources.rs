@@ -197,6 +197,7 @@ impl SimResource {
             state,
             address: self.address,
             private: None,
+            powered_off: self.life == ResourceLife::Stopped,
             host_key: None,
             fields: self.desired.spec.shown_fields(),
         }

@@ -267,7 +267,9 @@ fn work_time(runtime: &MachineRuntime, call: &Call) -> Result<LognormalTime, Api
             | Verb::Drain
             | Verb::Start
             | Verb::Restart
-            | Verb::Evacuate,
+            | Verb::Evacuate
+            | Verb::Evict
+            | Verb::Detach,
             _,
         ) => invalid(format!("a machine cannot {}", call.verb)),
     }

@@ -84,6 +84,7 @@ impl SimKube {
             return;
         }
         self.now_running(id);
+        self.mount(g, id, machine);
         if self.kubelet_sees_api(g, machine) {
             self.set_ready(id, true);
         } else {
@@ -122,6 +123,9 @@ impl SimKube {
         };
         let (machine, volume) = (pod.node.expect("it was on a node"), pod.volume());
         let (workload, runs) = (pod.workload, pod.phase == PodPhase::Running);
+        if g.machine_runs(machine) {
+            self.mounts.remove(&id);
+        }
         if runs && g.machine_runs(machine) {
             self.pod_mut(id).phase = PodPhase::Bound;
             let node = self.node_mut(machine).expect("it has a pod");

@@ -108,6 +108,15 @@ pub enum KubeEvent {
 /// An event of the control loops for the other models.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum KubeNote {
+    /// A container starts with a volume that no kubelet has taken from an earlier one. That one's machine may be off.
+    MountedTwice {
+        /// The workload.
+        workload: WorkloadId,
+        /// The number of the volume.
+        slot: u32,
+        /// The machine of the earlier container, and that of the new one.
+        machines: [u16; 2],
+    },
     /// The Ready condition of a node changed.
     Node {
         /// The node.

@@ -18,6 +18,7 @@ impl SimKube {
     /// The machine has just booted: its containers are gone. To be called when
     /// [`KubeEnv::machine_runs`] becomes true after a power-off or a crash, not after a pause.
     pub fn machine_started<G: KubeEnv>(&mut self, g: &mut G, machine: u16) {
+        self.unmount_all(machine);
         let now = g.now();
         let instances = [ComponentInstance::starting(now, &self.settings); 2];
         let Some(node) = self.node_mut(machine) else {
@@ -76,6 +77,7 @@ impl SimKube {
 
     /// Carries out changes that waited while kubelet and kube-proxy could not reach the API.
     fn catch_up<G: KubeEnv>(&mut self, g: &mut G, machine: u16) {
+        self.unmount_deleted(machine);
         let table = &self.endpoints;
         let node = self.nodes[usize::from(machine)]
             .as_mut()

@@ -195,7 +195,9 @@ impl SimWorld {
             | Verb::Init
             | Verb::Start
             | Verb::Restart
-            | Verb::Evacuate => {
+            | Verb::Evacuate
+            | Verb::Evict
+            | Verb::Detach => {
                 panic!("{} {} is not for the cluster", call.verb, call.target)
             }
         }
@@ -253,7 +255,9 @@ impl SimWorld {
             | Verb::Drain
             | Verb::Start
             | Verb::Restart
-            | Verb::Evacuate => panic!("{} has no end of this kind", call.verb),
+            | Verb::Evacuate
+            | Verb::Evict
+            | Verb::Detach => panic!("{} has no end of this kind", call.verb),
         }
         self.reply(number, Ok(Reply::Done));
     }
@@ -283,6 +287,7 @@ impl SimWorld {
                     fingerprint: resource.spec.fingerprint(),
                 };
                 self.set_up_storage(|storage| storage.install(pool));
+                self.kube.set_volume_class(self.volume_class());
             }
             ResourceSpec::ControlPlane { version, .. } => {
                 let endpoint = self.shared.find(&machine).expect("it runs");

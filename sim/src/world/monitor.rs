@@ -26,6 +26,8 @@ pub enum Invariant {
     Guard,
     /// The orchestrator destroys no last copy of a volume, unless the manifest allows that.
     Copies,
+    /// With `failover.volumes` no volume ever has two writers.
+    OneWriter,
     /// Everything that exists at providers is desired, exists once, and is known to the journal.
     Owned,
     /// After a complete plan, and in a converged world, all machines have tunnels to each other.

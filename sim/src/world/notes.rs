@@ -6,6 +6,7 @@ use super::{SimWorld, WorldEvent};
 use crate::etcd::EtcdNote;
 use crate::kube::KubeNote;
 use crate::outcome::TimelineTrack;
+use crate::storage::VolumeId;
 use crate::traffic::TrafficNote;
 use quorate_engine::time::Span;
 
@@ -153,6 +154,17 @@ impl SimWorld {
                 self.monitor
                     .note_once(&mut self.shared, TimelineTrack::Kube, text);
             }
+            KubeNote::MountedTwice {
+                workload,
+                slot,
+                machines,
+            } => self.check_writers(
+                VolumeId {
+                    workload: workload.0,
+                    slot,
+                },
+                machines,
+            ),
             KubeNote::Tainted { .. }
             | KubeNote::Zone { .. }
             | KubeNote::Evicted { .. }

@@ -10,7 +10,6 @@ use crate::storage::{
     DiskLoss, INTERVAL, LostData, SimStorage, StorageNodeSpec, StorageNote, VolumeId, VolumeUse,
 };
 use quorate_engine::call::DataView;
-use quorate_engine::manifest::StorageEngine;
 use quorate_engine::resource::ResourceId;
 use quorate_engine::seam::{ApiError, Call, CallResult, ErrorClass, Reply, Verb};
 
@@ -24,11 +23,23 @@ impl SimWorld {
     /// The volumes with their copies, as the cluster shows them.
     #[must_use]
     pub fn data_view(&self) -> DataView {
-        self.storage.view(&WorldStorageEnv {
+        let mut view = self.storage.view(&WorldStorageEnv {
             shared: &self.shared,
             etcd: self.etcd.as_ref(),
             kube: &self.kube,
-        })
+        });
+        if self.manifest.spec.moves_volumes_with_proof() {
+            for node in self.kube.views() {
+                let Some(machine) = self.shared.machine(node.machine) else {
+                    continue;
+                };
+                for (_, (WorkloadId(workload), slot)) in self.kube.writers(node.machine) {
+                    let claims = view.writers.entry(machine.id.clone()).or_default();
+                    claims.insert(self.storage.claim(VolumeId { workload, slot }));
+                }
+            }
+        }
+        view
     }
 
     /// Changes the storage, which observes the world from the first time on that it has something to keep.
@@ -42,9 +53,9 @@ impl SimWorld {
 
     /// The class of the volumes that are claimed from now on.
     pub(super) fn volume_class(&self) -> VolumeClass {
-        match self.storage.pool().map(|pool| pool.engine) {
-            Some(StorageEngine::Longhorn) => VolumeClass::Released,
-            Some(StorageEngine::RookCeph) => VolumeClass::Held,
+        match self.storage.pool() {
+            Some(_) if self.manifest.spec.moves_volumes_by_force() => VolumeClass::Released,
+            Some(_) => VolumeClass::Held,
             None => VolumeClass::Local,
         }
     }
@@ -132,6 +143,15 @@ impl SimWorld {
     pub(super) fn storage_call(&mut self, call: &Call) -> CallResult {
         let (machine, now) = (call.target.machine(), self.shared.now());
         let done = match call.verb {
+            Verb::Evict | Verb::Detach => {
+                for node in self.endpoints_of(&machine) {
+                    self.with_kube(|kube, env| match call.verb {
+                        Verb::Evict => kube.evict_writers(env, node),
+                        _ => kube.detach_writers(env, node),
+                    });
+                }
+                Ok(())
+            }
             Verb::Evacuate => self.storage.evacuate(&machine, Some(now)),
             Verb::Update => self.storage.evacuate(&machine, None),
             Verb::Delete => {
@@ -147,6 +167,7 @@ impl SimWorld {
     /// A machine is gone or was reset, and with it all that was on its disks.
     pub(super) fn lose_disk(&mut self, machine: &ResourceId, cause: DiskLoss) {
         if let Some(endpoint) = self.shared.find(machine) {
+            self.kube.unmount_all(endpoint);
             let lost = self.storage.lose_disk(self.shared.now(), endpoint, cause);
             self.data_are_lost(machine, &lost, cause);
         }

@@ -142,3 +142,43 @@ fn upgrade_leaves_all_volumes_writable() {
         assert_eq!(count(&run, "takes no writes"), 0);
     }
 }
+
+const WITH_PROOF: (&str, &str) = ("  storage:", "  failover: { volumes: true }\n  storage:");
+
+/// A pod on each worker, which may run anywhere.
+const ANYWHERE: [(&str, &str); 2] = [
+    ("replicas: 2", "replicas: 3"),
+    ("spread: { across: zone }", ""),
+];
+
+fn worker_fault(edits: &[(&str, &str)], faults: &str, missing: &str) -> RunOutcome {
+    play(
+        cluster(&[&ANYWHERE, edits].concat()),
+        &format!("{{name: before, for: 1m}}, {{name: loss, for: 30m, faults: [{faults}]}}"),
+        &format!("{{measure: pods-missing, of: orders, {missing}}}"),
+    )
+}
+
+#[test]
+fn volumes_leave_a_machine_that_is_off_or_gone_within_two_minutes() {
+    // The stopped machine is started again, and must not be what helps.
+    let cut = "{do: net.partition, where: {name: workers/1}, for: 5m}";
+    let stopped = format!("{cut}, {{do: node.stop, where: {{name: workers/1}}}}");
+    for faults in [&stopped, "{do: node.destroy, where: {name: workers/1}}"] {
+        for edits in [&[WITH_PROOF][..], &[WITH_PROOF, LONGHORN]] {
+            let run = worker_fault(edits, faults, "atMost: 2m");
+            assert_eq!(count(&run, "detach workers/1"), 1, "{faults}");
+        }
+        worker_fault(&[], faults, "atLeast: 4m");
+    }
+}
+
+#[test]
+fn volumes_wait_while_their_writer_may_run() {
+    let faults = "{do: net.partition, where: {name: workers/1}, for: 20m},
+                  {do: api.error, where: {provider: aws}, share: 100%, for: 20m}";
+    let by_force = worker_fault(&[LONGHORN], faults, "atMost: 15m");
+    assert!(count(&by_force, "has two writers") > 0);
+    let waiting = worker_fault(&[LONGHORN, WITH_PROOF], faults, "atLeast: 18m");
+    assert_eq!(count(&waiting, "has two writers"), 0);
+}

@@ -35,7 +35,7 @@ impl<R: JobRunner> ClusterAccess<R> {
 }
 
 /// Cordons a node and marks that, so that a cordon by other people is not removed later.
-async fn cordon(nodes: &Api<Node>, name: &str) -> Result<(), ApiError> {
+pub(crate) async fn cordon(nodes: &Api<Node>, name: &str) -> Result<(), ApiError> {
     let patch = Patch::Merge(json!({
         "metadata": {"annotations": {DRAINED: "true"}},
         "spec": {"unschedulable": true},
@@ -101,7 +101,7 @@ async fn drain(client: &Client, name: &str) -> CallResult {
 }
 
 /// Whether a pod is being deleted.
-pub(super) fn is_terminating(pod: &Pod) -> bool {
+pub(crate) fn is_terminating(pod: &Pod) -> bool {
     pod.metadata.deletion_timestamp.is_some()
 }
 

@@ -13,14 +13,10 @@ use std::collections::BTreeMap;
 
 const PATH: &str = "/var/lib/longhorn";
 /// The settings that do not depend on the manifest.
-const FIXED_SETTINGS: [(&str, &str); 5] = [
+const FIXED_SETTINGS: [(&str, &str); 4] = [
     ("default-data-locality", "best-effort"),
     ("replica-soft-anti-affinity", "false"),
     ("replica-auto-balance", "best-effort"),
-    (
-        "node-down-pod-deletion-policy",
-        "delete-both-statefulset-and-deployment-pod",
-    ),
     // The last replica of a detached volume need not hold up a reboot, and may have no other place.
     // That its machine is not deleted is up to the engine's guard.
     ("node-drain-policy", "allow-if-replica-is-stopped"),
@@ -38,11 +34,17 @@ pub(super) fn settings(
     mut release: Vec<Value>,
     replicas: u32,
     spread: Domain,
+    keeps_pods: bool,
     version: &str,
 ) -> Result<Vec<Value>, ApiError> {
     // Unless the copies only have to be on different nodes, two must not be in the same zone.
     let zones = spread == Domain::Node;
+    let on_lost_node = match keeps_pods {
+        true => "do-nothing",
+        false => "delete-both-statefulset-and-deployment-pod",
+    };
     let mut own = vec![
+        ("node-down-pod-deletion-policy", on_lost_node.to_owned()),
         ("default-data-path", PATH.to_owned()),
         ("default-replica-count", replicas.to_string()),
         ("replica-zone-soft-anti-affinity", zones.to_string()),

@@ -101,6 +101,7 @@ pub(super) async fn storage(
         spread,
         manifest: file,
         near,
+        keeps_pods,
     } = pool
     else {
         unreachable!("the spec of a storage pool")
@@ -133,7 +134,7 @@ pub(super) async fn storage(
     }
     match engine {
         StorageEngine::Longhorn => {
-            objects = longhorn::settings(objects, *replicas, *spread, &version)?;
+            objects = longhorn::settings(objects, *replicas, *spread, *keeps_pods, &version)?;
             objects.extend(longhorn::classes(near));
         }
         StorageEngine::RookCeph => {

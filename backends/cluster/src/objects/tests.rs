@@ -256,10 +256,15 @@ fn longhorn_spreads_replicas_by_the_manifest() {
         ]
     };
     for (spread, soft) in [(Domain::Node, "true"), (Domain::Provider, "false")] {
-        let objects = longhorn::settings(release(), 2, spread, "v1.11.3").unwrap();
+        let keeps_pods = spread == Domain::Node;
+        let objects = longhorn::settings(release(), 2, spread, keeps_pods, "v1.11.3").unwrap();
         let settings = objects[0]["data"]["default-setting.yaml"].as_str().unwrap();
         let settings: Value = serde_json::from_str(settings).unwrap();
         assert_eq!(settings["replica-zone-soft-anti-affinity"], soft);
+        assert_eq!(
+            settings["node-down-pod-deletion-policy"] == "do-nothing",
+            keeps_pods
+        );
         assert_eq!(settings["default-replica-count"], "2");
         let class = objects[1]["data"]["storageclass.yaml"].as_str().unwrap();
         let class: Value = serde_json::from_str(class).unwrap();
@@ -267,7 +272,7 @@ fn longhorn_spreads_replicas_by_the_manifest() {
         assert_eq!(class["metadata"]["name"], "longhorn");
     }
     assert!(
-        longhorn::settings(Vec::new(), 2, Domain::Node, "v1.11.3").is_err(),
+        longhorn::settings(Vec::new(), 2, Domain::Node, false, "v1.11.3").is_err(),
         "another release"
     );
 
@@ -303,7 +308,7 @@ fn longhorn_keeps_the_settings_of_its_release() {
             ),
             map("longhorn-storageclass", json!({})),
         ];
-        let objects = longhorn::settings(release, 2, Domain::Node, version).unwrap();
+        let objects = longhorn::settings(release, 2, Domain::Node, false, version).unwrap();
         let text = objects[0]["data"]["default-setting.yaml"].as_str().unwrap();
         serde_json::from_str::<Value>(text).unwrap()
     };
@@ -353,6 +358,7 @@ async fn storage_reads_the_release_from_a_file() {
     let maps = map("longhorn-default-setting") + &map("longhorn-storageclass");
     let manifest = with_storage(StorageEngine::Longhorn, Domain::Provider);
     let pool = |engine, file| ResourceSpec::StoragePool {
+        keeps_pods: false,
         engine,
         replicas: 2,
         spread: Domain::Provider,

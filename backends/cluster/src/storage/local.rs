@@ -1,7 +1,7 @@
 //! Volumes on the disk of one node: `local`, `hostPath`, and those of drivers such as TopoLVM.
 
 use super::places::{HOSTNAME, Places};
-use super::volumes::{claim, of_driver, was_claimed};
+use super::volumes::{claim, claims_of, of_driver, was_claimed};
 use super::{ceph, longhorn};
 use crate::api::milli;
 use k8s_openapi::api::core::v1::{
@@ -113,13 +113,7 @@ fn claim_nodes(pods: &[Pod]) -> ClaimNodes<'_> {
         let Some(node) = &spec.node_name else {
             continue;
         };
-        let namespace = pod.namespace().unwrap_or_default();
-        for volume in spec.volumes.iter().flatten() {
-            let claim = match (&volume.persistent_volume_claim, &volume.ephemeral) {
-                (Some(source), _) => format!("{namespace}/{}", source.claim_name),
-                (None, Some(_)) => format!("{namespace}/{}-{}", pod.name_any(), volume.name),
-                (None, None) => continue,
-            };
+        for claim in claims_of(pod) {
             users.entry(claim).or_default().insert(node);
         }
     }

@@ -1,9 +1,10 @@
 //! Requests to the Kubernetes API that share one deadline, for objects of any kind by their paths.
 
 use crate::access::with_timeout;
-use kube::Client;
-use kube::api::{DeleteParams, ListParams, Patch, PatchParams};
+use k8s_openapi::api::core::v1::Pod;
+use kube::api::{DeleteParams, ListParams, Patch, PatchParams, Preconditions};
 use kube::core::Request;
+use kube::{Client, ResourceExt as _};
 use quorate_engine::seam::{ApiError, ErrorClass};
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
@@ -82,6 +83,23 @@ impl Requests {
     /// Deletes an object, if it exists.
     pub(super) async fn delete(&self, collection: &str, name: &str) -> Result<(), ApiError> {
         let request = Request::new(collection).delete(name, &DeleteParams::default());
+        unless_missing(self.send(request, true).await).map(drop)
+    }
+
+    /// Deletes this very pod, and no later one of its name.
+    pub(super) async fn delete_pod(&self, pod: &Pod, grace_s: u32) -> Result<(), ApiError> {
+        let same = Preconditions {
+            uid: pod.uid(),
+            resource_version: None,
+        };
+        let params = DeleteParams::default()
+            .grace_period(grace_s)
+            .preconditions(same);
+        let pods = format!(
+            "/api/v1/namespaces/{}/pods",
+            pod.namespace().unwrap_or_default()
+        );
+        let request = Request::new(pods).delete(&pod.name_any(), &params);
         unless_missing(self.send(request, true).await).map(drop)
     }
 

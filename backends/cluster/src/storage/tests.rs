@@ -5,6 +5,7 @@ mod local;
 mod longhorn_objects;
 mod longhorn_removal;
 mod longhorn_view;
+mod writers;
 
 use super::*;
 use crate::api::Scope;

@@ -1,7 +1,8 @@
 //! What a PersistentVolume says about its claim and its driver.
 
 use super::requests::Requests;
-use k8s_openapi::api::core::v1::{CSIPersistentVolumeSource, PersistentVolume};
+use k8s_openapi::api::core::v1::{CSIPersistentVolumeSource, PersistentVolume, Pod, Volume};
+use kube::ResourceExt as _;
 use quorate_engine::seam::ApiError;
 
 pub(super) async fn list(requests: &Requests) -> Result<Vec<PersistentVolume>, ApiError> {
@@ -32,4 +33,19 @@ pub(super) fn of_driver<'a>(
 ) -> Option<&'a CSIPersistentVolumeSource> {
     let source = volume.spec.as_ref()?.csi.as_ref()?;
     source.driver.ends_with(driver).then_some(source)
+}
+
+/// The claims that a pod uses, as `namespace/name`.
+pub(super) fn claims_of(pod: &Pod) -> Vec<String> {
+    let namespace = pod.namespace().unwrap_or_default();
+    let claim = |volume: &Volume| match (&volume.persistent_volume_claim, &volume.ephemeral) {
+        (Some(source), _) => Some(format!("{namespace}/{}", source.claim_name)),
+        (None, Some(_)) => Some(format!("{namespace}/{}-{}", pod.name_any(), volume.name)),
+        (None, None) => None,
+    };
+    pod.spec
+        .iter()
+        .flat_map(|it| it.volumes.iter().flatten())
+        .filter_map(claim)
+        .collect()
 }

@@ -230,7 +230,9 @@ impl<A: HostedZoneApi> HostedAdapter<A> {
             | Verb::Drain
             | Verb::Start
             | Verb::Restart
-            | Verb::Evacuate => Err(unsupported_verb(call.verb)),
+            | Verb::Evacuate
+            | Verb::Evict
+            | Verb::Detach => Err(unsupported_verb(call.verb)),
         }
     }
 }

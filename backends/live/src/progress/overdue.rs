@@ -56,6 +56,7 @@ impl PlanProgress {
         Some(match step.until {
             Some(WaitCondition::Elapsed(_)) => return None,
             Some(WaitCondition::Running) => format!("{who} to show that the machine runs"),
+            Some(WaitCondition::Off) => format!("{who} to confirm that it is off"),
             Some(WaitCondition::Absent) => format!("{who} to show that it is gone"),
             Some(WaitCondition::Evacuated | WaitCondition::StorageUsable) => {
                 "the storage".to_owned()

@@ -275,6 +275,7 @@ mod tests {
             state: MachineState::Running,
             address: Some(Ipv4Addr::new(192, 0, 2, 1)),
             private: None,
+            powered_off: false,
             host_key: host_key.map(str::to_owned),
             fields: BTreeMap::new(),
         };

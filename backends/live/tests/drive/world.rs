@@ -199,6 +199,7 @@ impl TestProviders {
             state: MachineState::Building,
             address: machine.then(|| Ipv4Addr::new(192, 0, 2, number)),
             private: machine.then(|| Ipv4Addr::new(10, 0, 0, number)),
+            powered_off: false,
             host_key: machine.then(|| format!("ssh-ed25519 {}", call.key)),
             fields: BTreeMap::new(),
         }

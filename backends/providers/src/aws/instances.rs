@@ -81,6 +81,8 @@ pub(super) fn view(instance: &ApiObject) -> Result<MachineView, FieldError> {
     let instance: Instance = instance.read()?;
     let (public, status) = (instance.ip_address, instance.instance_state.name.as_str());
     Ok(MachineView {
+        // Hibernation can only be allowed at the launch, which we do not.
+        powered_off: status == "stopped",
         state: match status {
             "running" if public.is_some() => MachineState::Running,
             "stopping" | "stopped" => MachineState::Stopped,

@@ -143,6 +143,14 @@ pub(super) struct Properties {
     pub(super) provisioning_state: String,
     hardware_profile: HardwareProfile,
     storage_profile: Option<StorageProfile>,
+    additional_capabilities: Option<Capabilities>,
+}
+
+#[derive(Deserialize)]
+#[serde(rename_all = "camelCase")]
+struct Capabilities {
+    /// A hibernated machine is shown as deallocated.
+    hibernation_enabled: Option<bool>,
 }
 
 #[derive(Deserialize)]
@@ -163,6 +171,11 @@ pub(super) fn view(machine: &ApiObject) -> Result<MachineView, FieldError> {
     let properties = machine.properties;
     let provisioning = properties.provisioning_state.as_str();
     Ok(MachineView {
+        powered_off: matches!(machine.power.as_deref(), Some("stopped" | "deallocated"))
+            && properties
+                .additional_capabilities
+                .and_then(|it| it.hibernation_enabled)
+                != Some(true),
         state: state(provisioning, machine.power.as_deref()),
         deleting: provisioning == "Deleting",
         public: machine.public.and_then(|text| text.parse().ok()),

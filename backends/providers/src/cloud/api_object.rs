@@ -80,6 +80,7 @@ impl<V: VendorApi> CloudAdapter<V> {
             state: MachineState::Running,
             address: None,
             private: None,
+            powered_off: false,
             host_key: host_key.and_then(|label| crate::host_key::public_key_from_label(label)),
             fields: LabelMap::new(),
         };
@@ -87,6 +88,7 @@ impl<V: VendorApi> CloudAdapter<V> {
             Kind::Machine => {
                 let shows = V::machine(object)?;
                 observed.state = shows.state;
+                observed.powered_off = shows.powered_off && shows.state == MachineState::Stopped;
                 (observed.address, observed.private) = (shows.public, shows.private);
                 // Another type that the manifest allows is no drift.
                 let pool = self.pool_of(&labels.id);

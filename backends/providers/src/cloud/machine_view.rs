@@ -9,6 +9,8 @@ pub struct MachineView {
     /// Whether it runs. An error leads to a deletion, so that is only for a machine that has never run
     /// or is being deleted. A state that is not known counts as building.
     pub state: MachineState,
+    /// Its processes have ended for good: it is neither still stopping nor suspended.
+    pub powered_off: bool,
     /// A deletion is in progress; only waiting is left.
     pub deleting: bool,
     /// Public address.

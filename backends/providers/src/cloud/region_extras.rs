@@ -152,6 +152,7 @@ pub(super) fn leftover(id: &ResourceId, kind: Kind, provider_id: String) -> Prov
         state: MachineState::Error,
         address: None,
         private: None,
+        powered_off: false,
         host_key: None,
         fields: LabelMap::new(),
     }

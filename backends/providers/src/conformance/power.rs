@@ -102,10 +102,13 @@ impl ConformanceRun<'_> {
             let list = self.list(provider).await;
             let shown = list.iter().find(|it| it.id == machine.id);
             let state = shown.map(|shown| shown.state);
-            if state == Some(MachineState::Stopped) {
+            if state == Some(MachineState::Stopped) && shown.is_some_and(|it| it.powered_off) {
                 return true;
             }
-            let may_stop = matches!(state, Some(MachineState::Running | MachineState::Building));
+            let may_stop = matches!(
+                state,
+                Some(MachineState::Running | MachineState::Building | MachineState::Stopped)
+            );
             if !may_stop || since.elapsed() >= self.sample.timeout {
                 let id = &machine.id;
                 self.failures

@@ -135,7 +135,7 @@ impl MemoryProvider {
             }
             _ => {}
         }
-        machine.state = MachineState::Running;
+        (machine.state, machine.powered_off) = (MachineState::Running, false);
         Ok(Reply::Done)
     }
 
@@ -191,6 +191,7 @@ impl MemoryProvider {
             address: (kind == Kind::Machine && self.flaw != ProviderFlaw::NoAddress)
                 .then_some(Ipv4Addr::new(192, 0, 2, 1)),
             private: None,
+            powered_off: false,
             host_key: None,
             fields,
         }
@@ -293,7 +294,9 @@ async fn failures_with(flaw: ProviderFlaw) -> Vec<String> {
     let by_hand = Arc::clone(&account);
     let switch_off: SwitchOff = Box::new(move |machine| {
         let things = &mut by_hand.lock().unwrap().0;
-        things.get_mut(&machine.id).unwrap().observed.state = match flaw {
+        let shown = &mut things.get_mut(&machine.id).unwrap().observed;
+        shown.powered_off = true;
+        shown.state = match flaw {
             ProviderFlaw::StoppedIsFailed => MachineState::Error,
             _ => MachineState::Stopped,
         };

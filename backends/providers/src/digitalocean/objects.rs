@@ -75,6 +75,7 @@ pub(super) fn view(droplet: &ApiObject) -> Result<MachineView, FieldError> {
         _ => MachineState::Building,
     };
     Ok(MachineView {
+        powered_off: droplet.status == "off",
         state,
         deleting: false,
         public,

@@ -100,6 +100,7 @@ pub(super) fn view(machine: &ApiObject) -> Result<MachineView, FieldError> {
         _ => MachineState::Building,
     };
     Ok(MachineView {
+        powered_off: matches!(status, "STOPPED" | "TERMINATED"),
         state,
         // A stop looks the same.
         deleting: false,

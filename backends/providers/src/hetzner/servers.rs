@@ -31,6 +31,7 @@ pub(super) fn view(server: &ApiObject) -> Result<MachineView, FieldError> {
     let server: Server = server.read()?;
     let private = server.private_net.iter().find_map(|net| net.ip);
     Ok(MachineView {
+        powered_off: server.status == "off",
         state: state(&server.status, server.locked, private.is_some()),
         deleting: server.status == "deleting",
         public: server.public_net.ipv4.and_then(|net| net.ip),

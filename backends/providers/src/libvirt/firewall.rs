@@ -79,6 +79,7 @@ impl LibvirtFirewall {
             state: MachineState::Running,
             address: None,
             private: None,
+            powered_off: false,
             host_key: None,
             fields: shown
                 .filter_map(|(name, value)| Some((name.to_owned(), value?)))

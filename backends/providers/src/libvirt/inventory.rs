@@ -1,6 +1,6 @@
 //! Lists all resources of ours, complete or not, and all owners on the host.
 
-use super::domain::{leftover_machine, machine_resource};
+use super::domain::leftover_machine;
 use super::firewall::LibvirtFirewall;
 use super::machine::LibvirtDomain;
 use super::metadata::{LibvirtMetadata, id_of_folder, owner_folder};
@@ -146,7 +146,7 @@ impl LibvirtAdapter {
                 true => domain.state(),
                 false => MachineState::Error,
             };
-            list.push(machine_resource(&domain.xml, &domain.record, state));
+            list.push(domain.resource(state));
         }
         Ok(list)
     }

@@ -12,7 +12,7 @@ mod power;
 pub(super) use desired::DesiredMachine;
 pub(super) use observed::LibvirtDomain;
 
-use super::domain::{MachineSize, machine_resource};
+use super::domain::MachineSize;
 use super::metadata::{LibvirtMetadata, machine_folder, note, owner_folder};
 use super::network::{not_found, start_network};
 use super::rootfs;
@@ -80,7 +80,7 @@ impl LibvirtAdapter {
             kept.map_err(error_while(&format!("starting {id}")))?;
         }
         domain.mark_unfinished(session, false).await?;
-        let shown = machine_resource(&domain.xml, &domain.record, MachineState::Running);
+        let shown = domain.resource(MachineState::Running);
         Ok(Reply::Exists(shown))
     }
 
@@ -123,11 +123,7 @@ impl LibvirtAdapter {
     pub(super) async fn read_machine(&self, id: &ResourceId) -> CallResult {
         let session = self.session().await?;
         Ok(match self.find_complete_domain(&session, id).await? {
-            Some(domain) => Reply::Exists(machine_resource(
-                &domain.xml,
-                &domain.record,
-                domain.state(),
-            )),
+            Some(domain) => Reply::Exists(domain.resource(domain.state())),
             None => Reply::Absent,
         })
     }

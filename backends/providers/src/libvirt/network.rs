@@ -79,6 +79,7 @@ impl LibvirtNetwork {
             },
             address: None,
             private: None,
+            powered_off: false,
             host_key: None,
             fields,
         }

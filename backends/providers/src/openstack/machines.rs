@@ -105,6 +105,10 @@ pub(super) fn view(server: &ApiObject) -> Result<MachineView, FieldError> {
         None => find(|(_, _, private)| *private),
     };
     Ok(MachineView {
+        powered_off: matches!(
+            read.status.as_str(),
+            "SHUTOFF" | "SHELVED" | "SHELVED_OFFLOADED"
+        ),
         state: power::state(&read, public.is_some() && private.is_some()),
         deleting: power::is_deleting(&read),
         public,

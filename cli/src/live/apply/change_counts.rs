@@ -39,7 +39,9 @@ impl ChangeKind {
             | Verb::Promote
             | Verb::MoveLeader
             | Verb::Drain
-            | Verb::Evacuate => None,
+            | Verb::Evacuate
+            | Verb::Evict
+            | Verb::Detach => None,
         }
     }
 }

@@ -3,6 +3,7 @@
 use quorate_engine::copies::{Copies, describe_volume, list_names};
 use quorate_engine::observation::Observation;
 use quorate_engine::quorum::FailureTolerance;
+use quorate_engine::resource::ResourceId;
 use quorate_engine::seam::VolumeSystem;
 use quorate_report::plain;
 use std::collections::{BTreeMap, BTreeSet};
@@ -30,6 +31,15 @@ pub(super) fn text(seen: &Observation) -> String {
         let left = left.unwrap_or_else(|| "all copies have moved".to_owned());
         lines.push(format!("{} is being evacuated: {left}", node.machine));
     }
+    for node in cluster.nodes.iter().filter(|it| !it.ready) {
+        if let Some(claims) = data.writers.get(&node.machine) {
+            let (machine, claims) = (&node.machine, list_names(claims));
+            lines.push(format!(
+                "Held on {machine}: {claims}. {}",
+                awaited_proof(seen, machine)
+            ));
+        }
+    }
     let mut local: BTreeMap<_, BTreeSet<String>> = BTreeMap::new();
     for volume in data
         .volumes
@@ -48,6 +58,25 @@ pub(super) fn text(seen: &Observation) -> String {
     }
     let lines: Vec<_> = lines.iter().map(|line| plain(line).to_string()).collect();
     format!("{}\n\n", lines.join("\n"))
+}
+
+/// What the volumes on a node that is not ready wait for.
+fn awaited_proof(seen: &Observation, machine: &ResourceId) -> String {
+    let next = "the next plan of `quorate run` or `apply` moves them";
+    let why = match seen.listed().find(|(_, it)| it.id == *machine) {
+        _ if seen.answers(machine) => {
+            return "The machine runs: they wait for its kubelet.".to_owned();
+        }
+        Some((provider, it)) if it.powered_off => {
+            return format!("{provider} confirms that it is off: {next}.");
+        }
+        Some((provider, _)) => format!("{provider} does not show it as off. Switch it off there"),
+        None if seen.is_off(machine) => return format!("It is gone: {next}."),
+        None => "no provider answers for it. If you know that it is off, taint its Node with \
+                 node.kubernetes.io/out-of-service=nodeshutdown:NoExecute until it is back"
+            .to_owned(),
+    };
+    format!("They wait for proof that their writers have stopped: {why}.")
 }
 
 /// A note for the end of `apply`, if a volume lacks copies.

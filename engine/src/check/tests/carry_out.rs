@@ -40,6 +40,7 @@ pub(super) fn carry_out(step: &Step, desired: &Desired, observed: &mut Observati
                 state: MachineState::Running,
                 address: Some([198, 51, name.as_bytes()[0], number].into()),
                 private: None,
+                powered_off: false,
                 host_key: None,
                 fields: std::collections::BTreeMap::new(),
             });

@@ -134,3 +134,62 @@ fn check_demands_the_drain_of_a_ready_node_whose_ssh_is_silent() {
         "{found}"
     );
 }
+
+#[test]
+fn volumes_move_only_with_a_proof_that_follows_the_eviction() {
+    use crate::call::MachineState;
+    use crate::manifest::Failover;
+    let failover = Failover {
+        endpoints: false,
+        detours: false,
+        pods: false,
+        volumes: true,
+    };
+    let manifest = with_ceph(|it| it.spec.failover = Some(failover));
+    let machine = ResourceId::new("shop/w/1");
+    let planned = |state, powered_off| {
+        let mut observed = Observation::as_desired(&desired(&manifest));
+        let silence = ApiError::new(ErrorClass::Retryable, "no ssh");
+        observed.machines.insert(machine.clone(), Err(silence));
+        let mut listed = observed.providers.values_mut().flatten().flatten();
+        let listed = listed.find(|it| it.id == machine).unwrap();
+        (listed.state, listed.powered_off) = (state, powered_off);
+        let cluster = observed.cluster.as_mut().unwrap().as_mut().unwrap();
+        cluster
+            .data
+            .writers
+            .insert(machine.clone(), ["db/data-0".to_owned()].into());
+        let preview = Preview::of(&manifest, &observed).unwrap();
+        assert_eq!(preview.problems, []);
+        (preview.plan, observed)
+    };
+    let verbs = |plan: &Plan| {
+        plan.steps
+            .iter()
+            .map(|it| it.verb.to_string())
+            .collect::<Vec<_>>()
+            .join(" ")
+    };
+    assert_eq!(
+        verbs(&planned(MachineState::Stopped, false).0),
+        "start await",
+        "suspended"
+    );
+    assert_eq!(
+        verbs(&planned(MachineState::Stopped, true).0),
+        "evict await detach start await"
+    );
+    for (state, off, title) in [
+        (MachineState::Stopped, true, "await shop/w/1"),
+        (MachineState::Stopped, true, "detach shop/w/1/volumes"),
+        (MachineState::Error, false, "delete shop/w/1/worker"),
+    ] {
+        let (mut plan, observed) = planned(state, off);
+        step(&mut plan, title).after.clear();
+        let found = check(&plan, &observed, VERSION, &POLICY);
+        assert!(
+            found.iter().any(|it| it.text.contains("has no proof")),
+            "{title}: {found:?}"
+        );
+    }
+}

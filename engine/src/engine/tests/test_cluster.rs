@@ -241,6 +241,7 @@ impl TestCluster {
             state: MachineState::Running,
             address: machine.then(|| Ipv4Addr::new(198, 51, 100, self.addresses)),
             private: machine.then(|| Ipv4Addr::new(10, 0, 0, self.addresses)),
+            powered_off: false,
             host_key: None,
             fields: shown
                 .map(|ports| ("public_ports".to_owned(), ports))

@@ -61,6 +61,9 @@ impl PlanBuilder<'_> {
         let start = step(Verb::Start, why);
         let wait = step(Verb::Await, "the provider starts it in the background");
         self.draft.after(wait, start);
+        if let Some(detach) = self.detaching_step(machine) {
+            self.draft.after_end(start, detach);
+        }
     }
 
     /// Creates a machine after the steps in `before`, and waits until it runs.
@@ -79,9 +82,14 @@ impl PlanBuilder<'_> {
     fn replace_machine(&mut self, node: &Node, why: &str) -> StepRef {
         let removed = Milestone::MemberRemoved(node.id.clone());
         let mut before: Vec<_> = self.draft.step_reaching(&removed).into_iter().collect();
-        let node_deleted = self.delete_node(&node.id, why);
+        let view = self.index.provider_view(&node.provider, &node.id);
+        let is_listed = matches!(view, ProviderView::Listed(_));
+        let node_goes_last = is_listed && self.node_outlasts(&node.id);
+        let node_deleted = (!node_goes_last)
+            .then(|| self.delete_node(&node.id, why))
+            .flatten();
         before.extend(node_deleted);
-        if let ProviderView::Listed(_) = self.index.provider_view(&node.provider, &node.id) {
+        if is_listed {
             let target = (&node.id, Kind::Machine, node.provider.as_str());
             let delete = self.draft.step_without_spec(Verb::Delete, target, why);
             for step in before.drain(..) {
@@ -89,7 +97,11 @@ impl PlanBuilder<'_> {
             }
             let first = node_deleted.unwrap_or(delete);
             self.take_turn((&node.id, Disruption::Destroy), first, delete);
-            before.push(self.await_deletion((&node.id, &node.provider), delete));
+            let gone = self.await_deletion((&node.id, &node.provider), delete);
+            before.push(match node_goes_last {
+                true => self.delete_node_last(&node.id, gone),
+                false => gone,
+            });
         }
         let forgotten = self.forget_storage_node(&node.id, &before);
         before.extend(forgotten);
@@ -112,6 +124,20 @@ impl PlanBuilder<'_> {
 
     /// Deletes the Node object of a machine from Kubernetes, if it has one.
     pub(super) fn delete_node(&mut self, machine: &ResourceId, why: &str) -> Option<StepRef> {
+        let delete = self.node_step(Verb::Delete, machine, why)?;
+        if let Some(detach) = self.detaching_step(machine) {
+            self.draft.after(delete, detach);
+        }
+        Some(delete)
+    }
+
+    /// A step for the Node object of a machine, if it has one.
+    pub(super) fn node_step(
+        &mut self,
+        verb: Verb,
+        machine: &ResourceId,
+        why: &str,
+    ) -> Option<StepRef> {
         let view = self.index.node(machine)?;
         let (kind, name) = if view.control_plane {
             (Kind::ControlPlane, "control-plane")
@@ -119,7 +145,7 @@ impl PlanBuilder<'_> {
             (Kind::Worker, "worker")
         };
         let target = (&machine.child(name), kind, "");
-        Some(self.draft.step_without_spec(Verb::Delete, target, why))
+        Some(self.draft.step_without_spec(verb, target, why))
     }
 
     /// Installs or updates something on a machine, after `before`. None if it is as desired, or

@@ -176,6 +176,9 @@ impl PlanBuilder<'_> {
             last = self.await_deletion((machine, provider), last);
             self.draft.register(Milestone::Gone(machine.clone()), last);
         }
+        if self.node_outlasts(machine) {
+            last = self.delete_node_last(machine, last);
+        }
         let last = self.forget_storage_node(machine, &[last]).unwrap_or(last);
         self.take_turn((machine, Disruption::Destroy), first, last);
     }
@@ -216,8 +219,8 @@ impl PlanBuilder<'_> {
         }
     }
 
-    /// Deletes the Node object of a machine, if it has one, after the steps in `before`. Returns the first step
-    /// of that, and the last. A node that still runs is drained first: control planes have pods, too, such as
+    /// Deletes the Node object of a machine, unless it goes last, after the steps in `before`. Returns the first
+    /// step of that, and the last. A node that still runs is drained first: control planes have pods, too, such as
     /// those of a network plugin's controllers. A drain needs only the API, so ssh need not answer.
     fn leave_kubernetes(
         &mut self,
@@ -225,28 +228,28 @@ impl PlanBuilder<'_> {
         before: &[StepRef],
         earlier: &mut EarlierSteps,
     ) -> Option<(StepRef, StepRef)> {
-        let delete = self.delete_node(machine, WHY)?;
-        for step in before {
-            self.draft.after(delete, *step);
+        let delete = (!self.node_outlasts(machine))
+            .then(|| self.delete_node(machine, WHY))
+            .flatten();
+        if let Some(delete) = delete {
+            for step in before {
+                self.draft.after(delete, *step);
+            }
         }
         let is_ready = self.index.node(machine).is_some_and(|node| node.ready)
             && !self.observed.is_off(machine);
         if !is_ready && !self.observed.answers(machine) {
-            return Some((delete, delete));
+            return delete.zip(delete);
         }
-        let node = self.draft.get(delete);
-        let (id, kind) = (node.resource.clone(), node.kind);
-        let why = "its pods move away first";
-        let drain = self
-            .draft
-            .step_without_spec(Verb::Drain, (&id, kind, ""), why);
+        let drain = self.node_step(Verb::Drain, machine, "its pods move away first")?;
         self.after_arrivals(drain, before, earlier);
         if self.index.node(machine).is_some_and(|node| node.pods > 0) {
             self.after_room(drain);
             // A pod that its budget keeps on one node must not keep all other nodes.
             self.in_turn((drain, drain), StepEdge::Settled);
         }
-        self.draft.after(delete, drain);
-        Some((drain, delete))
+        let last = delete.unwrap_or(drain);
+        self.draft.after(last, drain);
+        Some((drain, last))
     }
 }

@@ -31,7 +31,7 @@ pub(super) fn required_actions(
             names.join(", ")
         ));
     }
-    acts.extend(data_actions(impact));
+    acts.extend(data_actions(design, impact));
     let nodes = lost.nodes.iter().map(|at| &design.nodes()[*at]);
     let (own, rented): (Vec<_>, Vec<_>) = nodes.partition(|node| node.existing.is_some());
     if !own.is_empty() && own.iter().any(|node| !node.roles.is_empty()) {
@@ -78,7 +78,7 @@ pub(super) fn required_actions(
 }
 
 /// What people have to do for volumes and their pods.
-fn data_actions(impact: &ClusterImpact) -> Vec<String> {
+fn data_actions(design: &Design, impact: &ClusterImpact) -> Vec<String> {
     let mut acts = Vec::new();
     let gone = |data_lost: bool| {
         let volumes = impact
@@ -98,11 +98,17 @@ fn data_actions(impact: &ClusterImpact) -> Vec<String> {
         )
     }));
     let stuck = impact.workloads.iter().any(|served| served.stuck > 0);
+    let spec = &design.manifest.spec;
+    let are_held =
+        stuck && impact.has_quorum() && spec.storage.is_some() && !spec.moves_volumes_by_force();
+    if are_held && spec.moves_volumes_with_proof() {
+        acts.push("quorate run: moves pods with volumes once the provider confirms that their machine is off".to_owned());
+    }
     match impact.ceph_monitors.map(RemainingMonitors::level) {
         Some(ImpactLevel::Down) => {
             acts.push("you: give Ceph's monitors a quorum".to_owned());
         }
-        Some(_) if stuck && impact.has_quorum() => acts.push(
+        _ if are_held => acts.push(
             "you: taint lost nodes that are off and not replaced with \
              node.kubernetes.io/out-of-service, so that pods with volumes move"
                 .to_owned(),

@@ -2,9 +2,7 @@
 //! requests.
 
 use crate::design::Design;
-use quorate_engine::manifest::{
-    Domain, Role, Spread, Storage, StorageEngine, WhenUnsatisfiable, Workload,
-};
+use quorate_engine::manifest::{Domain, Role, Spread, Storage, WhenUnsatisfiable, Workload};
 use quorate_engine::placement::{self, Cluster, NodeState, ResourceList, TemplateId};
 use quorate_engine::scheduling::{pod_template, spreads, topology_node};
 use std::collections::BTreeMap;
@@ -52,7 +50,7 @@ pub(crate) struct WorkloadRequest {
     pub(crate) strict_spread: Option<Spread>,
     /// The size of each pod's volume, in bytes.
     pub(crate) data: Option<u64>,
-    /// Its pods stay on a lost node, although they have no volumes.
+    /// Its pods stay on a lost node.
     stays: bool,
 }
 
@@ -106,7 +104,8 @@ impl SchedulerInput {
                 strict_spread: spreads
                     .find(|it| it.when_unsatisfiable == WhenUnsatisfiable::DoNotSchedule),
                 data: workload.data.map(|data| data.size.0),
-                stays: workload.stays_without_data(),
+                stays: workload.stays_without_data()
+                    || (workload.data.is_some() && !manifest.spec.moves_volumes_by_force()),
             }
         });
         let requests = asks.collect();
@@ -121,9 +120,7 @@ impl SchedulerInput {
     /// Whether the pods of a workload stay on a lost node. Kubernetes replaces no pod of a StatefulSet
     /// that may still run; only Longhorn deletes such pods itself.
     pub(crate) fn pods_stay(&self, workload: usize) -> bool {
-        let engine = self.storage.as_ref().map(|storage| storage.engine);
-        let ask = &self.requests[workload];
-        ask.stays || (ask.data.is_some() && engine != Some(StorageEngine::Longhorn))
+        self.requests[workload].stays
     }
 }
 

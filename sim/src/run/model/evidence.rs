@@ -49,6 +49,9 @@ impl ModelRun<'_> {
         let mut checks: Vec<ExpectationOutcome> = Vec::new();
         checks.extend(validity("the run is valid", &self.invalid));
         checks.extend(INVARIANTS.map(|(invariant, name)| self.safety(invariant, name)));
+        let writers = self.safety(Invariant::OneWriter, "no volume ever has two writers");
+        let is_promised = self.prepared.manifest.spec.moves_volumes_with_proof();
+        checks.extend(Some(writers).filter(|row| is_promised || row.verdict != Verdict::Pass));
         // Only a broken engine has this row: reports of all others stay as they are.
         let progress = self.safety(Invariant::Progress, "the engine makes progress");
         checks.extend(Some(progress).filter(|row| row.verdict != Verdict::Pass));

@@ -161,6 +161,7 @@ fn is_noted(step: &str) -> bool {
         Verb::Start,
         Verb::Restart,
         Verb::Evacuate,
+        Verb::Detach,
     ];
     let plain = [Verb::Create, Verb::Delete];
     let is = |verbs: &[Verb]| verbs.iter().any(|v| v.to_string() == verb);

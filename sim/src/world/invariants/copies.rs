@@ -1,6 +1,8 @@
-//! Invariants of data: the orchestrator destroys no last copy, and leaves no worker unable to store one.
+//! Invariants of data: the orchestrator destroys no last copy, leaves no worker unable to store one, and gives no
+//! volume two writers.
 
-use crate::storage::LostData;
+use crate::outcome::TimelineTrack;
+use crate::storage::{LostData, VolumeId};
 use crate::world::SimWorld;
 use crate::world::monitor::Invariant;
 use crate::world::shared::label;
@@ -12,6 +14,22 @@ use quorate_engine::time::Span;
 const UNSEEN: Span = Span::from_secs(60);
 
 impl SimWorld {
+    /// A volume is mounted on a second machine. The first one counts while it has power, also if it is paused or cut off.
+    pub(in crate::world) fn check_writers(&mut self, volume: VolumeId, machines: [u16; 2]) {
+        if !self.shared.machine(machines[0]).is_some_and(|it| it.alive) {
+            return;
+        }
+        let [first, second] = machines.map(|it| self.shared.label(it));
+        let text = format!(
+            "{} has two writers: {first} and {second}",
+            self.storage.claim(volume)
+        );
+        if self.manifest.spec.moves_volumes_with_proof() {
+            self.violate(Invariant::OneWriter, text.clone());
+        }
+        self.shared.note(TimelineTrack::Kube, text);
+    }
+
     /// With nothing left to do, the storage has forgotten the predecessor of each worker.
     pub(in crate::world) fn check_storage_nodes(&mut self) {
         if let Some(blocked) = self.storage.blocked_successor().map(label) {

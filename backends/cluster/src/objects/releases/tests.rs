@@ -108,6 +108,7 @@ fn pool(engine: StorageEngine, text: &str, copies: u32) -> (tempfile::NamedTempF
     let file = tempfile::NamedTempFile::new().unwrap();
     std::fs::write(file.path(), text).unwrap();
     let spec = ResourceSpec::StoragePool {
+        keeps_pods: false,
         engine,
         replicas: 2,
         spread: Domain::Provider,

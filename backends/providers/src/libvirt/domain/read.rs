@@ -88,6 +88,7 @@ pub(in crate::libvirt) fn machine_resource(
         state,
         address,
         private: address,
+        powered_off: false,
         host_key: record.get(note::HOST_KEY).map(str::to_owned),
         fields,
     }
@@ -103,6 +104,7 @@ pub(in crate::libvirt) fn leftover_machine(id: ResourceId, place: &str) -> Provi
         state: MachineState::Error,
         address: None,
         private: None,
+        powered_off: false,
         host_key: None,
         fields: BTreeMap::new(),
     }

@@ -1,12 +1,13 @@
 //! A machine's domain as it is, and whether its creation has finished.
 
 use crate::labels;
+use crate::libvirt::domain::machine_resource;
 use crate::libvirt::metadata::{LibvirtMetadata, note};
 use crate::libvirt::session::{DomainPower, HypervisorSession, LibvirtObject};
 use crate::libvirt::{LibvirtAdapter, error_while, name_taken};
 use crate::xml::XmlElement;
 use quorate_engine::resource::ResourceId;
-use quorate_engine::seam::{ApiError, MachineState};
+use quorate_engine::seam::{ApiError, MachineState, ProviderResource};
 
 /// A domain of ours.
 pub(in crate::libvirt) struct LibvirtDomain {
@@ -39,7 +40,10 @@ impl LibvirtDomain {
 
     /// Its creation has finished, and no deletion has begun.
     pub(in crate::libvirt) fn is_complete(&self) -> bool {
-        let is_off = matches!(self.power, DomainPower::Off | DomainPower::Crashed);
+        let is_off = matches!(
+            self.power,
+            DomainPower::Off | DomainPower::Inactive | DomainPower::Crashed
+        );
         !is_off || self.autostarts || !self.is_marked_unfinished()
     }
 
@@ -48,10 +52,18 @@ impl LibvirtDomain {
     }
 
     pub(in crate::libvirt) fn state(&self) -> MachineState {
-        use DomainPower::{Asleep, Changing, Crashed, Off, On, Paused, Stalled};
+        use DomainPower::{Asleep, Changing, Crashed, Inactive, Off, On, Paused, Stalled};
         match self.power {
             On | Changing | Paused => MachineState::Running,
-            Stalled | Asleep | Off | Crashed => MachineState::Stopped,
+            Stalled | Asleep | Off | Inactive | Crashed => MachineState::Stopped,
+        }
+    }
+
+    /// As the engine expects it, in this state.
+    pub(in crate::libvirt) fn resource(&self, state: MachineState) -> ProviderResource {
+        ProviderResource {
+            powered_off: state == MachineState::Stopped && self.power == DomainPower::Off,
+            ..machine_resource(&self.xml, &self.record, state)
         }
     }
 

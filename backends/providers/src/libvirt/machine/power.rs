@@ -57,7 +57,7 @@ impl LibvirtDomain {
             }
             DomainPower::Paused | DomainPower::Stalled => session.resume_domain(&self.named).await,
             DomainPower::Asleep => session.wake_domain(&self.named).await,
-            DomainPower::Off => self.boot(session).await,
+            DomainPower::Off | DomainPower::Inactive => self.boot(session).await,
             DomainPower::Crashed => match session.destroy_domain(&self.named).await {
                 Ok(()) => self.boot(session).await,
                 failed => failed,

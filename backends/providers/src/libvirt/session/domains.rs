@@ -22,6 +22,8 @@ pub(in crate::libvirt) enum DomainPower {
     Asleep,
     /// Not running.
     Off,
+    /// It does not run here, but its processes may continue.
+    Inactive,
     /// The guest has crashed, and its process still exists.
     Crashed,
 }
@@ -37,6 +39,8 @@ impl DomainPower {
             // The watchdog; a panic of the guest.
             (6, _) | (3, 6 | 10) => Self::Crashed,
             (3, _) => Self::Paused,
+            // For an unknown reason, migrated, or saved to a file.
+            (5, 0 | 4 | 5) => Self::Inactive,
             (5, _) => Self::Off,
             (7, _) => Self::Asleep,
             (_, _) => Self::On,

@@ -1,6 +1,6 @@
 //! What the failover agents on the machines do.
 
-use super::{Cluster, LbRole};
+use super::{Cluster, LbRole, StorageEngine};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -16,6 +16,10 @@ pub struct Failover {
     /// later. Needs `endpoints`.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub pods: bool,
+    /// Pods with volumes leave a machine as soon as its provider confirms that it is off, and never without proof
+    /// that their writers have stopped. Needs `quorate run`.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub volumes: bool,
 }
 
 impl Default for Failover {
@@ -24,11 +28,25 @@ impl Default for Failover {
             endpoints: true,
             detours: true,
             pods: false,
+            volumes: false,
         }
     }
 }
 
 impl Cluster {
+    /// Whether volumes leave a lost node with proof that their writer has stopped, and only then.
+    #[must_use]
+    pub fn moves_volumes_with_proof(&self) -> bool {
+        self.failover.is_some_and(|it| it.volumes)
+    }
+
+    /// Whether Longhorn gives the volumes of a lost node to others after some minutes, without such a proof.
+    #[must_use]
+    pub fn moves_volumes_by_force(&self) -> bool {
+        let engine = self.storage.as_ref().map(|it| it.engine);
+        engine == Some(StorageEngine::Longhorn) && !self.moves_volumes_with_proof()
+    }
+
     /// Whether failover agents evict the stateless pods of lost nodes.
     #[must_use]
     pub fn evicts_early(&self) -> bool {

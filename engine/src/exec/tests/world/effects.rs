@@ -42,7 +42,9 @@ impl TestWorld {
             | Verb::Drain
             | Verb::Start
             | Verb::Restart
-            | Verb::Evacuate => {
+            | Verb::Evacuate
+            | Verb::Evict
+            | Verb::Detach => {
                 let copies = self.copies.entry(id.clone()).or_default();
                 if copies.is_empty() {
                     copies.push((call.key, self.now));
@@ -150,6 +152,7 @@ impl TestWorld {
                 .unwrap_or(MachineState::Running),
             address: (!without_address).then_some(address),
             private: None,
+            powered_off: false,
             host_key: None,
             fields: std::collections::BTreeMap::new(),
         }

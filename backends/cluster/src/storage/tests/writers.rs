@@ -1,0 +1,54 @@
+use super::*;
+use quorate_engine::manifest::Failover;
+
+#[tokio::test]
+async fn only_evicted_pods_whose_volumes_can_move_are_deleted_by_force() {
+    let mut manifest = Manifest::clone(&manifest());
+    manifest.spec.failover = Some(Failover {
+        volumes: true,
+        ..Failover::default()
+    });
+    let Some(lab) = Lab::with(manifest).await else {
+        return;
+    };
+    let pod = |name: &str, owner: &str, number| {
+        let path = lab.ready_pod("default", name);
+        let owner = json!({"apiVersion": "apps/v1", "kind": owner, "name": name, "uid": "1", "controller": true});
+        let volume = json!({"name": "data", "persistentVolumeClaim": {"claimName": name}});
+        let spec = json!({"nodeName": node(number), "containers": [], "volumes": [volume], "terminationGracePeriodSeconds": 0});
+        lab.edit(
+            &path,
+            json!({"metadata": {"ownerReferences": [owner]}, "spec": spec}),
+        );
+        path
+    };
+    let [live, evicted, bare] = ["live", "evicted", "bare"].map(|it| pod(it, "StatefulSet", 1));
+    lab.edit(
+        &evicted,
+        json!({"metadata": {"deletionTimestamp": "2026-01-01T00:00:00Z"}}),
+    );
+    lab.edit(&bare, json!({"metadata": {"ownerReferences": []}}));
+    lab.volume("local", "Bound", json!({"hostPath": {"path": "/data"}}));
+    let staying = [
+        bare,
+        pod("local", "StatefulSet", 1),
+        pod("daemon", "DaemonSet", 1),
+        pod("other", "ReplicaSet", 2),
+    ];
+    assert_eq!(
+        json!(lab.data().await.writers),
+        json!({"shop/w/1": ["default/evicted", "default/live"], "shop/w/2": ["default/other"]})
+    );
+    let last_grace =
+        || lab.api.store.lock().unwrap().bodies.last().unwrap()["gracePeriodSeconds"].clone();
+    lab.change(Verb::Detach, 1).await.unwrap();
+    assert!(lab.api.get(&evicted).is_none() && lab.api.get(&live).is_some());
+    assert_eq!(last_grace(), 0);
+    lab.change(Verb::Evict, 1).await.unwrap();
+    assert_eq!(last_grace(), 1);
+    assert_eq!(
+        lab.api.get(&node_path(1)).unwrap()["spec"]["unschedulable"],
+        true
+    );
+    assert!(staying.iter().all(|path| lab.api.get(path).is_some()));
+}

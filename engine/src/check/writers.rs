@@ -1,0 +1,45 @@
+//! The check that no step gives a volume a second writer.
+
+use super::PlanCheck;
+use crate::call::Verb;
+use crate::plan::{Step, WaitCondition};
+use crate::resource::Kind;
+
+impl PlanCheck<'_> {
+    /// Volumes are detached, and a Node with writers is deleted, only after its machine is gone, is reset, or was off
+    /// after the eviction of their pods.
+    pub(super) fn writers(&mut self, at: usize, step: &Step) {
+        let deletes_node =
+            step.verb == Verb::Delete && matches!(step.kind, Kind::Worker | Kind::ControlPlane);
+        if !deletes_node && step.verb != Verb::Detach {
+            return;
+        }
+        let (machine, cluster) = (step.resource.machine(), self.observed.cluster());
+        let may_write = cluster.is_some_and(|it| it.data.writers.contains_key(&machine))
+            && (self.listed.contains(&machine) || self.observed.answers(&machine));
+        if deletes_node && !may_write {
+            return;
+        }
+        let before = |at| {
+            let steps = self
+                .required_by(at)
+                .into_iter()
+                .map(|at| (at, &self.plan.steps[at]));
+            steps.filter(|(_, it)| it.resource.machine() == machine)
+        };
+        let is_proven = before(at).any(|(at, earlier)| match earlier.until {
+            Some(WaitCondition::Absent) => true,
+            Some(WaitCondition::Off) => before(at).any(|(_, it)| it.verb == Verb::Evict),
+            _ => (earlier.verb, earlier.kind) == (Verb::Delete, Kind::Host),
+        });
+        if !is_proven {
+            self.report(
+                at,
+                format!(
+                    "{} has no proof that the writers there have stopped",
+                    step.title()
+                ),
+            );
+        }
+    }
+}

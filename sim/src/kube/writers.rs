@@ -1,0 +1,80 @@
+//! Which machines have a volume mounted, whatever the API says; and how the orchestrator takes it from one.
+
+use super::pod::PodId;
+use super::workload::WorkloadId;
+use super::{KubeEnv, KubeNote, SimKube, VolumeClass};
+
+impl SimKube {
+    /// The container of a pod has started. Reports each other machine on which nothing has ended one with its volume.
+    pub(super) fn mount<G: KubeEnv>(&mut self, g: &mut G, id: PodId, machine: u16) {
+        let Some((workload, slot)) = self.movable_volume(id) else {
+            return;
+        };
+        self.mounts.insert(id, (machine, workload, slot));
+        for &(first, of, number) in self.mounts.values() {
+            if (of, number) == (workload, slot) && first != machine {
+                g.note(KubeNote::MountedTwice {
+                    workload,
+                    slot,
+                    machines: [first, machine],
+                });
+            }
+        }
+    }
+
+    /// A machine has booted, was reset or is gone.
+    pub fn unmount_all(&mut self, machine: u16) {
+        self.mounts.retain(|_, (at, ..)| *at != machine);
+    }
+
+    /// A kubelet learns of the pods that were deleted by force.
+    pub(super) fn unmount_deleted(&mut self, machine: u16) {
+        self.mounts
+            .retain(|id, (at, ..)| *at != machine || self.pods.contains_key(id));
+    }
+
+    fn movable_volume(&self, id: PodId) -> Option<(WorkloadId, u32)> {
+        let volume = self.pods[&id].volume();
+        volume
+            .filter(|(it, _)| self.workloads[usize::from(it.0)].spec.volumes != VolumeClass::Local)
+    }
+
+    /// The pods of a node whose volumes can follow them, each with its volume.
+    #[must_use]
+    pub fn writers(&self, machine: u16) -> Vec<(PodId, (WorkloadId, u32))> {
+        let pods = self.node(machine).into_iter().flat_map(|node| &node.pods);
+        pods.filter_map(|id| Some((*id, self.movable_volume(*id)?)))
+            .collect()
+    }
+
+    /// Cordons a node, and deletes these pods.
+    pub fn evict_writers<G: KubeEnv>(&mut self, g: &mut G, machine: u16) {
+        self.cordon(machine);
+        for (id, (workload, _)) in self.writers(machine) {
+            if !self.pods[&id].terminating {
+                self.evict(g, id, workload, machine);
+            }
+        }
+        self.queue_follow_ups(g);
+    }
+
+    /// Removes those that were deleted, and detaches their volumes.
+    pub fn detach_writers<G: KubeEnv>(&mut self, g: &mut G, machine: u16) {
+        for (id, (workload, slot)) in self.writers(machine) {
+            if self.pods[&id].terminating {
+                self.forget(id);
+                self.detach(g, workload, slot, machine);
+            }
+        }
+        self.queue_follow_ups(g);
+    }
+
+    /// The storage has other settings.
+    pub fn set_volume_class(&mut self, class: VolumeClass) {
+        for state in &mut self.workloads {
+            if state.spec.volumes != VolumeClass::Local {
+                state.spec.volumes = class;
+            }
+        }
+    }
+}
