@@ -9,6 +9,7 @@ use quorate_engine::manifest::{Role, Workload};
 use quorate_engine::quorum::quorum;
 use quorate_engine::resource::ResourceId;
 use quorate_engine::time::{Span, Time};
+use quorate_sim::scenario::Scenario;
 use std::collections::BTreeMap;
 use std::future::Future;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -20,6 +21,9 @@ const MEMBER_INTERVAL: Duration = Duration::from_millis(50);
 
 /// The same while there is no leader: an election is seen up to this much too late.
 const ELECTION_INTERVAL: Duration = Duration::from_millis(10);
+
+/// The same if no fault aims at a member. The requests are load that the prediction does not have.
+const SPARED_INTERVAL: Duration = Duration::from_millis(500);
 
 /// Between two requests for nodes or pods, whose conditions are seconds late anyway.
 const NODE_INTERVAL: Duration = Duration::from_millis(500);
@@ -246,9 +250,19 @@ pub async fn observe_pods(
 pub async fn observe<E: ClusterObserver>(
     observer: &Arc<E>,
     targets: &Arc<DrillTargets>,
+    scenario: &Scenario,
     clock: DrillClock,
     observations: &SharedObservations,
 ) {
+    let spares_members = |target| {
+        let hit = targets.matching(target);
+        !hit.is_empty() && hit.iter().all(|it| !it.roles.contains(&Role::ControlPlane))
+    };
+    let are_spared = scenario
+        .phases
+        .iter()
+        .flat_map(|it| &it.faults)
+        .all(|it| it.target.as_ref().is_some_and(spares_members));
     let mut tasks = JoinSet::new();
     for member in targets.with_role(Role::ControlPlane) {
         let (observer, targets, observations) = (
@@ -267,6 +281,8 @@ pub async fn observe<E: ClusterObserver>(
                 };
                 let pause = if electing {
                     ELECTION_INTERVAL
+                } else if are_spared {
+                    SPARED_INTERVAL
                 } else {
                     MEMBER_INTERVAL
                 };

@@ -84,7 +84,13 @@ impl<H: FaultInjector, E: ClusterObserver, A: RequestSender> DrillRun<H, E, A> {
         );
         let observed = async {
             tokio::join!(
-                observe(&self.observer, &self.targets, clock, &observations),
+                observe(
+                    &self.observer,
+                    &self.targets,
+                    &self.scenario,
+                    clock,
+                    &observations
+                ),
                 observe_pods(&*self.observer, &self.workloads, clock, &observations),
             )
         };

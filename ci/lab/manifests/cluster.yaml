@@ -12,7 +12,7 @@ spec:
     packages: { @PACKAGES@ }
     upgrade: { maxSurge: 1 }
     # Round trips are below a millisecond: a lost leader may be missed sooner than by etcd's own 1 s.
-    etcd: { heartbeat: 60ms, election: 600ms }
+    etcd: { @ETCD_TIMES@ }
     cni: { @CNI@ }
     serviceCidr: 10.96.0.0/16
     @ENCRYPTED@apiServer: { encryption: {} }
@@ -68,13 +68,13 @@ spec:
     @BURST@- { name: tainted, provider: b, region: lab, machineType: @CORES@x1GiB, capacity: { cpu: @CORES@, memory: 1Gi }, image: @NODE@, autoscale: { min: 0, max: 3 }, roles: [worker], labels: { burst: "yes" }, taints: [{ key: gpu, effect: NoSchedule }] }
     @BURST@- { name: cloud, provider: c, region: lab, machineType: @CORES@x1GiB, capacity: { cpu: @CORES@, memory: 1Gi }, image: @NODE@, autoscale: { min: 0, max: 3 }, roles: [worker], labels: { burst: "yes" } }
     @USES_A@- { name: lb-a, provider: a, region: lab, machineType: 1x512MiB, image: @IMAGE@, count: 1, roles: [load-balancer] }
-    - { name: lb-b, provider: b, region: lab, machineType: 1x512MiB, image: @IMAGE@, count: 1, roles: [load-balancer] }
+    @LB_B@- { name: lb-b, provider: b, region: lab, machineType: 1x512MiB, image: @IMAGE@, count: 1, roles: [load-balancer] }
     - { name: lb-c, provider: c, region: lab, machineType: 1x512MiB, image: @IMAGE@, count: 1, roles: [load-balancer] }
   loadBalancers:
     - name: edge
       pools:
         @USES_A@- lb-a
-        - lb-b
+        @LB_B@- lb-b
         - lb-c
       roles:
         - { name: api, kind: api, port: 6443 }

@@ -47,7 +47,7 @@ impl SimKube {
         });
         let (machines, pods) = left.unzip();
         self.endpoints = Arc::new(EndpointTable { machines, pods });
-        g.after(self.settings.proxy_lag, KubeEvent::Withdrawn);
+        g.after(self.settings.withdrawal_lag, KubeEvent::Withdrawn);
         self.queue_follow_ups(g);
         withdrawn.len()
     }

@@ -62,6 +62,9 @@ pub struct KubeSettings {
     pub force_detach: Span,
     /// From a change of a pod's readiness to the rules of kube-proxy on the nodes.
     pub proxy_lag: Span,
+    /// The same after failover agents have changed the EndpointSlices in one write. kube-proxy takes a first change
+    /// at once, and only later ones wait for its `minSyncPeriod`. Fitted to drills in the lab.
+    pub withdrawal_lag: Span,
     /// From a change to the next pass of controllers and scheduler over it.
     pub sync: Span,
     /// `kubectl drain` repeats a refused eviction after this.
@@ -119,6 +122,7 @@ impl KubeSettings {
             attach: secs(3),
             force_detach: secs(360),
             proxy_lag: secs(1),
+            withdrawal_lag: Span::from_ms(300),
             sync: Span::from_ms(100),
             drain_retry: secs(5),
             drain_poll: secs(1),

@@ -57,7 +57,7 @@ pub(super) fn detection_times(
 /// without such agents.
 pub(super) fn withdrawal_times(design: &Design, gaps: &[Option<Span>]) -> Option<Vec<Span>> {
     design.manifest.spec.failover.filter(|it| it.endpoints)?;
-    let lag = KubeSettings::of(&design.manifest).proxy_lag;
+    let lag = KubeSettings::of(&design.manifest).withdrawal_lag;
     let written = gaps
         .iter()
         .map(|gap| gap.unwrap_or_default().max(DETECTION));
