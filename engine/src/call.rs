@@ -153,7 +153,7 @@ pub enum Verb {
     /// Cluster: tell the replicated storage to move all copies away from a machine, and to put no new
     /// ones there. It does not wait for that.
     Evacuate,
-    /// Cluster: cordon a node, and delete its pods whose volumes can move. They keep their volumes until they have ended.
+    /// Cluster: mark a node as not ready, and delete its pods whose volumes can move. They keep these until they end.
     Evict,
     /// Cluster: declare that the evicted pods of a node have ended, so that others get their volumes.
     Detach,

@@ -17,7 +17,7 @@ mod takes_pods;
 mod tokens;
 
 pub(crate) use addons::is_ready;
-pub(crate) use drain::{cordon, is_terminating};
+pub(crate) use drain::is_terminating;
 pub(crate) use error::api_error;
 pub(crate) use exec::{Container, exec};
 pub(crate) use label::{CONTROL_PLANE, WORKER};

@@ -136,17 +136,7 @@ impl SimKube {
         // Real checks are a little more than 5 s apart, so eight of them take longer than 40 s:
         // hence `>=`.
         if node.ready && now.since(node.probe) >= grace {
-            node.ready = false;
-            node.has_pending_work = true;
-            let pods: Vec<PodId> = node.pods.iter().copied().collect();
-            for pod in pods {
-                self.set_ready(pod, false);
-            }
-            self.work.schedule |= self.waits_for_spread();
-            g.note(KubeNote::Node {
-                machine,
-                ready: false,
-            });
+            self.set_not_ready(g, machine);
         }
         let node = self.node_mut(machine).expect("listed");
         let zone = usize::from(node.zone);
@@ -158,6 +148,24 @@ impl SimKube {
             (true, EvictionTaint::Queued | EvictionTaint::On) => self.untaint(g, machine),
             (true, EvictionTaint::None) | (false, EvictionTaint::Queued | EvictionTaint::On) => {}
         }
+    }
+
+    /// Marks a node and its pods as not ready, until its kubelet reports again.
+    pub(super) fn set_not_ready<G: KubeEnv>(&mut self, g: &mut G, machine: u16) {
+        let Some(node) = self.node_mut(machine).filter(|it| it.ready) else {
+            return;
+        };
+        node.ready = false;
+        node.has_pending_work = true;
+        let pods: Vec<PodId> = node.pods.iter().copied().collect();
+        for pod in pods {
+            self.set_ready(pod, false);
+        }
+        self.work.schedule |= self.waits_for_spread();
+        g.note(KubeNote::Node {
+            machine,
+            ready: false,
+        });
     }
 
     fn untaint<G: KubeEnv>(&mut self, g: &mut G, machine: u16) {

@@ -47,9 +47,9 @@ impl SimKube {
             .collect()
     }
 
-    /// Cordons a node, and deletes these pods.
+    /// Marks a node as not ready, and deletes these pods.
     pub fn evict_writers<G: KubeEnv>(&mut self, g: &mut G, machine: u16) {
-        self.cordon(machine);
+        self.set_not_ready(g, machine);
         for (id, (workload, _)) in self.writers(machine) {
             if !self.pods[&id].terminating {
                 self.evict(g, id, workload, machine);
@@ -58,8 +58,11 @@ impl SimKube {
         self.queue_follow_ups(g);
     }
 
-    /// Removes those that were deleted, and detaches their volumes.
+    /// Removes those that were deleted, and detaches their volumes, unless the kubelet is back.
     pub fn detach_writers<G: KubeEnv>(&mut self, g: &mut G, machine: u16) {
+        if self.node(machine).is_some_and(|it| it.ready) {
+            return;
+        }
         for (id, (workload, slot)) in self.writers(machine) {
             if self.pods[&id].terminating {
                 self.forget(id);

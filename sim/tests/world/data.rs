@@ -176,9 +176,21 @@ fn volumes_leave_a_machine_that_is_off_or_gone_within_two_minutes() {
 #[test]
 fn volumes_wait_while_their_writer_may_run() {
     let faults = "{do: net.partition, where: {name: workers/1}, for: 20m},
-                  {do: api.error, where: {provider: aws}, share: 100%, for: 20m}";
+                  {do: provider.api-error, where: {provider: aws}, share: 100%, for: 20m}";
     let by_force = worker_fault(&[LONGHORN], faults, "atMost: 15m");
     assert!(count(&by_force, "has two writers") > 0);
     let waiting = worker_fault(&[LONGHORN, WITH_PROOF], faults, "atLeast: 18m");
     assert_eq!(count(&waiting, "has two writers"), 0);
+}
+
+#[test]
+fn leaving_workers_serve_their_copies_again_after_an_eviction() {
+    let run = play(
+        cluster(&[LONGHORN, WITH_PROOF]),
+        "{name: before, for: 1m},
+         {name: off, for: 2m, changes: [{replace: [workers], at: 1s}], faults: [{do: node.stop, where: {role: worker}}]},
+         {name: after, for: 3h, until: converged}",
+        &replaced(3),
+    );
+    assert!(count(&run, "detach workers/") > 0);
 }

@@ -35,7 +35,7 @@ impl<R: JobRunner> ClusterAccess<R> {
 }
 
 /// Cordons a node and marks that, so that a cordon by other people is not removed later.
-pub(crate) async fn cordon(nodes: &Api<Node>, name: &str) -> Result<(), ApiError> {
+async fn cordon(nodes: &Api<Node>, name: &str) -> Result<(), ApiError> {
     let patch = Patch::Merge(json!({
         "metadata": {"annotations": {DRAINED: "true"}},
         "spec": {"unschedulable": true},

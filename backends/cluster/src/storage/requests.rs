@@ -86,6 +86,17 @@ impl Requests {
         unless_missing(self.send(request, true).await).map(drop)
     }
 
+    /// Sets fields of a node's status in place of its kubelet.
+    pub(super) async fn report_node(&self, name: &str, status: Value) -> Result<(), ApiError> {
+        let (params, patch) = (
+            PatchParams::default(),
+            Patch::Strategic(serde_json::json!({"status": status})),
+        );
+        let request =
+            Request::new("/api/v1/nodes").patch_subresource("status", name, &params, &patch);
+        unless_missing(self.send(request, true).await).map(drop)
+    }
+
     /// Deletes this very pod, and no later one of its name.
     pub(super) async fn delete_pod(&self, pod: &Pod, grace_s: u32) -> Result<(), ApiError> {
         let same = Preconditions {

@@ -6,9 +6,8 @@
 use super::places::Places;
 use super::requests::Requests;
 use super::{local, volumes};
-use crate::api::{cordon, is_evictable, is_terminating, unschedulable};
+use crate::api::{is_evictable, is_terminating, node_ready};
 use k8s_openapi::api::core::v1::{Node, Pod};
-use kube::Api;
 use quorate_engine::resource::ResourceId;
 use quorate_engine::seam::{ApiError, Verb, VolumeView};
 use serde_json::json;
@@ -67,15 +66,26 @@ pub(super) async fn change(
     let (nodes, all) = tokio::try_join!(requests.list::<Node>(NODES, ""), volumes::list(requests))?;
     let places = Places::new(cluster, &nodes);
     let detaches = verb == Verb::Detach;
-    if detaches {
-        // What its kubelet would report. Else the controller waits six minutes for that. It detaches no volume whose
-        // pod is still there.
-        let unmounted = json!({"status": {"volumesInUse": null}});
-        requests
-            .merge(&format!("{NODES}/{name}"), "status", unmounted)
-            .await?;
-    } else if places.node(name).is_some_and(|node| !unschedulable(node)) {
-        cordon(&Api::all(requests.client.clone()), name).await?;
+    let is_ready = places.node(name).and_then(node_ready) == Some(true);
+    match (detaches, is_ready) {
+        // Its kubelet is back, and ends the pods itself.
+        (true, true) => return Ok(()),
+        // Else the controller waits six minutes for this report. It detaches no volume whose pod is still there.
+        (true, false) => {
+            requests
+                .report_node(name, json!({"volumesInUse": null}))
+                .await?
+        }
+        // So no new pod goes there, until its kubelet takes that back. A cordon would outlast the boot, and keep
+        // the storage from its copies.
+        (false, true) => {
+            let off = json!({"type": "Ready", "status": "Unknown", "reason": "QuorateMachineOff",
+                             "message": "Its provider shows the machine as off."});
+            requests
+                .report_node(name, json!({"conditions": [off]}))
+                .await?;
+        }
+        (false, false) => {}
     }
     let pods: Vec<Pod> = requests.list("/api/v1/pods", "").await?;
     let local = local::volumes(&places, &all, &pods);

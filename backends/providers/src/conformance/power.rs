@@ -96,12 +96,16 @@ impl ConformanceRun<'_> {
         running: &ProviderResource,
     ) -> bool {
         let since = Instant::now();
+        let mut state = None;
         while let Some(switch_off) = &self.sample.switch_off {
-            switch_off(running).await;
+            // Another request would begin the stop anew.
+            if state != Some(MachineState::Stopped) {
+                switch_off(running).await;
+            }
             self.pause().await;
             let list = self.list(provider).await;
             let shown = list.iter().find(|it| it.id == machine.id);
-            let state = shown.map(|shown| shown.state);
+            state = shown.map(|shown| shown.state);
             if state == Some(MachineState::Stopped) && shown.is_some_and(|it| it.powered_off) {
                 return true;
             }

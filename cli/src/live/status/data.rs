@@ -65,7 +65,7 @@ fn awaited_proof(seen: &Observation, machine: &ResourceId) -> String {
     let next = "the next plan of `quorate run` or `apply` moves them";
     let why = match seen.listed().find(|(_, it)| it.id == *machine) {
         _ if seen.answers(machine) => {
-            return "The machine runs: they wait for its kubelet.".to_owned();
+            "it still runs. Repair its kubelet or network, or switch it off".to_owned()
         }
         Some((provider, it)) if it.powered_off => {
             return format!("{provider} confirms that it is off: {next}.");
@@ -93,6 +93,28 @@ pub(crate) fn degraded(seen: &Observation) -> String {
 mod tests {
     use super::*;
     use serde_json::json;
+
+    #[test]
+    fn status_says_which_proof_is_missing() {
+        let machine = ResourceId::new("shop/w/1");
+        let mut seen = Observation::default();
+        assert!(awaited_proof(&seen, &machine).contains("out-of-service"));
+        for (off, words) in [
+            (false, "htz does not show it as off"),
+            (true, "htz confirms"),
+        ] {
+            let listed = json!([{"id": machine, "kind": "machine", "external": "1", "fingerprint": 0,
+                                 "state": "stopped", "powered_off": off}]);
+            seen.providers.insert(
+                "htz".to_owned(),
+                Ok(serde_json::from_value(listed).unwrap()),
+            );
+            assert!(awaited_proof(&seen, &machine).contains(words));
+        }
+        seen.machines
+            .insert(machine.clone(), Ok(Default::default()));
+        assert!(awaited_proof(&seen, &machine).contains("it still runs"));
+    }
 
     #[test]
     fn status_shows_the_weakest_volume_and_local_ones() {

@@ -42,13 +42,12 @@ async fn only_evicted_pods_whose_volumes_can_move_are_deleted_by_force() {
     let last_grace =
         || lab.api.store.lock().unwrap().bodies.last().unwrap()["gracePeriodSeconds"].clone();
     lab.change(Verb::Detach, 1).await.unwrap();
+    assert!(!lab.has_written(), "its kubelet is back");
+    lab.silence(1);
+    lab.change(Verb::Detach, 1).await.unwrap();
     assert!(lab.api.get(&evicted).is_none() && lab.api.get(&live).is_some());
     assert_eq!(last_grace(), 0);
     lab.change(Verb::Evict, 1).await.unwrap();
     assert_eq!(last_grace(), 1);
-    assert_eq!(
-        lab.api.get(&node_path(1)).unwrap()["spec"]["unschedulable"],
-        true
-    );
     assert!(staying.iter().all(|path| lab.api.get(path).is_some()));
 }

@@ -174,7 +174,8 @@ impl DaemonState {
             15 => return Ok(empty().i32(i32::from(thing.autostart))),
             152 => return Ok(empty().i32(i32::from(thing.active))),
             212 => {
-                let plain = (if thing.active { 1 } else { 5 }, 0);
+                // Booted, or destroyed.
+                let plain = if thing.active { (1, 1) } else { (5, 2) };
                 let (state, reason) = thing.halted.unwrap_or(plain);
                 return Ok(empty().i32(state).i32(reason));
             }
