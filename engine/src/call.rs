@@ -165,11 +165,11 @@ impl Verb {
     pub fn mutates(self) -> bool {
         !matches!(self, Self::List | Self::Await | Self::Probe | Self::Read)
     }
-}
 
-impl fmt::Display for Verb {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.pad(match self {
+    /// Its word in the titles of steps.
+    #[must_use]
+    pub fn name(self) -> &'static str {
+        match self {
             Self::List => "list",
             Self::Await => "await",
             Self::Create => "create",
@@ -188,7 +188,13 @@ impl fmt::Display for Verb {
             Self::Evacuate => "evacuate",
             Self::Evict => "evict",
             Self::Detach => "detach",
-        })
+        }
+    }
+}
+
+impl fmt::Display for Verb {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.pad(self.name())
     }
 }
 

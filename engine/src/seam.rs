@@ -114,8 +114,8 @@ pub enum Notice {
         /// What it waits for, and how much is left.
         reason: String,
     },
-    /// A step has used up its time while data were moving, or a machine is broken. That is no failure: the next plan goes on
-    /// waiting, and repairs what has broken meanwhile.
+    /// A step has used up its time while data were moving, a machine is broken, or a member of etcd has returned. That is no
+    /// failure: the next plan goes on from what it observes.
     Postponed {
         /// Its title.
         step: String,

@@ -23,6 +23,12 @@ impl Executor {
         if change.is_some_and(|change| change.is_made(&view.members)) {
             return self.confirm_done(step, context);
         }
+        // The member has returned, and may be the one that the quorum lacks after the next loss. A new plan lets its
+        // successor join first.
+        let costs = change.is_some_and(|change| change.lowers_tolerance(&view.members));
+        if costs && plan.removes_unhealthy_voter(step as usize) {
+            return self.postpone(step, context);
+        }
         if self.copies_allow(step, view, context)
             && change.is_none_or(|change| self.quorum_allows(step, change, view, context))
         {

@@ -95,7 +95,8 @@ impl Executor {
         self.skip_dependants(step, context);
     }
 
-    /// Leaves a step and those that depend on it to the next plan, because it waits for data that may still come.
+    /// Leaves a step and those that depend on it to the next plan: it waits for data that may still come, or its
+    /// reason is gone.
     pub(super) fn postpone(&mut self, step: u32, context: &mut EventContext<'_>) {
         context.notify(Notice::Postponed {
             step: self.planned(step).title(),

@@ -12,7 +12,7 @@ pub struct PlanSummary {
     pub failed: Vec<(String, ApiError)>,
     /// Steps that were not tried, because an earlier one failed or the run was cancelled.
     pub skipped: u32,
-    /// Whether a step was skipped because it waits for data, and the next plan has to go on.
+    /// Whether a step was skipped without a failure, and the next plan has to go on.
     pub postponed: bool,
     /// Whether the run was cancelled.
     pub cancelled: bool,

@@ -36,6 +36,17 @@ pub struct Plan {
     pub consent: VolumeConsent,
 }
 
+impl Plan {
+    /// Whether a step removes a voter of etcd that was not healthy when the plan was made.
+    pub(crate) fn removes_unhealthy_voter(&self, step: usize) -> bool {
+        let earlier = self.steps[..step].iter().rev().find_map(|it| it.tolerance);
+        let both = earlier.or(self.tolerance).zip(self.steps[step].tolerance);
+        both.is_some_and(|(before, after)| {
+            after.voters < before.voters && after.healthy == before.healthy
+        })
+    }
+}
+
 /// A resource that differs from the desired state and is left alone on purpose.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct HeldResource {
@@ -109,7 +120,7 @@ impl Step {
     /// Names the step in its plan: `create shop/htz-cp/1`.
     #[must_use]
     pub fn title(&self) -> String {
-        format!("{} {}", self.verb, self.resource)
+        [self.verb.name(), self.resource.as_str()].join(" ")
     }
 
     /// Whether it deletes a machine, or resets a static host.

@@ -50,6 +50,13 @@ impl MemberChange {
         }
     }
 
+    /// Whether fewer voters may fail after it.
+    #[must_use]
+    pub fn lowers_tolerance(&self, members: &[MemberView]) -> bool {
+        let after = FailureTolerance::after(self, members);
+        after.spare_voters() < FailureTolerance::of(members).spare_voters()
+    }
+
     pub(super) fn member<'a>(&self, members: &'a [MemberView]) -> Option<&'a MemberView> {
         let machine = self.machine();
         members.iter().find(|member| member.machine == *machine)

@@ -4,7 +4,7 @@ use super::world::{CallResponse, TestWorld, error, fine};
 use super::{executor, initialised, limits, machine, plan, step};
 use crate::call::{AdapterId, ApiError, ErrorClass, MemberView, Verb};
 use crate::plan::{Plan, Step};
-use crate::quorum::MemberChange;
+use crate::quorum::{FailureTolerance, MemberChange};
 use crate::resource::ResourceId;
 use crate::seam::Notice;
 use crate::time::Span;
@@ -78,6 +78,33 @@ fn dead_member_is_replaced_in_plan_order() {
     assert_eq!((done, failed.as_slice()), (3, &[][..]));
     assert_eq!((world.members.len(), world.worst), (3, 0));
     assert!(world.members.iter().all(|m| !m.learner && m.healthy));
+}
+
+#[test]
+fn member_that_has_returned_is_not_removed_as_a_dead_one() {
+    let tolerance = |healthy, voters| Some(FailureTolerance { voters, healthy });
+    // Voters, the healthy ones at the time of the plan and of the step, and the voters in the end.
+    for (voters, planned, healthy, left) in [(3, 2, 3, 3), (3, 2, 2, 2), (3, 3, 3, 2), (4, 3, 4, 3)]
+    {
+        let remove = Step {
+            tolerance: tolerance(planned.min(voters - 1), voters - 1),
+            ..change(Verb::RemoveMember, voters as usize - 1, &[])
+        };
+        let plan = Arc::new(Plan {
+            steps: vec![remove],
+            tolerance: tolerance(planned, voters),
+            ..Plan::default()
+        });
+        let mut world = TestWorld::new(|_, _| fine());
+        world.members = members(voters as usize, healthy);
+        let (_, failed) = drive(&mut world, &plan);
+        assert_eq!((world.members.len(), failed), (left, vec![]));
+        let is_postponed = |it: &Notice| matches!(it, Notice::Postponed { .. });
+        assert_eq!(
+            world.notices.iter().any(is_postponed),
+            left == voters as usize
+        );
+    }
 }
 
 #[test]
