@@ -22,7 +22,7 @@ mod timeline;
 mod sample;
 
 pub use failure_impact::{FailureImpact, HitClients};
-pub use merge::{merge, read_report};
+pub use merge::{InvalidReport, UnfitShards, merge, read_report};
 pub use page::page;
 pub use quorate_report::plain;
 pub use review::review_page;

@@ -21,7 +21,7 @@ pub(crate) use needed_keys::tests::snapshot as test_snapshot;
 pub use quorate_node::paths::RESTORE as RESTORE_DIR;
 pub use restore_progress::RestoreProgress;
 pub use snapshot::TakenSnapshot;
-pub use snapshot_dir::{SnapshotDir, StoredSnapshot, verify_snapshot};
+pub use snapshot_dir::{SnapshotDamage, SnapshotDir, StoredSnapshot, verify_snapshot};
 pub use survey::{SurveyedMachine, SurvivingMember};
 
 use std::time::Duration;

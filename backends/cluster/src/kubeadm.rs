@@ -5,8 +5,8 @@ mod leave;
 mod snapshot_keys;
 mod user;
 
-pub use snapshot_keys::{EncryptionKeys, RestoredKeys, check_keys};
-pub use user::UserCertificate;
+pub use snapshot_keys::{EncryptionKeys, RestoredKeys, UnreadableSecrets, check_keys};
+pub use user::{InvalidUser, UserCertificate};
 
 use crate::access::ClientCredentials;
 use crate::node::{calendar, duration};

@@ -19,10 +19,12 @@ mod storage;
 
 pub use access::{ClusterAccess, ClusterAuthorities, KnownCluster};
 pub use etcd::{
-    RESTORE_DIR, RestoreProgress, SnapshotDir, StoredSnapshot, SurveyedMachine, SurvivingMember,
-    TakenSnapshot, verify_snapshot,
+    RESTORE_DIR, RestoreProgress, SnapshotDamage, SnapshotDir, StoredSnapshot, SurveyedMachine,
+    SurvivingMember, TakenSnapshot, verify_snapshot,
 };
-pub use kubeadm::{EncryptionKeys, RestoredKeys, UserCertificate, check_keys};
+pub use kubeadm::{
+    EncryptionKeys, InvalidUser, RestoredKeys, UnreadableSecrets, UserCertificate, check_keys,
+};
 pub use listing::{ClusterListing, ListingError};
 pub use quorate_node::{
     EtcdRestoreSource, RestoreAction, RestoreStep, brings_images, node_name, restore_plan,

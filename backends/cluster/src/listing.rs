@@ -80,10 +80,10 @@ impl ClusterListing {
     ///
     /// # Errors
     /// Those of the server, and of `take`. `Denied` only if no page was passed.
-    pub async fn list(
+    pub async fn list<E: std::error::Error>(
         &self,
         path: &str,
-        take: &mut dyn FnMut(&[u8]) -> Result<(), String>,
+        take: &mut dyn FnMut(&[u8]) -> Result<(), E>,
     ) -> Result<(), ListingError> {
         let mut params = ListParams::default().limit(PAGE_OBJECTS);
         loop {
@@ -95,7 +95,7 @@ impl ClusterListing {
             };
             let page: ListPage = serde_json::from_str(&text)
                 .map_err(|_| ListingError::Failed("the answer is no list".to_owned()))?;
-            take(text.as_bytes()).map_err(ListingError::Failed)?;
+            take(text.as_bytes()).map_err(|error| ListingError::Failed(error.to_string()))?;
             let next = page.metadata.next;
             if next.is_empty() {
                 return Ok(());

@@ -6,24 +6,24 @@ use crate::prepare::measured_data;
 use crate::scenario_world::fingerprint;
 use crate::terminal;
 use quorate_engine::diagnostic::{Finding, Path as Place};
-use quorate_sim::report::{ChaosCampaign, merge, read_report};
+use quorate_sim::report::{ChaosCampaign, InvalidReport, UnfitShards, merge, read_report};
 use std::path::{Path, PathBuf};
 
-/// Why the reports of shards do not become one. The texts are those of the reports' reader.
+/// Why the reports of shards do not become one.
 #[derive(Debug, thiserror::Error)]
 enum MergeError {
     #[error(transparent)]
     File(#[from] TextError),
     #[error("{file}: {why}")]
-    NoReport { file: PathBuf, why: String },
-    #[error("{0}")]
-    Mismatch(String),
+    NoReport { file: PathBuf, why: InvalidReport },
+    #[error(transparent)]
+    Mismatch(UnfitShards),
 }
 
 /// Reads the JSON reports of all shards.
 pub(super) fn read(files: &[PathBuf]) -> Result<ChaosCampaign, Exit> {
     let reports: Result<_, _> = files.iter().map(|file| read_one(file)).collect();
-    let join = |reports| merge(reports).map_err(|why| MergeError::Mismatch(why.to_string()));
+    let join = |reports| merge(reports).map_err(MergeError::Mismatch);
     reports.and_then(join).map_err(|error| {
         terminal::error(&error);
         Exit::Invalid
@@ -33,7 +33,7 @@ pub(super) fn read(files: &[PathBuf]) -> Result<ChaosCampaign, Exit> {
 fn read_one(file: &Path) -> Result<ChaosCampaign, MergeError> {
     read_report(&input::text(file)?).map_err(|why| MergeError::NoReport {
         file: file.to_owned(),
-        why: why.to_string(),
+        why,
     })
 }
 

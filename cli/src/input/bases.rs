@@ -4,7 +4,7 @@ use super::file::read;
 use super::object_files::IncludedFile;
 use super::scenario::directory;
 use quorate_claudie::Claudie;
-use quorate_engine::manifest::{Loaded, ManifestSources, load_from};
+use quorate_engine::manifest::{Loaded, ManifestSources, UnreadableFile, load_from};
 use std::path::{Path, PathBuf};
 
 /// Loads the manifest of the file with this name, and returns the files that it extends, too.
@@ -16,7 +16,7 @@ pub(crate) fn load_files(
     let folder = directory(Path::new(name));
     let loaded = load_reading(bytes, cluster, &|path| match read(&below(&folder, path)) {
         Ok((_, bytes)) => Ok(bytes),
-        Err(mut failed) => Err(failed.diagnostics.remove(0).finding.message),
+        Err(mut failed) => Err(UnreadableFile(failed.diagnostics.remove(0).finding.message)),
     });
     let bases = loaded.bases.iter().map(|base| IncludedFile {
         name: base.path.clone(),
@@ -32,14 +32,14 @@ pub(crate) fn load_again(bytes: &[u8], bases: &[IncludedFile], cluster: Option<&
     load_reading(bytes, cluster, &|path| {
         let base = bases.iter().find(|base| base.name == path);
         base.map(|base| base.bytes.clone())
-            .ok_or_else(|| format!("{path} was not read"))
+            .ok_or_else(|| UnreadableFile(format!("{path} was not read")))
     })
 }
 
 fn load_reading(
     bytes: &[u8],
     cluster: Option<&str>,
-    file: &dyn Fn(&str) -> Result<Vec<u8>, String>,
+    file: &dyn Fn(&str) -> Result<Vec<u8>, UnreadableFile>,
 ) -> Loaded {
     let environment = &|name: &str| std::env::var(name).ok();
     load_from(

@@ -33,7 +33,7 @@ async fn list(kubeconfig: &Path, context: Option<&str>) -> Result<(String, Objec
     let cluster = ClusterListing::open(kubeconfig, context).await?;
     let mut objects = Objects::default();
     for kind in Kind::ALL.iter().copied() {
-        let mut take = |mut page: &[u8]| objects.read(&mut page).map_err(|it| it.to_string());
+        let mut take = |mut page: &[u8]| objects.read(&mut page);
         let listed = cluster.list(&kind.path(), &mut take).await;
         let failed = |source| ObjectsError::List { kind, source };
         match listed {

@@ -139,7 +139,7 @@ fn restore_data(
     } = fetch(args, manifest, dir, &progress.copy())?;
     check_keys(manifest, &snapshot.path, keys.as_ref()).map_err(|why| RecoverError::UnfitKeys {
         copy: progress.snapshot.clone(),
-        why: why.to_string(),
+        why,
     })?;
     if !founded {
         terminal::eprint(&format!(

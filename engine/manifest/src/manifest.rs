@@ -8,7 +8,7 @@ mod load;
 mod previous_names;
 mod types;
 
-pub use compose::{BaseFile, ManifestSources};
+pub use compose::{BaseFile, ManifestSources, UnreadableFile};
 pub use disks::{DiskRoom, copies_fit};
 pub use load::{ForeignFormat, Loaded, TranslatedCluster, load, load_from, load_with};
 pub use types::*;

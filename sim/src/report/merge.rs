@@ -49,20 +49,58 @@ struct DemandEntry {
     within_ms: u64,
 }
 
+/// Why a text is no report of a campaign.
+#[derive(Debug, thiserror::Error)]
+pub enum InvalidReport {
+    /// It has another form.
+    #[error("it is no JSON report of `quorate chaos`, or one of an older release: {0}")]
+    Form(serde_json::Error),
+    /// The fingerprint of a manifest.
+    #[error("a fingerprint has 16 hexadecimal digits")]
+    Fingerprint,
+    /// It has a run of this scenario, which its summary does not know.
+    #[error("{0} is not in its summary")]
+    UnknownScenario(String),
+    /// A scenario, its runs, and those that the summary counts.
+    #[error("it has {1} runs of {0}, and its summary counts {2}")]
+    RunCount(String, usize, usize),
+}
+
+/// Why reports are not all shards of one campaign.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+pub enum UnfitShards {
+    /// There are none.
+    #[error("there is no report to merge")]
+    None,
+    /// These releases made them.
+    #[error("the reports come from two releases, {0} and {1}")]
+    Releases(String, String),
+    /// This seed of this scenario ran twice.
+    #[error("seed {0} of {1} is in two reports")]
+    Twice(u64, String),
+    /// The campaigns were split in other ways.
+    #[error("the reports are not of one campaign: they have other numbers of shards")]
+    Counts,
+    /// These are missing.
+    #[error("these shards are missing: {}", .0.join(", "))]
+    Missing(Vec<String>),
+    /// This scenario had other manifests.
+    #[error("{0} was run with two manifests")]
+    Manifests(String),
+}
+
 /// Reads a report that [`super::json::json`] wrote. Timelines are not part of it.
 ///
 /// # Errors
 /// Why the text is no such report.
-pub fn read_report(text: &str) -> Result<ChaosCampaign, String> {
-    let report: ReportFile = serde_json::from_str(text).map_err(|error| {
-        format!("it is no JSON report of `quorate chaos`, or one of an older release: {error}")
-    })?;
+pub fn read_report(text: &str) -> Result<ChaosCampaign, InvalidReport> {
+    let report: ReportFile = serde_json::from_str(text).map_err(InvalidReport::Form)?;
     let summed = report.summary.scenarios.iter();
     let summed: Vec<usize> = summed.map(|entry| entry.runs).collect();
     let suites = report.summary.scenarios.into_iter().map(|entry| {
         let manifest = u64::from_str_radix(&entry.manifest, 16);
         Ok(ScenarioRuns {
-            manifest: manifest.map_err(|_| "a fingerprint has 16 hexadecimal digits")?,
+            manifest: manifest.map_err(|_| InvalidReport::Fingerprint)?,
             file: entry.file,
             scenario: entry.scenario,
             title: entry.title,
@@ -76,20 +114,18 @@ pub fn read_report(text: &str) -> Result<ChaosCampaign, String> {
             ..ScenarioRuns::default()
         })
     });
-    let mut suites: Vec<ScenarioRuns> = suites.collect::<Result<_, &str>>()?;
+    let mut suites: Vec<ScenarioRuns> = suites.collect::<Result<_, InvalidReport>>()?;
     for RunEntry { run, file } in report.runs {
         let mut own = suites.iter_mut();
         let own = own.find(|suite| suite.file == file && suite.scenario == run.scenario);
-        let own = own.ok_or_else(|| format!("{} is not in its summary", run.scenario))?;
+        let own = own.ok_or_else(|| InvalidReport::UnknownScenario(run.scenario.clone()))?;
         own.runs.push(run);
     }
     // Runs that are missing would look like runs that hold.
     let mut counts = suites.iter().zip(summed);
     if let Some((suite, summed)) = counts.find(|(suite, summed)| suite.runs.len() != *summed) {
         let (name, has) = (&suite.scenario, suite.runs.len());
-        return Err(format!(
-            "it has {has} runs of {name}, and its summary counts {summed}"
-        ));
+        return Err(InvalidReport::RunCount(name.clone(), has, summed));
     }
     Ok(ChaosCampaign {
         version: report.version,
@@ -102,15 +138,14 @@ pub fn read_report(text: &str) -> Result<ChaosCampaign, String> {
 ///
 /// # Errors
 /// Why they are not.
-pub fn merge(reports: Vec<ChaosCampaign>) -> Result<ChaosCampaign, String> {
+pub fn merge(reports: Vec<ChaosCampaign>) -> Result<ChaosCampaign, UnfitShards> {
     all_shards(&reports)?;
     let mut reports = reports.into_iter();
-    let mut whole = reports.next().ok_or("there is no report to merge")?;
+    let mut whole = reports.next().ok_or(UnfitShards::None)?;
     whole.shard = None;
     for report in reports {
         if report.version != whole.version {
-            let versions = format!("{} and {}", whole.version, report.version);
-            return Err(format!("the reports come from two releases, {versions}"));
+            return Err(UnfitShards::Releases(whole.version, report.version));
         }
         for suite in report.suites {
             let mut known = whole.suites.iter_mut();
@@ -126,8 +161,7 @@ pub fn merge(reports: Vec<ChaosCampaign>) -> Result<ChaosCampaign, String> {
         suite.runs.sort_by_key(|run| run.seed);
         let twice = suite.runs.windows(2).find(|two| two[0].seed == two[1].seed);
         if let Some([run, _]) = twice {
-            let run = format!("seed {} of {}", run.seed, suite.scenario);
-            return Err(format!("{run} is in two reports"));
+            return Err(UnfitShards::Twice(run.seed, suite.scenario.clone()));
         }
         suite.shrunk.sort_by_key(|failure| failure.seed);
         let mut kinds = BTreeSet::new();
@@ -140,14 +174,12 @@ pub fn merge(reports: Vec<ChaosCampaign>) -> Result<ChaosCampaign, String> {
 }
 
 /// A shard that is missing would look like runs that hold.
-fn all_shards(reports: &[ChaosCampaign]) -> Result<(), String> {
+fn all_shards(reports: &[ChaosCampaign]) -> Result<(), UnfitShards> {
     let given: BTreeSet<Option<CampaignShard>> = reports.iter().map(|one| one.shard).collect();
     let counts = given.iter().map(|shard| shard.map(CampaignShard::count));
     let counts: BTreeSet<Option<u64>> = counts.collect();
     if counts.len() > 1 {
-        return Err(
-            "the reports are not of one campaign: they have other numbers of shards".into(),
-        );
+        return Err(UnfitShards::Counts);
     }
     let first = given.iter().flatten().next();
     let missing = first.into_iter().flat_map(|shard| shard.all());
@@ -155,13 +187,13 @@ fn all_shards(reports: &[ChaosCampaign]) -> Result<(), String> {
     let missing: Vec<String> = missing.map(|shard| shard.to_string()).collect();
     match missing.is_empty() {
         true => Ok(()),
-        false => Err(format!("these shards are missing: {}", missing.join(", "))),
+        false => Err(UnfitShards::Missing(missing)),
     }
 }
 
-fn join(known: &mut ScenarioRuns, other: ScenarioRuns) -> Result<(), String> {
+fn join(known: &mut ScenarioRuns, other: ScenarioRuns) -> Result<(), UnfitShards> {
     if known.manifest != other.manifest {
-        return Err(format!("{} was run with two manifests", known.scenario));
+        return Err(UnfitShards::Manifests(known.scenario.clone()));
     }
     known.demand = known.demand.or(other.demand);
     known.runs.extend(other.runs);
@@ -241,9 +273,9 @@ mod tests {
         json::json(&part)
     }
 
-    fn merged(numbers: &[u64]) -> Result<ChaosCampaign, String> {
+    fn merged(numbers: &[u64]) -> Result<ChaosCampaign, UnfitShards> {
         let reports = numbers.iter().map(|number| read_report(&shard(*number)));
-        merge(reports.collect::<Result<_, _>>()?)
+        merge(reports.map(Result::unwrap).collect())
     }
 
     #[test]
@@ -256,13 +288,13 @@ mod tests {
 
     #[test]
     fn incomplete_and_foreign_reports_are_refused() {
-        let refused = |numbers: &[u64]| merged(numbers).unwrap_err();
+        let refused = |numbers: &[u64]| merged(numbers).unwrap_err().to_string();
         assert_eq!(refused(&[1, 2]), "these shards are missing: 3/3");
         assert!(refused(&[1, 2, 3, 3]).contains("is in two reports"));
-        assert!(read_report("{}").unwrap_err().contains("no JSON report"));
+        assert!(matches!(read_report("{}"), Err(InvalidReport::Form(_))));
         let mut emptied: serde_json::Value = serde_json::from_str(&shard(1)).unwrap();
         emptied["runs"] = serde_json::json!([]);
-        let error = read_report(&emptied.to_string()).unwrap_err();
+        let error = read_report(&emptied.to_string()).unwrap_err().to_string();
         assert!(error.starts_with("it has 0 runs of "), "{error}");
         assert!("1/4000000000".parse::<CampaignShard>().is_err());
         let other = ChaosCampaign {
@@ -272,6 +304,7 @@ mod tests {
         assert!(
             merge(vec![campaign(), other])
                 .unwrap_err()
+                .to_string()
                 .contains("two releases")
         );
     }

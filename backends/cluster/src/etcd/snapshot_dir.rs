@@ -146,7 +146,10 @@ impl StoredSnapshot {
     fn inspect(path: PathBuf, taken: Timestamp, revision: u64) -> Self {
         let (bytes, damage) = match verify_snapshot(&path) {
             Ok(bytes) => (bytes, None),
-            Err(why) => (fs::metadata(&path).map_or(0, |file| file.len()), Some(why)),
+            Err(why) => (
+                fs::metadata(&path).map_or(0, |file| file.len()),
+                Some(why.to_string()),
+            ),
         };
         Self {
             path,
@@ -158,29 +161,40 @@ impl StoredSnapshot {
     }
 }
 
+/// Why a file cannot be used as a snapshot.
+#[derive(Debug, thiserror::Error)]
+pub enum SnapshotDamage {
+    /// It cannot be read.
+    #[error(transparent)]
+    Unreadable(#[from] io::Error),
+    /// No snapshot has this size.
+    #[error("{0} bytes cannot be a database with a checksum")]
+    Size(u64),
+    /// Its content has changed.
+    #[error("its checksum does not match")]
+    Checksum,
+}
+
 /// Checks a snapshot against the checksum at its end. Returns its size in bytes.
 ///
 /// # Errors
 /// Why it cannot be used.
-pub fn verify_snapshot(path: &Path) -> Result<u64, String> {
-    let unreadable = |error: io::Error| error.to_string();
-    let mut file = fs::File::open(path).map_err(unreadable)?;
-    let length = file.metadata().map_err(unreadable)?.len();
+pub fn verify_snapshot(path: &Path) -> Result<u64, SnapshotDamage> {
+    let mut file = fs::File::open(path)?;
+    let length = file.metadata()?.len();
     // etcd's tool recognises a snapshot by this size: pages of 512 bytes and a checksum.
     if length <= CHECKSUM_BYTES as u64 || length % 512 != CHECKSUM_BYTES as u64 {
-        return Err(format!(
-            "{length} bytes cannot be a database with a checksum"
-        ));
+        return Err(SnapshotDamage::Size(length));
     }
     let mut sum = Sha256::new();
     let mut body = (&mut file).take(length - CHECKSUM_BYTES as u64);
-    io::copy(&mut body, &mut sum).map_err(unreadable)?;
+    io::copy(&mut body, &mut sum)?;
     let mut end = [0; CHECKSUM_BYTES];
-    file.read_exact(&mut end).map_err(unreadable)?;
+    file.read_exact(&mut end)?;
     if sum.finalize().as_slice() == end {
         Ok(length)
     } else {
-        Err("its checksum does not match".to_owned())
+        Err(SnapshotDamage::Checksum)
     }
 }
 
@@ -261,7 +275,7 @@ mod tests {
         let folder = tempfile::tempdir().unwrap();
         let path = folder.path().join("s.db");
         good(&path, 3);
-        assert_eq!(verify_snapshot(&path), Ok(1_056));
+        assert_eq!(verify_snapshot(&path).unwrap(), 1_056);
         let whole = fs::read(&path).unwrap();
         for broken in [&whole[..1_055], &whole[..32], &whole[32..], &[]] {
             fs::write(&path, broken).unwrap();

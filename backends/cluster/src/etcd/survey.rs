@@ -22,7 +22,7 @@ pub struct SurveyedMachine {
     /// The control plane.
     pub machine: ResourceId,
     /// Its member, or why that is not known.
-    pub member: Result<SurvivingMember, String>,
+    pub member: Result<SurvivingMember, ApiError>,
 }
 
 /// A member that may have survived.
@@ -48,10 +48,7 @@ impl<R: JobRunner> ClusterAccess<R> {
             let machine = machine.clone();
             Box::pin(async move {
                 let member = self.survey_machine(addresses, &machine).await;
-                SurveyedMachine {
-                    machine,
-                    member: member.map_err(|error| error.to_string()),
-                }
+                SurveyedMachine { machine, member }
             }) as BoxedFuture<'_, SurveyedMachine>
         };
         let mut found = join_all(control_planes.iter().map(look)).await;

@@ -214,6 +214,20 @@ impl<R: JobRunner> ClusterAdapter<R> {
     }
 }
 
+/// Why a new cluster cannot read the Secrets in a snapshot.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+pub enum UnreadableSecrets {
+    /// The manifest has no encryption.
+    #[error(
+        "its Secrets are encrypted, and the API servers would have no keys: add \
+         `apiServer: {{ encryption: {{}} }}` to `spec.kubernetes`"
+    )]
+    NoEncryption,
+    /// These keys are missing.
+    #[error("its Secrets are encrypted with {}, which the copy lacks: {GIVE_KEYS}", .0.join(", "))]
+    MissingKeys(Vec<String>),
+}
+
 /// Checks that a new cluster with this manifest and these keys can read the Secrets in a snapshot.
 ///
 /// # Errors
@@ -222,7 +236,7 @@ pub fn check_keys(
     manifest: &Manifest,
     snapshot: &Path,
     keys: Option<&EncryptionKeys>,
-) -> Result<(), String> {
+) -> Result<(), UnreadableSecrets> {
     let needed = needed_or_none(snapshot);
     let kubernetes = manifest.spec.kubernetes.as_ref();
     let encrypts = kubernetes.is_some_and(|one| one.api_server.encryption.is_some());
@@ -230,16 +244,13 @@ pub fn check_keys(
         return Ok(());
     }
     if !encrypts {
-        let message = "its Secrets are encrypted, and the API servers would have no keys: add \
-                       `apiServer: { encryption: {} }` to `spec.kubernetes`";
-        return Err(message.to_owned());
+        return Err(UnreadableSecrets::NoEncryption);
     }
     let missing = missing(&needed, keys.map(|keys| &keys.0));
     match missing.is_empty() {
         true => Ok(()),
-        false => Err(format!(
-            "its Secrets are encrypted with {}, which the copy lacks: {GIVE_KEYS}",
-            missing.join(", ")
+        false => Err(UnreadableSecrets::MissingKeys(
+            missing.iter().map(ToString::to_string).collect(),
         )),
     }
 }

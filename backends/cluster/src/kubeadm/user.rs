@@ -19,30 +19,44 @@ const YEAR: Duration = Duration::from_secs(365 * 24 * 3_600);
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct UserCertificate(ClientCertificate);
 
+/// Why there can be no such certificate.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+pub enum InvalidUser {
+    /// The name of the user or of a group.
+    #[error(
+        "`{}` cannot be a name in a certificate: use up to {LONGEST_NAME} letters, digits \
+         and @ . : _ - + /",
+        .0.escape_debug()
+    )]
+    Name(String),
+    /// A name that begins with `system:`.
+    #[error(
+        "`{0}` belongs to Kubernetes, and such rights cannot be taken back: bind a role \
+         to a name of your own; without `--user` you get the administrator's credentials"
+    )]
+    Reserved(String),
+    /// Its time.
+    #[error("a certificate is valid for one minute to 365 days")]
+    Validity,
+}
+
 impl UserCertificate {
     /// A certificate for a name and groups, which Kubernetes' roles are bound to.
     ///
     /// # Errors
     /// If a name is not possible or belongs to Kubernetes, or the time is too short or too long.
-    pub fn new(name: &str, groups: &[String], valid: Duration) -> Result<Self, String> {
+    pub fn new(name: &str, groups: &[String], valid: Duration) -> Result<Self, InvalidUser> {
         for word in std::iter::once(name).chain(groups.iter().map(String::as_str)) {
             let simple = |c: char| c.is_alphanumeric() || "@.:_-+/ ".contains(c);
             if word.trim().is_empty() || word.len() > LONGEST_NAME || !word.chars().all(simple) {
-                return Err(format!(
-                    "`{}` cannot be a name in a certificate: use up to {LONGEST_NAME} letters, digits \
-                     and @ . : _ - + /",
-                    word.escape_debug()
-                ));
+                return Err(InvalidUser::Name(word.to_owned()));
             }
             if word.starts_with("system:") {
-                return Err(format!(
-                    "`{word}` belongs to Kubernetes, and such rights cannot be taken back: bind a role \
-                     to a name of your own; without `--user` you get the administrator's credentials"
-                ));
+                return Err(InvalidUser::Reserved(word.to_owned()));
             }
         }
         if valid < Duration::from_secs(60) || valid > YEAR {
-            return Err("a certificate is valid for one minute to 365 days".to_owned());
+            return Err(InvalidUser::Validity);
         }
         Ok(Self(ClientCertificate {
             name: name.to_owned(),
@@ -118,6 +132,7 @@ mod tests {
         let new = |name: &str, group: &str, valid| {
             UserCertificate::new(name, &[group.to_owned()], valid)
                 .map(|user| user.0.valid.as_secs())
+                .map_err(|error| error.to_string())
         };
         assert_eq!(new("ann@example.com", "shop:admins", HOURS), Ok(28_800));
         for (name, group) in [

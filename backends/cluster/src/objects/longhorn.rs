@@ -86,10 +86,7 @@ fn release_settings(text: &str) -> Result<BTreeMap<String, String>, ApiError> {
     {
         return Ok(BTreeMap::new());
     }
-    let documents = parse_documents(text).map_err(|why| {
-        let message = format!("the default settings of Longhorn's release: {why}");
-        ApiError::new(ErrorClass::Invalid, message)
-    })?;
+    let documents = parse_documents("the default settings of Longhorn's release", text)?;
     let fields = documents.iter().filter_map(Value::as_object).flatten();
     let setting = |(name, value): (&String, &Value)| match value {
         Value::Null => None,

@@ -52,16 +52,21 @@ async fn download(client: &reqwest::Client, url: &str) -> Result<Vec<u8>, reqwes
     Ok(bytes)
 }
 
-/// The documents of a text in YAML, or its first mistake.
-pub(super) fn parse_documents(text: &str) -> Result<Vec<Value>, String> {
+/// The documents of a text in YAML, or its first mistake. `what` names the text.
+pub(super) fn parse_documents(what: &str, text: &str) -> Result<Vec<Value>, ApiError> {
+    let wrong = |line, message: &str| {
+        ApiError::new(
+            ErrorClass::Invalid,
+            format!("{what}: line {line}: {message}"),
+        )
+    };
     let parsed = yaml::parse(text.as_bytes());
     if let Some(first) = parsed.diagnostics.first() {
-        let (line, message) = (first.span.line, &first.finding.message);
-        return Err(format!("line {line}: {message}"));
+        return Err(wrong(first.span.line, &first.finding.message));
     }
     let documents = parsed.documents.iter().map(yaml::decode);
     let documents = documents.collect::<Result<_, _>>();
-    documents.map_err(|found| format!("line {}: {}", found.span.line, found.finding.message))
+    documents.map_err(|found| wrong(found.span.line, &found.finding.message))
 }
 
 /// The objects of a manifest, with lists split into their items.
@@ -71,7 +76,7 @@ pub(super) fn parse_objects(text: &str) -> Result<Vec<Value>, ApiError> {
         return Err(wrong(format!("more than {MAX_BYTES} bytes")));
     }
     let mut objects = Vec::new();
-    for object in parse_documents(text).map_err(wrong)? {
+    for object in parse_documents("the manifest", text)? {
         match object {
             Value::Null => {}
             Value::Object(mut fields) if fields.get("kind") == Some(&Value::from("List")) => {

@@ -29,7 +29,7 @@ pub(crate) const EVACUATING: &str = "quorate.dev/evacuating";
 pub(super) struct Ceph {
     rook: Rook,
     /// Or why Ceph does not answer.
-    state: Result<CephState, String>,
+    state: Result<CephState, ApiError>,
 }
 
 /// What is needed to evacuate a node, or to forget it.
@@ -51,7 +51,6 @@ impl Ceph {
         let mut all = Vec::new();
         for rook in Rook::read(requests).await? {
             let state = Box::pin(read_state(requests, &rook)).await;
-            let state = state.map_err(|error| error.detail);
             all.push(Self { rook, state });
         }
         Ok(all)
@@ -128,7 +127,7 @@ impl NodeChange<'_> {
                 Ok(Some((state, command)))
             }
             Err(_) if !self.ceph.has_had_osd(self.volumes) => Ok(None),
-            Err(why) => Err(ApiError::new(ErrorClass::Busy, why.clone())),
+            Err(why) => Err(ApiError::new(ErrorClass::Busy, &why.detail)),
         }
     }
 

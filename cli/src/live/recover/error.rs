@@ -42,7 +42,10 @@ pub(super) enum RecoverError {
     #[error("{copy} has no valid {}", EncryptionKeys::FILE)]
     InvalidKeys { copy: String },
     #[error("{copy} cannot be restored: {why}")]
-    UnfitKeys { copy: String, why: String },
+    UnfitKeys {
+        copy: String,
+        why: quorate_cluster::UnreadableSecrets,
+    },
     #[error("{copy} is damaged: {damage}")]
     Damaged { copy: String, damage: String },
 }

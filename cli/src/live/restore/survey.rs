@@ -90,7 +90,7 @@ impl RestoreContext {
 /// Describes the data of one control plane.
 fn shown(one: &SurveyedMachine) -> String {
     let what = match &one.member {
-        Err(why) => format!("NOT REACHED: {}", plain(why)),
+        Err(why) => format!("NOT REACHED: {}", plain(&why.to_string())),
         Ok(member) => {
             let runs = match (member.running, member.leader) {
                 (true, true) => "runs, and has a leader",

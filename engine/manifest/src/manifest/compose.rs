@@ -15,11 +15,15 @@ use crate::document::{MAX_DIAGNOSTICS, drop_extensions};
 use crate::yaml::{YamlNode, YamlValue};
 use variables::Variables;
 
+/// A file that cannot be read, with the sentence that says why.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct UnreadableFile(pub String);
+
 /// What a manifest gets from outside of its own text.
 #[derive(Clone, Copy)]
 pub struct ManifestSources<'a> {
     /// The content of a file by its path from the manifest's folder, or why it cannot be read.
-    pub file: &'a dyn Fn(&str) -> Result<Vec<u8>, String>,
+    pub file: &'a dyn Fn(&str) -> Result<Vec<u8>, UnreadableFile>,
     /// The value of an environment variable.
     pub environment: &'a dyn Fn(&str) -> Option<String>,
 }
@@ -27,7 +31,7 @@ pub struct ManifestSources<'a> {
 impl ManifestSources<'_> {
     /// For a text that stands alone.
     pub const NONE: ManifestSources<'static> = ManifestSources {
-        file: &|path| Err(format!("{path} cannot be read here")),
+        file: &|path| Err(UnreadableFile(format!("{path} cannot be read here"))),
         environment: &|_| None,
     };
 }

@@ -157,7 +157,7 @@ fn check_keys_refuses_what_a_new_cluster_could_not_read() {
     kubernetes.api_server.encryption = Some(Default::default());
     let check = |manifest: &Manifest, needs: &[u8], given: &[u8]| {
         let given = (!given.is_empty()).then(|| keys(given));
-        check_keys(manifest, snapshot(needs).path(), given.as_ref())
+        check_keys(manifest, snapshot(needs).path(), given.as_ref()).map_err(|it| it.to_string())
     };
     assert_eq!(check(&plain, &[], &[]), Ok(()));
     assert_eq!(check(&encrypting, &[], &[]), Ok(()));

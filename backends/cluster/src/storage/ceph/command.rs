@@ -112,7 +112,10 @@ impl<'a> CephCommand<'a> {
             command.extend([question.daemon.to_owned(), question.command.to_string()]);
         }
         let failed = |why: &str| busy(format!("Ceph does not answer: {why}"));
-        let output = self.exec(command).await.map_err(|why| failed(&why))?;
+        let output = self
+            .exec(command)
+            .await
+            .map_err(|why| failed(&why.detail))?;
         let mut answers = serde_json::Deserializer::from_slice(&output).into_iter::<Answer>();
         let answer = |question: &Question| match answers.next() {
             Some(Ok(answer)) => {
@@ -135,7 +138,7 @@ impl<'a> CephCommand<'a> {
             format!("--rados-mon-op-timeout={}", self.answer_timeout()),
         ]);
         let output = self.exec(command).await.map(drop);
-        output.map_err(|why| busy(format!("`ceph {}`: {why}", words.join(" "))))
+        output.map_err(|why| busy(format!("`ceph {}`: {}", words.join(" "), why.detail)))
     }
 
     /// In seconds. Without a manager, a program would else wait for ever, and stay in the pod.
@@ -144,12 +147,10 @@ impl<'a> CephCommand<'a> {
     }
 
     /// What a program prints, or why it fails.
-    async fn exec(&self, command: Vec<String>) -> Result<Vec<u8>, String> {
+    async fn exec(&self, command: Vec<String>) -> Result<Vec<u8>, ApiError> {
         let output = Box::pin(exec(&self.requests.client, self.operator, command));
-        match tokio::time::timeout(self.requests.time_left(), output).await {
-            Ok(output) => output.map_err(|error| error.detail),
-            Err(_) => Err("the time is up".to_owned()),
-        }
+        let output = tokio::time::timeout(self.requests.time_left(), output).await;
+        output.map_err(|_| busy("the time is up".to_owned()))?
     }
 }
 

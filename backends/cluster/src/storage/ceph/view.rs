@@ -27,7 +27,7 @@ impl Ceph {
                     .map(|(_, node)| node)
                     .chain(monitors);
                 let machines = nodes.filter_map(|node| places.machine(node));
-                unread(why.clone(), machines.chain(places.workers()))
+                unread(why.detail.clone(), machines.chain(places.workers()))
             }
             Err(why) => DataView {
                 unusable: Some(format!("Ceph has not started yet: {why}")),

@@ -1,6 +1,7 @@
 //! What is restored, and when it is refused.
 
 use super::*;
+use quorate_engine::seam::{ApiError, ErrorClass};
 use std::path::PathBuf;
 
 fn control_plane(number: u32) -> ResourceId {
@@ -13,7 +14,7 @@ fn found(all: &[Option<(bool, Option<u64>)>]) -> Vec<SurveyedMachine> {
     let one = |(number, state): (u32, &Option<(bool, Option<u64>)>)| SurveyedMachine {
         machine: control_plane(number),
         member: state
-            .ok_or_else(|| "no route".to_owned())
+            .ok_or_else(|| ApiError::new(ErrorClass::Retryable, "no route"))
             .map(|state| SurvivingMember {
                 running: true,
                 leader: state.0,

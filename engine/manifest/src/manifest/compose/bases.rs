@@ -82,7 +82,7 @@ impl BaseReader<'_> {
         }
         let bytes = match (self.sources.file)(&path) {
             Ok(bytes) => bytes,
-            Err(why) => {
+            Err(super::UnreadableFile(why)) => {
                 let fix = "check the path: it is relative to this file";
                 return (self.found).error("extends-unreadable", span, &plain(&why), fix);
             }

@@ -27,7 +27,7 @@ fn loaded(lines: &str, files: &[(&str, &str)], environment: &[(&str, &str)]) -> 
     };
     let sources = ManifestSources {
         file: &|path| {
-            let text = find(files, path).ok_or(format!("{path} is missing"));
+            let text = find(files, path).ok_or(super::UnreadableFile(format!("{path} is missing")));
             text.map(String::into_bytes)
         },
         environment: &|name| find(environment, name),
