@@ -45,6 +45,31 @@ pub const fn hash_name(name: &str) -> u64 {
     mix(hash)
 }
 
+/// `ln(1 + i / 256)`, by the series of `2 atanh(x)`.
+const LOGS: [f64; 257] = {
+    let (mut logs, mut i) = ([0.0; 257], 0);
+    while i < logs.len() {
+        let x = i as f64 / (512 + i) as f64;
+        let (mut power, mut odd) = (2.0 * x, 1.0);
+        while odd < 40.0 {
+            logs[i] += power / odd;
+            (power, odd) = (power * x * x, odd + 2.0);
+        }
+        i += 1;
+    }
+    logs
+};
+
+/// `-ln(bits / 2^64)` to five decimals. Every simulated request needs one, and `libm` takes five times as long.
+#[inline]
+fn minus_log(bits: u64) -> f64 {
+    let zeros = (bits | 1).leading_zeros();
+    let fraction = bits << zeros << 1;
+    let (at, rest) = ((fraction >> 56) as usize, (fraction >> 24) as u32);
+    let between = (LOGS[at + 1] - LOGS[at]) * (f64::from(rest) / 4_294_967_296.0);
+    f64::from(zeros + 1) * LOGS[256] - LOGS[at] - between
+}
+
 impl Seed {
     /// The random generator of an entity (a node, a link, a step) for one purpose.
     #[must_use]
@@ -99,7 +124,7 @@ impl SeededRng {
     /// Exponential with this mean.
     #[inline]
     pub fn exponential(&mut self, mean: Span) -> Span {
-        Span((-libm::log(1.0 - self.unit()) * mean.0 as f64) as u64)
+        Span((minus_log(self.bits()) * mean.0 as f64) as u64)
     }
 
     /// Standard normal, by the inverse of Box and Muller's first coordinate.
@@ -172,6 +197,17 @@ mod tests {
             [stream.bits(), stream.bits()],
             [0x86df03cefcb5953f, 0x511eac30ecf54684]
         );
+    }
+
+    #[test]
+    fn quick_logarithm_agrees_with_libm() {
+        let mut stream = Seed(1).stream("log", "test");
+        let drawn = (0..20_000).map(|n| (stream.bits() >> (n % 60)).max(1));
+        for bits in drawn.chain([1, 1 << 63, u64::MAX]) {
+            let exact = -libm::log(bits as f64 / 18_446_744_073_709_551_616.0);
+            assert!((minus_log(bits) - exact).abs() < 3e-6, "{bits}");
+        }
+        assert!(minus_log(0) < 45.0);
     }
 
     #[test]

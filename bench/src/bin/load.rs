@@ -97,15 +97,16 @@ fn requests(settings: LoadSettings, load: u64, seed: u64) -> RequestStats {
 
 fn row(settings: LoadSettings, load: u64) -> Value {
     let mut all = requests(settings, load, 1);
+    let mut latency_us = all.latency_us();
     for seed in 2..=RUNS {
         let one = requests(settings, load, seed);
         all.begun += one.begun;
         all.ok += one.ok;
-        let added = all.latency_us.add(&one.latency_us);
+        let added = latency_us.add(one.latency_us());
         added.expect("all histograms have the same bounds");
     }
     let failed = 1.0 - all.ok as f64 / all.begun as f64;
-    let latency_ms = |part| all.latency_us.value_at_quantile(part) as f64 / 1e3;
+    let latency_ms = |part| latency_us.value_at_quantile(part) as f64 / 1e3;
     json!({
         "load": load,
         "failed_percent": failed * 100.0,

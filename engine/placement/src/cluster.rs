@@ -105,7 +105,7 @@ impl Cluster {
 
     /// Changes a node. Its pods stay.
     pub fn update_node(&mut self, id: NodeId, node: Node) {
-        if *self.node(id) != node {
+        if **self.node(id) != node {
             self.record(Undo::Node(id, Arc::clone(&self.catalog.nodes[id.0])));
             Arc::make_mut(&mut self.catalog).set_node(id.0, Arc::new(node));
             self.grow_sums();
@@ -167,7 +167,7 @@ impl Cluster {
 
     /// A node.
     #[must_use]
-    pub fn node(&self, node: NodeId) -> &Node {
+    pub fn node(&self, node: NodeId) -> &Arc<Node> {
         &self.catalog.nodes[node.0]
     }
 

@@ -118,24 +118,30 @@ impl ResourceId {
     /// the whole cluster two.
     #[must_use]
     pub fn at_provider(&self) -> bool {
-        self.0.matches('/').count() == 2
+        self.slashes().count() == 2
     }
 
     /// The pool of a machine or of its part: `htz-cp` for `shop/htz-cp/1`.
     #[must_use]
     pub fn pool(&self) -> &str {
-        self.0.split('/').nth(1).unwrap_or_default()
+        let mut slashes = self.slashes();
+        let begin = slashes.next().map_or(self.0.len(), |at| at + 1);
+        &self.0[begin..slashes.next().unwrap_or(self.0.len())]
     }
 
     /// The machine of a resource: `shop/htz-cp/1` for `shop/htz-cp/1/etcd` and for itself.
     #[must_use]
     pub fn machine(&self) -> Self {
-        let end = self
-            .0
-            .match_indices('/')
-            .nth(2)
-            .map_or(self.0.len(), |(at, _)| at);
-        Self(Arc::from(&self.0[..end]))
+        match self.slashes().nth(2) {
+            Some(end) => Self::new(&self.0[..end]),
+            None => self.clone(),
+        }
+    }
+
+    /// The places of its slashes. In so short a text this is several times as fast as the search of `str`.
+    fn slashes(&self) -> impl Iterator<Item = usize> {
+        let bytes = self.0.bytes().enumerate();
+        bytes.filter_map(|(at, byte)| (byte == b'/').then_some(at))
     }
 }
 

@@ -329,11 +329,11 @@ fn leader_without_answers_is_replaced_before_it_steps_down() {
         .collect();
     waits.sort_unstable();
     assert!(waits.len() >= 6, "{waits:?}");
-    // 0.2 s until its connections stall, and an election. It steps down itself after 1 to 2 s.
-    // Measured on real machines: 1.35, 1.80, 1.88 s.
+    // 0.2 s until its connections stall, and the first of two election timeouts of 0.8 to 1.6 s. Waiting for it to step
+    // down would add 0.8 to 1.6 s. Measured on real machines, with a timeout of 1 s: 1.35, 1.80, 1.88 s.
     let median = waits[waits.len() / 2];
     assert!(
-        (Span::from_ms(1_100)..Span::from_ms(2_200)).contains(&median),
+        (Span::from_ms(920)..Span::from_ms(1_700)).contains(&median),
         "{waits:?}"
     );
 }

@@ -74,6 +74,8 @@ struct EndpointLinks {
 struct NetLink {
     path: paths::PathLength,
     draws: SeededRng,
+    /// The [`SimNet::version`] in which it was found to be direct, open and without a fault.
+    plain_in: u64,
 }
 
 /// The network. Two endpoints have a link once a packet was sent: most pairs of a large cluster
@@ -93,6 +95,8 @@ pub struct SimNet {
     hubs: hubs::NetHubs,
     /// The hub of each detour, by sender and receiver.
     detours: BTreeMap<(EndpointId, EndpointId), EndpointId>,
+    /// Counts the changes of faults, hubs and detours, from 1.
+    version: u64,
 }
 
 impl SimNet {
@@ -112,6 +116,7 @@ impl SimNet {
             handshakes_until: Time::ZERO,
             hubs: hubs::NetHubs::default(),
             detours: BTreeMap::new(),
+            version: 1,
         }
     }
 
@@ -171,39 +176,76 @@ impl SimNet {
 
     /// How long a packet takes that is sent now; `None` if it never arrives. TCP sends a lost
     /// packet again, which only adds delay.
-    #[inline]
+    #[inline(always)]
     pub fn packet_delay(&mut self, now: Time, from: EndpointId, to: EndpointId) -> Option<Span> {
+        let Some(index) = self.plain_link(from, to) else {
+            return self.routed_delay(now, from, to);
+        };
+        let NetLink { path, draws, .. } = &mut self.links[index];
+        Some(Span(path.delay.0 + draws.below(path.jitter.0 + 1)))
+    }
+
+    /// The same for a packet and its answer.
+    #[inline(always)]
+    pub fn round_trip(&mut self, now: Time, from: EndpointId, to: EndpointId) -> Option<Span> {
+        let (Some(there), Some(back)) = (self.plain_link(from, to), self.plain_link(to, from))
+        else {
+            return self.routed_round_trip(now, from, to);
+        };
+        let back = self.links[back].path;
+        let NetLink { path, draws, .. } = &mut self.links[there];
+        // Each half of the bits draws one jitter.
+        let bits = draws.bits();
+        let jitter = |bits: u64, most: Span| ((u128::from(bits) * u128::from(most.0)) >> 64) as u64;
+        let jitters = jitter(bits, path.jitter) + jitter(bits << 32, back.jitter);
+        Some(Span(path.delay.0 + back.delay.0 + jitters))
+    }
+
+    #[inline(never)]
+    fn routed_round_trip(&mut self, now: Time, from: EndpointId, to: EndpointId) -> Option<Span> {
+        let there = self.packet_delay(now, from, to);
+        let back = self.packet_delay(now, to, from);
+        Some(there? + back?)
+    }
+
+    /// The index of a link that is known to be direct, open and without a fault. Most packets take such a link.
+    #[inline(always)]
+    fn plain_link(&self, from: EndpointId, to: EndpointId) -> Option<usize> {
+        let index = *self.links_of[usize::from(from)].to.get(usize::from(to))? as usize;
+        (self.links.get(index)?.plain_in == self.version).then_some(index)
+    }
+
+    #[inline(never)]
+    fn routed_delay(&mut self, now: Time, from: EndpointId, to: EndpointId) -> Option<Span> {
         if self.is_detoured(from, to) {
             let hub = self.open_detour(now, from, to)?;
             return Some(self.direct_delay(now, from, hub)? + self.direct_delay(now, hub, to)?);
         }
         match self.hub_between(from, to) {
             Some(hub) => self.delay_through(now, [from, hub, to]),
-            None => self.direct_delay(now, from, to),
+            None => {
+                let delay = self.direct_delay(now, from, to)?;
+                let (from, to) = (usize::from(from), usize::from(to));
+                if !self.faults.hit(from, to) {
+                    self.link(from, to).plain_in = self.version;
+                }
+                Some(delay)
+            }
         }
     }
 
-    #[inline]
     fn direct_delay(&mut self, now: Time, from: EndpointId, to: EndpointId) -> Option<Span> {
         let (from, to) = (usize::from(from), usize::from(to));
-        if self.is_disturbed(now) {
-            return self.disturbed_delay(now, from, to);
-        }
-        let NetLink { path, draws } = self.link(from, to);
-        Some(path.delay + Span(draws.below(path.jitter.0 + 1)))
-    }
-
-    fn disturbed_delay(&mut self, now: Time, from: usize, to: usize) -> Option<Span> {
         if !self.passes(now, from, to) {
             return None;
         }
         let effect = self.faults.on(from, to);
-        let NetLink { path, draws: link } = self.link(from, to);
-        let jitter = link.below((path.jitter + effect.jitter).0 + 1);
+        let NetLink { path, draws, .. } = self.link(from, to);
+        let jitter = draws.below((path.jitter + effect.jitter).0 + 1);
         let mut delay = path.delay + effect.add + Span(jitter);
         if effect.loss_permille > 0 {
             let mut timeout = RTO_MIN;
-            while link.below(1_000) < u64::from(effect.loss_permille) {
+            while draws.below(1_000) < u64::from(effect.loss_permille) {
                 delay += timeout;
                 timeout += timeout;
                 if timeout > Span::from_secs(60) {
@@ -220,11 +262,17 @@ impl SimNet {
     #[must_use]
     #[inline]
     pub fn is_stalled(&self, now: Time, from: EndpointId, to: EndpointId) -> bool {
+        let is_calm = self.faults.is_empty() && !self.has_detours();
+        !is_calm && self.plain_link(to, from).is_none() && self.lacks_acks(now, from, to)
+    }
+
+    #[inline(never)]
+    fn lacks_acks(&self, now: Time, from: EndpointId, to: EndpointId) -> bool {
         if self.is_detoured(from, to) {
             return self.open_detour(now, to, from).is_none();
         }
         let (from, to) = (usize::from(to), usize::from(from));
-        if self.faults.is_empty() || !self.faults.cut(from, to) {
+        if !self.faults.cut(from, to) {
             return false;
         }
         let back = self.path(from, to).delay + self.faults.on(from, to).add;
@@ -235,6 +283,19 @@ impl SimNet {
     #[must_use]
     #[inline]
     pub fn is_open(&self, now: Time, from: EndpointId, to: EndpointId) -> bool {
+        self.plain_link(from, to).is_some() || self.has_open_route(now, from, to)
+    }
+
+    /// The same for both directions.
+    #[must_use]
+    #[inline]
+    pub fn is_open_both_ways(&self, now: Time, a: EndpointId, b: EndpointId) -> bool {
+        let is_calm = !self.is_disturbed(now) && !self.has_detours() && !self.has_hubs();
+        is_calm || (self.is_open(now, a, b) && self.is_open(now, b, a))
+    }
+
+    #[inline(never)]
+    fn has_open_route(&self, now: Time, from: EndpointId, to: EndpointId) -> bool {
         if self.is_detoured(from, to) {
             return self.open_detour(now, from, to).is_some();
         }
@@ -269,12 +330,14 @@ impl SimNet {
     ) -> (NetFaultId, usize) {
         let links = FaultyLinks::of(&self.endpoints, from, to, both_ways);
         let count = links.count();
+        self.version += 1;
         (self.faults.begin(now, effect, links), count)
     }
 
     /// Ends a fault. A mesh path that opens again needs a handshake first if its session has
     /// expired. Returns when the last path is usable.
     pub fn end_fault(&mut self, now: Time, id: NetFaultId) -> Time {
+        self.version += 1;
         if self.handshakes_until <= now {
             self.reopened.clear();
         }
@@ -347,6 +410,7 @@ impl SimNet {
         self.links.push(NetLink {
             path: self.path(from, to),
             draws: self.seed.stream_of(key, "link"),
+            plain_in: 0,
         });
         let links = &mut self.links_of[from].to;
         if links.len() <= to {

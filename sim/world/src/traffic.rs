@@ -9,6 +9,7 @@
 //!    └────── load balancer ── backend
 //! ```
 
+mod answers;
 mod backend;
 mod checks;
 pub mod clients;
@@ -47,6 +48,7 @@ use load_balancer::LoadBalancerSet;
 use quorate_engine::random::Seed;
 use quorate_engine::time::{Span, Time};
 use resolver::ResolverGroups;
+use std::collections::VecDeque;
 
 /// Everything between clients and backends: DNS, resolvers and load balancers.
 #[derive(Debug, Clone)]
@@ -70,6 +72,8 @@ pub struct SimTraffic {
     populations: Vec<PopulationState>,
     journeys: Vec<RequestJourney>,
     free: Vec<u32>,
+    /// Requests that succeed at these times, if nothing changes.
+    answers: VecDeque<(Time, RequestId)>,
 }
 
 impl SimTraffic {
@@ -89,6 +93,7 @@ impl SimTraffic {
             populations: Vec::new(),
             journeys: Vec::new(),
             free: Vec::new(),
+            answers: VecDeque::new(),
         }
     }
 
@@ -156,7 +161,7 @@ impl SimTraffic {
     /// Whether to poll the environment for changes. Without polling, the caller must call
     /// [`Self::changed`] at each change of a path, a process or its health. Then health checks that
     /// could only confirm the known state are skipped, and so is the second check of an answer's
-    /// path.
+    /// path: see [`Self::count_answers`].
     pub fn set_polling(&mut self, env: &mut impl TrafficEnv, watchful: bool) {
         self.front_end.polling = watchful;
         self.changed(env);
@@ -164,6 +169,7 @@ impl SimTraffic {
 
     /// A path, a process or its health has changed.
     pub fn changed(&mut self, env: &mut impl TrafficEnv) {
+        self.watch_answers(env);
         self.front_end.version = self.front_end.version.wrapping_add(1);
         self.front_end.changed_at = env.now();
         self.front_end.load_balancers.wake_checks(env, |_| true);
@@ -172,6 +178,7 @@ impl SimTraffic {
     /// A machine has lost its state (power, reboot, deletion): connections through it get no
     /// answer, and a reset once it is back. Includes [`Self::changed`].
     pub fn machine_lost(&mut self, env: &mut impl TrafficEnv, machine: EndpointId) {
+        self.watch_answers(env);
         for journey in self.journeys.iter_mut().filter(|journey| journey.is_open) {
             journey.machine_lost(machine);
         }
@@ -187,6 +194,7 @@ impl SimTraffic {
     /// A load balancer or a backend has died on a running machine, whose kernel resets its
     /// connections. Includes [`Self::changed`].
     pub fn process_died(&mut self, env: &mut impl TrafficEnv, machine: EndpointId) {
+        self.watch_answers(env);
         for slot in 0..self.journeys.len() {
             let journey = &self.journeys[slot];
             if !journey.is_open || !journey.is_carried_by(machine) {
@@ -221,9 +229,7 @@ impl SimTraffic {
         let Some(after) = journey.served(ok) else {
             return false;
         };
-        if env.now() + after < journey.deadline {
-            env.after(after, TrafficEvent::Wake { request });
-        }
+        self.wake_after(env, request.slot, after);
         true
     }
 

@@ -54,13 +54,13 @@ pub use monitor::{Invariant, InvariantViolation, WorldMonitor};
 pub use routes::{AppliedFault, FaultError, WorldSettings};
 
 use crate::cloud::SimCloud;
-use crate::etcd::SimEtcd;
+use crate::etcd::{EtcdEvent, SimEtcd};
 use crate::failover::SimFailover;
 use crate::kube::{KubeEvent, SimKube};
 use crate::serving::SimServing;
 use crate::storage::SimStorage;
 use crate::timeline::TimelineNote;
-use crate::traffic::SimTraffic;
+use crate::traffic::{SimTraffic, TrafficEvent};
 use clients::Populations;
 use cluster::SimCluster;
 use databases::WorldDatabases;
@@ -180,9 +180,10 @@ impl SimWorld {
         while let Some(event) = self.shared.queue.pop_until(until) {
             self.handle_event(event);
             if stop(self) {
-                return;
+                break;
             }
         }
+        self.traffic.count_answers(self.shared.now());
     }
 
     /// Runs the world until `until`.
@@ -190,6 +191,7 @@ impl SimWorld {
         while let Some(event) = self.shared.queue.pop_until(until) {
             self.handle_event(event);
         }
+        self.traffic.count_answers(self.shared.now());
     }
 
     /// Skips time in which nothing happens. The clock stands still.
@@ -201,20 +203,46 @@ impl SimWorld {
         self.with_cluster(|cluster, env| cluster.snapshot_after_skip(env));
     }
 
+    /// Nineteen events in twenty are those of etcd and of requests.
+    #[inline(always)]
     fn handle_event(&mut self, event: WorldEvent) {
+        match event {
+            WorldEvent::Etcd(cluster, event) => self.on_etcd_event(cluster, event),
+            WorldEvent::Traffic(event) => self.on_traffic_event(event),
+            other => self.on_other_event(other),
+        }
+        if !self.shared.outbox.is_empty() {
+            self.deliver_outbox();
+        }
+    }
+
+    #[inline(always)]
+    fn record(&mut self, event: WorldEvent) {
         self.tally.add(&event);
         let now = self.shared.now();
         self.shared.chain.add(event_number(&event), now.0);
+    }
+
+    #[inline(never)]
+    fn on_etcd_event(&mut self, cluster: u16, event: EtcdEvent) {
+        self.record(WorldEvent::Etcd(cluster, event));
+        if cluster == self.shared.former_clusters {
+            self.with_etcd(|etcd, env| etcd.handle(env, event))
+                .expect("its events come after it");
+        }
+    }
+
+    #[inline(never)]
+    fn on_traffic_event(&mut self, event: TrafficEvent) {
+        self.record(WorldEvent::Traffic(event));
+        self.with_traffic(|traffic, env| traffic.handle(env, event));
+    }
+
+    #[inline(never)]
+    fn on_other_event(&mut self, event: WorldEvent) {
+        self.record(event);
         match event {
-            WorldEvent::Etcd(cluster, event) => {
-                if cluster == self.shared.former_clusters {
-                    self.with_etcd(|etcd, env| etcd.handle(env, event))
-                        .expect("its events come after it");
-                }
-            }
-            WorldEvent::Traffic(event) => {
-                self.with_traffic(|traffic, env| traffic.handle(env, event));
-            }
+            WorldEvent::Etcd(..) | WorldEvent::Traffic(_) => unreachable!("they go their own way"),
             WorldEvent::Cloud(event) => self.with_cloud(|cloud, env| cloud.handle(env, event)),
             WorldEvent::Kube(event) => {
                 self.with_kube(|kube, env| kube.handle(env, event));
@@ -271,7 +299,6 @@ impl SimWorld {
             }
             WorldEvent::WriteAnswered(request) => self.answer(request, true),
         }
-        self.deliver_outbox();
     }
 
     /// Passes the effects of models on to the others, until none is left.

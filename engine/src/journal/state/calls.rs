@@ -115,7 +115,7 @@ impl JournalState {
         let incarnation = self.incarnations.get(resource).copied().unwrap_or(0);
         [
             resource.stable_hash(),
-            hash_name(&verb.to_string()),
+            hash_name(verb.name()),
             u64::from(incarnation),
         ]
         .into_iter()

@@ -141,6 +141,20 @@ impl SimKube {
         })
     }
 
+    /// Whether the node of a machine is Ready; none if the API has no such node.
+    #[must_use]
+    pub fn readiness(&self, machine: EndpointId) -> Option<bool> {
+        let node = self.node(machine).filter(|node| !node.removed)?;
+        Some(node.ready)
+    }
+
+    /// Whether the API has a node for this machine that is not schedulable.
+    #[must_use]
+    pub fn is_cordoned(&self, machine: EndpointId) -> bool {
+        self.node(machine)
+            .is_some_and(|it| it.cordoned && !it.removed)
+    }
+
     fn load_permille(&self, node: NodeId) -> u32 {
         let share = |resource| {
             let whole = self.scheduler.node(node).allocatable.get(resource);

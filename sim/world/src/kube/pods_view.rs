@@ -3,7 +3,6 @@
 use super::SimKube;
 use super::pod::PodState;
 use crate::ids::EndpointId;
-use quorate_engine::placement::Node;
 use quorate_engine::resource::ResourceId;
 use quorate_engine::seam::{NodePods, PodGroup, PodsView};
 use std::collections::BTreeMap;
@@ -23,13 +22,13 @@ impl SimKube {
         let pending = groups(None);
         let nodes = self.node_numbers().into_iter().filter_map(|machine| {
             let state = self.node(machine)?;
-            let node = Node {
-                unschedulable: state.cordoned,
-                ..self.scheduler.node(state.id).clone()
-            };
+            let mut node = Arc::clone(self.scheduler.node(state.id));
+            if node.unschedulable != state.cordoned {
+                Arc::make_mut(&mut node).unschedulable = state.cordoned;
+            }
             Some(NodePods {
                 machine: id_of(machine),
-                node: Arc::new(node),
+                node,
                 ready: state.ready,
                 stays: false,
                 pods: groups(Some(machine)),

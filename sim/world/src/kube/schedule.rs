@@ -194,7 +194,7 @@ impl super::node::NodeState {
         };
         scheduler.set_state(self.id, state);
         if scheduler.node(self.id).unschedulable != self.cordoned {
-            let mut node = scheduler.node(self.id).clone();
+            let mut node = quorate_engine::placement::Node::clone(scheduler.node(self.id));
             node.unschedulable = self.cordoned;
             scheduler.update_node(self.id, node);
         }

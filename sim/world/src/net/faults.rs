@@ -193,6 +193,11 @@ impl NetFaults {
         hits.any(|effect| effect == LinkEffect::Cut)
     }
 
+    /// Whether any fault is on a link now.
+    pub(super) fn hit(&self, from: usize, to: usize) -> bool {
+        self.active(from, to).next().is_some()
+    }
+
     /// The effects of the active faults on a link.
     fn active(&self, from: usize, to: usize) -> impl Iterator<Item = LinkEffect> {
         let on = self.on.iter().map(move |fault| &self.all[*fault]);

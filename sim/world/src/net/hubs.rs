@@ -21,6 +21,7 @@ impl SimNet {
         from: EndpointId,
         hubs: impl IntoIterator<Item = (EndpointId, EndpointId)>,
     ) {
+        self.version += 1;
         let between = &mut self.hubs.between;
         between.retain(|(sender, _), _| *sender != from);
         between.extend(hubs.into_iter().map(|(to, hub)| ((from, to), hub)));
@@ -38,10 +39,15 @@ impl SimNet {
     #[must_use]
     #[inline]
     pub fn hub_between(&self, from: EndpointId, to: EndpointId) -> Option<EndpointId> {
-        if self.hubs.between.is_empty() {
+        if !self.has_hubs() {
             return None;
         }
         self.hubs.between.get(&(from, to)).copied()
+    }
+
+    #[inline]
+    pub(super) fn has_hubs(&self) -> bool {
+        !self.hubs.between.is_empty()
     }
 
     pub(super) fn forwards(&self, hub: EndpointId) -> bool {

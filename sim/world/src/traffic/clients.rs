@@ -184,6 +184,7 @@ impl PopulationState {
         }
     }
 
+    #[inline]
     pub(crate) fn next_gap(&mut self) -> Span {
         match self.settings.arrivals {
             Arrivals::Poisson => self.gaps.exponential(self.settings.interval),
@@ -191,6 +192,7 @@ impl PopulationState {
         }
     }
 
+    #[inline]
     pub(crate) fn next_request(&mut self, resolvers: u16) -> RequestDraw {
         let rng = self.request_seeds.bits();
         let mut ticket = draw(rng, OS, self.weight);
@@ -203,8 +205,8 @@ impl PopulationState {
             ticket -= u64::from(weight);
         }
         let lines = self.connections.len() as u64;
-        let kept = (self.settings.keep_alive * MILLIONTHS as f64) as u64;
-        let keeps = lines > 0 && draw(rng, KEEP_ALIVE, MILLIONTHS) < kept;
+        let kept = || (self.settings.keep_alive * MILLIONTHS as f64) as u64;
+        let keeps = lines > 0 && draw(rng, KEEP_ALIVE, MILLIONTHS) < kept();
         RequestDraw {
             seed: rng,
             os,

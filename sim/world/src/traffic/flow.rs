@@ -15,6 +15,7 @@ use quorate_engine::time::Span;
 
 impl SimTraffic {
     pub(super) fn arrive<G: TrafficEnv>(&mut self, env: &mut G, population: u16, start: u16) {
+        self.count_first_answers(env.now());
         let clients = &mut self.populations[usize::from(population)];
         if clients.start != start {
             return;
@@ -72,16 +73,13 @@ impl SimTraffic {
                 }
             }
         };
-        // The next step is after its deadline, so the deadline will end it.
-        if env.now() + wait < journey.deadline {
-            let request = journey.id;
-            env.after(wait, TrafficEvent::Wake { request });
-        }
+        self.wake_after(env, slot, wait);
     }
 
     /// Ends the requests of a population that have timed out.
     pub(super) fn expire<G: TrafficEnv>(&mut self, env: &mut G, population: u16) {
         let now = env.now();
+        self.count_answers(now);
         loop {
             let clients = &mut self.populations[usize::from(population)];
             let Some(&id) = clients.pending.front() else {
@@ -167,6 +165,7 @@ impl SimTraffic {
         (load_balancer, machine): (EndpointId, EndpointId),
         role: Option<RoleId>,
     ) {
+        self.watch_answers(env);
         let has_role = |own: RoleId| role.is_none_or(|role| role == own);
         for clients in &mut self.populations {
             if !has_role(clients.settings.role) {

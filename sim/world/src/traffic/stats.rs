@@ -9,7 +9,7 @@ mod tests;
 
 use crate::traffic::connect::ClientOs;
 use hdrhistogram::Histogram;
-use latency::{LatencyParts, no_latencies};
+use latency::LatencyParts;
 use quorate_engine::time::{Span, Time};
 
 /// Why a request failed.
@@ -126,8 +126,6 @@ pub struct RequestStats {
     pub ok: u64,
     /// Requests that failed, by cause in the order of [`RequestError::ALL`].
     pub failed_by_cause: [u64; RequestError::ALL.len()],
-    /// Time from the beginning of a request to its success, in microseconds.
-    pub latency_us: Histogram<u64>,
     latency_parts: LatencyParts,
     /// By second of beginning, from the start of the run.
     pub seconds: Vec<SecondCounts>,
@@ -152,7 +150,6 @@ impl Default for RequestStats {
             begun: 0,
             ok: 0,
             failed_by_cause: [0; RequestError::ALL.len()],
-            latency_us: no_latencies(),
             latency_parts: LatencyParts::default(),
             seconds: Vec::new(),
             failures: Vec::new(),
@@ -172,10 +169,14 @@ impl RequestStats {
         &mut self.seconds[second]
     }
 
+    /// Whether the time of the next success matters: for a mark, or as the end of failures.
+    pub(crate) fn awaits_success(&self) -> bool {
+        self.failing || self.open_marks > 0
+    }
+
     pub(crate) fn succeed(&mut self, start: Time, end: Time) -> ServiceChange {
         self.ok += 1;
         let took_us = (end.since(start).0 / 1_000).max(1);
-        self.latency_us.saturating_record(took_us);
         self.latency_parts.record(start, took_us);
         self.second(start).ok += 1;
         if self.open_marks > 0 {
@@ -237,6 +238,12 @@ impl RequestStats {
     /// From now on latencies are kept apart: see [`Self::latencies`].
     pub fn begin_part(&mut self, at: Time) {
         self.latency_parts.begin(at);
+    }
+
+    /// The times from the beginning of a request to its success, in microseconds.
+    #[must_use]
+    pub fn latency_us(&self) -> Histogram<u64> {
+        self.latency_parts.all()
     }
 
     /// The latencies, in microseconds, of successful requests that began in parts which begin in

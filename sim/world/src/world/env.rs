@@ -51,6 +51,9 @@ impl etcd::EtcdEnv for WorldEtcdEnv<'_> {
             return None;
         }
         let delay = self.shared.net.packet_delay(now, from, to)?;
+        if self.shared.machine_faults.is_empty() {
+            return Some(delay);
+        }
         let work = self.shared.extra_message_work(from) + self.shared.extra_message_work(to);
         Some(delay + work)
     }

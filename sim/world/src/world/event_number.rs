@@ -8,7 +8,7 @@ use crate::traffic::{RequestId, TrafficEvent};
 use quorate_engine::random::mix;
 
 /// A number for the hash chain: the kind of an event and what it concerns.
-#[inline]
+#[inline(always)]
 pub(super) fn event_number(event: &WorldEvent) -> u64 {
     match event {
         WorldEvent::Etcd(_, event) => etcd_number(*event),
@@ -42,6 +42,7 @@ pub(super) fn event_number(event: &WorldEvent) -> u64 {
     }
 }
 
+#[inline(always)]
 fn etcd_number(event: EtcdEvent) -> u64 {
     let life = |tag: u64, life: crate::etcd::MemberLife| {
         tag << 56 ^ u64::from(life.member.0) << 16 ^ u64::from(life.number)
@@ -62,6 +63,7 @@ fn request_number(id: RequestId) -> u64 {
     u64::from(id.slot) << 24 ^ u64::from(id.generation)
 }
 
+#[inline(always)]
 fn traffic_number(event: TrafficEvent) -> u64 {
     match event {
         TrafficEvent::Arrival { population, start } => {

@@ -51,10 +51,9 @@ impl SimNodes {
         Some(&self.nodes.get(&endpoint)?.node)
     }
 
-    /// The number of changes of files on all nodes; none while one of them is at work.
-    pub(super) fn changes_at_rest(&self) -> Option<u64> {
-        let nodes = self.nodes.values().map(|placed| &placed.node);
-        nodes.map(|it| (!it.is_busy()).then(|| it.changes())).sum()
+    /// Whether no node is at work.
+    pub(super) fn are_at_rest(&self) -> bool {
+        self.nodes.values().all(|placed| !placed.node.is_busy())
     }
 
     /// Gives a machine a node, unless it has one.
@@ -253,7 +252,7 @@ impl NodeEnv for WorldNodeEnv<'_> {
     }
 
     fn node_is_ready(&self) -> Option<bool> {
-        Some(self.around.kube.status(self.endpoint)?.ready)
+        self.around.kube.readiness(self.endpoint)
     }
 
     /// Its date.

@@ -99,7 +99,7 @@ impl WorldView<'_> {
         let mut workers = BTreeMap::new();
         for endpoint in self.machines_of_pools(|pool| self.pool_has_role(pool, Role::Worker)) {
             let machine = self.shared.machine(endpoint)?;
-            if !lost.contains(&endpoint) && self.kube.status(endpoint).is_some_and(|it| it.ready) {
+            if !lost.contains(&endpoint) && self.kube.readiness(endpoint) == Some(true) {
                 let own = self
                     .shared
                     .net

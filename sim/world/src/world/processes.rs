@@ -49,21 +49,19 @@ pub(super) const TRY_AGAIN: Span = Span::from_secs(1);
 /// The states of the processes on one machine, and how often its containers died.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Processes {
-    states: BTreeMap<FaultProcess, ProcessState>,
+    /// By [`FaultProcess`].
+    states: [ProcessState; FaultProcess::NameServer as usize + 1],
     deaths: BTreeMap<FaultProcess, (u32, Time)>,
 }
 
 impl Processes {
     /// The state of a process; without a fault it runs.
     pub(crate) fn state(&self, process: FaultProcess) -> ProcessState {
-        self.states.get(&process).copied().unwrap_or_default()
+        self.states[process as usize]
     }
 
     pub(crate) fn set(&mut self, process: FaultProcess, state: ProcessState) {
-        match state {
-            ProcessState::Running => self.states.remove(&process),
-            ProcessState::Dead | ProcessState::Frozen => self.states.insert(process, state),
-        };
+        self.states[process as usize] = state;
     }
 
     /// The machine was off: all its processes are new.

@@ -190,7 +190,7 @@ mod tests {
         world.start_population(readers);
         run(&mut world, 20);
         let slowest = |world: &SimWorld| {
-            let latency = &world.traffic().stats(readers).latency_us;
+            let latency = world.traffic().stats(readers).latency_us();
             Span::from_us(latency.max())
         };
         assert!(slowest(&world) < Span::from_ms(400), "{}", slowest(&world));

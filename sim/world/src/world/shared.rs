@@ -341,8 +341,7 @@ impl SharedState {
 
     /// Whether `to` runs, and packets pass in both directions.
     pub(crate) fn reaches(&self, from: EndpointId, to: EndpointId) -> bool {
-        let now = self.now();
-        self.runs(to) && self.net.is_open(now, from, to) && self.net.is_open(now, to, from)
+        self.runs(to) && self.net.is_open_both_ways(self.now(), from, to)
     }
 
     /// Places a member on a machine, with a disk of its own.
@@ -411,7 +410,7 @@ pub(crate) fn label(machine: &ResourceId) -> String {
 }
 
 pub(super) fn pool_of(machine: &ResourceId) -> Option<&str> {
-    machine.as_str().split('/').nth(1)
+    Some(machine.pool()).filter(|pool| !pool.is_empty())
 }
 
 /// An endpoint with the same round trip to all others.

@@ -34,7 +34,7 @@ const NAMES: [&str; 18] = [
 pub(super) struct EventTally([u64; NAMES.len()]);
 
 impl EventTally {
-    #[inline]
+    #[inline(always)]
     pub(super) fn add(&mut self, event: &WorldEvent) {
         self.0[kind(event)] += 1;
     }
@@ -48,7 +48,7 @@ impl EventTally {
     }
 }
 
-#[inline]
+#[inline(always)]
 fn kind(event: &WorldEvent) -> usize {
     match event {
         WorldEvent::Etcd(_, event) => match event {

@@ -39,7 +39,10 @@ impl SimEtcd {
         if self.processes[member.index()].writing.is_some() {
             return;
         }
-        self.apply(env, member);
+        if self.processes[member.index()].member.has_unapplied() {
+            self.apply(env, member);
+        }
+        self.compact(member);
         let process = &mut self.processes[member.index()];
         if !process.member.unsynced() {
             if !process.outbox.is_empty() {
@@ -87,22 +90,18 @@ impl SimEtcd {
     }
 
     fn send_outbox<G: EtcdEnv>(&mut self, env: &mut G, member: MemberId) {
-        let mut outbox = std::mem::take(&mut self.processes[member.index()].outbox);
-        for message in outbox.drain(..) {
+        let mut sent = 0;
+        while let Some(&message) = self.processes[member.index()].outbox.get(sent) {
             self.send(env, message);
+            sent += 1;
         }
-        // The vector is reused for its memory; sending adds no new messages.
-        let process = &mut self.processes[member.index()];
-        assert!(
-            process.outbox.is_empty(),
-            "sending does not make raft speak"
-        );
-        process.outbox = outbox;
+        self.processes[member.index()].outbox.clear();
     }
 
     fn send<G: EtcdEnv>(&mut self, env: &mut G, message: RaftMessage) {
         match self.delay(env, message.from, message.to) {
             Some(delay) if self.is_no_news(&message, delay) => {}
+            Some(delay) if self.hear_at_once(env, &message, delay) => {}
             Some(delay) => {
                 let life = self.processes[message.to.index()].life;
                 env.after(delay, EtcdEvent::Deliver { life, message });
@@ -113,11 +112,41 @@ impl SimEtcd {
 
     /// Whether a message that takes so long would tell a leader only what it knows. That is most responses, and they
     /// need no event.
+    #[inline]
     fn is_no_news(&self, message: &RaftMessage, delay: Span) -> bool {
         let receiver = &self.processes[message.to.index()];
         let until_check = receiver.member.knows_for_ticks(message);
         receiver.power == super::MemberRunState::On
             && delay < self.options.tick().times(until_check.into())
+    }
+
+    /// Most heartbeats only restart a follower's wait, and their responses are no news. If its clock does not tick
+    /// before such a one arrives, the follower may as well hear it now, without an event. Returns whether it did.
+    #[inline]
+    fn hear_at_once<G: EtcdEnv>(
+        &mut self,
+        env: &mut G,
+        message: &RaftMessage,
+        delay: Span,
+    ) -> bool {
+        let (now, follower) = (env.now(), &mut self.processes[message.to.index()]);
+        let Some(response) = follower.member.idle_response(message) else {
+            return false;
+        };
+        follower.catch_up(now, self.options.tick());
+        let is_idle = follower.power == super::MemberRunState::On
+            && follower.writing.is_none()
+            && !follower.removed.contains(message.from)
+            && follower.next_tick > now + delay
+            && self.is_no_news(&response, delay)
+            && self.streams.both_up(message.from, message.to, now);
+        let back = is_idle.then(|| env.message_delay(message.to, message.from));
+        let is_heard =
+            (back.flatten()).is_some_and(|back| self.is_no_news(&response, delay + back));
+        if is_heard {
+            self.processes[message.to.index()].member.restart_wait();
+        }
+        is_heard
     }
 
     /// A message is lost: rafthttp tells its sender's raft.
@@ -140,6 +169,7 @@ impl SimEtcd {
     }
 
     /// Applies entries that are committed and on disk, and answers their proposers.
+    #[inline(never)]
     fn apply<G: EtcdEnv>(&mut self, env: &mut G, member: MemberId) {
         loop {
             let process = &mut self.processes[member.index()];
@@ -160,6 +190,10 @@ impl SimEtcd {
             }
         }
         self.observe(env, member);
+    }
+
+    #[inline]
+    fn compact(&mut self, member: MemberId) {
         let (count, keep) = (self.options.snapshot_count, self.options.catch_up_entries);
         let process = &mut self.processes[member.index()];
         if let Some(upto) = compaction(&process.member, process.compacted_at, count, keep) {

@@ -130,11 +130,14 @@ impl MemberProcess {
             self.member.ticks_to_campaign()
         };
         let quiet = Span(u64::from(ticks.saturating_sub(1)) * tick.0);
-        let expiry = self.waiting.front().map_or(NEVER, |waiting| {
-            let ahead = waiting.deadline.since(self.next_tick).0;
-            self.next_tick + Span(ahead.div_ceil(tick.0) * tick.0)
-        });
-        expiry.min(self.next_tick + quiet)
+        let expiry = self
+            .waiting
+            .front()
+            .map(|it| it.deadline.since(self.next_tick));
+        match expiry.filter(|ahead| *ahead < quiet) {
+            Some(ahead) => self.next_tick + Span(ahead.0.div_ceil(tick.0) * tick.0),
+            None => self.next_tick + quiet,
+        }
     }
 }
 
@@ -155,7 +158,9 @@ impl SimEtcd {
             self.await_tick(env, member);
             return;
         }
-        process.count(now.since(process.next_tick).0 / tick.0, tick);
+        if process.next_tick < now {
+            process.count(now.since(process.next_tick).0 / tick.0, tick);
+        }
         assert_eq!(process.next_tick, now, "it wakes at a tick of its clock");
         process.next_tick += tick;
         process.member.tick(&mut self.entries, &mut process.outbox);

@@ -32,12 +32,18 @@ impl ReportedStatus {
 
 impl SimEtcd {
     /// Reports what a member's last step changed, and checks raft's guarantees.
+    #[inline(always)]
     pub(super) fn observe<G: EtcdEnv>(&mut self, env: &mut G, member: MemberId) {
+        let process = &self.processes[member.index()];
+        if ReportedStatus::of(&process.member) != process.reported {
+            self.report(env, member);
+        }
+    }
+
+    #[inline(never)]
+    fn report<G: EtcdEnv>(&mut self, env: &mut G, member: MemberId) {
         let process = &mut self.processes[member.index()];
         let now = ReportedStatus::of(&process.member);
-        if now == process.reported {
-            return;
-        }
         let before = std::mem::replace(&mut process.reported, now);
         if now.leader.is_some() {
             self.started = self.started.with(member);

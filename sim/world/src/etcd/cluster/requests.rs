@@ -185,11 +185,17 @@ impl SimEtcd {
     }
 
     /// Proposes what has waited for a leader, once one is known.
+    #[inline(always)]
     pub(super) fn propose_parked(&mut self, at: MemberId) {
-        let process = &mut self.processes[at.index()];
-        if process.parked_proposals.is_empty() || process.member.leader().is_none() {
-            return;
+        let process = &self.processes[at.index()];
+        if !process.parked_proposals.is_empty() && process.member.leader().is_some() {
+            self.propose_all_parked(at);
         }
+    }
+
+    #[cold]
+    fn propose_all_parked(&mut self, at: MemberId) {
+        let process = &mut self.processes[at.index()];
         for payload in process.parked_proposals.drain(..) {
             let _: Result<(), _> =
                 process

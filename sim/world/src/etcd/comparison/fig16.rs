@@ -51,6 +51,7 @@ pub fn fig16(
     (SampleSummary::of(&times), trials - times.len())
 }
 
+#[derive(Clone, Copy)]
 enum TrialEvent {
     /// The server may have reached its election timeout.
     Wake(usize),

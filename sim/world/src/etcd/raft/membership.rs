@@ -56,7 +56,7 @@ impl RaftMember {
         entries: &mut EntryTree,
         out: &mut Vec<RaftMessage>,
     ) -> Option<EntryId> {
-        if self.applied >= self.committed.min(self.persisted) {
+        if !self.has_unapplied() {
             return None;
         }
         self.applied += 1;

@@ -116,7 +116,7 @@ impl RaftMember {
                 self.become_follower(message.term, Some(message.from));
             }
             RaftRole::Follower => {
-                self.elapsed = 0;
+                self.restart_wait();
                 self.leader = Some(message.from);
             }
         }
@@ -255,6 +255,23 @@ impl RaftMember {
                 unreachable!("only a follower's messages come here")
             }
         }
+    }
+
+    /// The response to a message, if that is a heartbeat whose only effect is [`Self::restart_wait`].
+    #[inline]
+    pub fn idle_response(&self, message: &RaftMessage) -> Option<RaftMessage> {
+        let RaftMessageBody::Heartbeat { commit } = message.body else {
+            return None;
+        };
+        let follows = self.role == RaftRole::Follower
+            && (self.term, self.leader) == (message.term, Some(message.from));
+        (follows && commit <= self.committed)
+            .then(|| self.message(message.from, RaftMessageBody::HeartbeatResponse))
+    }
+
+    /// It has heard its leader.
+    pub fn restart_wait(&mut self) {
+        self.elapsed = 0;
     }
 
     /// For how many whole ticks a response would tell this member nothing: until it checks its quorum, which makes it

@@ -48,6 +48,12 @@ impl RaftMember {
         self.applied
     }
 
+    /// Whether an entry is committed and on disk, but not applied.
+    #[must_use]
+    pub fn has_unapplied(&self) -> bool {
+        self.applied < self.committed.min(self.persisted)
+    }
+
     /// Its log.
     #[must_use]
     pub fn log(&self) -> &RaftLog {

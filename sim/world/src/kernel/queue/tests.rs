@@ -19,6 +19,7 @@ fn delay() -> impl Strategy<Value = u64> {
         3 => 0..4_u64,
         2 => 0..300_u64,
         4 => 500_000..1_500_000_u64,
+        2 => (0..8_u64).prop_map(|quarters| quarters * SOON.0 / 4),
         2 => (0..5_u64).prop_map(|minutes| minutes * 60_000_000_000),
         1 => any::<u64>(),
         1 => Just(u64::MAX),
@@ -113,6 +114,25 @@ proptest! {
     }
 }
 
+/// The list runs over again and again, while events of equal times are in both parts.
+#[test]
+fn order_survives_the_changes_between_list_and_wheel() {
+    let mut pair = QueuePair::default();
+    let mut stream = quorate_engine::random::Seed(5).stream("queue", "delays");
+    let mut used = 0;
+    for round in 0..8 * PAUSE {
+        let burst = if round % (2 * PAUSE) == 9 { 2 * FEW } else { 0 };
+        for _ in 0..=burst {
+            pair.put(stream.below(7) * SOON.0 / 4);
+        }
+        used += u64::from(!pair.queue.soon.is_empty());
+        while pair.sorted.len() > 12 {
+            pair.step(&QueueStep::Pop);
+        }
+    }
+    assert!((2 * PAUSE..7 * PAUSE).contains(&used), "{used}");
+}
+
 /// Steady traffic of a large world: messages about 1 ms away beside timers minutes away.
 #[test]
 fn queue_keeps_order_with_many_events() {
@@ -174,7 +194,7 @@ fn queue_frees_memory_of_past_events() {
     }
     for i in 0..100_000_u64 {
         assert!(queue.pop().is_some());
-        queue.after(Span(i % 977 * 1_000), i);
+        queue.after(SOON + Span(i % 977 * 1_000), i);
     }
-    assert_eq!(queue.slots.len(), 10);
+    assert_eq!(queue.later.capacity(), 10);
 }

@@ -133,7 +133,7 @@ impl RequestJourney {
         let Some(forward) = forward else {
             return self.fail_after(half(self.client_trip), RequestError::NoBackend);
         };
-        let options = forward.settings;
+        let options = &forward.settings;
         let elapsed = (env.now() + ahead).since(self.dial_started);
         let ends = (
             PathEnd::Machine(self.load_balancer),
@@ -156,6 +156,7 @@ impl RequestJourney {
             }
             None => (Span::ZERO, false),
         };
+        let options = *options;
         self.dials += 1;
         if self.dials > options.retries {
             return self.fail_after(
@@ -243,6 +244,15 @@ impl RequestJourney {
         };
         self.stage = JourneyStage::Return { ok, sent_again: 0 };
         JourneyStep::Wait(takes + half(self.trip()))
+    }
+
+    /// Whether only a change of the world can keep its next step from being its success, and no other request waits
+    /// for its connection.
+    #[inline]
+    pub(crate) fn will_succeed(&self, front_end: &FrontEnd) -> bool {
+        matches!(self.stage, JourneyStage::Return { ok: true, .. })
+            && self.kept_connection.is_none()
+            && !self.needs_path_check(front_end)
     }
 
     fn needs_path_check(&self, front_end: &FrontEnd) -> bool {

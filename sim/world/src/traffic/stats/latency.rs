@@ -9,35 +9,51 @@ use quorate_engine::time::Time;
 const LONGEST_US: u64 = 3_600_000_000;
 
 /// No latencies yet, in microseconds.
-pub(super) fn no_latencies() -> Histogram<u64> {
+fn no_latencies() -> Histogram<u64> {
     let empty = Histogram::new_with_bounds(1, LONGEST_US, 2);
     empty.expect("1 us to 1 h in two digits are valid bounds")
 }
 
+fn sum<'a>(parts: impl Iterator<Item = &'a Histogram<u64>>) -> Histogram<u64> {
+    let mut sum = no_latencies();
+    for part in parts {
+        sum.add(part).expect("all histograms have the same bounds");
+    }
+    sum
+}
+
 /// Latencies by part of the run: each part begins where the one before ends.
 #[derive(Debug, Clone, Default)]
-pub(super) struct LatencyParts(Vec<(Time, Histogram<u64>)>);
+pub(super) struct LatencyParts {
+    /// Those before the first part, if there are any.
+    before: Option<Histogram<u64>>,
+    parts: Vec<(Time, Histogram<u64>)>,
+}
 
 impl LatencyParts {
     /// A new part begins. Parts begin in order.
     pub(super) fn begin(&mut self, at: Time) {
-        self.0.push((at, no_latencies()));
+        self.parts.push((at, no_latencies()));
     }
 
-    /// Counts a request that began at `start`. Before the first part nothing is counted.
+    /// Counts a request that began at `start`.
     pub(super) fn record(&mut self, start: Time, took_us: u64) {
-        let mut latest = self.0.iter_mut().rev();
-        if let Some((_, part)) = latest.find(|(from, _)| *from <= start) {
-            part.saturating_record(took_us);
-        }
+        let part = match self.parts.iter_mut().rfind(|(from, _)| *from <= start) {
+            Some((_, part)) => part,
+            None => self.before.get_or_insert_with(no_latencies),
+        };
+        part.saturating_record(took_us);
+    }
+
+    /// All latencies of the run.
+    pub(super) fn all(&self) -> Histogram<u64> {
+        let parts = self.parts.iter().map(|(_, part)| part);
+        sum(self.before.iter().chain(parts))
     }
 
     /// The latencies of all parts that begin in `[from, to)`.
     pub(super) fn between(&self, from: Time, to: Time) -> Histogram<u64> {
-        let mut sum = no_latencies();
-        for (_, part) in self.0.iter().filter(|(at, _)| (from..to).contains(at)) {
-            sum.add(part).expect("all histograms have the same bounds");
-        }
-        sum
+        let parts = self.parts.iter().filter(|(at, _)| (from..to).contains(at));
+        sum(parts.map(|(_, part)| part))
     }
 }

@@ -63,7 +63,7 @@ fn latencies_belong_to_the_part_in_which_requests_began() {
     let count = |from, to| stats.latencies(at(from), at(to)).len();
     assert_eq!([count(1_000, 2_000), count(2_000, 3_000)], [2, 1]);
     assert_eq!(count(1_000, 3_000), 3);
-    assert_eq!(stats.latency_us.len(), 4, "with the one before all parts");
+    assert_eq!(stats.latency_us().len(), 4, "with the one before all parts");
 }
 
 #[test]

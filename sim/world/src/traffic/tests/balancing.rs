@@ -171,7 +171,7 @@ fn lose_backend(settings: ForwardSettings, silent: bool) -> (u64, u64) {
     }
     lab.run(secs(20));
     let stats = lab.traffic.stats(clients);
-    (stats.failed(), stats.latency_us.max() / 1_000)
+    (stats.failed(), stats.latency_us().max() / 1_000)
 }
 
 #[test]
@@ -241,7 +241,7 @@ fn a_backend_marked_down_closes_its_connections() {
         let mut lab = TrafficFixture::new(4, settings, record(60));
         let clients = lab.clients(PopulationSettings {
             kind: RequestKind::ApiWrite,
-            interval: ms(3),
+            interval: Span::from_us(500),
             ..PopulationSettings::default()
         });
         lab.run(secs(5));
@@ -460,7 +460,7 @@ fn a_kept_connection_to_a_backend_marked_down_is_opened_anew() {
             kind: RequestKind::ApiRead,
             keep_alive: 1.0,
             connections: 30,
-            interval: ms(200),
+            interval: ms(40),
             ..PopulationSettings::default()
         });
         lab.run(secs(30));

@@ -56,7 +56,7 @@ fn refused_connection_costs_one_round_trip() {
         lab.run(secs(20));
         let stats = lab.traffic.stats(clients);
         assert_eq!(stats.failed(), 0, "the next address works");
-        stats.latency_us.max() / 1_000
+        stats.latency_us().max() / 1_000
     };
     let healthy_ms = extra_ms(|_| {});
     let refused_ms = extra_ms(|lab| {
@@ -84,7 +84,7 @@ fn one_of_three_connections_tries_the_dead_address_first() {
     lab.traffic.stop(clients);
     lab.run(secs(5));
     let stats = lab.traffic.stats(clients);
-    let slow = stats.latency_us.count_between(2_900_000, 3_500_000);
+    let slow = stats.latency_us().count_between(2_900_000, 3_500_000);
     let share = slow as f64 / stats.ok as f64;
     assert!((0.30..0.37).contains(&share), "{share}");
 }
@@ -103,7 +103,7 @@ fn reopened_path_is_used_at_the_next_retransmission() {
     lab.run(secs(20));
     // SYNs at 0, 1, 3 and 7 s: the one at 7 s arrives.
     let stats = lab.traffic.stats(clients);
-    let latency_ms = stats.latency_us.max() / 1_000;
+    let latency_ms = stats.latency_us().max() / 1_000;
     assert_eq!((stats.ok, stats.failed()), (1, 0));
     assert!((7_000..7_100).contains(&latency_ms), "{latency_ms}");
 }
@@ -125,7 +125,7 @@ fn happy_eyeballs_helps_only_with_two_address_families() {
             ..PopulationSettings::default()
         });
         lab.run(secs(15));
-        let latency = &lab.traffic.stats(clients).latency_us;
+        let latency = lab.traffic.stats(clients).latency_us();
         let rescued = latency.count_between(250_000, 300_000);
         let waited = latency.count_between(2_900_000, 3_600_000);
         (rescued, waited)
@@ -196,7 +196,7 @@ fn kept_connections_wait_for_a_dead_load_balancer_until_timeout() {
         ..PopulationSettings::default()
     });
     lab.run(secs(5));
-    let slowest_ms = lab.traffic.stats(clients).latency_us.max() / 1_000;
+    let slowest_ms = lab.traffic.stats(clients).latency_us().max() / 1_000;
     let fault = lab.now();
     lab.power_off(EndpointId(1));
     lab.run(secs(30));
@@ -206,7 +206,7 @@ fn kept_connections_wait_for_a_dead_load_balancer_until_timeout() {
     assert!(clean > secs(2) && clean < secs(6), "{clean}");
     assert!(stats.failed_by_cause[RequestError::Timeout as usize] == stats.failed());
     // A reused connection needs one round trip, a new one three.
-    let kept_us = stats.latency_us.value_at_quantile(0.5);
+    let kept_us = stats.latency_us().value_at_quantile(0.5);
     let trip_us = 2 * (CLIENT_MS + HOST_MS) * 1_000;
     assert!(kept_us < trip_us + SERVE_MS * 1_000 + 500, "{kept_us} us");
     assert!(slowest_ms * 1_000 >= 3 * trip_us, "{slowest_ms} ms");
@@ -253,7 +253,7 @@ fn lost_backend_takes_no_request_that_has_not_reached_the_load_balancer() {
         ..PopulationSettings::default()
     });
     lab.run(secs(1));
-    let takes_ms = lab.traffic.stats(clients).latency_us.max() / 1_000;
+    let takes_ms = lab.traffic.stats(clients).latency_us().max() / 1_000;
     lab.power_off(BACKENDS[0]);
     lab.power_on(BACKENDS[0]);
     lab.run(secs(1));

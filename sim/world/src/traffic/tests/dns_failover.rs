@@ -376,5 +376,5 @@ fn a_lookup_asks_silent_name_servers_several_times() {
     lab.run(secs(10));
     let stats = lab.traffic.stats(clients);
     assert_eq!((stats.ok, stats.failed()), (1, 1));
-    assert_eq!(stats.latency_us.max() / 1_000_000, 4);
+    assert_eq!(stats.latency_us().max() / 1_000_000, 4);
 }

@@ -37,6 +37,25 @@ fn a_healthy_request_costs_two_events_and_a_write_three() {
 }
 
 #[test]
+fn an_answer_costs_no_event_without_polling() {
+    let (checks, _) = events(None, secs(200), false);
+    let (all, begun) = events(Some(PopulationSettings::default()), secs(200), false);
+    let each = (all - checks) as f64 / begun as f64;
+    assert!(begun > 9_000 && each <= 1.1, "{each} events");
+}
+
+#[test]
+fn answers_without_events_succeed_and_fail_like_the_others() {
+    for seed in 1..=5 {
+        let (_, failures, ok) = notes_and_failures(seed, false);
+        assert!(!failures.is_empty());
+        let (_, with_events, their_ok) = notes_and_failures(seed, true);
+        let begins = |all: &[FailedRequest]| Vec::from_iter(all.iter().map(|it| it.start));
+        assert_eq!((begins(&failures), ok), (begins(&with_events), their_ok));
+    }
+}
+
+#[test]
 fn checks_cost_no_events_without_polling() {
     let (watchful, _) = events(None, secs(100), true);
     let (restful, _) = events(None, secs(100), false);

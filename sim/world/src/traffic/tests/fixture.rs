@@ -207,6 +207,7 @@ impl TrafficFixture {
                 }
             }
         }
+        self.traffic.count_answers(until);
     }
 
     pub(super) fn power_off(&mut self, machine: EndpointId) {

@@ -65,6 +65,6 @@ fn retry_succeeds_once_the_cause_is_gone() {
     lab.run(secs(9));
     let stats = lab.traffic.stats(clients);
     assert_eq!((stats.ok, stats.failed()), (1, 0));
-    let latency = stats.latency_us.max();
+    let latency = stats.latency_us().max();
     assert!(latency > 40_000, "from the first attempt: {latency}");
 }

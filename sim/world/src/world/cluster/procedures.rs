@@ -229,7 +229,7 @@ impl SimCluster {
         let own = env.shared().find(&machine);
         let avoids = matches!(request, Request::OtherControlPlane);
         let via = env.world().reachable_control_plane(own.filter(|_| avoids));
-        let node = own.and_then(|at| Some((at, env.world().kube.status(at)?.ready)));
+        let node = own.and_then(|at| Some((at, env.world().kube.readiness(at)?)));
         let busy = |why: &str| Err(ApiError::new(ErrorClass::Busy, why));
         Some(match (request, via) {
             (Request::Step(ClusterStep::DeleteToken(_)), _) => Ok(Response::Done),

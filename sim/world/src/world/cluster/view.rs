@@ -38,7 +38,7 @@ impl WorldView<'_> {
     pub(super) fn pods_view(&self) -> PodsView {
         self.kube.pods_view(|number| {
             let id = &self.shared.machine(number)?.id;
-            let has_node = |other| other != number && self.kube.status(other).is_some();
+            let has_node = |other| other != number && self.kube.readiness(other).is_some();
             (!self.shared.find(id).is_some_and(has_node)).then(|| id.clone())
         })
     }

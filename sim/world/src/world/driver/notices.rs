@@ -79,13 +79,13 @@ impl SimDriver {
 fn is_read(step: &str) -> bool {
     let verb = step.split(' ').next().unwrap_or_default();
     let reads = [Verb::List, Verb::Await, Verb::Probe, Verb::Read];
-    reads.iter().any(|read| read.to_string() == verb)
+    reads.iter().any(|read| read.name() == verb)
 }
 
 /// Whether the timeline shows a step.
 fn is_noted(step: &str) -> bool {
     let verb = step.split(' ').next().unwrap_or_default();
-    let machine = step.matches('/').count() == 2;
+    let is_machine = || step.matches('/').count() == 2;
     let noted = [
         Verb::Init,
         Verb::Promote,
@@ -98,11 +98,11 @@ fn is_noted(step: &str) -> bool {
         Verb::Detach,
     ];
     let plain = [Verb::Create, Verb::Delete];
-    let is = |verbs: &[Verb]| verbs.iter().any(|v| v.to_string() == verb);
+    let is = |verbs: &[Verb]| verbs.iter().any(|v| v.name() == verb);
     is(&noted)
         || step.ends_with("/certificates")
         || step.ends_with("-authorities")
-        || (is(&plain) && machine && !step.contains("network.") && !step.contains("firewall."))
+        || (is(&plain) && is_machine() && !step.contains("network.") && !step.contains("firewall."))
 }
 
 /// A step without the cluster's name: `create control-htz/1`.

@@ -8,6 +8,7 @@ use quorate_engine::random::mix;
 
 impl WorldTrafficEnv<'_> {
     /// A number for each connection to the port of a workload: it decides about the pod.
+    #[inline]
     pub(super) fn connection_number(&self, request: ServedRequest) -> u64 {
         let first = mix(u64::from(request.id.slot) << 32 | u64::from(request.id.generation));
         // Another attempt meets another pod.
@@ -40,12 +41,20 @@ impl WorldTrafficEnv<'_> {
 
     /// A node port only translates addresses, so TCP's handshake ends at the pod.
     fn reaches_pod(&self, workload: Option<WorkloadId>, node: EndpointId, connection: u64) -> bool {
-        let pods = workload.map_or(&[][..], |workload| self.kube.endpoints(node, workload));
-        let chosen = match pods.len() as u64 {
-            0 => None,
-            count => pods.get((connection % count) as usize),
-        };
-        chosen.is_none_or(|pod| self.reaches_pods_of(node, *pod))
+        let chosen = self.chosen_pod(workload, node, connection);
+        chosen.is_none_or(|pod| self.reaches_pods_of(node, pod))
+    }
+
+    /// The machine of the pod to which a node leads a connection.
+    #[inline]
+    pub(super) fn chosen_pod(
+        &self,
+        workload: Option<WorkloadId>,
+        node: EndpointId,
+        connection: u64,
+    ) -> Option<EndpointId> {
+        let pods = self.kube.endpoints(node, workload?);
+        Some(pods[connection.checked_rem(pods.len() as u64)? as usize])
     }
 
     /// Whether packets reach every pod that a health check of this role can meet.
@@ -56,7 +65,8 @@ impl WorldTrafficEnv<'_> {
             .all(|pods| self.reaches_pods_of(node, pods[0]))
     }
 
-    fn reaches_pods_of(&self, node: EndpointId, machine: EndpointId) -> bool {
+    #[inline]
+    pub(super) fn reaches_pods_of(&self, node: EndpointId, machine: EndpointId) -> bool {
         self.shared.runs(machine) && self.shared.is_open_for_pods(node, machine)
     }
 }

@@ -20,14 +20,15 @@ impl StorageEnv for WorldStorageEnv<'_> {
     }
 
     fn node(&self, machine: EndpointId) -> NodeCondition {
-        let node = self.kube.status(machine);
-        let cordoned = node.filter(|node| !node.schedulable);
+        let is_ready = self.kube.readiness(machine);
+        let is_cordoned = self.kube.is_cordoned(machine);
+        let is_empty = || self.kube.status(machine).is_some_and(|it| it.pods == 0);
         NodeCondition {
             runs: self.shared.runs(machine),
-            is_registered: node.is_some(),
-            is_ready: node.is_some_and(|node| node.ready),
-            is_cordoned: cordoned.is_some(),
-            is_drained: cordoned.is_some_and(|it| it.pods == 0 && !self.kube.draining(machine)),
+            is_registered: is_ready.is_some(),
+            is_ready: is_ready == Some(true),
+            is_cordoned,
+            is_drained: is_cordoned && is_empty() && !self.kube.draining(machine),
         }
     }
 

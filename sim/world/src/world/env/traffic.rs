@@ -36,15 +36,18 @@ pub(in crate::world) struct WorldTrafficEnv<'a> {
 }
 
 impl WorldTrafficEnv<'_> {
-    fn endpoint(&self, end: PathEnd) -> EndpointId {
+    /// None for a machine that does not run.
+    #[inline(always)]
+    fn endpoint(&self, end: PathEnd) -> Option<EndpointId> {
         match end {
-            PathEnd::Client(site) => self.shared.sites[usize::from(site)],
-            PathEnd::Machine(endpoint) => endpoint,
-            PathEnd::DnsProvider(provider) => self.shared.dns_providers[usize::from(provider)],
+            PathEnd::Client(site) => Some(self.shared.sites[usize::from(site)]),
+            PathEnd::Machine(endpoint) => self.shared.runs(endpoint).then_some(endpoint),
+            PathEnd::DnsProvider(at) => Some(self.shared.dns_providers[usize::from(at)]),
         }
     }
 
     /// The service time of a pod on this machine.
+    #[inline]
     fn answer_time(&mut self, endpoint: EndpointId) -> Span {
         let mean = self.shared.pod_work;
         self.shared.service(mean) + self.shared.extra_work(endpoint, mean)
@@ -55,8 +58,12 @@ impl WorldTrafficEnv<'_> {
         let Some(workload) = self.workload_of(request) else {
             return ServeResult::After(self.answer_time(endpoint));
         };
+        let connection = self.connection_number(request);
+        let pod = self.chosen_pod(Some(workload), endpoint, connection);
+        if pod.is_some_and(|pod| !self.reaches_pods_of(endpoint, pod)) {
+            return ServeResult::Later;
+        }
         if self.serving.has_workload(workload.0) {
-            let connection = self.connection_number(request);
             self.shared.outbox.push_back(ModelEffect::Serve {
                 connection,
                 request: request.id,
@@ -65,36 +72,20 @@ impl WorldTrafficEnv<'_> {
             });
             return ServeResult::Later;
         }
-        let endpoints = self.kube.endpoints(endpoint, workload);
-        if endpoints.is_empty() {
+        let env = KubeReadEnv {
+            shared: self.shared,
+        };
+        // Without an endpoint, or at a stale one, the kernel refuses the connection.
+        let Some(pod) = pod.filter(|pod| self.kube.serves(&env, workload, *pod)) else {
             return ServeResult::Fails(Span::from_ms(1));
-        }
-        let pick = self.connection_number(request);
-        let pod = endpoints[(pick % endpoints.len() as u64) as usize];
-        if !self.kube.serves(
-            &KubeReadEnv {
-                shared: self.shared,
-            },
-            workload,
-            pod,
-        ) {
-            // The endpoint is stale: its machine does not answer, or its kernel refuses the
-            // connection.
-            return if self.shared.runs(pod) {
-                ServeResult::Fails(Span::from_ms(1))
-            } else {
-                ServeResult::Later
-            };
-        }
+        };
         if pod == endpoint {
             return ServeResult::After(self.answer_time(pod));
         }
         let now = self.shared.now();
-        let there = self.shared.net.packet_delay(now, endpoint, pod);
-        let back = self.shared.net.packet_delay(now, pod, endpoint);
-        match (there, back) {
-            (Some(there), Some(back)) => ServeResult::After(there + back + self.answer_time(pod)),
-            _ => ServeResult::Later,
+        match self.shared.net.round_trip(now, endpoint, pod) {
+            Some(trip) => ServeResult::After(trip + self.answer_time(pod)),
+            None => ServeResult::Later,
         }
     }
 }
@@ -111,19 +102,23 @@ impl traffic::TrafficEnv for WorldTrafficEnv<'_> {
     }
 
     fn path(&mut self, from: PathEnd, to: PathEnd) -> PathState {
-        let (source, target) = (self.endpoint(from), self.endpoint(to));
-        let silent =
-            |end: PathEnd| matches!(end, PathEnd::Machine(endpoint) if !self.shared.runs(endpoint));
-        if silent(to) || silent(from) {
-            return PathState::Blackhole;
-        }
-        let now = self.shared.now();
-        match self.shared.net.packet_delay(now, source, target) {
+        let (now, ends) = (
+            self.shared.now(),
+            self.endpoint(from).zip(self.endpoint(to)),
+        );
+        match ends.and_then(|(from, to)| self.shared.net.packet_delay(now, from, to)) {
             Some(one_way) => PathState::Open { one_way },
             None => PathState::Blackhole,
         }
     }
 
+    #[inline(always)]
+    fn round_trip(&mut self, from: PathEnd, to: PathEnd) -> Option<Span> {
+        let (from, to) = (self.endpoint(from)?, self.endpoint(to)?);
+        self.shared.net.round_trip(self.shared.now(), from, to)
+    }
+
+    #[inline(always)]
     fn listens(&self, endpoint: EndpointId, what: MachineService) -> bool {
         match what {
             MachineService::LoadBalancer => {
@@ -138,6 +133,7 @@ impl traffic::TrafficEnv for WorldTrafficEnv<'_> {
         }
     }
 
+    #[inline(always)]
     fn is_frozen(&self, endpoint: EndpointId, what: MachineService) -> bool {
         let process = match what {
             MachineService::LoadBalancer => FaultProcess::Haproxy,
@@ -147,6 +143,7 @@ impl traffic::TrafficEnv for WorldTrafficEnv<'_> {
         self.shared.process_state(endpoint, process) == ProcessState::Frozen
     }
 
+    #[inline]
     fn accepts(&self, request: ServedRequest, endpoint: EndpointId) -> bool {
         request.kind != RequestKind::Ingress || self.reaches_chosen_pod(request, endpoint)
     }
@@ -208,7 +205,6 @@ impl traffic::TrafficEnv for WorldTrafficEnv<'_> {
             return ServeResult::Later;
         }
         match request.kind {
-            RequestKind::Ingress if !self.accepts(request, endpoint) => ServeResult::Later,
             RequestKind::Ingress => self.ingress(request, endpoint),
             // The API server waits for its member, and its client for both.
             RequestKind::ApiRead | RequestKind::ApiWrite

@@ -10,15 +10,16 @@ use crate::world::shared::SharedState;
 
 impl SharedState {
     /// Whether packets from one node reach a pod on another, or on itself.
+    #[inline]
     pub(crate) fn reaches_pod(&self, node: EndpointId, pod: EndpointId) -> bool {
         let cut = |endpoint| self.machine_faults.has(endpoint, MachineFault::PodsCutOff);
-        node == pod || !(cut(node) || cut(pod))
+        self.machine_faults.is_empty() || node == pod || !(cut(node) || cut(pod))
     }
 
     /// Whether the network below carries them, too, in both directions.
+    #[inline]
     pub(crate) fn is_open_for_pods(&self, from: EndpointId, to: EndpointId) -> bool {
-        let (now, net) = (self.now(), &self.net);
-        let open = || net.is_open(now, from, to) && net.is_open(now, to, from);
-        from == to || (self.reaches_pod(from, to) && open())
+        (self.net.is_open_both_ways(self.now(), from, to) && self.reaches_pod(from, to))
+            || from == to
     }
 }

@@ -12,6 +12,7 @@ mod tunnels;
 
 use super::{Invariant, Observer};
 use crate::etcd::MemberId;
+use crate::ids::EndpointId;
 use quorate_engine::resource::ResourceId;
 use quorate_engine::time::Time;
 use std::collections::{BTreeMap, BTreeSet};
@@ -25,8 +26,8 @@ pub(super) struct InvariantMemory {
     workers: BTreeSet<ResourceId>,
     /// So many of them have to stay.
     fewest_workers: usize,
-    /// The changes of files on nodes when their processes were last checked.
-    node_changes: Option<u64>,
+    /// The changes of files on each node when its processes were last checked.
+    node_changes: BTreeMap<EndpointId, u64>,
     /// All machines that have ever joined as workers.
     ever_workers: BTreeSet<ResourceId>,
     /// The addresses of the manifest's static hosts when the plan began.

@@ -6,7 +6,7 @@ use crate::world::shared::{label, pool_of};
 use quorate_engine::manifest::{Role, major_minor};
 use quorate_engine::resource::{Kind, ResourceId};
 use quorate_engine::seam::{AdapterId, Call, Verb};
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 impl Observer<'_> {
     /// The orchestrator begins a plan: it keeps as many workers as there are, or as the manifest asks for.
@@ -112,11 +112,14 @@ impl Observer<'_> {
             return;
         };
         let mut wrong = Vec::new();
+        let mut sizes = BTreeMap::<&str, u64>::new();
+        for id in engine.expected() {
+            *sizes.entry(id.pool()).or_default() +=
+                u64::from(self.world.cloud.machine(id).is_some());
+        }
         for pool in &self.world.manifest.spec.node_pools {
-            let machines = engine.expected().iter();
-            let machines = machines.filter(|id| pool_of(id) == Some(pool.name.as_str()));
-            let machines = machines.filter(|id| self.world.cloud.machine(id).is_some());
-            let (has, most) = (machines.count() as u64, pool.node_range().1);
+            let has = sizes.get(pool.name.as_str()).copied().unwrap_or(0);
+            let most = pool.node_range().1;
             if has > most {
                 wrong.push(format!("{} has {has} machines, not {most}", pool.name));
             }
@@ -147,16 +150,16 @@ impl Observer<'_> {
     /// With nothing left to do, every process has read its files as they are: else a restart would change the node.
     pub(in crate::world) fn check_processes(&mut self) {
         let world = self.world;
-        let changes = world.nodes.changes_at_rest();
-        if changes.is_none()
-            || std::mem::replace(&mut self.monitor.memory.node_changes, changes) == changes
-        {
+        if !world.nodes.are_at_rest() {
             return;
         }
         let expected = self.driver.engine().map(|engine| engine.expected());
         let machines = expected.into_iter().flatten();
         for endpoint in machines.filter_map(|machine| world.shared.find(machine)) {
+            let checked = &mut self.monitor.memory.node_changes;
             let node = world.nodes.get(endpoint);
+            let node =
+                node.filter(|it| checked.insert(endpoint, it.changes()) != Some(it.changes()));
             if let Some(name) = node.and_then(|it| it.outdated_processes().pop()) {
                 let label = world.shared.label(endpoint);
                 self.violate(
