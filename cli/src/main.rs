@@ -62,8 +62,9 @@ use clap::error::{ContextKind, ContextValue, ErrorKind};
 use exit::Exit;
 use std::process::ExitCode;
 
-/// musl's own allocator has one lock for all threads, and simulated runs would wait for it.
-#[cfg(target_env = "musl")]
+/// Simulated runs are faster with it, most of all in static programs: musl's own has one lock for all threads. It needs a
+/// C compiler, as the feature does.
+#[cfg(feature = "mimalloc")]
 #[global_allocator]
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
