@@ -35,6 +35,10 @@ pub(crate) fn scenario(faults: &str) -> Scenario {
 /// Runs the scenario with a phase of this length, and with additional clients for each single load
 /// balancer.
 pub(crate) fn played(faults: &str, seed: u64, phase: Span) -> RunOutcome {
+    played_on(cluster(), faults, seed, phase)
+}
+
+fn played_on(cluster: Manifest, faults: &str, seed: u64, phase: Span) -> RunOutcome {
     let mut scenario = scenario(faults);
     scenario.phases[0].duration = Duration(phase);
     for letter in ["a", "b", "c"] {
@@ -43,7 +47,7 @@ pub(crate) fn played(faults: &str, seed: u64, phase: Span) -> RunOutcome {
         alone.through = format!("edge/api@lb-{letter}/1");
         scenario.clients.push(alone);
     }
-    let manifests = BTreeMap::from([("m".to_owned(), cluster())]);
+    let manifests = BTreeMap::from([("m".to_owned(), cluster)]);
     let run = started::run(&PreparedScenario::new(scenario, &manifests), seed);
     assert!(run.verdict.is_acceptable(), "{:?}", run.expectations);
     run
@@ -324,16 +328,21 @@ fn impossible_process_fault_is_reported() {
 fn leader_without_answers_is_replaced_before_it_steps_down() {
     let fault = r#"{"do":"net.partition","between":[{"role":"control-plane","pick":"leader"},
         {"role":"control-plane"}],"symmetric":false,"at":"10s","for":"20s"}"#;
+    // etcd's default timing, which the real machines below had.
+    let text = CLUSTER.replace("80ms, election: 800ms", "100ms, election: 1s");
+    assert_ne!(text, CLUSTER);
+    let cluster = manifest::load(text.as_bytes(), None).manifest.unwrap();
+    let run = |seed| played_on(cluster.clone(), fault, seed, secs(40));
     let mut waits: Vec<Span> = (1..=7)
-        .filter_map(|seed| played(fault, seed, secs(40)).series.costs[0].election)
+        .filter_map(|seed| run(seed).series.costs[0].election)
         .collect();
     waits.sort_unstable();
     assert!(waits.len() >= 6, "{waits:?}");
-    // 0.2 s until its connections stall, and the first of two election timeouts of 0.8 to 1.6 s. Waiting for it to step
-    // down would add 0.8 to 1.6 s. Measured on real machines, with a timeout of 1 s: 1.35, 1.80, 1.88 s.
+    // 0.2 s until its connections stall, and an election. It steps down itself after 1 to 2 s.
+    // Measured on real machines: 1.35, 1.80, 1.88 s.
     let median = waits[waits.len() / 2];
     assert!(
-        (Span::from_ms(920)..Span::from_ms(1_700)).contains(&median),
+        (Span::from_ms(1_100)..Span::from_ms(2_200)).contains(&median),
         "{waits:?}"
     );
 }
