@@ -60,7 +60,7 @@ const LOGS: [f64; 257] = {
     logs
 };
 
-/// `-ln(bits / 2^64)` to five decimals. Every simulated request needs one, and `libm` takes five times as long.
+/// `-ln(bits / 2^64)` to five decimals. Every simulated request needs one, so it comes from a table.
 #[inline]
 fn minus_log(bits: u64) -> f64 {
     let zeros = (bits | 1).leading_zeros();

@@ -138,7 +138,7 @@ impl ResourceId {
         }
     }
 
-    /// The places of its slashes. In so short a text this is several times as fast as the search of `str`.
+    /// The places of its slashes.
     fn slashes(&self) -> impl Iterator<Item = usize> {
         let bytes = self.0.bytes().enumerate();
         bytes.filter_map(|(at, byte)| (byte == b'/').then_some(at))

@@ -12,7 +12,7 @@ use wheel::TimingWheel;
 
 /// An event with a shorter delay is due soon: messages, writes to disks, ticks of etcd, steps of requests.
 const SOON: Span = Span::from_ms(250);
-/// The most events in the list. With more, the wheel is faster.
+/// The most events in the list: a new one may have to move all others.
 const FEW: usize = 24;
 /// After the list has run over, so many events go to the wheel before it is tried again.
 const PAUSE: u64 = 4_096;

@@ -121,7 +121,7 @@ impl SimEtcd {
     }
 
     /// Most heartbeats only restart a follower's wait, and their responses are no news. If its clock does not tick
-    /// before such a one arrives, the follower may as well hear it now, without an event. Returns whether it did.
+    /// before the heartbeat arrives, the follower can hear it now, without an event. Returns whether it did.
     #[inline]
     fn hear_at_once<G: EtcdEnv>(
         &mut self,
