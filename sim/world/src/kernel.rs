@@ -1,7 +1,8 @@
-//! The base of the simulated world: virtual time and the hash chain of a run.
+//! The base of the simulated world: virtual time, frequent draws, and the hash chain of a run.
 //!
 //! Must not know what the events mean.
 
+pub(crate) mod draws;
 mod queue;
 
 pub use queue::SimQueue;
@@ -29,7 +30,9 @@ impl HashChain {
     #[inline]
     pub fn add(&mut self, what: u64, when: u64) {
         let word = what.wrapping_mul(0xD6E8_FEB8_6659_FD93) ^ when.rotate_left(32);
-        self.state = mix(self.state ^ word);
+        // One round of a mix, which loses nothing either. `hash` makes a whole one.
+        let product = (self.state ^ word).wrapping_mul(0x94D0_49BB_1331_11EB);
+        self.state = product ^ product >> 32;
         self.links += 1;
     }
 

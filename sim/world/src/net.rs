@@ -15,6 +15,7 @@ pub use faults::{LinkEffect, NetFaultId};
 pub use flow::FlowLimits;
 
 use crate::ids::EndpointId;
+use crate::kernel::draws::below;
 use faults::{FaultyLinks, NetFaults};
 use paths::PathLengths;
 use quorate_engine::catalog::Distances;
@@ -76,6 +77,10 @@ struct NetLink {
     draws: SeededRng,
     /// The [`SimNet::version`] in which it was found to be direct, open and without a fault.
     plain_in: u64,
+    /// The path of the link in the other direction.
+    back: paths::PathLength,
+    /// The version in which both were found to be so.
+    both_plain_in: u64,
 }
 
 /// The network. Two endpoints have a link once a packet was sent: most pairs of a large cluster
@@ -188,16 +193,18 @@ impl SimNet {
     /// The same for a packet and its answer.
     #[inline(always)]
     pub fn round_trip(&mut self, now: Time, from: EndpointId, to: EndpointId) -> Option<Span> {
-        let (Some(there), Some(back)) = (self.plain_link(from, to), self.plain_link(to, from))
+        let link = self
+            .link_index(from, to)
+            .and_then(|index| self.links.get_mut(index));
+        let Some(NetLink {
+            path, back, draws, ..
+        }) = link.filter(|link| link.both_plain_in == self.version)
         else {
             return self.routed_round_trip(now, from, to);
         };
-        let back = self.links[back].path;
-        let NetLink { path, draws, .. } = &mut self.links[there];
         // Each half of the bits draws one jitter.
         let bits = draws.bits();
-        let jitter = |bits: u64, most: Span| ((u128::from(bits) * u128::from(most.0)) >> 64) as u64;
-        let jitters = jitter(bits, path.jitter) + jitter(bits << 32, back.jitter);
+        let jitters = below(bits, path.jitter.0) + below(bits << 32, back.jitter.0);
         Some(Span(path.delay.0 + back.delay.0 + jitters))
     }
 
@@ -205,14 +212,23 @@ impl SimNet {
     fn routed_round_trip(&mut self, now: Time, from: EndpointId, to: EndpointId) -> Option<Span> {
         let there = self.packet_delay(now, from, to);
         let back = self.packet_delay(now, to, from);
+        if let (Some(link), Some(_)) = (self.plain_link(from, to), self.plain_link(to, from)) {
+            self.links[link].both_plain_in = self.version;
+        }
         Some(there? + back?)
     }
 
     /// The index of a link that is known to be direct, open and without a fault. Most packets take such a link.
     #[inline(always)]
     fn plain_link(&self, from: EndpointId, to: EndpointId) -> Option<usize> {
-        let index = *self.links_of[usize::from(from)].to.get(usize::from(to))? as usize;
+        let index = self.link_index(from, to)?;
         (self.links.get(index)?.plain_in == self.version).then_some(index)
+    }
+
+    /// None, or beyond all links, if there is no such link.
+    #[inline(always)]
+    fn link_index(&self, from: EndpointId, to: EndpointId) -> Option<usize> {
+        Some(*self.links_of[usize::from(from)].to.get(usize::from(to))? as usize)
     }
 
     #[inline(never)]
@@ -288,10 +304,15 @@ impl SimNet {
 
     /// The same for both directions.
     #[must_use]
-    #[inline]
+    #[inline(always)]
     pub fn is_open_both_ways(&self, now: Time, a: EndpointId, b: EndpointId) -> bool {
         let is_calm = !self.is_disturbed(now) && !self.has_detours() && !self.has_hubs();
-        is_calm || (self.is_open(now, a, b) && self.is_open(now, b, a))
+        is_calm || self.has_open_routes(now, a, b)
+    }
+
+    #[inline(never)]
+    fn has_open_routes(&self, now: Time, a: EndpointId, b: EndpointId) -> bool {
+        self.is_open(now, a, b) && self.is_open(now, b, a)
     }
 
     #[inline(never)]
@@ -411,6 +432,8 @@ impl SimNet {
             path: self.path(from, to),
             draws: self.seed.stream_of(key, "link"),
             plain_in: 0,
+            back: self.path(to, from),
+            both_plain_in: 0,
         });
         let links = &mut self.links_of[from].to;
         if links.len() <= to {

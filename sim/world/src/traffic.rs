@@ -72,8 +72,8 @@ pub struct SimTraffic {
     populations: Vec<PopulationState>,
     journeys: Vec<RequestJourney>,
     free: Vec<u32>,
-    /// Requests that succeed at these times, if nothing changes.
-    answers: VecDeque<(Time, RequestId)>,
+    /// Requests that succeed, if nothing changes.
+    answers: VecDeque<RequestId>,
 }
 
 impl SimTraffic {

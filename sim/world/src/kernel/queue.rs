@@ -23,7 +23,7 @@ pub struct SimQueue<E> {
     now: Time,
     scheduled: u64,
     /// The next one is the last.
-    soon: Vec<(Time, E)>,
+    soon: Vec<(Time, Option<E>)>,
     /// The list takes events when so many were scheduled.
     list_from: u64,
     later: TimingWheel<E>,
@@ -68,7 +68,7 @@ impl<E: Copy> SimQueue<E> {
     }
 
     /// Schedules an event `delay` from now.
-    #[inline]
+    #[inline(always)]
     pub fn after(&mut self, delay: Span, event: E) {
         self.schedule(self.now + delay, event);
     }
@@ -83,30 +83,36 @@ impl<E: Copy> SimQueue<E> {
         self.schedule(at, event);
     }
 
-    #[inline]
+    /// Inlined, so that the event is built in its place and never copied.
+    #[inline(always)]
     fn schedule(&mut self, at: Time, event: E) {
+        *self.reserve(at) = Some(event);
+    }
+
+    #[inline(never)]
+    fn reserve(&mut self, at: Time) -> &mut Option<E> {
         self.scheduled += 1;
-        if at.since(self.now) >= SOON || self.scheduled < self.list_from {
-            *self.later.reserve(self.now.0, at.0) = Some(event);
-            return;
+        if self.soon.len() == FEW {
+            self.empty_list();
         }
-        self.soon.push((at, event));
+        if at.since(self.now) >= SOON || self.scheduled < self.list_from {
+            return self.later.reserve(self.now.0, at.0);
+        }
+        self.soon.push((at, None));
         let list = &mut self.soon[..];
         let mut place = list.len() - 1;
         while place > 0 && list[place - 1].0 <= at {
             list[place] = list[place - 1];
             place -= 1;
         }
-        list[place] = (at, event);
-        if list.len() > FEW {
-            self.empty_list();
-        }
+        list[place].0 = at;
+        &mut list[place].1
     }
 
     #[cold]
     fn empty_list(&mut self) {
         while let Some((at, event)) = self.soon.pop() {
-            *self.later.reserve(self.now.0, at.0) = Some(event);
+            *self.later.reserve(self.now.0, at.0) = event;
         }
         self.list_from = self.scheduled + PAUSE;
     }
@@ -142,12 +148,12 @@ impl<E: Copy> SimQueue<E> {
             Some((at, _)) if *at < later || self.later.len() == 0 => {
                 self.soon.pop_if(|(at, _)| *at <= until)?
             }
-            _ if later <= until => (later, self.later.pop()?),
+            _ if later <= until => (later, Some(self.later.pop()?)),
             _ => return None,
         };
         assert!(at >= self.now, "time went backwards");
         self.now = at;
-        Some(event)
+        event
     }
 }
 

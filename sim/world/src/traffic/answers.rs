@@ -9,16 +9,17 @@ use quorate_engine::time::{Span, Time};
 
 impl SimTraffic {
     /// The next step of a request comes after this time, unless its deadline ends it before.
-    #[inline]
+    #[inline(always)]
     pub(super) fn wake_after<G: TrafficEnv>(&mut self, env: &mut G, slot: u32, wait: Span) {
-        let journey = &self.journeys[slot as usize];
+        let journey = &mut self.journeys[slot as usize];
         let (at, request) = (env.now() + wait, journey.id);
         if at >= journey.deadline {
             return;
         }
         let stats = &self.populations[usize::from(journey.population)].stats;
         if journey.will_succeed(&self.front_end) && !stats.awaits_success() {
-            self.answers.push_back((at, request));
+            journey.answered_at = at;
+            self.answers.push_back(request);
         } else {
             env.after(wait, TrafficEvent::Wake { request });
         }
@@ -27,8 +28,11 @@ impl SimTraffic {
     /// Counts the first answers, as far as they have arrived.
     #[inline]
     pub(super) fn count_first_answers(&mut self, now: Time) {
-        while let Some((at, request)) = self.answers.pop_front_if(|(at, _)| *at <= now) {
-            self.count_answer(at, request);
+        while let Some(&request) = self.answers.front()
+            && self.answered_at(request) <= now
+        {
+            self.answers.pop_front();
+            self.count_answer(request);
         }
     }
 
@@ -36,7 +40,7 @@ impl SimTraffic {
     pub fn count_answers(&mut self, now: Time) {
         for _ in 0..self.answers.len() {
             match self.answers.pop_front().expect("counted") {
-                (at, request) if at <= now => self.count_answer(at, request),
+                request if self.answered_at(request) <= now => self.count_answer(request),
                 later => self.answers.push_back(later),
             }
         }
@@ -46,13 +50,19 @@ impl SimTraffic {
     pub(super) fn watch_answers<G: TrafficEnv>(&mut self, env: &mut G) {
         let now = env.now();
         self.count_answers(now);
-        for (at, request) in self.answers.drain(..) {
-            env.after(at.since(now), TrafficEvent::Wake { request });
+        while let Some(request) = self.answers.pop_front() {
+            let wait = self.answered_at(request).since(now);
+            env.after(wait, TrafficEvent::Wake { request });
         }
     }
 
     #[inline]
-    fn count_answer(&mut self, at: Time, request: RequestId) {
+    fn answered_at(&self, request: RequestId) -> Time {
+        self.journeys[request.slot as usize].answered_at
+    }
+
+    #[inline(always)]
+    fn count_answer(&mut self, request: RequestId) {
         let journey = &mut self.journeys[request.slot as usize];
         assert!(
             journey.is_open && journey.id == request,
@@ -61,7 +71,7 @@ impl SimTraffic {
         journey.is_open = false;
         self.free.push(request.slot);
         let stats = &mut self.populations[usize::from(journey.population)].stats;
-        let change = stats.succeed(journey.started, at);
+        let change = stats.succeed(journey.started, journey.answered_at);
         assert!(change == ServiceChange::Same, "nobody waited for it");
     }
 }

@@ -5,6 +5,7 @@
 //! that a fault does not change the draws of other requests.
 
 use crate::ids::{EndpointId, RecordId, RoleId};
+use crate::kernel::draws::below;
 use crate::traffic::connect::{ClientOs, HappyEyeballs};
 use crate::traffic::env::{RequestId, RequestKind, TrafficEnv, TrafficEvent};
 use crate::traffic::retry::RetrySettings;
@@ -116,6 +117,8 @@ pub(crate) struct PopulationState {
     pub(crate) pending: VecDeque<RequestId>,
     pub(crate) deadline_armed: bool,
     gaps: SeededRng,
+    /// Drawn one request ahead, so that the queue of events need not wait for the logarithm.
+    coming_gap: Span,
     request_seeds: SeededRng,
     weight: u64,
 }
@@ -130,13 +133,13 @@ pub(crate) struct RequestDraw {
 
 /// The `n`-th draw below `limit` of the request with this seed.
 pub(crate) fn draw(rng: u64, n: u64, limit: u64) -> u64 {
-    let bits = mix(rng.wrapping_add(n.wrapping_mul(0x9E37_79B9_7F4A_7C15)));
-    ((u128::from(bits) * u128::from(limit)) >> 64) as u64
+    below(
+        mix(rng.wrapping_add(n.wrapping_mul(0x9E37_79B9_7F4A_7C15))),
+        limit,
+    )
 }
 
-/// The draws of a request by purpose.
-const OS: u64 = 1;
-const RESOLVER: u64 = 2;
+/// The draws of a request by purpose. The halves of its seed choose its system and its resolver.
 const KEEP_ALIVE: u64 = 3;
 const CONNECTION: u64 = 4;
 /// Further draws order the addresses: one for each position.
@@ -152,13 +155,15 @@ impl PopulationState {
             settings.interval > Span::ZERO,
             "requests without a gap between them"
         );
+        let mut gaps = seed.stream_of(u64::from(number), "traffic-arrivals");
         Self {
             stats: RequestStats::default(),
             connections: vec![None; usize::from(settings.connections)],
             start: 0,
             pending: VecDeque::new(),
             deadline_armed: false,
-            gaps: seed.stream_of(u64::from(number), "traffic-arrivals"),
+            coming_gap: gaps.exponential(settings.interval),
+            gaps,
             request_seeds: seed.stream_of(u64::from(number), "traffic-requests"),
             weight,
             settings,
@@ -187,7 +192,10 @@ impl PopulationState {
     #[inline]
     pub(crate) fn next_gap(&mut self) -> Span {
         match self.settings.arrivals {
-            Arrivals::Poisson => self.gaps.exponential(self.settings.interval),
+            Arrivals::Poisson => {
+                let later = self.gaps.exponential(self.settings.interval);
+                std::mem::replace(&mut self.coming_gap, later)
+            }
             Arrivals::Regular => self.settings.interval,
         }
     }
@@ -195,7 +203,7 @@ impl PopulationState {
     #[inline]
     pub(crate) fn next_request(&mut self, resolvers: u16) -> RequestDraw {
         let rng = self.request_seeds.bits();
-        let mut ticket = draw(rng, OS, self.weight);
+        let mut ticket = below(rng, self.weight);
         let mut os = self.settings.os_mix[0].0;
         for &(candidate, weight) in &self.settings.os_mix {
             os = candidate;
@@ -210,7 +218,7 @@ impl PopulationState {
         RequestDraw {
             seed: rng,
             os,
-            resolver: draw(rng, RESOLVER, u64::from(resolvers)) as u16,
+            resolver: below(rng << 32, u64::from(resolvers)) as u16,
             connection: keeps.then(|| draw(rng, CONNECTION, lines) as u16),
         }
     }

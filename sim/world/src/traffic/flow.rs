@@ -58,19 +58,13 @@ impl SimTraffic {
     pub(super) fn advance<G: TrafficEnv>(&mut self, env: &mut G, slot: u32) {
         let journey = &mut self.journeys[slot as usize];
         let settings = &self.populations[usize::from(journey.population)].settings;
-        let mut ahead = Span::ZERO;
-        let wait = loop {
-            match journey.step(settings, &mut self.front_end, env, ahead) {
-                JourneyStep::On(takes) => ahead += takes,
-                JourneyStep::Wait(takes) => break ahead + takes,
-                JourneyStep::Park => return,
-                JourneyStep::Done(outcome) if ahead == Span::ZERO => {
-                    return self.finish(env, slot, outcome);
-                }
-                JourneyStep::Done(outcome) => {
-                    journey.end_later(outcome);
-                    break ahead;
-                }
+        let wait = match journey.run(settings, &mut self.front_end, env) {
+            (JourneyStep::On(takes) | JourneyStep::Wait(takes), ahead) => ahead + takes,
+            (JourneyStep::Park, _) => return,
+            (JourneyStep::Done(outcome), Span::ZERO) => return self.finish(env, slot, outcome),
+            (JourneyStep::Done(outcome), ahead) => {
+                journey.end_later(outcome);
+                ahead
             }
         };
         self.wake_after(env, slot, wait);

@@ -11,8 +11,8 @@ use crate::ids::EndpointId;
 use crate::traffic::FrontEnd;
 use crate::traffic::clients::{KeptConnection, PopulationSettings, RequestDraw};
 use crate::traffic::connect::ClientOs;
-use crate::traffic::dns::AddressList;
 use crate::traffic::env::{RequestId, TrafficEnv};
+use crate::traffic::resolver::AnswerId;
 use crate::traffic::stats::RequestError;
 use quorate_engine::random::mix;
 use quorate_engine::time::{Span, Time};
@@ -72,13 +72,15 @@ pub(crate) struct RequestJourney {
     pub(crate) os: ClientOs,
     pub(crate) started: Time,
     pub(crate) deadline: Time,
+    /// When its answer arrives, if that needs no event.
+    pub(crate) answered_at: Time,
     pub(crate) kept_connection: Option<u16>,
     /// Failed attempts that its client did not accept.
     pub(crate) retries: u8,
     seed: u64,
     resolver: u16,
     stage: JourneyStage,
-    answer: AddressList,
+    answer: AnswerId,
     dual_stack: bool,
     attempt: u8,
     attempt_started: Time,
@@ -117,12 +119,13 @@ impl RequestJourney {
             os: draw.os,
             started,
             deadline,
+            answered_at: started,
             kept_connection: draw.connection,
             retries: 0,
             seed: draw.seed,
             resolver: draw.resolver,
             stage,
-            answer: AddressList::default(),
+            answer: AnswerId::default(),
             dual_stack: false,
             attempt: 0,
             attempt_started: started,
@@ -213,33 +216,39 @@ impl RequestJourney {
         self.client_trip + self.backend_trip
     }
 
-    /// One step, `ahead` of the global clock.
-    pub(crate) fn step<G: TrafficEnv>(
+    /// Takes steps until it has to wait or has ended. Returns the last one, and how far it began ahead of the clock.
+    #[inline]
+    pub(crate) fn run<G: TrafficEnv>(
         &mut self,
         settings: &PopulationSettings,
         front_end: &mut FrontEnd,
         env: &mut G,
-        ahead: Span,
-    ) -> JourneyStep {
-        match self.stage {
-            JourneyStage::Reuse => self.reuse(settings, front_end, env),
-            JourneyStage::Resolve { silences } => {
-                self.resolve(settings, front_end, env, ahead, silences)
-            }
-            JourneyStage::Connect => self.connect(settings, front_end, env, ahead),
-            JourneyStage::Dial => self.dial(settings, front_end, env, ahead),
-            JourneyStage::Travel => self.travel(settings, env),
-            JourneyStage::Serve { sent_again } => {
-                self.serve(settings, front_end, env, ahead, sent_again)
-            }
-            JourneyStage::Return { ok, sent_again } => {
-                self.receive(settings, front_end, env, ok, sent_again)
-            }
-            JourneyStage::Ended(outcome) => JourneyStep::Done(outcome),
-            JourneyStage::Waiting => {
-                unreachable!("a request that waits for the world has no timer")
-            }
-            JourneyStage::BackOff => unreachable!("a pause ends with the next attempt"),
+    ) -> (JourneyStep, Span) {
+        let mut ahead = Span::ZERO;
+        macro_rules! step {
+            ($stage:pat => $step:expr) => {
+                if let $stage = self.stage {
+                    match $step {
+                        JourneyStep::On(takes) => ahead += takes,
+                        last => return (last, ahead),
+                    }
+                }
+            };
+        }
+        // In the order of a request without faults, which needs one pass.
+        loop {
+            step!(JourneyStage::Reuse => self.reuse(settings, front_end, env));
+            step!(JourneyStage::Resolve { silences } => self.resolve(settings, front_end, env, ahead, silences));
+            step!(JourneyStage::Connect => self.connect(settings, front_end, env, ahead));
+            step!(JourneyStage::Dial => self.dial(settings, front_end, env, ahead));
+            step!(JourneyStage::Travel => self.travel(settings, env));
+            step!(JourneyStage::Serve { sent_again } => self.serve(settings, front_end, env, ahead, sent_again));
+            step!(JourneyStage::Return { ok, sent_again } => self.receive(settings, front_end, env, ok, sent_again));
+            step!(JourneyStage::Ended(outcome) => JourneyStep::Done(outcome));
+            assert!(
+                !matches!(self.stage, JourneyStage::Waiting | JourneyStage::BackOff),
+                "a request that waits for the world or pauses takes no step"
+            );
         }
     }
 

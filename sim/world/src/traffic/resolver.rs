@@ -4,7 +4,7 @@
 //! spread over the TTL. Must not know what clients do with an answer. An application with its own
 //! cache (a JVM keeps answers for 30 s, or for ever) is a group with a minimum TTL.
 
-use crate::ids::RecordId;
+use crate::ids::{EndpointId, RecordId};
 use crate::traffic::dns::{AddressList, SimDns};
 use crate::traffic::env::{PathEnd, TrafficEnv};
 use quorate_engine::random::Seed;
@@ -70,9 +70,36 @@ impl Default for ResolverSettings {
     }
 }
 
+/// A list of addresses that a name server has given. By default the empty one.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+pub(crate) struct AnswerId(u32);
+
+/// All different answers so far. They are few, and caches and requests only keep their numbers.
+#[derive(Debug, Clone)]
+struct KnownAnswers(Vec<AddressList>);
+
+impl Default for KnownAnswers {
+    fn default() -> Self {
+        Self(vec![AddressList::default()])
+    }
+}
+
+impl KnownAnswers {
+    fn id_of(&mut self, answer: AddressList) -> AnswerId {
+        let known = self
+            .0
+            .iter()
+            .rposition(|known| known.machines() == answer.machines());
+        AnswerId(known.unwrap_or_else(|| {
+            self.0.push(answer);
+            self.0.len() - 1
+        }) as u32)
+    }
+}
+
 #[derive(Debug, Clone, Copy, Default)]
 struct CachedAnswer {
-    answer: AddressList,
+    answer: AnswerId,
     expires: Time,
     /// The name servers count as dead until then.
     dead_until: Time,
@@ -80,23 +107,27 @@ struct CachedAnswer {
     turn: u16,
 }
 
-#[derive(Debug, Clone, Default)]
-struct ResolverState {
-    extends: bool,
-    entries: Vec<CachedAnswer>,
-}
-
 #[derive(Debug, Clone)]
 struct ResolverGroup {
     settings: ResolverSettings,
-    resolvers: Vec<ResolverState>,
+    /// Whether each resolver extends the TTL.
+    extends: Vec<bool>,
+    /// By record, then by resolver.
+    entries: Vec<CachedAnswer>,
+}
+
+impl ResolverGroup {
+    #[inline]
+    fn place(&self, resolver: u16, record: RecordId) -> usize {
+        usize::from(record) * self.extends.len() + usize::from(resolver)
+    }
 }
 
 /// The result of a query.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum LookupResult {
     /// An answer after this time.
-    Answer(AddressList, Span),
+    Answer(AnswerId, Span),
     /// No answer: ask again after this time.
     Retry(Span),
     /// The name servers are frozen and keep the query: they answer when they run again.
@@ -109,6 +140,7 @@ pub(crate) enum LookupResult {
 #[derive(Debug, Clone, Default)]
 pub(crate) struct ResolverGroups {
     groups: Vec<ResolverGroup>,
+    answers: KnownAnswers,
 }
 
 impl ResolverGroups {
@@ -117,15 +149,11 @@ impl ResolverGroups {
         assert!(settings.resolvers > 0, "a group without resolvers");
         let number = self.groups.len() as u64;
         let mut stream = seed.stream_of(number, "resolver-extends-ttl");
-        let resolvers = (0..settings.resolvers)
-            .map(|_| ResolverState {
-                extends: stream.chance(settings.extending_share),
-                entries: Vec::new(),
-            })
-            .collect();
+        let extends = (0..settings.resolvers).map(|_| stream.chance(settings.extending_share));
         self.groups.push(ResolverGroup {
+            extends: extends.collect(),
+            entries: Vec::new(),
             settings,
-            resolvers,
         });
         number as u16
     }
@@ -135,7 +163,14 @@ impl ResolverGroups {
         self.groups[usize::from(group)].settings.resolvers
     }
 
+    /// The addresses of an answer, in the order of the zone.
+    #[inline]
+    pub(crate) fn addresses(&self, answer: AnswerId) -> &[EndpointId] {
+        self.answers.0[answer.0 as usize].machines()
+    }
+
     /// Resolves a name; `tries` queries of this lookup had no answer before.
+    #[inline]
     pub(crate) fn look_up(
         &mut self,
         env: &mut impl TrafficEnv,
@@ -144,27 +179,39 @@ impl ResolverGroups {
         record: RecordId,
         tries: u8,
     ) -> LookupResult {
+        let known = &self.groups[usize::from(group)];
+        match known.entries.get(known.place(resolver, record)) {
+            Some(cached) if env.now() < cached.expires => {
+                LookupResult::Answer(cached.answer, Span::ZERO)
+            }
+            _ => self.ask(env, dns, (group, resolver), record, tries),
+        }
+    }
+
+    /// Asks the name servers, unless they count as dead.
+    #[inline(never)]
+    fn ask(
+        &mut self,
+        env: &mut impl TrafficEnv,
+        dns: &SimDns,
+        (group, resolver): (u16, u16),
+        record: RecordId,
+        tries: u8,
+    ) -> LookupResult {
         let now = env.now();
-        let ResolverGroup {
-            settings,
-            resolvers,
-        } = &mut self.groups[usize::from(group)];
-        let ResolverState { extends, entries } = &mut resolvers[usize::from(resolver)];
-        let place = usize::from(record);
-        if entries.len() <= place {
-            entries.resize(place + 1, CachedAnswer::default());
+        let group = &mut self.groups[usize::from(group)];
+        let place = group.place(resolver, record);
+        if group.entries.len() <= place {
+            group.entries.resize(place + 1, CachedAnswer::default());
         }
-        let front_end = &mut entries[place];
-        if now < front_end.expires {
-            return LookupResult::Answer(front_end.answer, Span::ZERO);
-        }
-        if now < front_end.dead_until {
-            return stale_or_failed(settings, front_end, now);
+        let (settings, cached) = (&group.settings, &mut group.entries[place]);
+        if now < cached.dead_until {
+            return stale_or_failed(settings, cached, now);
         }
         let record = dns.current_record(record, now);
         // A resolver with a cache begins with the name server that answered last.
         let turn = if settings.caches {
-            front_end.turn
+            cached.turn
         } else {
             tries.into()
         };
@@ -174,21 +221,22 @@ impl ResolverGroups {
         let asks_next =
             dns.is_next_server_down(record, server) || (dns.is_shared(record) && is_silent());
         if tries < settings.attempts && asks_next {
-            front_end.turn = turn.wrapping_add(1);
+            cached.turn = turn.wrapping_add(1);
             return LookupResult::Retry(settings.query_timeout);
         }
         let path = env.round_trip(PathEnd::Client(settings.site), servers);
         let reached = path.filter(|_| !is_silent());
         if let Some(trip) = reached {
             let (answer, ttl) = dns.published(record);
+            let answer = self.answers.id_of(answer);
             let mut kept = ttl.max(settings.ttl_floor);
-            if *extends {
+            if group.extends[usize::from(resolver)] {
                 kept = kept.max(settings.extended_ttl);
             }
             if !settings.caches {
                 return LookupResult::Answer(answer, trip);
             }
-            *front_end = CachedAnswer {
+            *cached = CachedAnswer {
                 answer,
                 expires: now + trip + kept,
                 dead_until: Time::ZERO,
@@ -202,20 +250,16 @@ impl ResolverGroups {
         if tries < settings.attempts {
             return LookupResult::Retry(settings.query_timeout);
         }
-        front_end.dead_until = now + settings.failure_ttl;
-        stale_or_failed(settings, front_end, now)
+        cached.dead_until = now + settings.failure_ttl;
+        stale_or_failed(settings, cached, now)
     }
 }
 
 /// The result while the name servers count as dead.
-fn stale_or_failed(
-    settings: &ResolverSettings,
-    front_end: &CachedAnswer,
-    now: Time,
-) -> LookupResult {
+fn stale_or_failed(settings: &ResolverSettings, cached: &CachedAnswer, now: Time) -> LookupResult {
     match settings.stale {
-        Some(stale) if !front_end.answer.is_empty() && now < front_end.expires + stale => {
-            LookupResult::Answer(front_end.answer, Span::ZERO)
+        Some(stale) if cached.answer != AnswerId::default() && now < cached.expires + stale => {
+            LookupResult::Answer(cached.answer, Span::ZERO)
         }
         Some(_) | None => LookupResult::Failed,
     }

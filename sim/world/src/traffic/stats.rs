@@ -174,6 +174,7 @@ impl RequestStats {
         self.failing || self.open_marks > 0
     }
 
+    #[inline]
     pub(crate) fn succeed(&mut self, start: Time, end: Time) -> ServiceChange {
         self.ok += 1;
         let took_us = (end.since(start).0 / 1_000).max(1);
@@ -187,10 +188,12 @@ impl RequestStats {
                 }
             }
         }
-        let last = self.failures.last().map_or(Time::ZERO, |failed| failed.end);
-        if self.failing && start >= last + CALM {
+        if self.failing
+            && let Some(last) = self.failures.last()
+            && start >= last.end + CALM
+        {
             self.failing = false;
-            return ServiceChange::Recovers { since: last };
+            return ServiceChange::Recovers { since: last.end };
         }
         ServiceChange::Same
     }

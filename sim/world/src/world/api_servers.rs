@@ -58,7 +58,7 @@ impl SharedState {
     /// Whether the machine's API server accepts connections.
     pub(crate) fn api_listens(&self, endpoint: EndpointId) -> bool {
         let begun = |machine: &SimMachine| {
-            machine.runs() && machine.api_from.is_some_and(|at| at <= self.now())
+            self.runs(endpoint) && machine.api_from.is_some_and(|at| at <= self.now())
         };
         self.machine(endpoint).is_some_and(begun)
             && self.process_state(endpoint, FaultProcess::KubeApiserver) != ProcessState::Dead

@@ -66,7 +66,7 @@ impl SharedState {
     /// Names a node that has lost the trust of this one. Workers have no connections among themselves.
     pub(super) fn distrust(&self, endpoint: EndpointId) -> Option<String> {
         let node = |endpoint: EndpointId| {
-            let machine = self.machine(endpoint).filter(|machine| machine.alive)?;
+            let machine = self.living_machine(endpoint)?;
             Some((machine.authorities?, &machine.label))
         };
         let (own, label) = node(endpoint)?;

@@ -33,13 +33,13 @@ impl etcd::EtcdEnv for WorldEtcdEnv<'_> {
         self.shared.now()
     }
 
-    #[inline]
+    #[inline(always)]
     fn after(&mut self, delay: Span, event: EtcdEvent) {
         let cluster = self.shared.former_clusters;
         self.shared.after(delay, WorldEvent::Etcd(cluster, event));
     }
 
-    #[inline]
+    #[inline(always)]
     fn message_delay(&mut self, from: MemberId, to: MemberId) -> Option<Span> {
         let (from, to) = (self.shared.machine_of(from), self.shared.machine_of(to));
         if !self.shared.runs(to) {

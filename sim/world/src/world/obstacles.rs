@@ -18,12 +18,11 @@ use std::collections::{BTreeMap, BTreeSet};
 impl WorldView<'_> {
     /// The machines that are off, paused, gone, or cut off by an outage of their provider.
     pub(super) fn lost_machines(&self) -> BTreeSet<EndpointId> {
-        let machines = self.shared.endpoints().zip(&self.shared.machines);
-        let lost = machines.filter_map(|(endpoint, machine)| {
-            let machine = machine.as_ref()?;
-            (self.is_in_outage(endpoint) || !machine.runs()).then_some(endpoint)
-        });
-        lost.collect()
+        let is_lost = |endpoint: &EndpointId| match self.shared.runs(*endpoint) {
+            true => self.is_in_outage(*endpoint),
+            false => self.shared.machine(*endpoint).is_some(),
+        };
+        self.shared.endpoints().filter(is_lost).collect()
     }
 
     /// What is in the way of requests: it changes only with machines and with the timeline.

@@ -131,7 +131,7 @@ impl SharedState {
         endpoint: EndpointId,
         process: FaultProcess,
     ) -> Option<ProcessState> {
-        let machine = self.machine(endpoint).filter(|machine| machine.runs())?;
+        let machine = self.machine(endpoint).filter(|_| self.runs(endpoint))?;
         has_process(machine, process).then(|| machine.processes.state(process))
     }
 
@@ -175,7 +175,7 @@ impl SharedState {
         let container = matches!(process, FaultProcess::Etcd | FaultProcess::KubeApiserver);
         // Without kubelet no container restarts, and nothing does on a paused machine.
         let has_kubelet = state.processes.state(FaultProcess::Kubelet) == ProcessState::Running;
-        if state.paused || container && !has_kubelet {
+        if !self.runs(endpoint) || container && !has_kubelet {
             self.after(TRY_AGAIN, WorldEvent::Respawn(endpoint, process, boot));
             return false;
         }

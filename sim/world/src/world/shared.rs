@@ -14,6 +14,7 @@ use super::processes::Processes;
 use crate::etcd::MemberId;
 use crate::fault::FaultProcess;
 use crate::ids::EndpointId;
+use crate::kernel::draws::write_time;
 use crate::kernel::{HashChain, SimQueue};
 use crate::net::{EndpointPlace, NetEndpoint, NetFaultId, SimNet};
 use crate::timeline::{TimelineNote, TimelineTrack};
@@ -48,8 +49,6 @@ pub(crate) struct SimMachine {
     /// `control-htz/1`: the id without the cluster's name.
     pub(crate) label: String,
     pub(crate) place: EndpointPlace,
-    pub(crate) alive: bool,
-    pub(crate) paused: bool,
     /// When its API server begins to serve; `None`: no pod of one runs. Changed by
     /// [`SharedState::set_api_from`].
     pub(crate) api_from: Option<Time>,
@@ -82,11 +81,12 @@ pub(crate) struct SimMachine {
     pub(crate) processes: Processes,
 }
 
-impl SimMachine {
-    /// Whether its processes run.
-    pub(crate) fn runs(&self) -> bool {
-        self.alive && !self.paused
-    }
+/// Whether a machine is on, and whether its processes run.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum MachinePower {
+    Off,
+    Paused,
+    Running,
 }
 
 /// The state that all models share.
@@ -99,6 +99,8 @@ pub(crate) struct SharedState {
     pub(crate) net: SimNet,
     /// Machines by endpoint; `None` for endpoints that are no machines.
     pub(crate) machines: Vec<Option<SimMachine>>,
+    /// By endpoint; off for one that is no machine. Apart from the machines, because every packet asks for it.
+    power: Vec<MachinePower>,
     /// Machines with the pod of an API server.
     pub(super) api_servers: BTreeSet<EndpointId>,
     /// The endpoint of the current machine of each id.
@@ -155,6 +157,7 @@ impl SharedState {
             chain,
             net,
             machines: vec![None],
+            power: vec![MachinePower::Off],
             api_servers: BTreeSet::new(),
             by_machine: BTreeMap::new(),
             sites: Vec::new(),
@@ -195,7 +198,7 @@ impl SharedState {
         self.fsync_median
     }
 
-    #[inline]
+    #[inline(always)]
     pub(crate) fn after(&mut self, delay: Span, event: WorldEvent) {
         self.queue.after(delay, event);
     }
@@ -235,6 +238,7 @@ impl SharedState {
     /// Adds an endpoint that is not a machine.
     pub(crate) fn add_endpoint(&mut self, endpoint: NetEndpoint) -> EndpointId {
         self.machines.push(None);
+        self.power.push(MachinePower::Off);
         let number = self.net.add(endpoint);
         assert_eq!(
             usize::from(number) + 1,
@@ -261,12 +265,11 @@ impl SharedState {
             behind_nat,
         };
         let number = self.net.add_under_faults(endpoint, |fault| sides[&fault]);
+        self.power.push(MachinePower::Running);
         self.machines.push(Some(SimMachine {
             id: machine.clone(),
             label: label(machine),
             place,
-            alive: true,
-            paused: false,
             api_from: None,
             is_aside: false,
             has_etcd_pod: false,
@@ -314,8 +317,25 @@ impl SharedState {
         self.by_machine.get(machine).copied()
     }
 
+    /// Whether it is a machine whose processes run.
+    #[inline]
     pub(crate) fn runs(&self, endpoint: EndpointId) -> bool {
-        self.machine(endpoint).is_some_and(SimMachine::runs)
+        self.power.get(usize::from(endpoint)) == Some(&MachinePower::Running)
+    }
+
+    /// Whether it is a machine that is on. It may be paused.
+    pub(crate) fn is_alive(&self, endpoint: EndpointId) -> bool {
+        let power = self.power.get(usize::from(endpoint));
+        power.is_some_and(|power| *power != MachinePower::Off)
+    }
+
+    /// The machine, if it is on.
+    pub(crate) fn living_machine(&self, endpoint: EndpointId) -> Option<&SimMachine> {
+        self.machine(endpoint).filter(|_| self.is_alive(endpoint))
+    }
+
+    pub(super) fn set_power(&mut self, endpoint: EndpointId, power: MachinePower) {
+        self.power[usize::from(endpoint)] = power;
     }
 
     /// The etcd member on a machine.
@@ -371,13 +391,14 @@ impl SharedState {
         self.members[member.index()]
     }
 
-    /// The duration of a synced write: lognormal, with a 99th percentile of about four medians.
+    /// The duration of a synced write.
     pub(crate) fn fsync(&mut self, member: MemberId) -> Span {
-        let usually = self.disks[member.index()].lognormal(self.fsync_median, 0.6);
+        let usually = write_time(self.fsync_median, self.disks[member.index()].bits());
         self.log_write(self.machine_of(member), usually)
     }
 
-    /// The service time of a request: exponential around a mean.
+    /// The service time of a request: within half of a mean around it.
+    #[inline(always)]
     pub(crate) fn service(&mut self, mean: Span) -> Span {
         Span(mean.0 / 2 + self.services.below(mean.0))
     }
@@ -407,10 +428,6 @@ pub(crate) fn label(machine: &ResourceId) -> String {
     text.split_once('/')
         .map_or(text, |(_, rest)| rest)
         .to_owned()
-}
-
-pub(super) fn pool_of(machine: &ResourceId) -> Option<&str> {
-    Some(machine.pool()).filter(|pool| !pool.is_empty())
 }
 
 /// An endpoint with the same round trip to all others.

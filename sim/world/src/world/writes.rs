@@ -10,7 +10,7 @@ use crate::etcd::{MemberId, SimEtcd};
 use crate::ids::EndpointId;
 use crate::traffic::RequestId;
 use quorate_engine::time::Span;
-use std::collections::BTreeMap;
+use std::collections::VecDeque;
 
 /// The processor time of an API server for a write, like the one for a read. kube-apiserver 1.34.3
 /// needed 3.1 ms for each of 600 updates of a ConfigMap, on a busy machine. An ordinary processor needs
@@ -20,7 +20,8 @@ const API_WRITE: Span = Span::from_ms(2);
 /// The writes under way in etcd, with the requests that wait for them.
 #[derive(Debug, Clone, Default)]
 pub(super) struct ApiWrites {
-    open: BTreeMap<u64, RequestId>,
+    /// In the order of their numbers.
+    open: VecDeque<(u64, RequestId)>,
     /// The number of the last write.
     last: u64,
 }
@@ -60,7 +61,7 @@ impl ApiWrites {
             .propose(&mut WorldEtcdEnv { shared }, member, self.last)
             .is_ok();
         if is_taken {
-            self.open.insert(self.last, request);
+            self.open.push_back((self.last, request));
         }
         is_taken
     }
@@ -78,7 +79,8 @@ impl ApiWrites {
             true => shared.apply_write(shared.machine_of(member)),
             false => Span::ZERO,
         };
-        let request = self.open.remove(&write)?;
+        let at = self.open.binary_search_by_key(&write, |(write, _)| *write);
+        let (_, request) = self.open.remove(at.ok()?)?;
         if wait == Span::ZERO {
             return Some(request);
         }
@@ -88,6 +90,6 @@ impl ApiWrites {
 
     /// Removes and returns the requests of all writes under way.
     pub(super) fn take_all(&mut self) -> Vec<RequestId> {
-        std::mem::take(&mut self.open).into_values().collect()
+        self.open.drain(..).map(|(_, request)| request).collect()
     }
 }

@@ -17,11 +17,13 @@ use quorate_engine::time::Span;
 
 impl SimEtcd {
     /// Carries out what follows from a member's last step. To be called after every step.
+    #[inline(never)]
     pub(super) fn settle<G: EtcdEnv>(&mut self, env: &mut G, member: MemberId) {
         self.process_outbox(env, member);
         self.await_tick(env, member);
     }
 
+    #[inline(always)]
     fn process_outbox<G: EtcdEnv>(&mut self, env: &mut G, member: MemberId) {
         self.observe(env, member);
         if self.processes[member.index()]
@@ -112,11 +114,12 @@ impl SimEtcd {
 
     /// Whether a message that takes so long would tell a leader only what it knows. That is most responses, and they
     /// need no event.
-    #[inline]
+    #[inline(always)]
     fn is_no_news(&self, message: &RaftMessage, delay: Span) -> bool {
         let receiver = &self.processes[message.to.index()];
         let until_check = receiver.member.knows_for_ticks(message);
-        receiver.power == super::MemberRunState::On
+        until_check > 0
+            && receiver.power == super::MemberRunState::On
             && delay < self.options.tick().times(until_check.into())
     }
 

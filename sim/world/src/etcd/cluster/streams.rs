@@ -72,6 +72,7 @@ impl PeerStreams {
 
 impl SimEtcd {
     /// How long a message takes that is sent now; `None` if it is lost, which breaks the stream.
+    #[inline]
     pub(super) fn delay<G: EtcdEnv>(
         &mut self,
         env: &mut G,
@@ -92,6 +93,7 @@ impl SimEtcd {
         Some(arrival.since(now))
     }
 
+    #[cold]
     fn break_stream<G: EtcdEnv>(&mut self, env: &mut G, from: MemberId, to: MemberId) {
         let stream = self.streams.get(from, to);
         if stream.up.take().is_some() {

@@ -46,10 +46,4 @@ impl AddressList {
     pub fn machines(&self) -> &[EndpointId] {
         &self.machines[..self.len()]
     }
-
-    /// The addresses, to change their order.
-    pub(crate) fn machines_mut(&mut self) -> &mut [EndpointId] {
-        let len = self.len();
-        &mut self.machines[..len]
-    }
 }

@@ -5,9 +5,8 @@ use crate::ids::EndpointId;
 use crate::traffic::FrontEnd;
 use crate::traffic::clients::{ClientTarget, ORDER, PopulationSettings, draw};
 use crate::traffic::connect::HappyEyeballs;
-use crate::traffic::dns::AddressList;
 use crate::traffic::env::{MachineService, PathEnd, TrafficEnv};
-use crate::traffic::resolver::LookupResult;
+use crate::traffic::resolver::{AnswerId, LookupResult};
 use crate::traffic::stats::RequestError;
 use quorate_engine::time::Span;
 
@@ -21,7 +20,7 @@ impl RequestJourney {
         silences: u8,
     ) -> JourneyStep {
         let (answer, takes) = match settings.target {
-            ClientTarget::LoadBalancer(machine) => (AddressList::of([machine]), Span::ZERO),
+            ClientTarget::LoadBalancer(_) => (AnswerId::default(), Span::ZERO),
             ClientTarget::Name(record) => {
                 let resolver = (settings.resolvers, self.resolver);
                 let resolvers = &mut front_end.resolvers;
@@ -41,41 +40,60 @@ impl RequestJourney {
                 }
             }
         };
-        if answer.is_empty() {
+        self.answer = answer;
+        if self.addresses(settings, front_end).is_empty() {
             return JourneyStep::Done(Err(RequestError::Dns));
         }
-        self.answer = answer;
-        self.put_in_order();
         self.attempt = 0;
         self.attempt_started = env.now() + ahead + takes;
         self.stage = JourneyStage::Connect;
         JourneyStep::On(takes)
     }
 
-    /// Name servers and resolvers permute addresses: each lookup has its own order.
-    fn put_in_order(&mut self) {
-        let rng = self.seed;
-        let machines = self.answer.machines_mut();
-        for place in (1..machines.len()).rev() {
-            let other = draw(rng, ORDER + place as u64, place as u64 + 1);
-            machines.swap(place, other as usize);
+    /// The addresses that it may try.
+    #[inline]
+    fn addresses<'a>(
+        &self,
+        settings: &'a PopulationSettings,
+        front_end: &'a FrontEnd,
+    ) -> &'a [EndpointId] {
+        match &settings.target {
+            ClientTarget::LoadBalancer(machine) => std::slice::from_ref(machine),
+            ClientTarget::Name(_) => front_end.resolvers.addresses(self.answer),
         }
     }
 
+    /// Name servers and resolvers permute addresses: each lookup has its own order, a shuffle by Fisher and Yates.
+    /// This finds the address at one place of it, by undoing the swaps that led there.
+    #[inline]
+    fn in_order(&self, machines: &[EndpointId], place: usize) -> EndpointId {
+        let swapped_with = |place: usize| {
+            let later = (machines.len() - place) as u64;
+            place + draw(self.seed, ORDER + 1 + place as u64, later) as usize
+        };
+        let mut from = swapped_with(place);
+        for earlier in (0..place).rev() {
+            if from == swapped_with(earlier) {
+                from = earlier;
+            }
+        }
+        machines[from]
+    }
+
     /// The address of an attempt, and whether it only has a head start in a race.
-    fn attempted(&self) -> (EndpointId, bool) {
-        let machines = self.answer.machines();
+    #[inline]
+    fn attempted(&self, machines: &[EndpointId]) -> (EndpointId, bool) {
         let attempt = usize::from(self.attempt);
-        if !self.dual_stack {
-            return (machines[attempt], false);
-        }
         // IPv6 and IPv4 in turn, each family in an order of its own.
-        let place = attempt / 2;
-        if attempt % 2 == 1 {
-            return (machines[place], false);
-        }
-        let shift = draw(self.seed, ORDER, machines.len() as u64) as usize;
-        (machines[(place + shift) % machines.len()], true)
+        let (place, head_start) = match (self.dual_stack, attempt % 2) {
+            (false, _) => (attempt, false),
+            (true, 1) => (attempt / 2, false),
+            (true, _) => {
+                let shift = draw(self.seed, ORDER, machines.len() as u64) as usize;
+                ((attempt / 2 + shift) % machines.len(), true)
+            }
+        };
+        (self.in_order(machines, place), head_start)
     }
 
     pub(super) fn connect<G: TrafficEnv>(
@@ -85,7 +103,8 @@ impl RequestJourney {
         env: &mut G,
         ahead: Span,
     ) -> JourneyStep {
-        let (machine, head_start) = self.attempted();
+        let machines = self.addresses(settings, front_end);
+        let ((machine, head_start), count) = (self.attempted(machines), machines.len());
         let timeout = settings.connect_timeout.unwrap_or(Span(u64::MAX));
         let mut limit = timeout.min(self.os.gives_up_after());
         if let (true, HappyEyeballs::DualStack { delay }) = (head_start, settings.happy_eyeballs) {
@@ -93,7 +112,7 @@ impl RequestJourney {
         }
         let elapsed = (env.now() + ahead).since(self.attempt_started);
         if elapsed >= limit {
-            return self.next_address(env, ahead, Span::ZERO, RequestError::ConnectTimeout);
+            return self.next_address(env, count, ahead, Span::ZERO, RequestError::ConnectTimeout);
         }
         let trip = env.round_trip(PathEnd::Client(settings.site), PathEnd::Machine(machine));
         let Some(trip) = trip.filter(|trip| elapsed + *trip < limit) else {
@@ -101,7 +120,7 @@ impl RequestJourney {
             return JourneyStep::Wait(next - elapsed);
         };
         if !env.listens(machine, MachineService::LoadBalancer) {
-            return self.next_address(env, ahead, trip, RequestError::Refused);
+            return self.next_address(env, count, ahead, trip, RequestError::Refused);
         }
         self.load_balancer = machine;
         self.client_trip = trip;
@@ -119,13 +138,14 @@ impl RequestJourney {
     fn next_address<G: TrafficEnv>(
         &mut self,
         env: &G,
+        addresses: usize,
         ahead: Span,
         takes: Span,
         cause: RequestError,
     ) -> JourneyStep {
         self.attempt += 1;
         let families = if self.dual_stack { 2 } else { 1 };
-        if usize::from(self.attempt) == self.answer.len() * families {
+        if usize::from(self.attempt) == addresses * families {
             return self.fail_after(takes, cause);
         }
         self.attempt_started = env.now() + ahead + takes;

@@ -90,6 +90,31 @@ fn one_of_three_connections_tries_the_dead_address_first() {
 }
 
 #[test]
+fn only_living_address_is_first_second_or_third_equally_often() {
+    for dead in [[1, 2], [1, 3], [2, 3]] {
+        let mut lab = TrafficFixture::ingress(4);
+        for machine in dead {
+            lab.power_off(EndpointId(machine));
+        }
+        let clients = lab.clients(PopulationSettings {
+            interval: ms(5),
+            ..PopulationSettings::default()
+        });
+        lab.run(secs(20));
+        lab.traffic.stop(clients);
+        lab.run(secs(10));
+        let stats = lab.traffic.stats(clients);
+        assert_eq!(stats.failed(), 0, "no address is tried twice");
+        for timeouts in 0..3 {
+            let from_us = timeouts * 2_950_000;
+            let count = stats.latency_us().count_between(from_us, from_us + 500_000);
+            let share = count as f64 / stats.ok as f64;
+            assert!((0.30..0.37).contains(&share), "{dead:?}: {share}");
+        }
+    }
+}
+
+#[test]
 fn reopened_path_is_used_at_the_next_retransmission() {
     let mut lab = TrafficFixture::ingress(5);
     lab.power_off(EndpointId(1));

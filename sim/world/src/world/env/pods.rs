@@ -2,6 +2,7 @@
 
 use super::WorldTrafficEnv;
 use crate::ids::{EndpointId, RoleId};
+use crate::kernel::draws::one_of;
 use crate::kube::WorkloadId;
 use crate::traffic::ServedRequest;
 use quorate_engine::random::mix;
@@ -19,6 +20,7 @@ impl WorldTrafficEnv<'_> {
     }
 
     /// Whether packets reach the pod that answers a request.
+    #[inline(always)]
     pub(super) fn reaches_chosen_pod(&self, request: ServedRequest, node: EndpointId) -> bool {
         self.reaches_pod(
             self.workload_of(request),
@@ -40,9 +42,12 @@ impl WorldTrafficEnv<'_> {
     }
 
     /// A node port only translates addresses, so TCP's handshake ends at the pod.
+    #[inline(always)]
     fn reaches_pod(&self, workload: Option<WorkloadId>, node: EndpointId, connection: u64) -> bool {
-        let chosen = self.chosen_pod(workload, node, connection);
-        chosen.is_none_or(|pod| self.reaches_pods_of(node, pod))
+        match self.chosen_pod(workload, node, connection) {
+            Some(pod) => self.reaches_pods_of(node, pod),
+            None => true,
+        }
     }
 
     /// The machine of the pod to which a node leads a connection.
@@ -53,8 +58,7 @@ impl WorldTrafficEnv<'_> {
         node: EndpointId,
         connection: u64,
     ) -> Option<EndpointId> {
-        let pods = self.kube.endpoints(node, workload?);
-        Some(pods[connection.checked_rem(pods.len() as u64)? as usize])
+        one_of(self.kube.endpoints(node, workload?), connection)
     }
 
     /// Whether packets reach every pod that a health check of this role can meet.
@@ -65,7 +69,7 @@ impl WorldTrafficEnv<'_> {
             .all(|pods| self.reaches_pods_of(node, pods[0]))
     }
 
-    #[inline]
+    #[inline(always)]
     pub(super) fn reaches_pods_of(&self, node: EndpointId, machine: EndpointId) -> bool {
         self.shared.runs(machine) && self.shared.is_open_for_pods(node, machine)
     }

@@ -4,6 +4,7 @@ use super::KubeReadEnv;
 use super::traffic::API_READ;
 use crate::etcd::SimEtcd;
 use crate::ids::EndpointId;
+use crate::kernel::draws::one_of;
 use crate::kube::{PodId, SimKube, WorkloadId};
 use crate::serving::{
     self, ContainerState, ReadState, RequestRoute, ServingEvent, ServingNeed, ServingPod,
@@ -37,8 +38,7 @@ impl WorldServingEnv<'_> {
         }
         let machines = self.kube.endpoints(from, workload);
         let pods = self.kube.endpoint_pods(from, workload);
-        let at = pick.checked_rem(machines.len() as u64)? as usize;
-        Some((machines[at], pods[at]))
+        one_of(machines, pick).zip(one_of(pods, pick))
     }
 
     /// Whether a database has no primary that takes requests.

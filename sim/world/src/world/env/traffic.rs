@@ -54,6 +54,7 @@ impl WorldTrafficEnv<'_> {
     }
 
     /// kube-proxy on the first node of a request picks one of the endpoints that it knows.
+    #[inline(always)]
     fn ingress(&mut self, request: ServedRequest, endpoint: EndpointId) -> ServeResult {
         let Some(workload) = self.workload_of(request) else {
             return ServeResult::After(self.answer_time(endpoint));
@@ -96,7 +97,7 @@ impl traffic::TrafficEnv for WorldTrafficEnv<'_> {
         self.shared.now()
     }
 
-    #[inline]
+    #[inline(always)]
     fn after(&mut self, delay: Span, event: TrafficEvent) {
         self.shared.after(delay, WorldEvent::Traffic(event));
     }
@@ -199,6 +200,7 @@ impl traffic::TrafficEnv for WorldTrafficEnv<'_> {
         }
     }
 
+    #[inline(always)]
     fn serve(&mut self, request: ServedRequest, endpoint: EndpointId) -> ServeResult {
         let api = request.kind != RequestKind::Ingress;
         if api && self.is_frozen(endpoint, MachineService::Api) {

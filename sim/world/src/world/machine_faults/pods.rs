@@ -17,7 +17,7 @@ impl SharedState {
     }
 
     /// Whether the network below carries them, too, in both directions.
-    #[inline]
+    #[inline(always)]
     pub(crate) fn is_open_for_pods(&self, from: EndpointId, to: EndpointId) -> bool {
         (self.net.is_open_both_ways(self.now(), from, to) && self.reaches_pod(from, to))
             || from == to

@@ -40,6 +40,7 @@ impl SharedState {
     }
 
     /// The time that a slow processor adds to a message of the machine's etcd member.
+    #[cold]
     pub(crate) fn extra_message_work(&mut self, endpoint: EndpointId) -> Span {
         let now = self.now();
         let Some(machine) = self.machine_faults.0.get_mut(&endpoint) else {

@@ -4,7 +4,6 @@ use super::Observer;
 use crate::ids::EndpointId;
 use crate::sometimes::Sometimes;
 use crate::traffic::TrafficNote;
-use crate::world::shared::pool_of;
 use quorate_engine::resource::{Kind, ResourceId};
 use quorate_engine::seam::{Call, CallResult, ErrorClass, Verb};
 
@@ -70,7 +69,7 @@ impl Observer<'_> {
     fn replaces(&self, new: &ResourceId) -> bool {
         let mut known = self.world.shared.by_machine.iter();
         known.any(|(machine, endpoint)| {
-            pool_of(machine) == pool_of(new) && !self.world.shared.runs(*endpoint)
+            machine.pool() == new.pool() && !self.world.shared.runs(*endpoint)
         })
     }
 }

@@ -8,7 +8,7 @@ use crate::timeline::TimelineTrack;
 use crate::world::SimWorld;
 use crate::world::events::WorldEvent;
 use crate::world::processes::TRY_AGAIN;
-use crate::world::shared::label;
+use crate::world::shared::{MachinePower, label};
 use quorate_engine::resource::{Kind, Resource, ResourceId, ResourceSpec};
 use quorate_failover::AgentSettings;
 use quorate_node_model::SimNode;
@@ -58,9 +58,8 @@ impl SimWorld {
             None => self.new_machine(machine),
         };
         self.monitor.note_machine_up(machine, address);
+        self.shared.set_power(endpoint, MachinePower::Running);
         let state = self.shared.machine_mut(endpoint);
-        state.alive = true;
-        state.paused = false;
         state.processes.forget();
         state.boot += 1;
         let boot = state.boot;
@@ -83,13 +82,11 @@ impl SimWorld {
 
     /// The container runtime runs: the kubelet and its static pods start.
     pub(in crate::world) fn on_boot(&mut self, endpoint: EndpointId, boot: u32) {
-        let Some(state) = self.shared.machine(endpoint) else {
-            return;
-        };
-        if state.boot != boot || !state.alive {
+        let machine = self.shared.living_machine(endpoint);
+        if machine.is_none_or(|machine| machine.boot != boot) {
             return;
         }
-        if state.paused {
+        if !self.shared.runs(endpoint) {
             let again = WorldEvent::Boot(endpoint, boot);
             return self.shared.after(TRY_AGAIN, again);
         }
@@ -101,11 +98,7 @@ impl SimWorld {
         let Some(endpoint) = self.shared.find(machine) else {
             return;
         };
-        if !self
-            .shared
-            .machine(endpoint)
-            .is_some_and(|machine| machine.alive)
-        {
+        if !self.shared.is_alive(endpoint) {
             return;
         }
         let is_draining = self.cluster.is_draining(endpoint);
@@ -120,8 +113,8 @@ impl SimWorld {
                 false => etcd.stop(env, member),
             });
         }
+        self.shared.set_power(endpoint, MachinePower::Off);
         let state = self.shared.machine_mut(endpoint);
-        state.alive = false;
         state.boot += 1;
         state.has_etcd_pod = false;
         self.shared.set_api_from(endpoint, None);
@@ -135,7 +128,12 @@ impl SimWorld {
         let Some(endpoint) = self.shared.find(machine) else {
             return;
         };
-        self.shared.machine_mut(endpoint).paused = on;
+        let power = match (self.shared.is_alive(endpoint), on) {
+            (false, _) => MachinePower::Off,
+            (true, true) => MachinePower::Paused,
+            (true, false) => MachinePower::Running,
+        };
+        self.shared.set_power(endpoint, power);
         let runs = self.shared.runs(endpoint);
         self.shared.net.set_forwarding(endpoint, runs);
         if let Some(member) = self

@@ -10,7 +10,6 @@ use crate::timeline::TimelineTrack;
 use crate::world::SimWorld;
 use crate::world::env::WorldStorageEnv;
 use crate::world::events::WorldEvent;
-use crate::world::shared::pool_of;
 use quorate_engine::resource::ResourceId;
 use quorate_engine::seam::{ApiError, Call, CallResult, ErrorClass, Reply, Verb};
 
@@ -33,7 +32,7 @@ impl SimWorld {
     ) {
         let cluster = &self.manifest.spec;
         let mut pools = cluster.node_pools.iter();
-        let pool = pools.find(|pool| Some(pool.name.as_str()) == pool_of(id));
+        let pool = pools.find(|pool| pool.name.as_str() == id.pool());
         self.storage.join(StorageNodeSpec {
             id: id.clone(),
             machine,

@@ -75,3 +75,34 @@ fn follower_campaigns_after_its_election_timeout() {
         );
     }
 }
+
+#[test]
+fn most_heartbeats_of_an_idle_cluster_have_no_event() {
+    let (mut etcd, mut flat, _) = elected(V3_5, 3, 1);
+    let mut messages = 0;
+    while let Some(event) = flat.next(secs(70)) {
+        messages += u32::from(matches!(event, EtcdEvent::Deliver { .. }));
+        etcd.handle(&mut flat, event);
+    }
+    // Two followers get 600 heartbeats each, and answer them. Each check of the quorum needs new answers.
+    assert!((120..800).contains(&messages), "{messages} of 2,400");
+}
+
+#[test]
+fn follower_counts_its_ticks_from_the_arrival_of_a_heartbeat() {
+    let campaign_after = |seed: u64| {
+        let mut flat = UniformEnv::new(Span::from_ms(80), Span::from_ms(2));
+        let mut etcd = SimEtcd::new(V3_5, Seed(seed), 3);
+        etcd.start_all(&mut flat);
+        let cut_at = ms(20_000 + seed);
+        flat.run(&mut etcd, cut_at);
+        flat.isolate(etcd.leader().expect("elected"), MemberSet::first(3));
+        let is_campaign = |note: &EtcdNote| matches!(note, EtcdNote::Campaigns { .. });
+        let campaign = flat.run_until(&mut etcd, secs(30), is_campaign);
+        campaign.expect("the leader is gone").since(cut_at)
+    };
+    // The last heartbeat left at most 100 ms before the cut, and took 80 ms. Ten ticks take more than 900 ms.
+    let earliest = (0..400).map(campaign_after).min().expect("there are seeds");
+    let (from, to) = (Span::from_ms(880), Span::from_ms(930));
+    assert!(from < earliest && earliest < to, "{earliest}");
+}

@@ -20,12 +20,7 @@ impl Observer<'_> {
         volume: VolumeId,
         machines: [EndpointId; 2],
     ) -> Option<String> {
-        if !self
-            .world
-            .shared
-            .machine(machines[0])
-            .is_some_and(|it| it.alive)
-        {
+        if !self.world.shared.is_alive(machines[0]) {
             return None;
         }
         let [first, second] = machines.map(|it| self.world.shared.label(it));

@@ -2,7 +2,7 @@
 
 use crate::ids::EndpointId;
 use crate::world::monitor::{Invariant, Observer};
-use crate::world::shared::{label, pool_of};
+use crate::world::shared::label;
 use quorate_engine::manifest::{Role, major_minor};
 use quorate_engine::resource::{Kind, ResourceId};
 use quorate_engine::seam::{AdapterId, Call, Verb};
@@ -55,7 +55,7 @@ impl Observer<'_> {
     pub(super) fn check_drain(&mut self, machine: &ResourceId) {
         let joining = self.driver.open_calls().find(|call| {
             (call.verb, call.kind) == (Verb::Create, Kind::Worker)
-                && pool_of(&call.target) == pool_of(machine)
+                && call.target.pool() == machine.pool()
         });
         if let Some(joining) = joining.map(|call| label(&call.target.machine())) {
             let text = format!("{} is drained while {joining} joins", label(machine));

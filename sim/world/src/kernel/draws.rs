@@ -1,0 +1,80 @@
+//! Random draws for what happens a hundred thousand times in a run.
+
+use quorate_engine::time::Span;
+use std::sync::LazyLock;
+
+/// A number below `limit`, by the highest of these random bits; 0 if `limit` is 0.
+#[inline(always)]
+pub(crate) fn below(bits: u64, limit: u64) -> u64 {
+    ((u128::from(bits) * u128::from(limit)) >> 64) as u64
+}
+
+/// The item that these random bits choose; none of an empty list.
+#[inline(always)]
+pub(crate) fn one_of<T: Copy>(items: &[T], bits: u64) -> Option<T> {
+    items.get(below(bits, items.len() as u64) as usize).copied()
+}
+
+/// The shape of the durations of synced writes: their 99th percentile is about four medians.
+const WRITE_SIGMA: f64 = 0.6;
+
+/// The table has the quantiles that part the distribution into so many ranges of equal probability.
+const RANGES: usize = 256;
+
+/// The median in the units of the table.
+const MEDIAN: u64 = 1 << 16;
+
+static WRITE_QUANTILES: LazyLock<[u32; RANGES]> =
+    LazyLock::new(|| std::array::from_fn(|at| write_quantile(at as f64 / RANGES as f64)));
+
+/// The duration of a synced write for these random bits: lognormal, exact to 1 %.
+#[inline]
+pub(crate) fn write_time(median: Span, bits: u64) -> Span {
+    let range = below(bits, RANGES as u64) as usize;
+    // The tails are too steep for straight lines.
+    let quantile = if (2..RANGES - 2).contains(&range) {
+        let [low, high] = [range, range + 1].map(|at| u64::from(WRITE_QUANTILES[at]));
+        low + below(bits << RANGES.ilog2(), high - low)
+    } else {
+        write_quantile(bits as f64 / u64::MAX as f64).into()
+    };
+    Span(median.0 * quantile / MEDIAN)
+}
+
+/// The time within which this share of writes is done. Found by bisection.
+#[cold]
+fn write_quantile(share: f64) -> u32 {
+    let (mut normal, mut step) = (0.0, 4.0);
+    while step > 2e-3 {
+        let is_below = libm::erfc(-normal / std::f64::consts::SQRT_2) / 2.0 < share;
+        normal += if is_below { step } else { -step };
+        step /= 2.0;
+    }
+    (libm::exp(WRITE_SIGMA * normal) * MEDIAN as f64) as u32
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn times_of_writes_are_lognormal() {
+        let median = Span::from_ms(2);
+        for hundredths in -400..=400 {
+            let normal = f64::from(hundredths) / 100.0;
+            let share = libm::erfc(-normal / std::f64::consts::SQRT_2) / 2.0;
+            let drawn = write_time(median, (share * u64::MAX as f64) as u64);
+            let ratio = drawn.0 as f64 / (median.0 as f64 * libm::exp(0.6 * normal));
+            assert!((0.99..1.01).contains(&ratio), "{ratio} at {normal} sigmas");
+        }
+    }
+
+    #[test]
+    fn every_item_has_an_equal_share_of_the_bits() {
+        let third = u64::MAX / 3;
+        let chosen = [0, third, third + 1, 2 * third, 2 * third + 1, u64::MAX];
+        let chosen = chosen.map(|bits| one_of(b"abc", bits).unwrap());
+        assert_eq!(&chosen, b"aabbcc");
+        assert_eq!(one_of::<u8>(&[], third), None);
+    }
+}
