@@ -14,5 +14,5 @@ phases:
       - { do: node.kill, where: { name: w-a/1 }, at: 2s, for: 95s }
 
 expect:
-  - { measure: pods-missing, of: web, atLeast: 17s }
-  - { measure: pods-missing, of: web, atMost: 45s }
+  - { measure: pods-missing, of: idle, atLeast: 17s }
+  - { measure: pods-missing, of: idle, atMost: 45s }
