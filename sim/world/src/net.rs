@@ -312,7 +312,11 @@ impl SimNet {
 
     #[inline(never)]
     fn has_open_routes(&self, now: Time, a: EndpointId, b: EndpointId) -> bool {
-        self.is_open(now, a, b) && self.is_open(now, b, a)
+        let link = self
+            .link_index(a, b)
+            .and_then(|index| self.links.get(index));
+        link.is_some_and(|link| link.both_plain_in == self.version)
+            || (self.is_open(now, a, b) && self.is_open(now, b, a))
     }
 
     #[inline(never)]
@@ -329,6 +333,13 @@ impl SimNet {
     #[inline]
     fn is_directly_open(&self, now: Time, from: EndpointId, to: EndpointId) -> bool {
         !self.is_disturbed(now) || self.passes(now, usize::from(from), usize::from(to))
+    }
+
+    /// Whether a fault cuts a link between two endpoints, and no detour may lead around it.
+    #[must_use]
+    pub fn are_cut_apart(&self, a: EndpointId, b: EndpointId) -> bool {
+        let (a, b) = (usize::from(a), usize::from(b));
+        !self.has_detours() && (self.faults.cut(a, b) || self.faults.cut(b, a))
     }
 
     /// The round trip between two endpoints in this run, without jitter and faults.

@@ -16,7 +16,25 @@ pub(crate) struct BackendState {
     pub(crate) health: u8,
     /// When its last check began: paused checks continue in the same phase.
     pub(crate) checked_at: Time,
-    pub(crate) resting: bool,
+    /// While its checks are paused: what each of them would find.
+    pub(crate) resting: Option<KnownCheck>,
+}
+
+/// The result of checks that could only confirm the state of a backend.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum KnownCheck {
+    Passes,
+    TimesOut,
+}
+
+impl KnownCheck {
+    /// The time from the beginning of one such check to that of the next.
+    pub(crate) fn period(self, settings: &ForwardSettings) -> Span {
+        match self {
+            Self::Passes => settings.interval,
+            Self::TimesOut => settings.check_connect_timeout + settings.down_interval,
+        }
+    }
 }
 
 /// What a check result changes.
@@ -171,7 +189,9 @@ impl BackendList {
     pub(super) fn resting(&self) -> impl Iterator<Item = (u16, u16)> {
         let places = self.list.iter().enumerate();
         places.filter_map(|(slot, backend)| {
-            let backend = backend.as_ref().filter(|backend| backend.resting)?;
+            let backend = backend
+                .as_ref()
+                .filter(|backend| backend.resting.is_some())?;
             Some((slot as u16, backend.serial))
         })
     }
@@ -225,7 +245,7 @@ impl BackendList {
                 serial: self.serial,
                 health: self.settings.rise,
                 checked_at: Time::ZERO,
-                resting: false,
+                resting: None,
             });
             match self.list.get_mut(place) {
                 Some(free) => *free = backend,

@@ -1,11 +1,11 @@
 //! Active health checks of a load balancer: when they run, and their results.
 //!
-//! Without polling, checks are paused while all backends are healthy, because they could only
-//! confirm that. After a change of the environment or of their settings they continue in the phase
+//! Without polling, checks are paused while their backend is healthy, or down and cut off, because
+//! they could only confirm that. After a change of the environment or of their settings they continue in the phase
 //! that they would have had.
 
 use crate::ids::EndpointId;
-use crate::traffic::backend::{BackendList, BackendTransition};
+use crate::traffic::backend::{BackendList, BackendTransition, KnownCheck};
 use crate::traffic::env::{
     BackendRef, HealthProbe, HealthResponse, MachineService, PathEnd, TrafficEnv, TrafficEvent,
     TrafficNote,
@@ -78,6 +78,11 @@ impl LoadBalancerSet {
             env.after(interval, TrafficEvent::Check(at));
             return None;
         }
+        let backend = backends.backend(at)?;
+        if restful && backend.health == 0 && env.stays_unreachable(at.load_balancer, machine) {
+            backend.resting = Some(KnownCheck::TimesOut);
+            return None;
+        }
         match run_check(env, backends, at, machine) {
             CheckResult::Good => self.finish(env, at, true, restful),
             CheckResult::Bad(after) => {
@@ -120,11 +125,12 @@ impl LoadBalancerSet {
         let none_left = backends.is_empty();
         let backend = backends.backend(at)?;
         let machine = backend.machine;
-        backend.resting = restful
+        let rests = restful
             && ok
             && backend.is_fully_up(&settings)
             && env.accepts_every_check(at.role, machine);
-        if !backend.resting {
+        backend.resting = rests.then_some(KnownCheck::Passes);
+        if !rests {
             let next = backend.next_check_after(&settings);
             env.after(next, TrafficEvent::Check(at));
         }
@@ -172,11 +178,13 @@ impl LoadBalancerSet {
             let Some(backends) = self.watched(at) else {
                 continue;
             };
-            let interval = backends.settings.interval.0.max(1);
-            if let Some(backend) = backends.backend(at) {
-                backend.resting = false;
+            let settings = backends.settings;
+            if let Some(backend) = backends.backend(at)
+                && let Some(known) = backend.resting.take()
+            {
+                let period = known.period(&settings).0.max(1);
                 let passed = now.since(backend.checked_at).0;
-                let wait = Span(interval - passed % interval);
+                let wait = Span(period - passed % period);
                 env.after(wait, TrafficEvent::Check(at));
             }
         }

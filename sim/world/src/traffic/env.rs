@@ -263,6 +263,10 @@ pub trait TrafficEnv {
     /// The path in one direction. It is a blackhole, too, if the machine at either end is off.
     fn path(&mut self, from: PathEnd, to: PathEnd) -> PathState;
 
+    /// Whether no round trip between two machines succeeds until the next
+    /// [`SimTraffic::changed`](crate::traffic::SimTraffic::changed). False if that is not certain.
+    fn stays_unreachable(&self, from: EndpointId, to: EndpointId) -> bool;
+
     /// Whether the process accepts connections. If not, the machine's kernel answers with a reset.
     fn listens(&self, machine: EndpointId, what: MachineService) -> bool;
 

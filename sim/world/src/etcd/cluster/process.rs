@@ -191,7 +191,7 @@ impl SimEtcd {
     #[inline]
     pub(super) fn await_tick<G: EtcdEnv>(&mut self, env: &mut G, member: MemberId) {
         let process = &mut self.processes[member.index()];
-        if process.power == MemberRunState::Off {
+        if process.power == MemberRunState::Off || process.wakes_at <= process.next_tick {
             return;
         }
         let at = process.next_event(self.options.tick());

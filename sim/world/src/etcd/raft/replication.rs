@@ -29,6 +29,7 @@ impl RaftMember {
 
     /// Sends the entries that `to` lacks; with `even_empty` also a commit index without entries.
     /// Returns whether it sent a message.
+    #[inline]
     pub(super) fn send_append(
         &mut self,
         to: MemberId,
@@ -319,6 +320,9 @@ impl RaftMember {
     /// Commits up to the last position that a majority of voters has, if its entry is of this term
     /// (Raft paper, 5.4.2). Returns whether it committed an entry.
     pub(super) fn commit_quorum_index(&mut self) -> bool {
+        if self.committed == self.log.last() {
+            return false;
+        }
         let quorum = self.config.quorum();
         let held = |index: LogIndex| {
             let holders = self

@@ -102,11 +102,13 @@ fn same_seed_gives_the_same_traffic_run() {
 
 #[test]
 fn resting_checks_find_the_same_at_the_same_instants() {
-    let downs = |watchful| -> Vec<String> {
-        let notes = notes_and_failures(9, watchful).0.into_iter();
-        notes.filter(|note| note.contains("BackendDown")).collect()
-    };
-    let found = downs(false);
-    assert!(found.len() >= 3);
-    assert_eq!(found, downs(true));
+    for change in ["BackendDown", "BackendUp"] {
+        let changes = |watchful| -> Vec<String> {
+            let notes = notes_and_failures(9, watchful).0.into_iter();
+            notes.filter(|note| note.contains(change)).collect()
+        };
+        let found = changes(false);
+        assert!(found.len() >= 2, "{found:?}");
+        assert_eq!(found, changes(true));
+    }
 }

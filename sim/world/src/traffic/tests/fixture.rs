@@ -86,6 +86,10 @@ impl TrafficEnv for TestTrafficEnv {
         }
     }
 
+    fn stays_unreachable(&self, _: EndpointId, to: EndpointId) -> bool {
+        self.off.contains(&to)
+    }
+
     fn listens(&self, machine: EndpointId, what: MachineService) -> bool {
         !self.off.contains(&machine) && !self.stopped.contains(&(machine, what))
     }

@@ -119,6 +119,10 @@ impl traffic::TrafficEnv for WorldTrafficEnv<'_> {
         self.shared.net.round_trip(self.shared.now(), from, to)
     }
 
+    fn stays_unreachable(&self, from: EndpointId, to: EndpointId) -> bool {
+        !self.shared.runs(to) || self.shared.net.are_cut_apart(from, to)
+    }
+
     #[inline(always)]
     fn listens(&self, endpoint: EndpointId, what: MachineService) -> bool {
         match what {

@@ -10,7 +10,7 @@ use crate::world::shared::SharedState;
 
 impl SharedState {
     /// Whether packets from one node reach a pod on another, or on itself.
-    #[inline]
+    #[inline(always)]
     pub(crate) fn reaches_pod(&self, node: EndpointId, pod: EndpointId) -> bool {
         let cut = |endpoint| self.machine_faults.has(endpoint, MachineFault::PodsCutOff);
         self.machine_faults.is_empty() || node == pod || !(cut(node) || cut(pod))
@@ -19,7 +19,7 @@ impl SharedState {
     /// Whether the network below carries them, too, in both directions.
     #[inline(always)]
     pub(crate) fn is_open_for_pods(&self, from: EndpointId, to: EndpointId) -> bool {
-        (self.net.is_open_both_ways(self.now(), from, to) && self.reaches_pod(from, to))
-            || from == to
+        from == to
+            || (self.net.is_open_both_ways(self.now(), from, to) && self.reaches_pod(from, to))
     }
 }
