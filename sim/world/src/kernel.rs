@@ -30,7 +30,7 @@ impl HashChain {
     #[inline]
     pub fn add(&mut self, what: u64, when: u64) {
         let word = what.wrapping_mul(0xD6E8_FEB8_6659_FD93) ^ when.rotate_left(32);
-        // One round of a mix, which loses nothing either. `hash` makes a whole one.
+        // A bijection, so different words give different states. `hash` mixes the bits fully.
         let product = (self.state ^ word).wrapping_mul(0x94D0_49BB_1331_11EB);
         self.state = product ^ product >> 32;
         self.links += 1;

@@ -1,8 +1,8 @@
 //! Active health checks of a load balancer: when they run, and their results.
 //!
 //! Without polling, checks are paused while their backend is healthy, or down and cut off, because
-//! they could only confirm that. After a change of the environment or of their settings they continue in the phase
-//! that they would have had.
+//! they could only confirm that. After a change of the environment or of their settings they
+//! continue in the phase that they would have had.
 
 use crate::ids::EndpointId;
 use crate::traffic::backend::{BackendList, BackendTransition, KnownCheck};
