@@ -16,8 +16,8 @@ pub struct Seed(pub u64);
 /// The random generator of one stream. It is cheap to make and to copy.
 #[derive(Debug, Clone)]
 pub struct SeededRng {
-    key: u64,
-    counter: u64,
+    /// The key of the stream, and [`GOLDEN`] for each number that was drawn.
+    state: u64,
 }
 
 /// The increment of SplitMix64 (Steele, Lea, Flood 2014): an odd constant from the golden ratio.
@@ -30,6 +30,13 @@ pub const fn mix(mut x: u64) -> u64 {
     x = (x ^ (x >> 30)).wrapping_mul(0xBF58_476D_1CE4_E5B9);
     x = (x ^ (x >> 27)).wrapping_mul(0x94D0_49BB_1331_11EB);
     x ^ (x >> 31)
+}
+
+/// A number below `limit`, by the highest of these random bits; 0 if `limit` is 0. Its bias is below `limit / 2^64`.
+#[must_use]
+#[inline]
+pub fn below(bits: u64, limit: u64) -> u64 {
+    ((u128::from(bits) * u128::from(limit)) >> 64) as u64
 }
 
 /// A stable 64-bit hash of a name: FNV-1a, then [`mix`]. Not safe against chosen names.
@@ -82,8 +89,7 @@ impl Seed {
     pub fn stream_of(self, entity: u64, purpose: &str) -> SeededRng {
         let key = mix(self.0 ^ GOLDEN).wrapping_add(mix(entity.wrapping_add(GOLDEN)));
         SeededRng {
-            key: mix(key) ^ hash_name(purpose),
-            counter: 0,
+            state: mix(key) ^ hash_name(purpose),
         }
     }
 }
@@ -92,8 +98,8 @@ impl SeededRng {
     /// The next 64 random bits.
     #[inline]
     pub fn bits(&mut self) -> u64 {
-        self.counter = self.counter.wrapping_add(1);
-        mix(self.key.wrapping_add(self.counter.wrapping_mul(GOLDEN)))
+        self.state = self.state.wrapping_add(GOLDEN);
+        mix(self.state)
     }
 
     /// Uniform in `[0, 1)`, 53 bits.
@@ -109,10 +115,10 @@ impl SeededRng {
         self.unit() < p
     }
 
-    /// Uniform in `[0, n)`; 0 if `n` is 0. The bias of multiply-shift is below n/2^64.
+    /// Uniform in `[0, n)`; 0 if `n` is 0.
     #[inline]
     pub fn below(&mut self, n: u64) -> u64 {
-        ((u128::from(self.bits()) * u128::from(n)) >> 64) as u64
+        below(self.bits(), n)
     }
 
     /// Uniform in `[low, high]`.

@@ -203,7 +203,9 @@ impl SimKube {
                 .filter(|node| !node.removed)
                 .map(|_| EndpointId::at(machine))
         };
-        self.nodes.iter().enumerate().filter_map(present).collect()
+        let mut machines = Vec::with_capacity(self.nodes.len());
+        machines.extend(self.nodes.iter().enumerate().filter_map(present));
+        machines
     }
 
     /// Whether a kubelet runs and reaches the API: then it carries out changes at once.

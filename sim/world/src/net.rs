@@ -15,12 +15,11 @@ pub use faults::{LinkEffect, NetFaultId};
 pub use flow::FlowLimits;
 
 use crate::ids::EndpointId;
-use crate::kernel::draws::below;
 use faults::{FaultyLinks, NetFaults};
 use paths::PathLengths;
 use quorate_engine::catalog::Distances;
 use quorate_engine::manifest::ProviderKind;
-use quorate_engine::random::{Seed, SeededRng, hash_name, mix};
+use quorate_engine::random::{Seed, SeededRng, below, hash_name, mix};
 use quorate_engine::time::{Span, Time};
 use std::collections::BTreeMap;
 

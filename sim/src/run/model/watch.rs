@@ -83,27 +83,28 @@ impl ClusterWatch {
         }
     }
 
+    /// Of obstacles of one kind the first counts.
     fn record(&mut self, found: Vec<Obstacle>, since: Time, now: Time) {
-        let mut open = BTreeMap::new();
+        for at in self.open.values() {
+            self.episodes[*at].is_over = true;
+        }
         for obstacle in found {
-            if open.contains_key(&obstacle.kind) {
-                continue;
-            }
-            let known = self.open.remove(&obstacle.kind);
-            open.insert(obstacle.kind.clone(), known.unwrap_or(self.episodes.len()));
-            match known {
-                Some(at) => (self.episodes[at].obstacle, self.episodes[at].to) = (obstacle, now),
-                None => self.episodes.push(ObstacleEpisode {
+            let Some(episode) = (self.open.get(&obstacle.kind)).map(|at| &mut self.episodes[*at])
+            else {
+                self.open.insert(obstacle.kind.clone(), self.episodes.len());
+                self.episodes.push(ObstacleEpisode {
                     obstacle,
                     from: since,
                     to: now,
                     is_over: false,
-                }),
+                });
+                continue;
+            };
+            if episode.is_over {
+                (episode.obstacle, episode.to, episode.is_over) = (obstacle, now, false);
             }
         }
-        for at in std::mem::replace(&mut self.open, open).into_values() {
-            self.episodes[at].is_over = true;
-        }
+        self.open.retain(|_, at| !self.episodes[*at].is_over);
     }
 
     fn follow_first_loss(&mut self, world: &SimWorld) {

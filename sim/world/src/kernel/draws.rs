@@ -1,13 +1,8 @@
 //! Random draws for what happens a hundred thousand times in a run.
 
+use quorate_engine::random::below;
 use quorate_engine::time::Span;
 use std::sync::LazyLock;
-
-/// A number below `limit`, by the highest of these random bits; 0 if `limit` is 0.
-#[inline(always)]
-pub(crate) fn below(bits: u64, limit: u64) -> u64 {
-    ((u128::from(bits) * u128::from(limit)) >> 64) as u64
-}
 
 /// The item that these random bits choose; none of an empty list.
 #[inline(always)]
@@ -27,6 +22,17 @@ const MEDIAN: u64 = 1 << 16;
 static WRITE_QUANTILES: LazyLock<[u32; RANGES]> =
     LazyLock::new(|| std::array::from_fn(|at| write_quantile(at as f64 / RANGES as f64)));
 
+/// Quantiles are looked up within so many sigmas of the median, in these steps.
+const SIGMAS: f64 = 8.0;
+const SIGMA_STEP: f64 = 1.0 / 128.0;
+
+/// The share of a normal distribution below each step.
+static NORMAL_SHARES: LazyLock<Vec<f64>> = LazyLock::new(|| {
+    let normals = (1..).map(|step| f64::from(step) * SIGMA_STEP - SIGMAS);
+    let share = |normal: f64| libm::erfc(-normal / std::f64::consts::SQRT_2) / 2.0;
+    normals.take_while(|it| *it < SIGMAS).map(share).collect()
+});
+
 /// The duration of a synced write for these random bits: lognormal, exact to 1 %.
 #[inline]
 pub(crate) fn write_time(median: Span, bits: u64) -> Span {
@@ -41,15 +47,11 @@ pub(crate) fn write_time(median: Span, bits: u64) -> Span {
     Span(median.0 * quantile / MEDIAN)
 }
 
-/// The time within which this share of writes is done. Found by bisection.
+/// The time within which this share of writes is done.
 #[cold]
 fn write_quantile(share: f64) -> u32 {
-    let (mut normal, mut step) = (0.0, 4.0);
-    while step > 2e-3 {
-        let is_below = libm::erfc(-normal / std::f64::consts::SQRT_2) / 2.0 < share;
-        normal += if is_below { step } else { -step };
-        step /= 2.0;
-    }
+    let below = NORMAL_SHARES.partition_point(|it| *it < share);
+    let normal = (below as f64 + 0.5) * SIGMA_STEP - SIGMAS;
     (libm::exp(WRITE_SIGMA * normal) * MEDIAN as f64) as u32
 }
 

@@ -14,30 +14,39 @@ use quorate_engine::time::Span;
 use std::collections::{BTreeMap, BTreeSet};
 
 impl SimStorage {
-    /// The volumes with their copies, as the cluster shows them.
+    /// The volumes and the nodes, as the cluster shows them.
     #[must_use]
     pub fn view(&self, env: &impl StorageEnv) -> DataView {
-        let own = self.volumes.iter();
-        let own = own.filter_map(|(id, volume)| self.volume_view(env, *id, volume));
-        let mut volumes: Vec<VolumeView> = own.collect();
         let unread = self.takes_orders().err().map(str::to_owned);
         let has_begun = !self.ceph.monitors.members.is_empty();
-        if has_begun {
-            volumes.push(self.monitors_view(env));
-        }
-        if unread.is_none() {
-            volumes.extend(self.group_views(env));
-        }
-        volumes.sort_by(|one, other| (one.system, &one.name).cmp(&(other.system, &other.name)));
         DataView {
             engine: self.pool.map(|pool| pool.engine),
-            volumes,
+            volumes: self.volume_views(env, |_| true),
             nodes: self.node_views(),
             bytes_to_copy: self.bytes_to_copy(),
             unusable: unread.clone().or_else(|| self.lacks_disks()),
             unread: unread.filter(|_| has_begun),
             ..DataView::default()
         }
+    }
+
+    /// The volumes with their copies: those of Ceph, and of the others those that are wanted.
+    pub(crate) fn volume_views(
+        &self,
+        env: &impl StorageEnv,
+        is_wanted: impl Fn(VolumeId) -> bool,
+    ) -> Vec<VolumeView> {
+        let own = self.volumes.iter().filter(|(id, _)| is_wanted(**id));
+        let own = own.filter_map(|(id, volume)| self.volume_view(env, *id, volume));
+        let mut volumes: Vec<VolumeView> = own.collect();
+        if !self.ceph.monitors.members.is_empty() {
+            volumes.push(self.monitors_view(env));
+        }
+        if !self.ceph.groups.is_empty() && self.takes_orders().is_ok() {
+            volumes.extend(self.group_views(env));
+        }
+        volumes.sort_by(|one, other| (one.system, &one.name).cmp(&(other.system, &other.name)));
+        volumes
     }
 
     fn volume_view(

@@ -5,12 +5,11 @@
 //! that a fault does not change the draws of other requests.
 
 use crate::ids::{EndpointId, RecordId, RoleId};
-use crate::kernel::draws::below;
 use crate::traffic::connect::{ClientOs, HappyEyeballs};
 use crate::traffic::env::{RequestId, RequestKind, TrafficEnv, TrafficEvent};
 use crate::traffic::retry::RetrySettings;
 use crate::traffic::stats::RequestStats;
-use quorate_engine::random::{Seed, SeededRng, mix};
+use quorate_engine::random::{Seed, SeededRng, below, mix};
 use quorate_engine::time::Span;
 use std::collections::VecDeque;
 

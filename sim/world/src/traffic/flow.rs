@@ -55,19 +55,35 @@ impl SimTraffic {
     }
 
     /// Advances a request as far as possible without a timer.
+    #[inline]
     pub(super) fn advance<G: TrafficEnv>(&mut self, env: &mut G, slot: u32) {
+        let mut ahead = Span::ZERO;
+        while let Some(further) = self.pass(env, slot, ahead) {
+            ahead = further;
+        }
+    }
+
+    /// One pass through the stages of a request. If it needs another, returns how far it is ahead of the clock.
+    /// Most need one, so the loop stays outside: the compiler would load all settings before it.
+    #[inline(never)]
+    fn pass<G: TrafficEnv>(&mut self, env: &mut G, slot: u32, ahead: Span) -> Option<Span> {
         let journey = &mut self.journeys[slot as usize];
         let settings = &self.populations[usize::from(journey.population)].settings;
-        let wait = match journey.run(settings, &mut self.front_end, env) {
-            (JourneyStep::On(takes) | JourneyStep::Wait(takes), ahead) => ahead + takes,
-            (JourneyStep::Park, _) => return,
-            (JourneyStep::Done(outcome), Span::ZERO) => return self.finish(env, slot, outcome),
+        let wait = match journey.pass(settings, &mut self.front_end, env, ahead) {
+            (JourneyStep::On(takes), ahead) => return Some(ahead + takes),
+            (JourneyStep::Wait(takes), ahead) => ahead + takes,
+            (JourneyStep::Park, _) => return None,
+            (JourneyStep::Done(outcome), Span::ZERO) => {
+                self.finish(env, slot, outcome);
+                return None;
+            }
             (JourneyStep::Done(outcome), ahead) => {
                 journey.end_later(outcome);
                 ahead
             }
         };
         self.wake_after(env, slot, wait);
+        None
     }
 
     /// Ends the requests of a population that have timed out.

@@ -216,40 +216,46 @@ impl RequestJourney {
         self.client_trip + self.backend_trip
     }
 
-    /// Takes steps until it has to wait or has ended. Returns the last one, and how far it began ahead of the clock.
+    /// Goes once through the stages, in the order of a request without faults. `ahead` is how far it is ahead of the
+    /// clock. Returns the step at which it waits or ends; after `On` it is back at an earlier stage.
     #[inline]
-    pub(crate) fn run<G: TrafficEnv>(
+    pub(crate) fn pass<G: TrafficEnv>(
         &mut self,
         settings: &PopulationSettings,
         front_end: &mut FrontEnd,
         env: &mut G,
+        mut ahead: Span,
     ) -> (JourneyStep, Span) {
-        let mut ahead = Span::ZERO;
-        macro_rules! step {
-            ($stage:pat => $step:expr) => {
-                if let $stage = self.stage {
+        macro_rules! steps {
+            ($($stage:pat => $step:expr,)*) => {
+                // No stage can be left out.
+                #[allow(unused_variables)]
+                match self.stage { $($stage => {})* }
+                $(if let $stage = self.stage {
                     match $step {
                         JourneyStep::On(takes) => ahead += takes,
                         last => return (last, ahead),
                     }
-                }
+                })*
             };
         }
-        // In the order of a request without faults, which needs one pass.
-        loop {
-            step!(JourneyStage::Reuse => self.reuse(settings, front_end, env));
-            step!(JourneyStage::Resolve { silences } => self.resolve(settings, front_end, env, ahead, silences));
-            step!(JourneyStage::Connect => self.connect(settings, front_end, env, ahead));
-            step!(JourneyStage::Dial => self.dial(settings, front_end, env, ahead));
-            step!(JourneyStage::Travel => self.travel(settings, env));
-            step!(JourneyStage::Serve { sent_again } => self.serve(settings, front_end, env, ahead, sent_again));
-            step!(JourneyStage::Return { ok, sent_again } => self.receive(settings, front_end, env, ok, sent_again));
-            step!(JourneyStage::Ended(outcome) => JourneyStep::Done(outcome));
-            assert!(
-                !matches!(self.stage, JourneyStage::Waiting | JourneyStage::BackOff),
-                "a request that waits for the world or pauses takes no step"
-            );
+        steps! {
+            JourneyStage::Reuse => self.reuse(settings, front_end, env),
+            JourneyStage::Resolve { silences } => self.resolve(settings, front_end, env, ahead, silences),
+            JourneyStage::Connect => self.connect(settings, front_end, env, ahead),
+            JourneyStage::Dial => self.dial(settings, front_end, env, ahead),
+            JourneyStage::Travel => self.travel(settings, env),
+            JourneyStage::Serve { sent_again } => self.serve(settings, front_end, env, ahead, sent_again),
+            JourneyStage::Return { ok, sent_again } => self.receive(settings, front_end, env, ok, sent_again),
+            JourneyStage::Ended(outcome) => JourneyStep::Done(outcome),
+            JourneyStage::Waiting | JourneyStage::BackOff => self.takes_no_step(),
         }
+        (JourneyStep::On(Span::ZERO), ahead)
+    }
+
+    #[cold]
+    fn takes_no_step(&self) -> JourneyStep {
+        panic!("a request takes no step in the stage {:?}", self.stage)
     }
 
     fn fail_after(&mut self, takes: Span, cause: RequestError) -> JourneyStep {

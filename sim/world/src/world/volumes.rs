@@ -9,11 +9,7 @@ use quorate_engine::call::DataView;
 impl WorldView<'_> {
     /// The volumes with their copies, as the cluster shows them.
     pub(super) fn data_view(&self) -> DataView {
-        let mut view = self.storage.view(&WorldStorageEnv {
-            shared: self.shared,
-            etcd: self.etcd,
-            kube: self.kube,
-        });
+        let mut view = self.storage.view(&self.storage_env());
         if self.manifest.spec.moves_volumes_with_proof() {
             for node in self.kube.views() {
                 let Some(machine) = self.shared.machine(node.machine) else {
@@ -26,6 +22,14 @@ impl WorldView<'_> {
             }
         }
         view
+    }
+
+    pub(super) fn storage_env(&self) -> WorldStorageEnv<'_> {
+        WorldStorageEnv {
+            shared: self.shared,
+            etcd: self.etcd,
+            kube: self.kube,
+        }
     }
 
     /// The class of the volumes that are claimed from now on.

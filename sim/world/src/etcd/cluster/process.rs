@@ -188,7 +188,7 @@ impl SimEtcd {
     }
 
     /// Schedules the member's next tick that may have an effect.
-    #[inline]
+    #[inline(always)]
     pub(super) fn await_tick<G: EtcdEnv>(&mut self, env: &mut G, member: MemberId) {
         let process = &mut self.processes[member.index()];
         if process.power == MemberRunState::Off || process.wakes_at <= process.next_tick {

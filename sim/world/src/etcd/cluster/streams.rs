@@ -54,6 +54,7 @@ impl PeerStreams {
     }
 
     /// The time since which both directions are up.
+    #[inline]
     pub(super) fn up_since(&self, one: MemberId, other: MemberId) -> Option<Time> {
         let there = self.rows[one.index()][other.index()].up?;
         let back = self.rows[other.index()][one.index()].up?;

@@ -277,6 +277,7 @@ impl RaftMember {
 
     /// For how many whole ticks a response would tell this member nothing: until it checks its quorum, which makes it
     /// forget who is active. 0 if it tells something now.
+    #[inline]
     pub fn knows_for_ticks(&self, message: &RaftMessage) -> u32 {
         let leads = self.role == RaftRole::Leader && self.term == message.term;
         if !leads || !self.config.all().contains(message.from) {

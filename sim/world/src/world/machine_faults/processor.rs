@@ -33,7 +33,11 @@ fn factor(fault: MachineFault) -> Option<u32> {
 
 impl SharedState {
     /// The time that a slow processor adds to this work.
+    #[inline]
     pub(crate) fn extra_work(&self, endpoint: EndpointId, work: Span) -> Span {
+        if self.machine_faults.is_empty() {
+            return Span::ZERO;
+        }
         let machine = self.machine_faults.0.get(&endpoint);
         let factor = machine.and_then(|machine| machine.factor(factor));
         factor.map_or(Span::ZERO, |factor| work.times(factor - 1))

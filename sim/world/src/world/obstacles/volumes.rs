@@ -6,7 +6,10 @@ use quorate_engine::seam::{CopyState, VolumeSystem, VolumeView};
 impl WorldView<'_> {
     /// What the storage lacks for a volume of this workload, if that is why it cannot be attached.
     pub(in crate::world) fn why_volume_waits(&self, workload: &str) -> Option<String> {
-        let data = self.data_view();
+        let id = self.kube.workload(workload)?;
+        let volumes = self
+            .storage
+            .volume_views(&self.storage_env(), |it| it.workload == id.0);
         let owner = format!("/data-{workload}");
         let is_own = |claim: &String| {
             claim
@@ -17,10 +20,7 @@ impl WorldView<'_> {
             let copies = volume.copies.iter();
             copies.filter(|it| it.state == CopyState::Good).count() as u32
         };
-        let mut own = data
-            .volumes
-            .iter()
-            .filter(|it| it.claims.iter().any(is_own));
+        let mut own = volumes.iter().filter(|it| it.claims.iter().any(is_own));
         let volume = own.rfind(|it| good(it) < it.needed.max(1))?;
         let (good, needed) = (good(volume), volume.needed);
         Some(match volume.system {
