@@ -1,7 +1,7 @@
 //! Connections through this machine that lead to a lost one. New endpoints help only new connections.
 //!
 //! One that is still being opened is forgotten, so that its next SYN gets another pod. One that is open gets a reset,
-//! so that its client connects again and does not wait for minutes.
+//! so that its client connects again and does not wait for minutes. Then it is forgotten, too.
 
 mod tracked;
 
@@ -15,7 +15,11 @@ use std::time::Duration;
 use tokio::sync::watch;
 use tracked::{PROBE_NUMBER, probe, tracked};
 
-/// Between two searches for connections that are being opened. A SYN is repeated after a second at the earliest.
+/// In these states the kernel keeps the translation for a SYN from the same port: while a connection is being opened,
+/// and for ten seconds after a reset that did not come from its client.
+const MISLEADING_STATES: [&str; 2] = ["SYN_SENT", "CLOSE"];
+
+/// Between two searches for such connections. A SYN is repeated after a second at the earliest.
 /// A search reads the kernel's whole table, so the time doubles after each that finds nothing.
 const SEARCH_INTERVAL: Duration = Duration::from_millis(500);
 const LAST_SEARCH_INTERVAL: Duration = Duration::from_secs(8);
@@ -135,7 +139,7 @@ async fn keep_forgetting(mut wanted: watch::Receiver<DeadEnds>) -> Infallible {
         }
         let lost = wanted.borrow_and_update().lost.clone();
         let has_found = !lost.is_empty()
-            && errors.check("forget connections", forget_unanswered(&lost).await) == Some(true);
+            && errors.check("forget connections", forget_dead_ends(&lost).await) == Some(true);
         pause = if has_found {
             SEARCH_INTERVAL
         } else {
@@ -145,16 +149,18 @@ async fn keep_forgetting(mut wanted: watch::Receiver<DeadEnds>) -> Infallible {
 }
 
 /// Returns whether there were any.
-async fn forget_unanswered(lost: &BTreeSet<Ipv4Addr>) -> io::Result<bool> {
-    let opening = tracked("SYN_SENT").await?.into_iter();
-    let opening = opening.filter(|it| it.dialled != it.server);
-    let servers: BTreeSet<_> = opening.map(|it| *it.server.ip()).collect();
-    for server in servers.intersection(lost) {
-        run(
-            &format!("conntrack --delete --proto tcp --state SYN_SENT --reply-src {server}"),
-            "",
-        )
-        .await?;
+async fn forget_dead_ends(lost: &BTreeSet<Ipv4Addr>) -> io::Result<bool> {
+    let mut has_found = false;
+    for state in MISLEADING_STATES {
+        let translated = tracked(state).await?.into_iter();
+        let translated = translated.filter(|it| it.dialled != it.server);
+        let servers: BTreeSet<_> = translated.map(|it| *it.server.ip()).collect();
+        for server in servers.intersection(lost) {
+            let forget =
+                format!("conntrack --delete --proto tcp --state {state} --reply-src {server}");
+            run(&forget, "").await?;
+            has_found = true;
+        }
     }
-    Ok(!servers.is_disjoint(lost))
+    Ok(has_found)
 }
