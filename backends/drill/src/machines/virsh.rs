@@ -87,11 +87,14 @@ pub(super) async fn pid(domain: &LocalDomain) -> Result<u32, ActionError> {
         return checked(pid, "qemu", name);
     }
     let controller = controller(domain).await?;
-    let children = fs::read_to_string(format!("/proc/{controller}/task/{controller}/children"));
-    let children = children.map_err(|error| ActionError::Children(name.clone(), error))?;
-    let first = children.split_whitespace().next();
-    let first = first.and_then(|text| text.parse().ok());
+    let first = children(domain, controller)?.first().copied();
     first.ok_or_else(|| ActionError::NoChild(name.clone(), controller))
+}
+
+fn children(domain: &LocalDomain, pid: u32) -> Result<Vec<u32>, ActionError> {
+    let list = fs::read_to_string(format!("/proc/{pid}/task/{pid}/children"));
+    let list = list.map_err(|error| ActionError::Children(domain.name.clone(), error))?;
+    Ok(list.split_whitespace().flat_map(str::parse).collect())
 }
 
 /// Checks that a process runs this program for this machine: numbers are reused.
@@ -120,18 +123,43 @@ fn dead(pid: u32) -> bool {
     state.is_none_or(|rest| rest.starts_with(['Z', 'X']))
 }
 
-/// Cuts a machine's power. Returns the instant of its death.
-pub(super) async fn power_cut(domain: &LocalDomain) -> Result<Instant, ActionError> {
-    let pid = pid(domain).await?;
+/// Kills the process of a machine. Returns the instant from which the machine does nothing.
+///
+/// The kernel kills all other processes of a container at once, but only when it has dealt with PID 1. On a busy host
+/// they go on serving for tens of milliseconds. So the first death among its children counts.
+async fn end(domain: &LocalDomain, pid: u32) -> Result<Instant, ActionError> {
+    let mut working = match domain.container {
+        true => children(domain, pid)?,
+        false => Vec::new(),
+    };
+    working.retain(|child| !dead(*child));
     kill(pid, "KILL").await?;
-    // Its processes stop within milliseconds; memory and mounts may take seconds to go.
-    let died = Instant::now();
-    while !dead(pid) {
-        if died.elapsed() > COMMAND_TIMEOUT {
+    let has_stopped = || working.is_empty() || working.iter().copied().any(dead);
+    await_death(domain, pid, has_stopped).await?;
+    Ok(Instant::now())
+}
+
+async fn await_death(
+    domain: &LocalDomain,
+    pid: u32,
+    is_dead: impl Fn() -> bool,
+) -> Result<(), ActionError> {
+    let begun = Instant::now();
+    while !is_dead() {
+        if begun.elapsed() > COMMAND_TIMEOUT {
             return Err(ActionError::Survives(domain.name.clone(), pid));
         }
         tokio::time::sleep(DEATH_INTERVAL).await;
     }
+    Ok(())
+}
+
+/// Cuts a machine's power. Returns the instant of its death.
+pub(super) async fn power_cut(domain: &LocalDomain) -> Result<Instant, ActionError> {
+    let pid = pid(domain).await?;
+    let died = end(domain, pid).await?;
+    // Memory and mounts may take seconds to go.
+    await_death(domain, pid, || dead(pid)).await?;
     // Until libvirt notices, it refuses a start and reports the machine as running.
     while runs(domain).await? {
         if died.elapsed() > COMMAND_TIMEOUT {
@@ -187,5 +215,29 @@ pub(super) async fn resume(domain: &LocalDomain) -> Result<(), ActionError> {
     match virsh(domain, "domstate", &[]).await?.as_str() {
         "paused" => virsh(domain, "resume", &[]).await.map(|_| ()),
         _ => Ok(()),
+    }
+}
+
+#[cfg(all(test, target_os = "linux"))]
+mod tests {
+    use super::*;
+    use tokio::io::AsyncReadExt as _;
+
+    /// A child that outlives its parent stands for the processes that the kernel kills later.
+    #[tokio::test]
+    async fn a_container_is_off_only_when_its_other_processes_die() {
+        let begun = Instant::now();
+        let mut init = Command::new("sh");
+        init.args(["-c", "sleep 1 & echo; wait"]);
+        let mut init = init.stdout(Stdio::piped()).spawn().unwrap();
+        init.stdout.as_mut().unwrap().read_u8().await.unwrap();
+        let domain = LocalDomain {
+            uri: "lxc:///".to_owned(),
+            name: "a".to_owned(),
+            container: true,
+        };
+        let died = end(&domain, init.id().unwrap()).await.unwrap();
+        assert!(died - begun >= Duration::from_secs(1), "{:?}", died - begun);
+        assert!(!init.wait().await.unwrap().success());
     }
 }
