@@ -228,8 +228,7 @@ impl RequestJourney {
     ) -> (JourneyStep, Span) {
         macro_rules! steps {
             ($($stage:pat => $step:expr,)*) => {
-                // No stage can be left out.
-                #[allow(unused_variables)]
+                #[expect(unused_variables, reason = "it only checks that no stage is left out")]
                 match self.stage { $($stage => {})* }
                 $(if let $stage = self.stage {
                     match $step {
