@@ -4,6 +4,7 @@
 //! stay.
 
 use super::drain::DRAINED;
+use super::nodes::is_control_plane;
 use super::returns::spread_again;
 use crate::access::{PublicAddresses, with_timeout};
 use crate::objects::node_labels;
@@ -27,9 +28,11 @@ const ATTEMPTS: usize = 4;
 /// The annotation with [`OwnedLabels`].
 const OWNED: &str = "quorate.dev/labels";
 pub(crate) use quorate_engine::scheduling::WORKER;
-/// kubeadm's taints of control planes; the second one until 1.24.
+/// kubeadm's labels and taints of control planes; the second one until 1.24.
 pub(crate) const CONTROL_PLANE: &str = "node-role.kubernetes.io/control-plane";
 const MASTER: &str = "node-role.kubernetes.io/master";
+/// With this label kubeadm keeps control planes out of Services' load balancers.
+const NOT_BALANCED: &str = "node.kubernetes.io/exclude-from-external-load-balancers";
 /// Labels that every kubelet sets. They stay even if Quorate has set them, too: without them, DaemonSets that
 /// select them would lose their pods.
 const OF_KUBELET: [&str; 2] = ["kubernetes.io/arch", "kubernetes.io/os"];
@@ -70,7 +73,11 @@ impl<R: JobRunner> ClusterAccess<R> {
                 let message = format!("there is no node {name} yet");
                 return Err(ApiError::new(ErrorClass::Busy, message));
             };
-            let Some(patch) = label_patch(&node, place, works, tags.as_ref()) else {
+            let mut patch = label_patch(&node, place, works, tags.as_ref());
+            if self.has_role(machine, Role::ControlPlane) {
+                patch = as_control_plane(&node, patch);
+            }
+            let Some(patch) = patch else {
                 return Ok(());
             };
             let params = PatchParams::default();
@@ -172,6 +179,19 @@ fn label_patch(
     if drained {
         patch["metadata"]["annotations"][DRAINED] = Value::Null;
         patch["spec"]["unschedulable"] = json!(false);
+    }
+    Some(patch)
+}
+
+/// Adds kubeadm's labels for a control plane that its kubelet has registered again, as after a restore from a
+/// snapshot without it. A kubelet may not set them. Quorate does not own them, and never removes them.
+fn as_control_plane(node: &Node, patch: Option<Value>) -> Option<Value> {
+    if is_control_plane(node) {
+        return patch;
+    }
+    let mut patch = patch.unwrap_or_default();
+    for key in [CONTROL_PLANE, NOT_BALANCED] {
+        patch["metadata"]["labels"][key] = json!("");
     }
     Some(patch)
 }

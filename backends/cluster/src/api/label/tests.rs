@@ -38,6 +38,23 @@ fn after(node: &Node, patch: &Value) -> Node {
 }
 
 #[test]
+fn a_control_plane_that_has_registered_itself_gets_kubeadms_labels_once() {
+    let bare = node(json!({"metadata": {"labels": {}}, "spec": {}}));
+    let place = place(&[("disk", "ssd")], &[]);
+    let patch_of = |node: &Node| as_control_plane(node, label_patch(node, &place, false, None));
+    let mut marked = after(&bare, &patch_of(&bare).unwrap());
+    let labels = marked.metadata.labels.as_mut().unwrap();
+    assert!(labels.keys().eq(["disk", CONTROL_PLANE, NOT_BALANCED]));
+    // Its owner may want connections there.
+    labels.remove(NOT_BALANCED);
+    assert_eq!(patch_of(&marked), None);
+
+    let earlier = after(&bare, &label_patch(&bare, &place, false, None).unwrap());
+    let labels = json!({CONTROL_PLANE: "", NOT_BALANCED: ""});
+    assert_eq!(patch_of(&earlier).unwrap()["metadata"]["labels"], labels);
+}
+
+#[test]
 fn label_patch_never_removes_a_label_of_the_kubelet() {
     let bare = node(json!({"metadata": {"labels": {}}, "spec": {}}));
     let first = place(&[("kubernetes.io/arch", "amd64"), ("disk", "ssd")], &[]);
