@@ -171,6 +171,9 @@ pub(crate) fn forward(request: &ReceivedRequest, to: SocketAddr) -> FakeReaction
          authorization: Bearer t\r\ncontent-length: {length}\r\n\r\n{body}"
     );
     let mut line = std::net::TcpStream::connect(to).unwrap();
+    // When a test ends, its runtime stops the server and then waits for this thread.
+    let limit = std::time::Duration::from_secs(30);
+    line.set_read_timeout(Some(limit)).unwrap();
     line.write_all(request.as_bytes()).unwrap();
     let mut answer = String::new();
     line.read_to_string(&mut answer).unwrap();
