@@ -170,6 +170,12 @@ pub(crate) fn forward(request: &ReceivedRequest, to: SocketAddr) -> FakeReaction
         "{method} {target} HTTP/1.1\r\nhost: {to}\r\nconnection: close\r\n\
          authorization: Bearer t\r\ncontent-length: {length}\r\n\r\n{body}"
     );
+    let (status, _, body) = exchange(&request, to);
+    FakeReaction::Answer(status, Vec::new(), body)
+}
+
+/// Sends the text of a request, and returns status, head and body of the answer. Blocks the thread until then.
+pub(crate) fn exchange(request: &str, to: SocketAddr) -> (u16, String, String) {
     let mut line = std::net::TcpStream::connect(to).unwrap();
     // When a test ends, its runtime stops the server and then waits for this thread.
     let limit = std::time::Duration::from_secs(30);
@@ -179,5 +185,5 @@ pub(crate) fn forward(request: &ReceivedRequest, to: SocketAddr) -> FakeReaction
     line.read_to_string(&mut answer).unwrap();
     let (head, body) = answer.split_once("\r\n\r\n").unwrap();
     let status = head.split(' ').nth(1).unwrap().parse().unwrap();
-    FakeReaction::Answer(status, Vec::new(), body.to_owned())
+    (status, head.to_owned(), body.to_owned())
 }

@@ -2,7 +2,7 @@
 //! vendor's Python packages in `$QUORATE_SPECS/azure`. A proxy in front of the fake cloud records them.
 
 use super::*;
-use crate::fake_server::{FakeHttpServer, FakeReaction, ReceivedRequest};
+use crate::fake_server::{FakeHttpServer, FakeReaction, ReceivedRequest, exchange};
 use crate::openapi::{read, specs_folder};
 use crate::{ProviderAdapter, Secret};
 use quorate_engine::mesh::PeerTable;
@@ -11,8 +11,7 @@ use quorate_engine::seam::{AdapterId, Call, ErrorClass, IdempotencyKey, MachineS
 use quorate_engine::time::Span;
 use quorate_fake_clouds::{CloudVendor, FakeCloudSettings, serve};
 use serde_json::json;
-use std::io::{Read, Write};
-use std::net::{SocketAddr, TcpStream};
+use std::net::SocketAddr;
 use std::sync::Mutex;
 use tokio::net::TcpListener;
 use tokio::task::block_in_place;
@@ -54,13 +53,8 @@ fn forward(request: &ReceivedRequest, to: SocketAddr) -> (u16, String) {
     let (text, length) = (&request.text, request.text.len());
     let whole =
         format!("{head}host: {to}\r\nconnection: close\r\ncontent-length: {length}\r\n\r\n{text}");
-    let mut line = TcpStream::connect(to).unwrap();
-    line.write_all(whole.as_bytes()).unwrap();
-    let mut answer = String::new();
-    line.read_to_string(&mut answer).unwrap();
-    let (head, body) = answer.split_once("\r\n\r\n").unwrap();
-    let status = head.split(' ').nth(1).unwrap().parse().unwrap();
-    (status, body.to_owned())
+    let (status, _, body) = exchange(&whole, to);
+    (status, body)
 }
 
 fn adapter(endpoint: String) -> AzureAdapter {

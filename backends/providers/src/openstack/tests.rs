@@ -5,7 +5,7 @@
 use super::account::credentials;
 use super::answers::{meaning, next_page, refusal};
 use super::*;
-use crate::fake_server::{FakeHttpServer, FakeReaction, ReceivedRequest};
+use crate::fake_server::{FakeHttpServer, FakeReaction, ReceivedRequest, exchange};
 use crate::openapi::specs_folder;
 use crate::{ProviderAdapter, Secret, UserEnvironment};
 use quorate_engine::mesh::PeerTable;
@@ -16,8 +16,7 @@ use quorate_engine::seam::{
 use quorate_engine::time::Span;
 use quorate_fake_clouds::{CloudVendor, FakeCloudSettings, serve};
 use std::fs;
-use std::io::{Read, Write};
-use std::net::{SocketAddr, TcpStream};
+use std::net::SocketAddr;
 use std::path::Path;
 use tokio::net::TcpListener;
 use tokio::task::block_in_place;
@@ -199,17 +198,12 @@ fn forward(request: &ReceivedRequest, to: SocketAddr) -> FakeReaction {
     );
     // The request for a token has none.
     let text = text.replace("x-auth-token: \r\n", "");
-    let mut line = TcpStream::connect(to).unwrap();
-    line.write_all(text.as_bytes()).unwrap();
-    let mut answer = String::new();
-    line.read_to_string(&mut answer).unwrap();
-    let (head, body) = answer.split_once("\r\n\r\n").unwrap();
-    let status = head.split(' ').nth(1).unwrap().parse().unwrap();
+    let (status, head, body) = exchange(&text, to);
     let token = head
         .lines()
         .find_map(|row| row.strip_prefix("x-subject-token: "));
     let headers = token.map(|token| ("x-subject-token", token.to_owned()));
-    FakeReaction::Answer(status, headers.into_iter().collect(), body.to_owned())
+    FakeReaction::Answer(status, headers.into_iter().collect(), body)
 }
 
 fn adapter(endpoint: String) -> OpenStackAdapter {
