@@ -94,22 +94,24 @@ fn valid(manifest: &Value) -> Option<Arc<Manifest>> {
 fn changes() -> Vec<FieldChange> {
     let (schema, living) = (Schema(schema_of_manifest()), living());
     let old = valid(&living).expect("the living manifest is valid");
+    let read = |change: &[Replacement]| edited(&living, change).map(|new| read(&new));
+    let is_other = |read: &Option<Read>| matches!(read, Some(Read::Valid(new)) if *new != old);
     let change = |Edit { field, values }: Edit| {
-        let read = |change: &[Replacement]| edited(&living, change).map(|new| read(&new));
-        let mut formed = values.clone();
-        formed.retain(|it| !matches!(read(from_ref(it)), None | Some(Read::Malformed)));
-        let is_formed = values.is_empty() || !formed.is_empty();
-        let alone = formed.iter().map(|it| vec![it.clone()]);
-        let accompanied = formed
-            .iter()
-            .take(8)
-            .flat_map(|it| with_companions(&living, it));
-        let mut all = alone.chain(accompanied);
-        let value = all.find(|it| matches!(read(it), Some(Read::Valid(new)) if new != old));
+        let mut formed = Vec::new();
+        for value in &values {
+            match read(from_ref(value)) {
+                None | Some(Read::Malformed) => {}
+                read if is_other(&read) => return (field, Some(vec![value.clone()])),
+                Some(_) => formed.push(value),
+            }
+        }
         assert!(
-            is_formed,
+            values.is_empty() || !formed.is_empty(),
             "no value has the form of {field}: add one to TEXTS"
         );
+        let first = formed.into_iter().take(8);
+        let mut accompanied = first.flat_map(|it| with_companions(&living, it));
+        let value = accompanied.find(|it| is_other(&read(it)));
         (field, value)
     };
     schema
