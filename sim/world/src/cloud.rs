@@ -111,7 +111,7 @@ pub struct SimCloud {
     accounts: Vec<OpenAccount>,
     resources: SimResources,
     faults: CloudFaults,
-    requests: BTreeMap<u64, CloudRequest>,
+    requests: BTreeMap<u64, Box<CloudRequest>>,
     requests_made: u64,
     /// Requests so far by adapter, resource and verb: each gets random draws of its own.
     asked: BTreeMap<(u64, u64, Verb), u64>,
@@ -172,7 +172,7 @@ impl SimCloud {
             lost: false,
             machine: None,
         };
-        self.requests.insert(number, request);
+        self.requests.insert(number, Box::new(request));
         match &call.adapter {
             AdapterId::Provider(name) => self.send(env, number, name),
             AdapterId::Machines => self.connect(env, number),

@@ -285,6 +285,9 @@ pub enum FaultProcess {
 }
 
 impl FaultProcess {
+    /// The length of a table by process.
+    pub(crate) const COUNT: usize = Self::NameServer as usize + 1;
+
     /// Whether machines with this role run it.
     #[must_use]
     pub fn runs_on(self, role: Role) -> bool {

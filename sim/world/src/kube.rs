@@ -89,6 +89,8 @@ pub struct SimKube {
     ticking: bool,
     drains: BTreeMap<EndpointId, RunningDrain>,
     drains_begun: u32,
+    /// See [`Self::take_port_change`].
+    has_port_change: bool,
 }
 
 impl SimKube {
@@ -114,6 +116,7 @@ impl SimKube {
             ticking: false,
             drains: BTreeMap::new(),
             drains_begun: 0,
+            has_port_change: false,
         }
     }
 
@@ -192,7 +195,14 @@ impl SimKube {
         self.nodes.get(usize::from(machine))?.as_ref()
     }
 
+    /// Any change may be one of its ports or containers.
     fn node_mut(&mut self, machine: EndpointId) -> Option<&mut NodeState> {
+        self.has_port_change = true;
+        self.node_status_mut(machine)
+    }
+
+    /// For the frequent changes of its lease and its conditions only.
+    fn node_status_mut(&mut self, machine: EndpointId) -> Option<&mut NodeState> {
         self.nodes.get_mut(usize::from(machine))?.as_mut()
     }
 

@@ -82,6 +82,27 @@ struct NetLink {
     both_plain_in: u64,
 }
 
+/// A link and its way back, both direct, open and without a fault.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct PlainTrip<'a>(&'a NetLink);
+
+impl PlainTrip<'_> {
+    /// Its time for these random bits. The first two quarters of them decide about one jitter each.
+    #[inline(always)]
+    pub(crate) fn time(self, bits: u64) -> Span {
+        let NetLink { path, back, .. } = self.0;
+        let jitters = below(bits, path.jitter.0) + below(bits << 16, back.jitter.0);
+        Span(path.delay.0 + back.delay.0 + jitters)
+    }
+
+    /// None takes longer.
+    #[inline(always)]
+    pub(crate) fn longest(self) -> Span {
+        let NetLink { path, back, .. } = self.0;
+        Span(path.delay.0 + path.jitter.0 + back.delay.0 + back.jitter.0)
+    }
+}
+
 /// The network. Two endpoints have a link once a packet was sent: most pairs of a large cluster
 /// never have one.
 #[derive(Debug, Clone)]
@@ -101,6 +122,8 @@ pub struct SimNet {
     detours: BTreeMap<(EndpointId, EndpointId), EndpointId>,
     /// Counts the changes of faults, hubs and detours, from 1.
     version: u64,
+    /// See [`Self::take_change`].
+    has_changed: bool,
 }
 
 impl SimNet {
@@ -121,7 +144,20 @@ impl SimNet {
             hubs: hubs::NetHubs::default(),
             detours: BTreeMap::new(),
             version: 1,
+            has_changed: false,
         }
+    }
+
+    /// No link is known to be plain any more.
+    fn change(&mut self) {
+        self.version += 1;
+        self.has_changed = true;
+    }
+
+    /// Whether faults, hubs or detours may have changed since the last call.
+    #[inline]
+    pub(crate) fn take_change(&mut self) -> bool {
+        std::mem::take(&mut self.has_changed)
     }
 
     /// Sets a measured round trip between the machines of two providers, or within one.
@@ -195,16 +231,18 @@ impl SimNet {
         let link = self
             .link_index(from, to)
             .and_then(|index| self.links.get_mut(index));
-        let Some(NetLink {
-            path, back, draws, ..
-        }) = link.filter(|link| link.both_plain_in == self.version)
-        else {
+        let Some(link) = link.filter(|link| link.both_plain_in == self.version) else {
             return self.routed_round_trip(now, from, to);
         };
-        // Each half of the bits draws one jitter.
-        let bits = draws.bits();
-        let jitters = below(bits, path.jitter.0) + below(bits << 32, back.jitter.0);
-        Some(Span(path.delay.0 + back.delay.0 + jitters))
+        let bits = link.draws.bits();
+        Some(PlainTrip(link).time(bits))
+    }
+
+    /// The round trip between two endpoints, if it is known that no fault, hub or detour has a part in it.
+    #[inline(always)]
+    pub(crate) fn plain_trip(&self, from: EndpointId, to: EndpointId) -> Option<PlainTrip<'_>> {
+        let link = self.links.get(self.link_index(from, to)?)?;
+        (link.both_plain_in == self.version).then_some(PlainTrip(link))
     }
 
     #[inline(never)]
@@ -275,7 +313,7 @@ impl SimNet {
     /// back: after its retransmission timeout it only repeats its oldest segment (RFC 6298, 5.4;
     /// RFC 5681, 3.1: the window is one segment then).
     #[must_use]
-    #[inline]
+    #[inline(always)]
     pub fn is_stalled(&self, now: Time, from: EndpointId, to: EndpointId) -> bool {
         let is_calm = self.faults.is_empty() && !self.has_detours();
         !is_calm && self.plain_link(to, from).is_none() && self.lacks_acks(now, from, to)
@@ -311,11 +349,7 @@ impl SimNet {
 
     #[inline(never)]
     fn has_open_routes(&self, now: Time, a: EndpointId, b: EndpointId) -> bool {
-        let link = self
-            .link_index(a, b)
-            .and_then(|index| self.links.get(index));
-        link.is_some_and(|link| link.both_plain_in == self.version)
-            || (self.is_open(now, a, b) && self.is_open(now, b, a))
+        self.plain_trip(a, b).is_some() || (self.is_open(now, a, b) && self.is_open(now, b, a))
     }
 
     #[inline(never)]
@@ -361,14 +395,14 @@ impl SimNet {
     ) -> (NetFaultId, usize) {
         let links = FaultyLinks::of(&self.endpoints, from, to, both_ways);
         let count = links.count();
-        self.version += 1;
+        self.change();
         (self.faults.begin(now, effect, links), count)
     }
 
     /// Ends a fault. A mesh path that opens again needs a handshake first if its session has
     /// expired. Returns when the last path is usable.
     pub fn end_fault(&mut self, now: Time, id: NetFaultId) -> Time {
-        self.version += 1;
+        self.change();
         if self.handshakes_until <= now {
             self.reopened.clear();
         }

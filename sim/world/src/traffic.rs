@@ -9,6 +9,7 @@
 //!    └────── load balancer ── backend
 //! ```
 
+mod ahead;
 mod answers;
 mod backend;
 mod checks;
@@ -33,7 +34,8 @@ pub use connect::{ClientOs, HappyEyeballs};
 pub use dns::{DnsProbe, RecordSettings};
 pub use env::{
     AddressRef, BackendRef, HealthProbe, HealthResponse, MachineService, PathEnd, PathState,
-    RequestId, RequestKind, ServeResult, ServedRequest, TrafficEnv, TrafficEvent, TrafficNote,
+    RequestId, RequestKind, RequestWay, ServeResult, ServedRequest, TrafficEnv, TrafficEvent,
+    TrafficNote, UnclearPart, WayTimes,
 };
 pub use forward::ForwardSettings;
 pub use resolver::ResolverSettings;
@@ -64,6 +66,16 @@ pub(crate) struct FrontEnd {
     changed_at: Time,
 }
 
+impl FrontEnd {
+    /// The number of resolvers among which these clients are spread.
+    fn resolvers_of(&self, clients: &PopulationSettings) -> u16 {
+        match clients.target {
+            ClientTarget::Name(_) => self.resolvers.size(clients.resolvers),
+            ClientTarget::LoadBalancer(_) => 1,
+        }
+    }
+}
+
 /// All traffic of a run.
 #[derive(Debug, Clone)]
 pub struct SimTraffic {
@@ -72,8 +84,10 @@ pub struct SimTraffic {
     populations: Vec<PopulationState>,
     journeys: Vec<RequestJourney>,
     free: Vec<u32>,
-    /// Requests that succeed, if nothing changes.
-    answers: VecDeque<RequestId>,
+    /// Requests that succeed, if nothing changes, and when.
+    answers: VecDeque<(RequestId, Time)>,
+    /// See [`Self::ways_changed`].
+    has_other_ways: bool,
 }
 
 impl SimTraffic {
@@ -94,6 +108,7 @@ impl SimTraffic {
             journeys: Vec::new(),
             free: Vec::new(),
             answers: VecDeque::new(),
+            has_other_ways: false,
         }
     }
 
@@ -155,13 +170,14 @@ impl SimTraffic {
     /// The number of requests under way.
     #[must_use]
     pub fn open_requests(&self) -> usize {
-        self.journeys.len() - self.free.len()
+        let ahead = self.populations.iter().map(|it| it.ahead.under_way());
+        self.journeys.len() - self.free.len() + ahead.sum::<usize>()
     }
 
     /// Whether to poll the environment for changes. Without polling, the caller must call
     /// [`Self::changed`] at each change of a path, a process or its health. Then health checks that
     /// could only confirm the known state are skipped, and so is the second check of an answer's
-    /// path: see [`Self::count_answers`].
+    /// path: see [`Self::count_requests`].
     pub fn set_polling(&mut self, env: &mut impl TrafficEnv, watchful: bool) {
         self.front_end.polling = watchful;
         self.changed(env);
@@ -234,6 +250,7 @@ impl SimTraffic {
     }
 
     /// Handles a timer.
+    #[inline(always)]
     pub fn handle<G: TrafficEnv>(&mut self, env: &mut G, event: TrafficEvent) {
         match event {
             TrafficEvent::Arrival { population, start } => self.arrive(env, population, start),

@@ -60,11 +60,12 @@ use crate::kube::{KubeEvent, SimKube};
 use crate::serving::SimServing;
 use crate::storage::SimStorage;
 use crate::timeline::TimelineNote;
-use crate::traffic::{SimTraffic, TrafficEvent};
+use crate::traffic::SimTraffic;
 use clients::Populations;
 use cluster::SimCluster;
 use databases::WorldDatabases;
 use driver::SimDriver;
+use env::WorldEtcdEnv;
 use event_number::event_number;
 use events::{ModelEffect, WorldEvent};
 use faults::NetFaults;
@@ -177,21 +178,34 @@ impl SimWorld {
 
     /// Runs the world until `until`, or until `stop` is true after an event.
     pub fn run_until(&mut self, until: Time, mut stop: impl FnMut(&Self) -> bool) {
-        while let Some(event) = self.shared.queue.pop_until(until) {
-            self.handle_event(event);
-            if stop(self) {
-                break;
-            }
-        }
-        self.traffic.count_answers(self.shared.now());
+        self.run_events(until, Some(&mut stop));
     }
 
     /// Runs the world until `until`.
     pub fn run(&mut self, until: Time) {
-        while let Some(event) = self.shared.queue.pop_until(until) {
-            self.handle_event(event);
+        self.run_events(until, None);
+    }
+
+    fn run_events(&mut self, until: Time, mut stop: Option<&mut dyn FnMut(&Self) -> bool>) {
+        self.revise_requests();
+        while let Some(&event) = self.shared.queue.next_until(until) {
+            self.handle_event(&event);
+            if stop.as_mut().is_some_and(|stop| stop(self)) {
+                break;
+            }
         }
-        self.traffic.count_answers(self.shared.now());
+        self.traffic.count_requests(self.shared.now());
+    }
+
+    /// Takes back requests that began ahead of the clock, if their ways may have changed.
+    #[inline(always)]
+    fn revise_requests(&mut self) {
+        if self.kube.take_port_change()
+            | self.shared.net.take_change()
+            | self.traffic.must_take_back()
+        {
+            self.with_traffic(|traffic, env| traffic.take_back(env));
+        }
     }
 
     /// Skips time in which nothing happens. The clock stands still.
@@ -203,46 +217,58 @@ impl SimWorld {
         self.with_cluster(|cluster, env| cluster.snapshot_after_skip(env));
     }
 
-    /// Nineteen events in twenty are those of etcd and of requests.
+    /// Most events are those of etcd. Its frequent kinds have arms of their own, in which the compiler knows the kind: so
+    /// that is found once, and not again for the tally, the hash and the model.
     #[inline(always)]
-    fn handle_event(&mut self, event: WorldEvent) {
-        match event {
-            WorldEvent::Etcd(cluster, event) => self.on_etcd_event(cluster, event),
-            WorldEvent::Traffic(event) => self.on_traffic_event(event),
-            other => self.on_other_event(other),
+    fn handle_event(&mut self, event: &WorldEvent) {
+        match *event {
+            WorldEvent::Etcd(cluster, ref message @ EtcdEvent::Deliver { .. }) => {
+                self.record(event);
+                self.on_etcd_event(cluster, message);
+            }
+            WorldEvent::Etcd(cluster, ref tick @ EtcdEvent::Tick(_)) => {
+                self.record(event);
+                self.on_etcd_event(cluster, tick);
+            }
+            WorldEvent::Etcd(cluster, ref write @ EtcdEvent::Written(_)) => {
+                self.record(event);
+                self.on_etcd_event(cluster, write);
+            }
+            _ => {
+                self.on_other_event(event);
+                self.revise_requests();
+            }
         }
         if !self.shared.outbox.is_empty() {
             self.deliver_outbox();
+            self.revise_requests();
         }
     }
 
     #[inline(always)]
-    fn record(&mut self, event: WorldEvent) {
-        self.tally.add(&event);
+    fn record(&mut self, event: &WorldEvent) {
+        self.tally.add(event);
         let now = self.shared.now();
-        self.shared.chain.add(event_number(&event), now.0);
+        self.shared.chain.add(event_number(event), now.0);
     }
 
-    #[inline(never)]
-    fn on_etcd_event(&mut self, cluster: u16, event: EtcdEvent) {
-        self.record(WorldEvent::Etcd(cluster, event));
+    #[inline(always)]
+    fn on_etcd_event(&mut self, cluster: u16, event: &EtcdEvent) {
         if cluster == self.shared.former_clusters {
-            self.with_etcd(|etcd, env| etcd.handle(env, event))
-                .expect("its events come after it");
+            let (etcd, shared) = (self.etcd.as_mut(), &mut self.shared);
+            let etcd = etcd.expect("its events come after it");
+            etcd.handle(&mut WorldEtcdEnv { shared }, event);
         }
     }
 
     #[inline(never)]
-    fn on_traffic_event(&mut self, event: TrafficEvent) {
-        self.record(WorldEvent::Traffic(event));
-        self.with_traffic(|traffic, env| traffic.handle(env, event));
-    }
-
-    #[inline(never)]
-    fn on_other_event(&mut self, event: WorldEvent) {
+    fn on_other_event(&mut self, event: &WorldEvent) {
         self.record(event);
-        match event {
-            WorldEvent::Etcd(..) | WorldEvent::Traffic(_) => unreachable!("they go their own way"),
+        match *event {
+            WorldEvent::Etcd(cluster, ref event) => self.on_etcd_event(cluster, event),
+            WorldEvent::Traffic(event) => {
+                self.with_traffic(|traffic, env| traffic.handle(env, event))
+            }
             WorldEvent::Cloud(event) => self.with_cloud(|cloud, env| cloud.handle(env, event)),
             WorldEvent::Kube(event) => {
                 self.with_kube(|kube, env| kube.handle(env, event));
@@ -318,7 +344,7 @@ impl SimWorld {
                 }
                 ModelEffect::Interrupted { endpoint, reboots } => self.interrupt(endpoint, reboots),
                 ModelEffect::TrustChanged(endpoint) => self.observer().check_trust(endpoint),
-                ModelEffect::Answer { call, outcome } => self.on_answer(call, outcome),
+                ModelEffect::Answer { call, outcome } => self.on_answer(call, *outcome),
                 ModelEffect::Write { request, endpoint } => {
                     let etcd = self.etcd.as_mut();
                     if !self.writes.begin(&mut self.shared, etcd, request, endpoint) {

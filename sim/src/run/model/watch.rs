@@ -64,8 +64,7 @@ impl ClusterWatch {
         if is_other_loss || self.is_parted() || self.of_requests.1 != world.notes().len() {
             self.of_requests = (world.obstacles_of_requests(&lost), world.notes().len());
         }
-        let mut found = self.of_requests.0.clone();
-        found.extend(world.leader_obstacle(&lost));
+        let mut found = Vec::from_iter(world.leader_obstacle(&lost));
         found.extend(world.drain_obstacles());
         for workload in &mut self.workloads {
             let lines = workload.look(world, &lost, is_other_loss).into_iter();
@@ -74,34 +73,38 @@ impl ClusterWatch {
                 track: TimelineTrack::Kube,
                 text,
             }));
-            found.extend(workload.obstacles(world));
+            workload.find_obstacles(world);
         }
         self.lost = lost;
-        self.record(found, since, now);
+        self.record(&found, since, now);
         if !self.has_ended_a_phase {
             self.follow_first_loss(world);
         }
     }
 
     /// Of obstacles of one kind the first counts.
-    fn record(&mut self, found: Vec<Obstacle>, since: Time, now: Time) {
+    fn record(&mut self, of_cluster: &[Obstacle], since: Time, now: Time) {
         for at in self.open.values() {
             self.episodes[*at].is_over = true;
         }
-        for obstacle in found {
+        let of_pods = self.workloads.iter().flat_map(PodWatch::obstacles);
+        for obstacle in self.of_requests.0.iter().chain(of_cluster).chain(of_pods) {
             let Some(episode) = (self.open.get(&obstacle.kind)).map(|at| &mut self.episodes[*at])
             else {
                 self.open.insert(obstacle.kind.clone(), self.episodes.len());
                 self.episodes.push(ObstacleEpisode {
-                    obstacle,
+                    obstacle: obstacle.clone(),
                     from: since,
                     to: now,
                     is_over: false,
                 });
                 continue;
             };
-            if episode.is_over {
-                (episode.obstacle, episode.to, episode.is_over) = (obstacle, now, false);
+            if std::mem::take(&mut episode.is_over) {
+                episode.to = now;
+                if episode.obstacle != *obstacle {
+                    episode.obstacle = obstacle.clone();
+                }
             }
         }
         self.open.retain(|_, at| !self.episodes[*at].is_over);

@@ -332,7 +332,9 @@ pub(super) fn provider_id(prefix: &str, account: usize, id: &ResourceId, nth: us
 
 /// The cluster that a resource belongs to: the first part of its path.
 pub(super) fn cluster(id: &ResourceId) -> &str {
-    id.as_str().split('/').next().unwrap_or_default()
+    let path = id.as_str();
+    let end = path.bytes().position(|byte| byte == b'/');
+    &path[..end.unwrap_or(path.len())]
 }
 
 fn region(spec: &ResourceSpec) -> &str {

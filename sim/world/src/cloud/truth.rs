@@ -58,11 +58,11 @@ impl SimCloud {
 
     /// Resources that exist but are not expected: unknown ids, and duplicates of known ones.
     #[must_use]
-    pub fn orphans(&self, expected: &BTreeSet<ResourceId>) -> Vec<OwnedResource<'_>> {
+    pub fn orphans<'a>(&'a self, expected: &BTreeSet<ResourceId>) -> Vec<OwnedResource<'a>> {
         let mut known = BTreeSet::new();
-        let unexpected = |owned: &&SimResource| {
-            let id = owned.id();
-            !expected.contains(id) || !known.insert(id.clone())
+        let unexpected = |owned: &&'a SimResource| {
+            let id = (*owned).id();
+            !expected.contains(id) || !known.insert(id)
         };
         let orphans = self.owned_resources().filter(unexpected);
         orphans.map(|resource| self.shown(resource)).collect()

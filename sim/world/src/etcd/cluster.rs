@@ -223,14 +223,15 @@ impl SimEtcd {
     }
 
     /// Handles a timer or a message.
-    pub fn handle<G: EtcdEnv>(&mut self, env: &mut G, event: EtcdEvent) {
-        match event {
+    #[inline(always)]
+    pub fn handle<G: EtcdEnv>(&mut self, env: &mut G, event: &EtcdEvent) {
+        match *event {
             EtcdEvent::Tick(life) => {
                 if self.lives(life) {
                     self.tick(env, life.member);
                 }
             }
-            EtcdEvent::Deliver { life, message } => {
+            EtcdEvent::Deliver { life, ref message } => {
                 let life = MemberLife {
                     member: message.to,
                     number: life,
@@ -238,7 +239,7 @@ impl SimEtcd {
                 if self.lives(life) {
                     self.deliver(env, message);
                 } else {
-                    self.lost(&message);
+                    self.lost(message);
                 }
             }
             EtcdEvent::Written(life) => {
@@ -255,6 +256,7 @@ impl SimEtcd {
         }
     }
 
+    #[inline(always)]
     fn lives(&self, life: MemberLife) -> bool {
         let process = &self.processes[life.member.index()];
         process.power != MemberRunState::Off && process.life == life.number

@@ -10,8 +10,6 @@ mod tests;
 
 pub use entries::{EntryId, EntryPayload, EntryTree, GENESIS, LogIndex, RaftEntry, Term, WriteId};
 
-use std::collections::VecDeque;
-
 /// Why a log cannot take over a leader's entries.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum SpliceError {
@@ -25,14 +23,17 @@ pub enum SpliceError {
 #[derive(Debug, Clone)]
 pub struct RaftLog {
     base: LogIndex,
-    path: VecDeque<(EntryId, Term)>,
+    /// The position of the end of `path`. Nearly every step asks for it.
+    last: LogIndex,
+    path: Vec<(EntryId, Term)>,
 }
 
 impl Default for RaftLog {
     fn default() -> Self {
         Self {
             base: 0,
-            path: VecDeque::from([(GENESIS, 0)]),
+            last: 0,
+            path: vec![(GENESIS, 0)],
         }
     }
 }
@@ -47,7 +48,7 @@ impl RaftLog {
     /// Position of the last entry.
     #[must_use]
     pub fn last(&self) -> LogIndex {
-        self.base + self.path.len() as LogIndex - 1
+        self.last
     }
 
     /// Term of the last entry.
@@ -89,7 +90,8 @@ impl RaftLog {
     /// Adds one entry at the end.
     pub fn push(&mut self, id: EntryId, term: Term) {
         assert!(term >= self.last_term(), "terms never fall along a log");
-        self.path.push_back((id, term));
+        self.path.push((id, term));
+        self.last += 1;
     }
 
     /// Replaces the entries after `prev`, which both logs share, by the path that ends in `tip`.
@@ -98,6 +100,7 @@ impl RaftLog {
     ///
     /// # Errors
     /// [`SpliceError`]; the log stays as it was.
+    #[inline(always)]
     pub fn splice(
         &mut self,
         entries: &EntryTree,
@@ -112,6 +115,17 @@ impl RaftLog {
             self.push(tip, entry.term);
             return Ok(kept);
         }
+        self.replace_end(entries, prev, tip, committed)
+    }
+
+    #[inline(never)]
+    fn replace_end(
+        &mut self,
+        entries: &EntryTree,
+        prev: LogIndex,
+        tip: EntryId,
+        committed: LogIndex,
+    ) -> Result<LogIndex, SpliceError> {
         let mut fresh = Vec::new();
         let mut at = Some(tip);
         let meets = loop {
@@ -130,6 +144,7 @@ impl RaftLog {
             return Err(SpliceError::Contradicts);
         }
         self.path.truncate((meets - self.base) as usize + 1);
+        self.last = meets + fresh.len() as LogIndex;
         self.path.extend(fresh.into_iter().rev());
         Ok(meets)
     }
@@ -150,18 +165,16 @@ impl RaftLog {
     /// Compacts the log before `index`, whose term is kept.
     pub fn compact(&mut self, index: LogIndex) {
         assert!(index <= self.last(), "compacted beyond the end");
-        while self.base < index {
-            self.path.pop_front();
-            self.base += 1;
-        }
+        self.path.drain(..index.saturating_sub(self.base) as usize);
+        self.base = self.base.max(index);
     }
 
     /// Replaces the whole log by a snapshot that ends in `tip`.
     pub fn restore(&mut self, entries: &EntryTree, tip: EntryId) {
         let entry = entries.get(tip);
-        self.base = entry.index;
+        (self.base, self.last) = (entry.index, entry.index);
         self.path.clear();
-        self.path.push_back((tip, entry.term));
+        self.path.push((tip, entry.term));
     }
 
     /// Reads a log back from disk: from `oldest`, which becomes the base, to `tip`.
@@ -170,15 +183,16 @@ impl RaftLog {
         if tip == GENESIS {
             return Self::default();
         }
-        let base = entries.get(oldest).index;
-        let mut path = VecDeque::new();
+        let (base, last) = (entries.get(oldest).index, entries.get(tip).index);
+        let mut path = Vec::new();
         let mut at = Some(tip);
         loop {
             let id = at.expect("the oldest entry is an ancestor of the newest");
             let entry = entries.get(id);
-            path.push_front((id, entry.term));
+            path.push((id, entry.term));
             if id == oldest {
-                return Self { base, path };
+                path.reverse();
+                return Self { base, last, path };
             }
             at = entry.before;
         }

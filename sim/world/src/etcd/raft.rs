@@ -128,6 +128,7 @@ impl RaftMember {
     }
 
     /// Handles a message from another member.
+    #[inline(always)]
     pub fn step(
         &mut self,
         message: &RaftMessage,

@@ -10,6 +10,12 @@ pub(crate) fn one_of<T: Copy>(items: &[T], bits: u64) -> Option<T> {
     items.get(below(bits, items.len() as u64) as usize).copied()
 }
 
+/// The service time of a request for these random bits: within half of a mean around it.
+#[inline(always)]
+pub(crate) fn service_time(mean: Span, bits: u64) -> Span {
+    Span(mean.0 / 2 + below(bits, mean.0))
+}
+
 /// The shape of the durations of synced writes: their 99th percentile is about four medians.
 const WRITE_SIGMA: f64 = 0.6;
 

@@ -22,8 +22,9 @@ const PAUSE: u64 = 4_096;
 pub struct SimQueue<E> {
     now: Time,
     scheduled: u64,
-    /// The next one is the last.
-    soon: Vec<(Time, Option<E>)>,
+    /// The first `listed` are events; the next one is the last of them.
+    soon: [(Time, Option<E>); FEW],
+    listed: usize,
     /// The list takes events when so many were scheduled.
     list_from: u64,
     later: TimingWheel<E>,
@@ -34,7 +35,8 @@ impl<E> Default for SimQueue<E> {
         Self {
             now: Time::ZERO,
             scheduled: 0,
-            soon: Vec::new(),
+            soon: std::array::from_fn(|_| (Time::ZERO, None)),
+            listed: 0,
             list_from: 0,
             later: TimingWheel::default(),
         }
@@ -58,7 +60,7 @@ impl<E: Copy> SimQueue<E> {
     /// The number of future events.
     #[must_use]
     pub fn len(&self) -> usize {
-        self.soon.len() + self.later.len()
+        self.listed + self.later.len()
     }
 
     /// Whether there are no future events.
@@ -92,28 +94,33 @@ impl<E: Copy> SimQueue<E> {
     #[inline(never)]
     fn reserve(&mut self, at: Time) -> &mut Option<E> {
         self.scheduled += 1;
-        if self.soon.len() == FEW {
-            self.empty_list();
+        let mut place = self.listed;
+        if place >= FEW || at >= self.now + SOON || self.scheduled < self.list_from {
+            return self.reserve_later(at);
         }
-        if at.since(self.now) >= SOON || self.scheduled < self.list_from {
-            return self.later.reserve(self.now.0, at.0);
-        }
-        self.soon.push((at, None));
-        let list = &mut self.soon[..];
-        let mut place = list.len() - 1;
-        while place > 0 && list[place - 1].0 <= at {
-            list[place] = list[place - 1];
+        self.listed += 1;
+        while place > 0 && self.soon[place - 1].0 <= at {
+            self.soon[place] = self.soon[place - 1];
             place -= 1;
         }
-        list[place].0 = at;
-        &mut list[place].1
+        self.soon[place].0 = at;
+        &mut self.soon[place].1
+    }
+
+    #[inline(never)]
+    fn reserve_later(&mut self, at: Time) -> &mut Option<E> {
+        if self.listed == FEW {
+            self.empty_list();
+        }
+        self.later.reserve(self.now.0, at.0)
     }
 
     #[cold]
     fn empty_list(&mut self) {
-        while let Some((at, event)) = self.soon.pop() {
-            *self.later.reserve(self.now.0, at.0) = event;
+        for (at, event) in self.soon.iter().rev() {
+            *self.later.reserve(self.now.0, at.0) = *event;
         }
+        self.listed = 0;
         self.list_from = self.scheduled + PAUSE;
     }
 
@@ -121,39 +128,51 @@ impl<E: Copy> SimQueue<E> {
     #[must_use]
     pub fn next_at(&self) -> Option<Time> {
         let later = Time(self.later.earliest());
-        let next = self.soon.last().map_or(later, |(at, _)| later.min(*at));
+        let next = self.soon[..self.listed]
+            .last()
+            .map_or(later, |(at, _)| later.min(*at));
         (!self.is_empty()).then_some(next)
     }
 
     /// Removes the next event and moves the clock to its time.
     #[inline]
     pub fn pop(&mut self) -> Option<E> {
-        self.take_until(Time(u64::MAX))
+        let at = self.next_at()?;
+        self.pop_until(at)
     }
 
     /// Removes the next event if its time is at most `until`; else moves the clock to `until`.
-    #[inline]
+    #[inline(always)]
     pub fn pop_until(&mut self, until: Time) -> Option<E> {
-        let event = self.take_until(until);
-        if event.is_none() {
-            self.now = self.now.max(until);
-        }
-        event
+        self.next_until(until).copied()
     }
 
-    #[inline]
-    fn take_until(&mut self, until: Time) -> Option<E> {
+    /// The same, and the event stays in its place: an `Option` of a large one is copied in slow pieces.
+    #[inline(always)]
+    pub(crate) fn next_until(&mut self, until: Time) -> Option<&E> {
         let later = Time(self.later.earliest());
-        let (at, event) = match self.soon.last() {
-            Some((at, _)) if *at < later || self.later.len() == 0 => {
-                self.soon.pop_if(|(at, _)| *at <= until)?
+        let first = self.listed.wrapping_sub(1);
+        match self.soon.get(first) {
+            Some(&(at, _)) if (at < later || self.later.len() == 0) && at <= until => {
+                self.listed = first;
+                self.move_clock(at);
+                self.soon[first].1.as_ref()
             }
-            _ if later <= until => (later, Some(self.later.pop()?)),
-            _ => return None,
-        };
-        assert!(at >= self.now, "time went backwards");
-        self.now = at;
-        event
+            _ if later <= until && self.later.len() > 0 => {
+                self.move_clock(later);
+                self.later.pop()
+            }
+            _ => {
+                self.now = self.now.max(until);
+                None
+            }
+        }
+    }
+
+    #[inline(always)]
+    fn move_clock(&mut self, to: Time) {
+        assert!(to >= self.now, "time went backwards");
+        self.now = to;
     }
 }
 

@@ -29,8 +29,15 @@ impl SimKube {
         self.node(machine).is_some_and(|node| node.proxy_runs)
     }
 
+    /// Whether node ports, their endpoints, or containers may have changed since the last call.
+    #[inline]
+    pub fn take_port_change(&mut self) -> bool {
+        std::mem::take(&mut self.has_port_change)
+    }
+
     /// The machines to which kube-proxy on `via` sends requests for the workload: one entry for
     /// each pod, all with the same probability. The list may be stale and name dead machines.
+    #[inline(always)]
     #[must_use]
     pub fn endpoints(&self, via: EndpointId, workload: WorkloadId) -> &[EndpointId] {
         let list = self

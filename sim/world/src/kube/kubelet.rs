@@ -51,7 +51,7 @@ impl SimKube {
         let current = |node: &&mut NodeState| node.epoch == epoch && !node.removed;
         let base = self.settings.lease;
         let spread = Span(base.0 / 1_000 * self.settings.lease_jitter_permille);
-        let Some(node) = self.node_mut(machine).filter(current) else {
+        let Some(node) = self.node_status_mut(machine).filter(current) else {
             return;
         };
         let late = g.extra_work(machine, RENEWAL);
@@ -83,8 +83,8 @@ impl SimKube {
         let node = self.nodes[usize::from(machine)]
             .as_mut()
             .expect("it renewed");
-        node.proxy_runs = true;
-        if !Arc::ptr_eq(&node.view, table) {
+        if !node.proxy_runs || !Arc::ptr_eq(&node.view, table) {
+            (node.proxy_runs, self.has_port_change) = (true, true);
             node.view = Arc::clone(table);
         }
         if !std::mem::take(&mut node.has_pending_work) {

@@ -130,7 +130,7 @@ impl SimKube {
     fn check_node<G: KubeEnv>(&mut self, g: &mut G, machine: EndpointId) {
         let now = g.now();
         let grace = self.settings.grace;
-        let node = self.node_mut(machine).expect("listed");
+        let node = self.node_status_mut(machine).expect("listed");
         if node.renewed > node.observed {
             (node.observed, node.probe) = (node.renewed, now);
         }

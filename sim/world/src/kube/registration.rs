@@ -19,6 +19,7 @@ impl SimKube {
         if self.nodes.len() <= at {
             self.nodes.resize_with(at + 1, || None);
         }
+        self.has_port_change = true;
         let zone = self.zone_of(spec, g.now());
         match self.nodes[at].take() {
             Some(mut old) => {

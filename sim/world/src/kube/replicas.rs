@@ -92,6 +92,7 @@ impl SimKube {
         self.work.endpoints = true;
         if removed {
             self.nodes[usize::from(machine)] = None;
+            self.has_port_change = true;
         }
     }
 }

@@ -180,6 +180,7 @@ impl SimKube {
             node.view = std::sync::Arc::clone(&self.endpoints);
             node.proxy_runs = true;
         }
+        self.has_port_change = true;
         self.work.endpoints = false;
         self.queue_follow_ups(g);
     }

@@ -144,6 +144,7 @@ impl SimKube {
     }
 
     /// Whether a container of the workload really runs there; the API may say otherwise.
+    #[inline(always)]
     pub fn serves<G: KubeEnv>(&self, g: &G, workload: WorkloadId, machine: EndpointId) -> bool {
         let up = |node: &super::node::NodeState| node.running[usize::from(workload.0)] > 0;
         self.node(machine).is_some_and(up) && g.machine_runs(machine)

@@ -15,7 +15,7 @@ impl SimNet {
         from: EndpointId,
         hubs: impl IntoIterator<Item = (EndpointId, EndpointId)>,
     ) {
-        self.version += 1;
+        self.change();
         self.detours.retain(|(sender, _), _| *sender != from);
         self.detours
             .extend(hubs.into_iter().map(|(to, hub)| ((from, to), hub)));

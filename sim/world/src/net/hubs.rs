@@ -21,7 +21,7 @@ impl SimNet {
         from: EndpointId,
         hubs: impl IntoIterator<Item = (EndpointId, EndpointId)>,
     ) {
-        self.version += 1;
+        self.change();
         let between = &mut self.hubs.between;
         between.retain(|(sender, _), _| *sender != from);
         between.extend(hubs.into_iter().map(|(to, hub)| ((from, to), hub)));

@@ -11,36 +11,32 @@ impl SimTraffic {
     /// The next step of a request comes after this time, unless its deadline ends it before.
     #[inline(always)]
     pub(super) fn wake_after<G: TrafficEnv>(&mut self, env: &mut G, slot: u32, wait: Span) {
-        let journey = &mut self.journeys[slot as usize];
+        let journey = &self.journeys[slot as usize];
         let (at, request) = (env.now() + wait, journey.id);
         if at >= journey.deadline {
             return;
         }
         let stats = &self.populations[usize::from(journey.population)].stats;
         if journey.will_succeed(&self.front_end) && !stats.awaits_success() {
-            journey.answered_at = at;
-            self.answers.push_back(request);
+            self.answers.push_back((request, at));
         } else {
             env.after(wait, TrafficEvent::Wake { request });
         }
     }
 
     /// Counts the first answers, as far as they have arrived.
-    #[inline]
+    #[inline(always)]
     pub(super) fn count_first_answers(&mut self, now: Time) {
-        while let Some(&request) = self.answers.front()
-            && self.answered_at(request) <= now
-        {
-            self.answers.pop_front();
-            self.count_answer(request);
+        while let Some((request, at)) = self.answers.pop_front_if(|(_, at)| *at <= now) {
+            self.count_answer(request, at);
         }
     }
 
-    /// Counts all answers that have arrived. [`Self::stats`] may lack some before that.
-    pub fn count_answers(&mut self, now: Time) {
+    /// Counts all answers that have arrived.
+    pub(super) fn count_answers(&mut self, now: Time) {
         for _ in 0..self.answers.len() {
             match self.answers.pop_front().expect("counted") {
-                request if self.answered_at(request) <= now => self.count_answer(request),
+                (request, at) if at <= now => self.count_answer(request, at),
                 later => self.answers.push_back(later),
             }
         }
@@ -48,21 +44,16 @@ impl SimTraffic {
 
     /// Counts those that have arrived, and gives each of the others an event.
     pub(super) fn watch_answers<G: TrafficEnv>(&mut self, env: &mut G) {
+        self.take_back(env);
         let now = env.now();
         self.count_answers(now);
-        while let Some(request) = self.answers.pop_front() {
-            let wait = self.answered_at(request).since(now);
-            env.after(wait, TrafficEvent::Wake { request });
+        while let Some((request, at)) = self.answers.pop_front() {
+            env.after(at.since(now), TrafficEvent::Wake { request });
         }
     }
 
-    #[inline]
-    fn answered_at(&self, request: RequestId) -> Time {
-        self.journeys[request.slot as usize].answered_at
-    }
-
     #[inline(always)]
-    fn count_answer(&mut self, request: RequestId) {
+    fn count_answer(&mut self, request: RequestId, at: Time) {
         let journey = &mut self.journeys[request.slot as usize];
         assert!(
             journey.is_open && journey.id == request,
@@ -71,7 +62,7 @@ impl SimTraffic {
         journey.is_open = false;
         self.free.push(request.slot);
         let stats = &mut self.populations[usize::from(journey.population)].stats;
-        let change = stats.succeed(journey.started, journey.answered_at);
+        let change = stats.succeed(journey.started, at);
         assert!(change == ServiceChange::Same, "nobody waited for it");
     }
 }

@@ -133,19 +133,50 @@ impl BackendList {
         !self.up.is_empty() && self.up.len() < self.list.iter().flatten().count()
     }
 
+    /// The backend whose turn it is.
+    #[inline(always)]
+    pub(super) fn next(&self) -> Option<EndpointId> {
+        self.up.get(self.place_in_turn()).copied()
+    }
+
+    /// That backend gets a connection.
+    #[inline(always)]
+    pub(super) fn take_turn(&mut self) {
+        self.turn = self.place_in_turn() + 1;
+    }
+
+    /// The last connection was not made after all.
+    pub(super) fn give_turn_back(&mut self) {
+        self.turn = self.turn.checked_sub(1).unwrap_or(self.up.len() - 1);
+    }
+
+    #[inline(always)]
+    fn place_in_turn(&self) -> usize {
+        if self.turn < self.up.len() {
+            self.turn
+        } else {
+            0
+        }
+    }
+
     /// The next backend by round robin; not `avoid` if there is another.
     pub(super) fn pick(&mut self, avoid: Option<EndpointId>) -> Option<EndpointId> {
         for _ in 0..2 {
-            if self.turn >= self.up.len() {
+            let Some(machine) = self.next() else {
                 self.turn = 0;
-            }
-            let machine = *self.up.get(self.turn)?;
-            self.turn += 1;
+                return None;
+            };
+            self.take_turn();
             if Some(machine) != avoid || self.up.len() == 1 {
                 return Some(machine);
             }
         }
         unreachable!("two neighbours in a list of different backends are equal")
+    }
+
+    #[cfg(test)]
+    pub(super) fn is_up(&self, machine: EndpointId) -> bool {
+        self.up.contains(&machine)
     }
 
     /// Whether another backend than this is up.

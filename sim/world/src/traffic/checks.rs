@@ -134,6 +134,7 @@ impl LoadBalancerSet {
             let next = backend.next_check_after(&settings);
             env.after(next, TrafficEvent::Check(at));
         }
+        self.has_changed |= turn != BackendTransition::Stays;
         if at.with_etcd {
             // The preference for backends with etcd changes at each election, and closes no
             // connections.

@@ -5,12 +5,13 @@
 //! that a fault does not change the draws of other requests.
 
 use crate::ids::{EndpointId, RecordId, RoleId};
+use crate::traffic::ahead::RequestsAhead;
 use crate::traffic::connect::{ClientOs, HappyEyeballs};
 use crate::traffic::env::{RequestId, RequestKind, TrafficEnv, TrafficEvent};
 use crate::traffic::retry::RetrySettings;
 use crate::traffic::stats::RequestStats;
 use quorate_engine::random::{Seed, SeededRng, below, mix};
-use quorate_engine::time::Span;
+use quorate_engine::time::{Span, Time};
 use std::collections::VecDeque;
 
 /// How the requests of a population are distributed over time.
@@ -95,6 +96,23 @@ impl Default for PopulationSettings {
     }
 }
 
+impl PopulationSettings {
+    /// Answers of the API, and of pods with a queue, depend on the moment at which a request arrives.
+    pub(crate) fn may_take_clear_ways(&self) -> bool {
+        self.kind == RequestKind::Ingress && !self.queued
+    }
+
+    /// No client gives a request up if each round trip, and its service, take less than this.
+    pub(crate) fn shortest_timeout(&self) -> Span {
+        // A request has at most three round trips to its load balancer, three to its backend, and its service.
+        let per_part = Span((self.request_timeout - self.work).0 / 7);
+        let systems = self.os_mix.iter().map(|(os, _)| os.gives_up_after());
+        systems
+            .chain(self.connect_timeout)
+            .fold(per_part, Span::min)
+    }
+}
+
 /// A connection that is kept open for further requests.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct KeptConnection {
@@ -110,16 +128,23 @@ pub(crate) struct PopulationState {
     pub(crate) settings: PopulationSettings,
     pub(crate) stats: RequestStats,
     pub(crate) connections: Vec<Option<KeptConnection>>,
-    /// Counts starts and stops: arrivals of earlier ones are void; odd while clients send requests.
+    /// Counts starts and stops: arrivals of earlier ones are void; odd while clients send requests. Taking
+    /// requests back counts as both.
     pub(crate) start: u16,
     /// Requests in order of their deadlines; some have ended already.
-    pub(crate) pending: VecDeque<RequestId>,
-    pub(crate) deadline_armed: bool,
-    gaps: SeededRng,
-    /// Drawn one request ahead, so that the queue of events need not wait for the logarithm.
-    coming_gap: Span,
-    request_seeds: SeededRng,
+    pub(crate) pending: VecDeque<(RequestId, Time)>,
+    /// When they are checked next.
+    pub(crate) deadline_at: Option<Time>,
+    pub(crate) ahead: RequestsAhead,
+    pub(crate) draws: ArrivalDraws,
     weight: u64,
+}
+
+/// What decides about the requests that are still to come.
+#[derive(Debug, Clone)]
+pub(crate) struct ArrivalDraws {
+    gaps: SeededRng,
+    request_seeds: SeededRng,
 }
 
 /// The random draws of a request.
@@ -130,15 +155,21 @@ pub(crate) struct RequestDraw {
     pub(crate) connection: Option<u16>,
 }
 
-/// The `n`-th draw below `limit` of the request with this seed.
-pub(crate) fn draw(rng: u64, n: u64, limit: u64) -> u64 {
-    below(
-        mix(rng.wrapping_add(n.wrapping_mul(0x9E37_79B9_7F4A_7C15))),
-        limit,
-    )
+/// The `n`-th random bits of the request with this seed.
+#[inline(always)]
+pub(crate) fn bits(seed: u64, n: u64) -> u64 {
+    mix(seed.wrapping_add(n.wrapping_mul(0x9E37_79B9_7F4A_7C15)))
+}
+
+/// Its `n`-th draw below `limit`.
+pub(crate) fn draw(seed: u64, n: u64, limit: u64) -> u64 {
+    below(bits(seed, n), limit)
 }
 
 /// The draws of a request by purpose. The halves of its seed choose its system and its resolver.
+pub(crate) const POD: u64 = 0;
+/// This and the next one give its times on a clear way.
+pub(crate) const TIMES: u64 = 1;
 const KEEP_ALIVE: u64 = 3;
 const CONNECTION: u64 = 4;
 /// Further draws order the addresses: one for each position.
@@ -154,16 +185,17 @@ impl PopulationState {
             settings.interval > Span::ZERO,
             "requests without a gap between them"
         );
-        let mut gaps = seed.stream_of(u64::from(number), "traffic-arrivals");
         Self {
             stats: RequestStats::default(),
             connections: vec![None; usize::from(settings.connections)],
             start: 0,
             pending: VecDeque::new(),
-            deadline_armed: false,
-            coming_gap: gaps.exponential(settings.interval),
-            gaps,
-            request_seeds: seed.stream_of(u64::from(number), "traffic-requests"),
+            deadline_at: None,
+            ahead: RequestsAhead::default(),
+            draws: ArrivalDraws {
+                gaps: seed.stream_of(u64::from(number), "traffic-arrivals"),
+                request_seeds: seed.stream_of(u64::from(number), "traffic-requests"),
+            },
             weight,
             settings,
         }
@@ -178,30 +210,36 @@ impl PopulationState {
         &mut self,
         env: &mut G,
         population: u16,
-        request: RequestId,
+        (request, deadline): (RequestId, Time),
     ) {
-        self.pending.push_back(request);
-        if !self.deadline_armed {
-            self.deadline_armed = true;
-            let timeout = self.settings.request_timeout;
-            env.after(timeout, TrafficEvent::Deadline { population });
+        match self.pending.back() {
+            // It began ahead of the clock.
+            Some((_, last)) if *last > deadline => {
+                let place = self.pending.partition_point(|(_, it)| *it <= deadline);
+                self.pending.insert(place, (request, deadline));
+            }
+            _ => self.pending.push_back((request, deadline)),
+        }
+        if self.deadline_at.is_none_or(|at| deadline < at) {
+            self.deadline_at = Some(deadline);
+            env.after(
+                deadline.since(env.now()),
+                TrafficEvent::Deadline { population },
+            );
         }
     }
 
-    #[inline]
+    #[inline(always)]
     pub(crate) fn next_gap(&mut self) -> Span {
         match self.settings.arrivals {
-            Arrivals::Poisson => {
-                let later = self.gaps.exponential(self.settings.interval);
-                std::mem::replace(&mut self.coming_gap, later)
-            }
+            Arrivals::Poisson => self.draws.gaps.exponential(self.settings.interval),
             Arrivals::Regular => self.settings.interval,
         }
     }
 
-    #[inline]
+    #[inline(always)]
     pub(crate) fn next_request(&mut self, resolvers: u16) -> RequestDraw {
-        let rng = self.request_seeds.bits();
+        let rng = self.draws.request_seeds.bits();
         let mut ticket = below(rng, self.weight);
         let mut os = self.settings.os_mix[0].0;
         for &(candidate, weight) in &self.settings.os_mix {

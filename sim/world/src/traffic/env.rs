@@ -84,6 +84,39 @@ pub enum RequestKind {
     ApiWrite,
 }
 
+/// The way of a new connection to the port of a workload.
+#[derive(Debug, Clone, Copy)]
+pub struct RequestWay {
+    /// The site of the client.
+    pub site: u16,
+    /// The load balancer.
+    pub load_balancer: EndpointId,
+    /// Its backend.
+    pub backend: EndpointId,
+    /// No timeout ends the request if each of its [`WayTimes`] is shorter.
+    pub limit: Span,
+}
+
+/// The part of a way in which something may happen to a request.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum UnclearPart {
+    /// From the client to its load balancer.
+    Front,
+    /// From there on: it depends on the backend whose turn it is.
+    Back,
+}
+
+/// The times of a request on its way.
+#[derive(Debug, Clone, Copy)]
+pub struct WayTimes {
+    /// The round trip between client and load balancer.
+    pub client_trip: Span,
+    /// That between load balancer and backend.
+    pub backend_trip: Span,
+    /// From its arrival at the backend to the answer.
+    pub service: Span,
+}
+
 /// A request for the machine that serves it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct ServedRequest {
@@ -93,8 +126,8 @@ pub struct ServedRequest {
     pub population: u16,
     /// Its kind.
     pub kind: RequestKind,
-    /// The attempts of the load balancer to connect that failed before.
-    pub dials: u8,
+    /// Random bits of its connection to the machine; another attempt has others. They decide about the pod.
+    pub connection: u64,
 }
 
 /// How a machine serves a request.
@@ -317,6 +350,22 @@ pub trait TrafficEnv {
 
     /// A request reaches the machine that serves it.
     fn serve(&mut self, request: ServedRequest, machine: EndpointId) -> ServeResult;
+
+    /// The times of a request, if it is certain that each is below the limit whatever is drawn, and that it gets a good
+    /// answer without an event. They come from the random bits of `luck`, distributed as those of [`Self::round_trip`]
+    /// and [`Self::serve`]. An environment that gives times must call
+    /// [`SimTraffic::ways_changed`](crate::traffic::SimTraffic::ways_changed) when they no longer hold.
+    ///
+    /// # Errors
+    /// The first part of the way of which that is not certain. An error is always safe.
+    fn clear_way(
+        &self,
+        _request: ServedRequest,
+        _way: RequestWay,
+        _luck: [u64; 2],
+    ) -> Result<WayTimes, UnclearPart> {
+        Err(UnclearPart::Front)
+    }
 
     /// Reports an event for the timeline.
     fn note(&mut self, note: TrafficNote);

@@ -5,7 +5,6 @@
 
 use super::SimTraffic;
 use crate::ids::{EndpointId, RoleId};
-use crate::traffic::clients::ClientTarget;
 use crate::traffic::env::{
     BackendRef, PathEnd, PathState, RequestId, TrafficEnv, TrafficEvent, TrafficNote,
 };
@@ -14,44 +13,45 @@ use crate::traffic::stats::{FailedRequest, RequestError, ServiceChange};
 use quorate_engine::time::Span;
 
 impl SimTraffic {
+    /// A request begins now. Those after it are worked out as far as their way is clear.
+    #[inline(never)]
     pub(super) fn arrive<G: TrafficEnv>(&mut self, env: &mut G, population: u16, start: u16) {
-        self.count_first_answers(env.now());
-        let clients = &mut self.populations[usize::from(population)];
-        if clients.start != start {
+        let (now, at) = (env.now(), usize::from(population));
+        if self.populations[at].start != start {
             return;
         }
-        env.after(
-            clients.next_gap(),
-            TrafficEvent::Arrival { population, start },
-        );
-        let resolvers = match clients.settings.target {
-            ClientTarget::Name(_) => self.front_end.resolvers.size(clients.settings.resolvers),
-            ClientTarget::LoadBalancer(_) => 1,
-        };
-        let draw = clients.next_request(resolvers);
-        let now = env.now();
-        let deadline = now + clients.settings.request_timeout;
-        let slot = match self.free.pop() {
-            Some(slot) => slot,
-            None => self.journeys.len() as u32,
-        };
-        let generation = match self.journeys.get(slot as usize) {
-            Some(before) => before.id.generation.wrapping_add(1),
-            None => 0,
-        };
-        let id = RequestId { slot, generation };
-        let connection = draw
-            .connection
-            .and_then(|connection| clients.connections[usize::from(connection)]);
-        let journey = RequestJourney::new(id, population, &draw, (now, deadline), connection);
+        self.count_first_answers(now);
+        let clients = &mut self.populations[at];
+        clients.ahead.count(&mut clients.stats, now);
         clients.stats.begun += 1;
-        clients.await_deadline(env, population, id);
-        if slot as usize == self.journeys.len() {
-            self.journeys.push(journey);
-        } else {
-            self.journeys[slot as usize] = journey;
-        }
+        let draw = clients.next_request(self.front_end.resolvers_of(&clients.settings));
+        let kept = draw
+            .connection
+            .and_then(|at| clients.connections[usize::from(at)]);
+        let times = (now, now + clients.settings.request_timeout);
+        let next = now + clients.next_gap();
+        let slot = self.open(env, RequestJourney::new(population, &draw, times, kept));
         self.advance(env, slot);
+        let next = self.run_ahead(env, population, next);
+        env.after(next.since(now), TrafficEvent::Arrival { population, start });
+    }
+
+    /// Gives a request that has begun its id and its deadline. Returns its slot.
+    #[inline(always)]
+    pub(super) fn open<G: TrafficEnv>(&mut self, env: &mut G, mut journey: RequestJourney) -> u32 {
+        let slot = self.free.pop().unwrap_or(self.journeys.len() as u32);
+        let before = self.journeys.get_mut(slot as usize);
+        let generation = before
+            .as_ref()
+            .map_or(0, |it| it.id.generation.wrapping_add(1));
+        journey.id = RequestId { slot, generation };
+        let clients = &mut self.populations[usize::from(journey.population)];
+        clients.await_deadline(env, journey.population, (journey.id, journey.deadline));
+        match before {
+            Some(before) => *before = journey,
+            None => self.journeys.push(journey),
+        }
+        slot
     }
 
     /// Advances a request as far as possible without a timer.
@@ -89,18 +89,21 @@ impl SimTraffic {
     /// Ends the requests of a population that have timed out.
     pub(super) fn expire<G: TrafficEnv>(&mut self, env: &mut G, population: u16) {
         let now = env.now();
+        if self.populations[usize::from(population)].deadline_at != Some(now) {
+            return; // an earlier one took its place
+        }
         self.count_answers(now);
         loop {
             let clients = &mut self.populations[usize::from(population)];
-            let Some(&id) = clients.pending.front() else {
-                clients.deadline_armed = false;
+            let Some(&(id, deadline)) = clients.pending.front() else {
+                clients.deadline_at = None;
                 return;
             };
             let journey = &self.journeys[id.slot as usize];
             let is_open = journey.is_open && journey.id == id;
-            if is_open && journey.deadline > now {
-                let wait = journey.deadline.since(now);
-                env.after(wait, TrafficEvent::Deadline { population });
+            if is_open && deadline > now {
+                clients.deadline_at = Some(deadline);
+                env.after(deadline.since(now), TrafficEvent::Deadline { population });
                 return;
             }
             clients.pending.pop_front();

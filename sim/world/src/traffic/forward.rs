@@ -120,8 +120,16 @@ impl PortForward {
 
     /// The next backend; not `avoid` if there is another.
     pub(crate) fn pick(&mut self, avoid: Option<EndpointId>) -> Option<EndpointId> {
-        let whole = self.with_etcd.as_mut().filter(|whole| whole.is_partly_up());
-        whole.unwrap_or(&mut self.backends).pick(avoid)
+        self.preferred().pick(avoid)
+    }
+
+    /// The list from which new connections get their backend.
+    #[inline(always)]
+    pub(super) fn preferred(&mut self) -> &mut BackendList {
+        match &mut self.with_etcd {
+            Some(whole) if whole.is_partly_up() => whole,
+            _ => &mut self.backends,
+        }
     }
 
     /// Whether another backend than this is up.

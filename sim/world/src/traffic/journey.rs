@@ -4,6 +4,7 @@
 //! stops, and continues when a packet would be sent again. Must not know statistics: `flow` records
 //! its result.
 
+mod clear_way;
 mod connecting;
 mod exchange;
 
@@ -63,6 +64,12 @@ const PATH_POLL: Span = Span::from_ms(20);
 /// No machine.
 const NO_MACHINE: EndpointId = EndpointId(u16::MAX);
 
+/// A request gets its id when it is opened.
+const NO_ID: RequestId = RequestId {
+    slot: u32::MAX,
+    generation: 0,
+};
+
 /// A request on its way.
 #[derive(Debug, Clone)]
 pub(crate) struct RequestJourney {
@@ -72,8 +79,6 @@ pub(crate) struct RequestJourney {
     pub(crate) os: ClientOs,
     pub(crate) started: Time,
     pub(crate) deadline: Time,
-    /// When its answer arrives, if that needs no event.
-    pub(crate) answered_at: Time,
     pub(crate) kept_connection: Option<u16>,
     /// Failed attempts that its client did not accept.
     pub(crate) retries: u8,
@@ -101,8 +106,8 @@ fn half(span: Span) -> Span {
 }
 
 impl RequestJourney {
+    #[inline(always)]
     pub(crate) fn new(
-        id: RequestId,
         population: u16,
         draw: &RequestDraw,
         (started, deadline): (Time, Time),
@@ -113,13 +118,12 @@ impl RequestJourney {
             None => JourneyStage::Resolve { silences: 0 },
         };
         Self {
-            id,
+            id: NO_ID,
             is_open: true,
             population,
             os: draw.os,
             started,
             deadline,
-            answered_at: started,
             kept_connection: draw.connection,
             retries: 0,
             seed: draw.seed,
@@ -212,6 +216,7 @@ impl RequestJourney {
         self.stage = JourneyStage::Ended(outcome);
     }
 
+    #[inline(always)]
     fn trip(&self) -> Span {
         self.client_trip + self.backend_trip
     }
@@ -262,6 +267,7 @@ impl RequestJourney {
         JourneyStep::On(takes)
     }
 
+    #[inline(always)]
     fn dial_to(&mut self, backend: EndpointId, at: Time) {
         self.backend = backend;
         self.dial_started = at;

@@ -11,6 +11,8 @@ use crate::traffic::forward::{ForwardSettings, PortForward};
 #[derive(Debug, Clone, Default)]
 pub(crate) struct LoadBalancerSet {
     machines: Vec<Vec<Option<PortForward>>>,
+    /// Settings or backends have changed since this was last cleared.
+    pub(super) has_changed: bool,
 }
 
 impl LoadBalancerSet {
@@ -49,6 +51,7 @@ impl LoadBalancerSet {
             settings.rise > 0 && settings.fall > 0,
             "rise and fall begin at 1"
         );
+        self.has_changed = true;
         let (machine, role) = (usize::from(machine), usize::from(role));
         if self.machines.len() <= machine {
             self.machines.resize_with(machine + 1, Vec::new);
@@ -73,6 +76,7 @@ impl LoadBalancerSet {
         role: RoleId,
         machines: &[EndpointId],
     ) -> Vec<BackendRef> {
+        self.has_changed = true;
         let forward = self.forward(load_balancer, role);
         let forward = forward.expect("backends of a role that is not forwarded");
         let mut new = Vec::new();
@@ -95,6 +99,7 @@ impl LoadBalancerSet {
 
     /// A load balancer's process has restarted.
     pub(crate) fn restarted(&mut self, machine: EndpointId) {
+        self.has_changed = true;
         let roles = self.machines.get_mut(usize::from(machine));
         for forward in roles.into_iter().flatten().flatten() {
             for (_, backends) in forward.lists_mut() {
@@ -105,6 +110,7 @@ impl LoadBalancerSet {
 
     /// Removes a load balancer with all its roles.
     pub(crate) fn remove(&mut self, machine: EndpointId) {
+        self.has_changed = true;
         if let Some(roles) = self.machines.get_mut(usize::from(machine)) {
             roles.clear();
         }

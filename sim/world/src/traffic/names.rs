@@ -32,6 +32,7 @@ impl SimTraffic {
         record: RecordId,
         settings: RecordSettings,
     ) {
+        self.ways_changed();
         self.front_end.dns.configure(env, record, settings);
     }
 

@@ -19,6 +19,7 @@ impl SimTraffic {
 
     /// Clients begin to send requests, unless they do already.
     pub fn start(&mut self, env: &mut impl TrafficEnv, population: u16) {
+        self.take_back(env);
         let clients = &mut self.populations[usize::from(population)];
         if !clients.is_running() {
             clients.start = clients.start.wrapping_add(1);
@@ -32,6 +33,7 @@ impl SimTraffic {
 
     /// Clients send no new requests; requests under way continue.
     pub fn stop(&mut self, population: u16) {
+        self.ways_changed();
         let clients = &mut self.populations[usize::from(population)];
         if clients.is_running() {
             clients.start = clients.start.wrapping_add(1);
@@ -52,7 +54,8 @@ impl SimTraffic {
 
     /// Marks the current time, for which all populations record when requests succeed again:
     /// [`RequestStats::first_success_after`].
-    pub fn mark(&mut self, env: &impl TrafficEnv) {
+    pub fn mark(&mut self, env: &mut impl TrafficEnv) {
+        self.take_back(env);
         for clients in &mut self.populations {
             clients.stats.mark(env.now());
         }

@@ -179,13 +179,23 @@ impl ResolverGroups {
         record: RecordId,
         tries: u8,
     ) -> LookupResult {
-        let known = &self.groups[usize::from(group)];
-        match known.entries.get(known.place(resolver, record)) {
-            Some(cached) if env.now() < cached.expires => {
-                LookupResult::Answer(cached.answer, Span::ZERO)
-            }
-            _ => self.ask(env, dns, (group, resolver), record, tries),
+        match self.cached((group, resolver), record, env.now()) {
+            Some(answer) => LookupResult::Answer(answer, Span::ZERO),
+            None => self.ask(env, dns, (group, resolver), record, tries),
         }
+    }
+
+    /// The answer in a resolver's cache, unless it has expired.
+    #[inline(always)]
+    pub(crate) fn cached(
+        &self,
+        (group, resolver): (u16, u16),
+        record: RecordId,
+        now: Time,
+    ) -> Option<AnswerId> {
+        let known = &self.groups[usize::from(group)];
+        let cached = known.entries.get(known.place(resolver, record))?;
+        (now < cached.expires).then_some(cached.answer)
     }
 
     /// Asks the name servers, unless they count as dead.

@@ -76,8 +76,9 @@ impl SimTraffic {
         );
         let population = journey.population;
         let clients = &mut self.populations[usize::from(population)];
-        journey.begin_again(env.now() + clients.settings.request_timeout);
-        clients.await_deadline(env, population, request);
+        let deadline = env.now() + clients.settings.request_timeout;
+        journey.begin_again(deadline);
+        clients.await_deadline(env, population, (request, deadline));
         self.advance(env, request.slot);
     }
 }

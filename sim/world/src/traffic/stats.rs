@@ -161,6 +161,7 @@ impl Default for RequestStats {
 }
 
 impl RequestStats {
+    #[inline(always)]
     fn second(&mut self, start: Time) -> &mut SecondCounts {
         let second = start.since(Time::ZERO).as_secs() as usize;
         if self.seconds.len() <= second {
@@ -174,12 +175,20 @@ impl RequestStats {
         self.failing || self.open_marks > 0
     }
 
-    #[inline]
+    #[inline(always)]
     pub(crate) fn succeed(&mut self, start: Time, end: Time) -> ServiceChange {
         self.ok += 1;
         let took_us = (end.since(start).0 / 1_000).max(1);
         self.latency_parts.record(start, took_us);
         self.second(start).ok += 1;
+        match self.awaits_success() {
+            true => self.take_awaited_success(start, end),
+            false => ServiceChange::Same,
+        }
+    }
+
+    #[inline(never)]
+    fn take_awaited_success(&mut self, start: Time, end: Time) -> ServiceChange {
         if self.open_marks > 0 {
             for mark in &mut self.marks {
                 if mark.first_success.is_none() && start >= mark.at {

@@ -18,7 +18,6 @@ use crate::fault::FaultProcess;
 use crate::ids::EndpointId;
 use quorate_engine::seam::CertificateReport;
 use quorate_engine::time::{Span, Time};
-use std::collections::BTreeMap;
 
 /// kubeadm's default (`CertificateValidityPeriod`).
 pub(super) const CERTIFICATE_LIFE: Span = Span::from_secs(365 * 86_400);
@@ -32,7 +31,7 @@ pub(super) struct SimCertificates {
     /// When kubeadm issued those of the control plane.
     issued: Option<Time>,
     /// When the certificates of processes end. A kubelet's is here only if a fault has ended it.
-    ends: BTreeMap<FaultProcess, Time>,
+    ends: [Option<Time>; FaultProcess::COUNT],
     /// When those of the control plane's controllers and scheduler end.
     controllers_end: Option<Time>,
 }
@@ -41,14 +40,16 @@ impl SimCertificates {
     fn issue(&mut self, now: Time, life: Span) {
         let end = now + life;
         self.issued = Some(now);
-        self.ends.extend(ISSUED.map(|process| (process, end)));
+        for process in ISSUED {
+            self.ends[process as usize] = Some(end);
+        }
         self.controllers_end = Some(end);
     }
 
     /// Ends the certificate of a process now, if it has one.
     pub(super) fn expire(&mut self, process: FaultProcess, now: Time) {
         if self.issued.is_some() || process == FaultProcess::Kubelet {
-            let end = self.ends.entry(process).or_insert(now);
+            let end = self.ends[process as usize].get_or_insert(now);
             *end = now.min(*end);
         }
     }
@@ -56,23 +57,25 @@ impl SimCertificates {
     /// Renews the certificate of a process.
     pub(super) fn renew(&mut self, process: FaultProcess, now: Time, life: Span) {
         if process == FaultProcess::Kubelet {
-            self.ends.remove(&process);
-        } else if let Some(end) = self.ends.get_mut(&process) {
+            self.ends[process as usize] = None;
+        } else if let Some(end) = &mut self.ends[process as usize] {
             *end = now + life;
         }
     }
 
     /// When the next one ends after a date.
     pub(super) fn next_end(&self, date: Time) -> Option<Time> {
-        let ends = self.ends.values().copied().chain(self.controllers_end);
+        let ends = self.ends.into_iter().flatten().chain(self.controllers_end);
         ends.filter(|end| *end > date).min()
     }
 
     /// What a control plane reports about them.
     fn report(&self, now: Time) -> Option<CertificateReport> {
         let seconds = |at: Time| at.since(Time::ZERO).as_secs();
-        let ends = ISSUED.iter().filter_map(|process| self.ends.get(process));
-        let (issued, first_end) = (self.issued?, *ends.min()?);
+        let ends = ISSUED
+            .iter()
+            .filter_map(|process| self.ends[*process as usize]);
+        let (issued, first_end) = (self.issued?, ends.min()?);
         Some(CertificateReport::new(
             seconds(issued),
             seconds(first_end),
@@ -86,9 +89,14 @@ impl SharedState {
     /// valid. All effects of ended certificates follow from this.
     fn ended_since(&self, endpoint: EndpointId, process: FaultProcess) -> Option<Time> {
         let certificates = &self.machine(endpoint)?.certificates;
-        let end = certificates.ends.get(&process).copied();
-        let ends = end.into_iter().chain(self.authority_end(endpoint));
-        ends.min().filter(|end| *end <= self.date())
+        let first = match (
+            certificates.ends[process as usize],
+            self.authority_end(endpoint),
+        ) {
+            (Some(own), Some(authority)) => own.min(authority),
+            (own, authority) => own.or(authority)?,
+        };
+        (first <= self.date()).then_some(first)
     }
 
     /// Whether new connections of this process succeed.

@@ -83,3 +83,6 @@ impl Populations {
         self.0.get(usize::from(population))?.1
     }
 }
+
+#[cfg(test)]
+mod tests;

@@ -134,7 +134,7 @@ impl SimCluster {
             // The orchestrator hears of it before the models hear of what the call has done.
             let answer = ModelEffect::Answer {
                 call: job.id,
-                outcome,
+                outcome: Box::new(outcome),
             };
             env.shared_mut().outbox.push_front(answer);
         }

@@ -156,9 +156,10 @@ impl cloud::CloudEnv for WorldCloudEnv<'_> {
     }
 
     fn answer(&mut self, call: CallId, outcome: CallResult) {
-        self.shared
-            .outbox
-            .push_back(ModelEffect::Answer { call, outcome });
+        self.shared.outbox.push_back(ModelEffect::Answer {
+            call,
+            outcome: Box::new(outcome),
+        });
     }
 
     fn reachable(&mut self, machine: &ResourceId) -> Option<Span> {

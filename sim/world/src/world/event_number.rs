@@ -11,7 +11,7 @@ use quorate_engine::random::mix;
 #[inline(always)]
 pub(super) fn event_number(event: &WorldEvent) -> u64 {
     match event {
-        WorldEvent::Etcd(_, event) => etcd_number(*event),
+        WorldEvent::Etcd(_, event) => etcd_number(event),
         WorldEvent::Traffic(event) => 2 << 60 ^ traffic_number(*event),
         WorldEvent::Cloud(event) => 3 << 60 ^ event.number(),
         WorldEvent::Kube(event) => 4 << 60 ^ kube_number(*event),
@@ -43,16 +43,16 @@ pub(super) fn event_number(event: &WorldEvent) -> u64 {
 }
 
 #[inline(always)]
-fn etcd_number(event: EtcdEvent) -> u64 {
+fn etcd_number(event: &EtcdEvent) -> u64 {
     let life = |tag: u64, life: crate::etcd::MemberLife| {
         tag << 56 ^ u64::from(life.member.0) << 16 ^ u64::from(life.number)
     };
-    match event {
+    match *event {
         EtcdEvent::Tick(of) => life(1, of),
         EtcdEvent::Written(of) => life(2, of),
         EtcdEvent::Probe(of) => life(3, of),
         EtcdEvent::Dial { from, to } => 4 << 56 ^ u64::from(from.0) << 8 ^ u64::from(to.0),
-        EtcdEvent::Deliver { life, message } => {
+        EtcdEvent::Deliver { life, ref message } => {
             let ends = u64::from(message.from.0) << 8 ^ u64::from(message.to.0);
             5 << 56 ^ u64::from(life) << 40 ^ ends << 24 ^ mix(u64::from(message.term)) >> 40
         }

@@ -56,7 +56,7 @@ pub(crate) enum WorldEvent {
     WriteAnswered(RequestId),
 }
 
-/// An effect of one model on the others.
+/// An effect of one model on the others. Each write to the API has two, so the large answers are boxed.
 #[derive(Debug, Clone)]
 pub(crate) enum ModelEffect {
     Etcd(EtcdNote),
@@ -75,7 +75,7 @@ pub(crate) enum ModelEffect {
     TrustChanged(EndpointId),
     Answer {
         call: CallId,
-        outcome: CallResult,
+        outcome: Box<CallResult>,
     },
     Write {
         request: RequestId,

@@ -50,7 +50,7 @@ pub(super) const TRY_AGAIN: Span = Span::from_secs(1);
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Processes {
     /// By [`FaultProcess`].
-    states: [ProcessState; FaultProcess::NameServer as usize + 1],
+    states: [ProcessState; FaultProcess::COUNT],
     deaths: BTreeMap<FaultProcess, (u32, Time)>,
 }
 

@@ -14,7 +14,7 @@ use super::processes::Processes;
 use crate::etcd::MemberId;
 use crate::fault::FaultProcess;
 use crate::ids::EndpointId;
-use crate::kernel::draws::write_time;
+use crate::kernel::draws::{service_time, write_time};
 use crate::kernel::{HashChain, SimQueue};
 use crate::net::{EndpointPlace, NetEndpoint, NetFaultId, SimNet};
 use crate::timeline::{TimelineNote, TimelineTrack};
@@ -397,10 +397,10 @@ impl SharedState {
         self.log_write(self.machine_of(member), usually)
     }
 
-    /// The service time of a request: within half of a mean around it.
+    /// The service time of a request.
     #[inline(always)]
     pub(crate) fn service(&mut self, mean: Span) -> Span {
-        Span(mean.0 / 2 + self.services.below(mean.0))
+        service_time(mean, self.services.bits())
     }
 
     /// All endpoints that a machine with this id has ever had.

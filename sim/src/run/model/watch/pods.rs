@@ -61,6 +61,17 @@ pub(super) struct PodWatch {
     unnoticed: BTreeSet<EndpointId>,
     /// Why the scheduler has no node for the first pod that waits for one.
     why_pending: Option<String>,
+    /// Why it does not work, and that lost pods get requests.
+    obstacles: [Option<Obstacle>; 2],
+    /// What the world said when these were put into words; none if the pods have changed since.
+    worded_for: Option<OutsideCauses>,
+}
+
+/// What obstacles say of the world beside the pods.
+#[derive(Debug, PartialEq, Eq)]
+struct OutsideCauses {
+    why_volume_waits: Option<String>,
+    lacks_primary: bool,
 }
 
 impl PodWatch {
@@ -81,6 +92,8 @@ impl PodWatch {
             left: BTreeSet::new(),
             unnoticed: BTreeSet::new(),
             why_pending: None,
+            obstacles: [None, None],
+            worded_for: None,
         };
         watch.look(world, &BTreeSet::new(), true);
         Some(watch)
@@ -95,7 +108,8 @@ impl PodWatch {
     ) -> Vec<String> {
         let kube = world.kube();
         let seen = (kube.counts(self.id), kube.series(self.id).len());
-        if std::mem::replace(&mut self.seen, seen) == seen && !is_other_loss && !self.is_restless {
+        let is_alike = std::mem::replace(&mut self.seen, seen) == seen && !is_other_loss;
+        if is_alike && !self.is_restless {
             return Vec::new();
         }
         let pods = kube.pod_statuses(self.id).map(|status| {
@@ -103,9 +117,13 @@ impl PodWatch {
             (status.pod, SeenPod { status, is_lost })
         });
         let before = std::mem::replace(&mut self.pods, pods.collect());
+        let why_pending = self.pods.keys().find_map(|pod| kube.why_pending(*pod));
+        if is_alike && self.pods == before && why_pending == self.why_pending {
+            return Vec::new();
+        }
+        (self.why_pending, self.worded_for) = (why_pending, None);
         let all = || self.pods.values();
         self.working = all().filter(|pod| pod.works()).count() as u32;
-        self.why_pending = self.pods.keys().find_map(|pod| kube.why_pending(*pod));
         self.is_restless = all().any(|pod| {
             let progress = pod.status.progress;
             !pod.is_lost && matches!(progress, PodProgress::Starting | PodProgress::AwaitsVolume)
@@ -168,11 +186,26 @@ impl PodWatch {
         self.is_stateful && self.working < self.needed()
     }
 
-    pub(super) fn obstacles(&self, world: &SimWorld) -> impl Iterator<Item = Obstacle> {
-        let down = if self.working < self.needed() {
-            Some(self.shortage(world))
+    /// What was in the way at [`Self::find_obstacles`].
+    pub(super) fn obstacles(&self) -> impl Iterator<Item = &Obstacle> {
+        self.obstacles.iter().flatten()
+    }
+
+    pub(super) fn find_obstacles(&mut self, world: &SimWorld) {
+        let is_short = self.working < self.needed();
+        let causes = OutsideCauses {
+            why_volume_waits: (is_short && self.is_stateful)
+                .then(|| world.why_volume_waits(&self.name))
+                .flatten(),
+            lacks_primary: !is_short && self.needed() > 0 && world.lacks_primary(self.id),
+        };
+        if self.worded_for.as_ref() == Some(&causes) {
+            return;
+        }
+        let down = if is_short {
+            Some(self.shortage(world, &causes))
         } else {
-            (self.needed() > 0 && world.lacks_primary(self.id)).then(|| Obstacle {
+            causes.lacks_primary.then(|| Obstacle {
                 wait: "no replica has taken over".to_owned(),
                 ..self.down("its primary is gone".to_owned(), "data")
             })
@@ -188,7 +221,7 @@ impl PodWatch {
                 spec_path("kubernetes"),
             )
         });
-        down.into_iter().chain(unnoticed)
+        (self.obstacles, self.worded_for) = ([down, unnoticed], Some(causes));
     }
 
     fn down(&self, text: String, field: &str) -> Obstacle {
@@ -199,7 +232,7 @@ impl PodWatch {
         )
     }
 
-    fn shortage(&self, world: &SimWorld) -> Obstacle {
+    fn shortage(&self, world: &SimWorld, causes: &OutsideCauses) -> Obstacle {
         let (desired, needed, left) = (
             self.seen.0.desired,
             self.needed(),
@@ -245,7 +278,7 @@ impl PodWatch {
         };
         let why = match is_lasting {
             true => self.why_pending.clone(),
-            false if field == "data" => world.why_volume_waits(&self.name),
+            false if field == "data" => causes.why_volume_waits.clone(),
             false => None,
         };
         Obstacle {

@@ -65,6 +65,7 @@ impl SimEtcd {
     }
 
     /// The disk has completed a write.
+    #[inline(never)]
     pub(super) fn written<G: EtcdEnv>(&mut self, env: &mut G, member: MemberId) {
         let process = &mut self.processes[member.index()];
         if process.power != super::MemberRunState::On {
@@ -77,9 +78,7 @@ impl SimEtcd {
         let written = process.writing.take().expect("a write was under way");
         process.durable = written;
         let mut held = std::mem::take(&mut process.held_messages);
-        for message in held.drain(..) {
-            self.send(env, message);
-        }
+        self.send_all(env, &mut held);
         let process = &mut self.processes[member.index()];
         process.held_messages = held;
         process
@@ -91,41 +90,59 @@ impl SimEtcd {
         self.settle(env, member);
     }
 
-    fn send_outbox<G: EtcdEnv>(&mut self, env: &mut G, member: MemberId) {
-        let mut sent = 0;
-        while let Some(&message) = self.processes[member.index()].outbox.get(sent) {
-            self.send(env, message);
-            sent += 1;
-        }
-        self.processes[member.index()].outbox.clear();
-    }
-
-    fn send<G: EtcdEnv>(&mut self, env: &mut G, message: RaftMessage) {
-        match self.delay(env, message.from, message.to) {
-            Some(delay) if self.is_no_news(&message, delay) => {}
-            Some(delay) if self.hear_at_once(env, &message, delay) => {}
-            Some(delay) => {
-                let life = self.processes[message.to.index()].life;
-                env.after(delay, EtcdEvent::Deliver { life, message });
-            }
-            None => self.lost(&message),
-        }
-    }
-
-    /// Whether a message that takes so long would tell a leader only what it knows. That is most responses, and they
-    /// need no event.
     #[inline(always)]
-    fn is_no_news(&self, message: &RaftMessage, delay: Span) -> bool {
-        let receiver = &self.processes[message.to.index()];
-        let until_check = receiver.member.knows_for_ticks(message);
-        until_check > 0
-            && receiver.power == super::MemberRunState::On
-            && delay < self.options.tick().times(until_check.into())
+    fn send_outbox<G: EtcdEnv>(&mut self, env: &mut G, member: MemberId) {
+        let mut outbox = std::mem::take(&mut self.processes[member.index()].outbox);
+        self.send_all(env, &mut outbox);
+        self.processes[member.index()].outbox = outbox;
+    }
+
+    #[inline(never)]
+    fn send_all<G: EtcdEnv>(&mut self, env: &mut G, messages: &mut Vec<RaftMessage>) {
+        for message in &*messages {
+            match self.delay(env, message.from, message.to) {
+                Some(delay) if self.needs_no_event(env, message, delay) => {}
+                Some(delay) => {
+                    let (life, message) = (self.processes[message.to.index()].life, *message);
+                    env.after(delay, EtcdEvent::Deliver { life, message });
+                }
+                None => self.lost(message),
+            }
+        }
+        messages.clear();
+    }
+
+    #[inline(always)]
+    fn needs_no_event<G: EtcdEnv>(
+        &mut self,
+        env: &mut G,
+        message: &RaftMessage,
+        delay: Span,
+    ) -> bool {
+        match message.body {
+            RaftMessageBody::Heartbeat { .. } => self.hear_at_once(env, message, delay),
+            RaftMessageBody::HeartbeatResponse | RaftMessageBody::AppendResponse { .. } => {
+                delay < self.no_news_for(message)
+            }
+            _ => false,
+        }
+    }
+
+    /// For how long a response would tell a leader only what it knows. Most responses arrive sooner.
+    #[inline(always)]
+    fn no_news_for(&self, response: &RaftMessage) -> Span {
+        let leader = &self.processes[response.to.index()];
+        match leader.power {
+            super::MemberRunState::On => {
+                Span(self.options.tick().0 * u64::from(leader.member.knows_for_ticks(response)))
+            }
+            _ => Span::ZERO,
+        }
     }
 
     /// Most heartbeats only restart a follower's wait, and their responses are no news. If its clock does not tick
     /// before the heartbeat arrives, the follower can hear it now, without an event. Returns whether it did.
-    #[inline]
+    #[inline(always)]
     fn hear_at_once<G: EtcdEnv>(
         &mut self,
         env: &mut G,
@@ -140,12 +157,16 @@ impl SimEtcd {
         let is_idle = follower.power == super::MemberRunState::On
             && follower.writing.is_none()
             && !follower.removed.contains(message.from)
-            && follower.next_tick > now + delay
-            && self.is_no_news(&response, delay)
-            && self.streams.both_up(message.from, message.to, now);
-        let back = is_idle.then(|| env.message_delay(message.to, message.from));
-        let is_heard =
-            (back.flatten()).is_some_and(|back| self.is_no_news(&response, delay + back));
+            && follower.next_tick > now + delay;
+        if !is_idle {
+            return false;
+        }
+        let known_for = self.no_news_for(&response);
+        if delay >= known_for || !self.streams.is_up(message.to, message.from, now) {
+            return false;
+        }
+        let back = env.message_delay(message.to, message.from);
+        let is_heard = back.is_some_and(|back| delay + back < known_for);
         if is_heard {
             self.processes[message.to.index()].member.restart_wait();
         }

@@ -100,6 +100,7 @@ impl MemberProcess {
     }
 
     /// Counts the ticks that have passed, up to the first that may have another effect.
+    #[inline(always)]
     pub(super) fn catch_up(&mut self, now: Time, tick: Span) {
         if self.power != MemberRunState::On || self.next_tick > now {
             return;
@@ -142,6 +143,7 @@ impl MemberProcess {
 }
 
 impl SimEtcd {
+    #[inline(never)]
     pub(super) fn tick<G: EtcdEnv>(&mut self, env: &mut G, member: MemberId) {
         let (now, tick) = (env.now(), self.options.tick());
         let process = &mut self.processes[member.index()];
@@ -201,7 +203,8 @@ impl SimEtcd {
         }
     }
 
-    pub(super) fn deliver<G: EtcdEnv>(&mut self, env: &mut G, message: RaftMessage) {
+    #[inline(never)]
+    pub(super) fn deliver<G: EtcdEnv>(&mut self, env: &mut G, message: &RaftMessage) {
         let process = &mut self.processes[message.to.index()];
         if process.removed.contains(message.from) {
             // rafthttp answers a removed member with 410 Gone, and its server stops.
@@ -210,16 +213,16 @@ impl SimEtcd {
         }
         if process.power != MemberRunState::On {
             if process.inbox.len() < INBOX_MAX {
-                process.inbox.push(message);
+                process.inbox.push(*message);
             } else {
-                self.lost(&message);
+                self.lost(message);
             }
             return;
         }
         process.catch_up(env.now(), self.options.tick());
         process
             .member
-            .step(&message, &mut self.entries, &mut process.outbox);
+            .step(message, &mut self.entries, &mut process.outbox);
         if let crate::etcd::message::RaftMessageBody::Snapshot { .. } = message.body {
             self.processes[message.from.index()]
                 .member

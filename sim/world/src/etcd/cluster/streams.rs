@@ -35,29 +35,45 @@ struct PeerStream {
 /// All streams, by sending and receiving member.
 #[derive(Debug, Clone, Default)]
 pub(super) struct PeerStreams {
-    rows: Vec<Vec<PeerStream>>,
+    /// One row for each member.
+    table: Vec<PeerStream>,
     dials: Vec<Draws>,
 }
 
 impl PeerStreams {
     pub(super) fn add(&mut self, dials: Draws) {
-        let n = self.rows.len() + 1;
-        self.rows.push(Vec::new());
-        for row in &mut self.rows {
-            row.resize(n, PeerStream::default());
+        let members = self.dials.len();
+        for row in (1..=members).rev() {
+            self.table.insert(row * members, PeerStream::default());
         }
+        self.table
+            .resize((members + 1).pow(2), PeerStream::default());
         self.dials.push(dials);
     }
 
+    #[inline(always)]
+    fn place(&self, from: MemberId, to: MemberId) -> usize {
+        from.index() * self.dials.len() + to.index()
+    }
+
+    #[inline(always)]
     fn get(&mut self, from: MemberId, to: MemberId) -> &mut PeerStream {
-        &mut self.rows[from.index()][to.index()]
+        let place = self.place(from, to);
+        &mut self.table[place]
+    }
+
+    #[inline(always)]
+    pub(super) fn is_up(&self, from: MemberId, to: MemberId, now: Time) -> bool {
+        self.table[self.place(from, to)]
+            .up
+            .is_some_and(|since| since <= now)
     }
 
     /// The time since which both directions are up.
     #[inline]
     pub(super) fn up_since(&self, one: MemberId, other: MemberId) -> Option<Time> {
-        let there = self.rows[one.index()][other.index()].up?;
-        let back = self.rows[other.index()][one.index()].up?;
+        let there = self.table[self.place(one, other)].up?;
+        let back = self.table[self.place(other, one)].up?;
         Some(there.max(back))
     }
 
@@ -73,7 +89,7 @@ impl PeerStreams {
 
 impl SimEtcd {
     /// How long a message takes that is sent now; `None` if it is lost, which breaks the stream.
-    #[inline]
+    #[inline(always)]
     pub(super) fn delay<G: EtcdEnv>(
         &mut self,
         env: &mut G,

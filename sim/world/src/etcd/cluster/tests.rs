@@ -480,7 +480,7 @@ fn stream_delivers_messages_in_order() {
         etcd.propose(&mut jitter, leader, write).expect("it runs");
         let until = jitter.now() + Span::from_ms(30);
         while let Some(event) = jitter.0.next(until) {
-            etcd.handle(&mut jitter, event);
+            etcd.handle(&mut jitter, &event);
         }
     }
     for from in MemberSet::first(3) {

@@ -66,7 +66,7 @@ impl UniformEnv {
     /// Runs the cluster until `until`.
     pub fn run(&mut self, etcd: &mut SimEtcd, until: Time) {
         while let Some(event) = self.queue.pop_until(until) {
-            etcd.handle(self, event);
+            etcd.handle(self, &event);
         }
     }
 
@@ -84,7 +84,7 @@ impl UniformEnv {
             }
             read = self.notes.len();
             let event = self.queue.pop_until(until)?;
-            etcd.handle(self, event);
+            etcd.handle(self, &event);
         }
     }
 }

@@ -2,7 +2,6 @@
 
 use crate::etcd::member_id::{ConfigChange, MemberConfig, MemberId};
 use quorate_engine::random::mix;
-use std::collections::VecDeque;
 use std::num::NonZeroU32;
 
 /// Raft's term.
@@ -67,7 +66,7 @@ pub struct RaftEntry {
 #[derive(Debug, Clone)]
 pub struct EntryTree {
     first: u32,
-    nodes: VecDeque<RaftEntry>,
+    nodes: Vec<RaftEntry>,
     configs: Vec<MemberConfig>,
 }
 
@@ -86,7 +85,7 @@ impl EntryTree {
         };
         Self {
             first: GENESIS.0.get(),
-            nodes: VecDeque::from([genesis]),
+            nodes: vec![genesis],
             configs: vec![config],
         }
     }
@@ -136,7 +135,7 @@ impl EntryTree {
                 (2 + u64::from(change.member().0), self.changed(last, change))
             }
         };
-        self.nodes.push_back(RaftEntry {
+        self.nodes.push(RaftEntry {
             index: last.index + 1,
             term,
             payload,
@@ -157,9 +156,9 @@ impl EntryTree {
 
     /// Frees entries older than `id`, which no log refers to any more.
     pub fn release_before(&mut self, id: EntryId) {
-        while self.first < id.0.get() && self.nodes.len() > 1 {
-            self.nodes.pop_front();
-            self.first += 1;
-        }
+        let older = id.0.get().saturating_sub(self.first);
+        let freed = older.min(self.nodes.len() as u32 - 1);
+        self.nodes.drain(..freed as usize);
+        self.first += freed;
     }
 }

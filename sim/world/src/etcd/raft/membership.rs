@@ -51,7 +51,7 @@ impl RaftMember {
     }
 
     /// Applies the next entry that is committed and on disk.
-    #[inline]
+    #[inline(always)]
     pub fn apply_next(
         &mut self,
         entries: &mut EntryTree,

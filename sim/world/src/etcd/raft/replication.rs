@@ -29,7 +29,7 @@ impl RaftMember {
 
     /// Sends the entries that `to` lacks; with `even_empty` also a commit index without entries.
     /// Returns whether it sent a message.
-    #[inline]
+    #[inline(always)]
     pub(super) fn send_append(
         &mut self,
         to: MemberId,
@@ -259,7 +259,7 @@ impl RaftMember {
     }
 
     /// The response to a message, if that is a heartbeat whose only effect is [`Self::restart_wait`].
-    #[inline]
+    #[inline(always)]
     pub fn idle_response(&self, message: &RaftMessage) -> Option<RaftMessage> {
         let RaftMessageBody::Heartbeat { commit } = message.body else {
             return None;
@@ -277,7 +277,7 @@ impl RaftMember {
 
     /// For how many whole ticks a response would tell this member nothing: until it checks its quorum, which makes it
     /// forget who is active. 0 if it tells something now.
-    #[inline]
+    #[inline(always)]
     pub fn knows_for_ticks(&self, message: &RaftMessage) -> u32 {
         let leads = self.role == RaftRole::Leader && self.term == message.term;
         if !leads || !self.config.all().contains(message.from) {
@@ -324,25 +324,24 @@ impl RaftMember {
         if self.committed == self.log.last() {
             return false;
         }
-        let quorum = self.config.quorum();
-        let held = |index: LogIndex| {
-            let holders = self
-                .config
-                .voters
-                .filter(|m| self.peers[m.index()].matched >= index);
-            holders.count() >= quorum
-        };
-        let best = self.config.voters.map(|m| self.peers[m.index()].matched);
-        let best = best
-            .filter(|&index| index > self.committed && held(index))
-            .max();
-        match best {
-            Some(index) if self.log.term(index) == Some(self.term) => {
-                self.committed = index;
-                true
+        // Each round finds the lowest position beyond `best` that a voter has, and counts those who have it.
+        let (mut best, quorum) = (self.committed, self.config.quorum());
+        loop {
+            let held = self.config.voters.map(|m| self.peers[m.index()].matched);
+            let beyond = held.filter(|&index| index > best);
+            let (lowest, holders) = beyond.fold((LogIndex::MAX, 0), |(lowest, holders), index| {
+                (lowest.min(index), holders + 1)
+            });
+            if holders < quorum {
+                break;
             }
-            Some(_) | None => false,
+            best = lowest;
         }
+        let is_new = best > self.committed && self.log.term(best) == Some(self.term);
+        if is_new {
+            self.committed = best;
+        }
+        is_new
     }
 
     /// The leader has committed everything up to `index`.

@@ -125,7 +125,7 @@ fn order_survives_the_changes_between_list_and_wheel() {
         for _ in 0..=burst {
             pair.put(stream.below(7) * SOON.0 / 4);
         }
-        used += u64::from(!pair.queue.soon.is_empty());
+        used += u64::from(pair.queue.listed > 0);
         while pair.sorted.len() > 12 {
             pair.step(&QueueStep::Pop);
         }

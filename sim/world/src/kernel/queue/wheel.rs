@@ -97,7 +97,7 @@ impl<E> TimingWheel<E> {
     }
 
     /// The place for an event at a time that is not before `now`.
-    #[inline(never)]
+    #[inline]
     pub(super) fn reserve(&mut self, now: u64, at: u64) -> &mut Option<E> {
         if self.levels == 0 {
             self.floor = now;
@@ -110,14 +110,14 @@ impl<E> TimingWheel<E> {
     }
 
     /// Removes the next event.
-    #[inline]
-    pub(super) fn pop(&mut self) -> Option<E> {
+    #[inline(never)]
+    pub(super) fn pop(&mut self) -> Option<&E> {
         let (level, digit) = self.lowest()?;
-        let event = self.take(level, digit);
+        let slot = self.take(level, digit);
         self.earliest = self.lowest().map_or(u64::MAX, |(level, digit)| {
             self.buckets[level * DIGITS + digit].earliest
         });
-        Some(event)
+        self.vacate(slot)
     }
 
     /// The bucket of the earliest event.
@@ -130,9 +130,9 @@ impl<E> TimingWheel<E> {
         Some((level, self.digits[level].trailing_zeros() as usize))
     }
 
-    /// Removes the first of the earliest events of the lowest bucket.
+    /// Removes the first of the earliest events of the lowest bucket, and returns its slot.
     #[inline]
-    fn take(&mut self, level: usize, digit: usize) -> E {
+    fn take(&mut self, level: usize, digit: usize) -> u32 {
         let bucket = self.buckets[level * DIGITS + digit];
         let slot = if bucket.len == 1 {
             self.clear(level, digit);
@@ -146,7 +146,7 @@ impl<E> TimingWheel<E> {
             self.spread(level, digit)
         };
         self.waiting -= 1;
-        self.vacate(slot)
+        slot
     }
 
     /// Unlinks the first of the earliest events of a bucket, and updates its earliest time.
@@ -262,10 +262,10 @@ impl<E> TimingWheel<E> {
     }
 
     #[inline]
-    fn vacate(&mut self, slot: u32) -> E {
+    fn vacate(&mut self, slot: u32) -> Option<&E> {
         let place = &mut self.slots[slot as usize];
         place.next = self.free;
         self.free = slot;
-        place.event.take().expect("a bucket lists full slots only")
+        place.event.as_ref()
     }
 }

@@ -1,7 +1,7 @@
 //! The way to a load balancer: the name, its addresses, and a connection to one of them.
 
 use super::{JourneyStage, JourneyStep, PATH_POLL, RequestJourney, half};
-use crate::ids::EndpointId;
+use crate::ids::{EndpointId, RecordId};
 use crate::traffic::FrontEnd;
 use crate::traffic::clients::{ClientTarget, ORDER, PopulationSettings, draw};
 use crate::traffic::connect::HappyEyeballs;
@@ -9,6 +9,25 @@ use crate::traffic::env::{MachineService, PathEnd, TrafficEnv};
 use crate::traffic::resolver::{AnswerId, LookupResult};
 use crate::traffic::stats::RequestError;
 use quorate_engine::time::Span;
+
+/// The addresses that a client with this answer may try.
+#[inline(always)]
+pub(super) fn addresses<'a>(
+    answer: AnswerId,
+    settings: &'a PopulationSettings,
+    front_end: &'a FrontEnd,
+) -> &'a [EndpointId] {
+    match &settings.target {
+        ClientTarget::LoadBalancer(machine) => std::slice::from_ref(machine),
+        ClientTarget::Name(_) => front_end.resolvers.addresses(answer),
+    }
+}
+
+/// Whether clients race IPv6 against IPv4 for this name.
+#[inline(always)]
+pub(super) fn races(settings: &PopulationSettings, front_end: &FrontEnd, record: RecordId) -> bool {
+    settings.happy_eyeballs != HappyEyeballs::Off && front_end.dns.is_dual_stack(record)
+}
 
 impl RequestJourney {
     pub(super) fn resolve<G: TrafficEnv>(
@@ -26,8 +45,7 @@ impl RequestJourney {
                 let resolvers = &mut front_end.resolvers;
                 match resolvers.look_up(env, &front_end.dns, resolver, record, silences) {
                     LookupResult::Answer(answer, takes) => {
-                        self.dual_stack = settings.happy_eyeballs != HappyEyeballs::Off
-                            && front_end.dns.is_dual_stack(record);
+                        self.dual_stack = races(settings, front_end, record);
                         (answer, takes)
                     }
                     LookupResult::Retry(after) => {
@@ -41,7 +59,7 @@ impl RequestJourney {
             }
         };
         self.answer = answer;
-        if self.addresses(settings, front_end).is_empty() {
+        if addresses(self.answer, settings, front_end).is_empty() {
             return JourneyStep::Done(Err(RequestError::Dns));
         }
         self.attempt = 0;
@@ -50,23 +68,10 @@ impl RequestJourney {
         JourneyStep::On(takes)
     }
 
-    /// The addresses that it may try.
-    #[inline]
-    fn addresses<'a>(
-        &self,
-        settings: &'a PopulationSettings,
-        front_end: &'a FrontEnd,
-    ) -> &'a [EndpointId] {
-        match &settings.target {
-            ClientTarget::LoadBalancer(machine) => std::slice::from_ref(machine),
-            ClientTarget::Name(_) => front_end.resolvers.addresses(self.answer),
-        }
-    }
-
     /// Name servers and resolvers permute addresses: each lookup has its own order, a shuffle by Fisher and Yates.
     /// This finds the address at one place of it, by undoing the swaps that led there.
-    #[inline]
-    fn in_order(&self, machines: &[EndpointId], place: usize) -> EndpointId {
+    #[inline(always)]
+    pub(super) fn in_order(&self, machines: &[EndpointId], place: usize) -> EndpointId {
         let swapped_with = |place: usize| {
             let later = (machines.len() - place) as u64;
             place + draw(self.seed, ORDER + 1 + place as u64, later) as usize
@@ -103,7 +108,7 @@ impl RequestJourney {
         env: &mut G,
         ahead: Span,
     ) -> JourneyStep {
-        let machines = self.addresses(settings, front_end);
+        let machines = addresses(self.answer, settings, front_end);
         let ((machine, head_start), count) = (self.attempted(machines), machines.len());
         let timeout = settings.connect_timeout.unwrap_or(Span(u64::MAX));
         let mut limit = timeout.min(self.os.gives_up_after());

@@ -5,7 +5,7 @@
 
 use super::{JourneyStage, JourneyStep, PATH_POLL, RequestJourney, half};
 use crate::traffic::FrontEnd;
-use crate::traffic::clients::PopulationSettings;
+use crate::traffic::clients::{POD, PopulationSettings, bits};
 use crate::traffic::connect::ClientOs;
 use crate::traffic::env::{
     MachineService, PathEnd, RequestKind, ServeResult, ServedRequest, TrafficEnv,
@@ -179,13 +179,31 @@ impl RequestJourney {
         JourneyStep::Wait(takes + pause)
     }
 
-    fn as_served(&self, settings: &PopulationSettings) -> ServedRequest {
+    #[inline(always)]
+    pub(super) fn as_served(&self, settings: &PopulationSettings) -> ServedRequest {
         ServedRequest {
             id: self.id,
             population: self.population,
             kind: settings.kind,
-            dials: self.dials,
+            connection: bits(self.seed ^ u64::from(self.dials), POD),
         }
+    }
+
+    /// Whether it begins with a handshake of TLS.
+    #[inline(always)]
+    fn shakes_hands(&self, settings: &PopulationSettings) -> bool {
+        settings.tls && !self.is_reused
+    }
+
+    /// From its connection until the backend has it.
+    #[inline(always)]
+    pub(super) fn time_to_backend(&self, settings: &PopulationSettings) -> Span {
+        let handshake = if self.shakes_hands(settings) {
+            self.trip()
+        } else {
+            Span::ZERO
+        };
+        handshake + half(self.trip()) + settings.work
     }
 
     pub(super) fn travel<G: TrafficEnv>(
@@ -193,13 +211,12 @@ impl RequestJourney {
         settings: &PopulationSettings,
         env: &G,
     ) -> JourneyStep {
-        let is_new = settings.tls && !self.is_reused;
-        if is_new && !env.is_certified(self.as_served(settings), self.backend) {
+        if self.shakes_hands(settings) && !env.is_certified(self.as_served(settings), self.backend)
+        {
             return self.fail_after(self.trip(), RequestError::Certificate);
         }
-        let handshake = if is_new { self.trip() } else { Span::ZERO };
         self.stage = JourneyStage::Serve { sent_again: 0 };
-        let takes = handshake + half(self.trip()) + settings.work;
+        let takes = self.time_to_backend(settings);
         match settings.kind {
             // The state of the cluster at the arrival decides.
             RequestKind::ApiWrite => JourneyStep::Wait(takes),

@@ -37,6 +37,7 @@ impl LatencyParts {
     }
 
     /// Counts a request that began at `start`.
+    #[inline(always)]
     pub(super) fn record(&mut self, start: Time, took_us: u64) {
         let part = match self.parts.iter_mut().rfind(|(from, _)| *from <= start) {
             Some((_, part)) => part,

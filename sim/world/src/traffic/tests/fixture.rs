@@ -211,7 +211,7 @@ impl TrafficFixture {
                 }
             }
         }
-        self.traffic.count_answers(until);
+        self.traffic.count_requests(until);
     }
 
     pub(super) fn power_off(&mut self, machine: EndpointId) {

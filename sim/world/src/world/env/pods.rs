@@ -8,28 +8,14 @@ use crate::traffic::ServedRequest;
 use quorate_engine::random::mix;
 
 impl WorldTrafficEnv<'_> {
-    /// A number for each connection to the port of a workload: it decides about the pod.
-    #[inline]
-    pub(super) fn connection_number(&self, request: ServedRequest) -> u64 {
-        let first = mix(u64::from(request.id.slot) << 32 | u64::from(request.id.generation));
-        // Another attempt meets another pod.
-        if request.dials == 0 {
-            return first;
-        }
-        mix(first ^ u64::from(request.dials))
-    }
-
     /// Whether packets reach the pod that answers a request.
     #[inline(always)]
     pub(super) fn reaches_chosen_pod(&self, request: ServedRequest, node: EndpointId) -> bool {
-        self.reaches_pod(
-            self.workload_of(request),
-            node,
-            self.connection_number(request),
-        )
+        self.reaches_pod(self.workload_of(request), node, request.connection)
     }
 
     /// The workload that answers a request; none if the manifest has none behind its role.
+    #[inline(always)]
     pub(super) fn workload_of(&self, request: ServedRequest) -> Option<WorkloadId> {
         self.populations.workload(request.population)
     }
@@ -51,7 +37,7 @@ impl WorldTrafficEnv<'_> {
     }
 
     /// The machine of the pod to which a node leads a connection.
-    #[inline]
+    #[inline(always)]
     pub(super) fn chosen_pod(
         &self,
         workload: Option<WorkloadId>,

@@ -4,11 +4,12 @@ use super::KubeReadEnv;
 use crate::etcd::SimEtcd;
 use crate::fault::FaultProcess;
 use crate::ids::{EndpointId, RecordId, RoleId};
+use crate::kernel::draws::service_time;
 use crate::kube::SimKube;
 use crate::serving::SimServing;
 use crate::traffic::{
-    self, HealthProbe, HealthResponse, MachineService, PathEnd, PathState, RequestKind,
-    ServeResult, ServedRequest, TrafficEvent, TrafficNote,
+    self, HealthProbe, HealthResponse, MachineService, PathEnd, PathState, RequestKind, RequestWay,
+    ServeResult, ServedRequest, TrafficEvent, TrafficNote, UnclearPart, WayTimes,
 };
 use crate::world::clients::Populations;
 use crate::world::events::{ModelEffect, WorldEvent};
@@ -47,10 +48,34 @@ impl WorldTrafficEnv<'_> {
     }
 
     /// The service time of a pod on this machine.
-    #[inline]
+    #[inline(always)]
     fn answer_time(&mut self, endpoint: EndpointId) -> Span {
         let mean = self.shared.pod_work;
         self.shared.service(mean) + self.shared.extra_work(endpoint, mean)
+    }
+
+    /// The time that [`Self::ingress`] takes with these random bits, if it is certain to succeed within the limit.
+    #[inline(always)]
+    fn clear_service(&self, request: ServedRequest, way: RequestWay, bits: u64) -> Option<Span> {
+        let (shared, node) = (&*self.shared, way.backend);
+        if !traffic::TrafficEnv::listens(self, node, MachineService::Ingress) {
+            return None;
+        }
+        let mut takes = service_time(shared.pod_work, bits << 32);
+        let mut longest = service_time(shared.pod_work, u64::MAX);
+        if let Some(workload) = self.workload_of(request) {
+            let pod = self.chosen_pod(Some(workload), node, request.connection)?;
+            if self.serving.has_workload(workload.0)
+                || !self.kube.serves(&KubeReadEnv { shared }, workload, pod)
+            {
+                return None;
+            }
+            if pod != node {
+                let trip = shared.net.plain_trip(node, pod)?;
+                (takes, longest) = (takes + trip.time(bits), longest + trip.longest());
+            }
+        }
+        (longest < way.limit).then_some(takes)
     }
 
     /// kube-proxy on the first node of a request picks one of the endpoints that it knows.
@@ -59,14 +84,13 @@ impl WorldTrafficEnv<'_> {
         let Some(workload) = self.workload_of(request) else {
             return ServeResult::After(self.answer_time(endpoint));
         };
-        let connection = self.connection_number(request);
-        let pod = self.chosen_pod(Some(workload), endpoint, connection);
+        let pod = self.chosen_pod(Some(workload), endpoint, request.connection);
         if pod.is_some_and(|pod| !self.reaches_pods_of(endpoint, pod)) {
             return ServeResult::Later;
         }
         if self.serving.has_workload(workload.0) {
             self.shared.outbox.push_back(ModelEffect::Serve {
-                connection,
+                connection: request.connection,
                 request: request.id,
                 endpoint,
                 workload,
@@ -239,6 +263,34 @@ impl traffic::TrafficEnv for WorldTrafficEnv<'_> {
                 });
                 ServeResult::Later
             }
+        }
+    }
+
+    #[inline(always)]
+    fn clear_way(
+        &self,
+        request: ServedRequest,
+        way: RequestWay,
+        [first, second]: [u64; 2],
+    ) -> Result<WayTimes, UnclearPart> {
+        let (net, balancer) = (&self.shared.net, way.load_balancer);
+        let forwards = self.shared.machine_faults.is_empty()
+            && self.listens(balancer, MachineService::LoadBalancer)
+            && !self.is_frozen(balancer, MachineService::LoadBalancer);
+        let client = match net.plain_trip(self.shared.sites[usize::from(way.site)], balancer) {
+            Some(trip) if forwards && trip.longest() < way.limit => trip,
+            _ => return Err(UnclearPart::Front),
+        };
+        match (
+            net.plain_trip(balancer, way.backend),
+            self.clear_service(request, way, second),
+        ) {
+            (Some(dial), Some(service)) if dial.longest() < way.limit => Ok(WayTimes {
+                client_trip: client.time(first),
+                backend_trip: dial.time(first << 32),
+                service,
+            }),
+            _ => Err(UnclearPart::Back),
         }
     }
 

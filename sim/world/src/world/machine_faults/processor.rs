@@ -33,11 +33,16 @@ fn factor(fault: MachineFault) -> Option<u32> {
 
 impl SharedState {
     /// The time that a slow processor adds to this work.
-    #[inline]
+    #[inline(always)]
     pub(crate) fn extra_work(&self, endpoint: EndpointId, work: Span) -> Span {
-        if self.machine_faults.is_empty() {
-            return Span::ZERO;
+        match self.machine_faults.is_empty() {
+            true => Span::ZERO,
+            false => self.slowed_work(endpoint, work),
         }
+    }
+
+    #[inline(never)]
+    fn slowed_work(&self, endpoint: EndpointId, work: Span) -> Span {
         let machine = self.machine_faults.0.get(&endpoint);
         let factor = machine.and_then(|machine| machine.factor(factor));
         factor.map_or(Span::ZERO, |factor| work.times(factor - 1))

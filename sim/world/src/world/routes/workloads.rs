@@ -28,6 +28,7 @@ impl SimWorld {
                 self.databases.add(&mut self.shared, id, workload);
                 if let Some(settings) = self.view().serving_settings(id, workload) {
                     self.serving.set_workload(id.0, settings);
+                    self.traffic.ways_changed();
                 }
             }
         }

@@ -47,6 +47,7 @@ impl SimEtcd {
     }
 
     /// Ends requests that have timed out, and leader transfers that are complete.
+    #[inline(always)]
     pub(in crate::etcd::cluster) fn expire_requests<G: EtcdEnv>(
         &mut self,
         env: &mut G,

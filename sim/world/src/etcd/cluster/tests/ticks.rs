@@ -11,7 +11,7 @@ fn follower_does_not_wake_while_heartbeats_arrive() {
         if let EtcdEvent::Tick(life) = event {
             *ticks.entry(life.member.0).or_default() += 1;
         }
-        etcd.handle(&mut flat, event);
+        etcd.handle(&mut flat, &event);
     }
     for (member, ticks) in ticks {
         if member == leader.0 {
@@ -82,7 +82,7 @@ fn most_heartbeats_of_an_idle_cluster_have_no_event() {
     let mut messages = 0;
     while let Some(event) = flat.next(secs(70)) {
         messages += u32::from(matches!(event, EtcdEvent::Deliver { .. }));
-        etcd.handle(&mut flat, event);
+        etcd.handle(&mut flat, &event);
     }
     // Two followers get 600 heartbeats each, and answer them. Each check of the quorum needs new answers.
     assert!((120..800).contains(&messages), "{messages} of 2,400");

@@ -1,0 +1,231 @@
+//! Requests that begin ahead of the clock, against those that go through their stages.
+
+use super::ClientSite;
+use crate::fault::Fault;
+use crate::traffic::stats::CALM;
+use crate::traffic::{PopulationSettings, RequestError, RequestStats};
+use crate::world::SimWorld;
+use crate::world::mesh::tests::built;
+use quorate_engine::manifest::Manifest;
+use quorate_engine::random::Seed;
+use quorate_engine::time::Span;
+use serde_json::{Value, json};
+use std::sync::Arc;
+
+const TIMEOUT: Span = Span::from_secs(10);
+
+/// A request takes longer only if its load balancer has waited in vain for a backend.
+const DELAYED_US: u64 = 300_000;
+
+/// A working cluster whose shop has had so many requests a second for a while.
+fn shop(rate: u64) -> SimWorld {
+    let mut world = built();
+    world.run_until(world.now() + Span::from_secs(600), SimWorld::nodes_ready);
+    world.deploy();
+    world.run(world.now() + Span::from_secs(60));
+    let site = world.add_site(&ClientSite {
+        name: "town".to_owned(),
+        rtt: Span::from_ms(20),
+        near: None,
+        caches: true,
+    });
+    let settings = PopulationSettings {
+        site,
+        interval: Span(Span::from_secs(1).0 / rate),
+        request_timeout: TIMEOUT,
+        ..PopulationSettings::default()
+    };
+    let shoppers = world.add_population("shoppers", "web/https", settings);
+    world.start_population(shoppers.expect("the role exists"));
+    world.run(world.now() + Span::from_secs(5));
+    world
+}
+
+fn begin(world: &mut SimWorld, fault: &Value) -> crate::world::AppliedFault {
+    let fault: Fault = serde_json::from_value(fault.clone()).expect("a fault");
+    let applied = world.begin_fault(&fault, &mut Seed(1).stream("fault", "target"));
+    applied.expect("it has a target")
+}
+
+/// Runs the world, and works out again after each event all requests that have not begun. Returns how many that were.
+fn run_checked(world: &mut SimWorld, seconds: u64) -> usize {
+    let (until, mut checked) = (world.now() + Span::from_secs(seconds), 0);
+    while world.now() < until {
+        world.run_until(until, |_| true);
+        checked += world.with_traffic(|traffic, env| traffic.check_ahead(env));
+    }
+    checked
+}
+
+/// The results after all requests have ended.
+fn results(mut world: SimWorld) -> RequestStats {
+    world.stop_population(0);
+    world.run(world.now() + TIMEOUT);
+    assert_eq!(world.traffic().open_requests(), 0);
+    world.traffic().stats(0).clone()
+}
+
+#[test]
+fn every_change_of_a_way_takes_requests_back() {
+    let worker = json!({"role": "worker", "pick": "one"});
+    let balancer = json!({"pool": "lb-aws"});
+    let faults = [
+        json!({"do": "node.kill", "where": worker}),
+        json!({"do": "node.pause", "where": balancer}),
+        json!({"do": "provider.outage", "where": {"provider": "htz"}}),
+        json!({"do": "pods.partition", "where": worker}),
+        json!({"do": "process.kill", "process": "haproxy", "where": balancer}),
+        json!({"do": "process.pause", "process": "haproxy", "where": balancer}),
+    ];
+    let calm = shop(100);
+    for fault in &faults {
+        let mut world = calm.clone();
+        let applied = begin(&mut world, fault);
+        let during = run_checked(&mut world, 60);
+        world.end_fault(applied);
+        assert!(during + run_checked(&mut world, 90) > 1_000, "{fault}");
+    }
+    // A node that has missed new pods learns of them when it renews its lease.
+    let mut world = calm.clone();
+    let sides = [
+        json!({"role": "control-plane"}),
+        json!({"pool": "workers-aws"}),
+    ];
+    let applied = begin(
+        &mut world,
+        &json!({"do": "net.partition", "between": sides}),
+    );
+    assert!(world.scale("web", 9));
+    run_checked(&mut world, 25);
+    world.end_fault(applied);
+    assert!(run_checked(&mut world, 30) > 1_000);
+    // Pods come and go, and machines are replaced, without a fault.
+    let mut world = calm;
+    assert!(world.scale("web", 2));
+    assert!(run_checked(&mut world, 30) > 1_000);
+    let mut manifest = Manifest::clone(&world.manifest);
+    let mut pools = manifest.spec.node_pools.iter_mut();
+    let pool = pools.find(|pool| pool.name == "workers-htz").unwrap();
+    pool.machine_type = Some("cx53".to_owned());
+    let machines = world.endpoint_count();
+    world.set_manifest(&Arc::new(manifest));
+    assert!(run_checked(&mut world, 600) > 1_000);
+    assert!(world.endpoint_count() > machines);
+}
+
+#[test]
+fn clear_ways_give_the_results_of_the_stages_with_fewer_events() {
+    let play = |polls: bool| {
+        let mut world = shop(400);
+        let arrivals = |world: &SimWorld| {
+            world
+                .events_by_kind()
+                .find(|it| it.0 == "request arrival")
+                .unwrap()
+                .1
+        };
+        world.with_traffic(|traffic, env| traffic.set_polling(env, polls));
+        let before = arrivals(&world);
+        world.run(world.now() + Span::from_secs(60));
+        let events = arrivals(&world) - before;
+        begin(
+            &mut world,
+            &json!({"do": "node.kill", "where": {"pool": "lb-aws"}}),
+        );
+        (events, results(world))
+    };
+    let ((few, ahead), (many, staged)) = (play(false), play(true));
+    assert!(few * 10 < many, "{few} and {many} events");
+    assert_eq!(ahead.begun, staged.begun);
+    assert_eq!(ahead.begun, ahead.ok + ahead.failed());
+    let in_each_second =
+        |stats: &RequestStats| Vec::from_iter(stats.seconds.iter().map(|it| it.ok + it.failed));
+    assert_eq!(in_each_second(&ahead), in_each_second(&staged));
+    for quantile in [0.01, 0.25, 0.5, 0.75, 0.99] {
+        let [ahead, staged] =
+            [&ahead, &staged].map(|it| it.latency_us().value_at_quantile(quantile));
+        assert!(
+            ahead.abs_diff(staged) * 30 < staged,
+            "{quantile}: {ahead} and {staged} us"
+        );
+    }
+    // Those under way when their load balancer dies.
+    assert!(staged.failed() >= 5, "{}", staged.failed());
+    assert!(
+        ahead.failed().abs_diff(staged.failed()) * 2 <= staged.failed(),
+        "{} and {}",
+        ahead.failed(),
+        staged.failed()
+    );
+    for failed in &ahead.failures {
+        assert_eq!(
+            (failed.cause, failed.end.since(failed.start)),
+            (RequestError::Timeout, TIMEOUT)
+        );
+    }
+}
+
+#[test]
+fn requests_meet_a_dead_pod_as_often_as_in_their_stages() {
+    let delayed = |polls: bool| {
+        let mut world = shop(400);
+        begin(
+            &mut world,
+            &json!({"do": "node.kill", "where": {"role": "worker", "pick": "one"}}),
+        );
+        world.with_traffic(|traffic, env| traffic.set_polling(env, polls));
+        world.run(world.now() + Span::from_secs(30));
+        let slow = results(world).latency_us();
+        slow.count_between(DELAYED_US, u64::MAX)
+    };
+    let (ahead, staged) = (delayed(false), delayed(true));
+    assert!(
+        staged > 200 && ahead.abs_diff(staged) * 10 < staged,
+        "{ahead} and {staged}"
+    );
+}
+
+#[test]
+fn all_clients_get_their_share_of_a_backend_in_trouble() {
+    let delayed = |polls: bool| {
+        let mut world = shop(400);
+        let few = PopulationSettings {
+            interval: Span::from_ms(50),
+            ..world.traffic().population(0).clone()
+        };
+        let few = world.add_population("few", "web/https", few).unwrap();
+        // The checks of backends are too slow to notice anything.
+        let mut manifest = Manifest::clone(&world.manifest);
+        for balancer in &mut manifest.spec.load_balancers {
+            balancer.health_check.fall = 200;
+        }
+        world.set_manifest(&Arc::new(manifest));
+        world.run(world.now() + Span::from_secs(120));
+        let sides = [
+            json!({"role": "load-balancer"}),
+            json!({"role": "worker", "pick": "one"}),
+        ];
+        begin(
+            &mut world,
+            &json!({"do": "net.partition", "between": sides}),
+        );
+        world.with_traffic(|traffic, env| traffic.set_polling(env, polls));
+        // Requests stay in their stages until the last failure is long ago.
+        world.run(world.now() + TIMEOUT + CALM + Span::from_secs(5));
+        world.start_population(few);
+        world.run(world.now() + Span::from_secs(30));
+        [0, few].map(|population| {
+            let latencies = world.traffic().stats(population).latency_us();
+            latencies.count_between(DELAYED_US, u64::MAX)
+        })
+    };
+    let ([many, few], [many_staged, few_staged]) = (delayed(false), delayed(true));
+    assert!(
+        many_staged > 1_000 && many.abs_diff(many_staged) * 20 < many_staged,
+        "{many} and {many_staged}"
+    );
+    assert!(
+        few_staged > 30 && few.abs_diff(few_staged) * 3 < few_staged,
+        "{few} and {few_staged}"
+    );
+}
