@@ -195,7 +195,7 @@ impl SimKube {
         self.nodes.get(usize::from(machine))?.as_ref()
     }
 
-    /// Any change may be one of its ports or containers.
+    /// The caller may change its ports or containers, so this counts for [`Self::take_port_change`].
     fn node_mut(&mut self, machine: EndpointId) -> Option<&mut NodeState> {
         self.has_port_change = true;
         self.node_status_mut(machine)

@@ -128,8 +128,8 @@ pub(crate) struct PopulationState {
     pub(crate) settings: PopulationSettings,
     pub(crate) stats: RequestStats,
     pub(crate) connections: Vec<Option<KeptConnection>>,
-    /// Counts starts and stops: arrivals of earlier ones are void; odd while clients send requests. Taking
-    /// requests back counts as both.
+    /// Counts starts and stops: arrivals of earlier ones are void; odd while clients send requests. It grows by
+    /// two when requests are taken back.
     pub(crate) start: u16,
     /// Requests in order of their deadlines; some have ended already.
     pub(crate) pending: VecDeque<(RequestId, Time)>,

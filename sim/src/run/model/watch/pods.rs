@@ -61,13 +61,13 @@ pub(super) struct PodWatch {
     unnoticed: BTreeSet<EndpointId>,
     /// Why the scheduler has no node for the first pod that waits for one.
     why_pending: Option<String>,
-    /// Why it does not work, and that lost pods get requests.
+    /// The first says why the workload is down. The second says that lost pods still get requests.
     obstacles: [Option<Obstacle>; 2],
-    /// What the world said when these were put into words; none if the pods have changed since.
+    /// The causes for which the obstacles were made. None if the pods have changed since.
     worded_for: Option<OutsideCauses>,
 }
 
-/// What obstacles say of the world beside the pods.
+/// Causes of obstacles that can change while the pods stay the same.
 #[derive(Debug, PartialEq, Eq)]
 struct OutsideCauses {
     why_volume_waits: Option<String>,
