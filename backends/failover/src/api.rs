@@ -7,29 +7,16 @@ use kube::{Client, Config};
 use quorate_engine::graph::API_PORT;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
+use std::collections::BTreeMap;
 use std::io;
 use std::net::Ipv4Addr;
 use std::time::Duration;
-use tokio::task::JoinSet;
-use tokio::time::{sleep, timeout};
+use tokio::time::timeout;
 
 /// Quorate renews it with the other certificates of a control plane.
 const KUBECONFIG: &str = "/etc/kubernetes/admin.conf";
 
-/// When a write without an answer is sent, in milliseconds. One that went to a lost leader of etcd has none for
-/// seconds. Earlier attempts go on, because the cluster may only be slow.
-const ATTEMPTS_MS: [u64; 6] = [0, 500, 1_000, 1_500, 2_500, 4_000];
-
-const REQUEST_LIMIT: Duration = Duration::from_secs(7);
-
-const WRITES_AT_ONCE: usize = 32;
-
-#[derive(Debug)]
-pub(crate) struct ObjectPatch {
-    pub(crate) path: String,
-    pub(crate) content_type: &'static str,
-    pub(crate) body: Value,
-}
+pub(crate) const REQUEST_LIMIT: Duration = Duration::from_secs(7);
 
 /// The name of a node, and its address in the mesh.
 pub(crate) fn mesh_node(node: &Node) -> Option<(&str, Ipv4Addr)> {
@@ -39,6 +26,22 @@ pub(crate) fn mesh_node(node: &Node) -> Option<(&str, Ipv4Addr)> {
         node.metadata.name.as_deref()?,
         internal.find_map(|it| it.address.parse().ok())?,
     ))
+}
+
+/// The mesh address of each node, by its name.
+pub(crate) fn mesh_addresses(nodes: &[Node]) -> BTreeMap<String, Ipv4Addr> {
+    let nodes = nodes.iter().filter_map(mesh_node);
+    nodes
+        .map(|(name, address)| (name.to_owned(), address))
+        .collect()
+}
+
+/// The API server does not validate every name that an object mentions, and a name becomes part of a URL.
+pub(crate) fn is_object_name(name: &str) -> bool {
+    name.starts_with(|it: char| it.is_ascii_alphanumeric())
+        && name
+            .chars()
+            .all(|it| it.is_ascii_alphanumeric() || matches!(it, '-' | '.'))
 }
 
 pub(crate) async fn connect(own: Ipv4Addr) -> io::Result<Client> {
@@ -102,69 +105,4 @@ pub(crate) async fn list<T: DeserializeOwned>(client: &Client, url: &str) -> io:
         .await?
         .map_err(io::Error::other)?;
     Ok(list.items.unwrap_or_default())
-}
-
-/// Ends at the first write without an answer. One that is refused stops no other, and is returned.
-pub(crate) async fn write(
-    client: &Client,
-    patches: Vec<ObjectPatch>,
-) -> io::Result<Option<kube::Error>> {
-    let (mut patches, mut writes, mut refusal) = (patches.into_iter(), JoinSet::new(), None);
-    loop {
-        for patch in patches.by_ref().take(WRITES_AT_ONCE - writes.len()) {
-            let request = http::Request::patch(patch.path + "?fieldManager=quorate-failover")
-                .header(http::header::CONTENT_TYPE, patch.content_type)
-                .body(patch.body.to_string().into_bytes());
-            let (client, request) = (client.clone(), request.map_err(io::Error::other)?);
-            let attempt = move || {
-                let (client, request) = (client.clone(), request.clone());
-                async move { client.request_text(request).await }
-            };
-            writes.spawn(first_answer(attempt));
-        }
-        let Some(answer) = writes.join_next().await else {
-            return Ok(refusal);
-        };
-        refusal = refusal.or(answer??.err());
-    }
-}
-
-async fn first_answer<F>(attempt: impl Fn() -> F) -> io::Result<F::Output>
-where
-    F: Future<Output: Send> + Send + 'static,
-{
-    let mut attempts = JoinSet::new();
-    for delay in ATTEMPTS_MS.map(Duration::from_millis) {
-        let answer = attempt();
-        attempts.spawn(async move {
-            sleep(delay).await;
-            answer.await
-        });
-    }
-    let first = timeout(REQUEST_LIMIT, attempts.join_next()).await?;
-    Ok(first.expect("there are attempts")?)
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use tokio::time::Instant;
-
-    #[tokio::test(start_paused = true)]
-    async fn a_lost_write_is_repeated_and_a_slow_one_is_awaited() {
-        for (election_ms, write_ms, expected_ms) in [(700, 10, 1_010), (0, 900, 900)] {
-            let begun = Instant::now();
-            let write = move || async move {
-                let is_lost = begun.elapsed().as_millis() < election_ms;
-                sleep(Duration::from_millis(if is_lost {
-                    60_000
-                } else {
-                    write_ms
-                }))
-                .await;
-            };
-            first_answer(write).await.unwrap();
-            assert_eq!(begun.elapsed().as_millis(), expected_ms);
-        }
-    }
 }

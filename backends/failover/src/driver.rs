@@ -1,15 +1,15 @@
 //! The loop around the agent's decisions.
 
 use crate::connections::{self, DeadEnds};
-use crate::endpoints::{self, NodeStates};
 use crate::ping::Pinger;
 use crate::reports::{self, Report, WithdrawnPods};
+use crate::situation::Situation;
 use crate::system::{ErrorLog, Stored, list};
-use crate::{evictions, services, tunnels};
+use crate::{endpoints, evictions, former_policy, leaders, services, tunnels};
 use quorate_engine::graph::FAILOVER_PORT;
 use quorate_failover::{FailoverAgent, MachineState, TICK_MS};
 use quorate_hosts::{Detours, tunnel_address};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::convert::Infallible;
 use std::io;
 use std::net::{Ipv4Addr, SocketAddr};
@@ -25,7 +25,11 @@ const RELOAD: Duration = Duration::from_millis(300);
 /// So long connections to a machine are reset after it has left the mesh.
 const FAREWELL: Duration = Duration::from_secs(10);
 
+/// For so long after its start, an agent does not take a machine that it has not missed yet for one that answers.
+const FIRST_PINGS: Duration = Duration::from_secs(2);
+
 struct Driver {
+    started: Instant,
     agent: FailoverAgent,
     stored: Stored,
     /// The same, for the tasks.
@@ -36,8 +40,9 @@ struct Driver {
     lost: Vec<Ipv4Addr>,
     /// What each other witness has said last during the present loss.
     withdrawn_by_others: BTreeMap<Ipv4Addr, WithdrawnPods>,
-    withdrawn: watch::Receiver<WithdrawnPods>,
-    nodes: watch::Sender<NodeStates>,
+    /// What `endpoints` and `leaders` say.
+    withdrawn: [watch::Receiver<WithdrawnPods>; 2],
+    situation: watch::Sender<Situation>,
     detours: watch::Sender<Detours>,
     dead_ends: watch::Sender<DeadEnds>,
 }
@@ -87,27 +92,29 @@ pub async fn run() -> io::Result<Infallible> {
 
 impl Driver {
     fn start(stored: Stored, tasks: &mut JoinSet<Infallible>) -> Self {
-        let (withdraws, withdrawn) = watch::channel(WithdrawnPods::new());
+        let (of_endpoints, of_leaders) = (watch::Sender::default(), watch::Sender::default());
         let mut driver = Self {
+            started: Instant::now(),
             agent: FailoverAgent::new(stored.settings.clone()),
             stored: stored.clone(),
             shared: watch::Sender::new(stored.clone()),
             removed: BTreeMap::new(),
             lost: Vec::new(),
             withdrawn_by_others: BTreeMap::new(),
-            withdrawn,
-            nodes: watch::Sender::default(),
+            withdrawn: [of_endpoints.subscribe(), of_leaders.subscribe()],
+            situation: watch::Sender::default(),
             detours: watch::Sender::default(),
             dead_ends: watch::Sender::default(),
         };
         let own = stored.settings.address;
         driver.configure(stored);
-        tasks.spawn(endpoints::keep(own, driver.nodes.subscribe(), withdraws));
-        tasks.spawn(endpoints::pins::keep(driver.shared.subscribe()));
-        tasks.spawn(evictions::keep(
-            driver.shared.subscribe(),
-            driver.nodes.subscribe(),
-        ));
+        driver.publish();
+        let (stored, situation) = (driver.shared.subscribe(), driver.situation.subscribe());
+        tasks.spawn(endpoints::keep(own, situation.clone(), of_endpoints));
+        tasks.spawn(endpoints::webhook::keep(stored.clone()));
+        tasks.spawn(leaders::keep(stored.clone(), situation.clone(), of_leaders));
+        tasks.spawn(evictions::keep(stored, situation));
+        tasks.spawn(former_policy::keep_deleting());
         tasks.spawn(services::keep(driver.shared.subscribe()));
         tasks.spawn(tunnels::keep(driver.detours.subscribe()));
         tasks.spawn(connections::keep(driver.dead_ends.subscribe()));
@@ -135,7 +142,7 @@ impl Driver {
             && settings.hubs.is_empty()
             && self.removed.is_empty()
             && self.lost.is_empty()
-            && self.nodes.borrow().is_empty()
+            && self.situation.borrow().states.is_empty()
             && self.detours.borrow().is_empty())
     }
 
@@ -155,7 +162,7 @@ impl Driver {
         if self.peers().any(|peer| peer == from.ip()) {
             let report = Report {
                 machines: self.agent.answer(),
-                withdrawn: self.withdrawn.borrow().clone(),
+                withdrawn: self.own_withdrawn(),
             };
             tokio::spawn(reports::send(stream, report));
         }
@@ -172,7 +179,7 @@ impl Driver {
     /// Tells the tasks what should be.
     fn publish(&mut self) {
         self.removed.retain(|_, since| since.elapsed() < FAREWELL);
-        let (agent, avoided) = (&self.agent, &self.stored.duties.avoided);
+        let agent = &self.agent;
         let lost: Vec<_> = agent.lost().collect();
         if lost != self.lost {
             eprintln!("lost machines: [{}]", list(&lost));
@@ -181,27 +188,47 @@ impl Driver {
         let has_loss = !self.lost.is_empty();
         self.withdrawn_by_others
             .retain(|from, _| has_loss && agent.state_of(*from) == MachineState::Answers);
-        let machines = self.peers().chain([self.stored.settings.address]);
-        let machines = machines.filter(|_| (has_loss || !avoided.is_empty()) && agent.is_witness());
-        // Each change costs the API server a round of lists. Without a loss, a late ping decides nothing.
-        let state = |it| {
-            if has_loss {
-                agent.state_of(it)
-            } else {
-                MachineState::Answers
-            }
-        };
-        let states = machines.map(|it| (it, state(it).avoided_if(avoided.contains(&it))));
-        update(&self.nodes, states.collect());
+        update(&self.situation, self.find_situation());
         update(&self.detours, agent.detours().collect());
         update(&self.dead_ends, self.find_dead_ends());
     }
 
+    fn find_situation(&self) -> Situation {
+        let (agent, avoided) = (&self.agent, &self.stored.duties.avoided);
+        let silent: BTreeSet<_> = agent.silent().collect();
+        let is_new = self.started.elapsed() < FIRST_PINGS;
+        if !agent.is_witness() || (silent.is_empty() && avoided.is_empty() && !is_new) {
+            return Situation::default();
+        }
+        // Each change costs the API server a round of lists. Without a loss, a late ping decides nothing.
+        let state = |it| match self.lost.is_empty() {
+            false => agent.state_of(it),
+            true if is_new || silent.contains(&it) => MachineState::Unknown,
+            true => MachineState::Answers,
+        };
+        let machines = self.peers().chain([self.stored.settings.address]);
+        let states = machines.map(|it| (it, state(it).avoided_if(avoided.contains(&it))));
+        Situation {
+            states: states.collect(),
+            witnesses: agent.working_witnesses(),
+        }
+    }
+
+    fn own_withdrawn(&self) -> WithdrawnPods {
+        let mut all = WithdrawnPods::new();
+        for list in &self.withdrawn {
+            for (node, pods) in &*list.borrow() {
+                all.entry(*node).or_default().extend(pods);
+            }
+        }
+        all
+    }
+
     fn find_dead_ends(&self) -> DeadEnds {
-        let (own, mut ends) = (self.withdrawn.borrow(), DeadEnds::default());
+        let (own, mut ends) = (self.own_withdrawn(), DeadEnds::default());
         ends.gone_machines.extend(self.removed.keys());
         for machine in &self.lost {
-            let lists = self.withdrawn_by_others.values().chain([&*own]);
+            let lists = self.withdrawn_by_others.values().chain([&own]);
             let pods = lists.filter_map(|it| it.get(machine)).flatten();
             ends.lost.extend(pods.clone().chain([machine]));
             if self.agent.state_of(*machine) == MachineState::Gone {

@@ -1,17 +1,22 @@
-//! A witness takes the pods of lost and avoided nodes out of their Services.
+//! A witness withdraws the pods of lost and avoided nodes from their Services, and brings them back.
 //!
-//! It marks them as not ready, as Kubernetes does most of a minute later, and their kubelets take that back. It also
-//! changes their EndpointSlices, because the controller that would do so may be lost, too. All witnesses make the
-//! same changes, so they need no leader.
+//! It changes EndpointSlices and not pods, so that a Service costs one write, and controllers that watch pods see
+//! nothing. Each slice records what was withdrawn (`slice`), and a webhook keeps Kubernetes' controller from undoing
+//! that (`webhook`). Only the withdrawn pods of a node that is gone are marked as not ready, afterwards.
 
 mod changes;
-pub(crate) mod pins;
+mod slice;
+pub(crate) mod webhook;
 
-use crate::api::{self, cached, write};
+use crate::api::{self, cached};
+use crate::readiness::not_ready;
 use crate::reports::WithdrawnPods;
-use crate::system::ErrorLog;
-use changes::ClusterLists;
-use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
+use crate::situation::{Share, Situation};
+use crate::system::{ErrorLog, Intent};
+use crate::writes::{PatchSequence, Writer};
+use changes::{ClusterLists, PodRef};
+use k8s_openapi::api::core::v1::Node;
+use kube::Client;
 use quorate_failover::MachineState;
 use std::collections::BTreeMap;
 use std::convert::Infallible;
@@ -19,103 +24,184 @@ use std::io;
 use std::net::Ipv4Addr;
 use std::time::Duration;
 use tokio::sync::watch;
-use tokio::time::timeout;
+use tokio::time::{Instant, sleep, timeout};
 
-/// The state of each machine; empty while none is lost or avoided.
-pub(crate) type NodeStates = BTreeMap<Ipv4Addr, MachineState>;
+pub(crate) const INTENT: Intent = Intent("/var/lib/quorate/withdrawn-endpoints");
 
-/// The pause after a round. It doubles while nothing is done.
+/// The pause after a round. It doubles while nothing is left to do.
 const FIRST_PAUSE: Duration = Duration::from_millis(500);
 const LAST_PAUSE: Duration = Duration::from_secs(10);
 /// While a Service may need its avoided pods back.
 const AVOIDING_PAUSE: Duration = Duration::from_secs(2);
 
+/// So long a round begins writes to slices, and then to pods. After that, what it has read is out of date.
+const SLICES_TIME: Duration = Duration::from_secs(5);
+const PODS_TIME: Duration = Duration::from_secs(2);
+
+/// systemd gives `undo` 90 s.
+const UNDO_TIME: Duration = Duration::from_secs(60);
+
 struct Witness {
     own: Ipv4Addr,
-    nodes: watch::Receiver<NodeStates>,
+    situation: watch::Receiver<Situation>,
     withdrawn: watch::Sender<WithdrawnPods>,
-    /// Slices may have changed without their pods.
-    is_unfinished: bool,
     /// That of the last round, if it has read its lists.
-    client: Option<kube::Client>,
+    client: Option<Client>,
+    writer: Writer,
+    share: Share,
+    /// The pods that it has marked as not ready, by uid, with their nodes.
+    marked: BTreeMap<String, Ipv4Addr>,
+    /// How long the lists of the last round took.
+    reading: Duration,
 }
 
 pub(crate) async fn keep(
     own: Ipv4Addr,
-    nodes: watch::Receiver<NodeStates>,
+    situation: watch::Receiver<Situation>,
     withdrawn: watch::Sender<WithdrawnPods>,
 ) -> Infallible {
     let (mut errors, mut pause) = (ErrorLog::default(), FIRST_PAUSE);
-    let mut witness = Witness {
-        own,
-        nodes,
-        withdrawn,
-        is_unfinished: false,
-        client: None,
-    };
+    let mut witness = Witness::new(own, situation, withdrawn);
     loop {
+        let had_work = errors.check("withdraw pods", witness.round().await);
         let avoids = witness
-            .nodes
-            .borrow_and_update()
-            .values()
-            .any(|it| *it == MachineState::Avoided);
-        pause = match errors.check("withdraw pods", witness.round().await) {
+            .situation
+            .borrow()
+            .has(|it| it == MachineState::Avoided);
+        pause = match had_work {
             Some(true) => FIRST_PAUSE,
             Some(false) | None if avoids => AVOIDING_PAUSE,
             Some(false) | None => LAST_PAUSE.min(pause * 2),
         };
-        if timeout(pause, witness.nodes.changed()).await.is_ok() {
+        // Lists take at most half of the time, however slow the API server is and however often machines change.
+        sleep(witness.reading).await;
+        if timeout(pause, witness.situation.changed()).await.is_ok() {
             pause = FIRST_PAUSE;
         }
     }
 }
 
+/// Brings all pods back.
+pub(crate) async fn undo(own: Ipv4Addr) -> io::Result<()> {
+    let at_rest = watch::Sender::default();
+    let mut witness = Witness::new(own, at_rest.subscribe(), watch::Sender::default());
+    let rounds = async {
+        while witness.round().await? {
+            sleep(FIRST_PAUSE).await;
+        }
+        Ok(())
+    };
+    timeout(UNDO_TIME, rounds).await?
+}
+
 impl Witness {
-    /// Returns whether it has changed something.
+    fn new(
+        own: Ipv4Addr,
+        situation: watch::Receiver<Situation>,
+        withdrawn: watch::Sender<WithdrawnPods>,
+    ) -> Self {
+        Self {
+            own,
+            situation,
+            withdrawn,
+            client: None,
+            writer: Writer::default(),
+            share: Share::default(),
+            marked: BTreeMap::new(),
+            reading: Duration::ZERO,
+        }
+    }
+
+    /// Returns whether any witness had something to do.
     async fn round(&mut self) -> io::Result<bool> {
+        let withdraws = |it: MachineState| it.is_lost() || it == MachineState::Avoided;
         let client = self.client.take();
-        if self.nodes.borrow().is_empty() {
-            self.withdrawn.send_replace(WithdrawnPods::new());
+        if self.situation.borrow_and_update().has(withdraws) {
+            INTENT.record()?;
+        } else if !INTENT.exists() {
+            self.reading = Duration::ZERO;
             return Ok(false);
         }
         let client = match client {
             Some(client) => client,
             None => api::connect(self.own).await?,
         };
-        let (nodes, services, slices) = tokio::try_join!(
-            cached(&client, "/api/v1/nodes"),
-            cached(&client, "/api/v1/services"),
-            cached(&client, "/apis/discovery.k8s.io/v1/endpointslices"),
-        )?;
-        let mut avoided = Vec::new();
-        for (name, address) in nodes.iter().filter_map(api::mesh_node) {
-            if self.nodes.borrow().get(&address) == Some(&MachineState::Avoided) {
-                avoided.extend(api::pods_on(&client, name).await?);
-            }
-        }
+        let begun = Instant::now();
+        let lists = read(&client).await;
+        self.reading = begun.elapsed();
+        let lists = lists?;
         self.client = Some(client.clone());
-        let lists = ClusterLists {
-            nodes,
-            services,
-            slices,
-            avoided,
-        };
-        let changes = lists.changes(&self.nodes.borrow(), &Time(jiff::Timestamp::now()));
+        let now = self.situation.borrow_and_update().clone();
+        let changes = lists.changes(&now);
         self.withdrawn.send_replace(changes.withdrawn);
-        self.is_unfinished |= !(changes.slices.is_empty() && changes.returns.is_empty());
-        if !self.is_unfinished {
-            return Ok(false);
+        let has_slices = !changes.services.is_empty();
+        if !has_slices && now.states.is_empty() {
+            webhook::unregister(&client).await?;
+            INTENT.remove()?;
         }
-        let count = changes.pods.len();
-        let returns = write(&client, changes.returns).await?;
-        // Slices first. The controller would change them pod by pod, and kube-proxy takes one change a second.
-        let slices = write(&client, changes.slices).await?;
-        let pods = write(&client, changes.pods).await?;
-        if let Some(refusal) = returns.or(slices).or(pods) {
-            return Err(io::Error::other(refusal));
-        }
-        eprintln!("pods withdrawn from their Services: {count}");
-        self.is_unfinished = false;
-        Ok(true)
+        let services = changes.services.into_iter();
+        let services = services.map(|(name, patches)| (now.is_work_of(self.own, &name), patches));
+        let services = self.share.take(services);
+        let slices = self.change_slices(&client, services).await;
+        let has_pods = self.mark_pods(&client, &changes.gone_pods).await?;
+        slices.map(|()| has_slices || has_pods)
     }
+
+    async fn change_slices(
+        &mut self,
+        client: &Client,
+        services: Vec<PatchSequence>,
+    ) -> io::Result<()> {
+        if services.is_empty() {
+            return Ok(());
+        }
+        // Without the webhook, a withdrawal still lasts a second, and for good once the pod is marked.
+        let registered = match webhook::registration() {
+            Ok(registration) => self.writer.first(client, registration).await,
+            Err(error) => Err(error),
+        };
+        let deadline = Instant::now() + SLICES_TIME;
+        let written = self.writer.all(client, services, deadline).await;
+        eprintln!(
+            "Services whose endpoints were updated: {}",
+            written.finished.len()
+        );
+        written.error.map_or(registered, Err)
+    }
+
+    /// Returns whether there were any. Kubernetes does the part of another witness that fails, so this one does not.
+    async fn mark_pods(&mut self, client: &Client, pods: &[PodRef<'_>]) -> io::Result<bool> {
+        let now = self.situation.borrow().clone();
+        let state = |node: Ipv4Addr| now.state_of(Some(node));
+        self.marked
+            .retain(|_, node| state(*node) >= MachineState::Unknown);
+        let pods = pods.iter().filter(|it| {
+            state(it.node) == MachineState::Gone
+                && now.is_work_of(self.own, it.uid)
+                && !self.marked.contains_key(it.uid)
+        });
+        let pods: Vec<_> = pods.collect();
+        let patches = pods
+            .iter()
+            .map(|it| vec![not_ready(it.namespace, it.name, it.uid)]);
+        let deadline = Instant::now() + PODS_TIME;
+        let written = self.writer.all(client, patches.collect(), deadline).await;
+        let marked = written.finished.iter().map(|at| pods[*at]);
+        self.marked
+            .extend(marked.map(|it| (it.uid.to_owned(), it.node)));
+        written.error.map_or(Ok(!pods.is_empty()), Err)
+    }
+}
+
+async fn read(client: &Client) -> io::Result<ClusterLists> {
+    let (nodes, services, slices) = tokio::try_join!(
+        cached::<Node>(client, "/api/v1/nodes"),
+        cached(client, "/api/v1/services"),
+        cached(client, "/apis/discovery.k8s.io/v1/endpointslices"),
+    )?;
+    Ok(ClusterLists {
+        nodes: api::mesh_addresses(&nodes),
+        services,
+        slices,
+    })
 }

@@ -1,7 +1,7 @@
 //! A witness deletes the stateless pods of nodes that are gone, as Kubernetes does five minutes later.
 
 use crate::api;
-use crate::endpoints::NodeStates;
+use crate::situation::Situation;
 use crate::system::{ErrorLog, Stored};
 use http::Method;
 use k8s_openapi::api::core::v1::{Node, Pod, Toleration, Volume};
@@ -20,49 +20,53 @@ const INTERVAL: Duration = Duration::from_secs(3);
 
 pub(crate) async fn keep(
     stored: watch::Receiver<Stored>,
-    states: watch::Receiver<NodeStates>,
+    situation: watch::Receiver<Situation>,
 ) -> Infallible {
     let (own, mut errors) = (stored.borrow().settings.address, ErrorLog::default());
     loop {
         tokio::time::sleep(INTERVAL).await;
-        let (evicts, states) = (stored.borrow().duties.evicts, states.borrow().clone());
+        let (evicts, now) = (stored.borrow().duties.evicts, situation.borrow().clone());
         if let Some(toleration) = evicts
-            && states.values().any(|it| *it == MachineState::Gone)
+            && now.has(|it| it == MachineState::Gone)
         {
-            errors.check("evict pods", round(own, &states, toleration).await);
+            errors.check("evict pods", round(own, &now, toleration).await);
         }
     }
 }
 
-async fn round(own: Ipv4Addr, states: &NodeStates, toleration: u64) -> io::Result<()> {
+async fn round(own: Ipv4Addr, now: &Situation, toleration: u64) -> io::Result<()> {
     let client = api::connect(own).await?;
     let nodes: Vec<Node> = api::cached(&client, "/api/v1/nodes").await?;
-    let seen: Vec<_> = nodes.iter().filter_map(|it| seen(it, states)).collect();
+    let seen: Vec<_> = nodes.iter().filter_map(|it| seen(it, now)).collect();
     // A webhook may refuse one pod.
     let mut result = Ok(());
     for node in nodes_to_evict(&seen) {
         let mut pods = api::pods_on(&client, node).await?;
         pods.retain(|pod| is_stateless(pod, toleration));
         for pod in pods {
-            let (namespace, name) = (pod.namespace().unwrap_or_default(), pod.name_any());
-            let path = format!("/api/v1/namespaces/{namespace}/pods/{name}");
-            let options = json!({"preconditions": {"resourceVersion": pod.resource_version()}});
-            match api::send(&client, (Method::DELETE, &path), &options).await {
-                Ok(true) => eprintln!("{namespace}/{name} is evicted from {node}"),
-                Ok(false) => {}
-                Err(error) => result = Err(error),
-            }
+            result = evict(&client, &pod).await.and(result);
         }
     }
     result
 }
 
-fn seen<'a>(node: &'a Node, states: &NodeStates) -> Option<SeenNode<&'a str>> {
+/// It does nothing if the pod has changed since it was read.
+pub(crate) async fn evict(client: &kube::Client, pod: &Pod) -> io::Result<()> {
+    let (namespace, name) = (pod.namespace().unwrap_or_default(), pod.name_any());
+    let path = format!("/api/v1/namespaces/{namespace}/pods/{name}");
+    let options = json!({"preconditions": {"resourceVersion": pod.resource_version()}});
+    if api::send(client, (Method::DELETE, &path), &options).await? {
+        eprintln!("{namespace}/{name} is evicted from a lost node");
+    }
+    Ok(())
+}
+
+pub(crate) fn seen<'a>(node: &'a Node, now: &Situation) -> Option<SeenNode<&'a str>> {
     let (name, address) = api::mesh_node(node)?;
     let taints = || node.spec.iter().flat_map(|it| &it.taints).flatten();
     Some(SeenNode {
         node: name,
-        state: *states.get(&address)?,
+        state: *now.states.get(&address)?,
         is_unreachable: taints().any(|it| it.key == UNREACHABLE && it.effect == "NoSchedule"),
         takes_pods: taints().all(|it| it.effect == "PreferNoSchedule"),
     })
@@ -70,7 +74,7 @@ fn seen<'a>(node: &'a Node, states: &NodeStates) -> Option<SeenNode<&'a str>> {
 
 /// Whether another pod takes its place, it writes nothing that outlasts it, and its author has not said how long
 /// it stays.
-fn is_stateless(pod: &Pod, default_toleration: u64) -> bool {
+pub(crate) fn is_stateless(pod: &Pod, default_toleration: u64) -> bool {
     let is_its_own = |it: &Volume| {
         it.config_map.is_some()
             || it.secret.is_some()

@@ -2,8 +2,9 @@
 //!
 //! [`quorate_failover`] decides. `driver` gives it ticks, pings and reports, and publishes what should be. Tasks
 //! make that true, each at its own pace, so that nothing slow delays a ping: `tunnels` sets detours, `endpoints`
-//! takes pods out of Services, `connections` ends connections to them, and `evictions` deletes them later. `services`
-//! sets up the ports of load balancers that are for Services or UDP.
+//! takes pods out of Services, `connections` ends connections to them, and `evictions` deletes them later. `leaders`
+//! lets databases and controllers fail over sooner. `services` sets up the ports of load balancers that are for
+//! Services or UDP.
 //!
 //! Does not know the manifest or the state: it reads files that `quorate_hosts` stores on the machine.
 
@@ -13,21 +14,53 @@ mod connections;
 mod driver;
 mod endpoints;
 mod evictions;
+mod former_policy;
+mod leaders;
 mod ping;
+mod readiness;
 mod reports;
 mod services;
+mod situation;
 mod system;
 mod tunnels;
+mod writes;
 
 pub use driver::run;
 
-/// Takes back what an agent that has ended left on its machine. Withdrawn pods need nothing: their kubelets make
-/// them ready again.
+/// Takes back what an agent that has ended left on its machine. The last witness also takes back what the witnesses
+/// have changed in the cluster. Pods that were marked as not ready need nothing: their kubelets make them ready again.
 ///
 /// # Errors
 /// `wg`, `ip`, `nft` or the API fails.
 pub async fn undo() -> std::io::Result<()> {
     let tunnels = tunnels::undo().await;
     let connections = connections::undo().await;
-    endpoints::pins::undo().await.and(connections).and(tunnels)
+    let policy = former_policy::delete().await;
+    undo_in_cluster()
+        .await
+        .and(policy)
+        .and(connections)
+        .and(tunnels)
+}
+
+async fn undo_in_cluster() -> std::io::Result<()> {
+    if !endpoints::INTENT.exists() && !leaders::INTENT.exists() {
+        return Ok(());
+    }
+    let settings = system::Stored::read()?.settings;
+    for witness in settings
+        .witnesses
+        .iter()
+        .filter(|it| **it != settings.address)
+    {
+        let port = quorate_engine::graph::FAILOVER_PORT;
+        if reports::ask::<reports::Report>(*witness, port)
+            .await
+            .is_some()
+        {
+            return Ok(());
+        }
+    }
+    let endpoints = endpoints::undo(settings.address).await;
+    leaders::undo(settings.address).await.and(endpoints)
 }

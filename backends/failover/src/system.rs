@@ -49,6 +49,27 @@ pub(crate) fn read<T>(path: &str, parse: impl FnOnce(&str) -> Option<T>) -> io::
     parse(&text).ok_or_else(|| failed("it was changed".to_owned()))
 }
 
+/// A file that exists while this agent may have to take back a change in the cluster, also after a restart.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Intent(pub(crate) &'static str);
+
+impl Intent {
+    pub(crate) fn exists(self) -> bool {
+        std::path::Path::new(self.0).exists()
+    }
+
+    pub(crate) fn record(self) -> io::Result<()> {
+        match self.exists() {
+            true => Ok(()),
+            false => std::fs::File::create(self.0)?.sync_all(),
+        }
+    }
+
+    pub(crate) fn remove(self) -> io::Result<()> {
+        std::fs::remove_file(self.0)
+    }
+}
+
 /// Runs a program, without a shell, and returns what it prints. No word of the command has a space.
 pub(crate) async fn run(command: &str, input: &str) -> io::Result<String> {
     let mut words = command.split_whitespace();

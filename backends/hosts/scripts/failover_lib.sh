@@ -17,5 +17,6 @@ remove_failover() {
         # Forwarded ports outlast a restart of the agent.
         nft delete table ip quorate-udp 2>/dev/null || true
     fi
-    rm -f "$failover_program" "$var/failover.json" "$var/failover" "$var/service-table.json"
+    rm -f "$failover_program" "$var/failover.json" "$var/failover" "$var/service-table.json" \
+        "$var/withdrawn-endpoints" "$var/tainted-nodes"
 }

@@ -293,11 +293,27 @@ impl FailoverAgent {
         }
     }
 
+    /// The machines that this agent misses, whatever the witnesses say.
+    pub fn silent(&self) -> impl Iterator<Item = Ipv4Addr> {
+        let silent = self.peers.iter().filter(|(_, it)| it.path.is_silent());
+        silent.map(|(address, _)| *address)
+    }
+
     /// The machines that are lost or gone.
     pub fn lost(&self) -> impl Iterator<Item = Ipv4Addr> {
-        let silent = self.peers.iter().filter(|(_, it)| it.path.is_silent());
-        let silent = silent.map(|(address, _)| *address);
-        silent.filter(|machine| self.state_of(*machine).is_lost())
+        self.silent().filter(|it| self.state_of(*it).is_lost())
+    }
+
+    /// The witnesses that can share the work. During a loss they report to each other, so then it is also known
+    /// whether their agents run.
+    #[must_use]
+    pub fn working_witnesses(&self) -> Vec<Ipv4Addr> {
+        let has_loss = self.lost().next().is_some();
+        let works = |peer: &Peer| !peer.path.is_silent() && (!has_loss || peer.report.is_some());
+        let witnesses = self.settings.witnesses.iter().copied();
+        witnesses
+            .filter(|it| *it == self.settings.address || self.peers.get(it).is_some_and(works))
+            .collect()
     }
 
     /// Whether it misses no answer and has no detour.

@@ -1,4 +1,4 @@
-//! Which pods of lost and avoided nodes leave their Services.
+//! Which pods of lost and avoided nodes leave a Service.
 
 use crate::MachineState::{self, Answers, Avoided, Gone, Lost, Unknown};
 use std::collections::BTreeSet;
@@ -8,50 +8,48 @@ use std::collections::BTreeSet;
 pub struct ServiceEndpoint<P> {
     /// The pod.
     pub pod: P,
-    /// The Service sends traffic to it.
+    /// Kubernetes considers it ready, whether or not a witness has withdrawn it.
     pub ready: bool,
     /// The state of its node.
     pub node: MachineState,
+    /// A witness has withdrawn it because its node was lost.
+    pub was_lost: bool,
 }
 
-/// The pods that should get no traffic, whether they are still ready or not.
+/// The pods of one Service that should get no traffic, whether they are ready or not.
 ///
-/// A pod is ready for all of its Services or for none. So it stays if one of them would have no ready pod on a node
-/// that answers. That also leaves the primary of a database to its operator, if a Service leads only to it.
-pub fn pods_to_withdraw<P: Ord>(
-    services: impl IntoIterator<Item = Vec<ServiceEndpoint<P>>>,
-) -> BTreeSet<P> {
-    let (mut withdrawn, mut kept) = (BTreeSet::new(), BTreeSet::new());
-    for endpoints in services {
-        let serves = |states: [MachineState; 2]| {
-            endpoints
-                .iter()
-                .any(|it| it.ready && states.contains(&it.node))
-        };
-        // One late ping must not bring avoided pods back.
-        let (spares_lost, spares_avoided) =
-            (serves([Answers, Avoided]), serves([Answers, Unknown]));
-        for ServiceEndpoint { pod, node, .. } in endpoints {
-            match node {
-                Answers | Unknown => continue,
-                Lost | Gone if spares_lost => withdrawn.insert(pod),
-                Avoided if spares_avoided => withdrawn.insert(pod),
-                Lost | Gone | Avoided => kept.insert(pod),
-            };
-        }
-    }
-    withdrawn.retain(|pod| !kept.contains(pod));
-    withdrawn
+/// A pod stays if the Service would have no ready pod on a better node. A late ping changes nothing: it neither
+/// withdraws a pod nor brings one back.
+pub fn pods_to_withdraw<P: Ord + Copy>(endpoints: &[ServiceEndpoint<P>]) -> BTreeSet<P> {
+    let serves = |states: &[MachineState]| {
+        let mut ready = endpoints.iter().filter(|it| it.ready);
+        ready.any(|it| states.contains(&it.node) && !(it.was_lost && it.node == Unknown))
+    };
+    let (spares_lost, spares_avoided) = (serves(&[Answers, Avoided]), serves(&[Answers, Unknown]));
+    let withdrawn = endpoints.iter().filter(|it| match it.node {
+        Answers => false,
+        Avoided => spares_avoided,
+        Unknown | Lost | Gone if it.was_lost => spares_lost || spares_avoided,
+        Unknown => false,
+        Lost | Gone => spares_lost,
+    });
+    withdrawn.map(|it| it.pod).collect()
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
-    fn withdrawn(services: &[&[(char, bool, MachineState)]]) -> String {
-        let endpoint = |&(pod, ready, node): &(_, _, _)| ServiceEndpoint { pod, ready, node };
-        let services = services.iter().map(|it| it.iter().map(endpoint).collect());
-        pods_to_withdraw(services).into_iter().collect()
+    /// A pod with a capital letter was withdrawn as lost.
+    fn withdrawn(service: &[(char, bool, MachineState)]) -> String {
+        let endpoint = |&(pod, ready, node): &(char, _, _)| ServiceEndpoint {
+            pod,
+            ready,
+            node,
+            was_lost: pod.is_uppercase(),
+        };
+        let endpoints: Vec<_> = service.iter().map(endpoint).collect();
+        pods_to_withdraw(&endpoints).into_iter().collect()
     }
 
     #[test]
@@ -62,7 +60,7 @@ mod tests {
             ('c', true, Unknown),
             ('d', true, Answers),
         ];
-        assert_eq!(withdrawn(&[&service]), "ab");
+        assert_eq!(withdrawn(&service), "ab");
     }
 
     #[test]
@@ -73,12 +71,10 @@ mod tests {
             (('b', false, Answers), ""),
             (('b', true, Avoided), ""),
             (('b', true, Lost), "b"),
+            (('B', true, Unknown), "B"),
         ] {
-            assert_eq!(
-                withdrawn(&[&[('a', true, Avoided), other]]),
-                expected,
-                "{other:?}"
-            );
+            let service = [('a', true, Avoided), other];
+            assert_eq!(withdrawn(&service), expected, "{other:?}");
         }
     }
 
@@ -89,14 +85,20 @@ mod tests {
             ('b', true, Unknown),
             ('b', false, Answers),
         ] {
-            assert_eq!(withdrawn(&[&[('a', true, Gone), other]]), "", "{other:?}");
+            assert_eq!(withdrawn(&[('a', true, Gone), other]), "", "{other:?}");
         }
+        assert_eq!(withdrawn(&[('A', true, Unknown), ('B', true, Gone)]), "");
     }
 
     #[test]
-    fn the_only_pod_of_one_service_stays_in_all() {
-        let all = [('a', true, Lost), ('b', true, Lost), ('c', true, Answers)];
-        assert_eq!(withdrawn(&[&all, &all[..1]]), "b");
-        assert_eq!(withdrawn(&[&all[..1], &all]), "b");
+    fn a_lost_pod_returns_when_its_node_answers_and_not_after_a_late_ping() {
+        for (own, other, expected) in [
+            (Unknown, Answers, "A"),
+            (Gone, Unknown, "A"),
+            (Answers, Answers, ""),
+        ] {
+            let service = [('A', true, own), ('b', true, other)];
+            assert_eq!(withdrawn(&service), expected, "{own:?} {other:?}");
+        }
     }
 }

@@ -1,197 +1,252 @@
-//! From Kubernetes' objects to the patches that withdraw pods. Sends nothing.
+//! From Kubernetes' objects to the patches that withdraw pods and bring them back. Sends nothing.
 
-use super::{NodeStates, pins};
-use crate::api::{ObjectPatch, mesh_node};
+use super::slice::{Cause, Endpoint, Metadata, Record, Slice};
+use crate::api::is_object_name;
 use crate::reports::WithdrawnPods;
-use k8s_openapi::api::core::v1::{Node, Pod, Service};
-use k8s_openapi::api::discovery::v1::{Endpoint, EndpointSlice};
-use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
-use kube::ResourceExt as _;
+use crate::situation::Situation;
+use crate::writes::{ObjectPatch, PatchSequence};
 use quorate_failover::{MachineState, ServiceEndpoint, pods_to_withdraw};
+use serde::Deserialize;
 use serde_json::json;
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::Ipv4Addr;
 
-/// Other slices do not follow the readiness of pods, so nobody would take a change back.
+/// The owner of another slice would fight over it.
 const CONTROLLER: &str = "endpointslice-controller.k8s.io";
 
 pub(super) struct ClusterLists {
-    pub(super) nodes: Vec<Node>,
+    /// The mesh address of each node.
+    pub(super) nodes: BTreeMap<String, Ipv4Addr>,
     pub(super) services: Vec<Service>,
-    pub(super) slices: Vec<EndpointSlice>,
-    /// The pods of avoided nodes.
-    pub(super) avoided: Vec<Pod>,
+    pub(super) slices: Vec<Slice>,
+}
+
+#[derive(Debug, Default, Deserialize)]
+#[serde(default)]
+pub(super) struct Service {
+    metadata: Metadata,
+    spec: ServiceSpec,
+}
+
+#[derive(Debug, Default, Deserialize)]
+#[serde(rename_all = "camelCase", default)]
+struct ServiceSpec {
+    publish_not_ready_addresses: bool,
+    internal_traffic_policy: String,
+    #[serde(rename = "clusterIP")]
+    cluster_ip: String,
 }
 
 #[derive(Debug, Default)]
-pub(super) struct Changes {
-    pub(super) pods: Vec<ObjectPatch>,
-    /// Only for those that still have such a pod as ready.
-    pub(super) slices: Vec<ObjectPatch>,
-    /// Avoided pods that a Service needs again.
-    pub(super) returns: Vec<ObjectPatch>,
+pub(super) struct Changes<'a> {
+    /// The patches for each Service that needs some, with its name.
+    pub(super) services: Vec<(String, PatchSequence)>,
+    /// Ready pods of nodes that are gone, which all their Services have already withdrawn.
+    pub(super) gone_pods: Vec<PodRef<'a>>,
+    /// The pods of lost nodes that none of their Services needs.
     pub(super) withdrawn: WithdrawnPods,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-struct PodRef<'a> {
-    namespace: &'a str,
-    name: &'a str,
-    uid: &'a str,
-    node: Ipv4Addr,
+pub(super) struct PodRef<'a> {
+    /// That of the slice: whoever may write a slice must not reach the pods of other namespaces.
+    pub(super) namespace: &'a str,
+    pub(super) name: &'a str,
+    pub(super) uid: &'a str,
+    pub(super) node: Ipv4Addr,
 }
 
-/// Namespace and name.
-type ServiceRef<'a> = (&'a str, &'a str);
+/// Slices whose endpoints can stand in for each other. Not every pod of a Service need have each of its ports and
+/// families of addresses.
+struct SliceGroup<'a> {
+    service: &'a Service,
+    /// Each with its record.
+    slices: Vec<(&'a Slice, Record)>,
+}
+
+/// What all Services say about a pod of a lost node.
+#[derive(Default)]
+struct LostPod<'a> {
+    addresses: BTreeSet<&'a str>,
+    is_needed: bool,
+    gets_traffic: bool,
+    is_recorded: bool,
+}
 
 impl ClusterLists {
-    pub(super) fn changes(&self, states: &NodeStates, now: &Time) -> Changes {
-        let nodes = self.nodes.iter().filter_map(mesh_node);
-        let nodes = nodes.filter(|(_, address)| states.contains_key(address));
-        let (nodes, slices) = (nodes.collect(), self.slices_that_follow_pods());
-        // Not every pod of a Service need have each of its ports and families of addresses.
-        let mut services = BTreeMap::<_, Vec<_>>::new();
-        for (service, slice) in &slices {
-            let ports: BTreeSet<_> = slice.ports.iter().flatten().map(|it| &it.name).collect();
-            let endpoints = services
-                .entry((service, &slice.address_type, ports))
-                .or_default();
-            endpoints.extend(
-                pods_of(slice, &nodes).map(|(_, endpoint, pod)| ServiceEndpoint {
-                    pod,
-                    ready: is_ready(endpoint),
-                    node: states[&pod.node],
-                }),
-            );
-        }
-        let withdrawn = pods_to_withdraw(services.into_values());
-        let mut changes = Changes::default();
-        for (_, slice) in slices {
-            let mut ready = Vec::new();
-            for (at, endpoint, pod) in pods_of(slice, &nodes).filter(|it| withdrawn.contains(&it.2))
-            {
-                let addresses = endpoint
-                    .addresses
-                    .iter()
-                    .filter_map(|it| it.parse::<Ipv4Addr>().ok());
-                changes
-                    .withdrawn
-                    .entry(pod.node)
-                    .or_default()
-                    .extend(addresses);
-                ready.extend(is_ready(endpoint).then_some((at, pod)));
+    pub(super) fn changes(&self, now: &Situation) -> Changes<'_> {
+        let (mut changes, mut lost) = (Changes::default(), BTreeMap::<_, LostPod<'_>>::new());
+        for group in self.groups() {
+            let state = |it: &Endpoint| {
+                let state = now.state_of(self.nodes.get(&it.node_name).copied());
+                group.service.spec.state_of(it, state)
+            };
+            let withdrawn = group.withdrawn(state);
+            for (slice, record) in &group.slices {
+                for endpoint in slice.endpoints().iter().filter(|it| state(it).is_lost()) {
+                    if let Some(pod) = self.pod(slice, endpoint) {
+                        let it = lost.entry(pod).or_default();
+                        it.addresses
+                            .extend(endpoint.addresses.iter().map(String::as_str));
+                        it.is_needed |= !withdrawn.contains_key(pod.uid);
+                        it.gets_traffic |= endpoint.is_shown_ready();
+                        it.is_recorded |= record.cause(endpoint).is_some();
+                    }
+                }
             }
-            changes.slices.extend(slice_patch(slice, &ready));
+            let (patches, of) = (group.patches(&withdrawn), &group.service.metadata);
+            if !patches.is_empty() {
+                changes
+                    .services
+                    .push((format!("{}/{}", of.namespace, of.name), patches));
+            }
         }
-        let marks = withdrawn
-            .iter()
-            .map(|pod| pod_patch(pod, states[&pod.node], now));
-        changes.pods = marks.collect();
-        let uids: BTreeSet<_> = withdrawn.iter().map(|pod| Some(pod.uid)).collect();
-        let needed = self
-            .avoided
-            .iter()
-            .filter(|pod| !uids.contains(&pod.metadata.uid.as_deref()));
-        changes.returns = needed.filter_map(|pod| pins::release(pod, now)).collect();
+        for (pod, it) in lost.into_iter().filter(|(_, it)| !it.is_needed) {
+            let addresses = it
+                .addresses
+                .iter()
+                .filter_map(|it| it.parse::<Ipv4Addr>().ok());
+            changes
+                .withdrawn
+                .entry(pod.node)
+                .or_default()
+                .extend(addresses);
+            let is_gone = now.state_of(Some(pod.node)) == MachineState::Gone;
+            changes
+                .gone_pods
+                .extend((is_gone && it.is_recorded && !it.gets_traffic).then_some(pod));
+        }
         changes
     }
 
-    fn slices_that_follow_pods(&self) -> Vec<(ServiceRef<'_>, &EndpointSlice)> {
-        let services = self.services.iter().filter_map(|service| {
-            let (spec, of) = (service.spec.as_ref()?, &service.metadata);
-            let name = (of.namespace.as_deref()?, of.name.as_deref()?);
-            (spec.publish_not_ready_addresses != Some(true)).then_some(name)
-        });
-        let services: BTreeSet<ServiceRef<'_>> = services.collect();
-        let slices = self.slices.iter().filter_map(|slice| {
-            let label = |name| slice.labels().get(name).map(String::as_str);
-            let service = (
-                slice.metadata.namespace.as_deref()?,
-                label("kubernetes.io/service-name")?,
-            );
-            let follows = label("endpointslice.kubernetes.io/managed-by")? == CONTROLLER;
-            (follows && services.contains(&service)).then_some((service, slice))
-        });
-        slices.collect()
+    fn groups(&self) -> impl Iterator<Item = SliceGroup<'_>> {
+        let services = self.services.iter();
+        let services = services.filter(|it| !it.spec.publish_not_ready_addresses);
+        let services: BTreeMap<_, _> = services
+            .map(|it| ((&it.metadata.namespace, &it.metadata.name), it))
+            .collect();
+        let mut groups = BTreeMap::new();
+        for slice in &self.slices {
+            let label = |name| slice.metadata.labels.get(name);
+            if label("endpointslice.kubernetes.io/managed-by").is_some_and(|it| it == CONTROLLER)
+                && let Some(name) = label("kubernetes.io/service-name")
+                && let Some(service) = services.get(&(&slice.metadata.namespace, name))
+            {
+                let key = (
+                    &slice.metadata.namespace,
+                    name,
+                    &slice.address_type,
+                    slice.port_names(),
+                );
+                let slices = Vec::new();
+                let group = groups.entry(key).or_insert(SliceGroup { service, slices });
+                group.slices.push((slice, slice.record()));
+            }
+        }
+        groups.into_values()
+    }
+
+    fn pod<'a>(&self, slice: &'a Slice, endpoint: &'a Endpoint) -> Option<PodRef<'a>> {
+        let pod = PodRef {
+            namespace: &slice.metadata.namespace,
+            name: &endpoint.target_ref.name,
+            uid: &endpoint.target_ref.uid,
+            node: *self.nodes.get(&endpoint.node_name)?,
+        };
+        (is_object_name(pod.name) && !pod.uid.is_empty()).then_some(pod)
     }
 }
 
-/// The pods on these nodes, each with its index and its endpoint.
-fn pods_of<'a>(
-    slice: &'a EndpointSlice,
-    nodes: &BTreeMap<&str, Ipv4Addr>,
-) -> impl Iterator<Item = (usize, &'a Endpoint, PodRef<'a>)> {
-    slice
-        .endpoints
-        .iter()
-        .enumerate()
-        .filter_map(|(at, endpoint)| {
-            let target = endpoint.target_ref.as_ref()?;
-            let pod = PodRef {
-                // Not the target's: whoever may write a slice must not reach the pods of other namespaces.
-                namespace: slice.metadata.namespace.as_deref()?,
-                name: target.name.as_deref().filter(|name| is_object_name(name))?,
-                uid: target.uid.as_deref().filter(|uid| !uid.is_empty())?,
-                node: *nodes.get(endpoint.node_name.as_deref()?)?,
-            };
-            Some((at, endpoint, pod))
-        })
+impl ServiceSpec {
+    /// The state of an endpoint's node, as far as this Service is concerned. Pods that go on working at an avoided
+    /// provider keep their node-local Services, and the DNS records by which their peers find them.
+    fn state_of(&self, endpoint: &Endpoint, node: MachineState) -> MachineState {
+        let has_own_name = self.cluster_ip == "None" && endpoint.hostname.is_some();
+        match node {
+            MachineState::Avoided if has_own_name || self.internal_traffic_policy == "Local" => {
+                MachineState::Answers
+            }
+            other => other,
+        }
+    }
 }
 
-/// The API server does not validate a target, and its name becomes part of a URL.
-fn is_object_name(name: &str) -> bool {
-    name.starts_with(|it: char| it.is_ascii_alphanumeric())
-        && name
-            .chars()
-            .all(|it| it.is_ascii_alphanumeric() || matches!(it, '-' | '.'))
+impl<'a> SliceGroup<'a> {
+    /// By the uid of the pod.
+    fn withdrawn(&self, state: impl Fn(&Endpoint) -> MachineState) -> BTreeMap<&'a str, Cause> {
+        let mut endpoints = Vec::new();
+        for (slice, record) in &self.slices {
+            let pods = slice
+                .endpoints()
+                .iter()
+                .filter(|it| !it.target_ref.uid.is_empty());
+            endpoints.extend(pods.map(|it| {
+                let node = state(it);
+                let cause = match node {
+                    MachineState::Avoided => Cause::Avoided,
+                    _ => Cause::Lost,
+                };
+                ServiceEndpoint {
+                    pod: (it.target_ref.uid.as_str(), cause),
+                    ready: it.is_ready(record),
+                    node,
+                    was_lost: record.cause(it) == Some(Cause::Lost),
+                }
+            }));
+        }
+        pods_to_withdraw(&endpoints).into_iter().collect()
+    }
+
+    /// Each patch is refused if its slice has changed since it was read, so two witnesses with different views cannot
+    /// both change it. A slice is emptied only after a change of the slice that takes its traffic. So of two witnesses
+    /// that rely on the slices which the other one empties, one is refused, too.
+    fn patches(&self, withdrawn: &BTreeMap<&str, Cause>) -> PatchSequence {
+        let (mut serving, mut emptied, mut others) = (Vec::new(), Vec::new(), Vec::new());
+        let mut unchanged = None;
+        for (slice, record) in &self.slices {
+            let (mut wanted, mut serves) = (Record::default(), false);
+            for endpoint in slice.endpoints().iter().filter(|it| it.is_ready(record)) {
+                let uid = &endpoint.target_ref.uid;
+                match withdrawn.get(uid.as_str()) {
+                    Some(cause) => drop(wanted.pods.insert(uid.clone(), *cause)),
+                    None => serves = true,
+                }
+            }
+            wanted.others_serve = !serves && !wanted.pods.is_empty();
+            let has_label = !wanted.pods.is_empty();
+            if wanted != *record || has_label != slice.stamp().is_some() {
+                let list = match (serves, wanted.others_serve) {
+                    (true, _) => &mut serving,
+                    (false, true) => &mut emptied,
+                    (false, false) => &mut others,
+                };
+                list.push(patch(slice, &wanted, has_label));
+            } else if serves {
+                unchanged = Some((slice, record));
+            }
+        }
+        if serving.is_empty() && !emptied.is_empty() {
+            serving.extend(unchanged.map(|(slice, record)| patch(slice, record, true)));
+        }
+        [serving, emptied, others].concat()
+    }
 }
 
-fn is_ready(endpoint: &Endpoint) -> bool {
-    endpoint.conditions.as_ref().and_then(|it| it.ready) != Some(false)
-}
-
-/// It is refused for another pod of the same name.
-fn pod_patch(pod: &PodRef<'_>, node: MachineState, now: &Time) -> ObjectPatch {
-    let (reason, message) = match node.is_lost() {
-        true => (
-            "QuorateNodeLost",
-            "A majority of the control planes does not reach its node.",
-        ),
-        false => (pins::REASON, "Traffic avoids its provider."),
-    };
-    let condition = json!({
-        "type": "Ready",
-        "status": "False",
-        "reason": reason,
-        "message": message,
-        "lastTransitionTime": now,
-    });
+fn patch(slice: &Slice, wanted: &Record, has_label: bool) -> ObjectPatch {
+    let Metadata {
+        namespace,
+        name,
+        resource_version,
+        ..
+    } = &slice.metadata;
+    let mut operations = slice.operations(wanted, has_label.then_some(resource_version));
+    operations
+        .push(json!({"op": "add", "path": "/metadata/resourceVersion", "value": resource_version}));
     ObjectPatch {
-        path: format!(
-            "/api/v1/namespaces/{}/pods/{}/status",
-            pod.namespace, pod.name
-        ),
-        content_type: "application/strategic-merge-patch+json",
-        body: json!({"metadata": {"uid": pod.uid}, "status": {"conditions": [condition]}}),
-    }
-}
-
-/// It is refused if the endpoints have moved.
-fn slice_patch(slice: &EndpointSlice, pods: &[(usize, PodRef<'_>)]) -> Option<ObjectPatch> {
-    let (namespace, name) = (pods.first()?.1.namespace, slice.name_any());
-    let operations = pods.iter().flat_map(|(at, pod)| {
-        let path = |field| format!("/endpoints/{at}/{field}");
-        [
-            json!({"op": "test", "path": path("targetRef/uid"), "value": pod.uid}),
-            json!({"op": "add", "path": path("conditions/ready"), "value": false}),
-            json!({"op": "add", "path": path("conditions/serving"), "value": false}),
-        ]
-    });
-    Some(ObjectPatch {
         path: format!("/apis/discovery.k8s.io/v1/namespaces/{namespace}/endpointslices/{name}"),
         content_type: "application/json-patch+json",
-        body: operations.collect(),
-    })
+        body: operations.into(),
+    }
 }
 
 #[cfg(test)]

@@ -30,8 +30,12 @@ impl SimKube {
                 .get(&machine)
                 .copied()
                 .unwrap_or(MachineState::Unknown),
+            was_lost: false,
         };
-        let mut withdrawn = pods_to_withdraw(services.clone().map(|it| it.map(endpoint).collect()));
+        let mut withdrawn = BTreeSet::new();
+        for service in services.clone() {
+            withdrawn.extend(pods_to_withdraw(&service.map(endpoint).collect::<Vec<_>>()));
+        }
         withdrawn.retain(|(_, pod)| self.pods.contains_key(pod) && !alone.contains(pod));
         if withdrawn.is_empty() || !g.api_writable(ApiCaller::ControlPlane(witness)) {
             return 0;
@@ -109,8 +113,9 @@ impl SimKube {
                 pod: *pod,
                 ready: true,
                 node: MachineState::Answers.avoided_if(self.avoided.contains(machine)),
+                was_lost: false,
             });
-            let withdrawn = pods_to_withdraw([endpoints.collect()]);
+            let withdrawn = pods_to_withdraw(&endpoints.collect::<Vec<_>>());
             ready.retain(|(_, pod)| !withdrawn.contains(pod));
         }
         ready

@@ -1,124 +1,264 @@
+use super::super::slice::WITHDRAWN;
+use super::super::webhook::kept_withdrawn;
 use super::*;
+use MachineState::{Answers, Avoided, Gone, Lost};
 use serde_json::{Value, from_value};
 
-/// A Service with a slice for each of its two pods. Node 1 is lost, and node 2 answers.
-fn objects() -> Value {
-    let node = |n| {
-        let address = json!({"type": "InternalIP", "address": format!("10.88.0.{n}")});
-        json!({"metadata": {"name": format!("node-{n}")}, "status": {"addresses": [address]}})
-    };
-    let slice = |n| {
-        json!({
-            "metadata": {"namespace": "shop", "name": format!("slice-{n}"), "labels": {
-                "kubernetes.io/service-name": "web",
-                "endpointslice.kubernetes.io/managed-by": CONTROLLER,
-            }},
-            "addressType": "IPv4",
-            "ports": [{"name": "http"}],
-            "endpoints": [{"addresses": ["192.0.2.1"]}, {
-                "addresses": [format!("10.244.{n}.2")],
-                "conditions": {"ready": true},
-                "nodeName": format!("node-{n}"),
-                "targetRef": {"namespace": "other", "name": format!("web-{n}"), "uid": format!("u{n}")},
-            }],
-        })
-    };
-    let service = json!({
-        "metadata": {"namespace": "shop", "name": "web"},
-        "spec": {"publishNotReadyAddresses": false},
-    });
-    json!({"nodes": [node(1), node(2)], "services": [service], "slices": [slice(1), slice(2)]})
+/// One Service, and what an API server does with patches of its slices. The pod `web-N` runs on the node `node-N`.
+#[derive(Clone)]
+struct Cluster {
+    service: Value,
+    slices: Vec<Value>,
 }
 
-fn changes_with(path: &str, value: Value) -> Changes {
-    changes_of(MachineState::Lost, Vec::new(), (path, value))
+fn endpoint(n: u8) -> Value {
+    json!({
+        "addresses": [format!("10.244.{n}.2")],
+        "conditions": {"ready": true, "serving": true, "terminating": false},
+        "nodeName": format!("node-{n}"),
+        "targetRef": {"namespace": "other", "name": format!("web-{n}"), "uid": format!("u{n}")},
+    })
 }
 
-fn changes_of(first: MachineState, avoided: Vec<Pod>, (path, value): (&str, Value)) -> Changes {
-    let mut objects = objects();
-    *objects.pointer_mut(path).unwrap() = value;
-    let lists = ClusterLists {
-        avoided,
-        nodes: from_value(objects["nodes"].take()).unwrap(),
-        services: from_value(objects["services"].take()).unwrap(),
-        slices: from_value(objects["slices"].take()).unwrap(),
-    };
-    let states = [(1, first), (2, MachineState::Answers)];
-    let states = states.map(|(n, state)| (Ipv4Addr::new(10, 88, 0, n), state));
-    lists.changes(
-        &states.into(),
-        &from_value(json!("2026-01-01T00:00:00Z")).unwrap(),
+fn situation(states: &[MachineState]) -> Situation {
+    let states = (0..)
+        .zip(states)
+        .map(|(n, state)| (Ipv4Addr::new(10, 88, 0, n), *state));
+    Situation {
+        states: states.collect(),
+        witnesses: Vec::new(),
+    }
+}
+
+fn patch_json(object: &mut Value, operations: Value) {
+    json_patch::patch(
+        object,
+        &from_value::<json_patch::Patch>(operations).unwrap(),
     )
+    .unwrap();
 }
 
-#[test]
-fn a_lost_pod_is_marked_and_its_slice_is_patched_once() {
-    let ready = "/slices/0/endpoints/1/conditions/ready";
-    let first = changes_with(ready, json!(true));
-    let ([pod], [slice]) = (&first.pods[..], &first.slices[..]) else {
-        panic!("{first:?}");
-    };
-    assert_eq!(pod.path, "/api/v1/namespaces/shop/pods/web-1/status");
-    assert_eq!(pod.body["metadata"]["uid"], "u1");
-    assert!(slice.path.ends_with("/shop/endpointslices/slice-1"));
-    let test = json!({"op": "test", "path": "/endpoints/1/targetRef/uid", "value": "u1"});
-    assert_eq!(slice.body[0], test);
-    let second = changes_with(ready, json!(false));
-    assert_eq!((second.pods.len(), second.slices.len()), (1, 0));
-    assert_eq!(
-        json!(second.withdrawn),
-        json!({"10.88.0.1": ["10.244.1.2"]})
-    );
-}
+impl Cluster {
+    fn new(slices: &[&[u8]]) -> Self {
+        let slice = |(at, pods): (usize, &&[u8])| {
+            json!({
+                "metadata": {"namespace": "shop", "name": at.to_string(), "resourceVersion": "1", "labels": {
+                    "kubernetes.io/service-name": "web",
+                    "endpointslice.kubernetes.io/managed-by": CONTROLLER,
+                }},
+                "addressType": "IPv4",
+                "ports": [{"name": "http"}],
+                "endpoints": pods.iter().copied().map(endpoint).collect::<Vec<_>>(),
+            })
+        };
+        Self {
+            service: json!({"metadata": {"namespace": "shop", "name": "web"}, "spec": {}}),
+            slices: slices.iter().enumerate().map(slice).collect(),
+        }
+    }
 
-#[test]
-fn a_pod_stays_if_no_other_serves_its_clients_or_nobody_would_bring_it_back() {
-    let manager = "/slices/0/metadata/labels/endpointslice.kubernetes.io~1managed-by";
-    for (path, value) in [
-        ("/slices/1/endpoints/1/conditions/ready", json!(false)),
-        ("/slices/1/endpoints/1/nodeName", json!("unknown")),
-        ("/slices/1/endpoints", Value::Null),
-        ("/slices/1/ports/0/name", json!("metrics")),
-        ("/slices/1/addressType", json!("IPv6")),
-        ("/slices/1/metadata/namespace", json!("other")),
-        ("/services/0/spec/publishNotReadyAddresses", json!(true)),
-        (manager, json!("a-mesh")),
-        (
-            "/slices/0/endpoints/1/targetRef/name",
-            json!("../../x/pods/y"),
-        ),
-    ] {
-        let changes = changes_with(path, value);
-        let count = changes.pods.len() + changes.slices.len() + changes.withdrawn.len();
-        assert_eq!(count, 0, "{path}: {changes:?}");
+    fn lists(&self) -> ClusterLists {
+        let nodes = (0..3).map(|n| (format!("node-{n}"), Ipv4Addr::new(10, 88, 0, n)));
+        ClusterLists {
+            nodes: nodes.collect(),
+            services: vec![from_value(self.service.clone()).unwrap()],
+            slices: from_value(json!(self.slices)).unwrap(),
+        }
+    }
+
+    fn patches(&self, states: &[MachineState]) -> PatchSequence {
+        let services = self.lists().changes(&situation(states)).services;
+        services.into_iter().flat_map(|it| it.1).collect()
+    }
+
+    /// Returns whether it was accepted.
+    fn send(&mut self, patch: &ObjectPatch) -> bool {
+        let at: usize = patch.path.rsplit('/').next().unwrap().parse().unwrap();
+        let mut new = self.slices[at].clone();
+        patch_json(&mut new, patch.body.clone());
+        let version = |it: &Value| it["metadata"]["resourceVersion"].clone();
+        let is_accepted = version(&new) == version(&self.slices[at]);
+        if is_accepted && new != self.slices[at] {
+            new["metadata"]["resourceVersion"] =
+                json!(format!("{}0", version(&new).as_str().unwrap()));
+            self.slices[at] = new;
+        }
+        is_accepted
+    }
+
+    /// One round of a witness. Returns the number of its writes.
+    fn round(&mut self, states: &[MachineState]) -> usize {
+        let patches = self.patches(states);
+        assert!(patches.iter().all(|it| self.send(it)));
+        patches.len()
+    }
+
+    /// Kubernetes' controller writes a slice with these pods as ready, through the webhook.
+    fn controller_writes(&mut self, at: usize, ready: &[u8]) {
+        let mut new = self.slices[at].clone();
+        new["metadata"]["labels"]
+            .as_object_mut()
+            .unwrap()
+            .remove(WITHDRAWN);
+        for it in new["endpoints"].as_array_mut().unwrap() {
+            let is_ready = ready.iter().any(|n| it["nodeName"] == format!("node-{n}"));
+            it["conditions"] =
+                json!({"ready": is_ready, "serving": is_ready, "terminating": false});
+        }
+        let [old, written] = [&self.slices[at], &new].map(|it| from_value(it.clone()).unwrap());
+        patch_json(&mut new, json!(kept_withdrawn(&old, &written)));
+        self.slices[at] = new;
+    }
+
+    /// The numbers of the pods that get traffic.
+    fn ready(&self) -> String {
+        let endpoints = self
+            .slices
+            .iter()
+            .flat_map(|it| it["endpoints"].as_array().unwrap());
+        let ready = endpoints.filter(|it| it["conditions"]["ready"] == true);
+        ready
+            .map(|it| &it["nodeName"].as_str().unwrap()[5..])
+            .collect()
+    }
+
+    fn gone_pods(&self, states: &[MachineState]) -> Vec<String> {
+        let lists = self.lists();
+        let pods = lists.changes(&situation(states)).gone_pods.into_iter();
+        pods.map(|it| format!("{}/{}", it.namespace, it.name))
+            .collect()
     }
 }
 
 #[test]
-fn an_avoided_pod_returns_when_no_other_is_ready() {
-    let changes = |other_is_ready: bool, containers: &str| {
-        let pod = json!({
-            "metadata": {"namespace": "shop", "name": "web-1", "uid": "u1"},
-            "status": {"conditions": [
-                {"type": "Ready", "status": "False", "reason": pins::REASON},
-                {"type": "ContainersReady", "status": containers},
-            ]},
-        });
-        let other = (
-            "/slices/1/endpoints/1/conditions/ready",
-            json!(other_is_ready),
-        );
-        changes_of(MachineState::Avoided, vec![from_value(pod).unwrap()], other)
-    };
-    let condition = |patches: &[ObjectPatch]| patches[0].body["status"]["conditions"][0].clone();
-    assert_eq!(
-        condition(&changes(true, "True").pods)["reason"],
-        pins::REASON
-    );
-    assert!(changes(true, "True").returns.is_empty());
-    for containers in ["True", "False"] {
-        let alone = changes(false, containers);
-        assert_eq!(condition(&alone.returns)["status"], containers);
-        assert!(alone.pods.is_empty());
+fn a_service_costs_one_write_and_its_pods_stay_withdrawn_until_their_node_returns() {
+    for state in [Lost, Avoided] {
+        let (mut cluster, states) = (Cluster::new(&[&[0, 1, 2]]), [state, state, Answers]);
+        let first = cluster.slices[0]["endpoints"].clone();
+        assert_eq!((cluster.round(&states), cluster.ready()), (1, "2".into()));
+        let withdrawn = cluster.slices.clone();
+        cluster.controller_writes(0, &[0, 1, 2]);
+        assert_eq!(cluster.slices, withdrawn);
+        assert_eq!(cluster.round(&states), 0);
+        assert_eq!(cluster.round(&[]), 1);
+        assert_eq!(cluster.slices[0]["endpoints"], first);
+        assert!(!cluster.slices[0].to_string().contains(WITHDRAWN));
+    }
+}
+
+#[test]
+fn a_pod_that_is_not_ready_does_not_return_with_its_node() {
+    let mut cluster = Cluster::new(&[&[0, 1, 2]]);
+    cluster.round(&[Gone, Avoided, Answers]);
+    cluster.controller_writes(0, &[2]);
+    assert!(!cluster.slices[0].to_string().contains(WITHDRAWN));
+    assert_eq!((cluster.round(&[]), cluster.ready()), (0, "2".into()));
+}
+
+#[test]
+fn an_avoided_pod_returns_with_the_write_that_takes_the_last_other_one_away() {
+    let (mut cluster, states) = (Cluster::new(&[&[0, 1, 2]]), [Lost, Avoided, Answers]);
+    cluster.round(&states);
+    cluster.controller_writes(0, &[0, 1]);
+    assert_eq!((cluster.ready(), cluster.round(&states)), ("1".into(), 0));
+}
+
+#[test]
+fn a_pod_is_marked_only_after_its_node_is_gone_and_its_slice_has_changed() {
+    for (state, expected) in [(Gone, &["shop/web-0"][..]), (Lost, &[]), (Avoided, &[])] {
+        let (mut cluster, states) = (Cluster::new(&[&[0, 1]]), [state, Answers]);
+        assert_eq!(cluster.gone_pods(&states), [""; 0]);
+        cluster.round(&states);
+        assert_eq!(cluster.gone_pods(&states), expected);
+        cluster.controller_writes(0, &[1]);
+        assert_eq!(cluster.gone_pods(&states), [""; 0]);
+        let withdrawn = cluster.lists().changes(&situation(&states)).withdrawn;
+        let ends_connections = json!(withdrawn) == json!({"10.88.0.0": ["10.244.0.2"]});
+        assert_eq!(ends_connections, state.is_lost());
+    }
+}
+
+#[test]
+fn a_pod_that_one_service_needs_leaves_only_the_others_and_is_not_marked() {
+    let (mut cluster, states) = (Cluster::new(&[&[0, 1], &[0]]), [Gone, Answers]);
+    cluster.slices[1]["ports"][0]["name"] = json!("writes");
+    assert_eq!((cluster.round(&states), cluster.ready()), (1, "10".into()));
+    assert_eq!(cluster.gone_pods(&states), [""; 0]);
+}
+
+#[test]
+fn a_name_that_leads_out_of_its_namespace_is_not_marked() {
+    let (mut cluster, states) = (Cluster::new(&[&[0, 1]]), [Gone, Answers]);
+    cluster.slices[0]["endpoints"][0]["targetRef"]["name"] = json!("../../x/pods/y");
+    cluster.round(&states);
+    assert_eq!(cluster.gone_pods(&states), [""; 0]);
+}
+
+#[test]
+fn a_pod_stays_if_no_other_serves_its_clients_or_the_slice_is_not_kubernetes_own() {
+    let manager = "/0/metadata/labels/endpointslice.kubernetes.io~1managed-by";
+    for (path, value) in [
+        ("/1/endpoints/0/conditions/ready", json!(false)),
+        ("/1/endpoints/0/nodeName", json!("unknown")),
+        ("/1/endpoints", Value::Null),
+        ("/1/ports/0/name", json!("metrics")),
+        ("/1/addressType", json!("IPv6")),
+        ("/1/metadata/namespace", json!("other")),
+        (manager, json!("a-mesh")),
+    ] {
+        let mut cluster = Cluster::new(&[&[0], &[1]]);
+        assert_eq!(cluster.patches(&[Lost, Answers]).len(), 2);
+        let mut slices = json!(cluster.slices);
+        *slices.pointer_mut(path).unwrap() = value;
+        cluster.slices = from_value(slices).unwrap();
+        assert_eq!(cluster.round(&[Lost, Answers]), 0, "{path}");
+    }
+}
+
+#[test]
+fn avoided_nodes_keep_their_local_services_and_the_dns_records_of_their_pods() {
+    for (spec, hostname, after_avoiding, after_loss) in [
+        (json!({"internalTrafficPolicy": "Local"}), None, "01", "1"),
+        (json!({"clusterIP": "None"}), Some("db-0"), "01", "1"),
+        (json!({"clusterIP": "None"}), None, "1", "1"),
+        (json!({"clusterIP": "10.96.0.9"}), Some("db-0"), "1", "1"),
+        (json!({"publishNotReadyAddresses": true}), None, "01", "01"),
+    ] {
+        for (state, expected) in [(Avoided, after_avoiding), (Lost, after_loss)] {
+            let mut cluster = Cluster::new(&[&[0, 1]]);
+            cluster.service["spec"] = spec.clone();
+            cluster.slices[0]["endpoints"][0]["hostname"] = json!(hostname);
+            cluster.round(&[state, Answers]);
+            assert_eq!(cluster.ready(), expected, "{spec} {hostname:?} {state:?}");
+        }
+    }
+}
+
+#[test]
+fn a_slice_with_only_lost_pods_stays_empty_while_another_one_serves() {
+    let (mut cluster, states) = (Cluster::new(&[&[0], &[1]]), [Lost, Answers]);
+    cluster.round(&states);
+    cluster.controller_writes(0, &[0]);
+    cluster.controller_writes(1, &[1]);
+    assert_eq!((cluster.ready(), cluster.round(&states)), ("1".into(), 0));
+}
+
+/// Each witness reads, and then sends its patches. Tries all orders of 9 such steps.
+#[test]
+fn two_witnesses_with_opposite_views_never_empty_a_service() {
+    let views = [[Lost, Answers], [Answers, Lost]];
+    for layout in [&[&[0, 1][..]][..], &[&[0], &[1]]] {
+        for order in 0..1 << 9 {
+            let (mut cluster, mut unsent) = (Cluster::new(layout), [Vec::new(), Vec::new()]);
+            for witness in (0..9).map(|step| order >> step & 1) {
+                let own: &mut PatchSequence = &mut unsent[witness];
+                if own.is_empty() {
+                    *own = cluster.patches(&views[witness]);
+                } else if !cluster.send(&own.remove(0)) {
+                    own.clear();
+                }
+                assert_ne!(cluster.ready(), "", "{layout:?} {order:09b}");
+            }
+        }
     }
 }

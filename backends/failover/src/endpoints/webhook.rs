@@ -1,0 +1,203 @@
+//! The admission webhook that keeps withdrawn endpoints withdrawn when Kubernetes' controller writes their slice.
+//!
+//! Each API server asks the agent of its own machine, and only about slices with a record. The webhook withdraws
+//! nothing new and refuses nothing. If it does not answer, the controller's write goes through as it is.
+
+use super::slice::{Cause, Record, Slice, WITHDRAWN};
+use crate::api;
+use crate::system::{ErrorLog, Stored};
+use crate::writes::{FIELD_MANAGER, ObjectPatch};
+use axum::{Json, Router, routing};
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD as BASE64;
+use quorate_engine::graph::FAILOVER_PORT;
+use quorate_failover::{MachineState, ServiceEndpoint, pods_to_withdraw};
+use rustls::pki_types::pem::PemObject as _;
+use rustls::pki_types::{CertificateDer, PrivateKeyDer};
+use serde::Deserialize;
+use serde_json::{Value, json};
+use std::convert::Infallible;
+use std::io;
+use std::net::{Ipv4Addr, SocketAddr};
+use std::sync::Arc;
+use std::time::Duration;
+use tokio::net::{TcpListener, TcpStream};
+use tokio::sync::watch;
+use tokio::task::JoinSet;
+use tokio::time::{sleep, timeout};
+use tokio_rustls::TlsAcceptor;
+use tokio_rustls::server::TlsStream;
+
+const NAME: &str = "quorate-withdrawn-endpoints";
+const GROUP: &str = "admissionregistration.k8s.io/v1";
+
+/// The API server's own certificate is also for 127.0.0.1, and Quorate renews it.
+const CERTIFICATE: &str = "/etc/kubernetes/pki/apiserver.crt";
+const KEY: &str = "/etc/kubernetes/pki/apiserver.key";
+const CA: &str = "/etc/kubernetes/pki/ca.crt";
+
+/// How long an API server waits for an agent that hangs.
+const TIMEOUT: Duration = Duration::from_secs(3);
+const RETRY: Duration = Duration::from_secs(1);
+
+#[derive(Deserialize)]
+struct Review {
+    request: Request,
+}
+
+#[derive(Deserialize)]
+#[serde(rename_all = "camelCase")]
+struct Request {
+    uid: String,
+    object: Slice,
+    old_object: Slice,
+    #[serde(default)]
+    options: Value,
+}
+
+fn path() -> String {
+    format!("/apis/{GROUP}/mutatingwebhookconfigurations/{NAME}")
+}
+
+/// Creates the webhook's configuration, or gives it the present CA.
+pub(super) fn registration() -> io::Result<ObjectPatch> {
+    let url = format!("https://{}:{FAILOVER_PORT}/", Ipv4Addr::LOCALHOST);
+    let webhook = json!({
+        "name": "withdrawn-endpoints.quorate.dev",
+        "clientConfig": {"url": url, "caBundle": BASE64.encode(std::fs::read(CA)?)},
+        "rules": [{
+            "apiGroups": ["discovery.k8s.io"],
+            "apiVersions": ["v1"],
+            "operations": ["UPDATE"],
+            "resources": ["endpointslices"],
+        }],
+        "objectSelector": {"matchExpressions": [{"key": WITHDRAWN, "operator": "Exists"}]},
+        "failurePolicy": "Ignore",
+        "timeoutSeconds": TIMEOUT.as_secs(),
+        "sideEffects": "None",
+        "admissionReviewVersions": ["v1"],
+    });
+    Ok(ObjectPatch {
+        path: path(),
+        content_type: "application/apply-patch+yaml",
+        body: json!({
+            "apiVersion": GROUP,
+            "kind": "MutatingWebhookConfiguration",
+            "metadata": {"name": NAME},
+            "webhooks": [webhook],
+        }),
+    })
+}
+
+pub(super) async fn unregister(client: &kube::Client) -> io::Result<()> {
+    api::send(client, (http::Method::DELETE, &path()), &json!({}))
+        .await
+        .map(drop)
+}
+
+/// Listens as soon as the machine is a witness.
+pub(crate) async fn keep(mut stored: watch::Receiver<Stored>) -> Infallible {
+    let mut errors = ErrorLog::default();
+    loop {
+        let is_witness = |it: &Stored| it.settings.witnesses.contains(&it.settings.address);
+        drop(stored.wait_for(is_witness).await);
+        errors.check("answer the API server's webhook", serve().await);
+        sleep(RETRY).await;
+    }
+}
+
+async fn serve() -> io::Result<()> {
+    let listener = TlsListener {
+        tcp: crate::reports::listen(Ipv4Addr::LOCALHOST, FAILOVER_PORT).await?,
+        handshakes: JoinSet::new(),
+        errors: ErrorLog::default(),
+    };
+    let answer = async |Json(review): Json<Review>| Json(answer(&review.request));
+    axum::serve(listener, Router::new().route("/", routing::post(answer))).await
+}
+
+fn answer(request: &Request) -> Value {
+    let mut response = json!({"uid": request.uid, "allowed": true});
+    if request.options["fieldManager"] != FIELD_MANAGER {
+        let operations = json!(kept_withdrawn(&request.old_object, &request.object));
+        response["patchType"] = json!("JSONPatch");
+        response["patch"] = json!(BASE64.encode(operations.to_string()));
+    }
+    json!({"apiVersion": "admission.k8s.io/v1", "kind": "AdmissionReview", "response": response})
+}
+
+/// The operations that withdraw again what the old slice had withdrawn, as far as the new one can do without it.
+pub(super) fn kept_withdrawn(old: &Slice, new: &Slice) -> Vec<Value> {
+    let (before, written) = (old.record(), new.record());
+    let ready = new.endpoints().iter().filter(|it| it.is_ready(&written));
+    let ready = ready.map(|it| Some((&it.target_ref.uid, before.cause(it)?)));
+    let elsewhere = before.others_serve.then_some(None);
+    let endpoints = ready.chain(elsewhere).map(|pod| ServiceEndpoint {
+        pod,
+        ready: true,
+        node: match pod {
+            Some((_, Cause::Lost)) => MachineState::Lost,
+            Some((_, Cause::Avoided)) => MachineState::Avoided,
+            None => MachineState::Answers,
+        },
+        was_lost: false,
+    });
+    let pods = pods_to_withdraw(&endpoints.collect::<Vec<_>>())
+        .into_iter()
+        .flatten();
+    let wanted = Record {
+        pods: pods.map(|(uid, cause)| (uid.clone(), cause)).collect(),
+        others_serve: before.others_serve,
+    };
+    new.operations(&wanted, old.stamp().filter(|_| !wanted.pods.is_empty()))
+}
+
+/// A client that does not finish its handshake delays no other.
+struct TlsListener {
+    tcp: TcpListener,
+    handshakes: JoinSet<io::Result<(TlsStream<TcpStream>, SocketAddr)>>,
+    errors: ErrorLog,
+}
+
+impl axum::serve::Listener for TlsListener {
+    type Io = TlsStream<TcpStream>;
+    type Addr = SocketAddr;
+
+    async fn accept(&mut self) -> (Self::Io, Self::Addr) {
+        loop {
+            tokio::select! {
+                (stream, from) = axum::serve::Listener::accept(&mut self.tcp) => {
+                    if let Some(tls) = self.errors.check("read the API server's certificate", acceptor()) {
+                        let _ = stream.set_nodelay(true);
+                        self.handshakes.spawn(async move { Ok((timeout(TIMEOUT, tls.accept(stream)).await??, from)) });
+                    }
+                }
+                Some(done) = self.handshakes.join_next() => {
+                    if let Ok(Ok(connection)) = done {
+                        return connection;
+                    }
+                }
+            }
+        }
+    }
+
+    fn local_addr(&self) -> io::Result<Self::Addr> {
+        self.tcp.local_addr()
+    }
+}
+
+/// The files are read for each connection, because they may have been renewed.
+fn acceptor() -> io::Result<TlsAcceptor> {
+    // The parser's error could quote the key.
+    let unusable = |_| io::Error::other(format!("{CERTIFICATE} or its key cannot be used"));
+    let chain = CertificateDer::pem_file_iter(CERTIFICATE).and_then(Iterator::collect);
+    let key = PrivateKeyDer::from_pem_file(KEY).map_err(unusable)?;
+    let provider = Arc::new(rustls::crypto::ring::default_provider());
+    let config = rustls::ServerConfig::builder_with_provider(provider)
+        .with_safe_default_protocol_versions()
+        .map_err(io::Error::other)?
+        .with_no_client_auth()
+        .with_single_cert(chain.map_err(unusable)?, key)
+        .map_err(io::Error::other)?;
+    Ok(TlsAcceptor::from(Arc::new(config)))
+}

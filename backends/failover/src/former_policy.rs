@@ -1,0 +1,39 @@
+//! Deletes the admission policy with which agents of earlier releases kept the pods of avoided nodes not ready. Their
+//! kubelets then make these pods ready again.
+
+use crate::api;
+use crate::system::{ErrorLog, Intent, Stored};
+use http::Method;
+use serde_json::json;
+use std::convert::Infallible;
+use std::io;
+use std::time::Duration;
+
+const INTENT: Intent = Intent("/var/lib/quorate/avoided-pods");
+const INTERVAL: Duration = Duration::from_secs(15);
+
+pub(crate) async fn keep_deleting() -> Infallible {
+    let mut errors = ErrorLog::default();
+    while errors
+        .check("delete the policy for avoided pods", delete().await)
+        .is_none()
+    {
+        tokio::time::sleep(INTERVAL).await;
+    }
+    std::future::pending().await
+}
+
+pub(crate) async fn delete() -> io::Result<()> {
+    if !INTENT.exists() {
+        return Ok(());
+    }
+    let client = api::connect(Stored::read()?.settings.address).await?;
+    for plural in [
+        "validatingadmissionpolicies",
+        "validatingadmissionpolicybindings",
+    ] {
+        let path = format!("/apis/admissionregistration.k8s.io/v1/{plural}/quorate-avoided-pods");
+        api::send(&client, (Method::DELETE, &path), &json!({})).await?;
+    }
+    INTENT.remove()
+}

@@ -1,0 +1,302 @@
+//! A witness lets databases and controllers fail over sooner than Kubernetes would.
+//!
+//! It marks the pods of a node that is gone as not ready if they ask for that with a label, also if a Service has no
+//! other pod. When the Lease of such a pod has expired, it releases the Lease, so that a successor does not wait for it
+//! once more. With `failover.pods` it does the same for a stateless controller, and evicts that.
+
+mod leases;
+mod taints;
+
+use crate::api::{self, cached};
+use crate::evictions::{self, is_stateless};
+use crate::readiness::not_ready;
+use crate::reports::WithdrawnPods;
+use crate::situation::{Share, Situation};
+use crate::system::{ErrorLog, Stored};
+use crate::writes::Writer;
+use k8s_openapi::api::coordination::v1::Lease;
+use k8s_openapi::api::core::v1::{Node, Pod};
+use kube::{Client, ResourceExt as _};
+use leases::LeaseWatch;
+use quorate_failover::{MachineState, SeenNode, nodes_to_evict};
+use std::collections::BTreeMap;
+use std::convert::Infallible;
+use std::io;
+use std::net::Ipv4Addr;
+use std::time::Duration;
+pub(crate) use taints::INTENT;
+use tokio::sync::watch;
+use tokio::time::{Instant, sleep, timeout};
+
+/// With the value `true`, a pod says that another one can safely take its role while it may still run.
+const FAST_FAILOVER: &str = "quorate.dev/fast-failover";
+
+/// The pause between rounds: short until Kubernetes has noticed the last loss, too.
+const PAUSE: Duration = Duration::from_secs(1);
+const LATE_PAUSE: Duration = Duration::from_secs(10);
+const KUBERNETES_NOTICES: Duration = Duration::from_secs(90);
+
+/// So long a round begins writes to pods.
+const PODS_TIME: Duration = Duration::from_secs(2);
+
+struct Witness {
+    own: Ipv4Addr,
+    withdrawn: watch::Sender<WithdrawnPods>,
+    /// That of the last round, if it has succeeded.
+    client: Option<Client>,
+    writer: Writer,
+    share: Share,
+    leases: LeaseWatch,
+}
+
+pub(crate) async fn keep(
+    stored: watch::Receiver<Stored>,
+    mut situation: watch::Receiver<Situation>,
+    withdrawn: watch::Sender<WithdrawnPods>,
+) -> Infallible {
+    let mut witness = Witness {
+        own: stored.borrow().settings.address,
+        withdrawn,
+        client: None,
+        writer: Writer::default(),
+        share: Share::default(),
+        leases: LeaseWatch::default(),
+    };
+    let lost = |now: &Situation| {
+        let lost = now.states.iter().filter(|(_, state)| state.is_lost());
+        lost.map(|(machine, state)| (*machine, *state))
+            .collect::<Vec<_>>()
+    };
+    let (mut errors, mut last_news) = (ErrorLog::default(), Instant::now());
+    loop {
+        let (evicts, known) = (stored.borrow().duties.evicts, lost(&situation.borrow()));
+        let begun = Instant::now();
+        errors.check(
+            "hand over from lost pods",
+            witness.round(&situation, evicts).await,
+        );
+        // A slow API server gets fewer requests.
+        sleep(begun.elapsed().saturating_sub(PAUSE)).await;
+        let is_recent = last_news.elapsed() < KUBERNETES_NOTICES;
+        let news = situation.wait_for(|now| lost(now) != known);
+        if timeout(if is_recent { PAUSE } else { LATE_PAUSE }, news)
+            .await
+            .is_ok()
+        {
+            last_news = Instant::now();
+        }
+    }
+}
+
+/// Removes the taints of lost nodes.
+pub(crate) async fn undo(own: Ipv4Addr) -> io::Result<()> {
+    if !INTENT.exists() {
+        return Ok(());
+    }
+    let client = api::connect(own).await?;
+    let nodes = cached(&client, "/api/v1/nodes").await?;
+    taints::remove(&client, &nodes, &Situation::default()).await
+}
+
+impl Witness {
+    /// `evicts`: the default toleration of pods, if stateless ones may be evicted.
+    async fn round(
+        &mut self,
+        situation: &watch::Receiver<Situation>,
+        evicts: Option<u64>,
+    ) -> io::Result<()> {
+        let client = self.client.take();
+        if !situation.borrow().has(MachineState::is_lost) {
+            self.withdrawn.send_replace(WithdrawnPods::new());
+            self.leases = LeaseWatch::default();
+            if !INTENT.exists() {
+                return Ok(());
+            }
+        }
+        let client = match client {
+            Some(client) => client,
+            None => api::connect(self.own).await?,
+        };
+        let labelled =
+            format!("/api/v1/pods?resourceVersion=0&labelSelector={FAST_FAILOVER}%3Dtrue");
+        let (nodes, pods, leases) = tokio::try_join!(
+            cached::<Node>(&client, "/api/v1/nodes"),
+            api::list::<Pod>(&client, &labelled),
+            api::list::<Lease>(&client, leases::LIST),
+        )?;
+        self.leases.see(leases);
+        let (now, addresses) = (situation.borrow().clone(), api::mesh_addresses(&nodes));
+        let marked = self.mark(&client, &pods, &addresses, &now).await;
+        let mut result = taints::remove(&client, &nodes, &now).await.and(marked);
+        for lease in self.leases.expired() {
+            let now = situation.borrow().clone();
+            if now.has(|it| it == MachineState::Gone) {
+                match hand_over(&client, &lease, &nodes, &now, evicts).await {
+                    Ok(()) => self.leases.finish(&lease),
+                    Err(error) => result = Err(error),
+                }
+            }
+        }
+        self.client = result.is_ok().then_some(client);
+        result
+    }
+
+    async fn mark(
+        &mut self,
+        client: &Client,
+        pods: &[Pod],
+        addresses: &BTreeMap<String, Ipv4Addr>,
+        now: &Situation,
+    ) -> io::Result<()> {
+        let (mut withdrawn, mut pending) = (WithdrawnPods::new(), Vec::new());
+        for pod in pods {
+            let node = node_of(pod).and_then(|it| addresses.get(it)).copied();
+            let (Some(node), Some(status)) = (node, &pod.status) else {
+                continue;
+            };
+            let state = now.state_of(Some(node));
+            // An operator would wait for its open connections to the pod.
+            let address = status
+                .pod_ip
+                .as_ref()
+                .and_then(|it| it.parse::<Ipv4Addr>().ok());
+            if let Some(address) = address.filter(|_| state.is_lost()) {
+                withdrawn.entry(node).or_default().insert(address);
+            }
+            let mut conditions = status.conditions.iter().flatten();
+            if state == MachineState::Gone
+                && conditions.any(|it| it.type_ == "Ready" && it.status == "True")
+            {
+                let [namespace, uid] = [pod.namespace(), pod.uid()].map(Option::unwrap_or_default);
+                let patch = not_ready(&namespace, &pod.name_any(), &uid);
+                pending.push((now.is_work_of(self.own, &uid), vec![patch]));
+            }
+        }
+        self.withdrawn.send_replace(withdrawn);
+        let patches = self.share.take(pending.into_iter());
+        let written = self
+            .writer
+            .all(client, patches, Instant::now() + PODS_TIME)
+            .await;
+        if !written.finished.is_empty() {
+            eprintln!(
+                "pods marked as not ready for a fast failover: {}",
+                written.finished.len()
+            );
+        }
+        written.error.map_or(Ok(()), Err)
+    }
+}
+
+fn node_of(pod: &Pod) -> Option<&str> {
+    pod.spec.as_ref()?.node_name.as_deref()
+}
+
+/// What happens to the holder of an expired Lease.
+#[derive(Debug, PartialEq, Eq)]
+enum Handover {
+    /// Nothing.
+    Wait,
+    Release,
+    EvictAndRelease,
+}
+
+fn handover(pod: &Pod, nodes: &[Node], now: &Situation, evicts: Option<u64>) -> Handover {
+    // The expired Lease stands in for Kubernetes' own verdict on the node.
+    let seen = nodes.iter().filter_map(|it| evictions::seen(it, now));
+    let seen = seen.map(|it| SeenNode {
+        is_unreachable: it.is_unreachable || it.state == MachineState::Gone,
+        ..it
+    });
+    let (seen, node): (Vec<_>, _) = (seen.collect(), node_of(pod).unwrap_or_default());
+    let is_gone = seen
+        .iter()
+        .any(|it| it.node == node && it.state == MachineState::Gone);
+    if evicts.is_some_and(|it| is_stateless(pod, it)) && nodes_to_evict(&seen).contains(&node) {
+        Handover::EvictAndRelease
+    } else if is_gone
+        && pod
+            .labels()
+            .get(FAST_FAILOVER)
+            .is_some_and(|it| it == "true")
+    {
+        Handover::Release
+    } else {
+        Handover::Wait
+    }
+}
+
+async fn hand_over(
+    client: &Client,
+    lease: &Lease,
+    nodes: &[Node],
+    now: &Situation,
+    evicts: Option<u64>,
+) -> io::Result<()> {
+    let Some(pod) = leases::holder(client, lease).await? else {
+        return Ok(());
+    };
+    let handover = handover(&pod, nodes, now, evicts);
+    if handover == Handover::EvictAndRelease {
+        taints::add(client, nodes, now).await?;
+        evictions::evict(client, &pod).await?;
+    }
+    match handover {
+        Handover::Wait => Ok(()),
+        Handover::Release | Handover::EvictAndRelease => leases::release(client, lease).await,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use MachineState::{Answers, Gone, Lost};
+    use serde_json::{from_value, json};
+
+    #[test]
+    fn only_a_stateless_or_labelled_holder_on_a_node_that_is_gone_hands_over() {
+        for (owner, label, states, evicts, expected) in [
+            (
+                "ReplicaSet",
+                "",
+                [Gone, Answers],
+                Some(300),
+                Handover::EvictAndRelease,
+            ),
+            ("ReplicaSet", "", [Gone, Answers], None, Handover::Wait),
+            ("ReplicaSet", "", [Gone, Gone], Some(300), Handover::Wait),
+            (
+                "ReplicaSet",
+                "true",
+                [Lost, Answers],
+                Some(300),
+                Handover::Wait,
+            ),
+            ("Cluster", "", [Gone, Answers], Some(300), Handover::Wait),
+            (
+                "Cluster",
+                "true",
+                [Gone, Answers],
+                Some(300),
+                Handover::Release,
+            ),
+            (
+                "Cluster",
+                "true",
+                [Answers, Gone],
+                Some(300),
+                Handover::Wait,
+            ),
+        ] {
+            let toleration =
+                json!({"key": "node.kubernetes.io/unreachable", "tolerationSeconds": 300});
+            let pod = json!({
+                "metadata": {"ownerReferences": [{"kind": owner}], "labels": {FAST_FAILOVER: label}},
+                "spec": {"nodeName": "node-0", "tolerations": [toleration]},
+            });
+            let (nodes, now) = taints::tests::nodes(&states, &json!([]));
+            let found = handover(&from_value(pod).unwrap(), &nodes, &now, evicts);
+            assert_eq!(found, expected, "{owner} {label} {states:?} {evicts:?}");
+        }
+    }
+}

@@ -1,0 +1,117 @@
+//! Keeps the successor of an evicted controller away from lost nodes that Kubernetes still considers ready.
+//!
+//! The taint only expresses a preference, so one that is left behind keeps no pod from running.
+
+use crate::api::{self, mesh_node};
+use crate::situation::Situation;
+use crate::system::Intent;
+use http::Method;
+use k8s_openapi::api::core::v1::{Node, Taint};
+use kube::{Client, ResourceExt as _};
+use quorate_failover::MachineState;
+use serde_json::{Value, json};
+use std::io;
+
+pub(crate) const INTENT: Intent = Intent("/var/lib/quorate/tainted-nodes");
+
+const KEY: &str = "quorate.dev/lost";
+
+/// Taints all lost nodes.
+pub(super) async fn add(client: &Client, nodes: &[Node], now: &Situation) -> io::Result<()> {
+    INTENT.record()?;
+    send(
+        client,
+        patches(nodes, now, |state, has| has || state.is_lost()),
+    )
+    .await
+}
+
+/// Removes the taint from the nodes that answer.
+pub(super) async fn remove(client: &Client, nodes: &[Node], now: &Situation) -> io::Result<()> {
+    // Another witness may have set it, and be lost itself before the node returns.
+    let has_any = nodes.iter().any(|it| taints(it).any(|it| it.key == KEY));
+    if has_any {
+        INTENT.record()?;
+    } else if INTENT.exists() && !now.has(MachineState::is_lost) {
+        INTENT.remove()?;
+    }
+    let stays = |state, has| has && state >= MachineState::Unknown;
+    send(client, patches(nodes, now, stays)).await
+}
+
+fn taints(node: &Node) -> impl Iterator<Item = &Taint> {
+    node.spec.iter().flat_map(|it| &it.taints).flatten()
+}
+
+/// `is_wanted` gets the state of a node, and whether it has the taint. Returns names of nodes with their patches.
+fn patches(
+    nodes: &[Node],
+    now: &Situation,
+    is_wanted: impl Fn(MachineState, bool) -> bool,
+) -> Vec<(String, Value)> {
+    let patch = |node: &Node| {
+        let has = taints(node).any(|it| it.key == KEY);
+        if is_wanted(now.state_of(mesh_node(node).map(|it| it.1)), has) == has {
+            return None;
+        }
+        let others = taints(node).filter(|it| it.key != KEY).map(|it| json!(it));
+        let own = (!has).then(|| json!({"key": KEY, "effect": "PreferNoSchedule"}));
+        let patch = json!({
+            "metadata": {"resourceVersion": node.resource_version()},
+            "spec": {"taints": others.chain(own).collect::<Vec<_>>()},
+        });
+        Some((node.name_any(), patch))
+    };
+    nodes.iter().filter_map(patch).collect()
+}
+
+async fn send(client: &Client, patches: Vec<(String, Value)>) -> io::Result<()> {
+    for (name, patch) in patches {
+        api::send(
+            client,
+            (Method::PATCH, &format!("/api/v1/nodes/{name}")),
+            &patch,
+        )
+        .await?;
+    }
+    Ok(())
+}
+
+#[cfg(test)]
+pub(super) mod tests {
+    use super::*;
+    use MachineState::{Answers, Gone};
+    use std::net::Ipv4Addr;
+
+    /// A node in each of these states. All have these taints.
+    pub(in crate::leaders) fn nodes(
+        states: &[MachineState],
+        taints: &Value,
+    ) -> (Vec<Node>, Situation) {
+        let (mut nodes, mut now) = (Vec::new(), Situation::default());
+        for (n, state) in (0..).zip(states) {
+            let address = Ipv4Addr::new(10, 88, 0, n);
+            now.states.insert(address, *state);
+            let node = json!({
+                "metadata": {"name": format!("node-{n}"), "resourceVersion": "7"},
+                "spec": {"taints": taints},
+                "status": {"addresses": [{"type": "InternalIP", "address": address}]},
+            });
+            nodes.push(serde_json::from_value(node).unwrap());
+        }
+        (nodes, now)
+    }
+
+    #[test]
+    fn the_taints_of_others_stay_when_ours_comes_and_goes() {
+        let theirs = json!({"key": "gpu", "value": "yes", "effect": "NoSchedule"});
+        let ours = json!({"key": KEY, "effect": "PreferNoSchedule"});
+        let (without, with) = (json!([theirs]), json!([theirs, ours]));
+        for (before, changed, after) in [(&without, "node-0", &with), (&with, "node-1", &without)] {
+            let (nodes, now) = nodes(&[Gone, Answers], before);
+            let patch = json!({"metadata": {"resourceVersion": "7"}, "spec": {"taints": after}});
+            let found = patches(&nodes, &now, |state, _| state.is_lost());
+            assert_eq!(found, [(changed.to_owned(), patch)]);
+        }
+    }
+}

@@ -1,0 +1,22 @@
+//! Marks a pod of a node that is gone as not ready, as Kubernetes does most of a minute later. Its kubelet takes that
+//! back when it reaches the API server again.
+
+use crate::writes::ObjectPatch;
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
+use serde_json::json;
+
+/// The patch is refused for another pod of the same name.
+pub(crate) fn not_ready(namespace: &str, name: &str, uid: &str) -> ObjectPatch {
+    let condition = json!({
+        "type": "Ready",
+        "status": "False",
+        "reason": "QuorateNodeLost",
+        "message": "A majority of the control plane nodes does not reach its node.",
+        "lastTransitionTime": Time(jiff::Timestamp::now()),
+    });
+    ObjectPatch {
+        path: format!("/api/v1/namespaces/{namespace}/pods/{name}/status"),
+        content_type: "application/strategic-merge-patch+json",
+        body: json!({"metadata": {"uid": uid}, "status": {"conditions": [condition]}}),
+    }
+}

@@ -1,0 +1,95 @@
+//! What a witness knows of all machines, and how the witnesses share their work without a leader.
+
+use quorate_engine::random::hash_name;
+use quorate_failover::MachineState;
+use std::collections::BTreeMap;
+use std::net::Ipv4Addr;
+use std::time::Duration;
+use tokio::time::Instant;
+
+/// If the others get nothing done for so long, a witness does their work.
+const STALL: Duration = Duration::from_millis(900);
+
+/// It is empty while all machines answer and none is avoided, and on a machine that is no witness.
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+pub(crate) struct Situation {
+    pub(crate) states: BTreeMap<Ipv4Addr, MachineState>,
+    /// Those that share the work, this one among them.
+    pub(crate) witnesses: Vec<Ipv4Addr>,
+}
+
+impl Situation {
+    /// Whether any machine is in such a state.
+    pub(crate) fn has(&self, test: impl Fn(MachineState) -> bool) -> bool {
+        self.states.values().any(|it| test(*it))
+    }
+
+    /// The state of a machine, or of a node without a known address.
+    pub(crate) fn state_of(&self, machine: Option<Ipv4Addr>) -> MachineState {
+        match machine.and_then(|it| self.states.get(&it)) {
+            Some(state) => *state,
+            None if self.states.is_empty() => MachineState::Answers,
+            None => MachineState::Unknown,
+        }
+    }
+
+    /// Whether the object of this name is the work of a witness.
+    pub(crate) fn is_work_of(&self, witness: Ipv4Addr, name: &str) -> bool {
+        let turn = hash_name(name).checked_rem(self.witnesses.len() as u64);
+        turn.is_none_or(|turn| self.witnesses[turn as usize] == witness)
+    }
+}
+
+/// One witness's part of work that has to be done soon, also if another witness cannot do its part.
+#[derive(Debug, Default)]
+pub(crate) struct Share {
+    /// How much the others have left, and since when.
+    left: Option<(usize, Instant)>,
+}
+
+impl Share {
+    /// Takes all pending work, each item with whether it is this witness's. Returns what this witness does now.
+    pub(crate) fn take<T>(&mut self, pending: impl Iterator<Item = (bool, T)>) -> Vec<T> {
+        let (own, others): (Vec<_>, Vec<_>) = pending.partition(|it| it.0);
+        let unchanged = self.left.filter(|(count, _)| *count == others.len());
+        let since = unchanged.map_or_else(Instant::now, |(_, since)| since);
+        self.left = (!others.is_empty()).then_some((others.len(), since));
+        let has_stalled = own.is_empty() && since.elapsed() >= STALL;
+        let taken = if has_stalled { others } else { own };
+        taken.into_iter().map(|(_, item)| item).collect()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn each_object_is_the_work_of_one_witness_and_each_witness_has_some() {
+        let witnesses: Vec<_> = (1..=3).map(|n| Ipv4Addr::new(10, 88, 0, n)).collect();
+        let situation = Situation {
+            witnesses: witnesses.clone(),
+            ..Situation::default()
+        };
+        let count = |witness: &Ipv4Addr| {
+            let names = (0..300).map(|n| format!("web-{n}"));
+            names
+                .filter(|it| situation.is_work_of(*witness, it))
+                .count()
+        };
+        let counts: Vec<_> = witnesses.iter().map(count).collect();
+        assert_eq!(counts.iter().sum::<usize>(), 300);
+        assert!(counts.iter().all(|it| *it > 70), "{counts:?}");
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_witness_does_the_work_of_others_only_if_they_get_nothing_done() {
+        let mut share = Share::default();
+        // Capital letters are its own.
+        for (pending, expected) in [("Abc", "A"), ("b", ""), ("b", "b"), ("", ""), ("d", "")] {
+            let items = pending.chars().map(|it| (it.is_uppercase(), it));
+            assert_eq!(String::from_iter(share.take(items)), expected, "{pending}");
+            tokio::time::advance(STALL).await;
+        }
+    }
+}

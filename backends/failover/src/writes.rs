@@ -1,0 +1,192 @@
+//! Sends many patches, at the pace that the API server can take: the slower it answers, the fewer requests it gets.
+
+use crate::api::REQUEST_LIMIT;
+use kube::Client;
+use serde_json::Value;
+use std::io;
+use std::time::Duration;
+use tokio::task::JoinSet;
+use tokio::time::{Instant, sleep, timeout};
+
+/// The API server records it with each change, and tells it to webhooks.
+pub(crate) const FIELD_MANAGER: &str = "quorate-failover";
+
+/// When the first write of a round is sent while it has no answer, in milliseconds. One that went to a lost leader of
+/// etcd has none for seconds. Earlier attempts go on, because the cluster may only be slow.
+const ATTEMPTS_MS: [u64; 6] = [0, 500, 1_000, 1_500, 2_500, 4_000];
+
+/// How many writes are under way at first, and at most.
+const FIRST_WINDOW: usize = 4;
+const LARGEST_WINDOW: usize = 16;
+
+/// An answer that takes longer halves the number of writes under way.
+const SLOW: Duration = Duration::from_secs(1);
+
+#[derive(Debug, Clone)]
+pub(crate) struct ObjectPatch {
+    pub(crate) path: String,
+    pub(crate) content_type: &'static str,
+    pub(crate) body: Value,
+}
+
+/// Patches in their order. If one finds its object changed or deleted, the others are not sent.
+pub(crate) type PatchSequence = Vec<ObjectPatch>;
+
+/// What has become of a list of sequences.
+#[derive(Debug, Default)]
+pub(crate) struct Written {
+    /// The indices of those that the API server has accepted, or that were out of date.
+    pub(crate) finished: Vec<usize>,
+    /// The first failure. It has stopped no other sequence.
+    pub(crate) error: Option<io::Error>,
+}
+
+pub(crate) struct Writer {
+    window: usize,
+}
+
+impl Default for Writer {
+    fn default() -> Self {
+        Self {
+            window: FIRST_WINDOW,
+        }
+    }
+}
+
+impl Writer {
+    /// Sends one patch that does no harm twice. When it is answered, etcd has a leader.
+    pub(crate) async fn first(&mut self, client: &Client, patch: ObjectPatch) -> io::Result<()> {
+        let client = client.clone();
+        self.repeat(move || send(client.clone(), vec![patch.clone()]))
+            .await
+    }
+
+    /// Begins no sequence after the deadline: the caller then reads the objects again.
+    pub(crate) async fn all(
+        &mut self,
+        client: &Client,
+        sequences: Vec<PatchSequence>,
+        deadline: Instant,
+    ) -> Written {
+        let writes = sequences.into_iter().map(|it| send(client.clone(), it));
+        self.pace(writes, deadline).await
+    }
+
+    async fn repeat<F>(&mut self, attempt: impl Fn() -> F) -> io::Result<()>
+    where
+        F: Future<Output = io::Result<()>> + Send + 'static,
+    {
+        let is_known_as_slow = self.window < FIRST_WINDOW;
+        let delays = &ATTEMPTS_MS[..if is_known_as_slow {
+            1
+        } else {
+            ATTEMPTS_MS.len()
+        }];
+        let mut attempts = JoinSet::new();
+        for delay in delays.iter().copied().map(Duration::from_millis) {
+            let answer = attempt();
+            attempts.spawn(async move {
+                sleep(delay).await;
+                timed(answer).await
+            });
+        }
+        let (took, result) = attempts.join_next().await.expect("there are attempts")?;
+        self.answered(took, &result);
+        result
+    }
+
+    async fn pace<F>(&mut self, writes: impl Iterator<Item = F>, deadline: Instant) -> Written
+    where
+        F: Future<Output = io::Result<()>> + Send + 'static,
+    {
+        let (mut writes, mut running) = (writes.enumerate(), JoinSet::new());
+        let mut written = Written::default();
+        loop {
+            while running.len() < self.window
+                && Instant::now() < deadline
+                && let Some((at, write)) = writes.next()
+            {
+                running.spawn(async move { (at, timed(write).await) });
+            }
+            let Some(answer) = running.join_next().await else {
+                return written;
+            };
+            let (at, (took, result)) = answer.expect("a write does not panic");
+            self.answered(took, &result);
+            match result {
+                Ok(()) => written.finished.push(at),
+                Err(error) => drop(written.error.get_or_insert(error)),
+            }
+        }
+    }
+
+    fn answered(&mut self, took: Duration, result: &io::Result<()>) {
+        self.window = match result.is_ok() && took < SLOW {
+            true => LARGEST_WINDOW.min(self.window + 1),
+            false => self.window.div_ceil(2),
+        };
+    }
+}
+
+async fn timed<T>(work: impl Future<Output = T>) -> (Duration, T) {
+    let begun = Instant::now();
+    let result = work.await;
+    (begun.elapsed(), result)
+}
+
+async fn send(client: Client, sequence: PatchSequence) -> io::Result<()> {
+    for patch in sequence {
+        let request = http::Request::patch(format!("{}?fieldManager={FIELD_MANAGER}", patch.path))
+            .header(http::header::CONTENT_TYPE, patch.content_type)
+            .body(patch.body.to_string().into_bytes());
+        let answer = client.request_text(request.map_err(io::Error::other)?);
+        match timeout(REQUEST_LIMIT, answer).await? {
+            Ok(_) => {}
+            Err(kube::Error::Api(status)) if matches!(status.code, 404 | 409) => break,
+            Err(error) => return Err(io::Error::other(error)),
+        }
+    }
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use std::sync::Arc;
+    use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
+
+    /// A write that is counted when it is sent.
+    async fn write(count: Arc<AtomicUsize>, takes_ms: impl Fn() -> u64) -> io::Result<()> {
+        count.fetch_add(1, Relaxed);
+        sleep(Duration::from_millis(takes_ms())).await;
+        Ok(())
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_lost_write_is_repeated_and_a_slow_one_is_awaited() {
+        for (election_ms, write_ms, expected_ms) in [(700, 10, 1_010), (0, 900, 900)] {
+            let begun = Instant::now();
+            let takes = move || match begun.elapsed().as_millis() < election_ms {
+                true => 60_000,
+                false => write_ms,
+            };
+            let attempt = || write(Arc::default(), takes);
+            Writer::default().repeat(attempt).await.unwrap();
+            assert_eq!(begun.elapsed().as_millis(), expected_ms);
+        }
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_slow_api_server_gets_one_write_at_a_time_and_none_twice() {
+        for (takes_ms, expected) in [(20, 1_000..=1_000), (2_000, 10..=14)] {
+            let (count, mut writer) = (Arc::new(AtomicUsize::new(0)), Writer::default());
+            let attempt = || write(Arc::clone(&count), move || takes_ms);
+            let deadline = Instant::now() + Duration::from_secs(20);
+            let written = writer.pace((0..1_000).map(|_| attempt()), deadline).await;
+            assert_eq!(written.finished.len(), count.swap(0, Relaxed));
+            assert!(expected.contains(&written.finished.len()), "{written:?}");
+            writer.repeat(attempt).await.unwrap();
+            assert_eq!(count.load(Relaxed), 1);
+        }
+    }
+}
