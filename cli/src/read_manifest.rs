@@ -17,6 +17,19 @@ pub(crate) fn read_manifest_of(args: &ClusterArgs) -> Result<Arc<Manifest>, Exit
     read_manifest(&args.file, cluster, data)
 }
 
+/// The same without output, for a command that reads the manifest again. None if it has errors.
+#[cfg(all(feature = "live", feature = "reports"))]
+pub(crate) fn read_manifest_quietly(args: &ClusterArgs) -> Option<Arc<Manifest>> {
+    let data = MeasuredData::read(args.live.data.as_deref()).ok()?;
+    let input = input::manifest(
+        &args.file,
+        args.cluster.as_deref(),
+        &data,
+        ManifestPurpose::Build,
+    );
+    Some(Arc::new(input.ok()?.manifest))
+}
+
 /// Reads a manifest and prints its errors and warnings. Notes are for `quorate check`.
 pub(crate) fn read_manifest(
     file: &Path,

@@ -1,12 +1,13 @@
 //! Brings Quorate's own program to machines, as their mesh agent, failover agent or standby.
 
 use crate::machine::RemoteMachine;
-use crate::scripts::{FAILOVER_LIB, INSTALL_FAILOVER, PACKAGES, UPLOAD_AGENT};
-use crate::{JobOutput, JobRunner, MachineAdapter, MachineJob, PREPARE_LIMIT};
+use crate::scripts::{FAILOVER_LIB, INSTALL_FAILOVER, PACKAGES, READ_FAILOVER, UPLOAD_AGENT};
+use crate::{JobOutput, JobRunner, LIMIT, MachineAdapter, MachineJob, PREPARE_LIMIT};
 use quorate_engine::graph::FAILOVER_PORT;
-use quorate_engine::resource::ResourceSpec;
+use quorate_engine::resource::{ResourceId, ResourceSpec};
 use quorate_engine::seam::{ApiError, CallResult, ErrorClass, Reply};
 use sha2::{Digest, Sha256};
+use std::net::Ipv4Addr;
 use std::path::Path;
 use std::time::Duration;
 
@@ -36,6 +37,29 @@ impl<R: JobRunner> MachineAdapter<R> {
         Ok(Reply::Done)
     }
 
+    /// Tells the failover agent of a machine which machines traffic avoids, and keeps its other settings. Returns false
+    /// if the machine is no witness. A plan that wants other settings finds the difference, and corrects it.
+    ///
+    /// # Errors
+    /// As [`Self::call`].
+    pub async fn set_avoided(
+        &self,
+        machine: &ResourceId,
+        addresses: &[(ResourceId, Ipv4Addr)],
+        avoided: &[Ipv4Addr],
+    ) -> Result<bool, ApiError> {
+        let at = self.machine(machine, addresses)?;
+        let job = MachineJob::reading(
+            "read the failover agent's settings",
+            &[READ_FAILOVER],
+            LIMIT,
+        );
+        let Some(spec) = with_avoided(&at.run(job).await?.stdout, avoided) else {
+            return Ok(false);
+        };
+        self.install_failover(&at, &spec).await.map(|_| true)
+    }
+
     /// Runs a job. If it asks for the program, uploads that, and runs it again.
     pub(crate) async fn run_with_agent(
         &self,
@@ -63,6 +87,23 @@ impl<R: JobRunner> MachineAdapter<R> {
     }
 }
 
+/// The stored settings of a witness, with other avoided machines.
+fn with_avoided(settings: &str, avoided: &[Ipv4Addr]) -> Option<ResourceSpec> {
+    let mut spec = serde_json::from_str(settings).ok()?;
+    match &mut spec {
+        ResourceSpec::FailoverAgent {
+            address,
+            witnesses,
+            duties,
+            ..
+        } if witnesses.contains(address) => {
+            duties.avoided = avoided.to_vec();
+            Some(spec)
+        }
+        _ => None,
+    }
+}
+
 /// The SHA-256 of a file, in hexadecimal.
 fn file_digest(path: &Path) -> Result<String, ApiError> {
     let bytes = std::fs::read(path).map_err(|error| {
@@ -70,4 +111,31 @@ fn file_digest(path: &Path) -> Result<String, ApiError> {
         ApiError::new(ErrorClass::Invalid, message)
     })?;
     Ok(format!("{:x}", Sha256::digest(bytes)))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use quorate_engine::resource::AgentDuties;
+
+    #[test]
+    fn only_a_witness_gets_avoided_machines_and_it_keeps_its_other_settings() {
+        let at = |n| Ipv4Addr::new(10, 88, 0, n);
+        let spec = |own, avoided| ResourceSpec::FailoverAgent {
+            address: at(own),
+            witnesses: vec![at(1), at(2)],
+            hubs: vec![at(3)],
+            duties: AgentDuties {
+                evicts: Some(300),
+                avoided,
+                ..AgentDuties::default()
+            },
+        };
+        let changed = |own| {
+            let stored = serde_json::to_string(&spec(own, vec![at(7)])).unwrap();
+            with_avoided(&format!("{stored}\n"), &[at(9)])
+        };
+        assert_eq!(changed(1), Some(spec(1, vec![at(9)])));
+        assert_eq!((changed(3), with_avoided("", &[at(9)])), (None, None));
+    }
 }

@@ -1,5 +1,8 @@
 //! `quorate traffic`: changes `avoid` of a provider in the user's file, and applies it. So no later command and no
-//! service takes the change back.
+//! service takes the change back. A plan first waits for every machine that does not answer, so the witnesses get the
+//! news ahead of it.
+
+mod witnesses;
 
 use super::apply::apply_plainly;
 use crate::advised_file::overlay::edited_over;
@@ -10,7 +13,8 @@ use crate::live::refuse;
 use crate::terminal;
 use quorate_planning::advice::PatchOperation;
 use quorate_report::plain;
-use std::{fs, io};
+use std::fs;
+use std::io::{self, Write as _};
 
 /// Why `avoid` was not changed in a file.
 #[derive(Debug, thiserror::Error)]
@@ -40,6 +44,11 @@ pub(crate) fn run(command: &TrafficCommand) -> Exit {
     let verb = if avoid { "avoids" } else { "no longer avoids" };
     let news = format!("{file} {verb} {}", args.provider);
     terminal::eprint(&format!("{}.\n", plain(&news)));
+    if let Some((told, count)) = witnesses::tell(args) {
+        terminal::eprint(&format!(
+            "{told} of {count} control plane nodes now apply this to the endpoints of Services.\n"
+        ));
+    }
     let exit = apply_plainly(&args.wanted, args.yes);
     if exit != Exit::Fine {
         terminal::eprint(
@@ -60,9 +69,13 @@ fn rewrite(args: &TrafficArgs, avoid: bool) -> Result<(), AvoidError> {
     let text = with_avoid(&text, (&bases, cluster), &args.provider, avoid)?;
     // On a full disk the manifest has to stay whole.
     let new = path.with_added_extension("quorate-new");
-    fs::write(&new, text)?;
+    let mut file = fs::File::create(&new)?;
+    file.write_all(text.as_bytes())?;
+    file.sync_all()?;
     fs::set_permissions(&new, fs::metadata(&path)?.permissions())?;
-    Ok(fs::rename(new, path)?)
+    fs::rename(new, &path)?;
+    // The witnesses are told before the journal knows, so the file is what makes the intent durable.
+    Ok(fs::File::open(path.parent().unwrap_or(&path))?.sync_all()?)
 }
 
 fn with_avoid(

@@ -24,6 +24,12 @@ pub(crate) fn confirm_in_full(question: &str) -> bool {
     ask(question).is_some_and(|line| means_yes(&line, true))
 }
 
+/// Asks about something that can be undone.
+#[cfg(feature = "reports")]
+pub(crate) fn agrees(question: &str) -> bool {
+    ask(question).is_some_and(|line| means_yes(&line, false))
+}
+
 fn ask(question: &str) -> Option<String> {
     if !io::stdin().is_terminal() {
         terminal::eprint(
