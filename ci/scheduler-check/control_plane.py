@@ -1,4 +1,4 @@
-"""etcd, kube-apiserver and kube-scheduler on loopback, with their files in a temporary folder."""
+"""etcd, kube-apiserver and other programs of a control plane on loopback, with their files in a temporary folder."""
 
 import contextlib
 import http.client
@@ -23,15 +23,20 @@ class Api:
     def __init__(self, port: int, token: str, certificate: pathlib.Path) -> None:
         context = ssl.create_default_context(cafile=certificate)
         self.connection = http.client.HTTPSConnection("127.0.0.1", port, context=context, timeout=120)
-        self.headers = {"Authorization": f"Bearer {token}", "Content-Type": "application/json"}
+        self.token = token
+
+    def open(self, method: str, path: str, body: Any = None) -> http.client.HTTPResponse:
+        """A path without a slash at its start is one of the core API."""
+        kind = "application/merge-patch+json" if method == "PATCH" else "application/json"
+        headers = {"Authorization": f"Bearer {self.token}", "Content-Type": kind}
+        self.connection.request(method, path if path[0] == "/" else f"/api/v1/{path}", body and json.dumps(body), headers)
+        answer = self.connection.getresponse()
+        if answer.status >= 300:
+            raise http.client.HTTPException(f"{method} {path}: {answer.read()[:600]!r}")
+        return answer
 
     def call(self, method: str, path: str, body: Any = None) -> Any:
-        self.connection.request(method, f"/api/v1/{path}", body and json.dumps(body), self.headers)
-        answer = self.connection.getresponse()
-        text = answer.read()
-        if answer.status >= 300:
-            raise http.client.HTTPException(f"{method} {path}: {text[:600]!r}")
-        return json.loads(text)
+        return json.loads(self.open(method, path, body).read())
 
 
 def free_port() -> int:
@@ -39,48 +44,74 @@ def free_port() -> int:
         return int(server.getsockname()[1])
 
 
+class ControlPlane(contextlib.ExitStack):
+    """Its programs end with it. The user `admin` is exempt from the API server's queues, and `client` is not."""
+
+    def __init__(self, programs: pathlib.Path, port: int) -> None:
+        super().__init__()
+        self.programs, self.port = programs, port
+        self.folder = pathlib.Path(self.enter_context(tempfile.TemporaryDirectory()))
+        self.tokens = {"admin": secrets.token_hex(), "client": secrets.token_hex()}
+
+    def start(self, name: str, *command: str | pathlib.Path) -> subprocess.Popen[bytes]:
+        """A command that begins with an option runs the program of this name."""
+        log = self.enter_context((self.folder / f"{name}.log").open("w"))
+        program = [self.programs / name] if str(command[0]).startswith("-") else []
+        process = subprocess.Popen([*program, *command], cwd=self.folder, stdout=log, stderr=log)
+        self.callback(process.wait)
+        self.callback(process.kill)
+        return process
+
+    def api(self) -> Api:
+        return Api(self.port, self.tokens["admin"], self.folder / "ca.crt")
+
+    def kubeconfig(self, user: str, file: pathlib.Path) -> None:
+        server = {"server": f"https://127.0.0.1:{self.port}", "certificate-authority": str(self.folder / "ca.crt")}
+        file.write_text(json.dumps({
+            "apiVersion": "v1", "kind": "Config", "current-context": "it",
+            "clusters": [{"name": "it", "cluster": server}],
+            "users": [{"name": "it", "user": {"token": self.tokens[user]}}],
+            "contexts": [{"name": "it", "context": {"cluster": "it", "user": "it"}}]}))
+
+    def start_api_server(self, addresses: list[str], *arguments: str) -> subprocess.Popen[bytes]:
+        """Its certificate is for these addresses. Returns when it answers."""
+        names = ",".join(f"IP:{it}" for it in addresses)
+        for name, options in (("ca", []), ("apiserver", [
+                "-CA", "ca.crt", "-CAkey", "ca.key", "-addext", f"subjectAltName={names}",
+                "-addext", "basicConstraints=CA:FALSE"])):
+            subprocess.run(["openssl", "req", "-x509", "-newkey", "rsa:2048", "-nodes", "-keyout", f"{name}.key",
+                            "-out", f"{name}.crt", "-subj", f"/CN={name}", *options],
+                           cwd=self.folder, check=True, capture_output=True)
+        (self.folder / "tokens").write_text(
+            f"{self.tokens['admin']},admin,1,system:masters\n{self.tokens['client']},client,2\n")
+        self.kubeconfig("admin", self.folder / "kubeconfig")
+        client, peer = (f"http://127.0.0.1:{free_port()}" for _ in range(2))
+        self.start("etcd", "--data-dir=etcd", "--unsafe-no-fsync", f"--listen-client-urls={client}",
+                   f"--advertise-client-urls={client}", f"--listen-peer-urls={peer}",
+                   f"--initial-advertise-peer-urls={peer}", f"--initial-cluster=default={peer}")
+        server = self.start(
+            "kube-apiserver", f"--etcd-servers={client}", f"--secure-port={self.port}",
+            f"--advertise-address={addresses[-1]}", "--endpoint-reconciler-type=none", "--tls-cert-file=apiserver.crt",
+            "--tls-private-key-file=apiserver.key", "--token-auth-file=tokens", "--service-account-issuer=test",
+            "--service-account-key-file=ca.crt", "--service-account-signing-key-file=ca.key",
+            f"--disable-admission-plugins={PLUGINS_OFF}", *arguments)
+        for _ in range(240):
+            with contextlib.suppress(OSError, http.client.HTTPException):
+                self.api().call("GET", "namespaces/default")
+                return server
+            time.sleep(0.5)
+        raise TimeoutError((self.folder / "kube-apiserver.log").read_text()[-2000:])
+
+
 @contextlib.contextmanager
 def control_plane(programs: pathlib.Path) -> Iterator[Api]:
-    with contextlib.ExitStack() as stack:
-        folder = pathlib.Path(stack.enter_context(tempfile.TemporaryDirectory()))
-
-        def start(name: str, *arguments: str) -> None:
-            log = stack.enter_context((folder / f"{name}.log").open("w"))
-            process = subprocess.Popen([programs / name, *arguments], cwd=folder, stdout=log, stderr=log)
-            stack.callback(process.wait)
-            stack.callback(process.kill)
-
-        port, token = free_port(), secrets.token_hex()
-        client, peer = (f"http://127.0.0.1:{free_port()}" for _ in range(2))
-        subprocess.run(["openssl", "req", "-x509", "-newkey", "rsa:2048", "-nodes", "-keyout", "key", "-out", "crt",
-                        "-subj", "/CN=api", "-addext", "subjectAltName=IP:127.0.0.1"],
-                       cwd=folder, check=True, capture_output=True)
-        (folder / "tokens").write_text(f"{token},admin,1,system:masters\n")
-        start("etcd", "--data-dir=etcd", "--unsafe-no-fsync", f"--listen-client-urls={client}",
-              f"--advertise-client-urls={client}", f"--listen-peer-urls={peer}",
-              f"--initial-advertise-peer-urls={peer}", f"--initial-cluster=default={peer}")
-        start("kube-apiserver", f"--etcd-servers={client}", "--bind-address=127.0.0.1", f"--secure-port={port}",
-              "--advertise-address=127.0.0.1", "--endpoint-reconciler-type=none", "--tls-cert-file=crt",
-              "--tls-private-key-file=key", "--token-auth-file=tokens", "--service-account-issuer=test",
-              "--service-account-key-file=crt", "--service-account-signing-key-file=key",
-              "--service-cluster-ip-range=10.96.0.0/24", "--enable-priority-and-fairness=false",
-              f"--disable-admission-plugins={PLUGINS_OFF}")
-        for _ in range(120):
-            api = Api(port, token, folder / "crt")
-            with contextlib.suppress(OSError, http.client.HTTPException):
-                api.call("GET", "namespaces/default")
-                break
-            time.sleep(0.5)
-        else:
-            raise TimeoutError((folder / "kube-apiserver.log").read_text()[-2000:])
-        server = {"server": f"https://127.0.0.1:{port}", "certificate-authority": "crt"}
-        (folder / "kubeconfig").write_text(json.dumps({
-            "apiVersion": "v1", "kind": "Config", "current-context": "it",
-            "clusters": [{"name": "it", "cluster": server}], "users": [{"name": "it", "user": {"token": token}}],
-            "contexts": [{"name": "it", "context": {"cluster": "it", "user": "it"}}]}))
-        (folder / "settings").write_text(json.dumps({
+    """One with kube-scheduler."""
+    with ControlPlane(programs, free_port()) as plane:
+        plane.start_api_server(["127.0.0.1"], "--bind-address=127.0.0.1", "--service-cluster-ip-range=10.96.0.0/24",
+                               "--enable-priority-and-fairness=false")
+        (plane.folder / "settings").write_text(json.dumps({
             "apiVersion": "kubescheduler.config.k8s.io/v1", "kind": "KubeSchedulerConfiguration",
             "clientConnection": {"kubeconfig": "kubeconfig", "qps": 5000, "burst": 5000},
             "leaderElection": {"leaderElect": False}, "podMaxBackoffSeconds": 1, "parallelism": 1}))
-        start("kube-scheduler", "--config=settings", "--secure-port=0")
-        yield api
+        plane.start("kube-scheduler", "--config=settings", "--secure-port=0")
+        yield plane.api()
