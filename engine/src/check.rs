@@ -11,6 +11,7 @@ mod membership;
 mod reboots;
 mod renewals;
 mod serving;
+mod taints;
 mod upgrades;
 mod writers;
 
@@ -63,6 +64,7 @@ pub fn check(
         check.prerequisites(at, step);
         check.removal(at, step);
         check.upgrade(at, step);
+        check.taints(at, step);
         check.targets(at, step);
         check.renewal(at, step);
         check.reboot(at, step);
@@ -247,9 +249,12 @@ impl PlanCheck<'_> {
 
     fn must_follow(&mut self, at: usize, verb: Verb, id: &ResourceId) {
         let steps = self.by_resource.get(id).cloned().unwrap_or_default();
-        let found = steps
-            .into_iter()
-            .find(|index| self.plan.steps[*index].verb == verb);
+        // A drain with a spec leaves the pods that tolerate its taints.
+        let is_whole = |step: &Step| step.verb != Verb::Drain || step.desired.is_none();
+        let found = steps.into_iter().find(|index| {
+            let step = &self.plan.steps[*index];
+            step.verb == verb && is_whole(step)
+        });
         if !found.is_some_and(|index| self.requires(at, index)) {
             let title = self.plan.steps[at].title();
             self.report(at, format!("{title} does not wait for {verb} {id}"));

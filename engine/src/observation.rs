@@ -4,6 +4,10 @@
 
 mod as_desired;
 mod assumed_data;
+mod assumed_pods;
+mod new_taints;
+
+pub(crate) use new_taints::NewTaints;
 
 use crate::call::{
     ApiError, CertificateReport, ClusterView, MachineReport, MachineState, ProviderResource,

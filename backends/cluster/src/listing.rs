@@ -2,6 +2,7 @@
 //!
 //! Does not know what the objects mean: the caller names the lists, and gets their pages as text.
 
+use crate::api::PAGE_OBJECTS;
 use kube::api::ListParams;
 use kube::config::{KubeConfigOptions, Kubeconfig, KubeconfigError};
 use kube::core::Request;
@@ -9,9 +10,6 @@ use kube::{Client, Config};
 use serde::Deserialize;
 use std::path::Path;
 use std::time::Duration;
-
-/// Objects in one answer, as kubectl asks for them.
-const PAGE_OBJECTS: u32 = 500;
 
 /// An API server ends a request after a minute by itself.
 const PAGE_TIMEOUT: Duration = Duration::from_secs(90);

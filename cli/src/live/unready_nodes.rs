@@ -47,6 +47,7 @@ mod tests {
                 pods: 0,
                 load_permille: 0,
                 budgets: Vec::new(),
+                evicting_taints: Vec::new(),
             };
             let view = ClusterView {
                 nodes: (1..=20).map(node).collect(),

@@ -115,9 +115,8 @@ fn add_workloads(
         let is_left_out = match source.kind {
             OwnerKind::DaemonSet => {
                 let pod = Arc::new(objects.resolve(&source.controller.pod).template);
-                let daemon = daemon::without_unknown_resources(&pod);
                 daemon::one_pod_on_each_node(manifest, &mut workload);
-                manifest.spec.daemon_sets.push(daemon);
+                manifest.spec.daemon_sets.push(pod);
                 true
             }
             OwnerKind::Job | OwnerKind::CronJob => {

@@ -3,7 +3,7 @@
 use crate::label;
 use crate::resources::ResourceList;
 use crate::selector::{LabelSelector, Labels, NodeSelector, NodeSelectorTerm};
-use crate::taint::{TaintEffect, Toleration};
+use crate::taint::{Taint, TaintEffect, Toleration};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 
@@ -62,6 +62,26 @@ impl PodTemplate {
         self.tolerations.extend(stays.into_iter().chain(starts));
         self.is_daemon = true;
         self
+    }
+
+    /// The seconds after which Kubernetes evicts the pod from a node with these taints, or `None` if it never
+    /// does. For each NoExecute taint, the first toleration that matches counts.
+    #[must_use]
+    pub fn evicted_after(&self, taints: &[Taint]) -> Option<u64> {
+        let evicting = taints
+            .iter()
+            .filter(|it| it.effect == TaintEffect::NoExecute);
+        let seconds = evicting.filter_map(|taint| {
+            let first = self.tolerations.iter().find(|it| it.tolerates(taint));
+            first.map_or(Some(0), |toleration| toleration.seconds)
+        });
+        seconds.min()
+    }
+
+    /// Whether Kubernetes evicts the pod from a node with these taints, at once or later.
+    #[must_use]
+    pub fn is_evicted_by(&self, taints: &[Taint]) -> bool {
+        self.evicted_after(taints).is_some()
     }
 }
 

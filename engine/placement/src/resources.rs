@@ -13,6 +13,8 @@ impl ResourceList {
     pub const CPU: &str = "cpu";
     /// The name of memory.
     pub const MEMORY: &str = "memory";
+    /// The name of the space for logs, writable layers and `emptyDir` volumes.
+    pub const EPHEMERAL_STORAGE: &str = "ephemeral-storage";
     /// The name of a node's limit of pods.
     pub const PODS: &str = "pods";
 

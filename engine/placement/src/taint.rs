@@ -1,6 +1,7 @@
 //! Taints of nodes, and the tolerations of pods.
 
 use serde::{Deserialize, Serialize};
+use std::fmt;
 
 /// What a taint does to pods that do not tolerate it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -40,6 +41,14 @@ impl Taint {
     #[must_use]
     pub fn is_tolerated(&self, tolerations: &[Toleration]) -> bool {
         tolerations.iter().any(|it| it.tolerates(self))
+    }
+}
+
+impl fmt::Display for Taint {
+    /// As kubectl writes it: `dedicated=batch:NoExecute`.
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let equals = if self.value.is_empty() { "" } else { "=" };
+        write!(f, "{}{equals}{}:{:?}", self.key, self.value, self.effect)
     }
 }
 

@@ -1,4 +1,4 @@
-//! The pods of a cluster as the scheduler sees them: what the autoscaler decides by.
+//! The pods of a cluster as the scheduler sees them: what the autoscaler and the rule for new taints decide by.
 
 use crate::resource::ResourceId;
 use quorate_placement::{Node, PodTemplate};
@@ -51,6 +51,9 @@ pub struct PodGroup {
     /// They are being deleted.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub terminating: bool,
+    /// They use a PersistentVolumeClaim.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub has_claims: bool,
     /// Why the autoscaler must not evict them, as in "it has no controller".
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub stays: Option<String>,

@@ -7,6 +7,7 @@ use crate::manifest::{CniName, Kubernetes};
 use crate::mesh::MeshKey;
 use crate::resource::{Kind, NodeSettings, ResourceId};
 use ipnet::Ipv4Net;
+use quorate_placement::Taint;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
@@ -234,4 +235,7 @@ pub struct NodeView {
     /// Disruption budgets that would hold up its drain, in order.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub budgets: Vec<BlockingBudget>,
+    /// Its taints with the effect NoExecute.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub evicting_taints: Vec<Taint>,
 }

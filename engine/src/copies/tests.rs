@@ -47,6 +47,7 @@ pub(crate) fn cluster(
             pods: 0,
             load_permille: 0,
             budgets: Vec::new(),
+            evicting_taints: Vec::new(),
         });
     }
     view.data.volumes.push(VolumeView {

@@ -189,7 +189,7 @@ impl Engine {
         let given_up = self.scaling.observe(now, observed, &self.task.manifest);
         out.extend(given_up.into_iter().map(Effect::Notify));
         let desired = self.desired(observed, out)?;
-        let notices = self.scaling.adjust(now, observed, &desired.topology);
+        let notices = self.scaling.adjust(now, observed, &desired);
         if notices.is_empty() {
             return Ok(desired);
         }

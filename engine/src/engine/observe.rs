@@ -15,6 +15,7 @@ use crate::mesh::MachineAddresses;
 use crate::observation::{History, Observation};
 use crate::plan::{Plan, Reversibility, Step};
 use crate::resource::{Kind, ResourceId};
+use crate::scheduling::has_evicting_taints;
 use crate::seam::{Effect, EngineExit};
 use crate::time::{Span, Time};
 use crate::topology::static_hosts;
@@ -23,6 +24,12 @@ use std::sync::Arc;
 
 /// How long an observation waits for one answer, retries included.
 const ANSWER_TIMEOUT: Span = Span::from_secs(15);
+
+/// The pods of so many machines can be listed within that time.
+const SMALL_CLUSTER: usize = 30;
+
+/// The time that the cluster gets for the pods of each further machine: a second or two for a page of 500.
+const TIME_FOR_PODS: Span = Span::from_ms(200);
 
 /// An observation that is being made.
 #[derive(Debug, Clone)]
@@ -69,17 +76,16 @@ impl Engine {
             }
         }
         if cluster {
-            let part = match scaled_pools(&self.task.manifest).next() {
-                Some(_) => PodsView::TARGET,
-                None => "etcd",
-            };
+            let manifest = &self.task.manifest;
+            let needs_pods =
+                scaled_pools(manifest).next().is_some() || has_evicting_taints(manifest);
+            let part = if needs_pods { PodsView::TARGET } else { "etcd" };
             let id = ResourceId::new(format!("{name}/{part}"));
-            steps.push(read_step(
-                Verb::Read,
-                AdapterId::Cluster,
-                id,
-                Kind::EtcdMember,
-            ));
+            let beyond = self.journal.prepared.len().saturating_sub(SMALL_CLUSTER);
+            steps.push(Step {
+                deadline: ANSWER_TIMEOUT + TIME_FOR_PODS.times(beyond as u64),
+                ..read_step(Verb::Read, AdapterId::Cluster, id, Kind::EtcdMember)
+            });
         }
         self.begin_observation(now, steps, Observation::default(), false, out);
     }

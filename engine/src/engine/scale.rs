@@ -17,6 +17,7 @@ pub use shrink::KeptNode;
 use super::surge::surge;
 use crate::call::MachineState;
 use crate::exec::PlanSummary;
+use crate::graph::Desired;
 use crate::manifest::{Manifest, NodePool, Role};
 use crate::observation::Observation;
 use crate::resource::{Kind, ResourceId};
@@ -121,14 +122,16 @@ impl Scaling {
         self.retire(now, machine, reason)
     }
 
-    /// Grows or shrinks the pools of this topology for the pods that were observed.
+    /// Grows or shrinks the desired pools for the pods that were observed.
     pub(super) fn adjust(
         &mut self,
         now: Time,
         observed: &Observation,
-        topology: &Topology,
+        desired: &Desired,
     ) -> Vec<Notice> {
-        let seen = observed.cluster();
+        let topology = &*desired.topology;
+        let is_scaled = scaled_pools(&topology.manifest).next().is_some();
+        let seen = observed.cluster().filter(|_| is_scaled);
         let Some((cluster, pods)) = seen.and_then(|it| Some((it, it.pods.as_deref()?))) else {
             self.idle = IdleNodes::default();
             return Vec::new();
@@ -140,19 +143,26 @@ impl Scaling {
         };
         let spare = scaled_pools(&topology.manifest).filter(|(_, pool)| has_spare(pool));
         let spare: BTreeSet<usize> = spare.map(|(index, _)| index).collect();
+        let tainted = observed.new_taints(desired);
         let candidates = shrink::candidates(cluster, topology, &spare);
-        if pods.pending.is_empty() && candidates.is_empty() {
+        if pods.pending.is_empty() && candidates.is_empty() && tainted.is_empty() {
             (self.idle, self.status) = Default::default();
             return Vec::new();
         }
-        let mut forecast = Forecast::of(pods, topology, observed, &self.shapes);
+        let mut forecast = Forecast::of(pods, topology, observed, (&self.shapes, &tainted));
         let growth = grow::grow(&mut forecast, self, (topology, observed), now);
         let mut notices = self.order(now, growth, topology);
-        if forecast.awaits_nodes() {
+        // Pods are about to move, so it is too early to say which nodes are idle.
+        if forecast.awaits_nodes() || !tainted.is_empty() {
             (self.idle, self.status.kept) = Default::default();
             return notices;
         }
-        let verdicts = shrink::verdicts(&mut forecast, &candidates, cluster, &topology.manifest);
+        let verdicts = shrink::verdicts(
+            &mut forecast,
+            (&candidates, &self.idle),
+            cluster,
+            &topology.manifest,
+        );
         self.status.kept = verdicts.kept;
         if let Some(machine) = self.idle.due(now, &verdicts.removable) {
             let reason = format!("{machine} has been idle, and its pods fit elsewhere");

@@ -107,6 +107,8 @@ impl RunLimits {
                 (Verb::Init, Span::from_secs(600)),
                 (Verb::AddLearner, Span::from_secs(600)),
                 (Verb::Drain, Span::from_secs(900)),
+                // The pods of a large cluster come in many pages, each with its own limit.
+                (Verb::Read, Span::from_secs(600)),
                 (Verb::Create, Span::from_secs(300)),
                 (Verb::Update, Span::from_secs(300)),
             ]),

@@ -11,6 +11,7 @@ use crate::graph::Desired;
 use crate::manifest::{ProviderKind, Role};
 use crate::mesh::{MachineAddresses, MeshKey, MeshPeer, PeerTable, links_fingerprint};
 use crate::resource::{Kind, Resource, ResourceId};
+use crate::scheduling::evicting_taints;
 use crate::topology::{Node, Topology};
 use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
@@ -129,6 +130,9 @@ fn cluster(topology: &Topology) -> Option<ClusterView> {
                 pods: 10,
                 load_permille: 500,
                 budgets: Vec::new(),
+                evicting_taints: evicting_taints(
+                    &topology.manifest.spec.node_pools[node.pool].taints,
+                ),
             });
         }
     }

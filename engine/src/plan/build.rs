@@ -21,6 +21,7 @@ mod removals;
 mod settings;
 mod successors;
 mod surplus_members;
+mod taints;
 mod upgrade;
 mod writers;
 
@@ -42,6 +43,7 @@ use data::DataPlan;
 use drains::WorkerTurns;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
+use taints::TaintPlan;
 
 /// Makes the plan from the observed state to the desired one.
 #[must_use]
@@ -110,6 +112,7 @@ struct PlanBuilder<'a> {
     version_refusal: Option<String>,
     data: DataPlan<'a>,
     turns: WorkerTurns,
+    taints: TaintPlan,
     draft: PlanDraft,
 }
 
@@ -128,6 +131,7 @@ impl<'a> PlanBuilder<'a> {
             conditions: conditions(desired, (observed, &index), copies.as_ref()),
             data: DataPlan::new(copies),
             turns: WorkerTurns::default(),
+            taints: TaintPlan::default(),
             successors: BTreeMap::new(),
             renumbered: renumbered.collect(),
             needed_members: BTreeMap::new(),
@@ -141,6 +145,7 @@ impl<'a> PlanBuilder<'a> {
         build.hold_new_nodes();
         build.successors = build.find_successors();
         build.count_workers();
+        build.find_new_taints();
         build
     }
 

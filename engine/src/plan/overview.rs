@@ -20,6 +20,9 @@ pub struct PlanOverview {
     pub reset: BTreeSet<String>,
     /// Machines whose copies of data move to others.
     pub evacuated: BTreeSet<String>,
+    /// Machines that are drained for a new NoExecute taint.
+    #[serde(skip_serializing_if = "BTreeSet::is_empty")]
+    pub tainted: BTreeSet<String>,
     /// Claims that lose their data.
     pub lost: BTreeSet<String>,
     /// Claims that take no writes for a while.
@@ -62,6 +65,8 @@ impl PlanOverview {
             machine_type(&old.spec)
         };
         let effects = || plan.steps.iter().filter_map(|step| step.data.as_deref());
+        let drains = plan.steps.iter().filter(|step| step.verb == Verb::Drain);
+        let tainted = drains.filter(|step| step.desired.is_some());
         let all = plan.steps.iter();
         let irreversible = all.filter(|step| step.reversible == Reversibility::Irreversible);
         Self {
@@ -73,6 +78,9 @@ impl PlanOverview {
             ),
             reset: machines(Verb::Delete, Kind::Host).collect(),
             evacuated: machines(Verb::Evacuate, Kind::StorageNode).collect(),
+            tainted: tainted
+                .map(|it| it.resource.machine().to_string())
+                .collect(),
             lost: effects().flat_map(|it| it.lost.clone()).collect(),
             interrupted: effects().flat_map(|it| it.interrupted.clone()).collect(),
             irreversible: irreversible.map(Step::title).collect(),
@@ -102,6 +110,11 @@ impl PlanOverview {
             machines("Deletes", &self.deleted),
             (!has_machines).then(|| "Creates and deletes no machine.".to_owned()),
             about(&self.reset, "Removes the cluster from your servers ", ""),
+            about(
+                &self.tainted,
+                "Drains ",
+                " of the pods that do not tolerate a new NoExecute taint",
+            ),
             about(&self.lost, "The data of ", " are lost"),
             about(
                 &self.interrupted,

@@ -1,6 +1,6 @@
 //! What the pods of workloads may request on a machine.
 
-use crate::manifest::{Manifest, Resources};
+use crate::manifest::{Manifest, NodePool, Resources};
 use crate::units::{Bytes, Cpu};
 use quorate_placement::ResourceList;
 use serde_json::Value;
@@ -16,6 +16,9 @@ const RESERVED_PERCENT: u64 = 10;
 const MAX_PODS: u64 = 110;
 /// The pods of every node: kube-proxy, the network plugin and CoreDNS.
 const SYSTEM_PODS: u64 = 3;
+
+/// The ephemeral storage of a node whose boot disk is unknown: 64 TiB, which no request exceeds.
+const AMPLE_DISK: u64 = 1 << 46;
 
 /// CPU, memory and pods that are left for workloads on a machine of this size.
 #[must_use]
@@ -49,6 +52,12 @@ pub fn allocatable(manifest: &Manifest, machine: Option<Resources>) -> ResourceL
     let pods = pods.min(by_cores.unwrap_or(u64::MAX));
     ResourceList::new(left(whole.cpu.0, &cpu), left(whole.memory.0, &memory))
         .with(ResourceList::PODS, pods.saturating_sub(SYSTEM_PODS))
+}
+
+/// The ephemeral storage of a pool's node. By default, the kubelet keeps a tenth of the boot disk free.
+pub(crate) fn ephemeral_storage(manifest: &Manifest, pool: &NodePool) -> u64 {
+    let disk = manifest.spec.boot_disk(pool).bytes();
+    disk.map_or(AMPLE_DISK, |whole| left(whole, &[]))
 }
 
 fn left(whole: u64, reserved: &[Option<u64>]) -> u64 {

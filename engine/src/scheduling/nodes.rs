@@ -1,13 +1,13 @@
 //! The node that a machine of a pool becomes.
 
-use super::allocatable::allocatable;
+use super::allocatable::{allocatable, ephemeral_storage};
 use super::labels::{WORKER, with_storage_labels};
-use super::pods::taint_effect;
+use super::taints::placement_taints;
 use crate::graph::pool_node_metadata;
 use crate::manifest::{Manifest, NodePool, ProviderKind, Resources, Role};
 use crate::resource::NodeMetadata;
 use crate::{catalog, topology};
-use quorate_placement::{Cluster, Labels, Node, PodTemplate, Taint, label};
+use quorate_placement::{Cluster, Labels, Node, PodTemplate, ResourceList, label};
 
 /// What sets a node apart from the others of its pool.
 #[derive(Debug, Clone, Copy)]
@@ -68,6 +68,8 @@ pub fn pool_node(manifest: &Manifest, pool: &NodePool, site: &NodeSite<'_>) -> N
     let machine = vendor_type(manifest, pool, site.machine_type);
     let size = pool_size(manifest, pool, site.machine_type);
     let mut node = described_node(manifest, site.machine, &metadata, size);
+    let disk = ephemeral_storage(manifest, pool);
+    node.allocatable = node.allocatable.with(ResourceList::EPHEMERAL_STORAGE, disk);
     node.allocatable.0.extend(pool.extended_resources.clone());
     let architecture = match machine.is_some_and(|(kind, name)| is_arm(kind, name)) {
         true => "arm64",
@@ -117,15 +119,10 @@ fn described_node(
     let mut labels: Labels = metadata.labels.iter().cloned().collect();
     labels.insert(label::HOSTNAME.to_owned(), machine.replace('/', "-"));
     labels.insert(label::OS.to_owned(), "linux".to_owned());
-    let taints = metadata.taints.iter().map(|taint| Taint {
-        key: taint.key.clone(),
-        value: taint.value.clone(),
-        effect: taint_effect(taint.effect),
-    });
     Node {
         name: machine.to_owned(),
         labels: with_storage_labels(manifest, labels),
-        taints: taints.collect(),
+        taints: placement_taints(&metadata.taints).collect(),
         allocatable: allocatable(manifest, size),
         unschedulable: false,
     }

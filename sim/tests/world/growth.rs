@@ -132,3 +132,31 @@ expect: [{ measure: machines, of: own, atLeast: 1 }]
         1,
     );
 }
+
+#[test]
+fn pool_shrinks_although_the_storage_has_pods_on_each_node() {
+    let scenario = "
+apiVersion: quorate.dev/v1
+kind: Scenario
+name: shrink
+manifest: cluster
+phases:
+  - { name: grow, for: 10m, changes: [{ scale: { workload: web, replicas: 14 } }] }
+  - { name: shrink, for: 45m, changes: [{ scale: { workload: web, replicas: 2 } }] }
+expect:
+  - { measure: machines, of: w, in: grow, atLeast: 5 }
+  - { measure: machines, of: w, in: shrink, atMost: 3 }
+  - { measure: lost-volumes, atMost: 0 }
+";
+    for engine in ["longhorn", "rook-ceph"] {
+        let text = CLUSTER.replace(
+            "autoscale: { min: 2,",
+            "disks: [{ size: 100Gi }], autoscale: { min: 3,",
+        );
+        let text = format!(
+            "{text}    - {{ name: db, data: {{ size: 1Gi }} }}\n  storage: {{ engine: {engine}, replicas: 3, spread: node }}\n"
+        );
+        let cluster = manifest::load(text.as_bytes(), None).manifest;
+        passing_runs(scenario, [("cluster", cluster.expect("it is valid"))], 1);
+    }
+}

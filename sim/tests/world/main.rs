@@ -31,3 +31,4 @@ mod started;
 mod suite;
 mod surge;
 mod swarm;
+mod taints;

@@ -22,6 +22,7 @@ mod registration;
 mod replicas;
 mod schedule;
 mod settings;
+mod taints;
 mod volume;
 mod workload;
 mod writers;
@@ -137,6 +138,7 @@ impl SimKube {
             KubeEvent::Withdrawn => self.update_proxies(g),
             KubeEvent::Taint { zone } => self.on_taint(g, zone),
             KubeEvent::Evict { pod, epoch } => self.on_evict(g, pod, epoch),
+            KubeEvent::Untolerated { pod } => self.on_untolerated(g, pod),
             KubeEvent::Started { pod, start } => self.on_started(g, pod, start),
             KubeEvent::Stopped { pod } => self.on_stopped(g, pod),
             KubeEvent::ForceDetach {

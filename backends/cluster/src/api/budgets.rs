@@ -3,13 +3,13 @@
 //! Follows the rules of the API server for evictions (`pkg/registry/core/pod/storage/eviction.go`).
 
 use super::drain::is_terminating;
-use super::nodes::{LIST_TIMEOUT, is_evictable, phase};
-use crate::access::with_timeout;
+use super::nodes::{is_evictable, phase};
+use super::pages::Pages;
 use k8s_openapi::api::core::v1::Pod;
 use k8s_openapi::api::policy::v1::PodDisruptionBudget;
 use kube::api::ListParams;
 use kube::core::{Selector, SelectorExt as _};
-use kube::{Api, Client, ResourceExt as _};
+use kube::{Client, ResourceExt as _};
 use quorate_engine::seam::{ApiError, BlockingBudget, BudgetCause, ErrorClass};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -27,22 +27,59 @@ pub(super) struct Budget {
 
 /// All budgets of the cluster. Before 1.21, Kubernetes has none of this version, and none is named.
 pub(super) async fn budgets(client: &Client) -> Result<Vec<Budget>, ApiError> {
-    let all: Api<PodDisruptionBudget> = Api::all(client.clone());
-    let everything = ListParams::default();
-    match with_timeout(LIST_TIMEOUT, false, all.list(&everything)).await {
-        Ok(listed) => Ok(listed.items.into_iter().filter_map(Budget::of).collect()),
+    let pages = Pages::new(
+        client,
+        "/apis/policy/v1/poddisruptionbudgets",
+        ListParams::default(),
+    );
+    match pages.all(|_: &mut PodDisruptionBudget| ()).await {
+        Ok(listed) => Ok(listed.into_iter().filter_map(Budget::of).collect()),
         Err(error) if error.class == ErrorClass::NotFound => Ok(Vec::new()),
         Err(error) => Err(error),
     }
 }
 
+/// A namespace, with a label or without one.
+type BudgetKey<'a> = (Option<&'a str>, Option<(&'a String, &'a String)>);
+
+/// Budgets by their namespace and by one label that their pods must have, so that a pod is compared with few of them.
+pub(super) struct BudgetIndex<'a>(BTreeMap<BudgetKey<'a>, Vec<&'a Budget>>);
+
+impl<'a> BudgetIndex<'a> {
+    pub(super) fn of(budgets: &'a [Budget]) -> Self {
+        let mut index = BTreeMap::<_, Vec<_>>::new();
+        for budget in budgets {
+            let namespace = budget.object.metadata.namespace.as_deref();
+            let selector = budget.object.spec.iter().flat_map(|spec| &spec.selector);
+            let labels = selector.flat_map(|it| it.match_labels.iter().flatten());
+            let keys = labels.map(|label| (namespace, Some(label)));
+            let rarest = keys.min_by_key(|key| index.get(key).map_or(0, Vec::len));
+            index
+                .entry(rarest.unwrap_or((namespace, None)))
+                .or_default()
+                .push(budget);
+        }
+        Self(index)
+    }
+
+    fn of_pod(&self, pod: &'a Pod) -> Vec<&'a Budget> {
+        let namespace = pod.metadata.namespace.as_deref();
+        let labels = pod.labels().iter().map(Some).chain([None]);
+        let found = labels.filter_map(|label| self.0.get(&(namespace, label)));
+        let found = found.flatten().copied();
+        found
+            .filter(|budget| budget.pods.matches(pod.labels()))
+            .collect()
+    }
+}
+
 /// The budgets that would keep one of these pods on its node now, in order.
-pub(super) fn blocking_budgets(budgets: &[Budget], pods: &[&Pod]) -> Vec<BlockingBudget> {
+pub(super) fn blocking_budgets(budgets: &BudgetIndex<'_>, pods: &[&Pod]) -> Vec<BlockingBudget> {
     let runs = |pod: &&&Pod| phase(pod) == "Running" && !is_terminating(pod);
     let guarded = |pod: &&&Pod| runs(pod) && is_evictable(pod);
     let mut blocking = BTreeSet::new();
     for pod in pods.iter().filter(guarded) {
-        let own: Vec<&Budget> = budgets.iter().filter(|budget| budget.has(pod)).collect();
+        let own = budgets.of_pod(pod);
         for budget in &own {
             let cause = match own.len() {
                 1 => budget.refusal(pod),
@@ -64,12 +101,6 @@ impl Budget {
         }
         let pods = Selector::try_from(selector).ok()?;
         Some(Self { object, pods })
-    }
-
-    fn has(&self, pod: &Pod) -> bool {
-        let none = BTreeMap::new();
-        let labels = pod.metadata.labels.as_ref().unwrap_or(&none);
-        self.object.metadata.namespace == pod.metadata.namespace && self.pods.matches(labels)
     }
 
     /// Why the pod cannot be evicted now, if it cannot.
@@ -150,7 +181,7 @@ mod tests {
     }
 
     fn causes(budgets: &[Budget], pod: &Pod) -> Vec<BudgetCause> {
-        let found = blocking_budgets(budgets, &[pod, pod]);
+        let found = blocking_budgets(&BudgetIndex::of(budgets), &[pod, pod]);
         found.into_iter().map(|budget| budget.cause).collect()
     }
 
@@ -173,7 +204,7 @@ mod tests {
         }
         let two = [budget("db", [1, 2, 1, 2]), budget("db", [1, 3, 2, 3])];
         assert_eq!(causes(&two, &db), [Overlap; 2]);
-        let named = blocking_budgets(&two, &[&db]);
+        let named = blocking_budgets(&BudgetIndex::of(&two), &[&db]);
         assert_eq!(named[0].name, "default/db-2");
 
         let elsewhere = json!({"metadata": {"namespace": "kube-system"}});

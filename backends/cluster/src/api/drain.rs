@@ -2,6 +2,8 @@
 
 use super::addons;
 use super::nodes::{is_evictable, node_ready, unschedulable};
+use super::pages::Pages;
+use super::taints::is_evicted_by;
 use crate::access::with_timeout;
 use crate::{ClusterAccess, names};
 use futures_util::future::join_all;
@@ -9,7 +11,9 @@ use k8s_openapi::api::core::v1::{Node, Pod};
 use kube::api::{ListParams, Patch, PatchParams, PostParams};
 use kube::core::Request;
 use kube::{Api, Client};
+use quorate_engine::placement::Taint;
 use quorate_engine::resource::ResourceId;
+use quorate_engine::scheduling::drained_for;
 use quorate_engine::seam::{ApiError, Call, CallResult, ErrorClass, Reply};
 use quorate_hosts::JobRunner;
 use serde_json::json;
@@ -27,10 +31,11 @@ const NAMED_BUDGETS: usize = 3;
 impl<R: JobRunner> ClusterAccess<R> {
     /// Cordons a node and evicts its pods, as far as disruption budgets allow. Returns `Busy` until
     /// all are gone. Static pods and those of DaemonSets stay. Data in an `emptyDir` are lost. Pods
-    /// of cluster add-ons go one by one.
+    /// of cluster add-ons go one by one. A drain for new taints leaves the pods that tolerate them.
     pub(crate) async fn drain(&self, call: &Call, machine: &ResourceId) -> CallResult {
         let client = self.api(&call.addresses).await?;
-        self.forget_route_on_error(drain(&client, &names::node_name(machine)).await)
+        let (name, taints) = (names::node_name(machine), drained_for(call));
+        self.forget_route_on_error(drain(&client, &name, taints.as_deref()).await)
     }
 }
 
@@ -45,7 +50,13 @@ async fn cordon(nodes: &Api<Node>, name: &str) -> Result<(), ApiError> {
     done.await.map(drop)
 }
 
-async fn drain(client: &Client, name: &str) -> CallResult {
+/// The pods of one node.
+pub(crate) async fn pods_on(client: &Client, node: &str) -> Result<Vec<Pod>, ApiError> {
+    let here = ListParams::default().fields(&format!("spec.nodeName={node}"));
+    Pages::pods(client, here).await
+}
+
+async fn drain(client: &Client, name: &str, taints: Option<&[Taint]>) -> CallResult {
     let nodes: Api<Node> = Api::all(client.clone());
     let Some(node) = with_timeout(REQUEST_TIMEOUT, false, nodes.get_opt(name)).await? else {
         return Ok(Reply::Done);
@@ -53,11 +64,8 @@ async fn drain(client: &Client, name: &str) -> CallResult {
     if !unschedulable(&node) {
         cordon(&nodes, name).await?;
     }
-    let pods: Api<Pod> = Api::all(client.clone());
-    let here = ListParams::default().fields(&format!("spec.nodeName={name}"));
-    let here = with_timeout(REQUEST_TIMEOUT, false, pods.list(&here))
-        .await?
-        .items;
+    let mut here = pods_on(client, name).await?;
+    here.retain(|pod| taints.is_none_or(|taints| is_evicted_by(pod, taints)));
     // A node that does not report never confirms that a pod has ended.
     let silent = node_ready(&node).is_none();
     let left = |pod: &&Pod| is_evictable(pod) && !(silent && is_terminating(pod));
@@ -69,10 +77,9 @@ async fn drain(client: &Client, name: &str) -> CallResult {
     let staying = left.iter().copied().filter(|pod| !is_terminating(pod));
     let mut staying: Vec<&Pod> = staying.collect();
     if !silent && staying.iter().any(|pod| addons::controller(pod).is_some()) {
-        let system: Api<Pod> = Api::namespaced(client.clone(), addons::NAMESPACE);
-        let everything = ListParams::default();
-        let system = with_timeout(REQUEST_TIMEOUT, false, system.list(&everything)).await?;
-        staying = addons::one_by_one(staying, &system.items);
+        let system = format!("metadata.namespace={}", addons::NAMESPACE);
+        let system = Pages::pods(client, ListParams::default().fields(&system)).await?;
+        staying = addons::one_by_one(staying, &system);
     }
     let asked = staying.into_iter().take(PARALLEL_EVICTIONS);
     let answers = join_all(asked.map(|pod| evict(client, pod, &version, silent))).await;

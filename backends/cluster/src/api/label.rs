@@ -6,6 +6,7 @@
 use super::drain::DRAINED;
 use super::nodes::is_control_plane;
 use super::returns::spread_again;
+use super::taints::ensure_drained;
 use crate::access::{PublicAddresses, with_timeout};
 use crate::objects::node_labels;
 use crate::{ClusterAccess, names};
@@ -54,7 +55,7 @@ impl<R: JobRunner> ClusterAccess<R> {
     /// that were drained into one place are spread again.
     ///
     /// # Errors
-    /// `Busy`: the node does not exist yet, or another program keeps changing it.
+    /// `Busy`: the node does not exist yet, another program keeps changing it, or a new taint would evict a pod.
     pub(crate) async fn label(
         &self,
         addresses: &PublicAddresses,
@@ -80,6 +81,7 @@ impl<R: JobRunner> ClusterAccess<R> {
             let Some(patch) = patch else {
                 return Ok(());
             };
+            ensure_drained(&client, &node, place).await?;
             let params = PatchParams::default();
             let patch = Patch::Merge(patch);
             match with_timeout(REQUEST_TIMEOUT, true, nodes.patch(&name, &params, &patch)).await {

@@ -1,8 +1,10 @@
 //! Observes nodes and pods, and converts them into the engine's types.
 
-use super::budgets::{Budget, blocking_budgets, budgets};
+use super::budgets::{Budget, BudgetIndex, blocking_budgets, budgets};
 use super::label::is_drained;
+use super::pages::{PAGE_TIMEOUT, Pages};
 use super::pods::{pods_view, related_objects};
+use super::taints::evicting_taints_of;
 use crate::access::{PublicAddresses, with_timeout};
 use crate::objects::{STORAGE_MARK, dns_machines, marked_fingerprint};
 use crate::{ClusterAccess, names, storage};
@@ -15,10 +17,7 @@ use quorate_engine::seam::{ApiError, ClusterDns, ClusterNetwork, DataView, NodeV
 use quorate_hosts::JobRunner;
 use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
-use std::time::Duration;
 
-/// The limit for a list of all objects of a kind, over a slow connection.
-pub(super) const LIST_TIMEOUT: Duration = Duration::from_secs(10);
 /// The kubelet's annotation of static pods (`pkg/kubelet/types`).
 const MIRROR_ANNOTATION: &str = "kubernetes.io/config.mirror";
 /// Labels of control planes: the current one, and that of kubeadm before 1.24.
@@ -34,7 +33,8 @@ pub(crate) enum Scope {
     WithData,
     /// What its autoscaler needs, too.
     WithPods,
-    /// For the adapter's own work on nodes and members, which must not wait for a storage that hangs.
+    /// For the adapter's own work on nodes and members, which must wait neither for a storage that hangs nor for
+    /// the pods of a large cluster. The view has no pods.
     WithoutData,
 }
 
@@ -54,18 +54,21 @@ pub(crate) struct KubernetesView {
 }
 
 impl<R: JobRunner> ClusterAccess<R> {
-    /// Reads nodes, pods, disruption budgets, the storage with its mark, CoreDNS and the network at
-    /// the same time.
+    /// Reads the pods, and then nodes, disruption budgets, the storage with its mark, CoreDNS and the network at
+    /// the same time. The pods of a large cluster take long, and the guards need the rest to be recent.
     pub(crate) async fn kubernetes(
         &self,
         addresses: &PublicAddresses,
         scope: Scope,
     ) -> Result<KubernetesView, ApiError> {
         let client = self.api(addresses).await?;
-        let nodes: Api<Node> = Api::all(client.clone());
-        let pods: Api<Pod> = Api::all(client.clone());
+        let pods = match scope {
+            Scope::WithData | Scope::WithPods => {
+                Pages::pods(&client, ListParams::default()).await?
+            }
+            Scope::WithoutData => Vec::new(),
+        };
         let marks: Api<ConfigMap> = Api::namespaced(client.clone(), "kube-system");
-        let everything = ListParams::default();
         let data = async {
             match scope {
                 Scope::WithData | Scope::WithPods => {
@@ -80,24 +83,25 @@ impl<R: JobRunner> ClusterAccess<R> {
                 Scope::WithData | Scope::WithoutData => None,
             }
         };
-        let (related, nodes, pods, budgets, mark, data, dns, network) = tokio::join!(
+        let (related, nodes, budgets, mark, data, dns, network) = tokio::join!(
             related,
-            with_timeout(LIST_TIMEOUT, false, nodes.list(&everything)),
-            with_timeout(LIST_TIMEOUT, false, pods.list(&everything)),
+            Pages::nodes(&client),
             budgets(&client),
-            with_timeout(LIST_TIMEOUT, false, marks.get_opt(STORAGE_MARK)),
+            with_timeout(PAGE_TIMEOUT, false, marks.get_opt(STORAGE_MARK)),
             data,
             self.cluster_dns_on_each_node(&client),
             self.cluster_network(&client),
         );
-        let (nodes, pods) = (nodes?.items, pods?.items);
+        let nodes = nodes?;
         let view = view(self.cluster(), &nodes, &pods, &budgets?);
         let data = data?.map(|answers| self.data_view(&answers, (&nodes, &pods), addresses));
         // Repairs go on without the autoscaler.
         let placed = related.and_then(|objects| {
             let placed = pods_view(self.cluster(), (&nodes, &pods), objects);
             placed
-                .inspect_err(|error| tracing::warn!("no pool is scaled: {error}"))
+                .inspect_err(|error| {
+                    tracing::warn!("no pool is scaled, and no node gets a NoExecute taint: {error}")
+                })
                 .ok()
         });
         Ok(KubernetesView {
@@ -139,6 +143,7 @@ pub(super) fn has_ended(pod: &Pod) -> bool {
 }
 
 fn view(cluster: &str, nodes: &[Node], pods: &[Pod], budgets: &[Budget]) -> KubernetesView {
+    let budgets = BudgetIndex::of(budgets);
     let mut on: BTreeMap<&str, Vec<&Pod>> = BTreeMap::new();
     for pod in pods.iter().filter(|pod| !has_ended(pod)) {
         let spec = pod.spec.as_ref();
@@ -168,7 +173,8 @@ fn view(cluster: &str, nodes: &[Node], pods: &[Pod], budgets: &[Budget]) -> Kube
             version: kubelet_version(node),
             pods: here.iter().filter(|pod| is_evictable(pod)).count() as u32,
             load_permille: load_permille(node, here),
-            budgets: blocking_budgets(budgets, here),
+            budgets: blocking_budgets(&budgets, here),
+            evicting_taints: evicting_taints_of(node),
         });
     }
     view.nodes.sort_by(|a, b| a.machine.cmp(&b.machine));

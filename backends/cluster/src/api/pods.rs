@@ -1,33 +1,32 @@
-//! Nodes and pods in the scheduler's terms, for the autoscaler.
+//! Nodes and pods in the scheduler's terms, for the autoscaler and for new taints.
 
-use super::nodes::{LIST_TIMEOUT, has_ended, is_evictable, is_unschedulable};
-use crate::access::with_timeout;
+use super::nodes::{has_ended, is_evictable, is_unschedulable};
+use super::pages::Pages;
 use crate::names;
-use k8s_openapi::api::core::v1::{Node, Pod, Volume};
+use k8s_openapi::api::core::v1::{Node, Pod};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
-use kube::Client;
 use kube::api::ListParams;
-use kube::core::Request;
+use kube::{Client, ResourceExt as _};
 use quorate_engine::placement::PodTemplate;
+use quorate_engine::scheduling::PodFacts;
 use quorate_engine::seam::{ApiError, ErrorClass, NodePods, PodGroup, PodsView};
 use quorate_kubernetes::{Kind, Objects, OwnerKind, pod_from_json};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-/// Cluster Autoscaler's annotations, which charts and operators set.
-const SAFE_TO_EVICT: &str = "cluster-autoscaler.kubernetes.io/safe-to-evict";
-const SAFE_VOLUMES: &str = "cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes";
+/// Cluster Autoscaler's annotation for a node that must stay.
 const SCALE_DOWN_DISABLED: &str = "cluster-autoscaler.kubernetes.io/scale-down-disabled";
 
 /// What the scheduler reads besides nodes and pods. Without a list, the pods that depend on it have
 /// a rule that is not known.
 pub(super) async fn related_objects(client: &Client) -> Objects {
     let list = async |kind: Kind| {
-        let request = Request::new(kind.path())
-            .list(&ListParams::default())
-            .ok()?;
-        let answer = with_timeout(LIST_TIMEOUT, false, client.request_text(request));
-        Some((kind, answer.await.ok()?))
+        let (path, mut all) = (kind.path(), Vec::new());
+        let mut pages = Pages::new(client, &path, ListParams::default());
+        while pages.has_more() {
+            all.push(pages.json().await.ok()?);
+        }
+        Some((kind, all))
     };
     let lists = tokio::join!(
         list(Kind::DaemonSet),
@@ -37,8 +36,11 @@ pub(super) async fn related_objects(client: &Client) -> Objects {
         list(Kind::StorageClass),
     );
     let mut objects = Objects::default();
-    for (kind, text) in <[_; 5]>::from(lists).into_iter().flatten() {
-        if let Err(error) = objects.read(&mut text.as_bytes()) {
+    for (kind, pages) in <[_; 5]>::from(lists).into_iter().flatten() {
+        if let Err(error) = pages
+            .iter()
+            .try_for_each(|page| objects.read(&mut page.as_slice()))
+        {
             tracing::debug!("the list of {}: {error}", kind.resource());
         }
     }
@@ -136,7 +138,14 @@ fn group_of(pod: &Pod, objects: &Objects, templates: &mut Templates) -> Result<P
     };
     Ok(PodGroup {
         workload: format!("{}/{name}", spec.template.namespace),
-        stays: why_it_stays(pod, read.owner.is_some()).filter(|_| !spec.template.is_daemon),
+        has_claims: !spec.claims.is_empty() || !spec.ephemeral_classes.is_empty(),
+        stays: PodFacts {
+            template: &spec.template,
+            has_controller: read.owner.is_some(),
+            annotations: pod.annotations(),
+            node_volumes: &node_volumes(pod),
+        }
+        .why_it_stays(),
         unknown_rule: spec.unknown_rules.into_iter().next(),
         template: templates.number(spec.template),
         count: 1,
@@ -144,26 +153,15 @@ fn group_of(pod: &Pod, objects: &Objects, templates: &mut Templates) -> Result<P
     })
 }
 
-fn why_it_stays(pod: &Pod, has_controller: bool) -> Option<String> {
-    match annotation(&pod.metadata, SAFE_TO_EVICT) {
-        Some("true") => return None,
-        Some("false") => return Some("it has the annotation safe-to-evict: false".to_owned()),
-        _ if !has_controller => return Some("it has no controller".to_owned()),
-        _ => {}
-    }
-    let safe = annotation(&pod.metadata, SAFE_VOLUMES).unwrap_or_default();
-    let has_data = |volume: &&Volume| {
+/// The names of the volumes whose data are on the disk of the pod's node.
+fn node_volumes(pod: &Pod) -> Vec<&str> {
+    let volumes = pod.spec.iter().flat_map(|it| it.volumes.iter().flatten());
+    let on_node = volumes.filter(|volume| {
         let in_folder = volume.empty_dir.as_ref();
         let on_disk = in_folder.is_some_and(|it| it.medium.as_deref() != Some("Memory"));
-        (on_disk || volume.host_path.is_some())
-            && !safe.split(',').any(|it| it.trim() == volume.name)
-    };
-    let mut volumes = pod
-        .spec
-        .iter()
-        .flat_map(|spec| spec.volumes.iter().flatten());
-    let volume = volumes.find(has_data)?;
-    Some(format!("its volume {} is on the node", volume.name))
+        on_disk || volume.host_path.is_some()
+    });
+    on_node.map(|volume| volume.name.as_str()).collect()
 }
 
 fn annotation<'a>(metadata: &'a ObjectMeta, key: &str) -> Option<&'a str> {

@@ -5,17 +5,13 @@
 
 use super::drain::{evict, eviction, is_terminating};
 use super::nodes::is_evictable;
-use crate::access::with_timeout;
+use super::pages::Pages;
 use crate::objects::placement::{NAME, PROVIDER};
 use k8s_openapi::api::core::v1::{Node, Pod};
+use kube::Client;
 use kube::api::ListParams;
-use kube::{Api, Client};
 use quorate_engine::seam::ApiError;
 use std::collections::BTreeMap;
-use std::time::Duration;
-
-/// The limit for one request.
-const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Evicts one pod of each of these workloads that is at one provider only, if its strict rule and
 /// its disruption budget allow that. The scheduler puts the next pod at the provider of `node`,
@@ -28,14 +24,11 @@ pub(super) async fn spread_again(
     if workloads.is_empty() {
         return Ok(());
     }
-    let pods: Api<Pod> = Api::all(client.clone());
     let named = ListParams::default().labels(&format!("{NAME} in ({})", workloads.join(",")));
-    let pods = with_timeout(REQUEST_TIMEOUT, false, pods.list(&named)).await?;
-    let nodes: Api<Node> = Api::all(client.clone());
-    let everything = ListParams::default();
-    let nodes = with_timeout(REQUEST_TIMEOUT, false, nodes.list(&everything)).await?;
+    let pods = Pages::pods(client, named).await?;
+    let nodes = Pages::nodes(client).await?;
     let version = eviction(client).await?;
-    for pod in crowded(&pods.items, &providers(&nodes.items), node) {
+    for pod in crowded(&pods, &providers(&nodes), node) {
         // A pod that its budget keeps stays where it is.
         let _ = evict(client, pod, &version, false).await;
     }

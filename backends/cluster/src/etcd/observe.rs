@@ -11,7 +11,10 @@ use quorate_engine::seam::{ApiError, Call, ClusterView, ErrorClass, MemberView};
 use quorate_hosts::JobRunner;
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::Ipv4Addr;
-use std::time::Instant;
+use std::time::{Duration, Instant};
+
+/// If Kubernetes takes longer than this to answer, the members are read again.
+const MEMBERS_RECENT: Duration = Duration::from_secs(2);
 
 /// The machine of each mesh address.
 pub(super) type MachinesByAddress = BTreeMap<Ipv4Addr, ResourceId>;
@@ -41,7 +44,7 @@ impl Membership {
 }
 
 impl<R: JobRunner> ClusterAccess<R> {
-    /// Observes members of etcd and their health, nodes, and pods that fit on no node.
+    /// Observes members of etcd and their health, and nodes without their pods.
     ///
     /// # Errors
     /// `Retryable`: no control plane answers, or etcd has no leader.
@@ -72,12 +75,17 @@ impl<R: JobRunner> ClusterAccess<R> {
     async fn observe_once(&self, call: &Call, scope: Scope) -> Result<ClusterView, ApiError> {
         let addresses = &call.addresses;
         let route = self.route(addresses, None).await?;
+        let begun = Instant::now();
         let (membership, kubernetes) = tokio::join!(
             Box::pin(self.membership(&route, addresses)),
             Box::pin(self.kubernetes(addresses, scope))
         );
-        let (membership, metrics) = membership?;
+        let (mut membership, mut metrics) = membership?;
         let kubernetes = kubernetes?;
+        // The quorum guard takes the members for as recent as this answer.
+        if begun.elapsed() > MEMBERS_RECENT {
+            (membership, metrics) = Box::pin(self.membership(&route, addresses)).await?;
+        }
         let mut machines = kubernetes.mesh_addresses;
         for peer in call.peers.values() {
             machines.entry(peer.address).or_insert(peer.machine.clone());

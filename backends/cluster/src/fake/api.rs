@@ -4,7 +4,7 @@
 
 use super::TestPki;
 use super::exec::{FakeProgram, exec};
-use super::list::list;
+use super::list::{list, pod_page};
 use axum::Router;
 use axum::body::Bytes;
 use axum::extract::State;
@@ -39,6 +39,8 @@ pub(crate) struct FakeObjects {
     pub(crate) groups: Vec<&'static str>,
     /// Collections that cannot be listed.
     pub(crate) broken: Vec<&'static str>,
+    /// If there are any, the compressed pages of all pods. They take less memory than as many objects.
+    pub(crate) pod_pages: Vec<Vec<u8>>,
     /// What commands in pods do, by their words without options. Others succeed and print nothing.
     pub(crate) programs: BTreeMap<String, FakeProgram>,
     /// The commands that were run, without options.
@@ -165,6 +167,9 @@ async fn answer(State(store): FakeObjectsState, request: Parts, body: Bytes) -> 
         .and_then(|kind| kind.to_str().ok());
     match method {
         Method::GET if path.ends_with("/exec") => exec(&mut store, request),
+        Method::GET if path == "/api/v1/pods" && !store.pod_pages.is_empty() => {
+            pod_page(&store, &request)
+        }
         Method::GET => get(&store, &path, uri.query().unwrap_or_default()),
         Method::POST if path.ends_with("/eviction") => evict(&mut store, &path, &body),
         Method::POST if path.starts_with("/v3/") => get(&store, &path, ""),

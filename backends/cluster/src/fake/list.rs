@@ -1,6 +1,7 @@
-//! Lists of the fake API server: in one namespace or in all, with selectors.
+//! Lists of the fake API server: in one namespace or in all, with selectors, in pages.
 
 use super::api::{FakeObjects, status};
+use axum::http::request::Parts;
 use axum::response::{IntoResponse as _, Json, Response};
 use serde_json::{Value, json};
 
@@ -30,9 +31,9 @@ pub(super) fn list(store: &FakeObjects, path: &str, query: &str) -> Response {
         return status(500, "InternalError", "etcdserver: request timed out");
     }
     let selects = |object: &Value| {
-        let on_node = |selector: &String| {
-            let node = selector.strip_prefix("spec.nodeName=");
-            node.is_none_or(|node| object["spec"]["nodeName"] == node)
+        let has_field = |selector: &String| {
+            let (field, value) = selector.split_once('=').unwrap_or_default();
+            object.pointer(&format!("/{}", field.replace('.', "/"))) == Some(&json!(value))
         };
         let labels = &object["metadata"]["labels"];
         let has_label = |selector: &String| {
@@ -45,17 +46,42 @@ pub(super) fn list(store: &FakeObjects, path: &str, query: &str) -> Response {
                 None => labels[selector].is_string(),
             }
         };
-        parameter(query, "fieldSelector").iter().all(on_node)
+        parameter(query, "fieldSelector").iter().all(has_field)
             && parameter(query, "labelSelector").iter().all(has_label)
     };
-    let objects = store.objects.iter();
-    let items: Vec<_> = objects
+    let first = parameter(query, "continue").pop().unwrap_or_default();
+    let limit = parameter(query, "limit")
+        .pop()
+        .map_or(usize::MAX, |it| it.parse().unwrap());
+    let mut found = (store.objects.range(first..))
         .filter(|(at, _)| at.starts_with(parent) && at.rsplit('/').nth(1) == Some(kind))
+        .filter(|(_, object)| selects(object));
+    let items: Vec<_> = found
+        .by_ref()
+        .take(limit)
         .map(|(_, object)| object)
-        .filter(|object| selects(object))
         .collect();
-    Json(json!({"kind": "List", "apiVersion": "v1", "metadata": {}, "items": items}))
+    let metadata = found
+        .next()
+        .map_or(json!({}), |(at, _)| json!({"continue": at}));
+    Json(json!({"kind": "List", "apiVersion": "v1", "metadata": metadata, "items": items}))
         .into_response()
+}
+
+/// One of the prepared pages of pods. Its token is its number.
+pub(super) fn pod_page(store: &FakeObjects, request: &Parts) -> Response {
+    let query = request.uri.query().unwrap_or_default();
+    let accepts = request.headers.get("accept-encoding");
+    if parameter(query, "limit") != ["500"] || accepts.is_none_or(|it| it != "gzip") {
+        return status(504, "Timeout", "the list is too large");
+    }
+    let number = parameter(query, "continue")
+        .pop()
+        .map_or(0, |it| it.parse().unwrap());
+    match store.pod_pages.get::<usize>(number) {
+        Some(page) => ([("content-encoding", "gzip")], page.clone()).into_response(),
+        None => status(410, "Expired", "the provided continue parameter is too old"),
+    }
 }
 
 /// All values of a parameter in a query.

@@ -72,6 +72,8 @@ pub(super) fn flannel(
     config["data"]["net-conf.json"] = json!(serde_json::to_string(&net).expect("plain data"));
 
     let daemons = find_object(&mut objects, "DaemonSet", "kube-flannel-ds")?;
+    // The release tolerates no NoExecute taint, so the nodes of a pool with one would have no pod network.
+    daemons["spec"]["template"]["spec"]["tolerations"] = json!([{"operator": "Exists"}]);
     let arguments = container(daemons, "kube-flannel")?["args"].as_array_mut();
     let arguments = arguments.ok_or_else(|| unexpected_manifest("the arguments of flannel"))?;
     let ours = format!("--iface={INTERFACE}");

@@ -3,10 +3,11 @@
 use super::apply::REQUEST_TIMEOUT;
 use super::placement::{PROVIDER, REGION, ZONE};
 use crate::access::{PublicAddresses, with_timeout};
+use crate::api::Pages;
 use crate::storage::osd_zones;
 use crate::{ClusterAccess, names};
 use k8s_openapi::api::core::v1::Node;
-use kube::api::{ListParams, Patch, PatchParams};
+use kube::api::{Patch, PatchParams};
 use kube::{Api, ResourceExt as _};
 use quorate_engine::manifest::{Manifest, StorageEngine};
 use quorate_engine::resource::{NodeMetadata, ResourceId};
@@ -59,9 +60,9 @@ impl<R: JobRunner> ClusterAccess<R> {
         &self,
         addresses: &PublicAddresses,
     ) -> Result<(), ApiError> {
-        let api: Api<Node> = Api::all(self.api(addresses).await?);
-        let everything = ListParams::default();
-        let nodes = with_timeout(REQUEST_TIMEOUT, false, api.list(&everything)).await?;
+        let client = self.api(addresses).await?;
+        let nodes = Pages::nodes(&client).await?;
+        let api: Api<Node> = Api::all(client);
         let managed = |node| {
             let name = Node::name_any(node);
             Some((names::machine_of_node(self.cluster(), &name)?, node))

@@ -1,37 +1,38 @@
 //! Requests to the Kubernetes API that share one deadline, for objects of any kind by their paths.
 
 use crate::access::with_timeout;
+use crate::api::{PAGE_TIMEOUT, Pages};
 use k8s_openapi::api::core::v1::Pod;
 use kube::api::{DeleteParams, ListParams, Patch, PatchParams, Preconditions};
 use kube::core::Request;
 use kube::{Client, ResourceExt as _};
 use quorate_engine::seam::{ApiError, ErrorClass};
-use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
+use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
 /// A client and the time at which its caller needs all answers.
 pub(super) struct Requests {
     pub(super) client: Client,
-    deadline: Instant,
-}
-
-#[derive(Deserialize)]
-struct List<T> {
-    items: Vec<T>,
+    deadline: Mutex<Instant>,
 }
 
 impl Requests {
     pub(super) fn new(client: &Client, limit: Duration) -> Self {
         Self {
             client: client.clone(),
-            deadline: Instant::now() + limit,
+            deadline: Mutex::new(Instant::now() + limit),
         }
     }
 
     pub(super) fn time_left(&self) -> Duration {
-        self.deadline.saturating_duration_since(Instant::now())
+        self.lock_deadline()
+            .saturating_duration_since(Instant::now())
+    }
+
+    fn lock_deadline(&self) -> MutexGuard<'_, Instant> {
+        self.deadline.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// The objects of a collection that have these labels.
@@ -44,12 +45,15 @@ impl Requests {
             "" => ListParams::default(),
             labels => ListParams::default().labels(labels),
         };
-        let text = self.send(Request::new(collection).list(&params), false);
-        let list: List<T> = serde_json::from_str(&text.await?).map_err(|error| {
-            let message = format!("{collection} has an unexpected form: {error}");
-            ApiError::new(ErrorClass::Invalid, message)
-        })?;
-        Ok(list.items)
+        let mut pages = Pages::new(&self.client, collection, params);
+        let mut all = pages.objects(self.time_left()).await?;
+        while pages.has_more() {
+            let begun = Instant::now();
+            all.append(&mut pages.objects(PAGE_TIMEOUT).await?);
+            // The deadline is for a server that hangs, and not for a long list.
+            *self.lock_deadline() += begun.elapsed();
+        }
+        Ok(all)
     }
 
     /// All objects of a collection; none if the API server does not know their kind.

@@ -6,7 +6,7 @@
 use super::places::Places;
 use super::requests::Requests;
 use super::{local, volumes};
-use crate::api::{is_evictable, is_terminating, node_ready};
+use crate::api::{is_evictable, is_terminating, node_ready, pods_on};
 use k8s_openapi::api::core::v1::{Node, Pod};
 use quorate_engine::resource::ResourceId;
 use quorate_engine::seam::{ApiError, Verb, VolumeView};
@@ -87,7 +87,7 @@ pub(super) async fn change(
         }
         (false, false) => {}
     }
-    let pods: Vec<Pod> = requests.list("/api/v1/pods", "").await?;
+    let pods = pods_on(&requests.client, name).await?;
     let local = local::volumes(&places, &all, &pods);
     for (pod, node, _) in movable(&pods, &local) {
         if node == name && is_terminating(pod) == detaches {

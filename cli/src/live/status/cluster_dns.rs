@@ -36,6 +36,7 @@ mod tests {
             pods: 0,
             load_permille: 0,
             budgets: Vec::new(),
+            evicting_taints: Vec::new(),
         };
         let said = |ready: Option<usize>| {
             let view = ClusterView {

@@ -3,16 +3,10 @@
 use quorate_engine::manifest::{Manifest, Resources, Role, Workload};
 use quorate_engine::scheduling::{LOWEST_PRIORITY_TO_GROW, NodeSite, pool_node};
 use quorate_placement::{
-    Cluster, LabelSelector, PodAffinityTerm, PodTemplate, ResourceList, Toleration, label,
+    Cluster, LabelSelector, PodAffinityTerm, PodTemplate, ResourceList, TaintEffect, Toleration,
+    label,
 };
 use std::sync::Arc;
-
-/// A manifest does not say how much ephemeral storage a node has.
-pub(super) fn without_unknown_resources(pod: &PodTemplate) -> Arc<PodTemplate> {
-    let mut pod = pod.clone();
-    pod.requests.0.remove("ephemeral-storage");
-    Arc::new(pod)
-}
 
 /// Makes a DaemonSet a workload with one pod on each of its nodes, when pools have their least size.
 /// These pods request nothing, because every node has set their part aside, and no pool grows for them.
@@ -43,6 +37,21 @@ pub(super) fn one_pod_on_each_node(manifest: &Manifest, workload: &mut Workload)
         }
     }
     let pod = Arc::make_mut(&mut object.pod);
+    // These decide whether a taint that a later manifest adds evicts its pods.
+    let lasting = pod.tolerations.iter().filter(|it| {
+        let is_of_condition = it
+            .key
+            .iter()
+            .any(|key| key.starts_with("node.kubernetes.io/"));
+        !is_of_condition
+            && it
+                .effect
+                .is_none_or(|effect| effect == TaintEffect::NoExecute)
+    });
+    tolerations.extend(lasting.map(|it| Toleration {
+        effect: Some(TaintEffect::NoExecute),
+        ..it.clone()
+    }));
     pod.pod_anti_affinity.required.push(PodAffinityTerm {
         selector: Some(LabelSelector::of(pod.labels.clone())),
         topology_key: label::HOSTNAME.to_owned(),

@@ -64,6 +64,18 @@ fn entry_adds_to_its_object_and_the_others_follow() {
 }
 
 #[test]
+fn request_of_ephemeral_storage_is_kept() {
+    let requests = json!({"requests": {"ephemeral-storage": "1Gi"}});
+    let pod = json!({"containers": [{"name": "c", "resources": requests}]});
+    let (manifest, _) = imported(
+        &json!([]),
+        &[controller("Deployment", "build", &json!({}), &pod)],
+    );
+    let object = named(&manifest, "build").object.as_ref().unwrap();
+    assert_eq!(object.pod.requests.get("ephemeral-storage"), 1 << 30);
+}
+
+#[test]
 fn manifest_with_its_objects_is_read_as_it_is_written() {
     let (manifest, _) = imported(&json!([]), &[]);
     let loaded = load(document_text(&shortest(&manifest)).as_bytes(), None);

@@ -1,6 +1,5 @@
 //! A controller, with its budget, its autoscaler and its claims, as one workload.
 
-use super::daemon::without_unknown_resources;
 use super::{Source, volumes};
 use crate::metadata::OwnerKind;
 use crate::objects::Objects;
@@ -37,7 +36,7 @@ pub(super) fn of(
     spec.template
         .owner_selector
         .clone_from(&controller.selector);
-    let pod = without_unknown_resources(&spec.template);
+    let pod = Arc::new(spec.template);
     let data = volumes::data(manifest, objects, (source, all), replicas);
     let toleration = toleration(&pod);
     let rules = [

@@ -113,9 +113,10 @@ impl Cluster {
         }
     }
 
-    /// What Quorate orders at AWS and Google, what Azure's Linux images have, and what Hetzner's types
-    /// come with.
-    fn boot_disk(&self, pool: &NodePool) -> DiskRoom {
+    /// The boot disk of a pool's nodes: what Quorate orders at AWS and Google, what Azure's Linux images have,
+    /// and what Hetzner's types come with.
+    #[must_use]
+    pub fn boot_disk(&self, pool: &NodePool) -> DiskRoom {
         match (self.provider_kind(pool), &pool.machine_type) {
             (Some(ProviderKind::Aws), _) => DiskRoom::AtLeast(40 * GIB),
             (Some(ProviderKind::Azure), _) => DiskRoom::AtLeast(30 * GIB),

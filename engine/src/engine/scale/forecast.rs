@@ -4,11 +4,11 @@ use super::is_lost;
 use super::shapes::Shapes;
 use crate::call::{NodePods, PodGroup, PodsView};
 use crate::manifest::{Manifest, NodePool, Role};
-use crate::observation::Observation;
+use crate::observation::{NewTaints, Observation};
 use crate::resource::ResourceId;
-use crate::scheduling::NodeSite;
+use crate::scheduling::{NodeSite, ends_with_its_node};
 use crate::topology::{self, Topology};
-use quorate_placement::{Cluster, Node, NodeId, NodeState, Pod, PodTemplate, TemplateId};
+use quorate_placement::{Cluster, Node, NodeId, NodeState, Pod, PodTemplate, Taint, TemplateId};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Of equally good nodes any will do.
@@ -21,6 +21,8 @@ pub(super) struct Forecast<'a> {
     nodes: BTreeMap<&'a ResourceId, (NodeId, &'a NodePods)>,
     /// Pods that will lose their node, because it is not ready or not desired.
     leaving: Vec<(Pod, NodeId)>,
+    /// Pods that a new taint will evict. They are on no node.
+    pub(super) displaced: Vec<&'a PodGroup>,
     /// The group of each pod, by its id.
     groups: BTreeMap<usize, &'a PodGroup>,
     awaits_nodes: bool,
@@ -31,13 +33,14 @@ impl<'a> Forecast<'a> {
         view: &'a PodsView,
         topology: &Topology,
         observed: &Observation,
-        shapes: &Shapes,
+        (shapes, tainted): (&Shapes, &NewTaints),
     ) -> Self {
         let mut forecast = Self {
             cluster: Cluster::default(),
             view,
             nodes: BTreeMap::new(),
             leaving: Vec::new(),
+            displaced: Vec::new(),
             groups: BTreeMap::new(),
             awaits_nodes: false,
         };
@@ -58,7 +61,13 @@ impl<'a> Forecast<'a> {
                 (shapes.node(manifest, pool, &NodeSite::of(it)), pool)
             });
             let is_desired = (node.machine.as_ref()).is_none_or(|id| topology.node(id).is_some());
-            forecast.add_existing(node, expected, is_desired);
+            let taints = node.machine.as_ref().and_then(|id| tainted.get(id));
+            forecast.add_existing(
+                node,
+                expected,
+                is_desired,
+                taints.map_or(&[], Vec::as_slice),
+            );
         }
         for node in coming.into_values() {
             let pool = &manifest.spec.node_pools[node.pool];
@@ -68,12 +77,13 @@ impl<'a> Forecast<'a> {
         forecast
     }
 
-    /// `expected`: what a young node will be.
+    /// `expected`: what a young node will be. `new_taints`: those that it is about to get.
     fn add_existing(
         &mut self,
         seen: &'a NodePods,
         expected: Option<(Node, &NodePool)>,
         is_desired: bool,
+        new_taints: &[Taint],
     ) {
         let mut node = Node::clone(&seen.node);
         let is_usable = seen.ready || expected.is_some();
@@ -84,6 +94,7 @@ impl<'a> Forecast<'a> {
             node.allocatable.0.extend(pool.extended_resources.clone());
         }
         node.unschedulable |= !is_desired;
+        node.taints.extend_from_slice(new_taints);
         let id = self.cluster.add_node(node);
         if !is_usable {
             self.cluster.set_state(id, NodeState::Unreachable);
@@ -91,13 +102,17 @@ impl<'a> Forecast<'a> {
         self.nodes
             .extend(seen.machine.iter().map(|it| (it, (id, seen))));
         for group in &seen.pods {
+            let template = self.view.templates.get(group.template);
+            let movable = template.filter(|it| !group.terminating && !ends_with_its_node(it));
+            if movable.is_some_and(|it| it.is_evicted_by(new_taints)) {
+                self.displaced.push(group);
+                continue;
+            }
             for pod in self.pods_of(group) {
                 self.cluster.bind(pod, id);
                 if group.terminating {
                     self.cluster.terminate(pod, id);
-                } else if !(is_usable && is_desired
-                    || self.cluster.template(pod.template).is_daemon)
-                {
+                } else if movable.is_some() && !(is_usable && is_desired) {
                     self.leaving.push((pod, id));
                 }
             }

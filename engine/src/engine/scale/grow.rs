@@ -88,7 +88,8 @@ pub(super) fn grow(
     (topology, observed): (&Topology, &Observation),
     now: Time,
 ) -> Growth {
-    let groups = forecast.view.pending.iter();
+    let displaced = std::mem::take(&mut forecast.displaced);
+    let groups = forecast.view.pending.iter().chain(displaced);
     let mut waiting: Vec<_> = groups.map(|it| (it, forecast.pods_of(it))).collect();
     waiting.retain(|(_, pods)| !pods.is_empty());
     if waiting.is_empty() {
@@ -248,16 +249,17 @@ impl Market<'_, '_> {
         let (name, manifest) = (&pool.name, &self.topology.manifest);
         let size = self.scaling.sizes.get(name).copied().unwrap_or(0) as usize;
         let size = size + self.purchased(offer.pool).len();
-        let has_size = self.scaling.shapes.has_size(manifest, pool);
-        // Only a first machine can show what one of an unknown type has.
-        let may_be_larger = |reason: &Reason| {
-            let is_size = |it: &str| it == ResourceList::CPU || it == ResourceList::MEMORY;
-            !has_size && matches!(reason, Reason::Insufficient(it) if is_size(it))
-        };
+        let requests = &self.forecast.cluster.template(pod.template).requests;
+        let unknown = self
+            .scaling
+            .shapes
+            .unknown_amounts(manifest, pool, requests);
+        // Only a first machine can show how much of these a node has.
+        let may_be_larger = |reason: &Reason| matches!(reason, Reason::Insufficient(it) if unknown.contains(&it.as_str()));
         if let Some(why) = misfit.filter(|it| !it.reasons.iter().all(|it| may_be_larger(&it.0))) {
             return Some(format!("a new node of {name} {}", why.of_one_node()));
         }
-        if !has_size && size > 0 {
+        if !unknown.is_empty() && size > 0 {
             return Some(format!(
                 "{name} waits for its first node, whose size is not known"
             ));

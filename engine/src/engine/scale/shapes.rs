@@ -3,9 +3,9 @@
 
 use super::TIME_TO_JOIN;
 use crate::call::{NodePods, PodsView};
-use crate::manifest::{Manifest, NodePool, Role};
+use crate::manifest::{DiskRoom, Manifest, NodePool, Role};
 use crate::resource::ResourceId;
-use crate::scheduling::{NodeSite, pool_node, pool_size};
+use crate::scheduling::{NodeSite, StoragePod, ephemeral_storage, pool_node, pool_size};
 use crate::time::Time;
 use crate::topology::Topology;
 use quorate_placement::{Labels, Node, ResourceList, label};
@@ -23,7 +23,7 @@ pub(super) struct Shapes {
 
 #[derive(Debug, Clone, Default)]
 struct PoolShape {
-    /// The least that its nodes had.
+    /// The least that its nodes had beside the storage's pods.
     allocatable: ResourceList,
     /// What all its nodes had, such as the labels of a cloud's controller.
     labels: Labels,
@@ -49,11 +49,11 @@ impl Shapes {
         for (index, pool) in super::scaled_pools(&topology.manifest) {
             let desired = topology.nodes.iter().filter(|node| node.pool == index);
             let ready = desired.filter_map(|it| nodes.get(&it.id).filter(|node| node.ready));
-            let ready = ready.map(|node| (&*node.node, self.is_young(node)));
+            let ready = ready.map(|node| (*node, self.is_young(node)));
             let ready: Vec<_> = ready.collect();
             if !ready.is_empty() {
                 let shape = self.learned.entry(pool.name.clone()).or_default();
-                shape.learn(pool, &ready);
+                shape.learn(pool, &ready, pods);
             }
         }
     }
@@ -92,9 +92,28 @@ impl Shapes {
         self.learned.contains_key(&pool.name)
     }
 
-    /// Whether anything says how large the machines of a pool are.
-    pub(super) fn has_size(&self, manifest: &Manifest, pool: &NodePool) -> bool {
-        self.is_learned(pool) || pool_size(manifest, pool, None).is_some()
+    /// The resources of which nothing says whether a new node of a pool has enough for these requests.
+    pub(super) fn unknown_amounts(
+        &self,
+        manifest: &Manifest,
+        pool: &NodePool,
+        requests: &ResourceList,
+    ) -> Vec<&'static str> {
+        let mut unknown = Vec::new();
+        if self.is_learned(pool) {
+            return unknown;
+        }
+        if pool_size(manifest, pool, None).is_none() {
+            unknown.extend([ResourceList::CPU, ResourceList::MEMORY]);
+        }
+        let disk = requests.get(ResourceList::EPHEMERAL_STORAGE);
+        let is_known = match manifest.spec.boot_disk(pool) {
+            DiskRoom::Exactly(_) => true,
+            DiskRoom::AtLeast(_) => disk <= ephemeral_storage(manifest, pool),
+            DiskRoom::Unknown => disk == 0,
+        };
+        unknown.extend((!is_known).then_some(ResourceList::EPHEMERAL_STORAGE));
+        unknown
     }
 
     /// The node that a new machine will be.
@@ -116,9 +135,9 @@ impl Shapes {
 
 impl PoolShape {
     /// `nodes`: ready ones, each with whether it is young.
-    fn learn(&mut self, pool: &NodePool, nodes: &[(&Node, bool)]) {
+    fn learn(&mut self, pool: &NodePool, nodes: &[(&NodePods, bool)], pods: &PodsView) {
         let lists = nodes.iter().map(|(node, is_young)| {
-            let mut list = node.allocatable.clone();
+            let mut list = without_storage_pods(node, pods);
             // A device plugin reports some time after its node is ready.
             let declared = pool.extended_resources.iter().filter(|_| *is_young);
             list.0
@@ -132,14 +151,15 @@ impl PoolShape {
             least
         });
         self.allocatable = least.unwrap_or_default();
-        let mut mature = nodes.iter().filter(|(_, is_young)| !is_young);
-        let Some((first, _)) = mature.next() else {
+        let mature = nodes.iter().filter(|(_, is_young)| !is_young);
+        let mut mature = mature.map(|(seen, _)| &seen.node);
+        let Some(first) = mature.next() else {
             return;
         };
         let mut common = first.labels.clone();
         let own_name = first.labels.get(label::HOSTNAME);
         common.retain(|_, value| *value != first.name && Some(&*value) != own_name);
-        for (node, _) in mature {
+        for node in mature {
             common.retain(|key, value| node.labels.get(key) == Some(value));
         }
         let lost = self.labels.keys().filter(|key| !common.contains_key(*key));
@@ -147,4 +167,20 @@ impl PoolShape {
         common.retain(|key, _| !self.disproved.contains(key));
         self.labels = common;
     }
+}
+
+/// What a node has beside the pods that the storage would put on a new node, too. No DaemonSet announces those.
+fn without_storage_pods(seen: &NodePods, pods: &PodsView) -> ResourceList {
+    let mut list = seen.node.allocatable.clone();
+    for group in &seen.pods {
+        let template = pods.templates.get(group.template);
+        if let Some(pod) = template.filter(|it| StoragePod::of(it) == Some(StoragePod::OnEachNode))
+        {
+            for (name, amount) in &mut list.0 {
+                *amount = amount
+                    .saturating_sub(pod.requests.get(name).saturating_mul(group.count.into()));
+            }
+        }
+    }
+    list
 }

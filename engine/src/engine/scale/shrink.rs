@@ -6,6 +6,7 @@ use crate::call::{ClusterView, NodeView};
 use crate::copies::{Copies, Disruption};
 use crate::manifest::Manifest;
 use crate::resource::ResourceId;
+use crate::scheduling::ends_with_its_node;
 use crate::time::{Span, Time};
 use crate::topology::Topology;
 use serde::Serialize;
@@ -17,6 +18,10 @@ pub(super) const IDLE_BEFORE_REMOVAL: Span = Span::from_secs(600);
 /// A node with more load than this, in thousandths, is never removed (Cluster Autoscaler's
 /// default).
 const LOAD_MAX_PERMILLE: u32 = 500;
+
+/// Once so many nodes could go, the others are not judged. Only one goes at a time, and judging a node takes time in
+/// proportion to the size of the cluster.
+const MOST_REMOVABLE: usize = 30;
 
 /// A node with little load that is not removed.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
@@ -69,20 +74,24 @@ pub(super) fn candidates<'a>(
 
 pub(super) fn verdicts(
     forecast: &mut Forecast<'_>,
-    candidates: &[&NodeView],
+    (candidates, idle): (&[&NodeView], &IdleNodes),
     cluster: &ClusterView,
     manifest: &Manifest,
 ) -> Verdicts {
     let copies = Copies::of(cluster);
     let mut candidates = candidates.to_vec();
-    // One without copies goes first: nothing has to be moved.
+    // Those whose time is running are judged again. One without copies goes first: nothing has to be moved.
     candidates.sort_by_key(|node| {
+        let is_new = !idle.0.contains_key(&node.machine);
         let has_copies = copies.volumes_on(&node.machine).next().is_some();
-        (has_copies, node.load_permille, &node.machine)
+        (is_new, has_copies, node.load_permille, &node.machine)
     });
     forecast.move_leaving_pods();
     let mut verdicts = Verdicts::default();
     for node in candidates {
+        if verdicts.removable.len() == MOST_REMOVABLE {
+            break;
+        }
         let machine = node.machine.clone();
         let data = copies.allow(&machine, Disruption::Evacuate, &manifest.spec.volumes);
         let why = data.err().map(|refusal| refusal.to_string());
@@ -104,7 +113,7 @@ fn why_pods_stay(forecast: &mut Forecast<'_>, machine: &ResourceId) -> Option<St
     }
     let bound = forecast.cluster.pods_on(node).iter();
     let pods = bound.filter(|it| !it.terminating).map(|it| it.pod);
-    let pods = pods.filter(|pod| !forecast.cluster.template(pod.template).is_daemon);
+    let pods = pods.filter(|pod| !ends_with_its_node(forecast.cluster.template(pod.template)));
     let pods: Vec<_> = pods.collect();
     for group in pods.iter().filter_map(|pod| forecast.group_of(*pod)) {
         if let Some(why) = group.stays.as_ref().or(group.unknown_rule.as_ref()) {

@@ -1,5 +1,7 @@
 //! The autoscaler's decisions for clusters of a few nodes.
 
+mod storage;
+
 use super::shrink::IDLE_BEFORE_REMOVAL;
 use super::*;
 use crate::call::{ApiError, BlockingBudget, BudgetCause, ClusterView, ErrorClass};
@@ -114,13 +116,17 @@ impl Fixture {
         Topology::resolve(&self.manifest, &inputs).unwrap()
     }
 
+    fn desired(&self) -> Desired {
+        Desired::of(Arc::new(self.topology()))
+    }
+
     /// The desired workers after one more observation, without the name of the cluster.
     fn after(&mut self, span: Span) -> Vec<String> {
         self.now += span;
         self.scaling
             .observe(self.now, &self.observed, &self.manifest);
         self.scaling
-            .adjust(self.now, &self.observed, &self.topology());
+            .adjust(self.now, &self.observed, &self.desired());
         let topology = self.topology();
         let workers = topology.with_role(Role::Worker);
         workers.map(|it| it.id.as_str()[5..].to_owned()).collect()
@@ -184,9 +190,7 @@ fn pod_that_fits_nowhere_buys_nothing_and_is_named() {
          a new node of w is excluded by its node selector or affinity"
     );
     assert_eq!(
-        it.scaling
-            .adjust(it.now, &it.observed, &it.topology())
-            .len(),
+        it.scaling.adjust(it.now, &it.observed, &it.desired()).len(),
         0,
         "said once"
     );

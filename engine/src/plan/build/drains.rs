@@ -11,8 +11,8 @@ use crate::resource::{Kind, ResourceId};
 pub(super) struct WorkerTurns {
     /// The desired workers that take pods now, or will at the end of their drain.
     working: Vec<ResourceId>,
-    /// Whether this plan can let a new worker join.
-    grows: bool,
+    /// The new workers that this plan can let join.
+    joining: Vec<ResourceId>,
     /// The number of desired workers.
     desired: usize,
     /// The last step of each turn, in order.
@@ -34,9 +34,16 @@ impl PlanBuilder<'_> {
             let joins =
                 !condition.is_held() && self.installed(condition, id, Kind::Worker).is_none();
             self.turns.desired += 1;
-            self.turns.grows |= can_join && joins;
+            self.turns
+                .joining
+                .extend((can_join && joins).then(|| id.clone()));
             self.turns.working.extend(takes_pods.then(|| id.clone()));
         }
+    }
+
+    /// The new workers that this plan can let join.
+    pub(super) fn joining_workers(&self) -> &[ResourceId] {
+        &self.turns.joining
     }
 
     /// Why a worker is not drained: the others that should take its pods do not work. A cluster that is to have no
@@ -44,7 +51,7 @@ impl PlanBuilder<'_> {
     pub(super) fn lacks_room(&self, machine: &ResourceId) -> Option<&'static str> {
         let is_desired = self.desired.get(&machine.child("worker")).is_some();
         let has_others = self.turns.desired > usize::from(is_desired);
-        let is_needed = has_others && !self.turns.grows && self.has_pods_alone(machine);
+        let is_needed = has_others && self.turns.joining.is_empty() && self.has_pods_alone(machine);
         is_needed.then_some("it is drained once another worker can take its pods")
     }
 

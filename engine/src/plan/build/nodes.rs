@@ -242,7 +242,8 @@ impl PlanBuilder<'_> {
                 continue;
             }
             let id = node.id.child("worker");
-            if let Some(why) = self.reason_not_to_upgrade(&id) {
+            let refusal = self.reason_not_to_taint(&node.id);
+            if let Some(why) = refusal.or_else(|| self.reason_not_to_upgrade(&id)) {
                 self.draft.hold(&id, why);
                 continue;
             }

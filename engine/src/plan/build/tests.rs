@@ -21,6 +21,7 @@ mod random_data;
 mod repairs;
 mod settings;
 mod surplus_members;
+mod taints;
 
 const THREE_CLOUDS: &str = include_str!("../../../../scenarios/manifests/three-clouds.yaml");
 

@@ -1,5 +1,5 @@
 //! Kubernetes upgrades and other updates of nodes: control planes one after the other, then
-//! workers, a few at a time. Pods move away before a kubelet is upgraded.
+//! workers, a few at a time. Pods move away before a kubelet is upgraded, and before a taint would evict them.
 //!
 //! Follows Kubernetes' version skew policy: API servers go one minor version at a time, and never
 //! back.
@@ -85,6 +85,13 @@ impl PlanBuilder<'_> {
             self.draft.hold(id, why);
             return;
         }
+        if let Some(why) = self
+            .reason_not_to_taint(&machine)
+            .filter(|_| self.is_node(id))
+        {
+            self.draft.hold(id, why);
+            return;
+        }
         let Some(step) = self.install(id, steps.last_update) else {
             return;
         };
@@ -111,6 +118,11 @@ impl PlanBuilder<'_> {
         self.draft.guard_as(step, MemberChange::Restart(machine));
         self.draft.serialise(step);
         steps.last_update = Some(step);
+    }
+
+    /// Whether a part of a control plane has the labels and taints of its node, which its etcd member has not.
+    fn is_node(&self, id: &ResourceId) -> bool {
+        self.desired(id).spec.kind() == Kind::ControlPlane
     }
 
     /// Whether the update of a control plane brings its kubelet to another minor version: the new
@@ -216,17 +228,22 @@ impl PlanBuilder<'_> {
         id: &ResourceId,
         last_update: Option<StepRef>,
     ) -> Option<StepRef> {
-        if !self.needs_drain(id) {
-            return None;
-        }
-        let target = (id, Kind::ControlPlane, "");
-        let why = "its pods move away during the upgrade";
-        let drain = self.draft.step_without_spec(Verb::Drain, target, why);
+        let drain = match self.needs_drain(id) {
+            true => self.drain_for_upgrade(id, Kind::ControlPlane),
+            false if self.is_node(id) => self.drain_for_taint(id)?,
+            false => return None,
+        };
         if let Some(last) = last_update {
             self.draft.after(drain, last);
         }
         self.after_host(drain, id);
         Some(drain)
+    }
+
+    fn drain_for_upgrade(&mut self, id: &ResourceId, kind: Kind) -> StepRef {
+        let why = "its pods move away during the upgrade";
+        self.draft
+            .step_without_spec(Verb::Drain, (id, kind, ""), why)
     }
 
     /// Whether every member is a healthy voter, and this plan removes none.
@@ -258,13 +275,28 @@ impl PlanBuilder<'_> {
                 joins.entry(pool).or_default().push(*step);
             }
         }
+        let mut all_joins: Vec<StepRef> = joins.values().flatten().copied().collect();
         for step in steps {
             if self.draft.get(*step).verb != Verb::Update {
                 continue;
             }
-            if self.changes_version(&self.draft.get(*step).resource) {
-                let joins = joins.entry(self.pool_of(*step)).or_default();
-                self.upgrade_worker(*step, joins, last_control_plane_update);
+            let id = self.draft.get(*step).resource.clone();
+            // The update of its control plane has drained and tainted such a node already.
+            let control_plane = self
+                .draft
+                .creating_step(&id.machine().child("control-plane"));
+            let drain = match self.changes_version(&id) {
+                true => Some(self.drain_for_upgrade(&id, Kind::Worker)),
+                false if control_plane.is_none() => self.drain_for_taint(&id),
+                false => None,
+            };
+            if let Some(drain) = drain {
+                // Pods that a taint evicts go to other pools.
+                let joins = match self.gets_taint(&id.machine()) {
+                    true => &mut all_joins,
+                    false => joins.entry(self.pool_of(*step)).or_default(),
+                };
+                self.order_drain((drain, *step), joins, last_control_plane_update);
             } else if self.changes_kubelet(*step) {
                 self.in_turn((*step, *step), StepEdge::After);
             }
@@ -290,18 +322,15 @@ impl PlanBuilder<'_> {
         })
     }
 
-    /// Drains a worker before its upgrade, after the `joins` of its pool. Each worker waits until another one has
+    /// Puts the drain of a worker before its update, and after these `joins`. Each worker waits until another one has
     /// succeeded: if one fails, the others keep running.
-    fn upgrade_worker(
+    fn order_drain(
         &mut self,
-        step: StepRef,
+        (drain, step): (StepRef, StepRef),
         joins: &mut Vec<StepRef>,
         last_control_plane_update: Option<StepRef>,
     ) {
         let id = self.draft.get(step).resource.clone();
-        let target = (&id, Kind::Worker, "");
-        let why = "its pods move away during the upgrade";
-        let drain = self.draft.step_without_spec(Verb::Drain, target, why);
         if let Some(last) = last_control_plane_update {
             self.draft.after(drain, last);
         }

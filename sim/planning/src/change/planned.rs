@@ -9,6 +9,7 @@ use quorate_engine::graph::Desired;
 use quorate_engine::manifest::Manifest;
 use quorate_engine::observation::Observation;
 use quorate_engine::plan::{Plan, PlanOverview, name_differences};
+use quorate_engine::scheduling::has_evicting_taints;
 use quorate_engine::topology::{MeshFull, Topology};
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -40,7 +41,10 @@ pub(super) fn planned_change(
         return Ok(refused(refusals));
     }
     let existing = [Desired::of(Arc::new(before.topology.clone()))];
-    let observed = Observation::as_desired(&existing[0]);
+    let mut observed = Observation::as_desired(&existing[0]);
+    if has_evicting_taints(new) {
+        observed.assume_pods(&before.topology);
+    }
     let mut preview = Preview::of(new, &observed)?;
     if !preview.refused.is_empty() {
         return Ok(refused(preview.refused.iter().map(with_fix).collect()));

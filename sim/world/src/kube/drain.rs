@@ -9,6 +9,7 @@ use super::pod::{PodId, PodPhase};
 use super::workload::WorkloadId;
 use super::{ApiCaller, KubeEnv, KubeEvent, SimKube};
 use crate::ids::EndpointId;
+use quorate_engine::placement::Taint;
 use quorate_engine::seam::{BlockingBudget, BudgetCause};
 use quorate_engine::time::Time;
 use std::collections::BTreeSet;
@@ -22,10 +23,12 @@ pub enum DrainOutcome {
     Stuck,
 }
 
-#[derive(Debug, Clone, Copy)]
+#[derive(Debug, Clone)]
 pub(super) struct RunningDrain {
     epoch: u32,
     deadline: Time,
+    /// If it prepares these taints, the pods that tolerate them stay.
+    taints: Option<Vec<Taint>>,
 }
 
 impl SimKube {
@@ -33,15 +36,32 @@ impl SimKube {
     /// False if a drain of the node is running already. A node that does not exist counts as
     /// drained.
     pub fn drain<G: KubeEnv>(&mut self, g: &mut G, machine: EndpointId) -> bool {
-        if self.drains.contains_key(&machine) {
+        self.drain_for(g, machine, None)
+    }
+
+    /// The same. With `taints`, it evicts only the pods that do not tolerate them.
+    pub fn drain_for<G: KubeEnv>(
+        &mut self,
+        g: &mut G,
+        machine: EndpointId,
+        taints: Option<Vec<Taint>>,
+    ) -> bool {
+        if let Some(running) = self.drains.get_mut(&machine) {
+            running.taints = taints;
             return false;
         }
         self.cordon(machine);
         self.drains_begun += 1;
         let epoch = self.drains_begun;
         let deadline = g.now() + self.settings.drain_timeout;
-        self.drains
-            .insert(machine, RunningDrain { epoch, deadline });
+        self.drains.insert(
+            machine,
+            RunningDrain {
+                epoch,
+                deadline,
+                taints,
+            },
+        );
         g.after(self.settings.sync, KubeEvent::Drain { machine, epoch });
         true
     }
@@ -54,7 +74,7 @@ impl SimKube {
 
     pub(super) fn on_drain<G: KubeEnv>(&mut self, g: &mut G, machine: EndpointId, epoch: u32) {
         let current = |drain: &&RunningDrain| drain.epoch == epoch;
-        let Some(drain) = self.drains.get(&machine).filter(current).copied() else {
+        let Some(drain) = self.drains.get(&machine).filter(current).cloned() else {
             return;
         };
         if self.node(machine).is_none_or(|node| node.removed) {
@@ -63,11 +83,12 @@ impl SimKube {
         }
         let mut refused = !g.api_writable(ApiCaller::Operator);
         if !refused {
-            refused = self.evict_within_budgets(g, machine);
+            refused = self.evict_within_budgets(g, machine, &drain);
         }
         let node = self.node(machine).expect("an eviction leaves the node");
         let answers = node.ready;
-        let stays = |id: &PodId| answers || !self.pods[id].terminating;
+        let stays =
+            |id: &PodId| self.is_drained(*id, &drain) && (answers || !self.pods[id].terminating);
         let left = node.pods.iter().any(stays);
         if !left || g.now() >= drain.deadline {
             let stuck = left.then_some(DrainOutcome::Stuck);
@@ -80,6 +101,13 @@ impl SimKube {
             self.settings.drain_poll
         };
         g.after(wait, KubeEvent::Drain { machine, epoch });
+    }
+
+    fn is_drained(&self, id: PodId, drain: &RunningDrain) -> bool {
+        drain
+            .taints
+            .iter()
+            .all(|taints| self.leaves_for(id, taints))
     }
 
     fn end_drain<G: KubeEnv>(&mut self, g: &mut G, machine: EndpointId, outcome: DrainOutcome) {
@@ -115,10 +143,15 @@ impl SimKube {
     }
 
     /// Evicts the pods that their budgets allow now. Returns whether a pod had to stay.
-    fn evict_within_budgets<G: KubeEnv>(&mut self, g: &mut G, machine: EndpointId) -> bool {
+    fn evict_within_budgets<G: KubeEnv>(
+        &mut self,
+        g: &mut G,
+        machine: EndpointId,
+        drain: &RunningDrain,
+    ) -> bool {
         let counted = self.component_works(g, ElectedComponent::ControllerManager);
         let node = self.node(machine).expect("the caller drains it");
-        let live = |id: &&PodId| !self.pods[*id].terminating;
+        let live = |id: &&PodId| !self.pods[*id].terminating && self.is_drained(**id, drain);
         let pods: Vec<PodId> = node.pods.iter().filter(live).copied().collect();
         let mut refused = false;
         for id in pods {

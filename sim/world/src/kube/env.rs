@@ -69,6 +69,11 @@ pub enum KubeEvent {
         /// The taint of its node that it belongs to.
         epoch: u32,
     },
+    /// A pod no longer tolerates a taint that the manifest gives its node.
+    Untolerated {
+        /// The pod.
+        pod: PodId,
+    },
     /// A container has started.
     Started {
         /// The pod.

@@ -42,6 +42,8 @@ pub(super) struct PodState {
     pub(super) terminating: bool,
     /// Its kubelet is stopping it.
     pub(super) stopping: bool,
+    /// When a taint of its node evicts it.
+    pub(super) tolerated_until: Option<Time>,
     /// The number of starts on its node.
     pub(super) starts: u32,
     /// The index of its volume.
@@ -79,6 +81,7 @@ impl SimKube {
                 ready_since: now,
                 terminating: false,
                 stopping: false,
+                tolerated_until: None,
                 starts: 0,
                 slot,
                 noted_unschedulable: false,

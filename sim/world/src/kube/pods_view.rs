@@ -1,9 +1,11 @@
-//! Nodes and pods as the API shows them to an autoscaler.
+//! Nodes and pods as the API shows them to the engine.
 
-use super::SimKube;
 use super::pod::PodState;
+use super::{SimKube, VolumeClass};
 use crate::ids::EndpointId;
+use quorate_engine::placement::{Labels, NodeSelector, PodTemplate, label};
 use quorate_engine::resource::ResourceId;
+use quorate_engine::scheduling::PodFacts;
 use quorate_engine::seam::{NodePods, PodGroup, PodsView};
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -18,7 +20,9 @@ impl SimKube {
                 node => on_node.entry(node).or_default().push(pod),
             }
         }
-        let mut groups = |node| self.groups(&on_node.remove(&node).unwrap_or_default());
+        let mut templates = self.scheduler.templates().cloned().collect();
+        let mut groups =
+            |node| self.groups(&on_node.remove(&node).unwrap_or_default(), &mut templates);
         let pending = groups(None);
         let nodes = self.node_numbers().into_iter().filter_map(|machine| {
             let state = self.node(machine)?;
@@ -35,8 +39,8 @@ impl SimKube {
             })
         });
         PodsView {
-            templates: self.scheduler.templates().cloned().collect(),
             nodes: nodes.collect(),
+            templates,
             pending,
             // Nodes have set the part of DaemonSets aside.
             daemons: Vec::new(),
@@ -50,19 +54,42 @@ impl SimKube {
         pod.nominated.filter(|_| ends)
     }
 
-    fn groups(&self, pods: &[&PodState]) -> Vec<PodGroup> {
+    /// Adds to `templates` those of the pods that a local volume ties to their node.
+    fn groups(&self, pods: &[&PodState], templates: &mut Vec<Arc<PodTemplate>>) -> Vec<PodGroup> {
         let mut counts = BTreeMap::new();
         for pod in pods {
-            let key = (pod.workload, pod.template, pod.terminating);
+            let key = (pod.workload, pod.template, pod.terminating, pod.node);
             *counts.entry(key).or_default() += 1;
         }
         let groups = counts.into_iter();
-        let groups = groups.map(|((workload, template, terminating), count)| PodGroup {
-            workload: self.workloads[usize::from(workload.0)].spec.name.clone(),
-            template: template.0,
-            count,
-            terminating,
-            ..PodGroup::default()
+        let groups = groups.map(|((workload, template, terminating, node), count)| {
+            let spec = &self.workloads[usize::from(workload.0)].spec;
+            let is_local = spec.data && spec.volumes == VolumeClass::Local;
+            let (mut number, template) = (template.0, self.scheduler.template(template));
+            if let Some(node) = node.filter(|_| is_local).and_then(|it| self.node(it)) {
+                let host = self.scheduler.node(node.id).labels.get(label::HOSTNAME);
+                let on_host = host.map(|name| NodeSelector::label(label::HOSTNAME, name));
+                number = templates.len();
+                templates.push(Arc::new(PodTemplate {
+                    volume_affinity: Vec::from_iter(on_host),
+                    ..template.clone()
+                }));
+            }
+            let facts = PodFacts {
+                template,
+                has_controller: true,
+                annotations: &Labels::new(),
+                node_volumes: &[],
+            };
+            PodGroup {
+                workload: spec.name.clone(),
+                template: number,
+                count,
+                terminating,
+                has_claims: spec.data,
+                stays: facts.why_it_stays(),
+                unknown_rule: None,
+            }
         });
         groups.collect()
     }

@@ -31,6 +31,7 @@ impl SimKube {
                 self.scheduler.update_node(old.id, spec.node.clone());
                 let node = rejoined_node(old, spec, zone);
                 self.nodes[at] = Some(node);
+                self.time_evictions(g, machine);
             }
             None => {
                 let id = self.scheduler.add_node(spec.node.clone());

@@ -15,6 +15,7 @@ impl SimKube {
         for (id, machine) in self.choose_nodes(g) {
             let workload = self.pods[&id].workload;
             self.bind(id, machine);
+            self.time_eviction(g, id, machine);
             g.note(KubeNote::Bound { workload, machine });
             if self.kubelet_sees_api(g, machine) {
                 self.begin_start(g, id);
@@ -169,6 +170,7 @@ impl SimKube {
         self.reconcile(g);
         for (id, machine) in self.choose_nodes(g) {
             self.bind(id, machine);
+            self.time_eviction(g, id, machine);
             assert!(
                 self.attach_volume(id).is_some(),
                 "new volumes are attached nowhere"

@@ -6,6 +6,7 @@ mod controllers;
 mod lifecycle;
 mod placement;
 mod random_faults;
+mod taints;
 
 use super::*;
 use crate::ids::EndpointId;

@@ -10,6 +10,7 @@ mod procedures;
 mod restore;
 mod rules;
 mod snapshots;
+mod storage_pods;
 mod view;
 
 pub(super) use env::ClusterEnv;
@@ -26,7 +27,9 @@ use crate::ids::EndpointId;
 use crate::kube::DrainOutcome;
 use crate::storage::StoragePool;
 use procedures::RunningWork;
+use quorate_engine::placement::Taint;
 use quorate_engine::resource::{Kind, ResourceId, ResourceSpec};
+use quorate_engine::scheduling::drained_for;
 use quorate_engine::seam::{ApiError, Call, CallId, CallResult, ErrorClass, Reply, Verb};
 use quorate_engine::time::Span;
 use quorate_node::needs_procedures;
@@ -152,7 +155,9 @@ impl SimCluster {
         match call.verb {
             Verb::Read => {
                 let mut view = env.world().cluster_view(via);
-                view.pods = call.reads_pods().then(|| Box::new(env.world().pods_view()));
+                view.pods = call
+                    .reads_pods()
+                    .then(|| Box::new(env.world().pods_view(&view.data)));
                 self.reply(env, number, Ok(Reply::Cluster(view)));
             }
             _ if call.kind == Kind::StorageNode => {
@@ -162,7 +167,7 @@ impl SimCluster {
             Verb::Promote | Verb::RemoveMember | Verb::MoveLeader => {
                 self.change_membership(env, number, call.verb, &machine);
             }
-            Verb::Drain => self.drain(env, number, &machine),
+            Verb::Drain => self.drain(env, number, &machine, drained_for(call)),
             Verb::Create | Verb::Update | Verb::Delete => {
                 let job = self.calls.open.get_mut(&number).expect("it has arrived");
                 job.stage = ClusterCallStage::Finish;
@@ -192,12 +197,18 @@ impl SimCluster {
         self.reply(env, number, Ok(Reply::Done));
     }
 
-    fn drain(&mut self, env: &mut impl ClusterEnv, number: u64, machine: &ResourceId) {
+    fn drain(
+        &mut self,
+        env: &mut impl ClusterEnv,
+        number: u64,
+        machine: &ResourceId,
+        taints: Option<Vec<Taint>>,
+    ) {
         let Some(endpoint) = env.shared().find(machine) else {
             return self.reply(env, number, Ok(Reply::Done));
         };
         self.calls.drains.insert(endpoint, number);
-        env.drain(endpoint);
+        env.drain(endpoint, taints);
     }
 
     /// Nodes whose drain the orchestrator has asked for.

@@ -96,6 +96,7 @@ fn kube_number(event: KubeEvent) -> u64 {
         KubeEvent::Withdrawn => 13 << 52,
         KubeEvent::Taint { zone } => 6 << 52 ^ u64::from(zone),
         KubeEvent::Evict { pod, epoch } => 7 << 52 ^ u64::from(pod.0) << 16 ^ u64::from(epoch),
+        KubeEvent::Untolerated { pod } => 14 << 52 ^ u64::from(pod.0),
         KubeEvent::Started { pod, start } => 8 << 52 ^ u64::from(pod.0) << 16 ^ u64::from(start),
         KubeEvent::Stopped { pod } => 9 << 52 ^ u64::from(pod.0),
         KubeEvent::ForceDetach {

@@ -74,6 +74,7 @@ fn kind(event: &WorldEvent) -> usize {
             | KubeEvent::Withdrawn
             | KubeEvent::Taint { .. }
             | KubeEvent::Evict { .. }
+            | KubeEvent::Untolerated { .. }
             | KubeEvent::Started { .. }
             | KubeEvent::Stopped { .. }
             | KubeEvent::ForceDetach { .. }

@@ -84,6 +84,7 @@ fn view_counts_pods_and_load_of_each_node() {
         pods: 2,
         load_permille: 500,
         budgets: Vec::new(),
+        evicting_taints: Vec::new(),
     };
     assert_eq!(view.nodes[0], expected);
     let other = &view.nodes[1];

@@ -3,6 +3,9 @@
 use super::*;
 use serde_json::{Value, json};
 
+const SAFE_TO_EVICT: &str = "cluster-autoscaler.kubernetes.io/safe-to-evict";
+const SAFE_VOLUMES: &str = "cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes";
+
 fn pod(name: &str, more: &Value) -> Pod {
     let owner = json!({"apiVersion": "apps/v1", "kind": "ReplicaSet", "name": "web-7d9",
                        "uid": "1", "controller": true});
@@ -110,6 +113,27 @@ fn local_data_and_annotations_say_whether_a_pod_may_be_evicted() {
             Some("it has no controller"),
         ),
     ] {
+        let view = view(&[pod("a", &more)], "");
+        assert_eq!(view.nodes[0].pods[0].stays.as_deref(), expected, "{more}");
+    }
+}
+
+#[test]
+fn host_paths_of_the_storage_keep_no_node() {
+    let on_node = Some("its volume host is on the node");
+    for (namespace, labels, expected) in [
+        (
+            "longhorn-system",
+            json!({"longhorn.io/component": "instance-manager"}),
+            None,
+        ),
+        ("longhorn-system", json!({"app": "csi-attacher"}), None),
+        ("ceph", json!({"app": "rook-ceph-osd"}), None),
+        ("rook-ceph", json!({"app": "rook-ceph-mgr"}), None),
+        ("shop", json!({"app": "csi-attacher"}), on_node),
+    ] {
+        let more = json!({"metadata": {"namespace": namespace, "labels": labels},
+                          "spec": {"volumes": [{"name": "host", "hostPath": {"path": "/"}}]}});
         let view = view(&[pod("a", &more)], "");
         assert_eq!(view.nodes[0].pods[0].stays.as_deref(), expected, "{more}");
     }

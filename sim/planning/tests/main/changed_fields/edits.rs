@@ -1,4 +1,5 @@
-//! Edits of a manifest, one for each field of its JSON Schema. A new field needs no line here, unless its values
+//! Edits of a manifest, one for each field of its JSON Schema, and for each constant that a field can have.
+//! A new field needs no line here, unless its values
 //! have a form that neither the schema's examples nor [`TEXTS`] have.
 
 use serde_json::{Map, Value, json};
@@ -218,6 +219,14 @@ impl Schema {
                 let items = self.fresh(&form["items"], None).into_iter();
                 items
                     .map(|(below, values)| (format!("/0{below}"), in_list(values)))
+                    .collect()
+            }
+            // Each constant has a meaning of its own, so one does not stand for the others.
+            _ if forms.iter().all(|form| form["const"].is_string()) => {
+                let constants = forms.iter().map(|form| &form["const"]);
+                let others = constants.filter(|it| Some(*it) != now);
+                others
+                    .map(|it| (format!(" = {it}"), vec![it.clone()]))
                     .collect()
             }
             _ => {

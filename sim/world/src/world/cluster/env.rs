@@ -10,6 +10,7 @@ use crate::world::shared::SharedState;
 use crate::world::view::WorldView;
 use quorate_engine::engine::Mode;
 use quorate_engine::manifest::Taint;
+use quorate_engine::placement;
 use quorate_engine::resource::{Resource, ResourceId};
 use quorate_engine::seam::{Call, CallResult};
 use quorate_node::NodeStep;
@@ -42,8 +43,8 @@ pub(in crate::world) trait ClusterEnv {
     fn label_node(&mut self, endpoint: EndpointId, taints: Vec<Taint>, is_worker: bool);
     /// Deletes a node.
     fn remove_node(&mut self, endpoint: EndpointId);
-    /// Begins the drain of a node.
-    fn drain(&mut self, endpoint: EndpointId);
+    /// Begins the drain of a node. With `taints`, the pods that tolerate them stay.
+    fn drain(&mut self, endpoint: EndpointId, taints: Option<Vec<placement::Taint>>);
     /// Lets a node take pods again.
     fn uncordon(&mut self, endpoint: EndpointId);
     /// Notes that a machine has a resource, if its node has the mark of that.

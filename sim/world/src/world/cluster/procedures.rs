@@ -257,7 +257,7 @@ impl SimCluster {
                 return None;
             }
             (Request::Step(ClusterStep::Drain), _) => {
-                self.drain(env, number, &machine);
+                self.drain(env, number, &machine, None);
                 return None;
             }
             (Request::Step(step), _) => match (step, node) {

@@ -1,11 +1,12 @@
 //! The state of the cluster as one control plane reports it.
 
+use super::storage_pods::add_storage_pods;
 use crate::etcd::MemberId;
 use crate::ids::EndpointId;
 use crate::world::view::WorldView;
 use quorate_engine::cluster_dns::is_on_each_node;
 use quorate_engine::resource::ResourceId;
-use quorate_engine::seam::{ClusterDns, ClusterView, MemberView, NodeView, PodsView};
+use quorate_engine::seam::{ClusterDns, ClusterView, DataView, MemberView, NodeView, PodsView};
 use std::collections::BTreeMap;
 
 impl WorldView<'_> {
@@ -35,12 +36,14 @@ impl WorldView<'_> {
     }
 
     /// The nodes with their pods. A machine that was made again has a new node.
-    pub(super) fn pods_view(&self) -> PodsView {
-        self.kube.pods_view(|number| {
+    pub(super) fn pods_view(&self, data: &DataView) -> PodsView {
+        let mut view = self.kube.pods_view(|number| {
             let id = &self.shared.machine(number)?.id;
             let has_node = |other| other != number && self.kube.readiness(other).is_some();
             (!self.shared.find(id).is_some_and(has_node)).then(|| id.clone())
-        })
+        });
+        add_storage_pods(&mut view, data);
+        view
     }
 
     pub(super) fn member_views(&self, via: EndpointId) -> Vec<MemberView> {
@@ -89,6 +92,7 @@ impl WorldView<'_> {
                 pods: status.pods,
                 load_permille: status.load_permille,
                 budgets: self.kube.blocking_budgets(status.machine),
+                evicting_taints: self.kube.evicting_taints(status.machine),
             };
             if current || !nodes.contains_key(&machine.id) {
                 nodes.insert(machine.id.clone(), view);

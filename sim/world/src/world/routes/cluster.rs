@@ -13,6 +13,7 @@ use crate::world::shared::SharedState;
 use crate::world::view::WorldView;
 use quorate_engine::engine::Mode;
 use quorate_engine::manifest::{Role, Taint};
+use quorate_engine::placement;
 use quorate_engine::resource::{Kind, Resource, ResourceId};
 use quorate_engine::seam::{Call, CallResult};
 use quorate_engine::time::Span;
@@ -83,6 +84,7 @@ impl ClusterEnv for SimWorld {
     }
 
     fn label_node(&mut self, endpoint: EndpointId, taints: Vec<Taint>, is_worker: bool) {
+        Self::observer(self).check_taints(endpoint, &taints);
         self.set_node(endpoint, taints, is_worker);
     }
 
@@ -90,8 +92,8 @@ impl ClusterEnv for SimWorld {
         self.with_kube(|kube, env| kube.remove_node(env, endpoint));
     }
 
-    fn drain(&mut self, endpoint: EndpointId) {
-        self.with_kube(|kube, env| kube.drain(env, endpoint));
+    fn drain(&mut self, endpoint: EndpointId, taints: Option<Vec<placement::Taint>>) {
+        self.with_kube(|kube, env| kube.drain_for(env, endpoint, taints));
     }
 
     fn uncordon(&mut self, endpoint: EndpointId) {

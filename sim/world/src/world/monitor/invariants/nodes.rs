@@ -3,8 +3,9 @@
 use crate::ids::EndpointId;
 use crate::world::monitor::{Invariant, Observer};
 use crate::world::shared::label;
-use quorate_engine::manifest::{Role, major_minor};
+use quorate_engine::manifest::{Role, Taint, major_minor};
 use quorate_engine::resource::{Kind, ResourceId};
+use quorate_engine::scheduling::evicting_taints;
 use quorate_engine::seam::{AdapterId, Call, Verb};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -102,6 +103,19 @@ impl Observer<'_> {
                 "{} goes to {to} without a drain",
                 self.world.shared.label(endpoint)
             );
+            self.violate(Invariant::Plan, text);
+        }
+    }
+
+    /// The orchestrator gives a node these taints. A new one must find no pod to evict, because Kubernetes would
+    /// delete it without regard to its PodDisruptionBudget.
+    pub(in crate::world) fn check_taints(&mut self, endpoint: EndpointId, taints: &[Taint]) {
+        let (kube, mut new) = (self.world.kube, evicting_taints(taints));
+        let old = kube.evicting_taints(endpoint);
+        new.retain(|taint| !old.contains(taint));
+        if kube.has_pod_evicted_by(endpoint, &new) {
+            let node = self.world.shared.label(endpoint);
+            let text = format!("{node} gets the taint {} without a drain", new[0]);
             self.violate(Invariant::Plan, text);
         }
     }

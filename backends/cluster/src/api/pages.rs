@@ -1,0 +1,190 @@
+//! Lists of any length. They are read in compressed pages, and each page has its own time limit.
+
+use crate::access::with_timeout;
+use flate2::read::GzDecoder;
+use futures_util::AsyncReadExt as _;
+use http::header::{ACCEPT_ENCODING, HeaderValue};
+use k8s_openapi::api::core::v1::{Node, Pod};
+use kube::Client;
+use kube::api::ListParams;
+use kube::core::Request;
+use quorate_engine::seam::{ApiError, ErrorClass};
+use serde::Deserialize;
+use serde::de::{DeserializeOwned, IgnoredAny};
+use std::io::Read as _;
+use std::time::Duration;
+
+/// The number of objects in one page, as kubectl asks for them.
+pub(crate) const PAGE_OBJECTS: u32 = 500;
+/// The limit for one page, over a slow connection.
+pub(crate) const PAGE_TIMEOUT: Duration = Duration::from_secs(10);
+/// No page is larger, because etcd stores no object of more than 1.5 MiB.
+const PAGE_BYTES: u64 = 1 << 30;
+/// The first bytes of gzip, with which no JSON begins.
+const GZIP: [u8; 2] = [0x1f, 0x8b];
+/// `kubectl apply` keeps a copy of the whole object in this annotation.
+const LAST_APPLIED: &str = "kubectl.kubernetes.io/last-applied-configuration";
+
+/// The pages of one list. Together they show the objects as they were when the first page was read.
+pub(crate) struct Pages<'a> {
+    client: &'a Client,
+    path: &'a str,
+    /// `None` after the last page.
+    next: Option<ListParams>,
+}
+
+#[derive(Deserialize)]
+struct Page<T> {
+    #[serde(default)]
+    metadata: PageMetadata,
+    items: Vec<T>,
+}
+
+#[derive(Default, Deserialize)]
+struct PageMetadata {
+    #[serde(default, rename = "continue")]
+    next: String,
+}
+
+impl<'a> Pages<'a> {
+    /// The objects of a collection, such as `/api/v1/pods`, that the selectors of `params` match.
+    pub(crate) fn new(client: &'a Client, path: &'a str, params: ListParams) -> Self {
+        let next = Some(params.limit(PAGE_OBJECTS));
+        Self { client, path, next }
+    }
+
+    /// Whether there is another page.
+    pub(crate) fn has_more(&self) -> bool {
+        self.next.is_some()
+    }
+
+    /// The objects of the next page, which has to arrive within `limit`.
+    pub(crate) async fn objects<T: DeserializeOwned>(
+        &mut self,
+        limit: Duration,
+    ) -> Result<Vec<T>, ApiError> {
+        let json = self.fetch(limit).await?;
+        self.turn(&json)
+    }
+
+    /// The next page as JSON.
+    pub(super) async fn json(&mut self) -> Result<Vec<u8>, ApiError> {
+        let json = self.fetch(PAGE_TIMEOUT).await?;
+        self.turn::<IgnoredAny>(&json)?;
+        Ok(json)
+    }
+
+    /// The objects of all pages. `trim` gets each one as soon as its page has arrived.
+    pub(crate) async fn all<T: DeserializeOwned>(
+        mut self,
+        trim: fn(&mut T),
+    ) -> Result<Vec<T>, ApiError> {
+        let mut all = Vec::new();
+        while self.has_more() {
+            let mut page = self.objects(PAGE_TIMEOUT).await?;
+            page.iter_mut().for_each(trim);
+            all.append(&mut page);
+        }
+        Ok(all)
+    }
+
+    /// All nodes, without the lists of their images.
+    pub(crate) async fn nodes(client: &Client) -> Result<Vec<Node>, ApiError> {
+        let pages = Pages::new(client, "/api/v1/nodes", ListParams::default());
+        pages.all(trim_node).await
+    }
+
+    /// The pods of all namespaces that `params` selects, without what only their kubelet needs.
+    pub(crate) async fn pods(client: &Client, params: ListParams) -> Result<Vec<Pod>, ApiError> {
+        Pages::new(client, "/api/v1/pods", params)
+            .all(trim_pod)
+            .await
+    }
+
+    async fn fetch(&self, limit: Duration) -> Result<Vec<u8>, ApiError> {
+        let params = self
+            .next
+            .as_ref()
+            .expect("the caller has asked whether there is more");
+        let request = Request::new(self.path).list(params);
+        let mut request = request.map_err(|error| self.unexpected(error))?;
+        let gzip = HeaderValue::from_static("gzip");
+        request.headers_mut().insert(ACCEPT_ENCODING, gzip);
+        let body = with_timeout(limit, false, async {
+            let mut stream = Box::pin(self.client.request_stream(request).await?);
+            let mut body = Vec::new();
+            let read = stream.read_to_end(&mut body).await;
+            read.map(|_| body).map_err(kube::Error::ReadEvents)
+        });
+        let body = body.await?;
+        // The API server compresses only large answers.
+        if !body.starts_with(&GZIP) {
+            return Ok(body);
+        }
+        let mut json = Vec::new();
+        let read = GzDecoder::new(&*body)
+            .take(PAGE_BYTES)
+            .read_to_end(&mut json);
+        read.map(|_| json).map_err(|error| self.unexpected(error))
+    }
+
+    /// Reads a page, and notes where the next one begins.
+    fn turn<T: DeserializeOwned>(&mut self, json: &[u8]) -> Result<Vec<T>, ApiError> {
+        let page: Page<T> = serde_json::from_slice(json).map_err(|error| self.unexpected(error))?;
+        let next = page.metadata.next;
+        let params = self.next.take().filter(|_| !next.is_empty());
+        if params
+            .as_ref()
+            .is_some_and(|it| it.continue_token.as_ref() == Some(&next))
+        {
+            return Err(self.unexpected("the API server repeats a page"));
+        }
+        self.next = params.map(|params| params.continue_token(&next));
+        Ok(page.items)
+    }
+
+    fn unexpected(&self, error: impl std::fmt::Display) -> ApiError {
+        let message = format!("{} has an unexpected form: {error}", self.path);
+        ApiError::new(ErrorClass::Invalid, message)
+    }
+}
+
+fn trim_node(node: &mut Node) {
+    node.metadata.managed_fields = None;
+    if let Some(status) = &mut node.status {
+        status.images = None;
+    }
+}
+
+/// All pods are in memory at once, and these parts are most of their size.
+fn trim_pod(pod: &mut Pod) {
+    pod.metadata.managed_fields = None;
+    if let Some(annotations) = &mut pod.metadata.annotations {
+        annotations.remove(LAST_APPLIED);
+    }
+    let Some(spec) = &mut pod.spec else { return };
+    if let Some(volumes) = &mut spec.volumes {
+        volumes
+            .retain(|it| it.projected.is_none() && it.secret.is_none() && it.config_map.is_none());
+        volumes.shrink_to_fit();
+    }
+    for containers in spec
+        .init_containers
+        .iter_mut()
+        .chain([&mut spec.containers])
+    {
+        containers.shrink_to_fit();
+        for container in containers {
+            (container.env, container.volume_mounts) = (None, None);
+            (container.command, container.args) = (None, None);
+        }
+    }
+    let statuses = pod
+        .status
+        .iter_mut()
+        .flat_map(|it| &mut it.container_statuses);
+    statuses.for_each(Vec::shrink_to_fit);
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,63 @@
+//! NoExecute taints of real nodes, and the pods that they evict.
+
+use super::drain::{is_terminating, pods_on};
+use super::nodes::is_evictable;
+use k8s_openapi::api::core::v1::{Node, Pod};
+use kube::{Client, ResourceExt as _};
+use quorate_engine::placement::{Taint, TaintEffect};
+use quorate_engine::resource::NodeMetadata;
+use quorate_engine::scheduling::evicting_taints;
+use quorate_engine::seam::{ApiError, ErrorClass};
+use quorate_kubernetes::pod_from_json;
+
+/// The NoExecute taints of a node.
+pub(super) fn evicting_taints_of(node: &Node) -> Vec<Taint> {
+    let taints = node.spec.iter().flat_map(|it| it.taints.iter().flatten());
+    let evicting = taints.filter(|taint| taint.effect == "NoExecute");
+    let evicting = evicting.map(|taint| Taint {
+        key: taint.key.clone(),
+        value: taint.value.clone().unwrap_or_default(),
+        effect: TaintEffect::NoExecute,
+    });
+    evicting.collect()
+}
+
+/// Whether these taints evict a pod, at once or later. A pod that cannot be read counts as evicted.
+pub(super) fn is_evicted_by(pod: &Pod, taints: &[Taint]) -> bool {
+    let read = pod_from_json(&serde_json::to_vec(pod).expect("it was read from JSON"));
+    read.map_or(true, |read| read.spec.template.is_evicted_by(taints))
+}
+
+/// Succeeds if the NoExecute taints that a node would get with `place` find no pod to evict. The plan has drained
+/// the node, but a person may have uncordoned it since.
+///
+/// # Errors
+/// `Busy`: they would evict one.
+pub(super) async fn ensure_drained(
+    client: &Client,
+    node: &Node,
+    place: &NodeMetadata,
+) -> Result<(), ApiError> {
+    let (old, mut new) = (evicting_taints_of(node), evicting_taints(&place.taints));
+    new.retain(|taint| !old.contains(taint));
+    if new.is_empty() {
+        return Ok(());
+    }
+    let name = node.name_any();
+    let pods = pods_on(client, &name).await?;
+    let mut running = pods
+        .iter()
+        .filter(|pod| is_evictable(pod) && !is_terminating(pod));
+    let Some(pod) = running.find(|pod| is_evicted_by(pod, &new)) else {
+        return Ok(());
+    };
+    let (namespace, pod) = (pod.namespace().unwrap_or_default(), pod.name_any());
+    let message = format!(
+        "{name} does not get the taint {} while the pod {namespace}/{pod} runs there: drain the node first",
+        new[0]
+    );
+    Err(ApiError::new(ErrorClass::Busy, message))
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,76 @@
+//! A node of the fake API server gets a NoExecute taint.
+
+use crate::api::Scope;
+use crate::fake::{TestPki, call, control_plane, manifest, serve_api};
+use quorate_engine::manifest::Manifest;
+use quorate_engine::resource::{NodeMetadata, NodeSettings, Resource, ResourceId, ResourceSpec};
+use quorate_engine::seam::{ErrorClass, Reply, Verb};
+use serde_json::json;
+use std::net::Ipv4Addr;
+use std::sync::Arc;
+
+#[tokio::test]
+#[ignore = "needs openssl"]
+async fn taint_is_set_only_after_the_pods_that_it_would_evict_have_left() {
+    if !TestPki::is_available() {
+        return;
+    }
+    let (api, access) = serve_api(Manifest::clone(&manifest())).await;
+    api.node("shop-w-1", "10.88.0.4", json!({}));
+    for (name, toleration) in [
+        ("web", json!({"key": "dedicated", "value": "other"})),
+        (
+            "brief",
+            json!({"key": "dedicated", "operator": "Exists", "tolerationSeconds": 60}),
+        ),
+        ("batch", json!({"key": "dedicated", "value": "batch"})),
+    ] {
+        api.pod(
+            name,
+            "shop-w-1",
+            json!({"spec": {"tolerations": [toleration]}}),
+        );
+    }
+    let worker = ResourceId::new("shop/w/1");
+    let taints = json!([{"key": "dedicated", "value": "batch", "effect": "NoExecute"}]);
+    let place: NodeMetadata =
+        serde_json::from_value(json!({"labels": [], "taints": taints})).unwrap();
+    let mut drain = call(Verb::Drain, &worker, &[control_plane(1)]);
+    drain.resource = Some(Arc::new(Resource {
+        id: worker.child("worker"),
+        provider: "own".to_owned(),
+        spec: ResourceSpec::Worker {
+            version: "1.30.4".to_owned(),
+            address: Ipv4Addr::new(10, 88, 0, 4),
+            place: place.clone(),
+            settings: NodeSettings::default(),
+        },
+    }));
+    let label = || access.label(&drain.addresses, &worker, &place);
+
+    api.store.lock().unwrap().guarded = vec!["web".to_owned()];
+    for _ in 0..2 {
+        let error = access.drain(&drain, &worker).await.unwrap_err();
+        assert!(error.detail.contains("web-pdb"), "{error}");
+    }
+    let error = label().await.unwrap_err();
+    assert_eq!(error.class, ErrorClass::Busy);
+    assert!(error.detail.contains("default/web"), "{error}");
+
+    api.store.lock().unwrap().guarded.clear();
+    access.drain(&drain, &worker).await.unwrap_err();
+    assert_eq!(access.drain(&drain, &worker).await, Ok(Reply::Done));
+    label().await.unwrap();
+    let runs = |name| {
+        api.get(&format!("/api/v1/namespaces/default/pods/{name}"))
+            .is_some()
+    };
+    assert_eq!(["web", "brief", "batch"].map(runs), [false, false, true]);
+    let view = access.kubernetes(&drain.addresses, Scope::WithData).await;
+    let node = &view.unwrap().nodes[0];
+    assert!(node.schedulable);
+    assert_eq!(
+        node.evicting_taints[0].to_string(),
+        "dedicated=batch:NoExecute"
+    );
+}

@@ -1,0 +1,40 @@
+//! The nodes that are about to get a NoExecute taint, which evicts their pods.
+
+use super::Observation;
+use crate::graph::Desired;
+use crate::resource::{Kind, ResourceId};
+use crate::scheduling::{evicting_taints, has_evicting_taints};
+use quorate_placement::Taint;
+use std::collections::BTreeMap;
+
+/// The machine of each such node, with all NoExecute taints that it will have.
+pub(crate) type NewTaints = BTreeMap<ResourceId, Vec<Taint>>;
+
+impl Observation {
+    /// The nodes that lack a NoExecute taint of their pool and are due for an update, which sets it. A taint with
+    /// another value or effect is another taint. One that a person has removed stays away until the next update.
+    pub(crate) fn new_taints(&self, desired: &Desired) -> NewTaints {
+        let topology = &desired.topology;
+        let cluster = self
+            .cluster()
+            .filter(|_| has_evicting_taints(&topology.manifest));
+        let nodes = cluster.into_iter().flat_map(|cluster| &cluster.nodes);
+        let due = nodes.filter_map(|node| {
+            let pool = &topology.manifest.spec.node_pools[topology.node(&node.machine)?.pool];
+            let taints = evicting_taints(&pool.taints);
+            let is_updated = |(part, kind)| {
+                let wanted = desired.with_fingerprint(&node.machine.child(part));
+                let both = wanted.zip(self.installed(&node.machine, kind));
+                both.is_some_and(|((_, wanted), installed)| wanted != installed || node.drained)
+            };
+            let parts = [
+                ("control-plane", Kind::ControlPlane),
+                ("worker", Kind::Worker),
+            ];
+            let is_due = taints.iter().any(|it| !node.evicting_taints.contains(it))
+                && parts.into_iter().any(is_updated);
+            is_due.then(|| (node.machine.clone(), taints))
+        });
+        due.collect()
+    }
+}

@@ -1,0 +1,151 @@
+//! A new NoExecute taint is a drain. Kubernetes would delete all pods that do not tolerate it at once, so they are
+//! evicted first, node by node and within their PodDisruptionBudgets.
+//!
+//! If one node cannot get its taint, none does: a mistaken manifest leaves the cluster as it is.
+
+mod room;
+
+use super::PlanBuilder;
+use crate::call::{NodePods, PodGroup, PodsView, Verb, VolumeSystem};
+use crate::copies::{Copies, describe_volume, list_names};
+use crate::manifest::Role;
+use crate::observation::NewTaints;
+use crate::plan::draft::StepRef;
+use crate::resource::ResourceId;
+use crate::scheduling::StoragePod;
+use quorate_placement::{PodTemplate, Taint};
+use std::collections::{BTreeMap, BTreeSet};
+
+/// The value of the PriorityClass `system-node-critical`, which network plugins and CSI drivers have.
+const NODE_CRITICAL: i32 = 2_000_001_000;
+
+const REPLACE: &str =
+    "add a new pool with the taint and remove this one, which moves the data first";
+
+/// The nodes that get a new NoExecute taint.
+#[derive(Default)]
+pub(super) struct TaintPlan {
+    due: NewTaints,
+    /// Those that cannot get it, with the cause.
+    blocked: BTreeMap<ResourceId, String>,
+}
+
+impl PlanBuilder<'_> {
+    /// Finds the nodes that get a new NoExecute taint, and what blocks that.
+    pub(super) fn find_new_taints(&mut self) {
+        let due = self.observed.new_taints(self.desired);
+        let Some(cluster) = self.cluster().filter(|_| !due.is_empty()) else {
+            return;
+        };
+        let Some(view) = cluster.pods.as_deref() else {
+            let unknown = |id: &ResourceId| (id.clone(), "its pods are unknown".to_owned());
+            let blocked = due.keys().map(unknown).collect();
+            self.taints = TaintPlan { due, blocked };
+            return;
+        };
+        let topology = &self.desired.topology;
+        // Workers join after the updates of control plane nodes, so they cannot take the pods of those.
+        let mut control_planes = topology.with_role(Role::ControlPlane);
+        let joins_first = !control_planes.any(|node| due.contains_key(&node.id));
+        let joining = self.joining_workers().iter().filter(|_| joins_first);
+        let mut blocked = room::stranded_pods(view, topology, &due, joining);
+        let copies = Copies::of(cluster);
+        for node in &view.nodes {
+            let Some((machine, taints)) =
+                node.machine.as_ref().and_then(|it| due.get_key_value(it))
+            else {
+                continue;
+            };
+            let pods = TaintedPods { view, node, taints };
+            let why = pods.storage_refusal(&copies, machine);
+            let why = why.or_else(|| pods.critical_daemon());
+            let why = why.or_else(|| self.reason_not_to_drain(machine));
+            blocked.extend(why.map(|why| (machine.clone(), why)));
+        }
+        self.taints = TaintPlan { due, blocked };
+    }
+
+    /// Whether the update of a machine's node sets a new NoExecute taint.
+    pub(super) fn gets_taint(&self, machine: &ResourceId) -> bool {
+        self.taints.due.contains_key(machine)
+    }
+
+    /// Why the node of a machine is not updated, if the update would set such a taint.
+    pub(super) fn reason_not_to_taint(&self, machine: &ResourceId) -> Option<String> {
+        let taints = named(self.taints.due.get(machine)?);
+        let (first, _) = self.taints.blocked.first_key_value()?;
+        Some(match self.taints.blocked.get(machine) {
+            Some(why) => format!("the taint {taints} is blocked: {why}"),
+            None => format!("the taint {taints} waits until {first} can get its own"),
+        })
+    }
+
+    /// Adds the drain before such an update. It carries the spec of the node, so it evicts only the pods that do
+    /// not tolerate the taints there.
+    pub(super) fn drain_for_taint(&mut self, id: &ResourceId) -> Option<StepRef> {
+        let taints = named(self.taints.due.get(&id.machine())?);
+        let why = format!("pods that do not tolerate {taints} move away");
+        Some(self.draft.step(Verb::Drain, self.desired(id), &why))
+    }
+}
+
+fn named(taints: &[Taint]) -> String {
+    list_names(&taints.iter().map(Taint::to_string).collect())
+}
+
+/// The pods of a node, with the taints that it will have.
+struct TaintedPods<'a> {
+    view: &'a PodsView,
+    node: &'a NodePods,
+    taints: &'a [Taint],
+}
+
+impl TaintedPods<'_> {
+    fn groups(&self) -> impl Iterator<Item = (&PodGroup, &PodTemplate)> {
+        let live = self.node.pods.iter().filter(|group| !group.terminating);
+        live.filter_map(|group| Some((group, &**self.view.templates.get(group.template)?)))
+    }
+
+    /// Unlike a drain, a taint ends the storage's pods on the node for good. Neither the copies there nor the
+    /// volumes of the pods that stay would work afterwards.
+    fn storage_refusal(&self, copies: &Copies<'_>, machine: &ResourceId) -> Option<String> {
+        let data = copies.data();
+        data.node(machine)?;
+        let is_tied = |pod: &PodTemplate| {
+            StoragePod::of(pod).is_some_and(|it| it.is_tied_to_node() || pod.is_daemon)
+        };
+        let mut own = self.groups().filter(|(_, pod)| is_tied(pod)).peekable();
+        if own.peek().is_some() && own.all(|(_, pod)| !pod.is_evicted_by(self.taints)) {
+            return None;
+        }
+        let volumes = copies.volumes_on(machine);
+        let volumes = volumes.filter(|volume| volume.system != VolumeSystem::Local);
+        let volumes: BTreeSet<_> = volumes.flat_map(describe_volume).collect();
+        let harm = if !volumes.is_empty() {
+            format!("the node has copies of {}", list_names(&volumes))
+        } else if let Some(cause) = &data.unread {
+            format!("the node may have copies of any volume ({cause})")
+        } else {
+            let mut staying = self
+                .groups()
+                .filter(|(_, pod)| !pod.is_evicted_by(self.taints));
+            let (group, _) = staying.find(|(group, _)| group.has_claims)?;
+            format!("a pod of {} stays there with a volume", group.workload)
+        };
+        Some(format!(
+            "the storage's pods do not tolerate it, and {harm}; {REPLACE}"
+        ))
+    }
+
+    /// The node would not work without such a pod, and a drain cannot move it.
+    fn critical_daemon(&self) -> Option<String> {
+        let (group, _) = self.groups().find(|(_, pod)| {
+            let is_critical = pod.is_daemon && pod.priority >= NODE_CRITICAL;
+            is_critical && StoragePod::of(pod).is_none() && pod.is_evicted_by(self.taints)
+        })?;
+        Some(format!(
+            "it would delete the pod of {}, which is critical for the node; add a toleration to that DaemonSet",
+            group.workload
+        ))
+    }
+}

@@ -1,0 +1,121 @@
+//! Whether the pods that new taints evict fit on the other nodes, once all nodes have their taints.
+
+use crate::call::{PodGroup, PodsView};
+use crate::observation::NewTaints;
+use crate::resource::ResourceId;
+use crate::scheduling::{ends_with_its_node, placement_taints, topology_node};
+use crate::topology::Topology;
+use quorate_placement::{Cluster, Node, NodeState, Pod, PodTemplate, ResourceList, TemplateId};
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
+
+/// Of equally good nodes any will do.
+const SEED: u64 = 0;
+
+/// A pod that needs another node.
+struct Displaced<'a> {
+    pod: Pod,
+    group: &'a PodGroup,
+    /// The machine whose taint evicts it, or `None` if it leaves because its machine is removed.
+    tainted: Option<&'a ResourceId>,
+}
+
+/// The machines with a pod that would find no other node, each with the cause. The `joining` workers count as ready.
+pub(super) fn stranded_pods<'a>(
+    view: &PodsView,
+    topology: &Topology,
+    due: &NewTaints,
+    joining: impl Iterator<Item = &'a ResourceId>,
+) -> BTreeMap<ResourceId, String> {
+    let mut cluster = Cluster::default();
+    for template in &view.templates {
+        // A node on which a pod may stay only for some seconds is no place for it.
+        let mut template = PodTemplate::clone(template);
+        template.tolerations.retain(|it| it.seconds.is_none());
+        cluster.add_template(template);
+    }
+    let mut displaced = add_existing_nodes(&mut cluster, view, topology, due);
+    let daemons: Vec<_> = view.daemons.iter().copied().map(TemplateId).collect();
+    for node in joining.filter_map(|machine| topology.node(machine)) {
+        cluster.add_node_with_daemons(topology_node(&topology.manifest, node), &daemons);
+    }
+    // The pods of removed machines take their room first. Then small pods fill the gaps that large ones leave.
+    displaced.sort_by_key(|it| {
+        let requests = &cluster.template(it.pod.template).requests;
+        let size = [ResourceList::CPU, ResourceList::MEMORY].map(|name| requests.get(name));
+        (it.tainted.is_some(), Reverse(size))
+    });
+    let mut stranded = BTreeMap::new();
+    for Displaced {
+        pod,
+        group,
+        tainted,
+    } in displaced
+    {
+        if tainted.is_some_and(|machine| stranded.contains_key(machine)) {
+            continue;
+        }
+        let workload = &group.workload;
+        let why = match (&group.unknown_rule, cluster.best_node(pod, SEED)) {
+            (None, Some(node)) => {
+                cluster.bind(pod, node);
+                continue;
+            }
+            (Some(rule), _) => format!("may fit on no other node, because {rule}"),
+            (None, None) => format!("fits on no other node ({})", cluster.explain(pod.template)),
+        };
+        let why = format!(
+            "it would evict a pod of {workload}, which {why}; add a toleration to the pod, or nodes that can take it"
+        );
+        stranded.extend(tainted.map(|machine| (machine.clone(), why)));
+    }
+    stranded
+}
+
+/// Adds the nodes with the taints of their pools and the pods that stay on them. Returns the other pods.
+fn add_existing_nodes<'a>(
+    cluster: &mut Cluster,
+    view: &'a PodsView,
+    topology: &Topology,
+    due: &NewTaints,
+) -> Vec<Displaced<'a>> {
+    let mut displaced = Vec::new();
+    // The low numbers are those of the pods of DaemonSets on new nodes.
+    let mut ids = (0..usize::MAX).rev();
+    for seen in &view.nodes {
+        let machine = seen.machine.as_ref();
+        let desired = machine.and_then(|machine| topology.node(machine));
+        let is_removed = machine.is_some() && desired.is_none();
+        let taints = machine.and_then(|machine| due.get(machine));
+        let mut node = Node::clone(&seen.node);
+        if let Some(desired) = desired {
+            let pool = &topology.manifest.spec.node_pools[desired.pool];
+            node.taints.extend(placement_taints(&pool.taints));
+        }
+        node.unschedulable |= is_removed;
+        let node = cluster.add_node(node);
+        if !seen.ready {
+            cluster.set_state(node, NodeState::Unreachable);
+        }
+        for group in seen.pods.iter().filter(|group| !group.terminating) {
+            let Some(template) = view.templates.get(group.template) else {
+                continue;
+            };
+            let tainted = machine.filter(|_| taints.is_some_and(|it| template.is_evicted_by(it)));
+            let leaves = (is_removed || tainted.is_some()) && !ends_with_its_node(template);
+            for id in ids.by_ref().take(group.count as usize) {
+                let template = TemplateId(group.template);
+                let pod = Pod { template, id };
+                match leaves {
+                    true => displaced.push(Displaced {
+                        pod,
+                        group,
+                        tainted,
+                    }),
+                    false => cluster.bind(pod, node),
+                }
+            }
+        }
+    }
+    displaced
+}

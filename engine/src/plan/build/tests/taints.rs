@@ -1,0 +1,294 @@
+//! A new NoExecute taint is a drain, and is blocked while its pods have nowhere to go.
+
+use super::*;
+use crate::call::{PodGroup, PodsView, Verb};
+use crate::check::check;
+use crate::plan::PlanOverview;
+use crate::quorum::Policy;
+use crate::topology::tests::with_data;
+use quorate_placement::{PodTemplate, Toleration};
+use serde_json::{Value, json};
+
+const TAINT: &str = "dedicated=batch:NoExecute";
+
+/// Three workers in `w` with a pod of one core each, and so many in `other`. A node has room for 3.6 cores.
+fn cluster(others: u32) -> Manifest {
+    let mut manifest = Manifest::clone(&small_manifest(&[
+        ("cp", "a", 3, &["control-plane"]),
+        ("w", "a", 3, &["worker"]),
+        ("other", "a", others, &["worker"]),
+    ]));
+    let web = json!([{"name": "web", "replicas": 3, "requests": {"cpu": 1, "memory": "1Gi"}}]);
+    manifest.spec.workloads = serde_json::from_value(web).unwrap();
+    manifest
+}
+
+fn with_taint(manifest: &Manifest, pool: usize, value: &str, effect: &str) -> Manifest {
+    let mut new = manifest.clone();
+    let taints = json!([{"key": "dedicated", "value": value, "effect": effect}]);
+    new.spec.node_pools[pool].taints = serde_json::from_value(taints).unwrap();
+    new
+}
+
+fn tainted(manifest: &Manifest) -> Manifest {
+    with_taint(manifest, 1, "batch", "NoExecute")
+}
+
+fn tolerating(manifest: &Manifest, toleration: Value) -> Manifest {
+    let mut new = manifest.clone();
+    new.spec.workloads[0].tolerations = vec![serde_json::from_value(toleration).unwrap()];
+    new
+}
+
+fn running(manifest: &Manifest) -> Observation {
+    let mut observed = built(manifest);
+    let topology = Topology::resolve(&Arc::new(manifest.clone()), &TopologyInputs::default());
+    observed.assume_pods(&topology.unwrap());
+    observed
+}
+
+fn pods(observed: &mut Observation) -> &mut PodsView {
+    let cluster = observed.cluster.as_mut().unwrap().as_mut().unwrap();
+    cluster.pods.as_mut().unwrap()
+}
+
+/// Puts one more pod on the last node, `shop/w/3`.
+fn add_pod(observed: &mut Observation, template: PodTemplate) -> &mut PodGroup {
+    let view = pods(observed);
+    view.templates.push(Arc::new(template));
+    let on_node = &mut view.nodes.last_mut().unwrap().pods;
+    on_node.push(PodGroup {
+        workload: "ops/extra".to_owned(),
+        template: view.templates.len() - 1,
+        count: 1,
+        ..PodGroup::default()
+    });
+    on_node.last_mut().unwrap()
+}
+
+fn drained(plan: &Plan) -> Vec<String> {
+    let drains = plan.steps.iter().filter(|step| step.verb == Verb::Drain);
+    drains.map(|step| step.resource.to_string()).collect()
+}
+
+/// The causes for which no node is drained or gets a taint.
+fn blocked(plan: &Plan) -> String {
+    let is_node = |step: &&Step| matches!(step.kind, Kind::Worker | Kind::ControlPlane);
+    let mut changes = plan.steps.iter().filter(is_node);
+    assert!(
+        changes.all(|it| it.verb == Verb::Create),
+        "{:#?}",
+        titles(plan)
+    );
+    let held = plan
+        .held
+        .iter()
+        .map(|it| format!("{}: {}\n", it.resource, it.reason));
+    held.collect()
+}
+
+const WORKERS: [&str; 3] = ["shop/w/1/worker", "shop/w/2/worker", "shop/w/3/worker"];
+
+#[test]
+fn nodes_are_drained_and_tainted_one_by_one_after_new_workers_have_joined() {
+    let observed = running(&cluster(0));
+    let plan = planned(&tainted(&cluster(2)), &observed);
+    assert_eq!(drained(&plan), WORKERS);
+    for (number, worker) in WORKERS.iter().enumerate() {
+        let drain = format!("drain {worker}");
+        assert_requires(&plan, &format!("update {worker}"), &drain);
+        assert_requires(&plan, &drain, "create shop/other/1/worker");
+        assert_requires(&plan, &drain, "create shop/other/2/worker");
+        for earlier in &WORKERS[..number] {
+            assert_requires(&plan, &drain, &format!("update {earlier}"));
+        }
+        let step = &plan.steps[at(&plan, &drain)];
+        assert_eq!(
+            step.reason,
+            format!("pods that do not tolerate {TAINT} move away")
+        );
+        assert!(step.desired.is_some() && step.data.is_some(), "{step:?}");
+    }
+    let overview = PlanOverview::of(&plan, &[], &observed)
+        .sentences()
+        .join(" ");
+    assert!(
+        overview.contains("Drains shop/w/1, shop/w/2 and shop/w/3 of"),
+        "{overview}"
+    );
+}
+
+#[test]
+fn another_value_or_effect_is_a_new_taint_and_other_changes_are_not() {
+    let open = tolerating(
+        &cluster(1),
+        json!({"key": "dedicated", "operator": "Exists"}),
+    );
+    let with = |(value, effect)| with_taint(&open, 1, value, effect);
+    let batch = ("batch", "NoExecute");
+    for (old, new, is_drained) in [
+        (("web", "NoExecute"), batch, true),
+        (("batch", "NoSchedule"), batch, true),
+        (batch, ("batch", "NoSchedule"), false),
+        (("web", "NoSchedule"), ("batch", "NoSchedule"), false),
+        (batch, batch, false),
+    ] {
+        let mut manifest = with(new);
+        manifest.spec.node_pools[1]
+            .labels
+            .insert("tier".into(), "gold".into());
+        let plan = planned(&manifest, &running(&with(old)));
+        at(&plan, "update shop/w/1/worker");
+        assert_eq!(
+            drained(&plan).len(),
+            if is_drained { 3 } else { 0 },
+            "{old:?} {new:?}"
+        );
+    }
+}
+
+#[test]
+fn no_node_gets_the_taint_while_one_pod_has_no_room() {
+    let why = blocked(&planned(&tainted(&cluster(0)), &running(&cluster(0))));
+    let cause = format!(
+        "shop/w/1/worker: the taint {TAINT} is blocked: it would evict a pod of web, which fits on no"
+    );
+    assert!(why.contains(&cause), "{why}");
+
+    // The new worker takes three cores, and not four.
+    assert_eq!(
+        drained(&planned(&tainted(&cluster(1)), &running(&cluster(0)))),
+        WORKERS
+    );
+    let mut crowded = cluster(0);
+    crowded.spec.workloads[0].replicas = 4;
+    let plan = planned(&tainted(&cluster(1)), &running(&crowded));
+    at(&plan, "create shop/other/1/worker");
+    let why = blocked(&plan);
+    assert!(
+        why.contains("lacks CPU") && why.contains("waits until shop/w/3"),
+        "{why}"
+    );
+}
+
+#[test]
+fn autoscaled_pool_grows_for_the_pods_that_a_taint_evicts() {
+    let mut new = tainted(&cluster(0));
+    let pool = &mut new.spec.node_pools[2];
+    pool.autoscale = serde_json::from_value(json!({"min": 0, "max": 5})).unwrap();
+    let plan = planned(&new, &running(&cluster(0)));
+    assert_requires(&plan, "drain shop/w/1/worker", "create shop/other/1/worker");
+    assert!(!titles(&plan).contains(&"create shop/other/2".to_owned()));
+}
+
+#[test]
+fn pod_on_a_local_volume_blocks_the_taint_unless_it_tolerates_it_for_ever() {
+    let old = with_data(None, &[("w", 3), ("other", 0)]);
+    let new = tainted(&with_data(None, &[("w", 3), ("other", 3)]));
+    let why = blocked(&planned(&new, &running(&old)));
+    assert!(why.contains("it would evict a pod of db"), "{why}");
+
+    let mut observed = running(&tolerating(
+        &old,
+        json!({"key": "dedicated", "value": "batch"}),
+    ));
+    assert_eq!(drained(&planned(&new, &observed)), WORKERS);
+    for template in &mut pods(&mut observed).templates {
+        Arc::make_mut(template).tolerations[0].seconds = Some(600);
+    }
+    assert!(blocked(&planned(&new, &observed)).contains("a pod of db"));
+}
+
+#[test]
+fn copies_of_replicated_volumes_block_a_taint_that_the_storage_does_not_tolerate() {
+    for engine in ["longhorn", "rook-ceph"] {
+        let old = with_data(Some(engine), &[("w", 3), ("other", 0)]);
+        let new = tainted(&with_data(Some(engine), &[("w", 3), ("other", 3)]));
+        let mut observed = running(&old);
+        let why = blocked(&planned(&new, &observed));
+        assert!(
+            why.contains("the node has copies of") && why.contains("default/data-db-0"),
+            "{why}"
+        );
+
+        let manager = PodTemplate {
+            labels: [("longhorn.io/component".into(), "instance-manager".into())].into(),
+            tolerations: vec![Toleration::default()],
+            ..PodTemplate::default()
+        };
+        let group = add_pod(&mut observed, manager).clone();
+        for node in &mut pods(&mut observed).nodes {
+            node.pods.push(group.clone());
+        }
+        assert_eq!(drained(&planned(&new, &observed)), WORKERS);
+    }
+}
+
+#[test]
+fn unknown_pods_and_critical_daemons_block_the_taint() {
+    let new = tainted(&cluster(2));
+    assert!(blocked(&planned(&new, &built(&cluster(0)))).contains("its pods are unknown"));
+
+    let mut observed = running(&cluster(0));
+    add_pod(&mut observed, PodTemplate::default()).unknown_rule =
+        Some("it has resource claims".into());
+    assert!(blocked(&planned(&new, &observed)).contains("because it has resource claims"));
+
+    let mut observed = running(&cluster(0));
+    let daemon = PodTemplate::default().of_daemon_set();
+    add_pod(&mut observed, daemon.clone());
+    assert_eq!(drained(&planned(&new, &observed)), WORKERS);
+    add_pod(
+        &mut observed,
+        PodTemplate {
+            priority: 2_000_001_000,
+            ..daemon
+        },
+    );
+    assert!(blocked(&planned(&new, &observed)).contains("ops/extra, which is critical"));
+}
+
+#[test]
+fn control_plane_node_with_workloads_is_drained_once() {
+    let mut old = cluster(1);
+    old.spec.node_pools[0].roles.push(Role::Worker);
+    let plan = planned(&with_taint(&old, 0, "batch", "NoExecute"), &running(&old));
+    let nodes = [1, 2, 3].map(|number| format!("shop/cp/{number}/control-plane"));
+    assert_eq!(drained(&plan), nodes);
+    assert_requires(
+        &plan,
+        "update shop/cp/3/worker",
+        "drain shop/cp/3/control-plane",
+    );
+}
+
+#[test]
+fn upgrade_with_a_new_taint_drains_all_pods_once() {
+    let mut new = tainted(&cluster(1));
+    new.spec.kubernetes.as_mut().unwrap().version = "1.35.3".to_owned();
+    let plan = planned(&new, &running(&cluster(0)));
+    assert_eq!(drained(&plan), WORKERS);
+    assert_eq!(plan.steps[at(&plan, "drain shop/w/1/worker")].desired, None);
+    assert_requires(&plan, "drain shop/w/1/worker", "create shop/other/1/worker");
+}
+
+#[test]
+fn check_reports_a_new_taint_without_a_drain() {
+    let (new, observed) = (tainted(&cluster(2)), running(&cluster(0)));
+    let mut plan = planned(&new, &observed);
+    let drain = at(&plan, "drain shop/w/2/worker");
+    plan.steps[drain].verb = Verb::Read;
+    let policy = Policy {
+        declared: 3,
+        scale_down: false,
+        force: false,
+    };
+    let problems = check(&plan, &observed, crate::engine::etcd_version(&new), &policy);
+    let texts: Vec<_> = problems.into_iter().map(|problem| problem.text).collect();
+    assert_eq!(
+        texts,
+        [format!(
+            "update shop/w/2/worker sets the taint {TAINT} without a drain"
+        )]
+    );
+}

@@ -1,0 +1,80 @@
+//! The taint eviction controller, for the NoExecute taints of a manifest: it deletes a pod that does not tolerate
+//! one at once, or after its `tolerationSeconds`, and asks no PodDisruptionBudget.
+//!
+//! Follows `pkg/controller/tainteviction` of Kubernetes. The taints of nodes that are not ready are in `lifecycle`.
+
+use super::election::ElectedComponent;
+use super::pod::PodId;
+use super::{KubeEnv, KubeEvent, SimKube};
+use crate::ids::EndpointId;
+use quorate_engine::placement::{Taint, TaintEffect};
+use quorate_engine::time::Span;
+
+impl SimKube {
+    /// The NoExecute taints that a node was given.
+    #[must_use]
+    pub fn evicting_taints(&self, machine: EndpointId) -> Vec<Taint> {
+        let node = self.node(machine).map(|node| self.scheduler.node(node.id));
+        let taints = node.into_iter().flat_map(|node| &node.taints);
+        taints
+            .filter(|it| it.effect == TaintEffect::NoExecute)
+            .cloned()
+            .collect()
+    }
+
+    /// Whether a node has a pod that these taints would evict, and that a drain could have moved.
+    #[must_use]
+    pub fn has_pod_evicted_by(&self, machine: EndpointId, taints: &[Taint]) -> bool {
+        let mut pods = self.node(machine).into_iter().flat_map(|node| &node.pods);
+        pods.any(|id| !self.pods[id].terminating && self.leaves_for(*id, taints))
+    }
+
+    /// Whether a drain for these taints evicts a pod.
+    pub(super) fn leaves_for(&self, id: PodId, taints: &[Taint]) -> bool {
+        let template = self.scheduler.template(self.pods[&id].template);
+        !template.is_daemon && template.is_evicted_by(taints)
+    }
+
+    /// The taints of a node may have changed.
+    pub(super) fn time_evictions<G: KubeEnv>(&mut self, g: &mut G, machine: EndpointId) {
+        let pods = self.node(machine).into_iter().flat_map(|node| &node.pods);
+        for id in Vec::from_iter(pods.copied()) {
+            self.time_eviction(g, id, machine);
+        }
+    }
+
+    /// Starts, shortens or cancels the time that a pod has left on its node.
+    pub(super) fn time_eviction<G: KubeEnv>(&mut self, g: &mut G, id: PodId, machine: EndpointId) {
+        let node = self
+            .scheduler
+            .node(self.node(machine).expect("it has a pod").id);
+        let template = self.scheduler.template(self.pods[&id].template);
+        let seconds = template.evicted_after(&node.taints);
+        let pod = self.pod_mut(id);
+        let Some(seconds) = seconds else {
+            pod.tolerated_until = None;
+            return;
+        };
+        let wait = Span::from_secs(seconds.min(u32::MAX.into()));
+        if pod
+            .tolerated_until
+            .is_none_or(|known| g.now() + wait < known)
+        {
+            pod.tolerated_until = Some(g.now() + wait);
+            g.after(wait, KubeEvent::Untolerated { pod: id });
+        }
+    }
+
+    pub(super) fn on_untolerated<G: KubeEnv>(&mut self, g: &mut G, id: PodId) {
+        let now = g.now();
+        let pod = self.pods.get(&id).filter(|pod| !pod.terminating);
+        let Some(pod) = pod.filter(|pod| pod.tolerated_until.is_some_and(|at| at <= now)) else {
+            return;
+        };
+        let (workload, machine) = (pod.workload, pod.node.expect("taints are on nodes"));
+        match self.component_works(g, ElectedComponent::ControllerManager) {
+            true => self.evict(g, id, workload, machine),
+            false => g.after(Span::from_secs(1), KubeEvent::Untolerated { pod: id }),
+        }
+    }
+}
