@@ -6,9 +6,13 @@ use quorate_engine::manifest::{self, Manifest};
 const TAINT: &str = "{ key: dedicated, value: batch, effect: NoExecute }";
 const WEB: &str = "{ name: web, replicas: 6, requests: { cpu: 500m, memory: 512Mi }, traffic: { rate: 20/s, through: front/https } }";
 
-/// Three workers with these taints, and a pool `general` of this size.
+/// Three workers with these taints, and a pool `general` of this size, if one is given.
 fn cluster(taints: &str, general: &str, workloads: &str) -> Manifest {
     let at = "provider: aws, region: eu-central-1, machineType: m6i.xlarge, image: u";
+    let general = match general {
+        "" => String::new(),
+        size => format!("- {{ name: general, {at}, {size}, roles: [worker] }}"),
+    };
     let text = format!(
         "
 apiVersion: quorate.dev/v1
@@ -21,7 +25,7 @@ spec:
     - {{ name: cp, {at}, count: 1, roles: [control-plane] }}
     - {{ name: lb, {at}, count: 1, roles: [load-balancer] }}
     - {{ name: w, {at}, count: 3, roles: [worker], taints: [{taints}] }}
-    - {{ name: general, {at}, {general}, roles: [worker] }}
+    {general}
   loadBalancers:
     - {{ name: front, pools: [lb], roles: [{{ name: https, kind: ingress, port: 443, targetPort: 30443 }}] }}
   workloads: [{workloads}]
@@ -49,7 +53,7 @@ expect:
 "
     );
     let (old, new) = (
-        cluster("", "count: 0", workloads),
+        cluster("", "", workloads),
         cluster(TAINT, general, workloads),
     );
     passing_runs(&scenario, [("old", old), ("new", new)], 2);
@@ -68,7 +72,7 @@ fn pods_move_to_a_new_pool_while_clients_are_served() {
 #[test]
 fn database_on_local_volumes_is_not_evicted() {
     let workloads = format!("{WEB}, {{ name: db, replicas: 3, data: {{ size: 1Gi }} }}");
-    change("count: 0", &workloads, "", DB_RUNS);
+    change("", &workloads, "", DB_RUNS);
     change("count: 3", &workloads, "", DB_RUNS);
 }
 
