@@ -142,7 +142,7 @@ def packet_path_s(stage: Stage) -> float:
     chains = "".join(f"chain s{it} {{ meta l4proto tcp dnat to numgen random mod 6 map {{ {pods} }} : {POD_PORT}; }}\n"
                      for it in range(stage.services))
     jumps = ", ".join(f"{stage.service_address(it)} . 80 : goto s{it}" for it in range(stage.services))
-    rules = f"""table ip other {{ {chains} chain all {{ type nat hook output priority -110;
+    rules = f"""table ip other {{ {chains} chain services {{ type nat hook output priority -110;
                 ip daddr . tcp dport vmap {{ {jumps} }}; }}; }}\n"""
     begun = time.monotonic()
     subprocess.run(["unshare", "--net", "nft", "--file", "-"], input=rules.encode(), check=True)
