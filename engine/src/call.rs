@@ -6,6 +6,7 @@ mod authorities;
 mod budgets;
 mod certificates;
 mod data;
+mod databases;
 mod pods;
 mod views;
 
@@ -15,6 +16,7 @@ pub use certificates::{
     CertificateAge, CertificateHash, CertificateReport, ClusterCa, InvalidCertificateHash,
 };
 pub use data::{CopyState, CopyView, DataView, StorageNodeView, VolumeSystem, VolumeView};
+pub use databases::{DatabaseView, ReplicaState, ReplicaView};
 pub use pods::{NodePods, PodGroup, PodsView};
 pub use views::{
     ClusterDns, ClusterNetwork, ClusterView, MachineReport, MachineState, MaintenanceReport,
@@ -157,6 +159,11 @@ pub enum Verb {
     Evict,
     /// Cluster: declare that the evicted pods of a node have ended, so that others get their volumes.
     Detach,
+    /// Cluster: make a replica elsewhere the primary of each database whose primary is on a machine.
+    SwitchOver,
+    /// Cluster: cordon a node, and delete the claims and the pod of one replica of each database there, so that a
+    /// successor is made on another node. It does not wait for that.
+    Retire,
 }
 
 impl Verb {
@@ -188,6 +195,8 @@ impl Verb {
             Self::Evacuate => "evacuate",
             Self::Evict => "evict",
             Self::Detach => "detach",
+            Self::SwitchOver => "switch-over",
+            Self::Retire => "retire",
         }
     }
 }

@@ -5,6 +5,7 @@
 //! only volumes with copies ([`DataView`]), and does not know why a step exists.
 
 mod consent;
+pub(crate) mod databases;
 mod refusal;
 mod rules;
 mod tolerance;
@@ -12,7 +13,7 @@ mod tolerance;
 #[cfg(test)]
 pub(crate) mod tests;
 
-pub use refusal::{CopyRefusal, describe_volume, list_names};
+pub use refusal::{CopyRefusal, DatabaseRefusal, describe_volume, list_names};
 pub use rules::Accepted;
 pub use tolerance::DataTolerance;
 
@@ -20,7 +21,7 @@ use crate::call::{ClusterView, CopyState, DataView, VolumeSystem, VolumeView};
 use crate::observation::Observation;
 use crate::resource::ResourceId;
 use serde::{Deserialize, Serialize};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// What a step does to the copies on its machine.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -34,6 +35,10 @@ pub enum Disruption {
     Destroy,
     /// The replicated storage gives them up, because their machine no longer exists.
     Forget,
+    /// The primaries of databases among them become replicas.
+    SwitchOver,
+    /// The replicas of databases among them are given up, and made anew on other machines.
+    Retire,
 }
 
 /// How far the copies on a machine serve.
@@ -59,6 +64,8 @@ pub struct Copies<'a> {
     impaired: BTreeMap<ResourceId, Service>,
     /// For each volume: good copies that evacuations will have made, on machines that the storage chooses.
     moved: Vec<u32>,
+    /// Machines whose replicas of databases will have successors that have caught up.
+    replaced: BTreeSet<ResourceId>,
 }
 
 impl<'a> Copies<'a> {
@@ -88,6 +95,7 @@ impl<'a> Copies<'a> {
             volumes_on,
             impaired: impaired.collect(),
             moved: vec![0; data.volumes.len()],
+            replaced: BTreeSet::new(),
         }
     }
 
@@ -116,8 +124,8 @@ impl<'a> Copies<'a> {
     }
 
     /// Whether such a step on this machine has to take turns with those on other machines. Volumes on
-    /// one node do not depend on each other, so an interruption does not concern them. And a machine
-    /// that no longer exists takes nothing from the others.
+    /// one node do not depend on each other, so an interruption concerns them only as replicas of a
+    /// database. And a machine that no longer exists takes nothing from the others.
     #[must_use]
     pub fn is_concerned(&self, machine: &ResourceId, disruption: Disruption) -> bool {
         if disruption == Disruption::Forget {
@@ -126,13 +134,27 @@ impl<'a> Copies<'a> {
         let concerns = |volume: &VolumeView| {
             disruption != Disruption::Interrupt || volume.system != VolumeSystem::Local
         };
-        self.may_hide_copies(machine) || self.volumes_on(machine).any(concerns)
+        self.may_hide_copies(machine)
+            || self.volumes_on(machine).any(concerns)
+            || self.databases_on(machine).next().is_some()
+    }
+
+    /// Whether a machine works, and Quorate has cordoned its node.
+    #[must_use]
+    pub fn is_drained(&self, machine: &ResourceId) -> bool {
+        self.service(machine) == Service::Drained
     }
 
     /// Notes that a step has done this to a machine.
     pub fn disrupt(&mut self, machine: &ResourceId, disruption: Disruption) {
         let service = match (disruption, self.service(machine)) {
-            (_, Service::Emptied) | (Disruption::Interrupt, Service::Down) => return,
+            (_, Service::Emptied)
+            | (Disruption::Interrupt, Service::Down)
+            | (Disruption::SwitchOver, _) => return,
+            (Disruption::Retire, _) => {
+                self.replaced.insert(machine.clone());
+                return;
+            }
             (Disruption::Interrupt, Service::Up | Service::Drained) => Service::Drained,
             (Disruption::Destroy | Disruption::Forget, _) => Service::Emptied,
             (Disruption::Evacuate, _) => {

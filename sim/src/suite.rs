@@ -22,6 +22,7 @@ pub use cause::failed_part;
 pub(crate) use clients::clients;
 pub use domains::outage_faults;
 pub(crate) use operations::next_patch;
+pub(crate) use storage::can_move_replicas;
 
 use crate::scenario::Scenario;
 use objectives::Objectives;

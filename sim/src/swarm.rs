@@ -4,15 +4,17 @@
 //! failure domain that the cluster can do without, and clients have to be served. At last everything works,
 //! and the cluster has to become as desired.
 //!
-//! In a fifth of the worlds the cluster is in the middle of an operation in every run, such as an upgrade or a move to
-//! new machines, and faults aim at what that needs. In another fifth few faults come together, at one moment of an
-//! operation. In the next one workers fail while they are replaced, upgraded or rebooted, and their data move. In the
-//! last one the procedures of nodes are interrupted between two of their changes.
+//! In a sixth of the worlds the cluster is in the middle of an operation in every run, such as an upgrade or a move to
+//! new machines, and faults aim at what that needs. In another sixth few faults come together, at one moment of an
+//! operation. In the next one workers fail while they are replaced, upgraded or rebooted, and their data move. In
+//! another the procedures of nodes are interrupted between two of their changes. In the last one workers fail while a
+//! database on local volumes moves.
 //!
 //! All of it is a function of the manifest and a [`SwarmSeed`]. Knows no world, thread or file.
 
 mod block;
 mod corpus;
+mod databases;
 mod faults;
 mod moments;
 mod operations;
@@ -55,6 +57,9 @@ const STORAGE_WORLDS: u64 = 3_000_000_000;
 /// The worlds whose faults aim at procedures have the numbers above this one.
 const PROCEDURE_WORLDS: u64 = 4_000_000_000;
 
+/// The worlds with a database on local volumes have the numbers above this one.
+const DATABASE_WORLDS: u64 = 5_000_000_000;
+
 /// The cluster of a block of runs, before its faults. Equal numbers give equal worlds.
 #[derive(Debug, Clone)]
 pub struct SwarmWorld {
@@ -88,7 +93,12 @@ fn aims_at_storage(world: u64) -> bool {
 
 /// Whether procedures are interrupted in the world with this number.
 fn aims_at_procedures(world: u64) -> bool {
-    world > PROCEDURE_WORLDS
+    world > PROCEDURE_WORLDS && !moves_databases(world)
+}
+
+/// Whether a database on local volumes moves in the world with this number.
+fn moves_databases(world: u64) -> bool {
+    world > DATABASE_WORLDS
 }
 
 impl SwarmWorld {
@@ -99,7 +109,10 @@ impl SwarmWorld {
     pub fn new(manifest: &Arc<Manifest>, path: &str, number: u64) -> Result<Self, MeshFull> {
         let inputs = TopologyInputs::default();
         let own = || Topology::resolve(manifest, &inputs);
-        let varied = Arc::new(topology::varied(manifest, number));
+        let varied = Arc::new(match moves_databases(number) {
+            true => topology::varied(&databases::with_local_database(manifest, number), number),
+            false => topology::varied(manifest, number),
+        });
         let topology = Topology::resolve(&varied, &inputs).or_else(|_| own())?;
         let mut rng = Seed(number).stream("world", "swarm-start");
         let has_cluster = manifest.spec.kubernetes.is_some();

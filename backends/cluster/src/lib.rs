@@ -186,7 +186,9 @@ impl<R: JobRunner> ClusterAdapter<R> {
             | Verb::Restart
             | Verb::Evacuate
             | Verb::Evict
-            | Verb::Detach => Err(unsupported_call(call)),
+            | Verb::Detach
+            | Verb::SwitchOver
+            | Verb::Retire => Err(unsupported_call(call)),
         }
     }
 

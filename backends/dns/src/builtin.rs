@@ -155,7 +155,9 @@ impl Builtin {
             | Verb::Restart
             | Verb::Evacuate
             | Verb::Evict
-            | Verb::Detach => Err(unsupported_verb(call.verb)),
+            | Verb::Detach
+            | Verb::SwitchOver
+            | Verb::Retire => Err(unsupported_verb(call.verb)),
         }
     }
 

@@ -193,7 +193,9 @@ impl Rfc2136 {
             | Verb::Restart
             | Verb::Evacuate
             | Verb::Evict
-            | Verb::Detach => Err(unsupported_verb(call.verb)),
+            | Verb::Detach
+            | Verb::SwitchOver
+            | Verb::Retire => Err(unsupported_verb(call.verb)),
         }
     }
 }

@@ -220,7 +220,9 @@ impl<R: JobRunner> MachineAdapter<R> {
             | Verb::Restart
             | Verb::Evacuate
             | Verb::Evict
-            | Verb::Detach => Err(unsupported_call(call)),
+            | Verb::Detach
+            | Verb::SwitchOver
+            | Verb::Retire => Err(unsupported_call(call)),
         }
     }
 

@@ -177,7 +177,9 @@ impl LibvirtAdapter {
                 | Verb::Restart
                 | Verb::Evacuate
                 | Verb::Evict
-                | Verb::Detach,
+                | Verb::Detach
+                | Verb::SwitchOver
+                | Verb::Retire,
                 _,
             ) => {
                 let message = format!("libvirt cannot {} a {}", call.verb, call.kind);

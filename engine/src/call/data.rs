@@ -2,6 +2,7 @@
 //!
 //! Longhorn, Ceph and volumes on one node are told in the same terms, so one rule guards them all.
 
+use super::DatabaseView;
 use crate::manifest::StorageEngine;
 use crate::resource::ResourceId;
 use serde::{Deserialize, Serialize};
@@ -15,6 +16,9 @@ pub struct DataView {
     pub engine: Option<StorageEngine>,
     /// All that has copies on machines, in order of system and name.
     pub volumes: Vec<VolumeView>,
+    /// The databases whose replicas are in local volumes among these, in order of name.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub databases: Vec<DatabaseView>,
     /// The machines that the replicated storage knows, in order. One that no longer exists is here
     /// until the storage has forgotten it.
     pub nodes: Vec<StorageNodeView>,
@@ -71,7 +75,7 @@ pub struct VolumeView {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum VolumeSystem {
-    /// The disk of one node: `local`, `hostPath`, local-path. Nothing can move it.
+    /// The disk of one node: `local`, `hostPath`, local-path. Only a database can move its data.
     Local,
     /// Longhorn: the copies are its replicas.
     Longhorn,

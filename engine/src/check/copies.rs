@@ -2,7 +2,7 @@
 //! steps before it leave.
 
 use super::PlanCheck;
-use crate::call::Verb;
+use crate::call::{ReplicaState, Verb};
 use crate::copies::{Copies, Disruption};
 use crate::manifest::Role;
 use crate::plan::{Step, WaitCondition};
@@ -26,10 +26,11 @@ impl PlanCheck<'_> {
                     self.ask_guard(at, disruption, &copies);
                 }
             }
-            let is_evacuated = step.until == Some(WaitCondition::Evacuated);
+            self.replicas(at, &observed);
+            let moved = step.until.and_then(WaitCondition::ends);
             let takes_turn = match disruption {
                 Some(disruption) => observed.is_concerned(&machine, disruption),
-                None if is_evacuated => observed.is_concerned(&machine, Disruption::Evacuate),
+                None if moved.is_some() => observed.is_concerned(&machine, Disruption::Evacuate),
                 None => step.ends_drain() && last.is_some_and(|last| self.drains(last, step)),
             };
             if takes_turn
@@ -41,16 +42,35 @@ impl PlanCheck<'_> {
                     format!("{title} concerns copies of data, and does not wait for {other}");
                 self.report(at, text);
             }
-            match disruption {
-                // Copies have moved only when the plan has waited for that.
-                Some(Disruption::Evacuate) => {}
-                Some(disruption) => copies.disrupt(&machine, disruption),
-                None if is_evacuated => copies.disrupt(&machine, Disruption::Evacuate),
-                None => {}
+            // Copies have moved only when the plan has waited for that.
+            let done =
+                disruption.filter(|it| !matches!(it, Disruption::Evacuate | Disruption::Retire));
+            if let Some(done) = done.or(moved) {
+                copies.disrupt(&machine, done);
             }
             if step.ends_drain() {
                 copies.resume(&machine);
             }
+        }
+    }
+
+    /// Primaries are switched away before their replicas are interrupted or given up, and the wait for successors
+    /// follows that. A replica that is half given up is no primary.
+    fn replicas(&mut self, at: usize, observed: &Copies<'_>) {
+        let step = &self.plan.steps[at];
+        let machine = step.resource.machine();
+        let replicas = machine.child("replicas");
+        if step.until == Some(WaitCondition::Replicated) {
+            self.must_follow(at, Verb::Retire, &replicas);
+        }
+        let mut own = observed.replicas_on(&machine);
+        let takes_replicas = match step.data.as_ref().map(|data| data.disruption) {
+            Some(Disruption::Interrupt) => true,
+            Some(Disruption::Retire) => own.all(|it| it.state != ReplicaState::Retiring),
+            _ => false,
+        };
+        if takes_replicas && observed.needs_switchover(&machine, &self.plan.consent) {
+            self.must_follow(at, Verb::SwitchOver, &replicas);
         }
     }
 
@@ -110,6 +130,8 @@ fn least_disruption(step: &Step) -> Option<Disruption> {
         (Verb::Delete, Kind::Machine | Kind::Host) => Some(Disruption::Destroy),
         (Verb::Delete, Kind::StorageNode) => Some(Disruption::Forget),
         (Verb::Evacuate, _) => Some(Disruption::Evacuate),
+        (Verb::SwitchOver, _) => Some(Disruption::SwitchOver),
+        (Verb::Retire, _) => Some(Disruption::Retire),
         (Verb::Drain, _) => Some(Disruption::Interrupt),
         (Verb::Update, Kind::Host) if step.resource.is_system() => Some(Disruption::Interrupt),
         _ => None,

@@ -1,6 +1,6 @@
 //! Why the guard for copies refuses a step, in words for people.
 
-use crate::call::{VolumeSystem, VolumeView};
+use crate::call::{ReplicaState, ReplicaView, VolumeSystem, VolumeView};
 use crate::resource::ResourceId;
 use std::collections::BTreeSet;
 use std::fmt;
@@ -15,6 +15,12 @@ pub enum CopyRefusal {
     Unread(String),
     /// It has the last copy of these volumes, or may have.
     LastCopy(BTreeSet<String>),
+    /// It has these local volumes, which are not known as replicas of a database.
+    OnlyCopy(BTreeSet<String>),
+    /// It has these volumes of replicas of a database, which have to be replaced first.
+    Unmoved(BTreeSet<String>),
+    /// The database with this name cannot do without its replica there now.
+    Database(String, DatabaseRefusal),
     /// Volumes would take no writes.
     Unwritable {
         /// The volumes.
@@ -28,11 +34,66 @@ pub enum CopyRefusal {
     Rebuilding(BTreeSet<String>),
 }
 
+/// Why a database cannot do without a replica now.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum DatabaseRefusal {
+    /// All its replicas are on the machine.
+    Together,
+    /// It has a replica on this machine, which does not work.
+    Down(ResourceId),
+    /// This replica is not current. None: one is missing.
+    Behind(Option<ReplicaView>),
+    /// Its state cannot be relied on, for this cause.
+    Unsettled(String),
+    /// No node could take the successor, for this cause.
+    NoSuccessor(String),
+    /// The replica is the primary.
+    Primary,
+}
+
+impl DatabaseRefusal {
+    fn describe(&self, database: &str) -> String {
+        match self {
+            Self::Together => format!("it has all replicas of the database {database}"),
+            Self::Down(machine) => {
+                format!("the database {database} has a replica on {machine}, which is not ready")
+            }
+            Self::Behind(None) => format!("the database {database} lacks a replica"),
+            Self::Behind(Some(ReplicaView { name, state, .. })) => {
+                let state = match state {
+                    ReplicaState::CatchingUp => "is catching up",
+                    ReplicaState::Retiring => "is being given up",
+                    _ => "is not known to be current",
+                };
+                format!("the replica {name} of the database {database} {state}")
+            }
+            Self::Unsettled(why) => format!("the database {database} is not settled: {why}"),
+            Self::NoSuccessor(why) => {
+                format!("no node can take a new replica of the database {database}: {why}")
+            }
+            Self::Primary => format!("it has the primary of the database {database}"),
+        }
+    }
+}
+
 impl CopyRefusal {
     /// Whether it ends by itself, so that a step can wait for that.
     #[must_use]
     pub fn passes(&self) -> bool {
-        matches!(self, Self::Rebuilding(_))
+        match self {
+            Self::Database(_, DatabaseRefusal::Together | DatabaseRefusal::Down(_)) => false,
+            Self::Rebuilding(_) | Self::Database(..) => true,
+            _ => false,
+        }
+    }
+
+    /// Whether only steps that come before can end it: a replica or a primary has come to the machine.
+    #[must_use]
+    pub fn needs_new_plan(&self) -> bool {
+        matches!(
+            self,
+            Self::Unmoved(_) | Self::Database(_, DatabaseRefusal::Primary)
+        )
     }
 
     /// The refusal, and what the user can do about it.
@@ -41,11 +102,20 @@ impl CopyRefusal {
         let id = machine.as_str();
         let name = id.split_once('/').map_or(id, |(_, name)| name);
         match self {
-            Self::Unread(_) | Self::LastCopy(_) => format!(
+            Self::Unread(_) | Self::LastCopy(_) | Self::Unmoved(_) => format!(
                 "{self}; to give these data up, name {name} or the claims in spec.volumes.mayLose"
+            ),
+            Self::OnlyCopy(_) => format!(
+                "{self}; if its StatefulSet replicates the data, give it the annotation \
+                 quorate.dev/replicas-needed, and Quorate moves one replica at a time; to give these \
+                 data up, name {name} or the claims in spec.volumes.mayLose"
             ),
             Self::Unwritable { .. } => format!(
                 "{self}; to accept that, name {name} or the claims in spec.volumes.mayInterrupt"
+            ),
+            Self::Database(..) => format!(
+                "{self}; to accept the risk, name {name} in spec.volumes.mayInterrupt for a drain, \
+                 or in mayLose for its removal"
             ),
             Self::Rebuilding(_) => self.to_string(),
         }
@@ -59,7 +129,12 @@ impl fmt::Display for CopyRefusal {
                 f,
                 "it may have the last copy of a volume: the storage cannot be read ({cause})"
             ),
-            Self::LastCopy(volumes) => {
+            Self::Unmoved(volumes) => {
+                let volumes = list_names(volumes);
+                write!(f, "it has a replica of a database in {volumes}")
+            }
+            Self::Database(name, refusal) => f.write_str(&refusal.describe(name)),
+            Self::LastCopy(volumes) | Self::OnlyCopy(volumes) => {
                 let volumes = list_names(volumes);
                 write!(f, "it has the last copy of {volumes}")
             }

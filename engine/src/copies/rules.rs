@@ -21,7 +21,14 @@ pub struct Accepted {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Harm {
     LastCopy,
-    Unwritable { left: u32, needed: u32 },
+    /// The same for a volume on one node that is not known as a replica.
+    OnlyCopy,
+    /// It is that of a database's replica, which has not been given up.
+    Unmoved,
+    Unwritable {
+        left: u32,
+        needed: u32,
+    },
     Rebuilding,
 }
 
@@ -39,6 +46,7 @@ impl Copies<'_> {
     ///   be the last one.
     /// - No step takes a volume below the copies that it needs to stay writable.
     /// - No step takes a second copy away while the first is rebuilt.
+    /// - No step takes a replica of a database away unless all others are current.
     ///
     /// # Errors
     /// The worst harm to a volume that `consent` does not allow, with all volumes that it concerns.
@@ -48,11 +56,25 @@ impl Copies<'_> {
         disruption: Disruption,
         consent: &VolumeConsent,
     ) -> Result<Accepted, CopyRefusal> {
+        let mut accepted = Accepted::default();
+        let of_volumes = self.allow_for_volumes((machine, disruption), consent, &mut accepted);
+        let of_databases = self.allow_for_databases((machine, disruption), consent, &mut accepted);
+        let refusals = of_volumes.err().into_iter().chain(of_databases.err());
+        let worst = refusals.min_by_key(CopyRefusal::passes);
+        worst.map_or(Ok(accepted), Err)
+    }
+
+    fn allow_for_volumes(
+        &self,
+        (machine, disruption): (&ResourceId, Disruption),
+        consent: &VolumeConsent,
+        accepted: &mut Accepted,
+    ) -> Result<(), CopyRefusal> {
         let may_lose = Self::is_given_up(machine, consent);
         let may_interrupt = may_lose || names_machine(&consent.may_interrupt, machine);
-        let mut accepted = Accepted::default();
         if let Some(cause) = self.data.unread.as_ref()
             && self.may_hide_copies(machine)
+            && !matches!(disruption, Disruption::SwitchOver | Disruption::Retire)
         {
             let interrupts = disruption == Disruption::Interrupt;
             let is_out = self.impaired.contains_key(machine);
@@ -72,24 +94,26 @@ impl Copies<'_> {
             let lose = may_lose || names_volume(&consent.may_lose, volume);
             let interrupt = lose || may_interrupt || names_volume(&consent.may_interrupt, volume);
             match harm {
-                Harm::LastCopy if lose => accepted.lost.extend(describe_volume(volume)),
+                Harm::LastCopy | Harm::OnlyCopy | Harm::Unmoved if lose => {
+                    accepted.lost.extend(describe_volume(volume));
+                }
                 Harm::Unwritable { .. } if interrupt => {
                     accepted.interrupted.extend(describe_volume(volume));
                 }
                 Harm::Rebuilding if lose => {}
-                Harm::LastCopy | Harm::Unwritable { .. } | Harm::Rebuilding => {
-                    refused.push((harm, volume));
-                }
+                _ => refused.push((harm, volume)),
             }
         }
         let Some(worst) = refused.iter().map(|(harm, _)| *harm).min() else {
-            return Ok(accepted);
+            return Ok(());
         };
         let harmed = refused.iter().filter(|(harm, _)| *harm == worst);
         let volumes = harmed.flat_map(|(_, volume)| describe_volume(volume));
         let volumes = volumes.collect();
         Err(match worst {
             Harm::LastCopy => CopyRefusal::LastCopy(volumes),
+            Harm::OnlyCopy => CopyRefusal::OnlyCopy(volumes),
+            Harm::Unmoved => CopyRefusal::Unmoved(volumes),
             Harm::Unwritable { left, needed } => CopyRefusal::Unwritable {
                 volumes,
                 left,
@@ -117,10 +141,16 @@ impl Copies<'_> {
                 let is_last = !survives && volume.system != VolumeSystem::Local;
                 return (is_last && !volume.unused).then_some(Harm::LastCopy);
             }
-            // Nothing moves a local volume, and a monitor stops before its successor starts.
-            (Disruption::Evacuate, VolumeSystem::Local | VolumeSystem::CephMonitors) => {
-                Disruption::Destroy
+            // Only its database moves the data of a local volume.
+            (Disruption::Evacuate | Disruption::Destroy, VolumeSystem::Local) => {
+                return match self.replica_with(volume, machine) {
+                    Some(replica) => (!self.is_retired(replica)).then_some(Harm::Unmoved),
+                    None => Some(Harm::OnlyCopy),
+                };
             }
+            // A monitor stops before its successor starts.
+            (Disruption::Evacuate, VolumeSystem::CephMonitors) => Disruption::Destroy,
+            (Disruption::SwitchOver | Disruption::Retire, _) => return None,
             (Disruption::Interrupt | Disruption::Destroy, _) => disruption,
         };
         let destroys = disruption == Disruption::Destroy;

@@ -69,7 +69,8 @@ fn verdict(view: &ClusterView, disruption: Disruption, consent: &VolumeConsent) 
         Ok(accepted) if !accepted.interrupted.is_empty() => "interrupted",
         Ok(_) => "yes",
         Err(CopyRefusal::Unread(_)) => "unread",
-        Err(CopyRefusal::LastCopy(_)) => "last",
+        Err(CopyRefusal::LastCopy(_) | CopyRefusal::OnlyCopy(_)) => "last",
+        Err(CopyRefusal::Unmoved(_) | CopyRefusal::Database(..)) => "database",
         Err(CopyRefusal::Unwritable { .. }) => "unwritable",
         Err(CopyRefusal::Rebuilding(_)) => "wait",
     }

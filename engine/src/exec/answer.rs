@@ -204,7 +204,9 @@ impl Executor {
         let until = self.planned(step).until;
         matches!(
             until,
-            Some(WaitCondition::Evacuated | WaitCondition::StorageUsable)
+            Some(
+                WaitCondition::Evacuated | WaitCondition::Replicated | WaitCondition::StorageUsable
+            )
         )
     }
 

@@ -4,7 +4,7 @@
 
 use super::stage::StepRequest;
 use super::{EventContext, Executor};
-use crate::call::{ApiError, ClusterView, ErrorClass, Verb};
+use crate::call::{ApiError, ClusterView, ErrorClass, ReplicaState, Verb};
 use crate::copies::{Copies, Disruption, list_names};
 use crate::plan::{Step, WaitCondition};
 use crate::resource::{Kind, ResourceId};
@@ -51,7 +51,16 @@ pub(super) struct DataWait {
     /// The most bytes that were left to copy.
     most: u64,
     /// Fewer were left later.
-    pub(super) has_progressed: bool,
+    has_progressed: bool,
+    /// A database on its machine was filling a replica when it last asked. It need not say how much is left.
+    is_catching_up: bool,
+}
+
+impl DataWait {
+    /// Whether data are moving, so that the next plan should go on waiting.
+    pub(super) fn may_end(self) -> bool {
+        self.has_progressed || self.is_catching_up
+    }
 }
 
 impl Executor {
@@ -101,6 +110,10 @@ impl Executor {
                 }
                 true
             }
+            Err(refusal) if refusal.needs_new_plan() => {
+                self.postpone(step, context);
+                false
+            }
             Err(refusal) => {
                 let why = (ErrorClass::Refused, refusal.to_string());
                 self.wait_for_data(step, StepRequest::ReadCluster, why, view, context);
@@ -130,10 +143,10 @@ impl Executor {
         context: &mut EventContext<'_>,
     ) {
         let planned = self.planned(step);
+        let machine = planned.resource.machine();
         let left = match planned.until {
-            Some(WaitCondition::Evacuated) => {
-                Copies::of(view).evacuation_left(&planned.resource.machine())
-            }
+            Some(WaitCondition::Evacuated) => Copies::of(view).evacuation_left(&machine),
+            Some(WaitCondition::Replicated) => Copies::of(view).replication_left(&machine),
             _ => view
                 .data
                 .unusable
@@ -168,8 +181,11 @@ impl Executor {
             0 => why,
             bytes => format!("{why}; {} left to copy", rounded(bytes)),
         };
+        let (machine, copies) = (self.planned(step).resource.machine(), Copies::of(view));
+        let mut replicas = copies.databases_on(&machine).flat_map(|it| &it.replicas);
         let state = &mut self.steps[step as usize];
         let wait = state.data_wait.get_or_insert_default();
+        wait.is_catching_up = replicas.any(|it| it.state == ReplicaState::CatchingUp);
         wait.has_progressed |= bytes < wait.most;
         wait.most = wait.most.max(bytes);
         state.failures = 0;

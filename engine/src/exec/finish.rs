@@ -62,7 +62,7 @@ impl Executor {
     /// The step has used up its time.
     pub(super) fn expire(&mut self, step: u32, context: &mut EventContext<'_>) {
         let wait = self.steps[step as usize].data_wait;
-        if wait.is_some_and(|wait| wait.has_progressed) {
+        if wait.is_some_and(|wait| wait.may_end()) {
             return self.postpone(step, context);
         }
         if self.planned(step).adapter == AdapterId::Cluster {

@@ -2,7 +2,10 @@
 //!
 //! Where copies are is an assumption: evenly over the workers, and apart as the storage would keep them.
 
-use crate::call::{CopyState, CopyView, DataView, StorageNodeView, VolumeSystem, VolumeView};
+use crate::call::{
+    CopyState, CopyView, DataView, DatabaseView, ReplicaState, ReplicaView, StorageNodeView,
+    VolumeSystem, VolumeView,
+};
 use crate::manifest::{CEPH_MONITORS, Domain, NodePool, Role, Storage, StorageEngine};
 use crate::quorum::quorum;
 use crate::topology::{Node, Topology};
@@ -24,11 +27,12 @@ pub(super) fn assumed_data(topology: &Topology) -> DataView {
     let storage = spec.storage.as_ref();
     let (system, wanted, needed) = copies_of(storage);
     let spread = storage.map_or(Domain::Node, |storage| storage.spread);
-    let mut volumes = Vec::new();
+    let (mut volumes, mut databases) = (Vec::new(), Vec::new());
     for workload in &spec.workloads {
         let Some(data) = workload.data.filter(|_| !workers.is_empty()) else {
             continue;
         };
+        let first = volumes.len();
         for pod in 0..workload.replicas.min(MOST_PODS) {
             let name = format!("{}-{pod}", workload.name);
             volumes.push(VolumeView {
@@ -42,7 +46,11 @@ pub(super) fn assumed_data(topology: &Topology) -> DataView {
                 copies: place(&workers, volumes.len(), wanted, spread),
             });
         }
+        if storage.is_none() && data.replication.is_some() && workload.replicas > 1 {
+            databases.push(database(&workload.name, &volumes[first..]));
+        }
     }
+    databases.sort_by(|a, b| a.name.cmp(&b.name));
     if system == VolumeSystem::Ceph && !workers.is_empty() {
         let workers = workers_that(&NodePool::takes_pods);
         let mut copies = place(&workers, 0, CEPH_MONITORS, spread);
@@ -73,7 +81,29 @@ pub(super) fn assumed_data(topology: &Topology) -> DataView {
             .map(node)
             .collect(),
         volumes,
+        databases,
         ..DataView::default()
+    }
+}
+
+/// A healthy database with a replica in each of these local volumes. The first one is the primary.
+fn database(workload: &str, volumes: &[VolumeView]) -> DatabaseView {
+    let replica = |(at, volume): (usize, &VolumeView)| ReplicaView {
+        name: volume.name.clone(),
+        machine: volume.copies[0].machine.clone(),
+        volumes: vec![volume.name.clone()],
+        state: match at {
+            0 => ReplicaState::Primary,
+            _ => ReplicaState::Current,
+        },
+        no_successor: None,
+    };
+    DatabaseView {
+        name: format!("default/{workload}"),
+        wanted: volumes.len() as u32,
+        needed: 1,
+        unsettled: None,
+        replicas: volumes.iter().enumerate().map(replica).collect(),
     }
 }
 

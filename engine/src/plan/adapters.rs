@@ -58,6 +58,8 @@ pub(super) fn member_change(verb: Verb, id: &ResourceId) -> Option<MemberChange>
         | Verb::Restart
         | Verb::Evacuate
         | Verb::Evict
-        | Verb::Detach => None,
+        | Verb::Detach
+        | Verb::SwitchOver
+        | Verb::Retire => None,
     }
 }

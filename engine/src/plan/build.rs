@@ -8,6 +8,7 @@ mod backends;
 mod certificates;
 mod cluster_services;
 mod data;
+mod databases;
 mod drains;
 mod failover;
 mod filters;
@@ -92,6 +93,7 @@ pub fn plan(desired: &Desired, observed: &Observation) -> Plan {
     // New certificate authorities and reboots come when nothing else is to be done.
     build.replace_authorities();
     build.maintain_machines();
+    build.switch_primaries_away();
     build.finish()
 }
 

@@ -26,8 +26,8 @@ pub(super) fn predict(
     let mut copies = before.clone();
     for step in &mut plan.steps {
         let machine = step.resource.machine();
-        if step.until == Some(WaitCondition::Evacuated) {
-            copies.disrupt(&machine, Disruption::Evacuate);
+        if let Some(ended) = step.until.and_then(WaitCondition::ends) {
+            copies.disrupt(&machine, ended);
         }
         // A node may get a volume at any time.
         let may_have_data =
@@ -63,6 +63,8 @@ pub(super) fn predict(
 fn disruption_of(step: &Step, removed: bool) -> Option<Disruption> {
     match (step.verb, step.kind) {
         (Verb::Evacuate, _) => Some(Disruption::Evacuate),
+        (Verb::SwitchOver, _) => Some(Disruption::SwitchOver),
+        (Verb::Retire, _) => Some(Disruption::Retire),
         (Verb::Delete, Kind::StorageNode) => Some(Disruption::Forget),
         (Verb::Drain, _)
         | (Verb::Delete, Kind::Machine | Kind::Host | Kind::Worker | Kind::ControlPlane)

@@ -233,6 +233,21 @@ impl PlanDraft {
         self.edge(later, earlier, StepEdge::Settled);
     }
 
+    /// Lets `new` wait for all that a step waits for, and the step for `new`.
+    pub(super) fn insert_before(&mut self, step: StepRef, new: StepRef) {
+        let edges = self.graph.edges_directed(step, Direction::Incoming);
+        let edges: Vec<_> = edges.map(|it| (it.source(), *it.weight())).collect();
+        for (earlier, how) in edges {
+            self.edge(new, earlier, how);
+        }
+        self.after(step, new);
+    }
+
+    /// All steps, in the order in which they were added.
+    pub(super) fn steps(&self) -> impl Iterator<Item = (StepRef, &Step)> {
+        self.graph.node_indices().map(|at| (at, &self.graph[at]))
+    }
+
     /// The edge between two steps, which is added with this weight if there is none. A step does
     /// not wait for itself.
     fn edge(&mut self, later: StepRef, earlier: StepRef, weight: StepEdge) -> Option<EdgeIndex> {

@@ -34,6 +34,7 @@ pub fn expected_duration(verb: Verb, kind: Kind) -> Span {
         // A pod starts on every node.
         (Verb::Create | Verb::Update, Kind::ClusterDns) => 10,
         (Verb::Drain, _) => 60,
+        (Verb::SwitchOver | Verb::Retire, _) => 15,
         (Verb::Start | Verb::Restart, _) => 3,
         (Verb::Evacuate | Verb::Evict | Verb::Detach, _)
         | (Verb::Create | Verb::Update, Kind::StorageNode) => 2,
@@ -60,7 +61,7 @@ pub fn deadline(verb: Verb, kind: Kind) -> Span {
         (Verb::Create, Kind::Machine) => 20,
         (Verb::Create | Verb::Update, Kind::Host) => 20,
         // Others allow a drain 15 min (kOps) or 30 min (Claudie).
-        (Verb::Drain, _) => 15,
+        (Verb::Drain | Verb::SwitchOver | Verb::Retire, _) => 15,
         _ => 10,
     };
     Span::from_secs(minutes * 60)
@@ -74,7 +75,7 @@ pub fn reversibility(verb: Verb, kind: Kind) -> Reversibility {
         (Verb::Delete, Kind::Machine | Kind::Host | Kind::StoragePool | Kind::StorageNode) => {
             Reversibility::Irreversible
         }
-        (Verb::Init, _) => Reversibility::Irreversible,
+        (Verb::Init | Verb::Retire, _) => Reversibility::Irreversible,
         (
             Verb::RemoveMember
             | Verb::Drain

@@ -200,9 +200,21 @@ pub enum WaitCondition {
     StorageUsable,
     /// The machine is switched off or gone. Else the step fails at once.
     Off,
+    /// The databases that gave up a replica on the machine have all their replicas again. The step reads the cluster.
+    Replicated,
 }
 
 impl WaitCondition {
+    /// The move of data away from a machine whose end this is.
+    #[must_use]
+    pub fn ends(self) -> Option<Disruption> {
+        match self {
+            Self::Evacuated => Some(Disruption::Evacuate),
+            Self::Replicated => Some(Disruption::Retire),
+            _ => None,
+        }
+    }
+
     /// Never 0, which stands for a step that waits for nothing.
     fn fingerprint(self) -> u64 {
         match self {
@@ -212,6 +224,7 @@ impl WaitCondition {
             Self::Evacuated => 4,
             Self::StorageUsable => 5,
             Self::Off => 6,
+            Self::Replicated => 7,
             Self::Elapsed(span) => mix(span.0) | 1 << 63,
         }
     }

@@ -292,6 +292,7 @@ pub const CODES: &[&str] = &[
     "need-ambiguous",
     "needs-in-a-circle",
     "replication-without-replica",
+    "operator-unknown",
     "replication-exceeds-rpo",
     "replication-slower-than-rto",
     "traffic-exceeds-pods",

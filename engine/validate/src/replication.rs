@@ -2,11 +2,13 @@
 //! allow.
 
 use super::view::{ManifestView, with_paths};
-use quorate_engine::diagnostic::Finding;
+use quorate_engine::diagnostic::{Finding, Path};
+use quorate_engine::manifest::Workload;
 
 pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
     let resilience = &view.spec.resilience;
     for (path, workload) in with_paths(view.spec_path("workloads"), &view.spec.workloads) {
+        found.extend(unknown_operator(workload, &view.spec.workloads, &path));
         let Some(replication) = workload.data.and_then(|data| data.replication) else {
             continue;
         };
@@ -55,6 +57,23 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
     }
 }
 
+fn unknown_operator(workload: &Workload, all: &[Workload], path: &Path) -> Option<Finding> {
+    let (name, operator) = (&workload.name, workload.operator.as_ref()?);
+    let (message, fix) = if !workload.is_database() {
+        let message = format!("`{name}` has an operator, but it is not a database");
+        (message, "add `data.replication`, or remove `operator`")
+    } else if operator == name || all.iter().all(|it| it.name != *operator) {
+        let message = format!("the operator `{operator}` of `{name}` is not another workload");
+        (
+            message,
+            "add the operator to `workloads`, or correct its name",
+        )
+    } else {
+        return None;
+    };
+    Some(Finding::error("operator-unknown", &path.field("operator"), message).fix(fix))
+}
+
 #[cfg(test)]
 pub(crate) mod tests {
     use crate::rule_cases::{RuleCase, assert_codes, case};
@@ -86,6 +105,13 @@ pub(crate) mod tests {
             )
             .and_set("/spec/workloads/1/replicas", json!(1))
             .with("workload-single-pod"),
+            case(
+                "operator-unknown",
+                "/spec/workloads/1/operator",
+                json!("none"),
+            ),
+            case("operator-unknown", PLACE, replication("0s", "30s"))
+                .and_set("/spec/workloads/1/operator", json!("none")),
             RuleCase::clean(PLACE, replication("200ms", "15m")).and_set(rpo, json!("200ms")),
         ]
     }

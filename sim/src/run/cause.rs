@@ -123,29 +123,25 @@ impl PlayedRun<'_> {
     /// What the orchestrator waits for, if it is not done in the end.
     fn cause_of_unfinished_work(&self, run: &RunOutcome, from: Time, to: Time) -> Option<RunCause> {
         let since_zero = |time: Time| Time(time.since(self.evidence.zero).0);
-        let notes = run.notes.iter().rev().filter(|note| {
+        let mut notes = run.notes.iter().rev().filter(|note| {
             note.track == TimelineTrack::Engine
                 && (since_zero(from)..=since_zero(to)).contains(&note.at)
         });
-        let mut notes = notes
-            .take_while(|note| !note.text.starts_with("converged"))
-            .peekable();
-        notes.peek()?;
+        notes
+            .next()
+            .filter(|note| !note.text.starts_with("converged"))?;
         let drains = self.evidence.obstacles_within(from, to);
         let drains = drains.filter(|it| matches!(it.obstacle.kind, ObstacleKind::Drain(_)));
         // A drain waits some seconds for each pod, also when all is well.
         if let Some(drain) = likeliest(drains.filter(|it| it.length().times(4) >= to.since(from))) {
             return Some(self.sentence(drain, None));
         }
-        let text = notes.find_map(|note| match note.text.split_once(' ')? {
-            ("holds", what) => Some(format!("Quorate holds {what}")),
-            ("FAILED", what) => Some(format!("Quorate fails to {what}")),
-            _ => note
-                .text
-                .contains(" waits")
-                .then(|| format!("Quorate's step {}", note.text)),
-        });
-        text.map(|text| RunCause { text, place: None })
+        let mut waits = self.evidence.waits.iter();
+        let wait = waits.rfind(|it| it.from <= to && it.to.is_none_or(|end| end >= to))?;
+        Some(RunCause {
+            text: wait.text.clone(),
+            place: None,
+        })
     }
 
     fn cause_of_lost_volume(&self, from: Time, to: Time) -> Option<RunCause> {

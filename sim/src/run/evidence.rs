@@ -108,6 +108,8 @@ pub struct RunEvidence {
     pub crashes: u32,
     /// When the orchestrator found nothing to do.
     pub converged: Vec<Time>,
+    /// Why it was not done, in order of beginning.
+    pub waits: Vec<crate::world::OrchestratorWait>,
     /// When the scenario made a change.
     pub changes: Vec<Time>,
     /// Codes of findings about the manifest.

@@ -182,6 +182,7 @@ fn remove_unused(spec: &mut Cluster) {
         let is_known =
             |need: &String| ["api", "etcd"].contains(&&**need) || workloads.contains(need);
         workload.needs.retain(is_known);
+        workload.operator.take_if(|it| !workloads.contains(it));
     }
     spec.providers
         .retain(|provider| used.contains(&provider.name));

@@ -50,7 +50,7 @@ pub(super) fn failures(cluster: &Cluster) -> Vec<Failure> {
             (cluster, &at(provider)),
             (
                 "provider-left",
-                format!("{provider} left for another provider"),
+                format!("all machines at {provider} moved to a second account"),
             ),
             json!({"at": "5s", "leave": provider}),
         )

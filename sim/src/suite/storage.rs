@@ -78,9 +78,18 @@ fn all_at_once(
     })
 }
 
-/// The time that one disk takes for all copies of the replicated storage.
+/// Whether the data of a workload can move although its volumes are local: one replica is made anew from another.
+pub(crate) fn can_move_replicas(workload: &Workload) -> bool {
+    workload.is_database() && workload.replicas > 1
+}
+
+/// The time that one disk takes for all copies of the data. None if some of them cannot move.
 fn copying(cluster: &Cluster) -> Option<Span> {
-    let copies = u64::from(cluster.storage.as_ref()?.replicas);
+    let mut stateful = cluster.workloads.iter().filter(|it| it.is_stateful());
+    let copies = match &cluster.storage {
+        Some(storage) => u64::from(storage.replicas),
+        None => stateful.all(can_move_replicas).then_some(1)?,
+    };
     let sizes = cluster.workloads.iter();
     let sizes = sizes.filter_map(|it| Some(it.data?.size.0.saturating_mul(it.replicas.into())));
     let bytes = sizes.fold(0, u64::saturating_add).saturating_mul(copies);
@@ -89,12 +98,13 @@ fn copying(cluster: &Cluster) -> Option<Span> {
 
 /// How long an upgrade may wait for the copies on drained nodes to catch up, in whole tens of minutes.
 pub(super) fn catching_up(cluster: &Cluster) -> Span {
-    let seconds = copying(cluster).unwrap_or_default().as_secs() * SLOWER / COMPARED;
+    let copying = copying(cluster).filter(|_| cluster.storage.is_some());
+    let seconds = copying.unwrap_or_default().as_secs() * SLOWER / COMPARED;
     Span::from_secs(seconds - seconds % 600).min(LONGEST_MOVE)
 }
 
-/// The time in which so many machines may leave with their data. None if the data cannot move, as those of local
-/// volumes, or would take too long.
+/// The time in which so many machines may leave with their data. None if the data cannot move, as those of a
+/// local volume without replicas, or would take too long.
 pub(super) fn leaving_time(cluster: &Cluster, has_pods: bool, machines: u64) -> Option<Span> {
     let copying = match has_pods && cluster.workloads.iter().any(Workload::is_stateful) {
         true => copying(cluster).filter(|copying| *copying < LONGEST_MOVE)?,

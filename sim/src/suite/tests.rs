@@ -178,8 +178,9 @@ fn upgrade_may_interrupt_users_of_a_database_and_loses_none_of_its_writes() {
 
 #[test]
 fn provider_is_left_only_if_clients_find_its_new_load_balancers() {
-    let is_left =
-        |manifest| titles(&suite_of(manifest), true).contains(&"htz left for another provider");
+    let is_left = |manifest| {
+        titles(&suite_of(manifest), true).contains(&"all machines at htz moved to a second account")
+    };
     let mut manifest = cluster(THREE_CLOUDS);
     assert!(is_left(manifest.clone()));
     manifest.spec.dns.clear();

@@ -4,7 +4,8 @@
 //! So blocks can run on any number of threads and machines, and give the same runs.
 
 use super::{
-    CHANGING_WORLDS, MOMENT_WORLDS, PROCEDURE_WORLDS, STORAGE_WORLDS, SwarmCorpus, SwarmSeed,
+    CHANGING_WORLDS, DATABASE_WORLDS, MOMENT_WORLDS, PROCEDURE_WORLDS, STORAGE_WORLDS, SwarmCorpus,
+    SwarmSeed,
 };
 use crate::sometimes::Sometimes;
 use quorate_engine::random::Seed;
@@ -59,6 +60,7 @@ impl SwarmBlock {
             MOMENT_WORLDS,
             STORAGE_WORLDS,
             PROCEDURE_WORLDS,
+            DATABASE_WORLDS,
         ];
         let own = self.number + 1 + kinds[(self.number / 2) as usize % kinds.len()];
         parent.map_or(own, |parent| parent.world)
@@ -101,18 +103,18 @@ mod tests {
     #[test]
     fn runs_that_reach_something_new_are_varied_in_their_own_world() {
         let (nothing, new) = (BTreeSet::new(), BTreeSet::from([Sometimes::QuorumLost]));
-        let mut block = SwarmBlock::new(10, &SwarmCorpus::default());
+        let mut block = SwarmBlock::new(12, &SwarmCorpus::default());
         let mut seeds = Vec::new();
         for _ in 0..RUNS_PER_BLOCK {
             let (run, seed) = block.next_run();
-            assert_eq!(run, 161 + seeds.len() as u64);
+            assert_eq!(run, 193 + seeds.len() as u64);
             // The third run reaches a new state.
             let reached = if seeds.len() < 2 { &nothing } else { &new };
             block.learn(&seed, reached);
             seeds.push(seed.to_string());
         }
-        assert_eq!(seeds[..4], ["11.161", "11.162", "11.163", "11.164"]);
-        assert_eq!(seeds[6..8], ["11.163.167", "11.163.168"]);
+        assert_eq!(seeds[..4], ["13.193", "13.194", "13.195", "13.196"]);
+        assert_eq!(seeds[6..8], ["13.195.199", "13.195.200"]);
     }
 
     #[test]

@@ -6,7 +6,8 @@ use super::rest::{broken_member, broken_rest};
 use super::routines::routine;
 use super::storage::{self, MOVING, can_shrink, has_data};
 use super::{
-    SwarmWorld, aims_at_procedures, aims_at_storage, has_moments, is_changing, moments, procedures,
+    SwarmWorld, aims_at_procedures, aims_at_storage, databases, has_moments, is_changing, moments,
+    moves_databases, procedures,
 };
 use crate::run::validate;
 use crate::scenario::{Fault, FaultCondition, Scenario, ScenarioChange, retain_places};
@@ -121,7 +122,10 @@ impl SwarmPlan {
 
     fn draw_storage(world: &SwarmWorld, mut rng: SeededRng) -> Self {
         let lasts = MOVING + Span::from_secs(60 * (1 + rng.below(10)));
-        let routine = storage::routine(world, &mut rng);
+        let routine = match moves_databases(world.number) {
+            true => databases::routine(world, &mut rng),
+            false => storage::routine(world, &mut rng),
+        };
         let count = 1 + rng.below(MOST_FAULTS - 2);
         let mut draws = FaultDraws::new(world, rng, MOVING);
         let own = (0..count).filter_map(|_| draws.fault());

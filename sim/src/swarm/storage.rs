@@ -103,7 +103,7 @@ pub(super) fn without_second_loss<'a>(world: &SwarmWorld, faults: &'a [Fault]) -
 }
 
 /// Pools of workers that the orchestrator creates, and that have no member of etcd.
-fn created_pools(manifest: &Manifest) -> Vec<&NodePool> {
+pub(super) fn created_pools(manifest: &Manifest) -> Vec<&NodePool> {
     let pools = manifest.spec.node_pools.iter();
     let created = pools.filter(|pool| pool.hosts.is_empty() && pool.roles == [Role::Worker]);
     created.filter(|pool| pool.node_range().0 > 0).collect()

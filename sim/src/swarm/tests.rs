@@ -210,3 +210,24 @@ fn workers_leave_under_faults_only_where_their_data_can_follow() {
     );
     assert_eq!(drawn_for_storage(&local).0, ["apply", "upgrade"].into());
 }
+
+#[test]
+fn database_on_local_volumes_moves_in_its_own_worlds() {
+    let mut changes = BTreeSet::new();
+    for (text, number) in MANIFESTS.into_iter().zip(1..) {
+        let world = world(text, DATABASE_WORLDS + number);
+        for faults in 1..=40 {
+            let scenario = world.scenario(&seed(&world, faults));
+            let found = validate(&scenario, world.manifest());
+            assert!(found.is_empty(), "{number}.{faults}: {found:#?}");
+            let spec = &world.manifest().spec;
+            if spec.storage.is_none() && spec.workloads.iter().any(|it| it.is_database()) {
+                changes.extend(scenario.phases[0].changes.iter().map(|it| it.name()));
+            }
+        }
+    }
+    assert!(
+        changes.is_superset(&["replace", "upgrade"].into()),
+        "{changes:?}"
+    );
+}

@@ -1,5 +1,7 @@
 //! No repair or change of workers loses a volume, whatever keeps it.
 
+mod databases;
+
 use crate::passing::passing_runs;
 use quorate_engine::manifest::{self, Manifest};
 use quorate_sim::outcome::RunOutcome;
@@ -116,10 +118,13 @@ fn hanging_worker_is_restarted_and_not_replaced() {
 fn workers_with_local_volumes_are_held_unless_the_manifest_gives_their_data_up() {
     let phases = "{name: p, for: 30m, changes: [{replace: [workers]}]}";
     // Two pods: the third worker has no volume.
-    play(cluster(&LOCAL), phases, &replaced(1));
-    let mut manifest = cluster(&LOCAL);
+    let mut manifest = cluster(&LOCAL[..1]);
+    play(manifest.clone(), phases, &replaced(1));
     manifest.spec.volumes.may_lose = vec!["default/data-orders-1".to_owned()];
-    let run = play(manifest, phases, &replaced(2));
+    // Only replicas elsewhere keep the data of a volume that is given up.
+    let mut database = cluster(&LOCAL);
+    database.spec.volumes = manifest.spec.volumes;
+    let run = play(database, phases, &replaced(2));
     assert_eq!(
         count(&run, "default/data-orders-1 has lost its last copy"),
         1

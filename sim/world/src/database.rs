@@ -101,6 +101,8 @@ pub struct SimDatabase {
     primary: Option<usize>,
     /// Since when the primary is without its lock.
     lost_since: Option<Time>,
+    /// When its operator last could not have known of a loss, or could not have acted.
+    unattended_at: Time,
     /// The primary was shut down in order: the replica that takes over, and when it has all writes.
     switchover: Option<(usize, Time)>,
     history: DatabaseHistory,
@@ -115,6 +117,7 @@ impl SimDatabase {
             copies: Vec::new(),
             primary: None,
             lost_since: None,
+            unattended_at: Time::ZERO,
             switchover: None,
             history: DatabaseHistory::default(),
         }
@@ -136,6 +139,32 @@ impl SimDatabase {
     #[must_use]
     pub fn history(&self) -> &DatabaseHistory {
         &self.history
+    }
+
+    /// Whether a copy had all data when it was last observed.
+    #[must_use]
+    pub fn is_whole(&self, at: usize) -> bool {
+        (self.copies.get(at)).is_some_and(|copy| copy.missing == MissingData::Nothing)
+    }
+
+    /// Whether a replica is fetching data that it lacks.
+    #[must_use]
+    pub fn is_fetching(&self, at: usize) -> bool {
+        (self.copies.get(at)).is_some_and(|copy| copy.whole_at.is_some())
+    }
+
+    /// The primary stops taking writes, and this replica takes over as soon as it has all of them.
+    pub fn switch_over(&mut self, now: Time, next: usize) {
+        if self.serves() && self.is_whole(next) {
+            self.lost_since = Some(now);
+            self.switchover = Some((next, now + self.settings.lag));
+        }
+    }
+
+    /// The operator that promotes replicas does not run, or sees a primary that is ready. The time until a
+    /// failover begins again.
+    pub fn note_unattended(&mut self, now: Time) {
+        self.unattended_at = now;
     }
 
     /// A replica has lost its volume, and has to get all data again.
@@ -221,7 +250,7 @@ impl SimDatabase {
             return None;
         }
         let since = *self.lost_since.get_or_insert(now);
-        if now.since(since) < self.settings.failover {
+        if now.since(since.max(self.unattended_at)) < self.settings.failover {
             return None;
         }
         let is_whole = |at: &usize| self.copies[*at].missing == MissingData::Nothing;

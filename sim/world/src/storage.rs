@@ -22,6 +22,7 @@ mod view;
 mod volumes;
 
 pub use env::{NodeCondition, StorageEnv, StorageNote, VolumeId, VolumeUse};
+pub(crate) use losses::volume_name;
 pub use losses::{DiskLoss, LostData};
 pub use nodes::{COPY_RATE, StorageNodeSpec};
 pub use replicas::COMPARED;

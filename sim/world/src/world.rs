@@ -48,7 +48,7 @@ mod writes;
 
 pub use clients::ClientSite;
 pub use cluster::EtcdRestore;
-pub use driver::CrashPoint;
+pub use driver::{CrashPoint, OrchestratorWait};
 pub use figures::MEASURED;
 pub use monitor::{Invariant, InvariantViolation, WorldMonitor};
 pub use routes::{AppliedFault, FaultError, WorldSettings};

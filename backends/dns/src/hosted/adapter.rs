@@ -232,7 +232,9 @@ impl<A: HostedZoneApi> HostedAdapter<A> {
             | Verb::Restart
             | Verb::Evacuate
             | Verb::Evict
-            | Verb::Detach => Err(unsupported_verb(call.verb)),
+            | Verb::Detach
+            | Verb::SwitchOver
+            | Verb::Retire => Err(unsupported_verb(call.verb)),
         }
     }
 }

@@ -61,6 +61,7 @@ impl PlanProgress {
             Some(WaitCondition::Evacuated | WaitCondition::StorageUsable) => {
                 "the storage".to_owned()
             }
+            Some(WaitCondition::Replicated) => "the new replica".to_owned(),
             Some(WaitCondition::MeshChanged) | None if is_asking => format!("an answer of {who}"),
             Some(WaitCondition::MeshChanged) | None if part.last_error.is_some() => {
                 "its next attempt".to_owned()

@@ -41,7 +41,9 @@ impl ChangeKind {
             | Verb::Drain
             | Verb::Evacuate
             | Verb::Evict
-            | Verb::Detach => None,
+            | Verb::Detach
+            | Verb::SwitchOver
+            | Verb::Retire => None,
         }
     }
 }

@@ -40,6 +40,7 @@ pub(super) fn add_to(entry: &mut Workload, read: Workload, at: usize, found: &mu
         data: read.data.and(entry.data).or(read.data),
         traffic: entry.traffic.take(),
         needs: std::mem::take(&mut entry.needs),
+        operator: entry.operator.take(),
         min_available: entry.min_available.or(read.min_available),
         growth: entry.growth,
         ..read

@@ -4,6 +4,7 @@ use super::world::{TestWorld, fine};
 use super::{executor, initialised, limits, plan, provider, step};
 use crate::call::{AdapterId, ClusterView, ErrorClass, Verb, VolumeSystem};
 use crate::copies::Disruption;
+use crate::copies::databases::tests::database;
 use crate::copies::tests::{cluster, worker};
 use crate::exec::PlanSummary;
 use crate::plan::{DataEffect, Plan, Step, WaitCondition};
@@ -202,4 +203,40 @@ fn plan_waits_until_the_storage_can_make_a_volume() {
     let (summary, world) = drive(&plan(vec![wait]), shows);
     assert!(summary.complete());
     assert!((100..130).contains(&Span(world.now.0).as_secs()));
+}
+
+fn on_replicas(verb: Verb, after: &[u32]) -> Step {
+    step(worker(1).child("replicas"), verb, AdapterId::Cluster, after)
+}
+
+#[test]
+fn replica_is_given_up_only_when_the_others_are_current() {
+    let retire = guarded(on_replicas(Verb::Retire, &[]), Disruption::Retire);
+    let shows = |seconds| database(if seconds < 300 { "CPL" } else { "CPC" });
+    let (summary, world) = drive(&plan(vec![retire]), shows);
+    assert!(summary.complete());
+    assert!((300..340).contains(&Span(world.calls.last().unwrap().at.0).as_secs()));
+}
+
+#[test]
+fn machine_waits_for_a_successor_that_catches_up_and_not_for_one_that_is_missing() {
+    let wait = Step {
+        until: Some(WaitCondition::Replicated),
+        ..on_replicas(Verb::Read, &[])
+    };
+    let steps = plan(vec![wait, delete(1, &[0])]);
+    let (summary, _) = drive(&steps, |_| database("RPCL"));
+    assert!(summary.postponed && summary.failed.is_empty());
+    let (summary, _) = drive(&steps, |_| database("RPC"));
+    assert!(summary.failed[0].1.detail.ends_with("lacks a replica"));
+    assert!(drive(&steps, |_| database("RPCC")).0.complete());
+}
+
+#[test]
+fn replica_or_primary_that_has_come_to_a_machine_needs_a_new_plan() {
+    for (step, workers) in [(delete(1, &[]), "CPC"), (drain(1), "PCC")] {
+        let (summary, world) = drive(&plan(vec![step]), move |_| database(workers));
+        assert!(summary.postponed);
+        assert_eq!(world.calls.len(), 1, "only the question");
+    }
 }

@@ -16,7 +16,7 @@ use std::collections::BTreeMap;
 /// What the rules for data share.
 pub(super) struct DataPlan<'a> {
     /// The copies as observed; none if the cluster did not answer.
-    copies: Option<Copies<'a>>,
+    pub(super) copies: Option<Copies<'a>>,
     /// The same after the removals of this plan.
     after_removals: Option<Copies<'a>>,
     /// Machines that are no longer desired and stay for their data, with the reason.
@@ -54,7 +54,8 @@ impl PlanBuilder<'_> {
 
     /// Why a machine may not be drained for an upgrade, which comes before all removals.
     pub(super) fn reason_not_to_drain(&self, machine: &ResourceId) -> Option<String> {
-        self.reason_not_to_interrupt(self.data.copies.as_ref()?, machine)
+        let why = self.reason_not_to_interrupt(self.data.copies.as_ref()?, machine);
+        why.or_else(|| self.reason_to_drain_later(machine))
     }
 
     /// Why a machine may not be rebooted, which comes after them.
@@ -82,16 +83,21 @@ impl PlanBuilder<'_> {
                 continue;
             }
             let mut after = copies.clone();
+            let mut unmovable = None;
+            if copies.has_replicas_to_move(&machine, consent) {
+                unmovable = self.reason_not_to_move(&copies, &machine);
+                after.disrupt(&machine, Disruption::Retire);
+            }
             let mut steps = evacuation.into_iter().chain([Disruption::Destroy]);
             let refusal = steps.find_map(|disruption| {
                 let refusal = after.allow(&machine, disruption, consent).err();
                 after.disrupt(&machine, disruption);
                 refusal.filter(|refusal| !refusal.passes())
             });
-            match refusal {
+            match unmovable.or_else(|| Some(refusal?.with_way_out(&machine))) {
                 None => copies = after,
-                Some(refusal) => {
-                    let why = format!("it is not removed: {}", refusal.with_way_out(&machine));
+                Some(why) => {
+                    let why = format!("it is not removed: {why}");
                     self.data.kept.insert(machine, why);
                 }
             }
@@ -162,6 +168,7 @@ impl PlanBuilder<'_> {
     /// Finishes what earlier plans have begun in the storage: it takes back machines that are desired again,
     /// and forgets those that are gone.
     pub(super) fn storage_nodes(&mut self) {
+        self.finish_retirements();
         let Some(copies) = self.data.copies.clone() else {
             return;
         };

@@ -53,7 +53,7 @@ impl PlanBuilder<'_> {
         let reset = self.hosts_to_reset();
         let reset = reset.map(|id| (RemovalMethod::Reset, id.clone()));
         let mut leaving: Vec<_> = deleted.chain(reset).collect();
-        leaving.sort_by_key(|(_, machine)| !self.is_given_up(machine));
+        leaving.sort_by_cached_key(|(_, it)| (!self.is_given_up(it), self.leaving_rank(it)));
         leaving
     }
 
@@ -148,10 +148,12 @@ impl PlanBuilder<'_> {
         let mut before = self.successor_steps(machine);
         before.extend(self.draft.step_reaching(&removed));
         let mut first = None;
-        if let Some((begin, evacuated)) = self.evacuate(machine) {
-            self.after_arrivals(begin, &before, earlier);
-            first = Some(begin);
-            before.push(evacuated);
+        for move_data in [Self::move_replicas, Self::evacuate] {
+            if let Some((begin, moved)) = move_data(self, machine) {
+                self.after_arrivals(begin, &before, earlier);
+                first = first.or(Some(begin));
+                before.push(moved);
+            }
         }
         if let Some((begin, node_deleted)) = self.leave_kubernetes(machine, &before, earlier) {
             first = first.or(Some(begin));

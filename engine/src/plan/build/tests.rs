@@ -14,6 +14,7 @@ use std::sync::Arc;
 mod backends;
 mod cluster_dns;
 mod data;
+mod databases;
 mod drains;
 mod explanations;
 mod filters;

@@ -135,6 +135,7 @@ impl ModelRun<'_> {
             lost_volumes: monitor.lost_volumes().to_vec(),
             crashes: world.crashes(),
             converged: monitor.converged().to_vec(),
+            waits: world.orchestrator_waits().to_vec(),
             findings: self.prepared.finding_codes.clone(),
             pods_missing: self.pods_missing(),
             databases: self.databases(),

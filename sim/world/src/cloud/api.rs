@@ -162,7 +162,9 @@ impl SimCloud {
             | Verb::Drain
             | Verb::Evacuate
             | Verb::Evict
-            | Verb::Detach => invalid(format!("a provider cannot {}", call.verb)),
+            | Verb::Detach
+            | Verb::SwitchOver
+            | Verb::Retire => invalid(format!("a provider cannot {}", call.verb)),
         }
     }
 }

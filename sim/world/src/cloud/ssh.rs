@@ -262,7 +262,9 @@ fn work_time(runtime: &MachineRuntime, call: &Call) -> Result<LognormalTime, Api
             | Verb::Restart
             | Verb::Evacuate
             | Verb::Evict
-            | Verb::Detach,
+            | Verb::Detach
+            | Verb::SwitchOver
+            | Verb::Retire,
             _,
         ) => invalid(format!("a machine cannot {}", call.verb)),
     }

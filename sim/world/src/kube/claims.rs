@@ -6,7 +6,7 @@ use super::pod::{PodId, PodPhase};
 use super::workload::WorkloadId;
 use super::{KubeEnv, SimKube};
 use crate::ids::EndpointId;
-use quorate_engine::placement::{NodeSelector, NodeSelectorTerm, Requirement};
+use quorate_engine::placement::{Node, NodeSelector, NodeSelectorTerm, Requirement};
 
 /// What the volumes of a workload mean for its pods.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
@@ -101,6 +101,57 @@ impl SimKube {
             self.workload_mut(workload).volumes[slot as usize].node = None;
             self.work.schedule = true;
             self.queue_follow_ups(g);
+        }
+    }
+
+    /// The pod that uses each volume of a workload.
+    pub fn claimants(&self, workload: WorkloadId) -> impl Iterator<Item = Option<PodId>> {
+        let volumes = &self.workloads[usize::from(workload.0)].volumes;
+        volumes.iter().map(|volume| volume.claimed)
+    }
+
+    /// Deletes the claim of a local volume, and the pod that uses it. False while that pod is still on its node.
+    pub fn delete_claim<G: KubeEnv>(&mut self, g: &mut G, workload: WorkloadId, slot: u32) -> bool {
+        let claimant = self.claimants(workload).nth(slot as usize).flatten();
+        let Some(id) = claimant.filter(|id| self.pods[id].node.is_some()) else {
+            self.unbind_volume(g, workload, slot);
+            return true;
+        };
+        if !self.pods[&id].terminating {
+            self.delete_pod(g, id);
+            self.queue_follow_ups(g);
+        }
+        false
+    }
+
+    /// The machines that could take a pod with a new volume, if the one with this volume were gone and the node of
+    /// that were cordoned.
+    ///
+    /// # Errors
+    /// Why none could.
+    pub fn successor_nodes(
+        &self,
+        workload: WorkloadId,
+        slot: u32,
+        from: EndpointId,
+    ) -> Result<Vec<EndpointId>, String> {
+        let mut scheduler = self.scheduler();
+        if let Some(node) = self.node(from).map(|node| node.id) {
+            let mut cordoned = Node::clone(scheduler.node(node));
+            cordoned.unschedulable = true;
+            scheduler.update_node(node, cordoned);
+            let claimant = self.claimants(workload).nth(slot as usize).flatten();
+            if let Some(id) = claimant.filter(|id| self.pods[id].node == Some(from)) {
+                scheduler.unbind(self.scheduled(id), node);
+            }
+        }
+        let template = self.workloads[usize::from(workload.0)].template;
+        let nodes = scheduler.nodes();
+        let fitting = nodes.filter(|node| scheduler.fits(template, *node).is_ok());
+        let machines: Vec<_> = fitting.map(|node| self.machines[node.0]).collect();
+        match machines.is_empty() {
+            true => Err(scheduler.explain(template).to_string()),
+            false => Ok(machines),
         }
     }
 

@@ -170,6 +170,6 @@ impl SimStorage {
 }
 
 /// The name of a PersistentVolume.
-pub(super) fn volume_name(id: VolumeId) -> String {
+pub(crate) fn volume_name(id: VolumeId) -> String {
     format!("pvc-{}-{}", id.workload, id.slot)
 }

@@ -183,7 +183,9 @@ impl SimCluster {
             | Verb::Restart
             | Verb::Evacuate
             | Verb::Evict
-            | Verb::Detach => {
+            | Verb::Detach
+            | Verb::SwitchOver
+            | Verb::Retire => {
                 panic!("{} {} is not for the cluster", call.verb, call.target)
             }
         }

@@ -2,6 +2,8 @@
 //!
 //! Only observes the world: the model in `database` decides which copy is the primary.
 
+mod view;
+
 use super::api_servers::pod_reaches_api;
 use super::env::KubeReadEnv;
 use super::events::WorldEvent;
@@ -9,12 +11,12 @@ use super::shared::SharedState;
 use crate::database::{DatabaseHistory, DatabaseSettings, SimDatabase};
 use crate::etcd::SimEtcd;
 use crate::ids::EndpointId;
-use crate::kube::{PodId, RunningContainer, SimKube, WorkloadId};
+use crate::kube::{PodId, PodProgress, RunningContainer, SimKube, WorkloadId};
 use crate::net::FlowLimits;
 use crate::timeline::TimelineTrack;
 use quorate_engine::manifest::Workload;
 use quorate_engine::time::Span;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// How often the holder of the lock is checked.
 const INTERVAL: Span = Span::from_secs(1);
@@ -23,7 +25,13 @@ const INTERVAL: Span = Span::from_secs(1);
 #[derive(Debug, Clone)]
 pub(super) struct WorldDatabase {
     name: String,
-    model: SimDatabase,
+    /// The name of the workload that promotes its replicas, if they do not do that themselves.
+    operator: Option<String>,
+    pub(super) model: SimDatabase,
+    /// The volumes that the orchestrator has marked to be given up.
+    pub(super) retiring: BTreeSet<u32>,
+    /// Those that it has given up, each with the machine that had it.
+    pub(super) retired: BTreeSet<(EndpointId, u32)>,
     /// The pod of the primary when it last ran, with its machine.
     primary_pod: Option<(EndpointId, PodId)>,
 }
@@ -37,6 +45,10 @@ impl WorldDatabase {
     /// Whether the primary takes requests.
     pub(super) fn serves(&self) -> bool {
         self.model.serves()
+    }
+
+    fn replica_name(&self, slot: u32) -> String {
+        format!("{}-{slot}", self.name)
     }
 
     fn observe(
@@ -96,6 +108,14 @@ impl WorldDatabases {
         self.0.get(&workload)
     }
 
+    pub(super) fn get_mut(&mut self, workload: WorkloadId) -> &mut WorldDatabase {
+        self.0.get_mut(&workload).expect("it is a database")
+    }
+
+    pub(super) fn workloads(&self) -> impl Iterator<Item = WorkloadId> {
+        self.0.keys().copied()
+    }
+
     /// Whether a volume is that of a replica whose primary takes requests.
     pub(super) fn has_primary(&self, workload: WorkloadId, slot: u32) -> bool {
         let model = self.get(workload).map(|database| &database.model);
@@ -129,7 +149,10 @@ impl WorldDatabases {
         }
         let database = WorldDatabase {
             name: workload.name.clone(),
+            operator: workload.operator.clone(),
             model: SimDatabase::new(settings),
+            retiring: BTreeSet::new(),
+            retired: BTreeSet::new(),
             primary_pod: None,
         };
         self.0.insert(id, database);
@@ -149,6 +172,18 @@ impl WorldDatabases {
     ) {
         shared.after(INTERVAL, WorldEvent::ObserveDatabases);
         for (workload, database) in &mut self.0 {
+            let operator = database.operator.as_ref().and_then(|it| kube.workload(it));
+            if let Some(operator) = operator {
+                let env = KubeReadEnv { shared };
+                let acts = (kube.containers(&env, operator))
+                    .any(|it| pod_reaches_api(etcd, shared, it.machine));
+                let primary = database.primary_pod.map(|(_, pod)| pod);
+                let looks_ready = (kube.pod_statuses(*workload))
+                    .any(|it| Some(it.pod) == primary && it.progress == PodProgress::Ready);
+                if looks_ready || !acts {
+                    database.model.note_unattended(shared.now());
+                }
+            }
             let copies = connected_copies(shared, kube, etcd, *workload);
             database.observe(shared, &copies, kube.counts(*workload).desired as usize);
         }

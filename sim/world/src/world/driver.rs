@@ -7,6 +7,9 @@
 
 mod lifecycle;
 mod notices;
+mod waits;
+
+pub use waits::OrchestratorWait;
 
 pub(super) use notices::unsound_text;
 
@@ -86,6 +89,7 @@ pub(crate) struct SimDriver {
     converged_at: Option<Time>,
     /// The last plan holds some resources, or only switches a machine on and leaves the rest to the next one.
     holds_some: bool,
+    pub(super) waits: waits::OrchestratorWaits,
     crashes: u32,
     /// It ran when its place was lost, and starts when that is back.
     awaits_place: bool,
@@ -109,6 +113,7 @@ impl SimDriver {
             ending: None,
             converged_at: None,
             holds_some: false,
+            waits: waits::OrchestratorWaits::default(),
             crashes: 0,
             awaits_place: false,
             contract: Contract::default(),

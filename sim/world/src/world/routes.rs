@@ -11,6 +11,7 @@ mod nodes;
 mod notes;
 mod orchestrator;
 mod questions;
+mod replicas;
 mod setup;
 mod storage;
 mod with_env;

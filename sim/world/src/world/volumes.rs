@@ -10,6 +10,7 @@ impl WorldView<'_> {
     /// The volumes with their copies, as the cluster shows them.
     pub(super) fn data_view(&self) -> DataView {
         let mut view = self.storage.view(&self.storage_env());
+        view.databases = self.database_views();
         if self.manifest.spec.moves_volumes_with_proof() {
             for node in self.kube.views() {
                 let Some(machine) = self.shared.machine(node.machine) else {

@@ -123,6 +123,10 @@ pub struct Workload {
     /// the cluster's etcd. It calls one after the other; if one fails or waits, so does the answer.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub needs: Vec<String>,
+    /// The workload of the operator that promotes a replica of this database. Then `data.replication.failover`
+    /// counts from the moment at which Kubernetes shows the primary as not ready, and a pod of the operator runs.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub operator: Option<String>,
     /// How its pods are kept apart; by default the scheduler only prefers to.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub spread: Option<Spread>,
@@ -156,6 +160,7 @@ impl Workload {
             prefer: None,
             traffic: None,
             needs: Vec::new(),
+            operator: None,
             spread: None,
             min_available: None,
             growth: None,

@@ -44,7 +44,9 @@ impl TestWorld {
             | Verb::Restart
             | Verb::Evacuate
             | Verb::Evict
-            | Verb::Detach => {
+            | Verb::Detach
+            | Verb::SwitchOver
+            | Verb::Retire => {
                 let copies = self.copies.entry(id.clone()).or_default();
                 if copies.is_empty() {
                     copies.push((call.key, self.now));

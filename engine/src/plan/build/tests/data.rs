@@ -62,7 +62,7 @@ pub(super) fn removed(plan: &Plan) -> Vec<String> {
         .collect()
 }
 
-fn upgraded(manifest: &Manifest) -> Manifest {
+pub(super) fn upgraded(manifest: &Manifest) -> Manifest {
     let mut new = manifest.clone();
     let kubernetes = new.spec.kubernetes.as_mut().unwrap();
     (kubernetes.version, kubernetes.upgrade.max_surge) = ("1.36.1".to_owned(), 0);

@@ -3,7 +3,7 @@
 
 use super::data::{break_machine, lose, view};
 use super::*;
-use crate::call::{CopyState, MachineState, MaintenanceReport, VolumeSystem};
+use crate::call::{CopyState, MachineState, MaintenanceReport, ReplicaState, VolumeSystem};
 use crate::random::{Seed, SeededRng};
 use crate::resource::ResourceId;
 use crate::topology::tests::with_data;
@@ -17,6 +17,14 @@ fn cluster(rng: &mut SeededRng) -> Manifest {
     let engine = pick(rng, &[None, Some("longhorn"), Some("rook-ceph")]);
     let mut manifest = with_data(engine, &[("x", pick(rng, &[1, 2, 3])), ("y", 2)]);
     manifest.spec.workloads[0].replicas = pick(rng, &[1, 3]);
+    if rng.below(2) == 0 {
+        let replication = serde_json::from_value(json!({"lag": "0s", "failover": "30s"}));
+        manifest.spec.workloads[0]
+            .data
+            .as_mut()
+            .unwrap()
+            .replication = replication.unwrap();
+    }
     manifest.spec.repair.max_unhealthy = 5;
     let window = json!({"window": {"start": "02:00", "duration": "4h"}});
     manifest.spec.maintenance = serde_json::from_value(window).unwrap();
@@ -42,6 +50,17 @@ fn change(manifest: &mut Manifest, rng: &mut SeededRng) {
 fn damage(observed: &mut Observation, rng: &mut SeededRng) {
     let name = pick(rng, &["x/1", "y/1", "y/2"]);
     let machine = ResourceId::new(format!("shop/{name}"));
+    let states = [
+        ReplicaState::CatchingUp,
+        ReplicaState::Unknown,
+        ReplicaState::Retiring,
+    ];
+    let databases = view(observed).data.databases.iter_mut();
+    for replica in databases.flat_map(|it| &mut it.replicas) {
+        if replica.machine == machine && rng.below(2) == 0 {
+            replica.state = pick(rng, &states);
+        }
+    }
     match rng.below(8) {
         0 => lose(observed, name),
         1 => break_machine(observed, name, None),
@@ -81,11 +100,8 @@ fn assert_data_survive(plan: &Plan, observed: &Observation, seed: u64) -> bool {
         steps.any(|step| step.resource.machine() == *machine && fits(step))
     };
     let is_deleted = |machine| has_step(machine, &Step::removes_machine);
-    let is_evacuated = |machine| {
-        has_step(machine, &|step| {
-            step.until == Some(WaitCondition::Evacuated)
-        })
-    };
+    let databases = observed.cluster().unwrap().data.databases.iter();
+    let replicas: Vec<_> = databases.flat_map(|it| &it.replicas).collect();
     let effects = plan.steps.iter().filter_map(|step| step.data.as_ref());
     let lost: Vec<_> = effects.flat_map(|data| &data.lost).collect();
     let volumes = observed.cluster().unwrap().data.volumes.iter();
@@ -99,8 +115,13 @@ fn assert_data_survive(plan: &Plan, observed: &Observation, seed: u64) -> bool {
                 .filter(|copy| copy.state == CopyState::Good)
         };
         let stays = good().any(|copy| !is_deleted(&copy.machine));
-        let moves =
-            volume.system != VolumeSystem::Local && good().any(|copy| is_evacuated(&copy.machine));
+        let is_replica = replicas.iter().any(|it| it.volumes.contains(&volume.name));
+        let until = match volume.system {
+            VolumeSystem::Local => is_replica.then_some(WaitCondition::Replicated),
+            _ => Some(WaitCondition::Evacuated),
+        };
+        let waits = |step: &Step| until.is_some() && step.until == until;
+        let moves = good().any(|copy| has_step(&copy.machine, &waits));
         let is_told = crate::copies::describe_volume(volume)
             .iter()
             .all(|name| lost.contains(&name));

@@ -9,8 +9,10 @@ use std::collections::BTreeMap;
 impl SimDriver {
     /// Notes how far the engine is, and tells it in the timeline.
     pub(in crate::world) fn on_notice(&mut self, shared: &mut SharedState, notice: &Notice) {
+        let now = shared.now();
         match notice {
             Notice::Converged => {
+                self.waits.planned(now, 0, Vec::new());
                 if self.converged_at.is_none() {
                     self.converged_at = Some(shared.now());
                     shared.note(TimelineTrack::Engine, "converged: nothing to do");
@@ -20,10 +22,12 @@ impl SimDriver {
             Notice::Planned { steps, held } => {
                 self.converged_at = None;
                 self.holds_some = !held.is_empty();
-                note_plan(shared, *steps, held);
+                let held = note_plan(shared, *steps, held);
+                self.waits.planned(now, *steps, held);
             }
             Notice::Started { .. } => {}
             Notice::Finished { step, took, .. } => {
+                self.waits.step_succeeded(now, step);
                 if is_noted(step) {
                     shared.note(
                         TimelineTrack::Engine,
@@ -36,21 +40,25 @@ impl SimDriver {
             } => {
                 if error.class == ErrorClass::Refused {
                     let text = format!("{} waits {after}: {}", short_text(step), error.detail);
+                    self.waits
+                        .step_waits(now, step, format!("Quorate's step {text}"));
                     shared.note_once(TimelineTrack::Engine, text);
                 }
             }
             // A failed read is visible in the steps that are held because of it. Those of the storage wait.
-            Notice::Failed { step, .. } if is_read(step) && !step.ends_with("/storage") => {}
+            Notice::Failed { step, .. } if is_read(step) && !waits_for_data(step) => {}
             Notice::Failed { step, error, .. } => {
-                shared.note(
-                    TimelineTrack::Engine,
-                    format!("FAILED {}: {error}", short_text(step)),
-                );
+                let text = format!("{}: {error}", short_text(step));
+                self.waits
+                    .step_waits(now, step, format!("Quorate fails to {text}"));
+                shared.note(TimelineTrack::Engine, format!("FAILED {text}"));
             }
             Notice::Waiting { step, reason, .. } => {
                 // The amount that is left follows the semicolon, and changes with every answer.
                 let cause = reason.split(';').next().unwrap_or(reason);
                 let text = format!("{} waits: {cause}", short_text(step));
+                self.waits
+                    .step_waits(now, step, format!("Quorate's step {text}"));
                 shared.note_once(TimelineTrack::Engine, text);
             }
             Notice::Postponed { .. } => {}
@@ -76,6 +84,10 @@ impl SimDriver {
     }
 }
 
+fn waits_for_data(step: &str) -> bool {
+    step.ends_with("/storage") || step.ends_with("/replicas")
+}
+
 fn is_read(step: &str) -> bool {
     let verb = step.split(' ').next().unwrap_or_default();
     let reads = [Verb::List, Verb::Await, Verb::Probe, Verb::Read];
@@ -96,6 +108,7 @@ fn is_noted(step: &str) -> bool {
         Verb::Restart,
         Verb::Evacuate,
         Verb::Detach,
+        Verb::Retire,
     ];
     let plain = [Verb::Create, Verb::Delete];
     let is = |verbs: &[Verb]| verbs.iter().any(|v| v.name() == verb);
@@ -116,7 +129,8 @@ fn short_text(text: &str) -> String {
     }
 }
 
-fn note_plan(shared: &mut SharedState, steps: u32, held: &[String]) {
+/// Returns a sentence for each reason for which the plan leaves resources alone.
+fn note_plan(shared: &mut SharedState, steps: u32, held: &[String]) -> Vec<String> {
     if steps > 0 {
         shared.note(TimelineTrack::Engine, format!("plan of {steps} steps"));
     }
@@ -129,13 +143,16 @@ fn note_plan(shared: &mut SharedState, steps: u32, held: &[String]) {
             .or_default()
             .push(short_text(resource));
     }
+    let mut sentences = Vec::new();
     for (reason, resources) in reasons {
         let who = match resources.as_slice() {
             [one] => one.clone(),
             many => format!("{} and {} more", many[0], many.len() - 1),
         };
         shared.note_once(TimelineTrack::Engine, format!("holds {who}: {reason}"));
+        sentences.push(format!("Quorate holds {who}: {reason}"));
     }
+    sentences
 }
 
 /// What is said of a plan that the check refuses.

@@ -49,6 +49,12 @@ impl SimWorld {
         self.view().unrest(&self.monitor)
     }
 
+    /// Why the orchestrator was not done, in order of beginning.
+    #[must_use]
+    pub fn orchestrator_waits(&self) -> &[crate::world::OrchestratorWait] {
+        self.driver.waits.all()
+    }
+
     /// What happened to the database of a workload.
     #[must_use]
     pub fn database_history(&self, workload: WorkloadId) -> Option<&DatabaseHistory> {

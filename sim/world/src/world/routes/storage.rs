@@ -91,6 +91,7 @@ impl SimWorld {
     pub(in crate::world) fn storage_call(&mut self, call: &Call) -> CallResult {
         let (machine, now) = (call.target.machine(), self.shared.now());
         let done = match call.verb {
+            Verb::SwitchOver | Verb::Retire => return self.replica_call(call),
             Verb::Evict | Verb::Detach => {
                 for node in self.shared.endpoints_of(&machine) {
                     self.with_kube(|kube, env| match call.verb {

@@ -2,6 +2,7 @@
 //! volume two writers.
 
 use crate::ids::EndpointId;
+use crate::kube::WorkloadId;
 use crate::storage::{LostData, VolumeId};
 use crate::world::monitor::{Invariant, Observer};
 use crate::world::shared::label;
@@ -32,6 +33,32 @@ impl Observer<'_> {
             self.violate(Invariant::OneWriter, text.clone());
         }
         Some(text)
+    }
+
+    /// The orchestrator gives up the replica of a database with this volume. No acknowledged write may go with it, and
+    /// none may depend on fewer copies than it has to: it is not the primary, and all others have every write.
+    pub(in crate::world) fn check_retirement(&mut self, volume: VolumeId) {
+        let workload = WorkloadId(volume.workload);
+        let Some(model) = self.world.databases.get(workload).map(|it| &it.model) else {
+            return;
+        };
+        let others = self
+            .world
+            .replica_slots(workload)
+            .filter(|it| *it != volume);
+        let whole = others.filter(|it| model.is_whole(it.slot as usize)).count() as u32;
+        let why = if model.primary() == Some(volume.slot as usize) {
+            "it is the primary"
+        } else if whole + 1 < self.world.kube.counts(workload).desired {
+            "another replica lacks writes"
+        } else {
+            return;
+        };
+        let claim = self.world.storage.claim(volume);
+        self.violate(
+            Invariant::Copies,
+            format!("{claim} is given up while {why}"),
+        );
     }
 
     /// With nothing left to do, the storage has forgotten the predecessor of each worker.

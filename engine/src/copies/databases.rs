@@ -1,0 +1,273 @@
+//! The rule for databases that replicate by themselves: one replica at a time is interrupted or given up, never the
+//! primary, and only while all others are current.
+
+use super::consent::{names_machine, names_volume};
+use super::refusal::DatabaseRefusal;
+use super::{Accepted, Copies, CopyRefusal, Disruption, Service};
+use crate::call::{DatabaseView, ReplicaState, ReplicaView, VolumeView};
+use crate::manifest::VolumeConsent;
+use crate::resource::ResourceId;
+
+/// Says whether a machine works. The cluster may show its replicas as current for a while after its end.
+type Works<'a> = &'a dyn Fn(&ResourceId) -> bool;
+
+impl DatabaseView {
+    /// The replica on a machine that is given up next. None if all are gone from there.
+    #[must_use]
+    pub fn next_to_retire(&self, machine: &ResourceId) -> Option<&ReplicaView> {
+        let own = self.living().filter(|it| it.machine == *machine);
+        own.min_by_key(|replica| match replica.state {
+            ReplicaState::Retiring | ReplicaState::Retired => 0,
+            ReplicaState::CatchingUp | ReplicaState::Unknown => 1,
+            ReplicaState::Current => 2,
+            ReplicaState::Primary => 3,
+        })
+    }
+
+    /// Why that replica may not be given up now. An adapter asks this once more right before it deletes a claim.
+    #[must_use]
+    pub fn reason_not_to_retire(&self, machine: &ResourceId) -> Option<String> {
+        let refusal = self.allow_retirement(machine, &|_| true).err()?;
+        Some(CopyRefusal::Database(self.name.clone(), refusal).to_string())
+    }
+
+    fn living(&self) -> impl Iterator<Item = &ReplicaView> {
+        let all = self.replicas.iter();
+        all.filter(|replica| replica.state != ReplicaState::Retired)
+    }
+
+    fn allow_retirement(&self, machine: &ResourceId, works: Works) -> Result<(), DatabaseRefusal> {
+        let Some(replica) = self.next_to_retire(machine) else {
+            return Ok(());
+        };
+        let own = self.living().filter(|it| it.machine == *machine);
+        if own.count() >= self.wanted as usize {
+            return Err(DatabaseRefusal::Together);
+        }
+        self.has_current(1, |other| other.name != replica.name, works)?;
+        match (replica.state, &replica.no_successor) {
+            (ReplicaState::Retiring, _) => Ok(()),
+            (_, Some(why)) => Err(DatabaseRefusal::NoSuccessor(why.clone())),
+            (ReplicaState::Primary, None) => Err(DatabaseRefusal::Primary),
+            (_, None) => Ok(()),
+        }
+    }
+
+    /// Whether the replicas that `count` are current, and are all but `missing` of the wanted ones.
+    fn has_current(
+        &self,
+        missing: u32,
+        counts: impl Fn(&ReplicaView) -> bool,
+        works: Works,
+    ) -> Result<(), DatabaseRefusal> {
+        let counted = || self.living().filter(|replica| counts(replica));
+        let is_current = |it: &&ReplicaView| it.state.is_current() && works(&it.machine);
+        let current = counted().filter(is_current).count() as u32;
+        let wanted = self.wanted.saturating_sub(missing).max(1);
+        if current < wanted {
+            return Err(match counted().find(|it| !works(&it.machine)) {
+                Some(down) => DatabaseRefusal::Down(down.machine.clone()),
+                None => DatabaseRefusal::Behind(counted().find(|it| !is_current(it)).cloned()),
+            });
+        }
+        let unsettled = self.unsettled.clone();
+        unsettled.map_or(Ok(()), |why| Err(DatabaseRefusal::Unsettled(why)))
+    }
+}
+
+impl<'a> Copies<'a> {
+    /// The databases that have a replica on a machine, or had one that is given up.
+    pub fn databases_on(&self, machine: &ResourceId) -> impl Iterator<Item = &'a DatabaseView> {
+        let has_disks = self.service(machine) != Service::Emptied;
+        let all = self.data.databases.iter();
+        all.filter(move |it| has_disks && it.replicas.iter().any(|it| it.machine == *machine))
+    }
+
+    /// The replicas on a machine.
+    pub fn replicas_on(&self, machine: &ResourceId) -> impl Iterator<Item = &'a ReplicaView> {
+        let replicas = self.databases_on(machine).flat_map(|it| &it.replicas);
+        replicas.filter(move |replica| replica.machine == *machine)
+    }
+
+    /// The replica whose data are in a local volume on this machine.
+    pub(super) fn replica_with(
+        &self,
+        volume: &VolumeView,
+        machine: &ResourceId,
+    ) -> Option<&'a ReplicaView> {
+        let mut replicas = self.replicas_on(machine);
+        replicas.find(|replica| replica.volumes.contains(&volume.name))
+    }
+
+    /// Whether a replica is given up, or will be by the steps so far.
+    pub(super) fn is_retired(&self, replica: &ReplicaView) -> bool {
+        replica.state == ReplicaState::Retired || self.replaced.contains(&replica.machine)
+    }
+
+    /// Whether the replicas on a machine that leaves have to move: the manifest does not give all of them up.
+    #[must_use]
+    pub fn has_replicas_to_move(&self, machine: &ResourceId, consent: &VolumeConsent) -> bool {
+        let mut databases = self.databases_on(machine);
+        databases.any(|database| !self.is_named(database, machine, &consent.may_lose))
+    }
+
+    /// Whether a switchover comes before a machine is interrupted. The primary may be anywhere by then. If the
+    /// manifest allows the interruption, it does not depend on a switchover that cannot succeed.
+    #[must_use]
+    pub fn needs_switchover(&self, machine: &ResourceId, consent: &VolumeConsent) -> bool {
+        self.databases_on(machine).any(|database| {
+            let mut others = database.living().filter(|it| it.machine != *machine);
+            let has_candidate = others.any(|it| it.state.is_current() && self.works(&it.machine));
+            self.serving(database, machine) > 0
+                && (has_candidate || !self.may_interrupt(database, machine, consent))
+        })
+    }
+
+    /// Drained machines with a replica that a database on this machine lacks until they take pods again, or are gone.
+    pub fn awaited_machines(&self, machine: &ResourceId) -> impl Iterator<Item = &'a ResourceId> {
+        let replicas = self.databases_on(machine).flat_map(DatabaseView::living);
+        let out = replicas.filter(|it| !it.state.is_current() && !self.is_retired(it));
+        let machines = out.map(|replica| &replica.machine);
+        machines.filter(move |other| *other != machine && self.is_drained(other))
+    }
+
+    /// Why the databases that gave up a replica on this machine are not complete yet.
+    #[must_use]
+    pub fn replication_left(&self, machine: &ResourceId) -> Option<String> {
+        self.databases_on(machine).find_map(|database| {
+            let refusal = database.has_current(0, |_| true, &|it| self.works(it));
+            Some(CopyRefusal::Database(database.name.clone(), refusal.err()?).to_string())
+        })
+    }
+
+    /// Whether a step may do this to the replicas on a machine. Their volumes are guarded like all others.
+    pub(super) fn allow_for_databases(
+        &self,
+        (machine, disruption): (&ResourceId, Disruption),
+        consent: &VolumeConsent,
+        accepted: &mut Accepted,
+    ) -> Result<(), CopyRefusal> {
+        let mut refusals = Vec::new();
+        for database in self.databases_on(machine) {
+            let may_interrupt = self.may_interrupt(database, machine, consent);
+            if let Some(left) = self.too_few_left(database, machine, disruption) {
+                let volumes = [database.name.clone()].into();
+                match may_interrupt {
+                    true => accepted.interrupted.extend(volumes),
+                    false => refusals.push(CopyRefusal::Unwritable {
+                        volumes,
+                        left,
+                        needed: database.needed,
+                    }),
+                }
+            }
+            let is_allowed = match disruption {
+                Disruption::Interrupt | Disruption::SwitchOver => may_interrupt,
+                Disruption::Retire => false,
+                Disruption::Evacuate | Disruption::Destroy | Disruption::Forget => {
+                    self.is_named(database, machine, &consent.may_lose)
+                }
+            };
+            let refusal = self.allow_for(database, machine, disruption).err();
+            let refusal = refusal.filter(|_| !is_allowed);
+            refusals.extend(refusal.map(|why| CopyRefusal::Database(database.name.clone(), why)));
+        }
+        let worst = refusals.into_iter().min_by_key(CopyRefusal::passes);
+        worst.map_or(Ok(()), Err)
+    }
+
+    fn allow_for(
+        &self,
+        database: &DatabaseView,
+        machine: &ResourceId,
+        disruption: Disruption,
+    ) -> Result<(), DatabaseRefusal> {
+        let works = &|it: &ResourceId| self.works(it);
+        let own = || database.replicas.iter().filter(|it| it.machine == *machine);
+        match disruption {
+            Disruption::Forget => Ok(()),
+            Disruption::Retire if !works(machine) && own().any(|it| !self.is_retired(it)) => {
+                Err(DatabaseRefusal::Down(machine.clone()))
+            }
+            Disruption::Retire => database.allow_retirement(machine, works),
+            Disruption::Evacuate | Disruption::Destroy => {
+                // What is given up may still be of use, until its successor has all data.
+                match own().any(|it| it.state == ReplicaState::Retired) {
+                    true => database.has_current(0, |_| true, works),
+                    false => Ok(()),
+                }
+            }
+            Disruption::Interrupt | Disruption::SwitchOver => {
+                if self.serving(database, machine) == 0 {
+                    return Ok(());
+                }
+                let living = own().filter(|it| it.state != ReplicaState::Retired);
+                database.has_current(living.count() as u32, |it| it.machine != *machine, works)?;
+                let has_primary = own().any(|it| it.state == ReplicaState::Primary);
+                match has_primary && disruption == Disruption::Interrupt {
+                    true => Err(DatabaseRefusal::Primary),
+                    false => Ok(()),
+                }
+            }
+        }
+    }
+
+    /// The replicas that are left during a step, if a complete database takes no writes with so few.
+    fn too_few_left(
+        &self,
+        database: &DatabaseView,
+        machine: &ResourceId,
+        disruption: Disruption,
+    ) -> Option<u32> {
+        let serving = self.serving(database, machine);
+        let taken = match disruption {
+            Disruption::Interrupt => serving,
+            Disruption::Retire => serving.min(1),
+            _ => 0,
+        };
+        let left = database.wanted.saturating_sub(taken);
+        (taken > 0 && left < database.needed).then_some(left)
+    }
+
+    /// How many replicas on a machine serve their database now, or may.
+    fn serving(&self, database: &DatabaseView, machine: &ResourceId) -> u32 {
+        let own = database.living().filter(|it| it.machine == *machine);
+        let serving = own.filter(|replica| match self.service(machine) {
+            _ if self.is_retired(replica) || replica.state == ReplicaState::Retiring => false,
+            Service::Up => true,
+            Service::Drained => replica.state.is_current(),
+            Service::Down | Service::Emptied => false,
+        });
+        serving.count() as u32
+    }
+
+    /// Replicas that will be replaced stand for their successors, also after their machine is gone.
+    fn works(&self, machine: &ResourceId) -> bool {
+        matches!(self.service(machine), Service::Up | Service::Drained)
+            || self.replaced.contains(machine)
+    }
+
+    fn may_interrupt(
+        &self,
+        database: &DatabaseView,
+        machine: &ResourceId,
+        consent: &VolumeConsent,
+    ) -> bool {
+        self.is_named(database, machine, &consent.may_interrupt)
+            || self.is_named(database, machine, &consent.may_lose)
+    }
+
+    /// Whether the names have that of the machine, or those of all volumes that a database has there.
+    fn is_named(&self, database: &DatabaseView, machine: &ResourceId, names: &[String]) -> bool {
+        let is_own = |volume: &&VolumeView| {
+            let mut replicas = database.replicas.iter();
+            replicas.any(|replica| replica.volumes.contains(&volume.name))
+        };
+        let mut volumes = self.volumes_on(machine).filter(is_own).peekable();
+        names_machine(names, machine)
+            || (volumes.peek().is_some() && volumes.all(|volume| names_volume(names, volume)))
+    }
+}
+
+#[cfg(test)]
+pub(crate) mod tests;

@@ -1,0 +1,144 @@
+//! The rule for the replicas of databases, case by case.
+
+use super::*;
+use crate::call::{ClusterView, CopyState, CopyView, VolumeSystem};
+use crate::copies::tests::{cluster, worker};
+use Disruption::{Destroy, Interrupt, Retire, SwitchOver};
+
+/// A cluster with the database `shop/db`, which should have three replicas and writes with two. Each letter is a
+/// worker, from 1: it has the `P`rimary, or a replica that is `C`urrent, `L`ags or is `U`nknown. `x` is on a node
+/// that is not ready, `r` is being given up, `R` is given up, and `-` has none.
+pub(crate) fn database(workers: &str) -> ClusterView {
+    let nodes = workers.replace(['r', 'R'], "d");
+    let mut view = cluster(VolumeSystem::Local, (1, 0), &nodes);
+    let volume = view.data.volumes.remove(0);
+    view.data.nodes.clear();
+    let mut replicas = Vec::new();
+    for (number, letter) in (1..).zip(workers.chars()) {
+        let state = match letter {
+            'P' => ReplicaState::Primary,
+            'C' => ReplicaState::Current,
+            'L' => ReplicaState::CatchingUp,
+            'U' | 'x' => ReplicaState::Unknown,
+            'r' => ReplicaState::Retiring,
+            'R' => ReplicaState::Retired,
+            _ => continue,
+        };
+        view.data.volumes.push(VolumeView {
+            name: format!("pv-{number}"),
+            claims: vec![format!("shop/db-{number}")],
+            copies: vec![CopyView {
+                machine: worker(number),
+                state: CopyState::Good,
+            }],
+            ..volume.clone()
+        });
+        replicas.push(ReplicaView {
+            name: format!("db-{number}"),
+            machine: worker(number),
+            volumes: vec![format!("pv-{number}")],
+            state,
+            no_successor: None,
+        });
+    }
+    view.data.databases.push(DatabaseView {
+        name: "shop/db".to_owned(),
+        wanted: 3,
+        needed: 2,
+        unsettled: None,
+        replicas,
+    });
+    view
+}
+
+/// What the guard says about a switchover, a drain, giving the replica up, and a deletion of the first worker.
+fn verdicts(view: &ClusterView, consent: &VolumeConsent) -> String {
+    let verdict = |disruption| match Copies::of(view).allow(&worker(1), disruption, consent) {
+        Ok(_) => "yes",
+        Err(refusal) if refusal.needs_new_plan() => "plan",
+        Err(refusal) if refusal.passes() => "wait",
+        Err(_) => "no",
+    };
+    [SwitchOver, Interrupt, Retire, Destroy]
+        .map(verdict)
+        .join(" ")
+}
+
+#[test]
+fn replica_goes_only_while_all_others_are_current() {
+    for (workers, expected) in [
+        ("CPC", "yes yes yes plan"),
+        ("PCC", "yes plan plan plan"),
+        ("UPC", "yes yes yes plan"),
+        ("CPL", "wait wait wait plan"),
+        ("CPU", "wait wait wait plan"),
+        ("CP-", "wait wait wait plan"),
+        ("CPr", "wait wait wait plan"),
+        ("CPR", "wait wait wait plan"),
+        ("CPRC", "yes yes yes plan"),
+        ("CPx", "no no no plan"),
+        ("xPC", "yes yes no plan"),
+        ("rPC", "yes yes yes plan"),
+        ("rPL", "yes yes wait plan"),
+        ("RPC", "yes yes yes wait"),
+        ("RPCL", "yes yes yes wait"),
+        ("RPCC", "yes yes yes yes"),
+    ] {
+        let found = verdicts(&database(workers), &VolumeConsent::default());
+        assert_eq!(found, expected, "{workers}");
+    }
+}
+
+#[test]
+fn replica_stays_while_its_database_is_unsettled_or_its_successor_has_no_node() {
+    let none = VolumeConsent::default();
+    let mut view = database("CPC");
+    view.data.databases[0].unsettled = Some("a switchover is in progress".to_owned());
+    assert_eq!(verdicts(&view, &none), "wait wait wait plan");
+    let mut view = database("CPC");
+    view.data.databases[0].replicas[0].no_successor = Some("2 nodes have one".to_owned());
+    assert_eq!(verdicts(&view, &none), "yes yes wait plan");
+    assert_eq!(
+        view.data.databases[0]
+            .reason_not_to_retire(&worker(1))
+            .unwrap(),
+        "no node can take a new replica of the database shop/db: 2 nodes have one"
+    );
+}
+
+#[test]
+fn writes_stop_only_with_consent_which_does_not_give_a_replica_up() {
+    let mut consent = VolumeConsent::default();
+    let mut view = database("CP");
+    view.data.databases[0].wanted = 2;
+    assert_eq!(verdicts(&view, &consent), "yes no no plan");
+    consent.may_interrupt.push("shop/db-*".to_owned());
+    assert_eq!(verdicts(&view, &consent), "yes yes yes plan");
+    assert_eq!(verdicts(&database("CPL"), &consent), "yes yes wait plan");
+}
+
+#[test]
+fn two_replicas_on_one_machine_go_one_at_a_time_and_the_primary_last() {
+    let mut view = database("PCC");
+    let database = &mut view.data.databases[0];
+    database.replicas[1].machine = worker(1);
+    assert_eq!(database.next_to_retire(&worker(1)).unwrap().name, "db-2");
+    database.replicas[1].state = ReplicaState::Retired;
+    assert_eq!(
+        database.reason_not_to_retire(&worker(1)).unwrap(),
+        "the database shop/db lacks a replica"
+    );
+}
+
+#[test]
+fn volume_that_is_no_replica_keeps_the_machine_and_says_how_to_declare_it() {
+    let mut view = database("RPCC");
+    view.data.databases[0].replicas[0].volumes.clear();
+    let refusal = Copies::of(&view).allow(&worker(1), Destroy, &VolumeConsent::default());
+    let text = refusal.unwrap_err().with_way_out(&worker(1));
+    assert!(
+        text.starts_with("it has the last copy of shop/db-1"),
+        "{text}"
+    );
+    assert!(text.contains("quorate.dev/replicas-needed"), "{text}");
+}

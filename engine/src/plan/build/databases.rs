@@ -1,0 +1,170 @@
+//! Databases on local volumes: the primary is switched away before a machine is interrupted, and the replicas on a
+//! machine that leaves are replaced one at a time.
+//!
+//! Whether a step may do that now is decided by `crate::copies`.
+
+use super::PlanBuilder;
+use crate::call::{ReplicaState, Verb};
+use crate::copies::{Copies, CopyRefusal, DatabaseRefusal, Disruption};
+use crate::manifest::Role;
+use crate::plan::condition::MachineCondition;
+use crate::plan::draft::StepRef;
+use crate::plan::durations::copy_duration;
+use crate::plan::{Step, WaitCondition};
+use crate::resource::{Kind, ResourceId};
+use std::collections::BTreeMap;
+
+impl PlanBuilder<'_> {
+    /// The place of a machine among those that leave. What was begun is finished first, because the others wait
+    /// for it. Primaries come last, so that each is switched only once.
+    pub(super) fn leaving_rank(&self, machine: &ResourceId) -> u8 {
+        let Some(copies) = &self.data.copies else {
+            return 0;
+        };
+        let has = |state| copies.replicas_on(machine).any(|it| it.state == state);
+        let mut replicas = copies.replicas_on(machine);
+        if !replicas.any(|replica| replica.state != ReplicaState::Retired) {
+            2 * u8::from(has(ReplicaState::Retired))
+        } else if copies.is_drained(machine) {
+            1
+        } else {
+            3 + u8::from(has(ReplicaState::Primary))
+        }
+    }
+
+    /// Why the replicas on a machine that leaves cannot move in this plan.
+    pub(super) fn reason_not_to_move(
+        &self,
+        copies: &Copies<'_>,
+        machine: &ResourceId,
+    ) -> Option<String> {
+        let mut awaited = copies.awaited_machines(machine);
+        if let Some(other) = awaited.find(|other| self.desired.get(other).is_some()) {
+            return Some(waits_for(other));
+        }
+        let consent = &self.desired.topology.manifest.spec.volumes;
+        let refusal = copies.allow(machine, Disruption::Retire, consent).err()?;
+        let lacks_node = matches!(
+            refusal,
+            CopyRefusal::Database(_, DatabaseRefusal::NoSuccessor(_))
+        );
+        let lasts = !refusal.passes() || (lacks_node && !self.room_may_come(copies));
+        lasts.then(|| refusal.with_way_out(machine))
+    }
+
+    /// Why a worker is not drained before another one, which was left drained with a replica of the same database.
+    pub(super) fn reason_to_drain_later(&self, machine: &ResourceId) -> Option<String> {
+        let copies = self.data.copies.as_ref()?;
+        let is_control_plane = self.index.node(machine)?.control_plane;
+        let other = copies.awaited_machines(machine).next();
+        other
+            .filter(|_| !is_control_plane && !copies.is_drained(machine))
+            .map(waits_for)
+    }
+
+    /// Whether a desired worker is about to take pods, or a replica that is on its way may change where the others fit.
+    fn room_may_come(&self, copies: &Copies<'_>) -> bool {
+        let arrives = |id: &ResourceId| {
+            let node = self.index.node(id);
+            !self.condition(id).is_held() && node.is_none_or(|it| !it.ready || it.drained)
+        };
+        let mut workers = self.desired.topology.with_role(Role::Worker);
+        let mut replicas = copies.data().databases.iter().flat_map(|it| &it.replicas);
+        workers.any(|node| arrives(&node.id))
+            || replicas.any(|it| it.state == ReplicaState::Retiring)
+    }
+
+    /// Replaces the replicas on a machine that leaves. Returns the first step of that, and the one that waits until
+    /// their successors have caught up.
+    pub(super) fn move_replicas(&mut self, machine: &ResourceId) -> Option<(StepRef, StepRef)> {
+        let consent = &self.desired.topology.manifest.spec.volumes;
+        let copies = self.data.copies.as_ref();
+        let copies = copies.filter(|copies| copies.has_replicas_to_move(machine, consent))?;
+        let takes = copy_duration(copies.volumes_on(machine).map(|it| it.bytes).sum());
+        let switches = copies.needs_switchover(machine, consent);
+        let names = database_names(copies, machine);
+        let switch = switches.then(|| self.switch_over(machine));
+        let why = format!("its replica of {names} is given up, and made anew on another node");
+        let retire = self.replica_step(Verb::Retire, machine, &why);
+        let why = "until the new replica has caught up";
+        let wait = self.replica_step(Verb::Read, machine, why);
+        self.draft
+            .wait_for_data(wait, WaitCondition::Replicated, takes);
+        self.draft.after(wait, retire);
+        if let Some(switch) = switch {
+            self.draft.after(retire, switch);
+        }
+        Some((switch.unwrap_or(retire), wait))
+    }
+
+    /// Finishes giving up replicas on machines that are desired again. Their claims may be deleted already.
+    pub(super) fn finish_retirements(&mut self) {
+        let Some(copies) = self.data.copies.clone() else {
+            return;
+        };
+        let consent = &self.desired.topology.manifest.spec.volumes;
+        let topology = std::sync::Arc::clone(&self.desired.topology);
+        for machine in topology.nodes.iter().map(|node| &node.id) {
+            let mut replicas = copies.replicas_on(machine);
+            if !replicas.any(|it| it.state == ReplicaState::Retiring)
+                || *self.condition(machine) != MachineCondition::Fine
+            {
+                continue;
+            }
+            let refusal = copies.allow(machine, Disruption::Retire, consent).err();
+            match refusal.filter(|refusal| !refusal.passes()) {
+                Some(refusal) => {
+                    let why = format!("its replica is half given up: {refusal}");
+                    self.draft.hold(&machine.child("replicas"), why);
+                }
+                None => {
+                    let why = "an earlier plan has begun to give up its replica";
+                    let retire = self.replica_step(Verb::Retire, machine, why);
+                    self.take_turn((machine, Disruption::Retire), retire, retire);
+                }
+            }
+        }
+    }
+
+    /// Puts a switchover before the first step that drains or reboots a machine with replicas, whichever rule has
+    /// planned it. Machines that leave have theirs already.
+    pub(super) fn switch_primaries_away(&mut self) {
+        let consent = &self.desired.topology.manifest.spec.volumes;
+        let Some(copies) = &self.data.copies else {
+            return;
+        };
+        let interrupts = |step: &Step| {
+            step.verb == Verb::Drain || (step.verb == Verb::Update && step.resource.is_system())
+        };
+        let mut first = BTreeMap::new();
+        for (at, step) in self.draft.steps().filter(|(_, step)| interrupts(step)) {
+            let machine = step.resource.machine();
+            if self.desired.get(&machine).is_some() && copies.needs_switchover(&machine, consent) {
+                first.entry(machine).or_insert(at);
+            }
+        }
+        for (machine, step) in first {
+            let switch = self.switch_over(&machine);
+            self.draft.insert_before(step, switch);
+        }
+    }
+
+    fn switch_over(&mut self, machine: &ResourceId) -> StepRef {
+        let why = "no primary of a database may be there";
+        self.replica_step(Verb::SwitchOver, machine, why)
+    }
+
+    fn replica_step(&mut self, verb: Verb, machine: &ResourceId, why: &str) -> StepRef {
+        let target = (&machine.child("replicas"), Kind::StorageNode, "");
+        self.draft.step_without_spec(verb, target, why)
+    }
+}
+
+fn database_names(copies: &Copies<'_>, machine: &ResourceId) -> String {
+    let names = copies.databases_on(machine).map(|it| it.name.clone());
+    crate::copies::list_names(&names.collect())
+}
+
+fn waits_for(other: &ResourceId) -> String {
+    format!("its database has a replica on {other}, which is drained and comes first")
+}

@@ -1,0 +1,163 @@
+//! Databases on local volumes: how their machines leave, are upgraded and are held.
+
+use super::data::{break_machine, held, removed, upgraded, view};
+use super::*;
+use crate::call::{MachineState, ReplicaState, ReplicaView, Verb};
+use crate::topology::tests::with_data;
+use serde_json::json;
+
+/// Three workers, each with a replica. The primary is on the first.
+pub(super) fn with_database() -> Manifest {
+    let mut manifest = with_data(None, &[("w", 3)]);
+    let data = json!({"size": "60Gi", "replication": {"lag": "0s", "failover": "30s"}});
+    let workloads = json!([{"name": "db", "replicas": 3, "data": data}]);
+    manifest.spec.workloads = serde_json::from_value(workloads).unwrap();
+    manifest
+}
+
+fn replica(observed: &mut Observation, number: usize) -> &mut ReplicaView {
+    &mut view(observed).data.databases[0].replicas[number - 1]
+}
+
+fn cordon(observed: &mut Observation, number: usize, state: ReplicaState) {
+    replica(observed, number).state = state;
+    let machine = replica(observed, number).machine.clone();
+    let mut nodes = view(observed).nodes.iter_mut();
+    let node = nodes.find(|node| node.machine == machine).unwrap();
+    (node.drained, node.schedulable) = (true, false);
+}
+
+#[test]
+fn replicas_are_replaced_one_at_a_time_and_the_primary_last() {
+    let old = with_database();
+    let plan = planned(&with_other_machines(&old), &built(&old));
+    assert_eq!(plan.held, []);
+    assert_eq!(removed(&plan), ["shop/w/2", "shop/w/3", "shop/w/1"]);
+    let order = [
+        "switch-over shop/w/2/replicas",
+        "retire shop/w/2/replicas",
+        "read shop/w/2/replicas",
+        "drain shop/w/2/worker",
+        "delete shop/w/2",
+        "switch-over shop/w/3/replicas",
+    ];
+    for pair in order.windows(2) {
+        assert_requires(&plan, pair[1], pair[0]);
+    }
+    assert_follows(&plan, order[0], "create shop/w/6/worker");
+    let mut effects = plan.steps.iter().flat_map(|step| &step.data);
+    assert!(effects.all(|it| it.lost.is_empty() && it.interrupted.is_empty()));
+}
+
+#[test]
+fn move_that_was_begun_is_finished_first() {
+    let old = with_database();
+    for state in [ReplicaState::Retiring, ReplicaState::Retired] {
+        let mut observed = built(&old);
+        cordon(&mut observed, 3, state);
+        let plan = planned(&with_other_machines(&old), &observed);
+        assert_eq!(removed(&plan), ["shop/w/3", "shop/w/2", "shop/w/1"]);
+        assert_requires(&plan, "delete shop/w/3", "read shop/w/3/replicas");
+        let stays = titles(&planned(&old, &observed));
+        let finishes = stays.contains(&"retire shop/w/3/replicas".to_owned());
+        assert_eq!(finishes, state == ReplicaState::Retiring, "{stays:?}");
+    }
+}
+
+#[test]
+fn no_replica_moves_while_the_node_of_another_is_not_ready() {
+    let old = with_database();
+    let mut observed = built(&old);
+    break_machine(&mut observed, "w/3", Some(MachineState::Stopped));
+    replica(&mut observed, 3).state = ReplicaState::Unknown;
+    let plan = planned(&with_other_machines(&old), &observed);
+    assert_eq!(removed(&plan), [""; 0]);
+    assert!(held(&plan, "shop/w/2").contains("a replica on shop/w/3, which is not ready"));
+    at(&plan, "start shop/w/3");
+}
+
+#[test]
+fn replica_whose_successor_has_no_node_is_held_unless_workers_arrive() {
+    let old = with_database();
+    let mut observed = built(&old);
+    for number in 1..=3 {
+        replica(&mut observed, number).no_successor = Some("each node has one".to_owned());
+    }
+    let mut smaller = old.clone();
+    smaller.spec.node_pools[1].count = Some(2);
+    let plan = planned(&smaller, &observed);
+    assert_eq!(titles(&plan), [""; 0]);
+    assert!(
+        plan.held[0]
+            .reason
+            .contains("no node can take a new replica")
+    );
+    assert_eq!(
+        removed(&planned(&with_other_machines(&old), &observed)).len(),
+        3
+    );
+}
+
+#[test]
+fn upgrade_switches_the_primary_away_and_takes_one_replica_at_a_time() {
+    let old = with_database();
+    let mut new = upgraded(&old);
+    new.spec
+        .kubernetes
+        .as_mut()
+        .unwrap()
+        .upgrade
+        .max_unavailable = 2;
+    let plan = planned(&new, &built(&old));
+    assert_requires(
+        &plan,
+        "drain shop/w/2/worker",
+        "switch-over shop/w/2/replicas",
+    );
+    assert_requires(
+        &plan,
+        "switch-over shop/w/2/replicas",
+        "update shop/w/1/worker",
+    );
+    assert!(plan.steps.iter().all(|step| step.verb != Verb::Retire));
+}
+
+#[test]
+fn worker_that_was_left_drained_is_upgraded_before_the_others() {
+    let old = with_database();
+    let mut observed = built(&old);
+    cordon(&mut observed, 3, ReplicaState::Unknown);
+    let plan = planned(&upgraded(&old), &observed);
+    assert!(held(&plan, "shop/w/1/worker").contains("shop/w/3, which is drained"));
+    at(&plan, "update shop/w/3/worker");
+}
+
+#[test]
+fn check_refuses_a_move_that_skips_one_of_its_steps() {
+    let old = with_database();
+    let observed = built(&old);
+    let sound = planned(&with_other_machines(&old), &observed);
+    let policy = crate::quorum::Policy {
+        declared: 1,
+        scale_down: false,
+        force: false,
+    };
+    for (title, problem) in [
+        (
+            "switch-over shop/w/3/replicas",
+            "does not wait for switch-over",
+        ),
+        ("retire shop/w/3/replicas", "does not wait for retire"),
+        ("read shop/w/3/replicas", "is refused: it has a replica"),
+    ] {
+        let mut plan = sound.clone();
+        let step = &mut plan.steps[at(&sound, title)];
+        (step.verb, step.until, step.data) = (Verb::Read, None, None);
+        let version = crate::engine::etcd_version(&old);
+        let found = crate::check::check(&plan, &observed, version, &policy);
+        assert!(
+            found.iter().any(|it| it.text.contains(problem)),
+            "{title}: {found:?}"
+        );
+    }
+}

@@ -1,0 +1,74 @@
+//! Worlds with a database on local volumes, whose replicas move while workers fail.
+
+use super::SwarmWorld;
+use super::routines::{OLD, Routine};
+use super::storage::{self, MOVING, created_pools};
+use crate::run::can_be_simulated;
+use crate::suite::can_move_replicas;
+use quorate_engine::manifest::{Manifest, Role};
+use quorate_engine::random::{Seed, SeededRng};
+use quorate_engine::time::Span;
+use quorate_engine::units::Duration;
+use serde_json::json;
+
+/// The manifest without replicated storage, and with a database in place of all other data. A manifest without a
+/// database gets one. It stays as it is if it has too few workers for that.
+pub(super) fn with_local_database(manifest: &Manifest, world: u64) -> Manifest {
+    let mut rng = Seed(world).stream("manifest", "swarm-database");
+    let mut next = manifest.clone();
+    let spec = &mut next.spec;
+    spec.storage = None;
+    for workload in spec
+        .workloads
+        .iter_mut()
+        .filter(|it| !can_move_replicas(it))
+    {
+        workload.data = None;
+    }
+    let pools = spec.node_pools.iter().filter(|pool| pool.takes_pods());
+    let workers: u64 = pools.map(|pool| pool.node_range().0).sum();
+    if !spec.workloads.iter().any(can_move_replicas) {
+        let lag = ["0s", "2s"][rng.below(2) as usize];
+        let database = json!({
+            "name": "search-database",
+            "replicas": workers.min(2 + rng.below(4).min(1)),
+            "spread": {"across": "node"},
+            "data": {"size": "8Gi", "writes": "50/s", "replication": {"lag": lag, "failover": "30s"}},
+        });
+        spec.workloads
+            .push(serde_json::from_value(database).expect("a valid workload"));
+    }
+    match workers > 1 && can_be_simulated(&next) {
+        true => next,
+        false => manifest.clone(),
+    }
+}
+
+/// Workers are replaced, in one pool or all, or a provider is left. In the other runs they are upgraded or rebooted.
+pub(super) fn routine(world: &SwarmWorld, rng: &mut SeededRng) -> Routine {
+    let manifest = world.manifest();
+    let pools = created_pools(manifest);
+    let mut workloads = manifest.spec.workloads.iter();
+    let can_move = workloads.all(|it| !it.is_stateful() || can_move_replicas(it));
+    if pools.is_empty() || !can_move || rng.chance(0.25) {
+        return storage::routine(world, rng);
+    }
+    let one = pools[rng.below(pools.len() as u64) as usize];
+    let names: Vec<&str> = pools.iter().map(|pool| pool.name.as_str()).collect();
+    let mut at_provider = manifest.spec.node_pools.iter();
+    let can_leave = at_provider
+        .all(|it| it.provider != one.provider || !it.roles.contains(&Role::LoadBalancer));
+    let change = match rng.below(4) {
+        0 => json!({"replace": [one.name]}),
+        1 if can_leave => json!({"leave": one.provider}),
+        _ => json!({"replace": names}),
+    };
+    let mut routine = Routine::default();
+    let is_taken_back = change.get("leave").is_none() && rng.chance(0.25);
+    routine.changes.push(change);
+    if is_taken_back {
+        let at = Duration(Span::from_secs(20 + rng.below(MOVING.as_secs() - 20)));
+        routine.changes.push(json!({"at": at, "apply": OLD}));
+    }
+    routine
+}
