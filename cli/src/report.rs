@@ -13,7 +13,9 @@ use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
 use quorate_engine::manifest::Manifest;
 use quorate_planning::change::{ChangeForecast, forecast_change};
 use quorate_planning::compare;
-use quorate_planning::report::{PlanningReport, ReportDocument, ReportOptions, report};
+use quorate_planning::report::{
+    PlanningReport, ReportDocument, ReportOptions, report, report_after_change,
+};
 use quorate_report::{Page, PageSection};
 use std::path::Path;
 use std::sync::Arc;
@@ -49,7 +51,12 @@ fn report_options(args: &Args) -> Result<Exit, Exit> {
     };
     let mut reports = Vec::new();
     for (name, manifest) in &manifests {
-        let made = report(manifest, &data, &options, &mut progress);
+        let made = match args.change && !reports.is_empty() {
+            true => {
+                report_after_change((&manifests[0].1, manifest), &data, &options, &mut progress)
+            }
+            false => report(manifest, &data, &options, &mut progress),
+        };
         reports.push(made.map_err(|full| refused(&format!("{name}: {full}")))?);
     }
     let change = match args.change {
@@ -84,7 +91,9 @@ fn report_options(args: &Args) -> Result<Exit, Exit> {
     let change = document.change.as_ref();
     let sound =
         change.is_none_or(|change| change.problems.is_empty() && change.trouble().is_none());
-    let met = document.reports.iter().all(PlanningReport::holds);
+    // A change may be what mends the old design.
+    let mut judged = document.reports.iter().skip(usize::from(args.change));
+    let met = judged.all(PlanningReport::holds);
     let irreversible = change.map_or(0, |change| change.irreversible_steps().count());
     let is_forbidden = args.fail_on_irreversible && irreversible > 0;
     if is_forbidden {

@@ -129,6 +129,10 @@ pub struct Proposal {
     pub diff: Option<String>,
     /// The objectives, evaluated for the changed manifest.
     pub objectives: Vec<ObjectiveResult>,
+    /// If it meets fewer objectives in a cluster that runs than in a new one: why, in sentences. `point` and
+    /// `objectives` are then those of the cluster that runs.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub only_for_new_cluster: Option<String>,
     /// Warnings from the validation of the changed manifest.
     pub warnings: Vec<String>,
     /// Steps of the plan for the change.

@@ -7,6 +7,7 @@
 
 mod data;
 mod data_section;
+mod kept_volumes;
 mod plan_risk;
 mod planned;
 mod prices;
@@ -14,6 +15,7 @@ mod section;
 mod simulated;
 
 pub use data::{DataForecast, VolumeTolerance};
+pub(crate) use kept_volumes::{design_after, kept_sentence};
 pub use prices::price_sentence;
 pub use simulated::SimulatedChange;
 
@@ -112,6 +114,7 @@ impl ChangeForecast {
             runs,
             done,
             unsafe_runs,
+            ref cause,
             ..
         } = *self.simulated.as_ref()?;
         if unsafe_runs > 0 {
@@ -121,7 +124,8 @@ impl ChangeForecast {
         }
         let unfinished = runs - done;
         (unfinished > 0).then(|| {
-            format!("This change does not finish in {unfinished} of {runs} simulated runs.")
+            let cause = cause.as_ref().map_or(String::new(), |it| format!(": {it}"));
+            format!("This change does not finish in {unfinished} of {runs} simulated runs{cause}.")
         })
     }
 }
@@ -163,7 +167,8 @@ pub fn forecast_change(
     let seeds = if problems.is_empty() { seeds } else { 0 };
     let expected = critical_path(&plan.steps);
     let hours = expected.0 as f64 / 3.6e12;
-    let volumes = DataForecast::of(&plan);
+    let kept = design_after(&before, new)?;
+    let volumes = DataForecast::of(&plan, kept.as_ref().and_then(kept_sentence));
     Ok(ChangeForecast {
         overview: overview.sentences(),
         steps: walked.steps,

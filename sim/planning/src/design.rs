@@ -28,6 +28,17 @@ pub struct Design {
     pub domains: Vec<FailureDomain>,
     /// The nodes that carry the packets of others behind NAT.
     pub hubs: Vec<MeshHub>,
+    /// The volumes that are there already, if it is what a change leaves.
+    pub kept: KeptVolumes,
+}
+
+/// Local volumes that a running cluster has before it gets a design. Their pods run nowhere else.
+#[derive(Debug, Clone, Default)]
+pub struct KeptVolumes {
+    /// The node of each, by index of its workload and number of its pod.
+    pub pods: BTreeMap<(usize, usize), usize>,
+    /// The nodes that the cluster had before: these volumes could be on any of them as well.
+    pub old_nodes: BTreeSet<usize>,
 }
 
 impl Design {
@@ -62,6 +73,7 @@ impl Design {
             distances: Distances::of(&topology.manifest.spec.distances),
             domains: failure_domains(&topology),
             hubs: mesh_hubs(&topology),
+            kept: KeptVolumes::default(),
             topology,
         }
     }

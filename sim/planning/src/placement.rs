@@ -29,7 +29,7 @@ pub use volumes::{PlacedVolume, VolumeCopies, VolumeRebuild, VolumeState};
 
 use crate::design::{Design, LostParts};
 use quorate_engine::manifest::Role;
-use quorate_engine::placement::{Cluster, Pod, TemplateId};
+use quorate_engine::placement::{Cluster, NodeId, Pod, TemplateId};
 use quorate_engine::topology::MeshFull;
 use quorate_sim::kube::KubeSettings;
 use schemars::JsonSchema;
@@ -122,13 +122,21 @@ pub fn held_back(design: &Design, lost: &LostParts) -> BTreeSet<usize> {
 }
 
 impl PodPlacement {
-    /// Places all pods on the remaining nodes, from nothing.
+    /// Places all pods on the remaining nodes, from nothing but the volumes that the design keeps.
     ///
     /// # Panics
     /// If the design has another shape than its manifest.
     #[must_use]
     pub fn scheduled(design: &Design, lost: &LostParts) -> Self {
-        let mut placement = Self::scheduled_without_volumes(SchedulerInput::of(design), lost);
+        let mut placement = Self::empty(SchedulerInput::of(design), lost);
+        let kept = &design.kept.pods;
+        (placement.queue).retain(|pod| !kept.contains_key(&(pod.template.0, pod.id)));
+        for ((workload, id), node) in kept.iter().filter(|(_, node)| lost.leaves(**node)) {
+            let (template, id) = (TemplateId(*workload), *id);
+            placement.cluster.bind(Pod { template, id }, NodeId(*node));
+            placement.pods[*workload][id] = Some(*node);
+        }
+        placement.schedule(Vec::new());
         placement.provision();
         placement
     }

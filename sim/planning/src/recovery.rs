@@ -55,13 +55,22 @@ impl RecoveryTimes {
         })
     }
 
-    /// The distribution if nothing takes less than this time.
-    fn at_least(self, least: Span) -> Self {
-        let least = least.0 as f64 / 1e9;
+    /// The distribution of whichever ends later, for times that are long in the same losses.
+    fn at_least(self, other: Self) -> Self {
         Self {
-            p50: self.p50.max(least),
-            p90: self.p90.max(least),
-            p99: self.p99.max(least),
+            p50: self.p50.max(other.p50),
+            p90: self.p90.max(other.p90),
+            p99: self.p99.max(other.p99),
+        }
+    }
+
+    /// The distribution if this time follows.
+    fn and_then(self, more: Span) -> Self {
+        let more = more.0 as f64 / 1e9;
+        Self {
+            p50: self.p50 + more,
+            p90: self.p90 + more,
+            p99: self.p99 + more,
         }
     }
 }
@@ -115,6 +124,16 @@ pub struct InterruptedWorkload {
     pub pods: Vec<DisplacedPod>,
 }
 
+/// A database in which a replica has to take over.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct LostPrimary {
+    /// The time that this takes.
+    pub failover: Span,
+    /// If an operator does it, that time begins when the loss is detected and the operator works. The list has the
+    /// operator if the loss interrupts it.
+    pub operator: Option<Vec<InterruptedWorkload>>,
+}
+
 /// What a loss does to pods.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct PodLosses {
@@ -122,8 +141,8 @@ pub struct PodLosses {
     pub displaced: Vec<DisplacedPod>,
     /// Workloads with too few pods.
     pub interrupted: Vec<InterruptedWorkload>,
-    /// The longest time until a replica of a database takes over; none: no database lost a pod.
-    pub failover: Option<Span>,
+    /// The databases that lost a pod, which may have been the primary.
+    pub failovers: Vec<LostPrimary>,
     /// CoreDNS, if it has too few pods. None: it does not come back, or there is none.
     pub cluster_dns: Option<Vec<InterruptedWorkload>>,
 }
@@ -152,6 +171,13 @@ pub fn recovery(
     let until_ready = |interrupted: &[InterruptedWorkload]| {
         pods::workload_recovery(design, lost, gone, interrupted, seed, name)
     };
+    let until_primary = |database: &LostPrimary| {
+        let begin = match &database.operator {
+            Some(operator) => RecoveryTimes::of(gone?.to_vec())?.at_least(until_ready(operator)?),
+            None => RecoveryTimes::of(vec![Span::ZERO])?,
+        };
+        Some(begin.and_then(database.failover))
+    };
     LossRecovery {
         leader_lost,
         leader: RecoveryTimes::of(gaps.iter().copied().flatten().collect()),
@@ -159,8 +185,10 @@ pub fn recovery(
         clean: client_access::ingress_recovery(design, lost, avoided, seed, name),
         names: client_access::name_recovery(design, lost, seed, name),
         cluster_dns: losses.cluster_dns.as_deref().and_then(until_ready),
-        workloads: until_ready(&losses.interrupted)
-            .map(|times| times.at_least(losses.failover.unwrap_or(Span::ZERO))),
+        workloads: until_ready(&losses.interrupted).and_then(|ready| {
+            let mut databases = losses.failovers.iter();
+            databases.try_fold(ready, |times, it| Some(times.at_least(until_primary(it)?)))
+        }),
         pods: pods::pod_recovery(design, lost, gone, &losses.displaced, seed, name),
         etcd_data: data::lost_etcd_data(design, lost, name, seed),
     }

@@ -7,7 +7,7 @@ mod sections;
 use crate::advice::{self, Advice, advice};
 use crate::availability::{self, Availability, availability};
 use crate::capacity::{Capacity, capacity};
-use crate::change::ChangeForecast;
+use crate::change::{ChangeForecast, design_after};
 use crate::data::{DataDate, PlanningData};
 use crate::design::Design;
 use crate::distance::{DistanceCosts, distance};
@@ -108,7 +108,33 @@ pub fn report(
     options: &ReportOptions,
     progress: &mut ReportProgress<'_>,
 ) -> Result<PlanningReport, MeshFull> {
-    let design = Design::of(manifest)?;
+    report_of(Design::of(manifest)?, data, options, progress)
+}
+
+/// Makes the report of a cluster that has run as `old` and is changed to `new`. Its local volumes are where the
+/// change leaves them.
+///
+/// # Errors
+/// If a mesh has fewer addresses than there are nodes.
+pub fn report_after_change(
+    (old, new): (&Arc<Manifest>, &Arc<Manifest>),
+    data: &PlanningData,
+    options: &ReportOptions,
+    progress: &mut ReportProgress<'_>,
+) -> Result<PlanningReport, MeshFull> {
+    match design_after(&Design::of(old)?, new)? {
+        Some(design) => report_of(design, data, options, progress),
+        None => report(new, data, options, progress),
+    }
+}
+
+fn report_of(
+    design: Design,
+    data: &PlanningData,
+    options: &ReportOptions,
+    progress: &mut ReportProgress<'_>,
+) -> Result<PlanningReport, MeshFull> {
+    let manifest = &Arc::clone(&design.manifest);
     let seed = Seed(options.seed);
     let failures = failure_table(&design, seed, &mut |done, all| {
         progress("failures", done, all)
@@ -163,6 +189,12 @@ fn simulated_losses(
 ) -> Vec<SimulatedLoss> {
     if !options.simulate {
         return Vec::new();
+    }
+    if !design.kept.pods.is_empty() {
+        // The simulated cluster is a new one, so it is compared with the table of a new one.
+        let new = Design::of(&design.manifest).expect("it has as many nodes");
+        let table = failure_table(&new, Seed(options.seed), &mut |_, _| ());
+        return simulated_losses(&new, &table, options, progress);
     }
     let all = design.domains.len();
     let mut cluster = IntactCluster::with_seed(options.seed);

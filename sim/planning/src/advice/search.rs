@@ -18,6 +18,7 @@ use crate::simulated_losses::{IntactCluster, SimulatedLoss, simulate_loss};
 use quorate_engine::diagnostic::Severity;
 use quorate_engine::manifest::{Domain, Manifest};
 use quorate_engine::random::{Seed, hash_name};
+use quorate_report::count_text;
 use quorate_validate::validate;
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -172,21 +173,9 @@ impl DesignSearch<'_> {
             return None;
         }
         let design = Design::of(&manifest).ok()?;
-        let seed = Seed(self.seed);
-        let table = failure_table_for_search(&design, seed, &mut self.elections, &mut |_, _| ());
-        let quick = availability::AvailabilityOptions {
-            seed: self.seed,
-            samples: 0,
-            outages: 0,
-            sensitivity: false,
-            workload_losses: availability::workload_losses(&design, &table),
-            ..availability::AvailabilityOptions::default()
-        };
-        let availability = availability(&design, self.data, &quick);
+        let (objectives, minutes_per_year) = self.judge(&design);
         let month = normal_month(&design, self.data, self.options.currency);
         let now = self.now.get_or_insert_with(|| month.clone());
-        let mut objectives = objectives::loss_objectives(&design, &table);
-        objectives.extend(objectives::availability_objective(&design, &availability));
         let point = DesignFigures {
             changes: change_texts(moves.iter().flat_map(|step| &step.parts)),
             monthly: month.total,
@@ -194,7 +183,7 @@ impl DesignSearch<'_> {
             unpriced: month.unknown.len(),
             missing: month.missing(),
             missing_in_more: month.missing_in_difference(now),
-            minutes_per_year: worst_downtime(&availability),
+            minutes_per_year,
             missed: objectives.iter().filter(|objective| !objective.met).count(),
         };
         Some(CandidateDesign {
@@ -206,22 +195,44 @@ impl DesignSearch<'_> {
         })
     }
 
+    /// The objectives of a design, and its minutes of downtime in a year.
+    fn judge(&mut self, design: &Design) -> (Vec<ObjectiveResult>, f64) {
+        let seed = Seed(self.seed);
+        let table = failure_table_for_search(design, seed, &mut self.elections, &mut |_, _| ());
+        let quick = availability::AvailabilityOptions {
+            seed: self.seed,
+            samples: 0,
+            outages: 0,
+            sensitivity: false,
+            workload_losses: availability::workload_losses(design, &table),
+            ..availability::AvailabilityOptions::default()
+        };
+        let availability = availability(design, self.data, &quick);
+        let mut objectives = objectives::loss_objectives(design, &table);
+        objectives.extend(objectives::availability_objective(design, &availability));
+        (objectives, worst_downtime(&availability))
+    }
+
     /// The three best candidates that pass verification: the cheapest that meets all objectives,
     /// and up to two that are clearly more available.
     pub(super) fn proposals(
-        &self,
+        &mut self,
         start: &CandidateDesign,
         progress: &mut ReportProgress<'_>,
     ) -> Vec<Proposal> {
-        let mut better: Vec<&CandidateDesign> =
-            self.tried.iter().filter(|t| is_better(t, start)).collect();
+        let mut better: Vec<CandidateDesign> = self
+            .tried
+            .iter()
+            .filter(|t| is_better(t, start))
+            .cloned()
+            .collect();
         better.sort_by(|a, b| rank(a).partial_cmp(&rank(b)).expect("finite figures"));
         let seeds: Vec<u64> = (0..TRIAL_SEEDS)
             .map(|it| self.seed.wrapping_add(it))
             .collect();
         let mut now = SuiteTrial::of(&start.manifest, &seeds);
         let (mut chosen, mut verified) = (Vec::<Proposal>::new(), 0);
-        for tried in better {
+        for tried in &better {
             let is_more = |known: &Proposal| {
                 tried.point.missed <= known.point.missed
                     && tried.point.minutes_per_year < known.point.minutes_per_year * 0.8
@@ -238,8 +249,8 @@ impl DesignSearch<'_> {
         chosen
     }
 
-    /// None if the planner's checker objects to the change.
-    fn verify(&self, start: &CandidateDesign, tried: &CandidateDesign) -> Option<Proposal> {
+    /// None if the planner's checker objects to the change, or if it leaves machines alone for their data.
+    fn verify(&mut self, start: &CandidateDesign, tried: &CandidateDesign) -> Option<Proposal> {
         let change = change::forecast_change(
             &start.manifest,
             &tried.manifest,
@@ -247,7 +258,9 @@ impl DesignSearch<'_> {
             0,
             &mut |_, _, _| (),
         );
-        let change = change.ok().filter(|change| change.problems.is_empty())?;
+        let change = change
+            .ok()
+            .filter(|change| change.problems.is_empty() && change.data.held_machines.is_empty())?;
         let design = Design::of(&tried.manifest).ok()?;
         let table = crate::failures::failure_table(&design, Seed(self.seed), &mut |_, _| ());
         let wanted = design
@@ -268,11 +281,12 @@ impl DesignSearch<'_> {
             })
             .collect();
         let warnings = validate(&tried.manifest);
-        Some(Proposal {
+        let mut proposal = Proposal {
             point: tried.point.clone(),
             patch: without_superseded(tried.moves.iter().flat_map(|step| &step.patch)),
             diff: None,
             objectives: tried.objectives.clone(),
+            only_for_new_cluster: None,
             warnings: warnings
                 .into_iter()
                 .map(|finding| finding.message)
@@ -280,7 +294,30 @@ impl DesignSearch<'_> {
             steps: change.steps.len(),
             minutes: change.expected_minutes,
             simulated_losses: proofs,
-        })
+        };
+        let before = Design::of(&start.manifest).ok()?;
+        if let Some(after) = change::design_after(&before, &tried.manifest).ok()? {
+            self.judge_in_place(&mut proposal, &after);
+        }
+        Some(proposal)
+    }
+
+    /// Gives a proposal the figures of the cluster that runs, if that misses more objectives than a new one.
+    fn judge_in_place(&mut self, proposal: &mut Proposal, after: &Design) {
+        let (objectives, minutes_per_year) = self.judge(after);
+        let missed = objectives.iter().filter(|it| !it.met).count();
+        if missed <= proposal.point.missed {
+            return;
+        }
+        let why = change::kept_sentence(after);
+        proposal.only_for_new_cluster = Some(format!(
+            "That holds only for a new cluster: one that already runs misses {} after this change. {}",
+            count_text(missed, "objective"),
+            why.as_deref()
+                .unwrap_or("Its local volumes stay on their machines."),
+        ));
+        (proposal.point.missed, proposal.point.minutes_per_year) = (missed, minutes_per_year);
+        proposal.objectives = objectives;
     }
 }
 

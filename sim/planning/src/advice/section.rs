@@ -22,7 +22,10 @@ impl Advice {
         blocks.push(PageBlock::Heading("What availability costs".to_owned()));
         blocks.push(PageBlock::Chart(self.front_chart()));
         blocks.push(PageBlock::Table(self.front_table()));
-        PageSection::new("advice", "Advice", self.lead(), blocks)
+        let first = self.proposals.first();
+        let limit = first.and_then(|it| it.only_for_new_cluster.clone());
+        let lead: Vec<_> = [self.lead()].into_iter().chain(limit).collect();
+        PageSection::new("advice", "Advice", lead.join(" "), blocks)
     }
 
     fn lead(&self) -> String {
@@ -168,6 +171,7 @@ impl Proposal {
                 self.steps, self.minutes
             )),
         ];
+        blocks.extend(self.only_for_new_cluster.clone().map(PageBlock::Caution));
         let missing = self.point.missing_in_more.as_ref();
         let missing = missing.map(|names| format!("Its price leaves out {names}."));
         blocks.extend(missing.map(PageBlock::Caution));
@@ -212,6 +216,7 @@ mod tests {
             patch: Vec::new(),
             diff: None,
             objectives: Vec::new(),
+            only_for_new_cluster: None,
             warnings: Vec::new(),
             steps: 1,
             minutes: 1.0,

@@ -22,6 +22,9 @@ pub struct DataForecast {
     pub held_machines: Vec<String>,
     /// The usual time in which copies move away from machines, one after the other, in minutes.
     pub copy_minutes: f64,
+    /// Local volumes that stay where they are although the change adds other places, in sentences.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub kept: Option<String>,
 }
 
 /// How many more machines with copies may fail.
@@ -46,7 +49,7 @@ impl From<&DataTolerance> for VolumeTolerance {
 }
 
 impl DataForecast {
-    pub(super) fn of(plan: &Plan) -> Self {
+    pub(super) fn of(plan: &Plan, kept: Option<String>) -> Self {
         let effects = || plan.steps.iter().filter_map(|step| step.data.as_deref());
         let claims = |of: fn(&DataEffect) -> &Vec<String>| {
             let claims: BTreeSet<&String> = effects().flat_map(of).collect();
@@ -59,7 +62,7 @@ impl DataForecast {
         let held = plan.held.iter().filter(|held| is_for_data(held));
         let held: BTreeSet<String> = held.map(|it| it.resource.machine().to_string()).collect();
         let steps = plan.steps.iter();
-        let copying = steps.filter(|step| step.until == Some(WaitCondition::Evacuated));
+        let copying = steps.filter(|step| step.until.and_then(WaitCondition::ends).is_some());
         Self {
             tolerance: plan.data_tolerance.as_ref().map(VolumeTolerance::from),
             least_tolerance: least.zip(durable).map(|(least, durable)| VolumeTolerance {
@@ -70,6 +73,7 @@ impl DataForecast {
             interrupted: claims(|effect| &effect.interrupted),
             held_machines: held.into_iter().collect(),
             copy_minutes: copying.fold(0.0, |sum, step| sum + minutes(step.expected)),
+            kept,
         }
     }
 }

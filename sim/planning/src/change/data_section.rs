@@ -11,6 +11,7 @@ impl DataForecast {
     pub(super) fn lead(&self) -> String {
         let mut lead = String::new();
         lead.extend(self.held_sentence());
+        lead.extend(self.kept.iter().map(|kept| format!(" {kept}")));
         if self.copy_minutes > 0.0 {
             let takes = duration_text(self.copy_minutes * 60.0);
             lead += &format!(" Copies of data need {takes} to move.");

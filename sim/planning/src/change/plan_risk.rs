@@ -101,13 +101,13 @@ fn forecast_step(step: &Step, begin: Span, takes: Span, tolerance: Option<i64>) 
     }
 }
 
-/// For each step that begins an evacuation: how long the plan then waits for the copies.
+/// For each step that begins an evacuation or gives up a replica: how long the plan then waits for the copies.
 fn copy_times(plan: &Plan) -> BTreeMap<usize, Span> {
     let waits = plan.steps.iter();
-    let waits = waits.filter(|step| step.until == Some(WaitCondition::Evacuated));
+    let waits = waits.filter(|step| step.until.and_then(WaitCondition::ends).is_some());
     let before = waits.flat_map(|wait| wait.after.iter().map(|at| (*at as usize, wait.expected)));
     before
-        .filter(|(at, _)| plan.steps[*at].verb == Verb::Evacuate)
+        .filter(|(at, _)| matches!(plan.steps[*at].verb, Verb::Evacuate | Verb::Retire))
         .collect()
 }
 

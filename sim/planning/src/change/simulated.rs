@@ -47,6 +47,9 @@ pub struct SimulatedChange {
     pub lost_writes: u64,
     /// Runs in which a safety invariant was broken.
     pub unsafe_runs: u64,
+    /// Why the first run that did not finish could not, if that is known.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub cause: Option<String>,
 }
 
 /// Simulates the change with seeds 1 to `seeds`; none for 0. Its copies usually need `copy_minutes`.
@@ -155,5 +158,8 @@ fn summarise(scenario: &Scenario, limit: u64, runs: &[RunOutcome]) -> SimulatedC
             .filter_map(|run| value(run, ScenarioMeasure::LostWrites))
             .sum(),
         unsafe_runs: broken as u64,
+        cause: runs
+            .iter()
+            .find_map(|run| Some(run.diagnosis.cause.as_ref()?.text.clone())),
     }
 }

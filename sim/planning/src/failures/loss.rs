@@ -8,10 +8,11 @@ use super::{ClusterImpact, LossRow, NamedDomain};
 use crate::design::{Design, LostParts};
 use crate::placement::{Luck, OtherPlaces, PodPlacement};
 use crate::recovery::{
-    DisplacedPod, Elections, InterruptedWorkload, LossRecovery, PodLosses, recovery,
+    DisplacedPod, Elections, InterruptedWorkload, LossRecovery, LostPrimary, PodLosses, recovery,
 };
 use quorate_engine::manifest::Workload;
 use quorate_engine::random::Seed;
+use std::collections::BTreeMap;
 
 /// How much of a table is made. Recovery times take longer than all the rest.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -124,9 +125,20 @@ impl<'a> LossAnalysis<'a> {
             true => displaced(self.design, before, after),
             false => vec![Vec::new(); self.placement.pods.len()],
         };
+        let interrupted = Self::interrupted(before, lost, after, impact, &displaced);
+        let all = &self.design.manifest.spec.workloads;
+        let failovers = all.iter().zip(&impact.workloads);
+        let failovers = failovers.filter_map(|(workload, served)| {
+            let operator = workload.operator.as_ref().map(|name| {
+                let at = all.iter().position(|it| it.name == *name);
+                Vec::from_iter(at.and_then(|at| interrupted.get(&at).cloned()))
+            });
+            let failover = served.failover?.failover.0;
+            Some(LostPrimary { failover, operator })
+        });
         let pods = PodLosses {
-            interrupted: Self::interrupted(before, lost, after, impact, &displaced),
-            failover: impact.failovers().map(|(_, it)| it.failover.0).max(),
+            failovers: failovers.collect(),
+            interrupted: interrupted.into_values().collect(),
             displaced: match self.scope {
                 TableScope::Whole => displaced.concat(),
                 TableScope::Objectives | TableScope::Impacts => Vec::new(),
@@ -141,28 +153,28 @@ impl<'a> LossAnalysis<'a> {
         recovery(self.design, self.elections, lost, &pods, &name, self.seed)
     }
 
-    /// The workloads that do not work until some of their displaced pods are ready.
+    /// The workloads that do not work until some of their displaced pods are ready, by index.
     fn interrupted(
         before: &PodPlacement,
         lost: &LostParts,
         after: &PodPlacement,
         impact: &ClusterImpact,
         displaced: &[Vec<DisplacedPod>],
-    ) -> Vec<InterruptedWorkload> {
-        let mut interrupted = Vec::new();
+    ) -> BTreeMap<usize, InterruptedWorkload> {
+        let mut interrupted = BTreeMap::new();
         for (at, served) in impact.workloads.iter().enumerate() {
             let left = before.pods_left(after, lost, at);
             let missing = served.needs.saturating_sub(left) as usize;
             if !served.lacks.is_empty() {
                 let pods = Vec::new();
-                interrupted.push(InterruptedWorkload { missing: 1, pods });
+                interrupted.insert(at, InterruptedWorkload { missing: 1, pods });
             } else if missing > 0 {
                 // In the worst case it may get too few pods, and then it does not recover.
                 let pods = match served.placed < served.needs {
                     true => Vec::new(),
                     false => displaced[at].clone(),
                 };
-                interrupted.push(InterruptedWorkload { missing, pods });
+                interrupted.insert(at, InterruptedWorkload { missing, pods });
             }
         }
         interrupted

@@ -37,7 +37,8 @@ impl OtherPlaces {
     pub(crate) fn of(design: &Design, placement: &PodPlacement) -> Self {
         let all = &design.manifest.spec.workloads;
         let mut empty = placement.input.empty.clone();
-        let nodes = (0..all.len()).map(|at| empty.trial(|it| other_nodes(it, placement, at)));
+        let nodes =
+            (0..all.len()).map(|at| empty.trial(|it| other_nodes(it, (design, placement), at)));
         let decisive = all.iter().zip(&placement.pods).map(|(workload, pods)| {
             let placed = pods.iter().flatten().count();
             let fatal = (placed + 1).saturating_sub(workload.needed_pods(all) as usize);
@@ -86,7 +87,7 @@ impl OtherPlaces {
 /// could be elsewhere, too.
 fn other_nodes(
     empty: &mut Cluster,
-    placement: &PodPlacement,
+    (design, placement): (&Design, &PodPlacement),
     workload: usize,
 ) -> Vec<(usize, Vec<NodeId>)> {
     let (template, mut last) = (TemplateId(workload), BTreeMap::new());
@@ -100,6 +101,9 @@ fn other_nodes(
     let each = last.into_iter().step_by(step).map(|(node, id)| {
         let mut nodes = empty.equally_good_nodes(Pod { template, id }, node);
         nodes.retain(|node| placement.can_hold_volume(workload, node.0));
+        if design.kept.pods.contains_key(&(workload, id)) {
+            nodes.retain(|node| design.kept.old_nodes.contains(&node.0));
+        }
         (id, nodes)
     });
     each.collect()

@@ -1,9 +1,13 @@
 //! What the forecast of a change says about data.
 
 use crate::changes::{figure, forecast};
-use quorate_engine::manifest::Manifest;
+use quorate_engine::manifest::{Manifest, Workload};
+use quorate_engine::random::Seed;
 use quorate_planning::change::forecast_change;
-use quorate_planning::data::PlanningData;
+use quorate_planning::data::{DataDate, PlanningData};
+use quorate_planning::design::{Design, DomainKind};
+use quorate_planning::failures::failure_table;
+use quorate_planning::report::{ReportOptions, report, report_after_change};
 use quorate_report::PageBlock;
 use serde_json::{Value, json};
 use std::sync::Arc;
@@ -118,4 +122,97 @@ fn simulated_change_gets_the_time_that_its_copies_need() {
         "{minutes}"
     );
     assert!(minutes < change.expected_minutes * 1.25, "{minutes}");
+}
+
+/// Control planes at three providers, a database, and one worker at each of these providers.
+fn spread_over(workers: [&str; 3], image: &str) -> Arc<Manifest> {
+    let pool = |name: String, provider: &str, role: &str, image: &str| {
+        let region = ["fsn1", "nbg1", "hel1"]["abc".find(provider).expect("a provider")];
+        json!({"name": name, "provider": provider, "region": region, "count": 1,
+               "machineType": "cx33", "image": image, "roles": [role]})
+    };
+    let control = ["a", "b", "c"].map(|at| pool(format!("cp-{at}"), at, "control-plane", "i"));
+    let old = (0..3).map(|number| pool(format!("w{number}"), "a", "worker", image));
+    let new = workers.iter().filter(|at| **at != "a");
+    let new = new.map(|at| pool(format!("w-{at}"), at, "worker", "i"));
+    let providers = ["a", "b", "c"].map(|name| json!({"name": name, "type": "hetzner"}));
+    let manifest = json!({
+        "apiVersion": "quorate.dev/v1", "kind": "Cluster", "metadata": {"name": "shop"},
+        "spec": {"kubernetes": {"version": "1.35.2"}, "providers": providers,
+                 "nodePools": control.into_iter().chain(old).chain(new).collect::<Vec<_>>(),
+                 "workloads": [{"name": "db", "replicas": 3, "spread": {"across": "provider"},
+                                "data": {"size": "10G", "replication": {"lag": "0s", "failover": "30s"}}}],
+                 "resilience": {"survive": "provider", "rto": "15m", "rpo": "0s"}}
+    });
+    Arc::new(serde_json::from_value(manifest).expect("a valid manifest"))
+}
+
+#[test]
+fn new_design_is_judged_with_local_volumes_where_the_change_leaves_them() {
+    let data = PlanningData::built_in();
+    let options = ReportOptions {
+        seed: 1,
+        today: DataDate::parse("2026-12-01").expect("a date"),
+        advice: false,
+        simulate: false,
+    };
+    let old = spread_over(["a"; 3], "i");
+    let holds = |new: &Arc<Manifest>| {
+        let made = report_after_change((&old, new), &data, &options, &mut |_, _, _| ());
+        made.expect("a report").holds()
+    };
+    let grown = spread_over(["a", "b", "c"], "i");
+    let new_cluster = report(&grown, &data, &options, &mut |_, _, _| ()).expect("a report");
+    assert!(new_cluster.holds() && !holds(&grown));
+    let lead = forecast(&old, &grown).section().lead;
+    assert!(
+        lead.contains("volumes of db stay on the machines that are kept at a,"),
+        "{lead}"
+    );
+
+    let replaced = spread_over(["a", "b", "c"], "newer");
+    assert!(holds(&replaced));
+    let moved = forecast(&old, &replaced).data;
+    assert!(moved.kept.is_none() && moved.held_machines.is_empty() && moved.copy_minutes > 4.0);
+}
+
+#[test]
+fn change_that_does_not_finish_says_why() {
+    let local = |machine_type| cluster(machine_type, 10, &Value::Null, &json!({}));
+    let data = PlanningData::built_in();
+    let change = forecast_change(&local("cx33"), &local("cx43"), &data, 1, &mut |_, _, _| ());
+    let trouble = change
+        .expect("a forecast")
+        .trouble()
+        .expect("a worker stays");
+    assert!(
+        trouble.contains("simulated runs: Quorate holds w/"),
+        "{trouble}"
+    );
+}
+
+#[test]
+fn failover_by_an_operator_includes_the_detection_and_the_place_of_the_operator() {
+    let seconds = |operators: Option<u32>| {
+        let mut manifest = Manifest::clone(&spread_over(["a", "b", "c"], "i"));
+        let workloads = &mut manifest.spec.workloads;
+        workloads[0].operator = operators.map(|_| "operator".to_owned());
+        workloads.push(Workload {
+            replicas: operators.unwrap_or(3),
+            spread: workloads[0].spread,
+            min_available: Some(1),
+            ..Workload::named("operator")
+        });
+        let design = Design::of(&Arc::new(manifest)).expect("the mesh has room");
+        let table = failure_table(&design, Seed(1), &mut |_, _| ());
+        let provider = design
+            .domain(DomainKind::Provider, "b")
+            .expect("it has machines");
+        let row = table.row_of(&design.domains[provider]).expect("a row");
+        row.recovery.workloads.expect("it recovers").p50
+    };
+    assert!((30.0..31.0).contains(&seconds(None)));
+    assert!((70.0..100.0).contains(&seconds(Some(3))));
+    // Its only pod stays on the lost node for five minutes.
+    assert!((370.0..420.0).contains(&seconds(Some(1))));
 }

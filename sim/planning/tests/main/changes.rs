@@ -250,6 +250,7 @@ fn headline_names_the_share_of_failed_requests() {
             failed: vec![("web/https".to_owned(), failed, 200)],
             lost_writes: 0,
             unsafe_runs: 0,
+            cause: None,
         });
         let lead = change.section().lead;
         let expected = format!("{share} of the requests failed");

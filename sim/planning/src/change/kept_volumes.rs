@@ -1,0 +1,72 @@
+//! The design that a change really leads to: local volumes stay on the machines that it keeps, wherever a new
+//! cluster would put them.
+
+use super::planned::planned_change;
+use crate::design::{Design, KeptVolumes, LostParts};
+use crate::placement::PodPlacement;
+use quorate_engine::copies::list_names;
+use quorate_engine::manifest::{Manifest, Role, Workload};
+use quorate_engine::topology::{MeshFull, Node};
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+/// The design of `new` in a cluster that has run as `before`. None if no local volume stays, so that it is that of
+/// a new cluster.
+pub(crate) fn design_after(
+    before: &Design,
+    new: &Arc<Manifest>,
+) -> Result<Option<Design>, MeshFull> {
+    let old = &before.manifest.spec;
+    if old.storage.is_some() || !old.workloads.iter().any(Workload::is_stateful) {
+        return Ok(None);
+    }
+    let planned = planned_change(before, new)?;
+    if new.spec.storage.is_some() || !planned.problems.is_empty() {
+        return Ok(None);
+    }
+    let mut design = planned.design;
+    let nodes = design.nodes().iter().enumerate();
+    let numbers: BTreeMap<_, _> = nodes.map(|(at, node)| (&node.id, at)).collect();
+    let stays = |node: &Node| numbers.get(&node.id).copied();
+    let placed = PodPlacement::scheduled(before, &LostParts::default());
+    let mut kept = KeptVolumes {
+        pods: BTreeMap::new(),
+        old_nodes: before.nodes().iter().filter_map(stays).collect(),
+    };
+    for (at, workload) in new.spec.workloads.iter().enumerate() {
+        let same = |it: &Workload| it.name == workload.name && it.is_stateful();
+        let was = old.workloads.iter().position(same);
+        let Some(was) = was.filter(|_| workload.is_stateful()) else {
+            continue;
+        };
+        for (number, node) in (0..workload.replicas as usize).zip(&placed.pods[was]) {
+            let node = node.and_then(|node| stays(&before.nodes()[node]));
+            kept.pods.extend(node.map(|node| ((at, number), node)));
+        }
+    }
+    design.kept = kept;
+    Ok((!design.kept.pods.is_empty()).then_some(design))
+}
+
+/// Says that volumes stay and how to move them, if the change adds workers in places that had none.
+pub(crate) fn kept_sentence(design: &Design) -> Option<String> {
+    let (kept, nodes) = (&design.kept, design.nodes());
+    let place = |at: usize| (&nodes[at].provider, &nodes[at].region, &nodes[at].zone);
+    let (old, new): (Vec<_>, Vec<_>) =
+        (design.nodes_with_role(Role::Worker)).partition(|at| kept.old_nodes.contains(at));
+    let old: BTreeSet<_> = old.into_iter().map(place).collect();
+    new.into_iter().find(|at| !old.contains(&place(*at)))?;
+    let workloads = &design.manifest.spec.workloads;
+    let names = kept.pods.keys().map(|(at, _)| workloads[*at].name.clone());
+    let providers = kept.pods.values().map(|at| nodes[*at].provider.clone());
+    let (names, providers) = (
+        list_names(&names.collect()),
+        list_names(&providers.collect()),
+    );
+    Some(format!(
+        "The local volumes of {names} stay on the machines that are kept at {providers}, and the new \
+         design is judged with them there. To move the replicas of a database, give it a strict \
+         `spread` and replace these machines, for example by a newer image: `apply` then moves one \
+         replica at a time."
+    ))
+}
