@@ -89,7 +89,8 @@ async fn reset(ends: &DeadEnds, with_probes: bool) -> io::Result<()> {
 
 fn rules(ends: &DeadEnds) -> String {
     let life = RESETS_LIFE.as_secs();
-    // A client would take a reset for its SYN as a refusal, and not try again.
+    // A client would take a reset for its SYN as a refusal, and not try again. That is right only if it has dialled the
+    // pod itself, as operators and gateways do, and no Service.
     let reset = "tcp flags & syn == 0 goto end";
     // A reset for a pod on a bridge is sent without translation, so the packet gets its first destination back.
     let mut text = format!(
@@ -102,6 +103,7 @@ fn rules(ends: &DeadEnds) -> String {
     }}
     chain resets {{
         ip daddr @pods {reset}
+        ip daddr @pods ct status & dnat == 0 meta l4proto tcp goto end
         ip daddr @machines tcp dport {API_PORT} ct status dnat {reset}
     }}
     chain probes {{
