@@ -19,11 +19,13 @@ mod takes_pods;
 mod tokens;
 
 pub(crate) use addons::is_ready;
-pub(crate) use drain::{is_terminating, pods_on};
+pub(crate) use drain::{DRAINED, is_terminating, pods_on};
 pub(crate) use error::api_error;
 pub(crate) use exec::{Container, exec};
 pub(crate) use label::{CONTROL_PLANE, WORKER};
-pub(crate) use nodes::{Scope, is_control_plane, is_evictable, milli, node_ready, unschedulable};
+pub(crate) use nodes::{
+    Scope, has_ended, is_control_plane, is_evictable, milli, node_ready, unschedulable,
+};
 pub(crate) use pages::{PAGE_OBJECTS, PAGE_TIMEOUT, Pages};
 
 #[cfg(test)]

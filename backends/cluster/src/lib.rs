@@ -162,7 +162,13 @@ impl<R: JobRunner> ClusterAdapter<R> {
         }
         match call.verb {
             Verb::Read => Ok(Reply::Cluster(self.access.observe_with_data(call).await?)),
-            Verb::Evacuate | Verb::Evict | Verb::Detach | Verb::Update | Verb::Delete
+            Verb::Evacuate
+            | Verb::Evict
+            | Verb::Detach
+            | Verb::SwitchOver
+            | Verb::Retire
+            | Verb::Update
+            | Verb::Delete
                 if call.kind == Kind::StorageNode =>
             {
                 Box::pin(self.access.change_storage_node(call)).await

@@ -4,6 +4,7 @@
 //! may leave: the engine's guard does. [`crate::objects`] installs the storage.
 
 mod ceph;
+mod databases;
 mod local;
 mod longhorn;
 mod places;
@@ -17,10 +18,13 @@ mod tests;
 pub(crate) use ceph::{EVACUATING, osd_zones};
 
 use crate::access::PublicAddresses;
+use crate::api::Pages;
 use crate::{ClusterAccess, names};
 use ceph::Ceph;
+use databases::{DatabaseAnswers, Databases};
 use k8s_openapi::api::core::v1::{Node, PersistentVolume, Pod};
-use kube::Client;
+use kube::api::ListParams;
+use kube::{Client, ResourceExt as _};
 use longhorn::Longhorn;
 use places::Places;
 use quorate_engine::manifest::{Role, StorageEngine};
@@ -40,27 +44,38 @@ const CHANGE_TIMEOUT: Duration = Duration::from_secs(50);
 /// The answers of a cluster about its data.
 pub(crate) struct StorageAnswers {
     volumes: Vec<PersistentVolume>,
+    databases: DatabaseAnswers,
     /// None if it is not installed.
     longhorn: Result<Option<Longhorn>, ApiError>,
     ceph: Result<Vec<Ceph>, ApiError>,
 }
 
-/// Asks for volumes and for both storage systems at the same time.
+/// Asks for volumes, databases and both storage systems at the same time.
 ///
 /// # Errors
-/// Only if the PersistentVolumes cannot be listed.
+/// Only if the PersistentVolumes or the objects of databases cannot be listed.
 pub(crate) async fn read(client: &Client) -> Result<StorageAnswers, ApiError> {
     let requests = Requests::new(client, READ_TIMEOUT);
     let (volumes, longhorn, ceph) = tokio::join!(
-        volumes::list(&requests),
+        Box::pin(volumes_and_databases(&requests)),
         Box::pin(Longhorn::read(&requests)),
         Box::pin(Ceph::read(&requests)),
     );
+    let (volumes, databases) = volumes?;
     Ok(StorageAnswers {
-        volumes: volumes?,
+        volumes,
+        databases,
         longhorn,
         ceph,
     })
+}
+
+async fn volumes_and_databases(
+    requests: &Requests,
+) -> Result<(Vec<PersistentVolume>, DatabaseAnswers), ApiError> {
+    let volumes = volumes::list(requests).await?;
+    let databases = DatabaseAnswers::read(requests, &volumes).await?;
+    Ok((volumes, databases))
 }
 
 impl<R: JobRunner> ClusterAccess<R> {
@@ -91,7 +106,13 @@ impl<R: JobRunner> ClusterAccess<R> {
         }
         let wanted = self.manifest.spec.storage.as_ref().map(|it| it.engine);
         let mut view = merge(systems, wanted);
-        let local = local::volumes(&places, volumes, pods);
+        let mut local = local::volumes(&places, volumes, pods);
+        let databases = Databases::new(&answers.databases, (&places, pods), (volumes, &local));
+        let remnants = volumes.iter().filter(|it| databases.is_remnant(it));
+        let remnants: Vec<_> = remnants.map(|volume| volume.name_any()).collect();
+        local.retain(|volume| !remnants.contains(&volume.name));
+        view.databases = databases.views();
+        view.bytes_to_copy += answers.databases.bytes_to_copy();
         if self.manifest.spec.moves_volumes_with_proof() {
             view.writers = writers::by_machine(&places, pods, &local);
         }
@@ -107,16 +128,45 @@ impl<R: JobRunner> ClusterAccess<R> {
         has(Role::Worker) || !(has(Role::ControlPlane) || has(Role::LoadBalancer))
     }
 
-    /// Evacuates a machine, undoes that, takes its volumes, or makes the storage forget it. Each can be repeated.
+    /// Evacuates a machine, undoes that, takes its volumes, moves its primaries, gives up its replicas, or makes the
+    /// storage forget it. Each can be repeated.
     ///
     /// # Errors
-    /// `Busy`: the storage cannot do it yet. Others as for the API.
+    /// `Busy`: the storage cannot do it yet. `Refused`: a database cannot spare a replica. Others as for the API.
     pub(crate) async fn change_storage_node(&self, call: &Call) -> CallResult {
         let client = self.api(&call.addresses).await?;
         let requests = Requests::new(&client, CHANGE_TIMEOUT);
-        let node = names::node_name(&call.target.machine());
-        self.forget_route_on_error(self.change(&requests, call.verb, &node).await)?;
+        let machine = call.target.machine();
+        let done = match call.verb {
+            Verb::SwitchOver | Verb::Retire => {
+                Box::pin(self.change_databases(&requests, call.verb, &machine)).await
+            }
+            verb => (self.change(&requests, verb, &names::node_name(&machine))).await,
+        };
+        self.forget_route_on_error(done)?;
         Ok(Reply::Done)
+    }
+
+    async fn change_databases(
+        &self,
+        requests: &Requests,
+        verb: Verb,
+        machine: &ResourceId,
+    ) -> Result<(), ApiError> {
+        // Pods are read before claims. A successor's pod without its claims would look like the pod that has to go.
+        let (nodes, pods) = tokio::try_join!(
+            Pages::nodes(&requests.client),
+            Pages::pods(&requests.client, ListParams::default()),
+        )?;
+        let (volumes, answers) = volumes_and_databases(requests).await?;
+        let places = Places::new(self.cluster(), &nodes);
+        let local = local::volumes(&places, &volumes, &pods);
+        let databases = Databases::new(&answers, (&places, &pods), (&volumes, &local));
+        if verb == Verb::Retire {
+            return databases.retire(requests, &places, machine).await;
+        }
+        let is_kept = |machine: &ResourceId| self.has_role(machine, Role::Worker);
+        (databases.switch_over((requests, &places), machine, is_kept)).await
     }
 
     async fn change(&self, requests: &Requests, verb: Verb, node: &str) -> Result<(), ApiError> {

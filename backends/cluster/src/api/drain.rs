@@ -19,8 +19,8 @@ use quorate_hosts::JobRunner;
 use serde_json::json;
 use std::time::Duration;
 
-/// The annotation of a node that Quorate has cordoned.
-pub(super) const DRAINED: &str = "quorate.dev/drained";
+/// The annotation of a node that Quorate has cordoned. Its value may list the replicas that were given up there.
+pub(crate) const DRAINED: &str = "quorate.dev/drained";
 /// The limit for one request.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
 /// How many evictions run at the same time.

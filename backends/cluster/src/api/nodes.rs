@@ -138,7 +138,7 @@ pub(super) fn phase(pod: &Pod) -> &str {
     phase.unwrap_or_default()
 }
 
-pub(super) fn has_ended(pod: &Pod) -> bool {
+pub(crate) fn has_ended(pod: &Pod) -> bool {
     matches!(phase(pod), "Succeeded" | "Failed")
 }
 

@@ -6,13 +6,16 @@ use axum::response::{IntoResponse as _, Json, Response};
 use serde_json::{Value, json};
 
 /// The collections that every API server has.
-const BUILT_IN: [&str; 6] = [
+const BUILT_IN: [&str; 9] = [
     "configmaps",
     "deployments",
+    "namespaces",
     "nodes",
+    "persistentvolumeclaims",
     "persistentvolumes",
     "poddisruptionbudgets",
     "pods",
+    "statefulsets",
 ];
 
 pub(super) fn list(store: &FakeObjects, path: &str, query: &str) -> Response {

@@ -36,6 +36,34 @@ pub(super) fn volumes(places: &Places, all: &[PersistentVolume], pods: &[Pod]) -
     found
 }
 
+/// Whether a volume may be on the disk of one node, as far as the volume alone says.
+pub(super) fn may_be_local(volume: &PersistentVolume) -> bool {
+    let is_of_node = |rule: &NodeSelectorRequirement| {
+        !rule.key.ends_with("zone") && !rule.key.ends_with("region")
+    };
+    is_path(volume) || terms(volume).iter().flat_map(rules).any(is_of_node)
+}
+
+/// Whether the pods of a node can use a volume.
+pub(super) fn reaches(node: &Node, volume: &PersistentVolume) -> bool {
+    let terms = terms(volume);
+    terms.is_empty() || terms.iter().any(|term| selects(term, node))
+}
+
+fn is_path(volume: &PersistentVolume) -> bool {
+    let spec = volume.spec.as_ref();
+    spec.is_some_and(|spec| spec.local.is_some() || spec.host_path.is_some())
+}
+
+fn terms(volume: &PersistentVolume) -> &[NodeSelectorTerm] {
+    let affinity = volume
+        .spec
+        .as_ref()
+        .and_then(|it| it.node_affinity.as_ref());
+    let required = affinity.and_then(|affinity| affinity.required.as_ref());
+    required.map_or(&[], |selector| &selector.node_selector_terms)
+}
+
 /// The nodes that have the data of a volume, or may have them; none if it is not on a node's disk.
 fn nodes_of<'a>(
     volume: &'a PersistentVolume,
@@ -43,24 +71,20 @@ fn nodes_of<'a>(
     users: &ClaimNodes<'a>,
 ) -> (BTreeSet<&'a str>, CopyState) {
     let replicated = [longhorn::DRIVER, ceph::DRIVERS].map(|driver| of_driver(volume, driver));
-    let spec = volume.spec.as_ref();
-    let Some(spec) = spec.filter(|_| replicated.iter().all(Option::is_none)) else {
+    if replicated.iter().any(Option::is_some) {
         return (BTreeSet::new(), CopyState::Unknown);
-    };
-    let affinity = spec.node_affinity.as_ref();
-    let required = affinity.and_then(|affinity| affinity.required.as_ref());
-    let terms = required.map_or(&[][..], |selector| &selector.node_selector_terms);
+    }
+    let terms = terms(volume);
     let mut possible = named_nodes(terms, places);
-    let is_path = spec.local.is_some() || spec.host_path.is_some();
     // A driver that lists several nodes reaches its volume over the network.
-    if !is_path && possible.len() != 1 {
+    if !is_path(volume) && possible.len() != 1 {
         return (BTreeSet::new(), CopyState::Unknown);
     }
     if possible.is_empty() {
         let nodes: Vec<&Node> = match terms {
             [] => places.worker_nodes().collect(),
             _ => {
-                let fits = |node: &&Node| terms.iter().any(|term| selects(term, node));
+                let fits = |node: &&Node| reaches(node, volume);
                 places.nodes.iter().filter(fits).collect()
             }
         };

@@ -19,6 +19,12 @@ pub(super) fn was_claimed(volume: &PersistentVolume) -> bool {
     matches!(phase(volume), "Bound" | "Released" | "Failed")
 }
 
+/// Whether any claim can get a volume.
+pub(super) fn is_available(volume: &PersistentVolume) -> bool {
+    let is_reserved = volume.spec.iter().any(|spec| spec.claim_ref.is_some());
+    phase(volume) == "Available" && !is_reserved
+}
+
 /// Its claim, as `namespace/name`. A released volume has none: a claim of that name is another one.
 pub(super) fn claim(volume: &PersistentVolume) -> Option<String> {
     let claim = volume.spec.as_ref()?.claim_ref.as_ref()?;

@@ -1,3 +1,6 @@
+mod changes;
+mod databases;
+
 use super::*;
 use quorate_engine::seam::VolumeSystem;
 

@@ -1,0 +1,173 @@
+//! Databases whose replicas are on local volumes: those of CloudNativePG, and StatefulSets that say so.
+//!
+//! What is not understood here is no replica. Its volumes remain plain local volumes, which block their machine.
+
+mod cnpg;
+mod retirement;
+mod stateful_set;
+mod successor;
+mod switchover;
+mod view;
+
+pub(super) use view::Databases;
+
+use super::local::may_be_local;
+use super::requests::Requests;
+use super::volumes::was_claimed;
+use k8s_openapi::api::core::v1::{PersistentVolume, PersistentVolumeClaim, Pod};
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
+use kube::ResourceExt as _;
+use quorate_engine::seam::{ApiError, ReplicaState};
+use std::collections::{BTreeMap, BTreeSet};
+
+/// What the API server and the primaries say about the databases.
+#[derive(Default)]
+pub(super) struct DatabaseAnswers {
+    workloads: Vec<Workload>,
+    claims: Vec<PersistentVolumeClaim>,
+    placement: successor::PlacementAnswers,
+}
+
+/// The object that controls a database.
+enum Workload {
+    Cnpg(Box<cnpg::Cluster>),
+    StatefulSet(Box<k8s_openapi::api::apps::v1::StatefulSet>),
+}
+
+/// A database as its controller describes it.
+struct Description {
+    wanted: u32,
+    needed: u32,
+    unsettled: Option<String>,
+    /// The replica that is the primary, healthy or not.
+    primary: Option<String>,
+    /// The role of the primary is passing from one replica to another.
+    is_switching: bool,
+    /// The claims that a new replica gets.
+    templates: Vec<successor::ClaimTemplate>,
+}
+
+impl DatabaseAnswers {
+    /// Asks nothing in a cluster without local volumes.
+    ///
+    /// # Errors
+    /// A list cannot be read. A primary that does not answer is no error.
+    pub(super) async fn read(
+        requests: &Requests,
+        volumes: &[PersistentVolume],
+    ) -> Result<Self, ApiError> {
+        let local = volumes
+            .iter()
+            .filter(|it| was_claimed(it) && may_be_local(it));
+        let local: BTreeSet<_> = local.map(|volume| volume.name_any()).collect();
+        if local.is_empty() {
+            return Ok(Self::default());
+        }
+        let (clusters, sets) =
+            tokio::try_join!(cnpg::list(requests), stateful_set::list(requests))?;
+        let clusters = clusters.into_iter().map(Box::new).map(Workload::Cnpg);
+        let sets = sets.into_iter().map(Box::new).map(Workload::StatefulSet);
+        let mut workloads: Vec<_> = clusters.chain(sets).collect();
+        if workloads.is_empty() {
+            return Ok(Self::default());
+        }
+        let (claims, placement) = tokio::try_join!(
+            requests.list("/api/v1/persistentvolumeclaims", ""),
+            successor::PlacementAnswers::read(requests),
+        )?;
+        workloads.retain(|workload| {
+            let mut own = workload.claims(&claims).into_values().flatten();
+            own.any(|claim| volume_name(claim).is_some_and(|name| local.contains(name)))
+        });
+        let questions = workloads.iter_mut().filter_map(|workload| match workload {
+            Workload::Cnpg(cluster) => Some(cluster.ask_primary(requests)),
+            Workload::StatefulSet(_) => None,
+        });
+        futures_util::future::join_all(questions.collect::<Vec<_>>()).await;
+        Ok(Self {
+            workloads,
+            claims,
+            placement,
+        })
+    }
+
+    /// What new replicas still have to copy.
+    pub(super) fn bytes_to_copy(&self) -> u64 {
+        let bytes = self.workloads.iter().map(|workload| match workload {
+            Workload::Cnpg(cluster) => cluster.bytes_to_copy(),
+            Workload::StatefulSet(_) => 0,
+        });
+        bytes.sum()
+    }
+}
+
+impl Workload {
+    fn metadata(&self) -> &ObjectMeta {
+        match self {
+            Self::Cnpg(cluster) => &cluster.metadata,
+            Self::StatefulSet(set) => &set.metadata,
+        }
+    }
+
+    /// `namespace/name`.
+    fn name(&self) -> String {
+        full_name(self.metadata())
+    }
+
+    /// Its claims, by the name of the replica's pod.
+    fn claims<'a>(
+        &self,
+        all: &'a [PersistentVolumeClaim],
+    ) -> BTreeMap<String, Vec<&'a PersistentVolumeClaim>> {
+        let mut found = BTreeMap::<_, Vec<_>>::new();
+        let namespace = &self.metadata().namespace;
+        for claim in all.iter().filter(|it| it.metadata.namespace == *namespace) {
+            let replica = match self {
+                Self::Cnpg(cluster) => cluster.replica_of(claim),
+                Self::StatefulSet(set) => stateful_set::replica_of(set, claim),
+            };
+            if let Some(replica) = replica {
+                found.entry(replica).or_default().push(claim);
+            }
+        }
+        found
+    }
+
+    /// `own` are the pods that it controls.
+    fn describe(&self, own: &[&Pod], has_operator: bool) -> Description {
+        match self {
+            Self::Cnpg(cluster) => cluster.describe(own, has_operator),
+            Self::StatefulSet(set) => stateful_set::describe(set, own),
+        }
+    }
+
+    /// The state of a replica whose pod and node are ready.
+    fn state_of_ready(&self, replica: &str, description: &Description) -> ReplicaState {
+        match self {
+            Self::Cnpg(cluster) => cluster.state_of_ready(replica),
+            Self::StatefulSet(_) if description.primary.as_deref() == Some(replica) => {
+                ReplicaState::Primary
+            }
+            Self::StatefulSet(_) => ReplicaState::Current,
+        }
+    }
+}
+
+fn full_name(metadata: &ObjectMeta) -> String {
+    let parts = [&metadata.namespace, &metadata.name];
+    parts.map(|it| it.as_deref().unwrap_or_default()).join("/")
+}
+
+/// Whether this very object controls the other one, and not an earlier one of its name.
+fn controls(owner: &ObjectMeta, object: &ObjectMeta) -> bool {
+    let mut references = object.owner_references.iter().flatten();
+    references.any(|it| it.controller == Some(true) && Some(&it.uid) == owner.uid.as_ref())
+}
+
+fn volume_name(claim: &PersistentVolumeClaim) -> Option<&str> {
+    claim.spec.as_ref()?.volume_name.as_deref()
+}
+
+fn node_name(pod: &Pod) -> Option<&str> {
+    pod.spec.as_ref()?.node_name.as_deref()
+}

@@ -1,0 +1,268 @@
+//! A Cluster of CloudNativePG (<https://cloudnative-pg.io/docs/1.30/cloudnative-pg.v1>).
+//!
+//! An instance is ready as soon as it accepts connections, even if it has stopped replicating. So the primary is
+//! asked which replicas have caught up.
+
+use super::successor::ClaimTemplate;
+use super::{Description, controls};
+use crate::api::{Container, exec, is_ready, is_terminating};
+use crate::storage::requests::Requests;
+use k8s_openapi::api::core::v1::{PersistentVolumeClaim, PersistentVolumeClaimSpec, Pod};
+use k8s_openapi::apimachinery::pkg::api::resource::Quantity;
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
+use k8s_openapi::jiff::Timestamp;
+use kube::ResourceExt as _;
+use quorate_engine::seam::{ApiError, ReplicaState};
+use serde::Deserialize;
+use serde_json::json;
+use std::time::Duration;
+
+const API: &str = "/apis/postgresql.cnpg.io/v1";
+const SWITCHOVER: &str = "Switchover in progress";
+/// The phases in which the operator restarts no instance and keeps the primary.
+const SETTLED: [&str; 3] = [
+    "Cluster in healthy state",
+    "Creating a new replica",
+    "Waiting for the instances to become active",
+];
+/// Annotations that stop instances or the operator's work, with the values that do not.
+const SUSPENSIONS: [(&str, &str); 3] = [
+    ("cnpg.io/fencedInstances", "[]"),
+    ("cnpg.io/hibernation", "off"),
+    ("cnpg.io/reconciliationLoop", "enabled"),
+];
+/// A primary on a lost node must not use up the time of an observation.
+const PRIMARY_TIMEOUT: Duration = Duration::from_secs(6);
+/// Under load a replica is always a little behind. It has caught up if it is within both limits.
+const MAX_BYTES_BEHIND: i64 = 64 << 20;
+const MAX_SECONDS_BEHIND: f64 = 5.0;
+/// It fails on a server that is in recovery, so only a primary answers.
+const QUERY: &str = "SELECT json_build_object('position', pg_current_wal_lsn(), \
+    'replicas', (SELECT coalesce(json_agg(r), '[]') FROM (SELECT application_name AS name, state, \
+    pg_wal_lsn_diff(pg_current_wal_lsn(), replay_lsn)::bigint AS bytes, extract(epoch FROM replay_lag) AS seconds \
+    FROM pg_stat_replication WHERE usename = 'streaming_replica') r), \
+    'backups', (SELECT sum(backup_total - backup_streamed)::bigint FROM pg_stat_progress_basebackup))";
+
+#[derive(Deserialize)]
+pub(super) struct Cluster {
+    pub(super) metadata: ObjectMeta,
+    #[serde(default)]
+    spec: Spec,
+    #[serde(default)]
+    status: Status,
+    /// The answer of the primary, or why there is none.
+    #[serde(skip)]
+    replication: Option<Result<Replication, String>>,
+}
+
+#[derive(Deserialize, Default)]
+#[serde(default, rename_all = "camelCase")]
+struct Spec {
+    instances: u32,
+    min_sync_replicas: u32,
+    postgresql: Postgresql,
+    storage: Storage,
+    wal_storage: Option<Storage>,
+    tablespaces: Vec<Tablespace>,
+}
+
+#[derive(Deserialize, Default)]
+#[serde(default)]
+struct Postgresql {
+    synchronous: Option<Synchronous>,
+}
+
+#[derive(Deserialize, Default)]
+#[serde(default, rename_all = "camelCase")]
+struct Synchronous {
+    number: u32,
+    data_durability: String,
+}
+
+#[derive(Deserialize, Default)]
+#[serde(default)]
+struct Tablespace {
+    storage: Storage,
+}
+
+#[derive(Deserialize, Default)]
+#[serde(default, rename_all = "camelCase")]
+struct Storage {
+    storage_class: Option<String>,
+    size: Option<Quantity>,
+    pvc_template: PersistentVolumeClaimSpec,
+}
+
+#[derive(Deserialize, Default)]
+#[serde(default, rename_all = "camelCase")]
+struct Status {
+    current_primary: String,
+    target_primary: String,
+    phase: String,
+}
+
+#[derive(Deserialize)]
+struct Replication {
+    replicas: Vec<Sender>,
+    /// The bytes that base backups still have to send.
+    backups: Option<i64>,
+}
+
+/// A row of `pg_stat_replication`: how far a replica is behind.
+#[derive(Deserialize)]
+struct Sender {
+    name: String,
+    state: String,
+    bytes: Option<i64>,
+    seconds: Option<f64>,
+}
+
+impl Sender {
+    fn has_caught_up(&self) -> bool {
+        let is_recent = self.seconds.is_none_or(|it| it <= MAX_SECONDS_BEHIND);
+        let is_close = |bytes| bytes <= 0 || (bytes <= MAX_BYTES_BEHIND && is_recent);
+        self.state == "streaming" && self.bytes.is_some_and(is_close)
+    }
+}
+
+/// The Clusters that have more than one instance.
+pub(super) async fn list(requests: &Requests) -> Result<Vec<Cluster>, ApiError> {
+    let all = requests.list_custom(&format!("{API}/clusters")).await?;
+    let mut all: Vec<Cluster> = all.unwrap_or_default();
+    all.retain(|cluster| cluster.spec.instances >= 2);
+    Ok(all)
+}
+
+/// Whether a pod is the operator. The release file and the Helm chart both give it this label.
+pub(super) fn is_working_operator(pod: &Pod) -> bool {
+    let name = pod.labels().get("app.kubernetes.io/name");
+    name.is_some_and(|it| it == "cloudnative-pg") && is_ready(pod) && !is_terminating(pod)
+}
+
+impl Cluster {
+    pub(super) async fn ask_primary(&mut self, requests: &Requests) {
+        if self.status.current_primary.is_empty() {
+            return;
+        }
+        let container = Container {
+            namespace: self.metadata.namespace.clone().unwrap_or_default(),
+            pod: self.status.current_primary.clone(),
+            name: "postgres".to_owned(),
+        };
+        let options = ["--no-psqlrc", "--no-align", "--tuples-only"].map(str::to_owned);
+        let mut command = vec!["psql".to_owned(), format!("--command={QUERY}")];
+        command.extend(options);
+        let limit = PRIMARY_TIMEOUT.min(requests.time_left());
+        let answer = tokio::time::timeout(limit, exec(&requests.client, &container, command));
+        self.replication = Some(match answer.await {
+            Ok(Ok(text)) => serde_json::from_slice(&text).map_err(|error| error.to_string()),
+            Ok(Err(error)) => Err(error.detail),
+            Err(_) => Err("it does not answer".to_owned()),
+        });
+    }
+
+    fn answer(&self) -> Option<&Replication> {
+        self.replication.as_ref()?.as_ref().ok()
+    }
+
+    pub(super) fn bytes_to_copy(&self) -> u64 {
+        let bytes = self.answer().into_iter().flat_map(|answer| {
+            let behind = answer.replicas.iter().filter(|it| !it.has_caught_up());
+            behind.filter_map(|it| it.bytes).chain(answer.backups)
+        });
+        bytes.map(|it| u64::try_from(it).unwrap_or(0)).sum()
+    }
+
+    pub(super) fn replica_of(&self, claim: &PersistentVolumeClaim) -> Option<String> {
+        let instance = claim.labels().get("cnpg.io/instanceName").cloned();
+        instance.filter(|_| controls(&self.metadata, &claim.metadata))
+    }
+
+    pub(super) fn state_of_ready(&self, replica: &str) -> ReplicaState {
+        let Some(answer) = self.answer() else {
+            return ReplicaState::Unknown;
+        };
+        match answer.replicas.iter().find(|it| it.name == replica) {
+            _ if replica == self.status.current_primary => ReplicaState::Primary,
+            Some(sender) if sender.has_caught_up() => ReplicaState::Current,
+            Some(_) => ReplicaState::CatchingUp,
+            None => ReplicaState::Unknown,
+        }
+    }
+
+    pub(super) fn describe(&self, own: &[&Pod], has_operator: bool) -> Description {
+        let (spec, status) = (&self.spec, &self.status);
+        let synchronous = match &spec.postgresql.synchronous {
+            Some(it) if it.data_durability == "preferred" => 0,
+            Some(it) => it.number,
+            None => spec.min_sync_replicas,
+        };
+        // The Service for writes follows this label, which the operator sets last.
+        let lacks_label = |pod: &&Pod| {
+            let role = pod.labels().get("cnpg.io/instanceRole");
+            pod.name_any() == status.current_primary && role.is_none_or(|it| it != "primary")
+        };
+        let is_switching = status.target_primary != status.current_primary
+            || status.phase == SWITCHOVER
+            || own.iter().any(lacks_label);
+        let spaces = spec.tablespaces.iter().map(|it| &it.storage);
+        let storage = [&spec.storage].into_iter().chain(&spec.wal_storage);
+        Description {
+            wanted: spec.instances,
+            needed: 1 + synchronous,
+            unsettled: self.unsettled(is_switching, has_operator),
+            primary: Some(status.current_primary.clone()).filter(|it| !it.is_empty()),
+            is_switching,
+            templates: storage.chain(spaces).map(Storage::template).collect(),
+        }
+    }
+
+    fn unsettled(&self, is_switching: bool, has_operator: bool) -> Option<String> {
+        let annotations = self.metadata.annotations.as_ref();
+        let suspension = SUSPENSIONS.iter().find(|(key, harmless)| {
+            let value = annotations.and_then(|all| all.get(*key));
+            value.is_some_and(|value| value != harmless)
+        });
+        let Status {
+            current_primary,
+            phase,
+            ..
+        } = &self.status;
+        Some(match (&self.replication, suspension) {
+            _ if self.metadata.deletion_timestamp.is_some() => "it is being deleted".to_owned(),
+            (_, Some((key, _))) => format!("it has the annotation {key}"),
+            _ if !has_operator => "no pod of the CloudNativePG operator is ready".to_owned(),
+            (None, _) => "it has no primary".to_owned(),
+            _ if is_switching => "a switchover or a failover is in progress".to_owned(),
+            (Some(Err(cause)), _) => {
+                format!("its primary {current_primary} cannot be asked about replication: {cause}")
+            }
+            _ if !SETTLED.contains(&phase.as_str()) => format!("its phase is \"{phase}\""),
+            _ => return None,
+        })
+    }
+
+    /// Asks the instances for a switchover, as `kubectl cnpg promote` does, unless the Cluster has changed since it
+    /// was read.
+    pub(super) async fn promote(&self, requests: &Requests, replica: &str) -> Result<(), ApiError> {
+        let [namespace, name] = [&self.metadata.namespace, &self.metadata.name]
+            .map(|it| it.as_deref().unwrap_or_default());
+        let fields = json!({
+            "metadata": {"resourceVersion": self.metadata.resource_version},
+            "status": {
+                "targetPrimary": replica,
+                "targetPrimaryTimestamp": format!("{:.6}", Timestamp::now()),
+                "phase": SWITCHOVER,
+                "phaseReason": format!("Quorate moves the primary to {replica}"),
+            },
+        });
+        let clusters = format!("{API}/namespaces/{namespace}/clusters");
+        (requests.merge(&clusters, &format!("{name}/status"), fields)).await
+    }
+}
+
+impl Storage {
+    fn template(&self) -> ClaimTemplate {
+        ClaimTemplate::new(&self.pvc_template, &self.storage_class, &self.size)
+    }
+}

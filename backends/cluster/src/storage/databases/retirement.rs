@@ -1,0 +1,206 @@
+//! Gives up a replica: marks it, and deletes its claims and its pod. Its controller then creates a successor.
+//!
+//! The marks come first, so a call that follows a killed one finds what is left to delete. They name claims by UID,
+//! because the successor's claims have the same names.
+
+use super::view::{Database, Databases, Replica};
+use crate::access::with_timeout;
+use crate::api::{DRAINED, has_ended, unschedulable};
+use crate::names;
+use crate::storage::places::Places;
+use crate::storage::requests::Requests;
+use k8s_openapi::NamespaceResourceScope;
+use k8s_openapi::api::core::v1::{Node, PersistentVolume, PersistentVolumeClaim, Pod};
+use kube::api::{DeleteParams, Preconditions};
+use kube::{Api, Resource, ResourceExt as _};
+use quorate_engine::resource::ResourceId;
+use quorate_engine::seam::{ApiError, ErrorClass, ReplicaState};
+use serde::{Deserialize, Serialize};
+use serde_json::json;
+use std::collections::BTreeMap;
+
+/// The annotation of the PersistentVolumes of such a replica. A provisioner may delete those with their claims, so
+/// the node lists its retirements, too: in the value of [`DRAINED`], which ends with the cordon.
+const RETIRED: &str = "quorate.dev/retired";
+
+/// The mark of a replica that is given up.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub(super) struct Retirement {
+    /// The UID of the database's object.
+    pub(super) owner: String,
+    pub(super) replica: String,
+    pub(super) machine: ResourceId,
+    /// The UIDs of its claims.
+    claims: Vec<String>,
+    pub(super) volumes: Vec<String>,
+}
+
+impl Retirement {
+    pub(super) fn has(&self, claim: &PersistentVolumeClaim) -> bool {
+        claim.uid().is_some_and(|uid| self.claims.contains(&uid))
+    }
+
+    /// Whether a pod runs on another node than the replica did.
+    pub(super) fn is_elsewhere(&self, pod: &Pod) -> bool {
+        super::node_name(pod).is_some_and(|node| node != names::node_name(&self.machine))
+    }
+
+    /// The mark of a volume, unless the volume has been given to another claim since.
+    fn of_volume(volume: &PersistentVolume) -> Option<Self> {
+        let mark: Self = serde_json::from_str(volume.annotations().get(RETIRED)?).ok()?;
+        let claim = volume.spec.as_ref()?.claim_ref.as_ref()?.uid.as_ref()?;
+        mark.claims.contains(claim).then_some(mark)
+    }
+
+    fn of_node(node: &Node) -> Vec<Self> {
+        let text = node.annotations().get(DRAINED);
+        let text = text.filter(|_| unschedulable(node));
+        let marks = text.and_then(|text| serde_json::from_str(text).ok());
+        marks.unwrap_or_default()
+    }
+}
+
+/// All marks, and for each whether a cordoned node has it.
+pub(super) fn retirements(
+    nodes: &[Node],
+    volumes: &[PersistentVolume],
+) -> BTreeMap<Retirement, bool> {
+    let of_volumes = volumes.iter().filter_map(Retirement::of_volume);
+    let of_nodes = nodes.iter().flat_map(Retirement::of_node);
+    (of_volumes.map(|mark| (mark, false)))
+        .chain(of_nodes.map(|mark| (mark, true)))
+        .collect()
+}
+
+impl Databases<'_> {
+    /// Whether a volume remains of a replica whose retirement is over. It has no data to protect, and a later machine
+    /// with the name of its node never had them.
+    pub(in crate::storage) fn is_remnant(&self, volume: &PersistentVolume) -> bool {
+        let mut replicas = self.0.iter().flat_map(|database| &database.replicas);
+        let phase = volume.status.as_ref().and_then(|it| it.phase.as_deref());
+        Retirement::of_volume(volume).is_some()
+            && phase != Some("Bound")
+            && !replicas.any(|it| it.view.volumes.contains(&volume.name_any()))
+    }
+
+    /// Gives up one replica of each database on a machine.
+    ///
+    /// # Errors
+    /// `Refused`: a database cannot spare its replica, and nothing has been changed. `Busy`: claims or pods are left.
+    pub(in crate::storage) async fn retire(
+        &self,
+        requests: &Requests,
+        places: &Places<'_>,
+        machine: &ResourceId,
+    ) -> Result<(), ApiError> {
+        let mut chosen = Vec::new();
+        for database in &self.0 {
+            chosen.extend(database.to_retire(machine)?);
+        }
+        if chosen.is_empty() {
+            return Ok(());
+        }
+        if let Some(node) = places.node(&names::node_name(machine)) {
+            let marks = chosen.iter().map(|(_, mark)| mark.clone()).collect();
+            cordon(requests, node, marks).await?;
+        }
+        for (replica, mark) in &chosen {
+            let fields = json!({"metadata": {"annotations": {RETIRED: json!(mark).to_string()}}});
+            for volume in &mark.volumes {
+                (requests.merge("/api/v1/persistentvolumes", volume, fields.clone())).await?;
+            }
+            // Claims go first, or the controller would start the pod with them again.
+            for claim in &replica.claims {
+                delete(requests, *claim).await?;
+            }
+            // Even a pod that has ended keeps a claim from being deleted.
+            let mut pods = replica.helpers.clone();
+            pods.retain(|pod| has_ended(pod));
+            pods.extend(replica.pod);
+            for pod in pods {
+                delete(requests, pod).await?;
+            }
+        }
+        let names: Vec<_> = chosen.iter().map(|(_, it)| it.replica.as_str()).collect();
+        let message = format!(
+            "the claims and the pod of {} are being deleted",
+            names.join(", ")
+        );
+        Err(ApiError::new(ErrorClass::Busy, message))
+    }
+}
+
+impl<'a> Database<'a> {
+    fn to_retire(
+        &self,
+        machine: &ResourceId,
+    ) -> Result<Option<(&Replica<'a>, Retirement)>, ApiError> {
+        let view = self.view();
+        let next = view.next_to_retire(machine);
+        let Some(replica) = self.replicas.iter().find(|it| Some(&it.view) == next) else {
+            return Ok(None);
+        };
+        if let Some(reason) = view.reason_not_to_retire(machine) {
+            // The call has done its part. The second replica on this machine waits for the first one's successor.
+            let mut here = view.replicas.iter().filter(|it| it.machine == *machine);
+            let is_done = here.any(|it| it.state == ReplicaState::Retired);
+            return match is_done && replica.retirement.is_none() {
+                true => Ok(None),
+                false => Err(ApiError::new(ErrorClass::Refused, reason)),
+            };
+        }
+        if self.description.primary.as_ref() == Some(&replica.view.name) {
+            let message = format!("{} is the primary of {}", replica.view.name, view.name);
+            return Err(ApiError::new(ErrorClass::Refused, message));
+        }
+        let mark = replica.retirement.clone().unwrap_or_else(|| Retirement {
+            owner: self.workload.metadata().uid.clone().unwrap_or_default(),
+            replica: replica.view.name.clone(),
+            machine: machine.clone(),
+            claims: replica.claims.iter().filter_map(|it| it.uid()).collect(),
+            volumes: replica.view.volumes.clone(),
+        });
+        Ok(Some((replica, mark)))
+    }
+}
+
+/// Keeps successors off a node, and adds these marks to it.
+async fn cordon(
+    requests: &Requests,
+    node: &Node,
+    mut new: Vec<Retirement>,
+) -> Result<(), ApiError> {
+    let mut marks = Retirement::of_node(node);
+    new.retain(|mark| !marks.contains(mark));
+    if new.is_empty() {
+        return Ok(());
+    }
+    marks.extend(new);
+    let fields = json!({
+        "metadata": {"annotations": {DRAINED: json!(marks).to_string()}},
+        "spec": {"unschedulable": true},
+    });
+    (requests.merge("/api/v1/nodes", &node.name_any(), fields)).await
+}
+
+/// Deletes this very object with its own grace period, and no later one of its name.
+pub(super) async fn delete<K>(requests: &Requests, object: &K) -> Result<(), ApiError>
+where
+    K: Resource<Scope = NamespaceResourceScope, DynamicType = ()>,
+    K: Clone + std::fmt::Debug + serde::de::DeserializeOwned,
+{
+    if object.meta().deletion_timestamp.is_some() {
+        return Ok(());
+    }
+    let namespace = object.namespace().unwrap_or_default();
+    let api: Api<K> = Api::namespaced(requests.client.clone(), &namespace);
+    let params = DeleteParams::default().preconditions(Preconditions {
+        uid: object.uid(),
+        resource_version: None,
+    });
+    let name = object.name_any();
+    match with_timeout(requests.time_left(), true, api.delete(&name, &params)).await {
+        Err(error) if error.class != ErrorClass::NotFound => Err(error),
+        _ => Ok(()),
+    }
+}

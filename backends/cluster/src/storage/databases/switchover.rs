@@ -1,0 +1,128 @@
+//! Moves the primaries of databases off a machine.
+
+use super::retirement::delete;
+use super::view::{Database, Databases, Replica};
+use super::{Workload, node_name};
+use crate::api::unschedulable;
+use crate::storage::places::Places;
+use crate::storage::requests::Requests;
+use k8s_openapi::api::core::v1::{Node, Pod};
+use k8s_openapi::jiff::{SignedDuration, Timestamp};
+use kube::ResourceExt as _;
+use quorate_engine::resource::ResourceId;
+use quorate_engine::seam::{ApiError, ErrorClass, ReplicaState};
+use serde_json::json;
+
+/// The annotation of a claim of a StatefulSet's primary: the UID of the pod that Quorate has deleted, and when.
+const HANDED_OVER: &str = "quorate.dev/handed-over";
+/// A replica that is the primary again within this time has not handed over.
+const RETURN_TIME: SignedDuration = SignedDuration::from_mins(10);
+
+impl Databases<'_> {
+    /// Starts the switchovers that are missing. `is_kept` says whether the manifest has the pool of a machine.
+    ///
+    /// # Errors
+    /// `Busy`: a switchover is in progress, or cannot begin yet. `Refused`: a StatefulSet does not hand over.
+    pub(in crate::storage) async fn switch_over(
+        &self,
+        (requests, places): (&Requests, &Places<'_>),
+        machine: &ResourceId,
+        is_kept: impl Fn(&ResourceId) -> bool,
+    ) -> Result<(), ApiError> {
+        let mut waits = Vec::new();
+        for database in &self.0 {
+            let wait = database.switch_over((requests, places), machine, &is_kept);
+            let name = database.workload.name();
+            waits.extend(wait.await?.map(|why| format!("{name}: {why}")));
+        }
+        match waits.is_empty() {
+            true => Ok(()),
+            false => Err(ApiError::new(ErrorClass::Busy, waits.join("; "))),
+        }
+    }
+}
+
+impl Database<'_> {
+    /// Returns what there is to wait for.
+    async fn switch_over(
+        &self,
+        (requests, places): (&Requests, &Places<'_>),
+        machine: &ResourceId,
+        is_kept: &impl Fn(&ResourceId) -> bool,
+    ) -> Result<Option<String>, ApiError> {
+        let description = &self.description;
+        let here = |it: &&Replica| it.view.machine == *machine && it.pod.is_some();
+        let here: Vec<_> = self.replicas.iter().filter(here).collect();
+        let is_primary = |it: &&&Replica| description.primary.as_ref() == Some(&it.view.name);
+        let primary = here.iter().find(is_primary);
+        let Some((primary, pod)) = primary.and_then(|it| Some((it, it.pod?))) else {
+            // A drain could evict the operator before it has finished.
+            let is_affected = self.replicas.iter().any(|it| it.view.machine == *machine);
+            let waits = is_affected && description.is_switching;
+            return Ok(description.unsettled.clone().filter(|_| waits));
+        };
+        if description.unsettled.is_some() {
+            return Ok(description.unsettled.clone());
+        }
+        let candidates = self.replicas.iter().filter_map(|replica| {
+            let node = places.node(node_name(replica.pod?)?)?;
+            let view = &replica.view;
+            let fits = view.state == ReplicaState::Current && view.machine != *machine;
+            (fits && !unschedulable(node)).then_some((view, node))
+        });
+        // New and upgraded nodes have had their turn, so the primary need not move again.
+        let best = candidates.max_by_key(|(view, node)| {
+            (
+                is_kept(&view.machine),
+                release(node),
+                node.creation_timestamp(),
+            )
+        });
+        let Some((target, _)) = best else {
+            return Ok(Some(
+                "no replica on another schedulable node has caught up".to_owned(),
+            ));
+        };
+        match self.workload {
+            Workload::Cnpg(cluster) => cluster.promote(requests, &target.name).await?,
+            Workload::StatefulSet(_) => hand_over(requests, primary, pod).await?,
+        }
+        Ok(Some("a switchover is in progress".to_owned()))
+    }
+}
+
+/// Deletes the primary's pod, but not again and again if it keeps its role.
+async fn hand_over(requests: &Requests, primary: &Replica<'_>, pod: &Pod) -> Result<(), ApiError> {
+    let (uid, now) = (pod.uid().unwrap_or_default(), Timestamp::now());
+    if let Some(claim) = primary.claims.first() {
+        let earlier = claim.annotations().get(HANDED_OVER);
+        let has_returned =
+            earlier
+                .and_then(|it| it.split_once(' '))
+                .is_some_and(|(deleted, at)| {
+                    deleted != uid
+                        && at
+                            .parse()
+                            .is_ok_and(|at| now.duration_since(at) < RETURN_TIME)
+                });
+        if has_returned {
+            let name = pod.name_any();
+            let message = format!(
+                "{name} is the primary again after its pod was deleted: move the primary yourself"
+            );
+            return Err(ApiError::new(ErrorClass::Refused, message));
+        }
+        let namespace = claim.namespace().unwrap_or_default();
+        let claims = format!("/api/v1/namespaces/{namespace}/persistentvolumeclaims");
+        let fields = json!({"metadata": {"annotations": {HANDED_OVER: format!("{uid} {now}")}}});
+        requests.merge(&claims, &claim.name_any(), fields).await?;
+    }
+    delete(requests, pod).await
+}
+
+/// The numbers in the version of a node's kubelet.
+fn release(node: &Node) -> Vec<u32> {
+    let info = node.status.iter().flat_map(|status| &status.node_info);
+    let parts = info.flat_map(|it| it.kubelet_version.split(|it: char| !it.is_ascii_digit()));
+    parts.filter_map(|part| part.parse().ok()).collect()
+}

@@ -1,0 +1,206 @@
+//! Switchovers, and replicas that are given up.
+
+use super::databases::{CLUSTER, claim_path, pod_path, sender, volume_path};
+use super::*;
+
+impl Lab {
+    /// The changes that Quorate has asked for, as `DELETE pods/db-2`.
+    fn writes(&self) -> Vec<String> {
+        let asked = &self.api.store.lock().unwrap().asked;
+        let writes = asked.iter().filter(|it| !it.starts_with("GET"));
+        let short = writes.map(|it| {
+            let words: Vec<_> = it.split('?').next().unwrap().split([' ', '/']).collect();
+            format!("{} {}", words[0], words[words.len() - 2..].join("/"))
+        });
+        short.collect()
+    }
+
+    fn bodies(&self) -> Vec<Value> {
+        self.api.store.lock().unwrap().bodies.clone()
+    }
+
+    async fn refused(&self, verb: Verb, number: u32) -> String {
+        let error = self.change(verb, number).await.unwrap_err();
+        assert_eq!(error.class, ErrorClass::Refused, "{error}");
+        error.detail
+    }
+
+    /// Begins to give up `db-2`, and stops before the deletion of the object with this name.
+    async fn retire_until(&self, name: &str) {
+        self.api.store.lock().unwrap().denied = vec![name.to_owned()];
+        self.change(Verb::Retire, 2).await.unwrap_err();
+        self.api.store.lock().unwrap().denied.clear();
+    }
+
+    fn release(&self, worker: u32) {
+        self.edit(
+            &volume_path(worker),
+            json!({"status": {"phase": "Released"}}),
+        );
+    }
+}
+
+#[tokio::test]
+#[ignore = "needs openssl"]
+async fn retirement_marks_first_and_deletes_the_claim_before_the_pod() {
+    for lab in [Lab::with_cnpg().await, Lab::with_stateful_set().await] {
+        let Some(lab) = lab else { return };
+        assert_eq!(lab.change(Verb::Retire, 4).await, Ok(Reply::Done));
+        assert!(!lab.has_written(), "it has no replica");
+        lab.busy(Verb::Retire, 2).await;
+        let writes = [
+            "PATCH nodes/shop-w-2",
+            "PATCH persistentvolumes/pv-2",
+            "DELETE persistentvolumeclaims/data-db-2",
+            "DELETE pods/db-2",
+        ];
+        assert_eq!(lab.writes(), writes);
+        let bodies = lab.bodies();
+        assert_eq!(bodies[0]["spec"]["unschedulable"], true);
+        assert_eq!(bodies[2]["preconditions"]["uid"], "claim-2");
+        assert_eq!(bodies[3]["preconditions"]["uid"], "pod-2");
+
+        // The provisioner deletes the volume, and the successor has the same names.
+        lab.remove(&volume_path(2));
+        lab.add_instance(2, 4);
+        assert_eq!(lab.change(Verb::Retire, 2).await, Ok(Reply::Done));
+        assert_eq!(lab.writes(), writes);
+        let replicas = "db-1@1:Primary db-2@2:Retired db-2@4:Current db-3@3:Current";
+        assert_eq!(lab.replicas().await, replicas);
+    }
+}
+
+#[tokio::test]
+#[ignore = "needs openssl"]
+async fn retirement_continues_wherever_it_was_interrupted() {
+    for name in ["data-db-2", "db-2"] {
+        let Some(lab) = Lab::with_cnpg().await else {
+            return;
+        };
+        lab.retire_until(name).await;
+        assert!(lab.replicas().await.contains("db-2@2:Retiring"), "{name}");
+        lab.busy(Verb::Retire, 2).await;
+        assert_eq!(
+            (lab.api.get(&claim_path(2)), lab.api.get(&pod_path(2))),
+            (None, None)
+        );
+        assert_eq!(lab.change(Verb::Retire, 2).await, Ok(Reply::Done));
+    }
+}
+
+#[tokio::test]
+#[ignore = "needs openssl"]
+async fn replica_stays_unless_the_others_are_current_and_a_successor_has_a_place() {
+    let cases: [(Change, u32); 4] = [
+        (|_| (), 1),
+        (
+            |lab| lab.primary_says(&[sender(2, 0, 0.0), sender(3, 1 << 30, 9.0)]),
+            2,
+        ),
+        (|lab| lab.silence(4), 2),
+        (
+            |lab| lab.edit(CLUSTER, json!({"status": {"targetPrimary": "db-2"}})),
+            2,
+        ),
+    ];
+    for (change, worker) in cases {
+        let Some(lab) = Lab::with_cnpg().await else {
+            return;
+        };
+        change(&lab);
+        lab.refused(Verb::Retire, worker).await;
+        assert!(!lab.has_written());
+    }
+}
+
+#[tokio::test]
+#[ignore = "needs openssl"]
+async fn marked_replica_stays_after_a_failover_to_it() {
+    let Some(lab) = Lab::with_cnpg().await else {
+        return;
+    };
+    lab.retire_until("data-db-2").await;
+    lab.edit(
+        CLUSTER,
+        json!({"status": {"currentPrimary": "db-2", "targetPrimary": "db-2"}}),
+    );
+    lab.role(2, "primary");
+    lab.primary_says(&[sender(1, 0, 0.0), sender(3, 0, 0.0)]);
+    assert!(lab.replicas().await.contains("db-2@2:Primary"));
+    lab.refused(Verb::Retire, 2).await;
+    assert!(lab.api.get(&claim_path(2)).is_some());
+}
+
+#[tokio::test]
+#[ignore = "needs openssl"]
+async fn retained_volume_counts_until_the_node_is_gone_and_again_for_another_claim() {
+    let Some(lab) = Lab::with_cnpg().await else {
+        return;
+    };
+    lab.busy(Verb::Retire, 2).await;
+    lab.release(2);
+    let data = lab.data().await;
+    assert_eq!(data.databases[0].replicas[1].volumes, ["pv-2"]);
+    assert_eq!(copies_of(&data, "pv-2"), ["2:Good"]);
+    lab.remove(&node_path(2));
+    assert_eq!(lab.replicas().await, "db-1@1:Primary db-3@3:Current");
+    assert!(copies_of(&lab.data().await, "pv-2").is_empty());
+    lab.edit(
+        &volume_path(2),
+        json!({"spec": {"claimRef": {"uid": "another"}}}),
+    );
+    assert_eq!(copies_of(&lab.data().await, "pv-2"), ["2:Unknown"]);
+}
+
+#[tokio::test]
+#[ignore = "needs openssl"]
+async fn switchover_chooses_a_current_replica_and_starts_no_second_one() {
+    let Some(lab) = Lab::with_cnpg().await else {
+        return;
+    };
+    assert_eq!(lab.change(Verb::SwitchOver, 2).await, Ok(Reply::Done));
+    lab.primary_says(&[]);
+    assert!(lab.busy(Verb::SwitchOver, 1).await.contains("no replica"));
+    lab.primary_says(&[sender(2, 0, 0.0), sender(3, 1 << 30, 9.0)]);
+    lab.busy(Verb::SwitchOver, 1).await;
+    let [patch] = lab.bodies().try_into().unwrap();
+    assert_eq!(patch["status"]["targetPrimary"], "db-2");
+    assert_eq!(patch["metadata"]["resourceVersion"], "7");
+
+    lab.edit(CLUSTER, patch);
+    lab.busy(Verb::SwitchOver, 1).await;
+    lab.edit(
+        CLUSTER,
+        json!({"status": {"currentPrimary": "db-2", "phase": "Cluster in healthy state"}}),
+    );
+    lab.busy(Verb::SwitchOver, 1).await;
+    lab.role(2, "primary");
+    assert_eq!(lab.change(Verb::SwitchOver, 1).await, Ok(Reply::Done));
+    assert_eq!(lab.writes(), ["PATCH db/status"]);
+}
+
+#[tokio::test]
+#[ignore = "needs openssl"]
+async fn primary_of_a_stateful_set_is_deleted_only_once() {
+    let Some(lab) = Lab::with_stateful_set().await else {
+        return;
+    };
+    let mut pod = lab.api.get(&pod_path(1)).unwrap();
+    lab.busy(Verb::SwitchOver, 1).await;
+    assert_eq!(lab.api.get(&pod_path(1)), None);
+    assert!(
+        lab.busy(Verb::SwitchOver, 1)
+            .await
+            .contains("exactly one primary")
+    );
+    pod["metadata"]["uid"] = json!("next");
+    lab.api.put(&pod_path(1), pod);
+    assert!(
+        lab.refused(Verb::SwitchOver, 1)
+            .await
+            .contains("primary again")
+    );
+    lab.role(1, "replica");
+    lab.role(3, "primary");
+    assert_eq!(lab.change(Verb::SwitchOver, 1).await, Ok(Reply::Done));
+}

@@ -1,0 +1,370 @@
+//! How databases are read. Replica N of `db` is on worker N, and worker 4 is empty.
+
+use super::*;
+use crate::fake::FakeProgram;
+use quorate_engine::seam::DatabaseView;
+
+pub(super) const CLUSTER: &str = "/apis/postgresql.cnpg.io/v1/namespaces/default/clusters/db";
+pub(super) const SET: &str = "/apis/apps/v1/namespaces/default/statefulsets/db";
+const CLASS: &str = "/apis/storage.k8s.io/v1/storageclasses/local";
+const OPERATOR: &str = "/api/v1/namespaces/cnpg/pods/operator-x";
+
+pub(super) fn pod_path(number: u32) -> String {
+    format!("/api/v1/namespaces/default/pods/db-{number}")
+}
+
+pub(super) fn claim_path(number: u32) -> String {
+    format!("/api/v1/namespaces/default/persistentvolumeclaims/data-db-{number}")
+}
+
+pub(super) fn volume_path(worker: u32) -> String {
+    format!("/api/v1/persistentvolumes/pv-{worker}")
+}
+
+pub(super) fn sender(number: u32, bytes: u64, seconds: f64) -> Value {
+    json!({"name": format!("db-{number}"), "state": "streaming", "bytes": bytes, "seconds": seconds})
+}
+
+/// The replicas, as `db-1@1:Primary`.
+fn replicas(database: &DatabaseView) -> String {
+    let replicas = database.replicas.iter().map(|it| {
+        let machine = it.machine.as_str().trim_start_matches("shop/w/");
+        format!("{}@{machine}:{:?}", it.name, it.state)
+    });
+    replicas.collect::<Vec<_>>().join(" ")
+}
+
+impl Lab {
+    pub(super) async fn with_cnpg() -> Option<Self> {
+        let lab = Self::with_replicas().await?;
+        let cluster = json!({
+            "metadata": {"name": "db", "namespace": "default", "uid": "owner", "resourceVersion": "7"},
+            "spec": {
+                "instances": 3, "storage": {"storageClass": "local", "size": "1Gi"},
+                "postgresql": {"synchronous": {"method": "any", "number": 1}},
+            },
+            "status": {"currentPrimary": "db-1", "targetPrimary": "db-1", "phase": "Cluster in healthy state"},
+        });
+        lab.api.put(CLUSTER, cluster);
+        lab.ready_pod("cnpg", "operator");
+        let labels = json!({"app.kubernetes.io/name": "cloudnative-pg"});
+        lab.edit(OPERATOR, json!({"metadata": {"labels": labels}}));
+        lab.primary_says(&[sender(2, 0, 0.0), sender(3, 4096, 0.1)]);
+        Some(lab)
+    }
+
+    pub(super) async fn with_stateful_set() -> Option<Self> {
+        let lab = Self::with_replicas().await?;
+        let claim = json!({"metadata": {"name": "data"}, "spec": {"storageClassName": "local"}});
+        let annotations = json!({
+            "quorate.dev/replicas-needed": "2", "quorate.dev/primary-label": "cnpg.io/instanceRole=primary",
+        });
+        let set = json!({
+            "metadata": {"name": "db", "namespace": "default", "uid": "owner", "annotations": annotations},
+            "spec": {
+                "replicas": 3, "ordinals": {"start": 1}, "selector": {}, "template": {},
+                "volumeClaimTemplates": [claim],
+            },
+            "status": {"replicas": 3, "updatedReplicas": 3},
+        });
+        lab.api.put(SET, set);
+        Some(lab)
+    }
+
+    async fn with_replicas() -> Option<Self> {
+        let lab = Self::start().await?;
+        lab.api.store.lock().unwrap().groups = vec!["postgresql.cnpg.io", "storage.k8s.io"];
+        let class = json!({
+            "metadata": {"name": "local"}, "provisioner": "rancher.io/local-path",
+            "volumeBindingMode": "WaitForFirstConsumer",
+        });
+        lab.api.put(CLASS, class);
+        for number in 1..=4 {
+            let labels = json!({places::HOSTNAME: node(number)});
+            let status = json!({"allocatable": {"pods": "110"}});
+            let fields = json!({"metadata": {"labels": labels}, "status": status});
+            lab.edit(&node_path(number), fields);
+        }
+        (1..=3).for_each(|number| lab.add_instance(number, number));
+        lab.role(1, "primary");
+        Some(lab)
+    }
+
+    /// Adds a ready replica whose pod keeps the others off its node.
+    pub(super) fn add_instance(&self, number: u32, worker: u32) {
+        let (name, claim) = (format!("db-{number}"), format!("data-db-{number}"));
+        let owners = json!([{"apiVersion": "v1", "kind": "Any", "name": "db", "uid": "owner", "controller": true}]);
+        self.volume(&worker.to_string(), "Bound", local_on(&node(worker)));
+        let reference = json!({"name": claim, "uid": format!("claim-{worker}")});
+        self.edit(
+            &volume_path(worker),
+            json!({"spec": {"claimRef": reference}}),
+        );
+        let metadata = json!({
+            "name": claim, "namespace": "default", "uid": format!("claim-{worker}"),
+            "labels": {"cnpg.io/instanceName": name}, "ownerReferences": owners,
+        });
+        let spec = json!({"volumeName": format!("pv-{worker}")});
+        (self.api).put(
+            &claim_path(number),
+            json!({"metadata": metadata, "spec": spec}),
+        );
+        let mut pod = user_of(&claim);
+        let apart = json!({"topologyKey": places::HOSTNAME, "labelSelector": {"matchLabels": {"app": "db"}}});
+        pod["spec"]["affinity"] =
+            json!({"podAntiAffinity": {"requiredDuringSchedulingIgnoredDuringExecution": [apart]}});
+        pod["metadata"] = json!({"uid": format!("pod-{worker}"), "labels": {"app": "db"}, "ownerReferences": owners});
+        pod["status"] = json!({"conditions": [{"type": "Ready", "status": "True"}]});
+        self.api.pod(&name, &node(worker), pod);
+    }
+
+    pub(super) fn role(&self, number: u32, role: &str) {
+        let labels = json!({"cnpg.io/instanceRole": role});
+        self.edit(&pod_path(number), json!({"metadata": {"labels": labels}}));
+    }
+
+    pub(super) fn primary_says(&self, senders: &[Value]) {
+        let answer = json!({"replicas": senders, "backups": null});
+        self.psql(FakeProgram::Prints(answer.to_string()));
+    }
+
+    fn psql(&self, program: FakeProgram) {
+        let programs = &mut self.api.store.lock().unwrap().programs;
+        programs.insert("psql".to_owned(), program);
+    }
+
+    async fn database(&self) -> DatabaseView {
+        let [database] = self.data().await.databases.try_into().unwrap();
+        database
+    }
+
+    pub(super) async fn replicas(&self) -> String {
+        replicas(&self.database().await)
+    }
+}
+
+#[tokio::test]
+#[ignore = "needs openssl"]
+async fn healthy_databases_of_both_kinds_have_a_primary_and_current_replicas() {
+    for lab in [Lab::with_cnpg().await, Lab::with_stateful_set().await] {
+        let Some(lab) = lab else { return };
+        let database = lab.database().await;
+        assert_eq!(
+            replicas(&database),
+            "db-1@1:Primary db-2@2:Current db-3@3:Current"
+        );
+        assert_eq!((database.wanted, database.needed), (3, 2));
+        assert_eq!(
+            (database.name.as_str(), &database.unsettled),
+            ("default/db", &None)
+        );
+        assert_eq!(database.replicas[1].volumes, ["pv-2"]);
+        assert_eq!(database.replicas[1].no_successor, None);
+        assert_eq!(
+            lab.data().await.volumes.len(),
+            3,
+            "they remain local volumes"
+        );
+    }
+}
+
+#[tokio::test]
+#[ignore = "needs openssl"]
+async fn replica_is_current_only_if_it_is_ready_and_the_primary_says_so() {
+    fn unready(lab: &Lab, reason: &str) {
+        let container = json!({"name": "c", "image": "", "imageID": "", "ready": false, "restartCount": 0,
+            "state": {"waiting": {"reason": reason}}});
+        let status = json!({"conditions": [], "containerStatuses": [container]});
+        lab.edit(&pod_path(3), json!({"status": status}));
+    }
+    let cases: [(Change, &str); 8] = [
+        (|lab| lab.primary_says(&[sender(2, 0, 0.0)]), "Unknown"),
+        (
+            |lab| lab.primary_says(&[sender(3, 1 << 30, 0.1)]),
+            "CatchingUp",
+        ),
+        (
+            |lab| lab.primary_says(&[sender(3, 100, 3600.0)]),
+            "CatchingUp",
+        ),
+        (
+            |lab| lab.psql(FakeProgram::Fails("recovery is in progress")),
+            "Unknown",
+        ),
+        (|lab| lab.silence(3), "Unknown"),
+        (|lab| unready(lab, "PodInitializing"), "CatchingUp"),
+        (|lab| unready(lab, "CrashLoopBackOff"), "Unknown"),
+        (
+            |lab| {
+                lab.remove(&pod_path(3));
+                lab.api.pod("db-3-join", &node(3), user_of("data-db-3"));
+            },
+            "CatchingUp",
+        ),
+    ];
+    for (number, (change, state)) in cases.into_iter().enumerate() {
+        let Some(lab) = Lab::with_cnpg().await else {
+            return;
+        };
+        change(&lab);
+        let found = lab.replicas().await;
+        assert!(
+            found.ends_with(&format!("db-3@3:{state}")),
+            "{number}: {found}"
+        );
+    }
+}
+
+#[tokio::test]
+#[ignore = "needs openssl"]
+async fn cluster_is_unsettled_while_its_state_cannot_be_relied_on() {
+    let cases: [(Change, &str); 6] = [
+        (
+            |lab| lab.edit(CLUSTER, json!({"status": {"targetPrimary": "pending"}})),
+            "switchover",
+        ),
+        (|lab| lab.role(1, "replica"), "switchover"),
+        (
+            |lab| lab.edit(CLUSTER, json!({"status": {"phase": "Something new"}})),
+            "Something new",
+        ),
+        (
+            |lab| {
+                lab.edit(
+                    CLUSTER,
+                    json!({"metadata": {"annotations": {"cnpg.io/fencedInstances": "[\"*\"]"}}}),
+                )
+            },
+            "fencedInstances",
+        ),
+        (|lab| lab.remove(OPERATOR), "operator"),
+        (
+            |lab| lab.psql(FakeProgram::Prints("nonsense".to_owned())),
+            "cannot be asked",
+        ),
+    ];
+    for (change, reason) in cases {
+        let Some(lab) = Lab::with_cnpg().await else {
+            return;
+        };
+        change(&lab);
+        let found = lab.database().await.unsettled.unwrap_or_default();
+        assert!(found.contains(reason), "{reason}: {found}");
+    }
+}
+
+#[tokio::test]
+#[ignore = "needs openssl"]
+async fn stateful_set_is_unsettled_by_a_wrong_annotation_two_primaries_or_a_rollout() {
+    let cases: [(Change, &str); 3] = [
+        (
+            |lab| {
+                lab.edit(
+                    SET,
+                    json!({"metadata": {"annotations": {"quorate.dev/replicas-needed": "0"}}}),
+                )
+            },
+            "from 1 to 3",
+        ),
+        (|lab| lab.role(2, "primary"), "exactly one primary"),
+        (
+            |lab| {
+                lab.edit(
+                    SET,
+                    json!({"status": {"updateRevision": "b", "updatedReplicas": 1}}),
+                )
+            },
+            "rollout",
+        ),
+    ];
+    for (change, reason) in cases {
+        let Some(lab) = Lab::with_stateful_set().await else {
+            return;
+        };
+        change(&lab);
+        let found = lab.database().await.unsettled.unwrap_or_default();
+        assert!(found.contains(reason), "{reason}: {found}");
+    }
+}
+
+#[tokio::test]
+#[ignore = "needs openssl"]
+async fn claims_that_the_database_does_not_own_are_no_replicas() {
+    let Some(lab) = Lab::with_cnpg().await else {
+        return;
+    };
+    lab.edit(
+        &claim_path(3),
+        json!({"metadata": {"ownerReferences": null}}),
+    );
+    assert_eq!(lab.replicas().await, "db-1@1:Primary db-2@2:Current");
+
+    let Some(lab) = Lab::with_stateful_set().await else {
+        return;
+    };
+    lab.edit(SET, json!({"spec": {"replicas": 2}}));
+    assert_eq!(lab.replicas().await, "db-1@1:Primary db-2@2:Current");
+    lab.edit(SET, json!({"metadata": {"annotations": null}}));
+    assert_eq!(lab.data().await.databases, []);
+}
+
+#[tokio::test]
+#[ignore = "needs openssl"]
+async fn successor_needs_another_node_with_room_and_a_volume() {
+    fn prepared(lab: &Lab, worker: u32) {
+        lab.edit(
+            CLASS,
+            json!({"provisioner": "kubernetes.io/no-provisioner"}),
+        );
+        lab.volume("free", "Available", local_on(&node(worker)));
+        let spec = json!({"claimRef": null, "storageClassName": "local"});
+        lab.edit("/api/v1/persistentvolumes/pv-free", json!({"spec": spec}));
+    }
+    let cases: [(Change, Option<&str>); 8] = [
+        (|lab| lab.silence(4), Some("no other node")),
+        (
+            |lab| lab.edit(&node_path(4), json!({"spec": {"unschedulable": true}})),
+            Some("no other node"),
+        ),
+        (
+            |lab| {
+                lab.edit(
+                    &node_path(4),
+                    json!({"status": {"allocatable": {"cpu": "100m"}}}),
+                )
+            },
+            Some("no other node"),
+        ),
+        (
+            |lab| lab.edit(CLASS, json!({"volumeBindingMode": "Immediate"})),
+            Some("WaitForFirstConsumer"),
+        ),
+        (|lab| lab.remove(CLASS), Some("does not exist")),
+        (|lab| prepared(lab, 3), Some("available PersistentVolumes")),
+        (|lab| prepared(lab, 4), None),
+        // Its own pod does not keep the successor out of its zone.
+        (
+            |lab| {
+                lab.edit(
+                    &node_path(4),
+                    json!({"metadata": {"labels": {places::HOSTNAME: node(2)}}}),
+                )
+            },
+            None,
+        ),
+    ];
+    for (number, (change, reason)) in cases.into_iter().enumerate() {
+        let Some(lab) = Lab::with_cnpg().await else {
+            return;
+        };
+        change(&lab);
+        let found = lab.database().await.replicas.remove(1).no_successor;
+        assert_eq!(found.is_some(), reason.is_some(), "{number}: {found:?}");
+        assert!(
+            found
+                .unwrap_or_default()
+                .contains(reason.unwrap_or_default()),
+            "{number}"
+        );
+    }
+}
