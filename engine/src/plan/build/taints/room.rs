@@ -35,7 +35,8 @@ pub(super) fn stranded_pods<'a>(
         cluster.add_template(template);
     }
     let mut displaced = add_existing_nodes(&mut cluster, view, topology, due);
-    let daemons: Vec<_> = view.daemons.iter().copied().map(TemplateId).collect();
+    let daemons = view.daemons.iter().filter(|it| **it < view.templates.len());
+    let daemons: Vec<_> = daemons.copied().map(TemplateId).collect();
     for node in joining.filter_map(|machine| topology.node(machine)) {
         cluster.add_node_with_daemons(topology_node(&topology.manifest, node), &daemons);
     }
