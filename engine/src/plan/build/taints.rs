@@ -76,6 +76,8 @@ impl PlanBuilder<'_> {
         let (first, _) = self.taints.blocked.first_key_value()?;
         Some(match self.taints.blocked.get(machine) {
             Some(why) => format!("the taint {taints} is blocked: {why}"),
+            // It would stay cordoned, and the others may be waiting for just this node.
+            None if self.index.node(machine).is_some_and(|node| node.drained) => return None,
             None => format!("the taint {taints} waits until {first} can get its own"),
         })
     }

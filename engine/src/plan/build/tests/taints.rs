@@ -200,6 +200,17 @@ fn pod_on_a_local_volume_blocks_the_taint_unless_it_tolerates_it_for_ever() {
 }
 
 #[test]
+fn node_that_was_left_drained_gets_its_taint_although_the_others_wait_for_it() {
+    let toleration = json!({"key": "dedicated", "operator": "Exists"});
+    let old = tolerating(&super::databases::with_database(), toleration);
+    let mut observed = running(&old);
+    let node = &mut super::data::view(&mut observed).nodes[2];
+    (node.drained, node.schedulable) = (true, false);
+    let plan = planned(&tainted(&old), &observed);
+    assert_requires(&plan, "update shop/w/2/worker", "drain shop/w/2/worker");
+}
+
+#[test]
 fn copies_of_replicated_volumes_block_a_taint_that_the_storage_does_not_tolerate() {
     for engine in ["longhorn", "rook-ceph"] {
         let old = with_data(Some(engine), &[("w", 3), ("other", 0)]);
