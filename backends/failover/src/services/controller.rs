@@ -20,7 +20,8 @@ use tokio::sync::watch;
 const EXCLUDED: &str = "node.kubernetes.io/exclude-from-external-load-balancers";
 
 /// Not from the cache, so a control plane that is cut off has no table, rather than an old one.
-const SERVICES: &str = "/api/v1/services?fieldSelector=spec.type%3DLoadBalancer";
+const SERVICES: &str = "/api/v1/services";
+const BY_TYPE: &str = "?fieldSelector=spec.type%3DLoadBalancer";
 
 const SESSION_LIFE: Duration = Duration::from_secs(20);
 
@@ -69,8 +70,27 @@ async fn read(own: Ipv4Addr, session: Option<Session>) -> io::Result<(Session, V
             }
         }
     };
-    let services = api::list(&session.client, SERVICES).await?;
+    let services = load_balancers(&session.client).await?;
     Ok((session, services))
+}
+
+/// The Services of type LoadBalancer. API servers before 1.31 refuse to select by type, and send all Services.
+async fn load_balancers(client: &Client) -> io::Result<Vec<Service>> {
+    let is_bad_request = |error: &io::Error| {
+        let cause = error.get_ref().and_then(|it| it.downcast_ref());
+        matches!(cause, Some(kube::Error::Api(status)) if status.code == 400)
+    };
+    let mut services: Vec<Service> = match api::list(client, &format!("{SERVICES}{BY_TYPE}")).await
+    {
+        Err(error) if is_bad_request(&error) => api::list(client, SERVICES).await?,
+        selected => selected?,
+    };
+    services.retain(|it| {
+        it.spec
+            .iter()
+            .any(|spec| spec.type_.as_deref() == Some("LoadBalancer"))
+    });
+    Ok(services)
 }
 
 async fn round(
@@ -128,4 +148,52 @@ async fn write_status(
         .await?;
     }
     Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use tokio::io::{AsyncBufReadExt as _, AsyncWriteExt as _, BufReader};
+    use tokio::net::TcpListener;
+
+    /// An API server that answers a field selector with this error, and any other request with two Services.
+    async fn refusing_selectors(code: u16) -> Client {
+        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let url = format!("http://{}", listener.local_addr().unwrap());
+        tokio::spawn(async move {
+            while let Ok((stream, _)) = listener.accept().await {
+                let (mut stream, mut head) = (BufReader::new(stream), String::new());
+                while stream.read_line(&mut head).await.unwrap() > 2 {}
+                let service = |kind| json!({"metadata": {"name": kind}, "spec": {"type": kind}});
+                let (code, body) = match head.contains("fieldSelector") {
+                    true => (
+                        code,
+                        json!({"kind": "Status", "status": "Failure", "code": code}),
+                    ),
+                    false => (
+                        200,
+                        json!({"items": [service("NodePort"), service("LoadBalancer")]}),
+                    ),
+                };
+                let answer = format!("HTTP/1.1 {code} X\r\nconnection: close\r\n\r\n{body}");
+                stream.write_all(answer.as_bytes()).await.unwrap();
+            }
+        });
+        let _ = rustls::crypto::ring::default_provider().install_default();
+        Client::try_from(kube::Config::new(url.parse().unwrap())).unwrap()
+    }
+
+    #[tokio::test]
+    async fn all_services_are_listed_only_if_the_api_server_does_not_know_the_selector() {
+        let found = load_balancers(&refusing_selectors(400).await)
+            .await
+            .unwrap();
+        let names: Vec<_> = found.iter().map(|it| it.name_any()).collect();
+        assert_eq!(names, ["LoadBalancer"]);
+        assert!(
+            load_balancers(&refusing_selectors(500).await)
+                .await
+                .is_err()
+        );
+    }
 }
