@@ -285,7 +285,7 @@ pub enum ApiRequest {
     /// `quorate.dev/authorities` of its pods. Ceph's OSDs and monitors are left out: each is a Deployment of its own,
     /// so all would stop together, and none uses the API.
     ListWorkloads,
-    /// The same for pods, with the kind of their owner.
+    /// The same for pods, with the kind of their owner, and at the end their phase and `creationTimestamp`.
     ListPods,
     /// Prints the metric by which the API server names the keys for encryption that it has read (since 1.34).
     KeysInUse,

@@ -1,20 +1,24 @@
 //! Restarts the pods of all workloads, because a pod reads the certificate authorities that it trusts when it starts.
 
+mod old_pods;
+
 use crate::api::{self, ConfigMap};
-use crate::node::{Finished, Node, NodeResult, Turn, first_lines};
+use crate::node::{Finished, Node, NodeResult, Turn};
 use crate::pem;
 use crate::step::{ApiObject, ApiRequest, ApiRoute, NodeStep};
+use old_pods::{OldPods, WORKLOADS};
 use quorate_engine::seam::ErrorClass;
 use quorate_engine::time::{Span, Time};
 use serde_json::json;
 
-/// The annotation of kubeadm's ConfigMap that says since when pods restart for a mark, or `done`.
+/// The annotation of kubeadm's ConfigMap that says since when pods restart for a mark: `MARK-SECONDS`, and
+/// `MARK-SECONDS-done` at the end.
 const PROGRESS: &str = "quorate.dev/pods";
 
 /// How long one call waits for pods, in seconds. The next one continues.
 const PATIENCE_S: u64 = 240;
 
-/// Workloads restart as their own settings say. Those that cannot are given up after this time.
+/// Workloads restart as their own settings say. Those that cannot, and the pods of operators, are given up after this time.
 const LONGEST: Span = Span::from_secs(900);
 
 const POLL: Span = Span::from_secs(5);
@@ -34,39 +38,42 @@ pub async fn restart_workloads(
     let kept = api::kept_config(&mut node).await?;
     let progress = kept.metadata.annotation(PROGRESS).split_once('-');
     let progress = progress.filter(|(known, _)| *known == mark).map(|it| it.1);
+    // Earlier releases have kept no time.
     if progress == Some("done") {
         return node.finish(()).await;
     }
-    let since = match progress.and_then(|seconds| seconds.parse::<u32>().ok()) {
-        Some(seconds) => Time::ZERO + Span::from_secs(seconds.into()),
+    let finished = progress.and_then(|it| it.strip_suffix("-done"));
+    let since = match finished.or(progress).and_then(|it| it.parse::<u32>().ok()) {
+        Some(seconds) => u64::from(seconds),
         None => {
             await_published(&mut node, authority).await?;
             let seconds = node.now().since(Time::ZERO).as_secs();
             api::annotate_cluster(&mut node, PROGRESS, &format!("{mark}-{seconds}")).await?;
-            node.now()
+            seconds
         }
     };
-    loop {
-        let left = restart_unmarked(&mut node, mark).await?;
-        if left.is_empty() {
-            break;
+    let end = Time::ZERO + Span::from_secs(since) + LONGEST;
+    let old = loop {
+        if finished.is_none() {
+            restart_unmarked(&mut node, mark).await?;
         }
-        if node.now() > since + LONGEST {
-            let pods = first_lines(left.iter().map(String::as_str), 5);
-            node.note(format!(
-                "these pods have not restarted, and lose the API until they do: {pods}"
-            ));
-            break;
-        }
-        if node.now() >= deadline {
-            let left = left.len();
-            let why =
-                format!("pods restart, to trust the new certificate authorities: {left} are left");
-            return node.fail(ErrorClass::Busy, why);
-        }
-        node.step(NodeStep::Pause(POLL)).await?;
+        let old = OldPods::of(&list(&mut node, ApiRequest::ListPods).await?, mark, since);
+        let awaited = old
+            .awaited()
+            .filter(|_| finished.is_none() && node.now() <= end);
+        match awaited {
+            None => break old,
+            Some(why) if node.now() >= deadline => return node.fail(ErrorClass::Busy, why),
+            Some(_) => node.step(NodeStep::Pause(POLL)).await?,
+        };
+    };
+    // Every call names them, because an earlier one may have ended before its notes were shown.
+    for note in old.notes() {
+        node.note(note);
     }
-    api::annotate_cluster(&mut node, PROGRESS, &format!("{mark}-done")).await?;
+    if finished.is_none() {
+        api::annotate_cluster(&mut node, PROGRESS, &format!("{mark}-{since}-done")).await?;
+    }
     node.finish(()).await
 }
 
@@ -90,44 +97,29 @@ async fn await_published(node: &mut Node<'_>, authority: &str) -> NodeResult {
     }
 }
 
-/// The objects of a list that belong to workloads and lack the mark: kind, namespace and name.
-async fn unmarked(
-    node: &mut Node<'_>,
-    list: ApiRequest,
-    mark: &str,
-) -> NodeResult<Vec<[String; 3]>> {
-    const KINDS: [&str; 4] = ["Deployment", "ReplicaSet", "DaemonSet", "StatefulSet"];
-    let list = NodeStep::Api(ApiRoute::Local, list);
-    let lines = node.require(list, "read the cluster's workloads").await?;
-    let object = |line: &str| match line.split(' ').collect::<Vec<_>>()[..] {
-        [kind, namespace, name, has] if KINDS.contains(&kind) && has != mark => {
-            Some([kind, namespace, name].map(str::to_owned))
-        }
-        _ => None,
-    };
-    Ok(lines.lines().filter_map(object).collect())
+async fn list(node: &mut Node<'_>, request: ApiRequest) -> NodeResult<String> {
+    let list = NodeStep::Api(ApiRoute::Local, request);
+    node.require(list, "read the cluster's workloads").await
 }
 
-/// Marks the pods of all workloads, which restarts them. Returns the pods that have started before.
-async fn restart_unmarked(node: &mut Node<'_>, mark: &str) -> NodeResult<Vec<String>> {
-    for [kind, namespace, name] in unmarked(node, ApiRequest::ListWorkloads, mark).await? {
+/// Marks the pod templates of all workloads that lack the mark, which restarts their pods.
+async fn restart_unmarked(node: &mut Node<'_>, mark: &str) -> NodeResult {
+    for line in list(node, ApiRequest::ListWorkloads).await?.lines() {
+        let (kind, namespace, name) = match line.split(' ').collect::<Vec<_>>()[..] {
+            [kind, namespace, name, has] if WORKLOADS.contains(&kind) && has != mark => {
+                (kind, namespace, name)
+            }
+            _ => continue,
+        };
         let metadata = json!({"annotations": {"quorate.dev/authorities": mark}});
         let change = json!({"spec": {"template": {"metadata": metadata}}});
-        let request = ApiRequest::Patch(ApiObject::new(&kind, &namespace, &name), change);
-        if node
-            .step(NodeStep::Api(ApiRoute::Local, request))
-            .await?
-            .has_failed
-        {
+        let request = ApiRequest::Patch(ApiObject::new(kind, namespace, name), change);
+        let patched = node.step(NodeStep::Api(ApiRoute::Local, request)).await?;
+        if patched.has_failed {
             node.note(format!(
                 "cannot restart the pods of {kind} {namespace}/{name}"
             ));
         }
     }
-    let pods = unmarked(node, ApiRequest::ListPods, mark)
-        .await?
-        .into_iter();
-    Ok(pods
-        .map(|[_, namespace, name]| format!("{namespace}/{name}"))
-        .collect())
+    Ok(())
 }

@@ -222,10 +222,10 @@ fn api(route: ApiRoute, request: &ApiRequest) -> String {
         line("answer api", arguments.chain(more.iter().copied()))
     };
     let each = |fields: &str| format!("jsonpath={{range .items[*]}}{fields}{{\"\\n\"}}{{end}}");
-    let marked = |kinds: &str, kind: &str, pod: &str| {
+    let marked = |kinds: &str, kind: &str, pod: &str, more: &str| {
         let mark = format!("{{{pod}.metadata.annotations.quorate\\.dev/authorities}}");
         let form = each(&format!(
-            "{{{kind}}} {{.metadata.namespace}} {{.metadata.name}} {mark}"
+            "{{{kind}}} {{.metadata.namespace}} {{.metadata.name}} {mark}{more}"
         ));
         let others = "app notin (rook-ceph-osd,rook-ceph-mon)";
         kubectl("get --all-namespaces", &[kinds, "-l", others, "-o", &form])
@@ -254,8 +254,14 @@ fn api(route: ApiRoute, request: &ApiRequest) -> String {
             "deployments,daemonsets,statefulsets",
             ".kind",
             ".spec.template",
+            "",
         ),
-        ApiRequest::ListPods => marked("pods", ".metadata.ownerReferences[0].kind", ""),
+        ApiRequest::ListPods => marked(
+            "pods",
+            ".metadata.ownerReferences[0].kind",
+            "",
+            " {.status.phase} {.metadata.creationTimestamp}",
+        ),
         ApiRequest::KeysInUse => {
             let name = "apiserver_encryption_config_controller_last_config_info";
             line("answer metric", [name, kubeconfig, server])

@@ -166,3 +166,26 @@ fn workloads_restart_once_and_are_given_up_after_a_quarter_of_an_hour() {
     assert!(restart(&mut machine).unwrap().notes[0].ends_with("until they do: shop/log shop/web"));
     assert_eq!(machine.done(), ["restart log", "restart web"]);
 }
+
+#[test]
+fn pods_of_operators_are_awaited_and_then_named_by_every_call() {
+    let (manifest, new) = (manifest(VERSION), authorities_pem(&["NEW"]));
+    let restart = |it: &mut Machine| {
+        let done = quorate_node::restart_workloads(node(it, &manifest), &new, "00ff");
+        run(done).map(|done| done.notes)
+    };
+    let mut machine = control_plane(&manifest);
+    take(&mut machine, &manifest, AuthorityStep::Trust, &FILES).unwrap();
+    machine.cluster.operator_pod = Some("2020-01-01T00:00:00Z");
+    assert_fails(restart(&mut machine), Busy, "yourself now: db/pg-1");
+
+    let mut restarted = machine.clone();
+    restarted.cluster.operator_pod = Some("2040-01-01T00:00:00Z");
+    let notes = restart(&mut restarted).unwrap();
+    assert!(matches!(&notes[..], [only] if only.ends_with("shop/bare")));
+
+    machine.pass(Span::from_secs(700));
+    for _ in 0..2 {
+        assert!(restart(&mut machine).unwrap()[0].ends_with("until they do: db/pg-1"));
+    }
+}

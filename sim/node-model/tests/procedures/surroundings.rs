@@ -23,6 +23,8 @@ pub(crate) struct Surroundings {
     pub(crate) workloads: BTreeMap<String, [String; 2]>,
     /// Whether the pods of Deployments stay as they are.
     pub(crate) is_stuck: bool,
+    /// When the pod of an operator was created, if there is one.
+    pub(crate) operator_pod: Option<&'static str>,
     /// The labels and annotations that the node was given by requests.
     pub(crate) node_patches: Vec<String>,
     pub(crate) kubelet_hangs: bool,
@@ -47,6 +49,7 @@ impl Default for Surroundings {
             other_etcd: None,
             workloads: BTreeMap::new(),
             is_stuck: false,
+            operator_pod: None,
             node_patches: Vec::new(),
             kubelet_hangs: false,
             is_registered: false,
@@ -106,16 +109,22 @@ impl Surroundings {
 
     /// The output of a request about workloads or other members.
     pub(crate) fn answer(&mut self, request: &ApiRequest) -> Option<String> {
-        let lines = |kind: &str, at: usize| {
+        let lines = |kind: &str, at: usize, more: &str| {
             let all = self.workloads.iter();
-            let lines = all.map(|(name, marks)| format!("{kind} shop {name} {}\n", marks[at]));
+            let lines =
+                all.map(|(name, marks)| format!("{kind} shop {name} {}{more}\n", marks[at]));
             lines.collect::<Vec<_>>().concat()
         };
         match request {
             ApiRequest::ListEtcdImages => Some(format!("r/etcd:3.5.24-0\n{}\n", self.other_etcd?)),
-            ApiRequest::ListWorkloads => Some(lines("Deployment", 0)),
+            ApiRequest::ListWorkloads => Some(lines("Deployment", 0, "")),
             ApiRequest::ListPods => {
-                Some(lines("ReplicaSet", 1) + "Node kube-system etcd \n shop bare \n")
+                let old = " Running 2020-01-01T00:00:00Z";
+                let owned = self
+                    .operator_pod
+                    .map(|at| format!("Cluster db pg-1  Running {at}\n"));
+                let others = format!("Node kube-system etcd {old}\n shop bare {old}\n");
+                Some(lines("ReplicaSet", 1, old) + &others + &owned.unwrap_or_default())
             }
             ApiRequest::Patch(object, patch) => {
                 let mark = &patch["spec"]["template"]["metadata"]["annotations"];
