@@ -102,6 +102,7 @@ impl<R: JobRunner> MachineAdapter<R> {
             control_plane: *plane,
             pods: pods.as_ref(),
             iscsi: *iscsi,
+            rbd: self.ceph_pools.iter().any(|it| it == at.machine.pool()),
             egress,
         };
         kubernetes::prepare(at, &self.release, &node, fingerprint).await

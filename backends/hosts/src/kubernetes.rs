@@ -6,7 +6,8 @@ use crate::containerd::ContainerdVersions;
 use crate::install::with_egress;
 use crate::machine::RemoteMachine;
 use crate::scripts::{
-    EGRESS, ISCSI, KUBERNETES, MARK_PREPARED, PACKAGES, PODS, PREPARE_MACHINE, RELEASE, RUNTIME,
+    EGRESS, ISCSI, KUBERNETES, MARK_PREPARED, PACKAGES, PODS, PREPARE_MACHINE, RBD, RELEASE,
+    RUNTIME,
 };
 use crate::{JobRunner, MachineJob, PREPARE_LIMIT, job, packages, upload};
 use quorate_engine::manifest::{Egress, PackageArchive, PackageRepository, Packages};
@@ -115,6 +116,8 @@ pub(crate) struct NodeRequirements<'a> {
     pub(crate) pods: Option<&'a PodBridge>,
     /// Whether it mounts volumes over iSCSI.
     pub(crate) iscsi: bool,
+    /// Whether it mounts volumes of Ceph.
+    pub(crate) rbd: bool,
     pub(crate) egress: &'a Egress,
 }
 
@@ -130,6 +133,7 @@ pub(crate) async fn prepare<R: JobRunner>(
         control_plane: plane,
         pods,
         iscsi,
+        rbd,
         egress,
     } = *node;
     let version = exact_version(version).ok_or_else(|| {
@@ -148,6 +152,7 @@ pub(crate) async fn prepare<R: JobRunner>(
         KUBERNETES,
     ];
     parts.extend(iscsi.then_some(ISCSI));
+    parts.extend(rbd.then_some(RBD));
     parts.push(MARK_PREPARED);
     let job = MachineJob::changing("prepare the machine for Kubernetes", &parts, PREPARE_LIMIT)
         .with("Q_PRINT", format!("{fingerprint:016x}"))

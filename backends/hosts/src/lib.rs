@@ -108,6 +108,8 @@ pub struct MachineAdapter<R = SshRunner> {
     authorities_after: Option<Date>,
     /// See [`Self::with_network_plugin`].
     cni: Option<CniName>,
+    /// See [`Self::with_ceph_pools`].
+    ceph_pools: Vec<String>,
     standbys: Option<StandbySetup>,
 }
 
@@ -141,6 +143,7 @@ impl<R: JobRunner> MachineAdapter<R> {
             maintenance: None,
             authorities_after: None,
             cni: None,
+            ceph_pools: Vec::new(),
             standbys: None,
             runner,
             cluster: settings.cluster,
@@ -159,6 +162,14 @@ impl<R: JobRunner> MachineAdapter<R> {
     #[must_use]
     pub fn with_authorities_after(mut self, date: Option<Date>) -> Self {
         self.authorities_after = date;
+        self
+    }
+
+    /// Checks that the machines of these node pools can mount Ceph's volumes. It is not in their spec, so
+    /// that existing machines keep their fingerprints.
+    #[must_use]
+    pub fn with_ceph_pools(mut self, pools: Vec<String>) -> Self {
+        self.ceph_pools = pools;
         self
     }
 

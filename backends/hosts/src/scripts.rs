@@ -9,6 +9,7 @@ pub(crate) const UPLOAD_PACKAGES: &str = include_str!("../scripts/upload_package
 pub(crate) const RUNTIME: &str = include_str!("../scripts/container_runtime.sh");
 pub(crate) const PODS: &str = include_str!("../scripts/pod_network.sh");
 pub(crate) const KUBERNETES: &str = include_str!("../scripts/kubernetes.sh");
+pub(crate) const RBD: &str = include_str!("../scripts/rbd.sh");
 pub(crate) const ISCSI: &str = include_str!("../scripts/iscsi.sh");
 pub(crate) const REMOVE_KUBERNETES: &str = include_str!("../scripts/remove_kubernetes.sh");
 pub(crate) const MARK_PREPARED: &str = include_str!("../scripts/mark_prepared.sh");

@@ -5,7 +5,7 @@ mod packages;
 mod scripted_runner;
 
 use super::*;
-use crate::scripts::{ISCSI, MARK_PREPARED};
+use crate::scripts::{ISCSI, MARK_PREPARED, RBD};
 use quorate_engine::mesh::{MachineAddresses as At, MeshKey, MeshPeer};
 use quorate_engine::resource::{Kind, MachineAccess, PodBridge, Resource, ResourceSpec};
 use quorate_engine::seam::{AdapterId, IdempotencyKey as CallKey};
@@ -116,6 +116,17 @@ async fn call_sends_the_owner_and_whether_the_job_changes_anything() {
             Some("shop 0000000000000007 shop/w/1")
         );
         assert_eq!(asked[0].mutates, verb != Verb::Probe, "{verb} {kind}");
+    }
+}
+
+#[tokio::test]
+async fn call_checks_rbd_only_in_the_pools_that_mount_volumes_of_ceph() {
+    for (pool, wanted) in [("w", true), ("other", false)] {
+        let (hosts, asked) = hosts(&[""], None, true);
+        let hosts = hosts.with_ceph_pools(vec![pool.to_owned()]);
+        let create = call(Verb::Create, Some(kubernetes("1.35.2")), Kind::Host, &[]);
+        assert_eq!(hosts.call(&create).await, Ok(Reply::Done));
+        assert_eq!(asked.lock().unwrap()[0].parts.contains(&RBD), wanted);
     }
 }
 

@@ -96,6 +96,7 @@ impl<R: JobRunner> TrialMachine<'_, R> {
             control_plane: false,
             pods: None,
             iscsi: false,
+            rbd: false,
             egress,
         };
         let end = Instant::now() + PATIENCE;

@@ -9,6 +9,7 @@ mod maintenance;
 mod marks;
 mod outdated_peer;
 mod packages;
+mod rbd;
 mod release;
 mod repository_key;
 mod retransmission;

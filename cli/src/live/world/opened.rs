@@ -5,7 +5,7 @@ use super::adapters::{OpenedAdapters, abandoned_providers, open_adapters};
 use super::former::{abandoned_names, former_manifests, former_names};
 use super::{problem, ssh_access};
 use quorate_engine::journal::{JournalEntry, JournalState};
-use quorate_engine::manifest::Manifest;
+use quorate_engine::manifest::{Manifest, Role, StorageEngine};
 use quorate_hosts::{MachineAdapter, MachineSettings, SshTimeouts, StandbySetup};
 use quorate_live::{
     Inventory, LockHolder, PROGRAM, PinnedKeys, StateStore, StoreError, random_u64,
@@ -71,7 +71,12 @@ impl OpenedProviders {
             parallel: SSH_SESSIONS_MAX,
             timeouts: SshTimeouts::default(),
         });
+        let has_ceph =
+            manifest.spec.storage.as_ref().map(|it| it.engine) == Some(StorageEngine::RookCeph);
+        let pools = manifest.spec.node_pools.iter();
+        let mounting = pools.filter(|pool| has_ceph && pool.roles.contains(&Role::Worker));
         let hosts = hosts
+            .with_ceph_pools(mounting.map(|pool| pool.name.to_string()).collect())
             .with_standbys(store.and_then(|store| standby_setup(manifest, store)))
             .with_maintenance(manifest.spec.maintenance.clone())
             .with_network_plugin(kubernetes.map(|k| k.cni.name))
