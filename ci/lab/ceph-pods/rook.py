@@ -3,7 +3,8 @@
 
 Like Rook it makes a Deployment for each monitor, manager and OSD, and a pool for each CephBlockPool. It replaces a
 monitor that Ceph has forgotten, whose node is gone, or that is out of quorum for too long. It keeps disruption budgets
-if the CephCluster asks for them, writes the status once a minute, and never removes an OSD. Unlike Rook it knows one
+if the CephCluster asks for them, writes the status once a minute, and never removes an OSD. It looks for new disks only
+at the start of a reconciliation, which lasts until Ceph has said `ok-to-stop` for every OSD. Unlike Rook it knows one
 disk on each node, has neither CSI nor cephx, and looks at everything every five seconds instead of watching.
 """
 
@@ -173,10 +174,13 @@ class Operator:
         self.deployments: dict[str, Json] = {}
         self.state: Json = {}
         self.out_since: dict[str, float] = {}
-        self.seen: dict[str, str] = {}
+        self.seen: set[str] = set()
+        # The OSDs at the start of the last reconciliation, and those that it has not updated yet.
+        self.reconciled: set[str] | None = None
+        self.queue: list[str] = []
         self.reported = 0.0
 
-    def ceph(self, prefix: str, **arguments: Any) -> Any:
+    def ceph(self, prefix: str, *, to_manager: bool = False, **arguments: Any) -> Any:
         """Runs a command of Ceph, and returns its answer."""
         if self.connection is None:
             patience = {"client_mount_timeout": "10", "rados_mon_op_timeout": "15"}
@@ -184,7 +188,8 @@ class Operator:
             connection.connect()
             self.connection = connection
         command = json.dumps({"prefix": prefix, "format": "json"} | arguments)
-        code, output, text = self.connection.mon_command(command, b"")
+        send = self.connection.mgr_command if to_manager else self.connection.mon_command
+        code, output, text = send(command, b"")
         if code != 0:
             raise CephError(f"{prefix}: {code} {text}")
         return json.loads(output) if output.strip() else None
@@ -301,18 +306,41 @@ class Operator:
         for name in "ab"[: self.cluster["spec"].get("mgr", {}).get("count", 1)]:
             self.ensure(deployment("mgr", name, None, {"instance": name}, {}))
 
-    def osds(self) -> None:
-        """A disk that was used once is not empty, so it gets no second OSD after the first one is purged.
+    def ok_to_stop(self, osd: str) -> bool:
+        """Rook does not ask in a cluster with fewer than three OSDs, and takes any error for a refusal."""
+        try:
+            if len(self.ceph("osd ls")) >= 3:
+                self.ceph("osd ok-to-stop", to_manager=True, ids=[osd])
+        except (CephError, rados.Error) as error:
+            print(now(), f"osd.{osd} is not ok-to-stop: {error}")
+            return False
+        return True
 
-        As with Rook, a new machine with the name of an earlier one is only looked at after a restart of the operator.
+    def osds(self) -> None:
+        """A reconciliation begins with the operator, for a node of a new name, and when an OSD's Deployment is deleted.
+
+        Like Rook 1.15 it waits for `ok-to-stop` without a limit. Rook 1.20 begins again after 20 minutes.
+        """
+        labels = (one["metadata"]["labels"] for one in self.deployments.values())
+        deployed = {one["ceph-osd-id"] for one in labels if "ceph-osd-id" in one}
+        self.queue = [osd for osd in self.queue if osd in deployed and not self.ok_to_stop(osd)]
+        names = {name for name, node in self.nodes.items() if takes_pods(node)}
+        if self.queue or (self.reconciled is not None and self.reconciled <= deployed and names <= self.seen):
+            return
+        self.reconciled = deployed | self.provision(sorted(names))
+        self.queue = sorted(deployed)
+        self.seen |= names
+
+    def provision(self, names: list[str]) -> set[str]:
+        """Makes the OSDs of these nodes, and returns their numbers.
+
+        A disk that was used once is not empty, so it gets no second OSD after the first one is purged.
         """
         known = {osd["uuid"]: osd["osd"] for osd in self.ceph("osd dump")["osds"]}
-        for name, node in self.nodes.items():
-            if not takes_pods(node):
-                continue
+        made = set()
+        for name in names:
+            node = self.nodes[name]
             machine = node["status"]["nodeInfo"]["machineID"]
-            if self.seen.setdefault(name, machine) != machine:
-                continue
             disk = str(uuid.uuid5(uuid.NAMESPACE_OID, machine))
             if disk not in self.state["disks"]:
                 known[disk] = self.ceph("osd new", uuid=disk)["osdid"]
@@ -325,6 +353,8 @@ class Operator:
                 crush = " ".join(f"{level}={value}" for level, value in place.items())
                 variables = {"MACHINE_ID": machine, "OSD_UUID": disk, "CRUSH_LOCATION": crush}
                 self.ensure(deployment("osd", number, name, labels, variables))
+                made.add(number)
+        return made
 
     def pools(self) -> None:
         sizes = {pool["pool_name"]: pool["size"] for pool in self.ceph("osd dump")["pools"]}
@@ -334,19 +364,25 @@ class Operator:
             if pool["name"] not in pools and not pool["name"].startswith(".") and pool["stats"]["objects"] == 0:
                 self.ceph("osd pool rm", pool=pool["name"], pool2=pool["name"], yes_i_really_really_mean_it=True)
                 self.ceph("osd crush rule rm", name=pool["name"])
-        for name, pool in pools.items():
+        for object_name, pool in pools.items():
             spec = pool["spec"]
+            name = spec.get("name", object_name)
+            is_builtin = name == ".mgr"
             root, size = spec.get("crushRoot", "default"), spec["replicated"]["size"]
             if root not in buckets:
                 continue
-            if name not in sizes:
-                self.ceph("osd crush rule create-replicated", name=name, root=root, type=spec["failureDomain"])
-                self.ceph("osd pool create", pool=name, pg_num=8 if root == "default" else 1, rule=name)
+            if name not in sizes or (spec.get("enableCrushUpdates") and "status" not in pool):
+                self.ceph("osd crush rule create-replicated", name=object_name, root=root, type=spec["failureDomain"])
+                if name in sizes:
+                    self.ceph("osd pool set", pool=name, var="crush_rule", val=object_name)
+                else:
+                    groups = 8 if root == "default" and not is_builtin else 1
+                    self.ceph("osd pool create", pool=name, pg_num=groups, rule=object_name, yes_i_really_mean_it=True)
             if sizes.get(name) != size or "status" not in pool:
                 self.ceph("osd pool set", pool=name, var="size", val=str(size), yes_i_really_mean_it=True)
-                self.ceph("osd pool application enable", pool=name, app="rbd")
+                self.ceph("osd pool application enable", pool=name, app="mgr" if is_builtin else "rbd")
                 status = {"phase": "Ready", "observedGeneration": pool["metadata"]["generation"]}
-                api("PUT", f"{CEPH}/cephblockpools/{name}/status", pool | {"status": status})
+                api("PUT", f"{CEPH}/cephblockpools/{object_name}/status", pool | {"status": status})
 
     def osd_budgets(self) -> dict[str, Json]:
         """One OSD may go. While one is down and Ceph is not clean, only others of its failure domain may."""
