@@ -8,6 +8,7 @@ mod certificates;
 mod data;
 mod databases;
 mod pods;
+mod storage_details;
 mod views;
 
 pub use authorities::{AuthorityReport, AuthorityStage};
@@ -18,6 +19,7 @@ pub use certificates::{
 pub use data::{CopyState, CopyView, DataView, StorageNodeView, VolumeSystem, VolumeView};
 pub use databases::{DatabaseView, ReplicaState, ReplicaView};
 pub use pods::{NodePods, PodGroup, PodsView};
+pub use storage_details::StorageDetails;
 pub use views::{
     ClusterDns, ClusterNetwork, ClusterView, MachineReport, MachineState, MaintenanceReport,
     MemberView, NodeView, ProviderResource,

@@ -1,10 +1,11 @@
-//! Replicated storage: which release fits which Kubernetes, and at which providers volumes can stay
-//! local.
+//! Replicated storage: which release fits which Kubernetes, at which providers volumes can stay
+//! local, and which of Ceph's monitors has to move.
 //!
 //! Does not know what a release consists of.
 
 use crate::manifest::{Domain, Manifest, Role, StorageEngine};
 use crate::resource::LocalVolumes;
+use crate::time::Span;
 use std::ops::RangeInclusive;
 
 /// Releases that work, each with its minor versions of Kubernetes.
@@ -75,6 +76,25 @@ pub fn local_volumes(manifest: &Manifest) -> Vec<LocalVolumes> {
     found
 }
 
+/// No monitor of Ceph is moved until the youngest one has this age. Kubernetes' scheduler chooses the
+/// new node, so this also limits the attempts if it does not choose the expected one.
+pub const MONITOR_REST: Span = Span::from_secs(15 * 60);
+
+/// The index of the monitor of Ceph that should move: the youngest one that shares its failure domain
+/// with another, if a free node is in a domain without any. `monitors` has their domains, oldest first.
+///
+/// Rook replaces a monitor that is away for ten minutes, and never moves it back.
+#[must_use]
+pub fn monitor_to_move<D: PartialEq>(
+    monitors: &[D],
+    free_nodes: impl IntoIterator<Item = D>,
+) -> Option<usize> {
+    let is_shared = |at: &usize| monitors[..*at].contains(&monitors[*at]);
+    let crowded = (0..monitors.len()).rfind(is_shared)?;
+    let mut free = free_nodes.into_iter();
+    free.any(|it| !monitors.contains(&it)).then_some(crowded)
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -100,6 +120,22 @@ mod tests {
             (RookCeph, 37, ("v1.20.6", false)),
         ] {
             assert_eq!(release(engine, minor), expected, "{engine:?} on 1.{minor}");
+        }
+    }
+
+    #[test]
+    fn monitor_moves_only_from_a_shared_domain_to_one_without_any() {
+        for (monitors, free, expected) in [
+            ("aba", "abc", Some(2)),
+            ("aab", "c", Some(1)),
+            ("aaa", "b", Some(2)),
+            ("aab", "ab", None),
+            ("aab", "", None),
+            ("abc", "d", None),
+        ] {
+            let domains: Vec<_> = monitors.chars().collect();
+            let found = monitor_to_move(&domains, free.chars());
+            assert_eq!(found, expected, "{monitors} with {free}");
         }
     }
 

@@ -134,6 +134,9 @@ impl<R: JobRunner> ClusterAccess<R> {
     /// # Errors
     /// `Busy`: the storage cannot do it yet. `Refused`: a database cannot spare a replica. Others as for the API.
     pub(crate) async fn change_storage_node(&self, call: &Call) -> CallResult {
+        if call.target.is_monitor() || call.target.is_rook_operator() {
+            return Box::pin(self.look_after_ceph(call)).await;
+        }
         let client = self.api(&call.addresses).await?;
         let requests = Requests::new(&client, CHANGE_TIMEOUT);
         let machine = call.target.machine();
@@ -228,6 +231,7 @@ fn merge(mut systems: Vec<DataView>, wanted: Option<StorageEngine>) -> DataView 
         view.nodes.extend(other.nodes);
         view.bytes_to_copy += other.bytes_to_copy;
         view.unread = view.unread.or(other.unread);
+        view.details.merge(other.details);
     }
     view.nodes.sort_by(|a, b| a.machine.cmp(&b.machine));
     view.nodes.dedup_by(|later, first| {

@@ -21,7 +21,7 @@ use crate::live::{refuse, runtime};
 use crate::read_manifest::read_manifest_of;
 use crate::terminal;
 use quorate_cluster::{ClusterAdapter, EncryptionKeys, RESTORE_DIR, RestoreProgress};
-use quorate_engine::manifest::{Manifest, Role};
+use quorate_engine::manifest::{Manifest, Role, StorageEngine};
 use quorate_engine::resource::ResourceId;
 use quorate_live::StateStore;
 use std::collections::BTreeMap;
@@ -59,6 +59,7 @@ struct RestoreContext {
     /// The folder of the cluster's local snapshots.
     snapshots: PathBuf,
     name: String,
+    storage: Option<StorageEngine>,
 }
 
 /// Restores the quorum, and leaves the other control planes to `apply`. `given`: keys that control
@@ -93,6 +94,7 @@ pub(crate) fn restored(
         snapshots: snapshot_folder::of(&world::local_dir_of(&store), Some(world.uid)),
         store,
         name,
+        storage: manifest.spec.storage.as_ref().map(|it| it.engine),
     };
     runtime::runtime().block_on(context.restore(args, given))
 }
@@ -131,6 +133,12 @@ impl RestoreContext {
         };
         let begun = recovery.done > 0;
         say(&script(&recovery));
+        if let Some(engine) = self.storage {
+            let limit = crate::live::status::storage::restore_limit(engine);
+            say(&format!(
+                "{limit} See \"Storage after a restore\" in docs/etcd.md.\n"
+            ));
+        }
         let question = if begun {
             "Continue the restore?"
         } else {

@@ -7,6 +7,7 @@ pub(crate) mod mesh;
 mod nodes;
 mod resources;
 mod scaling;
+pub(crate) mod storage;
 
 use crate::args::{LiveArgs, StatusArgs as Args};
 use crate::exit::Exit;
@@ -110,6 +111,7 @@ impl Status {
         out.push_str(&unready_nodes::text(seen));
         out.push_str(&cluster_dns::text(seen));
         out.push_str(&data::text(seen));
+        out.push_str(&storage::text(&self.desired.topology, seen));
         out.push_str(&scaling::text(&self.scaling));
         for held in &self.plan.held {
             let reason = plain(&held.reason);

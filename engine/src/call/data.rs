@@ -29,6 +29,9 @@ pub struct DataView {
     pub unread: Option<String>,
     /// Why the replicated storage cannot make a new volume now.
     pub unusable: Option<String>,
+    /// What only Ceph or only Longhorn has to say.
+    #[serde(skip_serializing_if = "super::StorageDetails::is_empty")]
+    pub details: super::StorageDetails,
     /// With `failover.volumes`: the claims of the pods on each node whose volumes can follow them elsewhere.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub writers: BTreeMap<ResourceId, BTreeSet<String>>,

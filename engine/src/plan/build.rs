@@ -90,7 +90,8 @@ pub fn plan(desired: &Desired, observed: &Observation) -> Plan {
     build.remove_machines(rerouting.updates);
     build.remove_unused_networks();
 
-    // New certificate authorities and reboots come when nothing else is to be done.
+    // Moves of monitors, new certificate authorities and reboots come when nothing else is to be done.
+    build.spread_monitors();
     build.replace_authorities();
     build.maintain_machines();
     build.switch_primaries_away();

@@ -10,6 +10,8 @@ const CERTIFICATES: &str = "certificates";
 
 /// The last part of the id of a machine's operating system.
 const SYSTEM: &str = "system";
+const MONITOR: &str = "monitor";
+const ROOK_OPERATOR: &str = "rook-operator";
 
 /// One step of a node towards new certificate authorities. No node takes one before all others have taken
 /// the one before.
@@ -99,6 +101,30 @@ impl ResourceId {
     #[must_use]
     pub fn is_system(&self) -> bool {
         self.0.rsplit('/').next() == Some(SYSTEM) && *self != self.machine()
+    }
+
+    /// Ceph's monitor on this machine: a part without a spec, which an update moves to another machine.
+    #[must_use]
+    pub fn monitor(&self) -> Self {
+        self.child(MONITOR)
+    }
+
+    /// Whether it names such a monitor.
+    #[must_use]
+    pub fn is_monitor(&self) -> bool {
+        *self == self.machine().monitor()
+    }
+
+    /// Rook's operator in the cluster of this name: a part without a spec, which an update restarts.
+    #[must_use]
+    pub fn rook_operator(cluster: &str) -> Self {
+        Self::new(cluster).child(ROOK_OPERATOR)
+    }
+
+    /// Whether it names such an operator.
+    #[must_use]
+    pub fn is_rook_operator(&self) -> bool {
+        self.0.split_once('/').map(|(_, part)| part) == Some(ROOK_OPERATOR)
     }
 
     /// The path.

@@ -2,6 +2,7 @@
 
 mod api_faults;
 mod by_design;
+mod ceph;
 mod certificates;
 mod clients;
 mod crash;

@@ -45,7 +45,7 @@ pub(super) async fn network(manifest: &Manifest) -> Result<Vec<Value>, ApiError>
 }
 
 /// The name of the project's own image, up to the version.
-fn image(engine: StorageEngine) -> &'static str {
+pub(super) fn image(engine: StorageEngine) -> &'static str {
     match engine {
         StorageEngine::Longhorn => "longhorn-manager:",
         StorageEngine::RookCeph => "rook/ceph:",

@@ -51,7 +51,8 @@ fn bucket(spread: Domain) -> &'static str {
 }
 
 /// The Ceph cluster with its pools and storage classes: one for all nodes, and one for each
-/// provider in `near`. `version` is Rook's.
+/// provider in `near` that can keep two copies. Ceph never lets the only OSD of a placement group
+/// stop, so a pool with one copy would keep Rook from updating that OSD. `version` is Rook's.
 pub(super) fn cluster(
     near: &[LocalVolumes],
     replicas: u32,
@@ -85,12 +86,23 @@ pub(super) fn cluster(
     });
     let mut objects = vec![ceph, pool(POOL, bucket(spread), replicas, None)];
     objects.push(class(CLASS, POOL, true));
-    for LocalVolumes { provider, copies } in near {
+    objects.extend(manager_pool(replicas, spread, version));
+    for LocalVolumes { provider, copies } in near.iter().filter(|it| it.copies > 1) {
         let name = format!("{POOL}-{provider}");
         objects.push(pool(&name, "host", *copies, Some(provider)));
         objects.push(class(&class_of(provider), &name, false));
     }
     objects
+}
+
+/// Ceph's own pool `.mgr`, which by default may have all copies in one failure domain. Ceph usually
+/// creates it before Rook does, so Rook has to be allowed to change its CRUSH rule.
+fn manager_pool(replicas: u32, spread: Domain, version: &str) -> Option<Value> {
+    let changes_rules = version_numbers(version).is_none_or(|it| it[..] >= [1, 15][..]);
+    let mut pool = pool("builtin-mgr", bucket(spread), replicas, None);
+    pool["spec"]["name"] = json!(".mgr");
+    pool["spec"]["enableCrushUpdates"] = json!(true);
+    (replicas > 1 && changes_rules).then_some(pool)
 }
 
 /// The storage class that keeps all copies at this provider.

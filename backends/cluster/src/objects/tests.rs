@@ -418,17 +418,17 @@ fn ceph_spreads_replicas_by_the_manifest() {
     let expected = |domain: &str, key: &str, count| (json!(domain), json!(key), count);
     assert_eq!(
         shape(Domain::Node),
-        expected("host", "kubernetes.io/hostname", 3)
+        expected("host", "kubernetes.io/hostname", 4)
     );
     assert_eq!(
         shape(Domain::Zone),
-        expected("zone", "topology.kubernetes.io/zone", 3)
+        expected("zone", "topology.kubernetes.io/zone", 4)
     );
-    let regions = expected("region", "topology.kubernetes.io/region", 7);
+    let regions = expected("region", "topology.kubernetes.io/region", 6);
     assert_eq!(
         shape(Domain::Provider),
         regions,
-        "a pool with a class for each"
+        "a pool with a class for the provider with two workers"
     );
 
     let manifest = with_storage(StorageEngine::RookCeph, Domain::Provider);
@@ -443,11 +443,13 @@ fn ceph_spreads_replicas_by_the_manifest() {
         (&far["crushRoot"], &far["replicated"]["size"]),
         (&json!("far"), &json!(2))
     );
-    let own = pool("replicated-own");
-    assert_eq!(
-        own["replicated"],
-        json!({"size": 1, "requireSafeReplicaSize": false})
-    );
+    let has_one_copy = |it: &Value| it["spec"]["replicated"]["size"] == 1;
+    assert!(!objects.iter().any(has_one_copy));
+    let expected = json!({"name": ".mgr", "failureDomain": "region", "enableCrushUpdates": true,
+        "replicated": {"size": 3, "requireSafeReplicaSize": true}});
+    assert_eq!(pool("builtin-mgr"), expected);
+    let asked = rook::cluster(&[], 1, Domain::Provider, "v1.20.6");
+    assert_eq!(asked.iter().filter(|it| has_one_copy(it)).count(), 1);
     for class in objects.iter().filter(|o| o["kind"] == "StorageClass") {
         let named = class["parameters"]["pool"].as_str().unwrap();
         pool(named);

@@ -4,6 +4,8 @@ mod answers;
 mod command;
 mod evacuation;
 mod groups;
+mod monitors;
+mod new_workers;
 mod pools;
 mod removal;
 mod rook;
@@ -11,13 +13,16 @@ mod view;
 
 pub(crate) use rook::osd_zones;
 
+use super::CHANGE_TIMEOUT;
 use super::places::Places;
 use super::requests::Requests;
+use crate::{ClusterAccess, names};
 use answers::{CephState, OsdMap, PgList};
 use command::{CephCommand, Question};
-use k8s_openapi::api::core::v1::PersistentVolume;
+use k8s_openapi::api::core::v1::{Node, PersistentVolume};
 use quorate_engine::manifest::Manifest;
-use quorate_engine::seam::{ApiError, ErrorClass};
+use quorate_engine::seam::{ApiError, Call, CallResult, ErrorClass, Reply};
+use quorate_hosts::JobRunner;
 use rook::Rook;
 
 /// The end of the names of its CSI drivers.
@@ -42,7 +47,41 @@ pub(super) struct NodeChange<'a> {
     node: &'a str,
 }
 
+impl<R: JobRunner> ClusterAccess<R> {
+    /// Moves a monitor or restarts Rook's operator, if that is still needed.
+    ///
+    /// # Errors
+    /// `Busy`: Ceph does not answer, or the operator restarts. Others as for the API.
+    pub(super) async fn look_after_ceph(&self, call: &Call) -> CallResult {
+        let client = self.api(&call.addresses).await?;
+        let requests = Requests::new(&client, CHANGE_TIMEOUT);
+        let work = async {
+            let (nodes, all) = tokio::try_join!(
+                requests.list::<Node>("/api/v1/nodes", ""),
+                Box::pin(Ceph::read(&requests)),
+            )?;
+            let places = Places::new(self.cluster(), &nodes);
+            for ceph in &all {
+                if call.target.is_monitor() {
+                    let node = names::node_name(&call.target.machine());
+                    ceph.move_monitor(&requests, &places, &node).await?;
+                } else {
+                    ceph.find_new_workers(&requests, &places).await?;
+                }
+            }
+            Ok(Reply::Done)
+        };
+        self.forget_route_on_error(Box::pin(work).await)
+    }
+}
+
 impl Ceph {
+    /// The state of Ceph, for a change that has to wait until Ceph answers.
+    fn answered(&self) -> Result<&CephState, ApiError> {
+        let busy = |why: &ApiError| ApiError::new(ErrorClass::Busy, &why.detail);
+        self.state.as_ref().map_err(busy)
+    }
+
     /// The clusters that Rook runs on these nodes.
     ///
     /// # Errors
@@ -121,14 +160,14 @@ async fn read_state(requests: &Requests, rook: &Rook) -> Result<CephState, ApiEr
 impl NodeChange<'_> {
     /// The state of Ceph and its command. None if it does not answer and never had data.
     fn reach(&self) -> Result<Option<(&CephState, CephCommand<'_>)>, ApiError> {
-        match &self.ceph.state {
-            Ok(state) => {
-                let command = CephCommand::new(self.requests, &self.ceph.rook)?;
-                Ok(Some((state, command)))
-            }
-            Err(_) if !self.ceph.has_had_osd(self.volumes) => Ok(None),
-            Err(why) => Err(ApiError::new(ErrorClass::Busy, &why.detail)),
+        if self.ceph.state.is_err() && !self.ceph.has_had_osd(self.volumes) {
+            return Ok(None);
         }
+        let state = self.ceph.answered()?;
+        Ok(Some((
+            state,
+            CephCommand::new(self.requests, &self.ceph.rook)?,
+        )))
     }
 
     /// The monitors on the node that Ceph has in its map.

@@ -1,5 +1,6 @@
 mod ceph_objects;
 mod ceph_removal;
+mod ceph_upkeep;
 mod ceph_view;
 mod local;
 mod longhorn_objects;

@@ -1,5 +1,7 @@
 //! What the cluster has as a whole: storage and cluster DNS.
 
+mod ceph;
+
 use super::PlanBuilder;
 use crate::call::Verb;
 use crate::manifest::Role;
@@ -32,6 +34,7 @@ impl PlanBuilder<'_> {
         let install = change.map(|(verb, why)| self.draft.step(verb, resource, why));
         let mut joins = self.draft.joins();
         joins.retain(|join| self.draft.get(*join).kind == Kind::Worker);
+        let restart = self.restart_rook(install);
         let unusable = self
             .cluster()
             .and_then(|cluster| cluster.data.unusable.as_ref());
@@ -57,6 +60,9 @@ impl PlanBuilder<'_> {
             .wait_for_data(wait, WaitCondition::StorageUsable, usual);
         for earlier in install.map_or(joins, |install| vec![install]) {
             self.draft.after(wait, earlier);
+        }
+        if let Some(restart) = restart {
+            self.draft.after_end(wait, restart);
         }
     }
 

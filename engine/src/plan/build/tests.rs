@@ -12,6 +12,7 @@ use crate::topology::{Topology, TopologyInputs, tests::manifest as small_manifes
 use std::sync::Arc;
 
 mod backends;
+mod ceph;
 mod cluster_dns;
 mod data;
 mod databases;

@@ -2,13 +2,18 @@
 //! every group, so it takes writes only while all groups have `min_size` good copies, and the monitors
 //! a quorum.
 
+mod operator;
+
 use super::monitors::Monitors;
 use super::nodes::StorageNodes;
 use super::replicas::ReplicaSet;
 use super::{SimStorage, StorageEnv, StorageNote, VolumeUse};
 use crate::ids::EndpointId;
+use operator::Operator;
+use quorate_engine::call::StorageDetails;
 use quorate_engine::manifest::StorageEngine;
-use quorate_engine::time::Span;
+use quorate_engine::resource::ResourceId;
+use quorate_engine::time::{Span, Time};
 
 /// The name of the pool.
 pub(super) const POOL: &str = "replicated";
@@ -22,6 +27,7 @@ const GROUPS: u64 = 128;
 #[derive(Debug, Clone, Default)]
 pub(super) struct SimCeph {
     pub(super) monitors: Monitors,
+    operator: Operator,
     /// The placement groups. There are none before the first volume.
     pub(super) groups: Vec<ReplicaSet>,
     /// The size of all volumes.
@@ -126,6 +132,45 @@ impl SimStorage {
         }
     }
 
+    /// What the orchestrator could do for Rook.
+    pub(super) fn ceph_details(&self, now: Time) -> StorageDetails {
+        if !self.has_ceph() || !self.ceph.has_quorum() {
+            return StorageDetails::default();
+        }
+        let name = |at: usize| self.nodes[at].spec.id.clone();
+        let overlooked = self.ceph.operator.overlooked(&self.nodes);
+        StorageDetails {
+            monitor_to_move: self.ceph.monitors.crowded(&self.nodes, now).map(name),
+            without_osd: overlooked.map(name).collect(),
+            ..StorageDetails::default()
+        }
+    }
+
+    /// Lets Rook replace the monitor on a machine, if that is still the one that should move.
+    ///
+    /// # Errors
+    /// Why the storage takes no orders now.
+    pub fn move_monitor(&mut self, now: Time, machine: &ResourceId) -> Result<(), &'static str> {
+        self.takes_orders()?;
+        let crowded = self.ceph.monitors.crowded(&self.nodes, now);
+        if let Some(node) = crowded.filter(|at| self.nodes[*at].spec.id == *machine) {
+            self.ceph.monitors.remove(node, now);
+        }
+        Ok(())
+    }
+
+    /// Restarts Rook's operator.
+    ///
+    /// # Errors
+    /// Why the storage takes no orders now.
+    pub fn restart_rook(&mut self) -> Result<(), &'static str> {
+        if !self.ceph.monitors.members.is_empty() {
+            self.takes_orders()?;
+        }
+        self.ceph.operator = Operator::default();
+        Ok(())
+    }
+
     pub(super) fn observe_ceph(
         &mut self,
         env: &impl StorageEnv,
@@ -139,6 +184,8 @@ impl SimStorage {
         if !self.ceph.has_quorum() {
             return;
         }
+        let groups = &self.ceph.groups;
+        self.ceph.operator.observe(&mut self.nodes, groups);
         let writers = uses.iter().filter(|claimed| claimed.is_written);
         let written = writers.map(|claimed| self.templates[&claimed.id.workload].written());
         self.ceph.resize(&mut self.nodes, env, pool.replicas);

@@ -4,6 +4,7 @@
 use super::nodes::StorageNodes;
 use super::{StorageEnv, StorageNote};
 use quorate_engine::quorum::quorum;
+use quorate_engine::storage::{MONITOR_REST, monitor_to_move};
 use quorate_engine::time::{Span, Time};
 
 /// The number of monitors.
@@ -29,6 +30,10 @@ pub(super) struct Monitors {
     pub(super) members: Vec<Monitor>,
     /// When a fault last took the disk of one.
     pub(super) struck_at: Option<Time>,
+    /// When the youngest one has begun.
+    newest_at: Time,
+    /// When the orchestrator last removed one from Ceph's map.
+    removed_at: Option<Time>,
 }
 
 impl Monitors {
@@ -58,8 +63,9 @@ impl Monitors {
         env: &impl StorageEnv,
         notes: &mut Vec<StorageNote>,
     ) {
+        let now = env.now();
         if self.members.is_empty() {
-            while self.members.len() < MONITORS && self.add(nodes, None).is_some() {}
+            while self.members.len() < MONITORS && self.add(nodes, None, now).is_some() {}
             if self.members.len() < MONITORS {
                 self.members.clear();
             }
@@ -70,14 +76,14 @@ impl Monitors {
         if self.has_quorum() != had_quorum {
             notes.push(StorageNote::MonitorQuorum(!had_quorum));
         }
-        let now = env.now();
         let leaving = (0..self.members.len()).find(|at| self.is_leaving(*at, nodes, now));
-        let is_due = leaving.is_some() || self.members.len() < MONITORS;
+        let is_noticed = self.removed_at.is_none_or(|at| now.since(at) >= MOVE);
+        let is_due = leaving.is_some() || (self.members.len() < MONITORS && is_noticed);
         if is_due
             && self
                 .in_quorum()
                 .any(|at| env.reaches_api(nodes[at].spec.machine))
-            && let Some(node) = self.add(nodes, leaving)
+            && let Some(node) = self.add(nodes, leaving, now)
         {
             notes.push(StorageNote::MonitorMoved(nodes[node].spec.machine));
         }
@@ -125,6 +131,26 @@ impl Monitors {
         }
     }
 
+    /// The node of the monitor that could move now to a domain without one.
+    pub(super) fn crowded(&self, nodes: &StorageNodes, now: Time) -> Option<usize> {
+        let is_at_rest = self.in_quorum().count() == MONITORS
+            && now.since(self.newest_at) >= MONITOR_REST
+            && self.in_quorum().all(|at| nodes[at].is_open());
+        if !is_at_rest {
+            return None;
+        }
+        let domains: Vec<_> = self.in_quorum().map(|at| nodes[at].domain).collect();
+        let open = nodes.iter().filter(|(_, node)| node.is_open());
+        let at = monitor_to_move(&domains, open.map(|(_, node)| node.domain))?;
+        Some(self.members[at].node)
+    }
+
+    /// Removes the monitor on a node from Ceph's map. The others are alone until Rook has replaced it.
+    pub(super) fn remove(&mut self, node: usize, now: Time) {
+        self.members.retain(|monitor| monitor.node != node);
+        self.removed_at = Some(now);
+    }
+
     /// The node for a new monitor in the place of the one at `leaving`: in a domain with few of the others.
     fn free_node(&self, nodes: &StorageNodes, leaving: Option<usize>) -> Option<usize> {
         let is_free = |at: usize| self.members.iter().all(|monitor| monitor.node != at);
@@ -143,8 +169,9 @@ impl Monitors {
     }
 
     /// Adds a monitor, in the place of the one at `leaving`. Returns its node.
-    fn add(&mut self, nodes: &StorageNodes, leaving: Option<usize>) -> Option<usize> {
+    fn add(&mut self, nodes: &StorageNodes, leaving: Option<usize>, now: Time) -> Option<usize> {
         let node = self.free_node(nodes, leaving)?;
+        self.newest_at = now;
         if let Some(at) = leaving {
             self.members.remove(at);
         }

@@ -38,6 +38,8 @@ pub(super) struct StorageNode {
     pub(super) is_wiped: bool,
     /// The replicated storage knows it.
     pub(super) is_listed: bool,
+    /// It has joined a running Ceph with an empty disk, at which Rook has not looked yet.
+    pub(super) awaits_osd: bool,
     pub(super) evacuated_since: Option<Time>,
     pub(super) condition: NodeCondition,
     /// The bytes of the copies on it.
@@ -116,7 +118,7 @@ impl StorageNodes {
     pub(super) fn unlist(&mut self) {
         self.system = None;
         for node in &mut self.all {
-            (node.is_listed, node.evacuated_since) = (false, None);
+            (node.is_listed, node.awaits_osd, node.evacuated_since) = (false, false, None);
         }
     }
 
@@ -166,7 +168,8 @@ impl StorageNodes {
         draw: u64,
     ) -> Option<usize> {
         let all = self.iter();
-        let open = all.filter(|(at, node)| node.is_open() && node.has_room(bytes) && fits(*at));
+        let takes = |node: &StorageNode| node.is_open() && !node.awaits_osd && node.has_room(bytes);
+        let open = all.filter(|(at, node)| takes(node) && fits(*at));
         let rank = |(_, node): &(usize, &StorageNode)| {
             let is_far = Some(node.spec.machine) != near;
             (is_far, node.used, mix(draw ^ node.spec.id.stable_hash()))
@@ -178,6 +181,7 @@ impl StorageNodes {
 impl SimStorage {
     /// A worker has joined the cluster, or was updated.
     pub fn join(&mut self, spec: StorageNodeSpec) {
+        let awaits_osd = self.has_ceph() && spec.room != Some(0);
         let nodes = &mut self.nodes;
         let at = nodes.on(spec.machine).unwrap_or_else(|| {
             nodes.all.push(StorageNode {
@@ -185,6 +189,7 @@ impl SimStorage {
                 domain: 0,
                 is_wiped: false,
                 is_listed: false,
+                awaits_osd,
                 evacuated_since: None,
                 condition: NodeCondition::default(),
                 used: 0,

@@ -26,6 +26,7 @@ impl SimStorage {
             bytes_to_copy: self.bytes_to_copy(),
             unusable: unread.clone().or_else(|| self.lacks_disks()),
             unread: unread.filter(|_| has_begun),
+            details: self.ceph_details(env.now()),
             ..DataView::default()
         }
     }

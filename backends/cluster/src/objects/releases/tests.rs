@@ -187,11 +187,11 @@ async fn rook_keeps_the_replica_count() {
         let path = format!("/apis/ceph.rook.io/v1/namespaces/rook-ceph/{path}");
         (api.get(&path).unwrap()["spec"].clone(), path)
     };
-    for (wanted, kept) in [(1, 1), (2, 2), (1, 2)] {
+    for (wanted, kept) in [(2, 2), (3, 3), (2, 3), (1, 3)] {
         let (_file, pool) = pool(StorageEngine::RookCeph, ROOK, wanted);
         access.install_storage(&update, &pool).await.unwrap();
         let replicated = &get("cephblockpools/replicated-own").0["replicated"];
-        let expected = json!({"size": kept, "requireSafeReplicaSize": kept > 1});
+        let expected = json!({"size": kept, "requireSafeReplicaSize": true});
         assert_eq!(*replicated, expected, "{wanted} wanted");
     }
 

@@ -8,10 +8,8 @@
 
 use super::answers::CephState;
 use super::{EVACUATING, NodeChange};
-use crate::api::unschedulable;
 use crate::storage::requests::Requests;
-use k8s_openapi::api::core::v1::{ConfigMap, Node};
-use kube::ResourceExt as _;
+use k8s_openapi::api::core::v1::ConfigMap;
 use quorate_engine::seam::{ApiError, ErrorClass};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
@@ -131,18 +129,10 @@ impl NodeChange<'_> {
                  label {EVACUATING}"
             ));
         }
-        let is_free = |node: &Node| {
-            let name = node.name_any();
-            let mut taints = node.spec.iter().flat_map(|it| it.taints.iter().flatten());
-            self.places.is_ready(&name)
-                && !unschedulable(node)
-                && taints.all(|taint| taint.effect == "PreferNoSchedule")
-                && !rook.evacuations.contains_key(&name)
-                && !rook.monitors.values().any(|taken| *taken == name)
-        };
         let why =
             "every other worker has a monitor or a taint, is not ready, or leaves: add a worker";
-        (!self.places.nodes.iter().any(is_free)).then(|| why.to_owned())
+        let free = rook.free_for_monitor(self.places).next();
+        free.is_none().then(|| why.to_owned())
     }
 
     async fn label_node(&self, value: Value) -> Result<(), ApiError> {

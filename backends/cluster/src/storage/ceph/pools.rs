@@ -1,6 +1,6 @@
 //! The volumes in Ceph's pools, and the pools of single providers that nobody uses.
 //!
-//! Quorate makes such a pool for each provider, unasked. While it is known to be empty, it must not keep a
+//! Quorate makes such a pool for each provider with several workers, unasked. While it is known to be empty, it must not keep a
 //! machine from leaving. In any other state the guard for copies sees it.
 
 use super::answers::{CephState, PlacementGroup, Pool};
@@ -101,7 +101,7 @@ impl NodeChange<'_> {
         for unused in self.unused_pools(state) {
             let mut groups = state.groups_of(unused.pool);
             if unused.is_empty {
-                self.shrink(&unused).await?;
+                self.shrink(&unused, false).await?;
             } else if groups.any(|group| group.is_any(&["peering", "activating"])) {
                 let message = format!("Ceph's pool {} is peering", unused.pool.name);
                 return Err(ApiError::new(ErrorClass::Busy, message));
@@ -110,8 +110,8 @@ impl NodeChange<'_> {
         Ok(())
     }
 
-    /// Removes unused pools that have lost a placement group with this node. When Rook's operator starts, it
-    /// makes them anew from their objects.
+    /// Removes unused pools that have lost a placement group with this node. When Rook's operator restarts for
+    /// a successor, it makes those anew that still have their objects.
     pub(super) async fn remove_lost_pools(
         &self,
         state: &CephState,
@@ -121,7 +121,7 @@ impl NodeChange<'_> {
             let is_lost = unused.is_lost_with(self.node, state);
             // First the object: a repeated call would no longer find the pool.
             if is_lost || unused.is_empty {
-                self.shrink(&unused).await?;
+                self.shrink(&unused, is_lost).await?;
             }
             if is_lost {
                 let (name, sure) = (&unused.pool.name, "--yes-i-really-really-mean-it");
@@ -131,18 +131,19 @@ impl NodeChange<'_> {
         Ok(())
     }
 
-    /// Gives a pool no more copies than its provider keeps workers, and deletes that of a provider without any.
-    async fn shrink(&self, unused: &UnusedPool<'_>) -> Result<(), ApiError> {
+    /// Gives a pool no more copies than its provider keeps workers, and deletes it if that would leave fewer than
+    /// two. A pool that has one copy already stays, unless it is lost and Rook would make it anew.
+    async fn shrink(&self, unused: &UnusedPool<'_>, is_lost: bool) -> Result<(), ApiError> {
         let (pool, namespace) = (unused.pool, &self.ceph.rook.namespace);
         let pools = format!("{API}/namespaces/{namespace}/cephblockpools");
         let wanted = local_volumes(self.manifest);
         match wanted.iter().find(|near| near.provider == unused.provider) {
-            Some(near) if near.copies >= pool.size => Ok(()),
-            Some(near) => {
+            Some(near) if near.copies >= pool.size && (near.copies > 1 || !is_lost) => Ok(()),
+            Some(near) if near.copies > 1 => {
                 let size = json!({"spec": {"replicated": ceph_replicated(near.copies.into())}});
                 self.requests.merge(&pools, &pool.name, size).await
             }
-            None => {
+            Some(_) | None => {
                 let classes = "/apis/storage.k8s.io/v1/storageclasses";
                 let class = ceph_class_of(unused.provider);
                 self.requests.delete(classes, &class).await?;

@@ -9,7 +9,7 @@ impl NodeChange<'_> {
     /// Does not wait for Rook to replace a monitor: the successor of this machine may be its only place.
     ///
     /// # Errors
-    /// `Busy`: Ceph does not answer, has not noticed yet that an OSD is down, or Rook's operator restarts.
+    /// `Busy`: Ceph does not answer, or has not noticed yet that an OSD is down.
     pub(in crate::storage) async fn forget(self) -> Result<(), ApiError> {
         let Some((state, ceph)) = self.reach()? else {
             return self.delete_record().await;
@@ -30,21 +30,10 @@ impl NodeChange<'_> {
         if state.tree.hosts().any(|host| host.name == node) {
             ceph.run(&["osd", "crush", "rm", node]).await?;
         }
-        let osds: Vec<_> = rook.osds.values().filter(|(_, on)| on == node).collect();
-        // The operator looks for disks on a node of some name only once in its life. It is restarted
-        // before the Deployments go, which tell a repeated call that there is work left.
-        let restarted = rook.operator.as_ref().filter(|_| !osds.is_empty());
-        if let Some(operator) = restarted {
-            let pods = format!("/api/v1/namespaces/{}/pods", operator.namespace);
-            self.requests.delete(&pods, &operator.pod).await?;
-        }
         let deployments = deployments(&rook.namespace);
-        for (name, _) in osds {
+        for (name, _) in rook.osds.values().filter(|(_, on)| on == node) {
             self.requests.delete(&deployments, name).await?;
         }
-        self.delete_record().await?;
-        // Ceph cannot be read meanwhile, so the call ends only when a repetition reaches it again.
-        let restarts = || ApiError::new(ErrorClass::Busy, "Rook's operator restarts");
-        restarted.map_or(Ok(()), |_| Err(restarts()))
+        self.delete_record().await
     }
 }

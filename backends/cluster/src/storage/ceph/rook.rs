@@ -11,6 +11,7 @@ use crate::storage::requests::Requests;
 use k8s_openapi::api::apps::v1::Deployment;
 use k8s_openapi::api::core::v1::Pod;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
+use k8s_openapi::jiff::Timestamp;
 use kube::{Client, ResourceExt as _};
 use quorate_engine::seam::ApiError;
 use serde::Deserialize;
@@ -29,9 +30,13 @@ pub(super) struct Rook {
     pub(super) wanted_monitors: u32,
     /// Whether the placement of monitors excludes nodes with the label [`EVACUATING`].
     pub(super) spares_evacuated_nodes: bool,
+    /// The label of nodes by which that placement keeps monitors apart.
+    pub(super) monitor_domain: Option<String>,
     pub(super) has_had_osd: bool,
     /// The node of each monitor that is bound to one.
     pub(super) monitors: BTreeMap<String, String>,
+    /// When the Deployment of each monitor was created.
+    pub(super) monitor_created: BTreeMap<String, Timestamp>,
     /// The Deployment and the node of each OSD that is bound to one.
     pub(super) osds: BTreeMap<i64, (String, String)>,
     /// The CephBlockPools that Quorate has made.
@@ -101,20 +106,24 @@ impl Rook {
             all.filter(move |it| label(it, "app") == Some(app))
         };
         let monitor = |it: &Deployment| Some((label(it, "ceph_daemon_id")?.to_owned(), node(it)?));
-        let monitors = of_app("rook-ceph-mon").filter(|it| label(it, "mon_canary").is_none());
+        let monitors = || of_app("rook-ceph-mon").filter(|it| label(it, "mon_canary").is_none());
+        let created = |it: &Deployment| Some((monitor(it)?.0, it.creation_timestamp()?.0));
         let osd = |it: &Deployment| {
             let id = label(it, "ceph-osd-id")?.parse().ok()?;
             Some((id, (it.name_any(), node(it)?)))
         };
         let has_capacity = cluster.status["ceph"]["capacity"]["bytesTotal"].as_u64() > Some(0);
         let has_devices = cluster.status["storage"]["deviceClasses"][0].is_object();
-        let affinity = &cluster.spec.placement["mon"]["nodeAffinity"];
+        let placement = &cluster.spec.placement["mon"];
+        let domain = placement["topologySpreadConstraints"][0]["topologyKey"].as_str();
         Ok(Self {
             operator: operators.iter().find_map(running_operator),
             wanted_monitors: cluster.spec.mon.count.unwrap_or(3),
-            spares_evacuated_nodes: affinity.to_string().contains(EVACUATING),
+            spares_evacuated_nodes: placement["nodeAffinity"].to_string().contains(EVACUATING),
+            monitor_domain: domain.map(str::to_owned),
             has_had_osd: of_app(OSD).next().is_some() || has_capacity || has_devices,
-            monitors: monitors.filter_map(monitor).collect(),
+            monitors: monitors().filter_map(monitor).collect(),
+            monitor_created: monitors().filter_map(created).collect(),
             osds: of_app(OSD).filter_map(osd).collect(),
             own_pools: pools.iter().flatten().filter_map(own_name).collect(),
             idle_provisioner: deployments.iter().find_map(idle_provisioner),

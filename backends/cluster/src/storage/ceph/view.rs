@@ -9,9 +9,12 @@ use crate::storage::places::Places;
 use crate::storage::unread;
 use crate::storage::volumes::claim;
 use k8s_openapi::api::core::v1::PersistentVolume;
+use kube::ResourceExt as _;
 use quorate_engine::manifest::StorageEngine;
 use quorate_engine::quorum::quorum;
-use quorate_engine::seam::{CopyState, DataView, StorageNodeView, VolumeSystem, VolumeView};
+use quorate_engine::seam::{
+    CopyState, DataView, StorageDetails, StorageNodeView, VolumeSystem, VolumeView,
+};
 use std::collections::{BTreeMap, BTreeSet};
 
 impl Ceph {
@@ -77,7 +80,20 @@ impl Ceph {
                 .collect(),
             bytes_to_copy: state.groups.iter().map(bytes_to_copy).sum(),
             unusable: self.why_unusable(state),
+            details: self.details(state, places),
             ..DataView::default()
+        }
+    }
+
+    fn details(&self, state: &CephState, places: &Places) -> StorageDetails {
+        let crowded = self.crowded_monitor(state, places);
+        let overlooked = self.overlooked(places).map(|node| node.name_any());
+        let single = state.map.pools.iter().filter(|pool| pool.size == 1);
+        StorageDetails {
+            monitor_to_move: crowded.and_then(|(_, node)| places.machine(node)),
+            without_osd: overlooked.filter_map(|it| places.machine(&it)).collect(),
+            single_replica_pools: single.map(|pool| pool.name.clone()).collect(),
+            ..StorageDetails::default()
         }
     }
 

@@ -53,6 +53,11 @@ impl Longhorn {
                 copies: places.copies(states),
             });
         }
+        let shared = all
+            .iter()
+            .filter_map(|it| it.persistent)
+            .filter(|it| is_shared(it));
+        view.details.shared_claims = shared.filter_map(claim).collect();
         let with_replicas = self.replicas.iter().map(|it| it.spec.node.as_str());
         let names: BTreeSet<_> = with_replicas
             .chain(self.nodes.iter().map(Node::name))
@@ -182,4 +187,13 @@ fn why_in_use(all: &[Parts], node: &str) -> Option<String> {
             "Longhorn finds no place for a replica of {name}: {why}"
         ))
     })
+}
+
+/// Whether Longhorn serves a volume over NFS from a pod of its own.
+fn is_shared(volume: &PersistentVolume) -> bool {
+    let mut modes = volume
+        .spec
+        .iter()
+        .flat_map(|it| it.access_modes.iter().flatten());
+    modes.any(|mode| mode == "ReadWriteMany")
 }

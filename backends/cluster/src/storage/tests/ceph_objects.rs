@@ -90,7 +90,8 @@ impl Lab {
         );
         let pod = json!({"nodeSelector": {places::HOSTNAME: node(number)}, "containers": []});
         let spec = json!({"selector": {}, "template": {"spec": pod}});
-        let deployment = json!({"metadata": {"name": name, "labels": labels}, "spec": spec});
+        let deployment = json!({"spec": spec,
+            "metadata": {"name": name, "labels": labels, "creationTimestamp": "2020-01-01T00:00:00Z"}});
         self.api.put(&deployment_path(&name), deployment);
     }
 

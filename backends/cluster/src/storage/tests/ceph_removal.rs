@@ -10,6 +10,16 @@ async fn start() -> Option<Lab> {
     Lab::start().await.inspect(Lab::install_ceph)
 }
 
+/// The manifest has so many workers at the provider `far`.
+async fn with_far_workers(count: u32) -> Option<Lab> {
+    let mut manifest = Manifest::clone(&manifest());
+    manifest.spec.storage = serde_json::from_value(json!({"engine": "rook-ceph"})).unwrap();
+    let pool = &mut manifest.spec.node_pools[1];
+    (pool.provider, pool.count) = ("far".to_owned(), Some(count));
+    pool.hosts.clear();
+    Lab::with(manifest).await.inspect(Lab::install_ceph)
+}
+
 async fn in_use(lab: &Lab) -> Option<String> {
     let data = lab.data().await;
     let node = data.node(&worker(3)).unwrap();
@@ -158,13 +168,9 @@ async fn evacuate_deletes_the_pool_of_a_former_provider_only_if_it_is_unused() {
 #[tokio::test]
 #[ignore = "needs openssl"]
 async fn delete_purges_a_lost_machine_when_its_osd_is_down() {
-    let mut manifest = Manifest::clone(&manifest());
-    manifest.spec.storage = serde_json::from_value(json!({"engine": "rook-ceph"})).unwrap();
-    manifest.spec.node_pools[1].provider = "far".to_owned();
-    let Some(lab) = Lab::with(manifest).await else {
+    let Some(lab) = with_far_workers(2).await else {
         return;
     };
-    lab.install_ceph();
     lab.remove(&node_path(3));
     assert!(lab.busy(Verb::Delete, 3).await.contains("osd.3"));
     assert_eq!(lab.ceph_changes().len(), 0);
@@ -179,7 +185,7 @@ async fn delete_purges_a_lost_machine_when_its_osd_is_down() {
         &[1, 2],
     );
     lab.groups(&[degraded.clone(), empty_far("stale+active+clean")]);
-    assert!(lab.busy(Verb::Delete, 3).await.contains("restarts"));
+    assert_eq!(lab.change(Verb::Delete, 3).await, Ok(Reply::Done));
     let expected = [
         "ceph mon remove c",
         "ceph osd pool rm replicated-far replicated-far",
@@ -188,17 +194,14 @@ async fn delete_purges_a_lost_machine_when_its_osd_is_down() {
     ];
     assert_eq!(lab.ceph_changes(), expected);
     assert_eq!(lab.api.get(&deployment_path("rook-ceph-osd-3")), None);
-    assert_eq!(lab.api.get(OPERATOR), None, "it is restarted");
+    assert!(lab.api.get(OPERATOR).is_some(), "no successor has joined");
     assert!(lab.api.get(&pool_path(FAR)).is_some(), "Rook makes it anew");
 
-    assert!(lab.busy(Verb::Delete, 3).await.contains("does not run"));
-    lab.ready_pod("rook-ceph", "rook-ceph-operator");
     lab.osds(&[1, 2, 4], &[], &[]);
     lab.monitors("ab", "ab");
     lab.groups(&[degraded]);
     assert_eq!(lab.change(Verb::Delete, 3).await, Ok(Reply::Done));
     assert_eq!(lab.ceph_changes().len(), 0);
-    assert!(lab.api.get(OPERATOR).is_some());
     let data = lab.data().await;
     assert_eq!(storage_nodes(&data), [1, 2, 4].map(worker));
     assert!(
@@ -218,7 +221,7 @@ async fn delete_removes_an_unknown_pool_only_with_the_machine_that_had_it_and_wi
         if has_volume {
             lab.ceph_volume("near", FAR);
         }
-        lab.busy(Verb::Delete, lost).await;
+        lab.change(Verb::Delete, lost).await.unwrap();
         let changes = lab.ceph_changes();
         let removed = changes.iter().any(|it| it.contains("pool rm"));
         assert_eq!(removed, is_removed, "{changes:?}");
@@ -233,6 +236,30 @@ async fn delete_ends_the_evacuation_for_a_successor() {
     lab.remove(&node_path(3));
     lab.osds(&ALL, &[3], &[3]);
     assert!(lab.data().await.node(&worker(3)).unwrap().evacuating);
-    lab.busy(Verb::Delete, 3).await;
+    lab.change(Verb::Delete, 3).await.unwrap();
     assert!(lab.data().await.nodes.iter().all(|node| !node.evacuating));
+}
+
+#[tokio::test]
+#[ignore = "needs openssl"]
+async fn pool_with_one_replica_stays_until_it_is_lost_and_is_not_made_anew() {
+    for has_volume in [false, true] {
+        let Some(lab) = with_far_workers(1).await else {
+            return;
+        };
+        if has_volume {
+            lab.ceph_volume("near", FAR);
+        }
+        lab.change(Verb::Evacuate, 4).await.unwrap();
+        assert_eq!(
+            lab.data().await.details.single_replica_pools,
+            [FAR.to_owned()].into()
+        );
+        assert!(lab.api.get(&pool_path(FAR)).is_some());
+        lab.remove(&node_path(3));
+        lab.osds(&ALL, &[3], &[]);
+        lab.groups(&[empty_far("stale+active+clean")]);
+        lab.change(Verb::Delete, 3).await.unwrap();
+        assert_eq!(lab.api.get(&pool_path(FAR)).is_some(), has_volume);
+    }
 }

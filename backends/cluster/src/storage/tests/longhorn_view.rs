@@ -88,3 +88,20 @@ async fn unusable_names_what_longhorn_lacks() {
     lab.remove(&lab.ready_pod("longhorn-system", "longhorn-manager"));
     assert!(why().await.contains("longhorn-manager"));
 }
+
+#[tokio::test]
+#[ignore = "needs openssl"]
+async fn claim_with_read_write_many_is_reported_as_shared() {
+    let Some(lab) = start().await else { return };
+    for (mode, expected) in [
+        ("ReadWriteOnce", &[][..]),
+        ("ReadWriteMany", &["default/db"]),
+    ] {
+        let modes = json!({"spec": {"accessModes": [mode]}});
+        lab.edit("/api/v1/persistentvolumes/pv-db", modes);
+        assert_eq!(
+            Vec::from_iter(lab.data().await.details.shared_claims),
+            expected
+        );
+    }
+}

@@ -109,3 +109,57 @@ fn ceph_that_has_not_begun_lets_a_machine_be_forgotten() {
         Ok(vec![])
     );
 }
+
+#[test]
+fn monitor_returns_to_its_zone_only_when_it_is_told_to_after_a_rest() {
+    let mut fixture = ceph(3, "abcb");
+    let to_move = |fixture: &StorageFixture| fixture.view().details.monitor_to_move;
+    fixture.env.off.insert(EndpointId(1));
+    fixture.run(700);
+    fixture.env.off.clear();
+    fixture.run(700);
+    assert_eq!(to_move(&fixture), None, "the new monitor is too young");
+    fixture.run(3_600);
+    assert_eq!(monitors(&fixture), [2, 3, 4]);
+    assert_eq!(to_move(&fixture), Some(id(4)));
+    for _ in 0..2 {
+        let now = fixture.env.now;
+        assert_eq!(fixture.storage.move_monitor(now, &id(4)), Ok(()));
+        fixture.run(20);
+        assert_eq!(monitors(&fixture), [2, 3]);
+    }
+    assert_eq!(fixture.run(30), [StorageNote::MonitorMoved(EndpointId(1))]);
+    fixture.run(3_600);
+    assert_eq!(to_move(&fixture), None);
+}
+
+#[test]
+fn worker_that_joins_a_degraded_ceph_gets_no_osd_until_rook_restarts() {
+    // Three OSDs remain, and none of them may stop while zone c has none.
+    let mut fixture = ceph(3, "aabc");
+    fixture.destroy(4);
+    fixture.run(60);
+    fixture.storage.forget(fixture.env.now, &id(4)).unwrap();
+    fixture.storage.restart_rook().unwrap();
+    fixture.run(60);
+    fixture.join(5, 5, 'c', None);
+    fixture.run(3_600);
+    assert_eq!(fixture.copies(VolumeSystem::Ceph, Good), [1, 2, 3]);
+    assert_eq!(fixture.view().details.without_osd, [id(5)].into());
+    fixture.storage.restart_rook().unwrap();
+    fixture.run(200);
+    assert_eq!(fixture.copies(VolumeSystem::Ceph, Good), [1, 2, 3, 5]);
+    assert!(fixture.view().details.is_empty());
+}
+
+#[test]
+fn pool_with_one_replica_keeps_rook_from_new_workers() {
+    for (replicas, overlooked) in [(1, 1), (2, 0)] {
+        let mut fixture = ceph(replicas, "abc");
+        for machine in [4, 5] {
+            fixture.join(machine, machine, 'a', None);
+            fixture.run(60);
+        }
+        assert_eq!(fixture.view().details.without_osd.len(), overlooked);
+    }
+}

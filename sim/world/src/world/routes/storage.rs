@@ -102,6 +102,8 @@ impl SimWorld {
                 Ok(())
             }
             Verb::Evacuate => self.storage.evacuate(&machine, Some(now)),
+            Verb::Update if call.target.is_monitor() => self.storage.move_monitor(now, &machine),
+            Verb::Update if call.target.is_rook_operator() => self.storage.restart_rook(),
             Verb::Update => self.storage.evacuate(&machine, None),
             Verb::Delete => {
                 let lost = self.storage.forget(now, &machine);

@@ -1,0 +1,148 @@
+//! Risks of the replicated storage that the number of copies does not show.
+
+use quorate_engine::copies::list_names;
+use quorate_engine::manifest::{Domain, Role, StorageEngine};
+use quorate_engine::observation::Observation;
+use quorate_engine::seam::{CopyState, DataView, VolumeSystem};
+use quorate_engine::storage::MONITOR_REST;
+use quorate_engine::topology::Topology;
+use quorate_report::plain;
+use std::collections::BTreeSet;
+
+/// Some lines; empty without replicated storage.
+pub(super) fn text(topology: &Topology, seen: &Observation) -> String {
+    let lines = seen.cluster().map(|it| lines(topology, &it.data));
+    let lines = lines.iter().flatten().map(|line| plain(line).to_string());
+    match lines.collect::<Vec<_>>().join("\n") {
+        text if text.is_empty() => text,
+        text => format!("{text}\n\n"),
+    }
+}
+
+fn lines(topology: &Topology, data: &DataView) -> Vec<String> {
+    let mut lines = Vec::from_iter(crowded_monitors(topology, data));
+    let (pools, claims) = (
+        &data.details.single_replica_pools,
+        &data.details.shared_claims,
+    );
+    if !pools.is_empty() {
+        lines.push(format!(
+            "Ceph pools with one replica: {}. Rook cannot update or upgrade their OSDs. Give each \
+             pool more replicas, or delete its CephBlockPool and StorageClass if nothing uses them.",
+            list_names(pools)
+        ));
+    }
+    if !claims.is_empty() {
+        lines.push(format!(
+            "ReadWriteMany claims can lose writes when a node is cut off: {}. Longhorn starts a second \
+             share manager without proof that the first has stopped, even with `failover.volumes`.",
+            list_names(claims)
+        ));
+    }
+    let has_volumes = data
+        .volumes
+        .iter()
+        .any(|it| it.system != VolumeSystem::Local);
+    lines.extend(data.engine.filter(|_| has_volumes).map(restore_limit));
+    lines
+}
+
+/// What a snapshot of etcd does not do for a storage system.
+pub(crate) fn restore_limit(engine: StorageEngine) -> String {
+    let risk = match engine {
+        StorageEngine::Longhorn => {
+            "Longhorn may take a replica that has failed since for a good one"
+        }
+        StorageEngine::RookCeph => "Rook may look for monitors that have been replaced since",
+    };
+    format!(
+        "etcd snapshots do not contain the data of volumes. After a snapshot is restored, {risk}."
+    )
+}
+
+/// Names the provider, region or zone that has a majority of Ceph's monitors, if there are workers elsewhere.
+fn crowded_monitors(topology: &Topology, data: &DataView) -> Option<String> {
+    let mut volumes = data.volumes.iter();
+    let monitors = volumes.find(|it| it.system == VolumeSystem::CephMonitors)?;
+    let levels = [
+        (Domain::Provider, "provider"),
+        (Domain::Region, "region"),
+        (Domain::Zone, "zone"),
+    ];
+    let (level, what) = levels.into_iter().find(|(level, _)| {
+        let places = topology.with_role(Role::Worker).map(|it| it.domain(*level));
+        places.collect::<BTreeSet<_>>().len() > 1
+    })?;
+    let members = monitors
+        .copies
+        .iter()
+        .filter(|it| it.state != CopyState::Rebuilding);
+    let places: Vec<_> = members
+        .map(|it| topology.node(&it.machine).map(|node| node.domain(level)))
+        .collect();
+    let count = |place| places.iter().flatten().filter(|it| *it == place).count();
+    let place = places
+        .iter()
+        .flatten()
+        .find(|it| count(*it) >= monitors.needed as usize)?;
+    let remedy = match &data.details.monitor_to_move {
+        Some(machine) => format!("`quorate run` or `apply` moves the monitor on {machine}"),
+        None => format!(
+            "A monitor can move once all of them have run for {} minutes, and a worker is ready in a \
+             failure domain of `storage.spread` that has none",
+            MONITOR_REST.as_secs() / 60
+        ),
+    };
+    Some(format!(
+        "Ceph does not survive the loss of the {what} {place}, which has {} of its {} monitors. {remedy}.",
+        count(place),
+        places.len()
+    ))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use quorate_engine::manifest::load;
+    use quorate_engine::topology::TopologyInputs;
+    use serde_json::{Value, json};
+    use std::sync::Arc;
+
+    /// The lines for six workers in three zones of one region, with monitors on these workers.
+    fn said(monitors: [u32; 3], details: Value) -> Vec<String> {
+        let text = include_str!("../../../../scenarios/manifests/ceph-zones.yaml");
+        let mut manifest = load(text.as_bytes(), None).manifest.unwrap();
+        manifest.spec.node_pools[1].count = Some(6);
+        let topology = Topology::resolve(&Arc::new(manifest), &TopologyInputs::default()).unwrap();
+        let copy =
+            |number| json!({"machine": topology.id(&format!("workers/{number}")), "state": "good"});
+        let data = json!({"engine": "rook-ceph", "details": details, "volumes": [
+            {"system": "ceph-monitors", "name": "monitors", "claims": [], "bytes": 0, "wanted": 3,
+             "needed": 2, "copies": monitors.map(copy)}]});
+        lines(&topology, &serde_json::from_value(data).unwrap())
+    }
+
+    #[test]
+    fn status_names_the_zone_with_a_majority_of_the_monitors() {
+        let limit = restore_limit(StorageEngine::RookCeph);
+        assert_eq!(said([1, 2, 3], json!({})), [limit]);
+        let crowded = said([2, 3, 5], json!({"monitor_to_move": "shop/workers/5"}));
+        assert_eq!(
+            crowded[0],
+            "Ceph does not survive the loss of the zone aws/eu-central-1/eu-central-1b, which has 2 of \
+             its 3 monitors. `quorate run` or `apply` moves the monitor on shop/workers/5."
+        );
+    }
+
+    #[test]
+    fn status_names_pools_with_one_replica_and_shared_claims() {
+        let details =
+            json!({"single_replica_pools": ["replicated-az"], "shared_claims": ["web/files"]});
+        let lines = said([1, 2, 3], details);
+        assert!(
+            lines[0].contains("one replica: replicated-az."),
+            "{lines:?}"
+        );
+        assert!(lines[1].contains("is cut off: web/files."), "{lines:?}");
+    }
+}

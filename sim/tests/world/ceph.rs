@@ -1,0 +1,42 @@
+//! What Rook leaves undone, with the orchestrator in the whole world.
+
+use crate::data::cluster;
+use crate::passing::passing_runs;
+use quorate_engine::manifest::Manifest;
+use quorate_sim::outcome::RunOutcome;
+
+fn play(manifest: Manifest, phases: &str) -> RunOutcome {
+    let scenario = format!(
+        "{{apiVersion: quorate.dev/v1, kind: Scenario, name: s, manifest: m, phases: [{phases}],
+          expect: [{{measure: lost-volumes, atMost: 0}}]}}"
+    );
+    passing_runs(&scenario, [("m", manifest)], 1).swap_remove(0)
+}
+
+fn count(run: &RunOutcome, text: &str) -> usize {
+    run.notes.iter().filter(|it| it.text.contains(text)).count()
+}
+
+#[test]
+fn monitors_keep_their_quorum_in_the_outage_after_a_long_one() {
+    let mut manifest = cluster(&[]);
+    manifest.spec.node_pools[1].count = Some(6);
+    let outage = |zone: char, length: &str| {
+        format!(
+            "{{name: {zone}, for: 1h, faults: [
+               {{do: zone.outage, where: {{zone: eu-central-1{zone}}}, at: 1m, for: {length}}}]}}"
+        )
+    };
+    let phases = [outage('a', "30m"), outage('b', "8m"), outage('c', "8m")];
+    let run = play(manifest, &phases.join(", "));
+    assert_eq!(count(&run, "a monitor of Ceph moves to"), 2);
+    assert_eq!(count(&run, "monitors have no quorum"), 0);
+}
+
+#[test]
+fn only_worker_of_a_zone_gets_a_successor_with_an_osd_while_ceph_is_degraded() {
+    let mut manifest = cluster(&[]);
+    manifest.spec.node_pools[1].count = Some(4);
+    let phases = "{name: p, for: 40m, faults: [{do: node.destroy, where: {name: workers/2}}]}";
+    assert_eq!(count(&play(manifest, phases), "Ceph has recovered"), 1);
+}
