@@ -23,6 +23,9 @@ pub struct PlanOverview {
     /// Machines that are drained for a new NoExecute taint.
     #[serde(skip_serializing_if = "BTreeSet::is_empty")]
     pub tainted: BTreeSet<String>,
+    /// Machines whose replicas of databases are replaced by new ones elsewhere.
+    #[serde(skip_serializing_if = "BTreeSet::is_empty")]
+    pub retired: BTreeSet<String>,
     /// Claims that lose their data.
     pub lost: BTreeSet<String>,
     /// Claims that take no writes for a while.
@@ -81,6 +84,7 @@ impl PlanOverview {
             tainted: tainted
                 .map(|it| it.resource.machine().to_string())
                 .collect(),
+            retired: machines(Verb::Retire, Kind::StorageNode).collect(),
             lost: effects().flat_map(|it| it.lost.clone()).collect(),
             interrupted: effects().flat_map(|it| it.interrupted.clone()).collect(),
             irreversible: irreversible.map(Step::title).collect(),
@@ -99,8 +103,13 @@ impl PlanOverview {
             (!names.is_empty()).then(|| format!("{before}{}{after}.", list_names(names)))
         };
         let has_machines = !(self.created.is_empty() && self.deleted.is_empty());
-        let has_data =
-            !(self.lost.is_empty() && self.interrupted.is_empty() && self.evacuated.is_empty());
+        let data = [
+            &self.lost,
+            &self.interrupted,
+            &self.evacuated,
+            &self.retired,
+        ];
+        let has_data = data.iter().any(|names| !names.is_empty());
         let irreversible = format!(
             "{} cannot be undone: ",
             counted(self.irreversible.len(), "step")
@@ -122,6 +131,11 @@ impl PlanOverview {
                 "",
             ),
             about(&self.evacuated, "Copies of data move away from ", ""),
+            about(
+                &self.retired,
+                "The database replicas on ",
+                " are replaced one at a time, and meanwhile each database has one replica fewer",
+            ),
             (!has_data && !self.deleted.is_empty())
                 .then(|| "All that is on their disks is deleted with them.".to_owned()),
             about(&self.irreversible, &irreversible, ""),

@@ -16,6 +16,7 @@ pub use leader::Elections;
 use crate::design::{Design, LostParts};
 use quorate_engine::random::Seed;
 use quorate_engine::time::Span;
+use quorate_sim::database::OPERATOR_TAKEOVER;
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -129,9 +130,19 @@ pub struct InterruptedWorkload {
 pub struct LostPrimary {
     /// The time that this takes.
     pub failover: Span,
-    /// If an operator does it, that time begins when the loss is detected and the operator works. The list has the
-    /// operator if the loss interrupts it.
-    pub operator: Option<Vec<InterruptedWorkload>>,
+    /// If an operator does it, that time begins when the operator works and knows of the loss.
+    pub operator: Option<PromotingOperator>,
+}
+
+/// The operator of a database in a loss.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct PromotingOperator {
+    /// Failover agents tell it of the loss, and not only Kubernetes.
+    pub is_told_early: bool,
+    /// One of its pods is lost, which may have been its leader.
+    pub is_hit: bool,
+    /// Its workload, if too few pods are left.
+    pub interrupted: Option<InterruptedWorkload>,
 }
 
 /// What a loss does to pods.
@@ -173,7 +184,15 @@ pub fn recovery(
     };
     let until_primary = |database: &LostPrimary| {
         let begin = match &database.operator {
-            Some(operator) => RecoveryTimes::of(gone?.to_vec())?.at_least(until_ready(operator)?),
+            Some(operator) => {
+                let early = pods::marking_times(design, &gaps).filter(|_| operator.is_told_early);
+                let known = RecoveryTimes::of(early.or(gone.map(<[Span]>::to_vec))?)?;
+                let leads =
+                    RecoveryTimes::of(vec![OPERATOR_TAKEOVER.times(operator.is_hit.into())])?;
+                known
+                    .at_least(leads)
+                    .at_least(until_ready(operator.interrupted.as_slice())?)
+            }
             None => RecoveryTimes::of(vec![Span::ZERO])?,
         };
         Some(begin.and_then(database.failover))

@@ -17,6 +17,10 @@ use quorate_engine::units::Rate;
 /// How long a pod may take to end: Kubernetes' default of `terminationGracePeriodSeconds`.
 const GRACE_PERIOD: Span = Span::from_secs(30);
 
+/// Until another pod of an operator leads after the loss of its leader: controller-runtime's default Lease of 15 s, and
+/// its retry period.
+pub const OPERATOR_TAKEOVER: Span = Span::from_secs(17);
+
 /// The settings of a database.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct DatabaseSettings {

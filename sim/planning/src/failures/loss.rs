@@ -8,7 +8,8 @@ use super::{ClusterImpact, LossRow, NamedDomain};
 use crate::design::{Design, LostParts};
 use crate::placement::{Luck, OtherPlaces, PodPlacement};
 use crate::recovery::{
-    DisplacedPod, Elections, InterruptedWorkload, LossRecovery, LostPrimary, PodLosses, recovery,
+    DisplacedPod, Elections, InterruptedWorkload, LossRecovery, LostPrimary, PodLosses,
+    PromotingOperator, recovery,
 };
 use quorate_engine::manifest::Workload;
 use quorate_engine::random::Seed;
@@ -129,12 +130,18 @@ impl<'a> LossAnalysis<'a> {
         let all = &self.design.manifest.spec.workloads;
         let failovers = all.iter().zip(&impact.workloads);
         let failovers = failovers.filter_map(|(workload, served)| {
-            let operator = workload.operator.as_ref().map(|name| {
-                let at = all.iter().position(|it| it.name == *name);
-                Vec::from_iter(at.and_then(|at| interrupted.get(&at).cloned()))
-            });
-            let failover = served.failover?.failover.0;
-            Some(LostPrimary { failover, operator })
+            let replication = served.failover?;
+            let operator = all
+                .iter()
+                .position(|it| Some(&it.name) == workload.operator.as_ref());
+            Some(LostPrimary {
+                failover: replication.failover.0,
+                operator: operator.map(|at| PromotingOperator {
+                    is_told_early: replication.fast_failover,
+                    is_hit: before.pods[at].iter().flatten().any(|it| !lost.leaves(*it)),
+                    interrupted: interrupted.get(&at).cloned(),
+                }),
+            })
         });
         let pods = PodLosses {
             failovers: failovers.collect(),

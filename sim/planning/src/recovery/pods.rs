@@ -11,6 +11,9 @@ use quorate_sim::failover::DETECTION;
 use quorate_sim::kube::KubeSettings;
 use std::collections::BTreeMap;
 
+/// Until the witnesses count a silent machine as gone.
+const UNTIL_GONE: Span = Span::from_secs(3);
+
 /// For each simulated loss: when the last lost node is NotReady and its pods get no traffic. None
 /// if no lost node has pods, or there is no quorum to notice it.
 pub(super) fn detection_times(
@@ -62,6 +65,12 @@ pub(super) fn withdrawal_times(design: &Design, gaps: &[Option<Span>]) -> Option
         .iter()
         .map(|gap| gap.unwrap_or_default().max(DETECTION));
     Some(written.map(|at| at + lag).collect())
+}
+
+/// The same until they have marked the lost pods that ask for it as not ready.
+pub(super) fn marking_times(design: &Design, gaps: &[Option<Span>]) -> Option<Vec<Span>> {
+    let withdrawn = withdrawal_times(design, gaps)?;
+    Some(withdrawn.into_iter().map(|at| at.max(UNTIL_GONE)).collect())
 }
 
 /// Until all moved pods are ready. None if no pod moves.

@@ -92,10 +92,13 @@ fn cause_of_an_unfinished_move_is_the_held_worker_and_not_a_wait_that_has_ended(
 
 #[test]
 fn operator_promotes_a_replica_only_after_the_loss_is_detected() {
-    let takes_over_after = |operator: Option<&str>| {
+    let takes_over_after = |operator: Option<&str>, is_fast: bool| {
         let mut manifest = three_replicas();
+        manifest.spec.failover = serde_json::from_str("{}").expect("the defaults");
         let workloads = &mut manifest.spec.workloads;
         workloads[0].operator = operator.map(str::to_owned);
+        let data = workloads[0].data.as_mut().expect("it has data");
+        data.replication.as_mut().expect("a database").fast_failover = is_fast;
         workloads.push(Workload {
             replicas: 3,
             spread: workloads[0].spread,
@@ -112,6 +115,7 @@ fn operator_promotes_a_replica_only_after_the_loss_is_detected() {
         });
         seconds.max().expect("one worker has the primary")
     };
-    assert!((20..25).contains(&takes_over_after(None)));
-    assert!((55..85).contains(&takes_over_after(Some("operator"))));
+    assert!((20..25).contains(&takes_over_after(None, false)));
+    assert!((55..85).contains(&takes_over_after(Some("operator"), false)));
+    assert!((22..42).contains(&takes_over_after(Some("operator"), true)));
 }

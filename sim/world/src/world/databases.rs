@@ -2,6 +2,7 @@
 //!
 //! Only observes the world: the model in `database` decides which copy is the primary.
 
+mod operator;
 mod view;
 
 use super::api_servers::pod_reaches_api;
@@ -14,6 +15,7 @@ use crate::ids::EndpointId;
 use crate::kube::{PodId, PodProgress, RunningContainer, SimKube, WorkloadId};
 use crate::net::FlowLimits;
 use crate::timeline::TimelineTrack;
+use operator::DatabaseOperator;
 use quorate_engine::manifest::Workload;
 use quorate_engine::time::Span;
 use std::collections::{BTreeMap, BTreeSet};
@@ -25,8 +27,8 @@ const INTERVAL: Span = Span::from_secs(1);
 #[derive(Debug, Clone)]
 pub(super) struct WorldDatabase {
     name: String,
-    /// The name of the workload that promotes its replicas, if they do not do that themselves.
-    operator: Option<String>,
+    /// What promotes its replicas, if they do not do that themselves.
+    operator: Option<DatabaseOperator>,
     pub(super) model: SimDatabase,
     /// The volumes that the orchestrator has marked to be given up.
     pub(super) retiring: BTreeSet<u32>,
@@ -108,6 +110,17 @@ impl WorldDatabases {
         self.0.get(&workload)
     }
 
+    /// Failover agents mark the primaries that ask for it as not ready, if their machines are gone.
+    pub(super) fn mark_primaries(&mut self, is_gone: impl Fn(EndpointId) -> bool) {
+        for database in self.0.values_mut() {
+            if let Some((operator, (machine, _))) =
+                database.operator.as_mut().zip(database.primary_pod)
+            {
+                operator.is_told = operator.is_told_early && is_gone(machine);
+            }
+        }
+    }
+
     pub(super) fn get_mut(&mut self, workload: WorkloadId) -> &mut WorldDatabase {
         self.0.get_mut(&workload).expect("it is a database")
     }
@@ -147,9 +160,12 @@ impl WorldDatabases {
         if self.0.is_empty() {
             shared.after(INTERVAL, WorldEvent::ObserveDatabases);
         }
+        let replication = workload.data.and_then(|data| data.replication);
+        let is_fast = replication.is_some_and(|it| it.fast_failover);
+        let operator = workload.operator.as_deref();
         let database = WorldDatabase {
             name: workload.name.clone(),
-            operator: workload.operator.clone(),
+            operator: operator.map(|name| DatabaseOperator::new(name, is_fast)),
             model: SimDatabase::new(settings),
             retiring: BTreeSet::new(),
             retired: BTreeSet::new(),
@@ -172,15 +188,17 @@ impl WorldDatabases {
     ) {
         shared.after(INTERVAL, WorldEvent::ObserveDatabases);
         for (workload, database) in &mut self.0 {
-            let operator = database.operator.as_ref().and_then(|it| kube.workload(it));
-            if let Some(operator) = operator {
+            if let Some(operator) = &mut database.operator
+                && let Some(pods) = kube.workload(&operator.workload)
+            {
                 let env = KubeReadEnv { shared };
-                let acts = (kube.containers(&env, operator))
-                    .any(|it| pod_reaches_api(etcd, shared, it.machine));
+                let running = kube.containers(&env, pods);
+                let able = running.filter(|it| pod_reaches_api(etcd, shared, it.machine));
+                let able: Vec<_> = able.map(|it| it.pod).collect();
                 let primary = database.primary_pod.map(|(_, pod)| pod);
                 let looks_ready = (kube.pod_statuses(*workload))
                     .any(|it| Some(it.pod) == primary && it.progress == PodProgress::Ready);
-                if looks_ready || !acts {
+                if !operator.works(shared.now(), &able) || (looks_ready && !operator.is_told) {
                     database.model.note_unattended(shared.now());
                 }
             }

@@ -38,4 +38,8 @@ pub struct Replication {
     pub lag: Duration,
     /// How long the primary must be lost until a replica takes over.
     pub failover: Duration,
+    /// Its pods have the label `quorate.dev/fast-failover: "true"`, so with `spec.failover` its `operator` learns of a
+    /// lost primary within seconds. This field only describes that, and sets no label.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub fast_failover: bool,
 }

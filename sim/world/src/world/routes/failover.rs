@@ -88,7 +88,14 @@ impl SimWorld {
                 }
             }
         }
-        for (witness, nodes) in self.failover.witnesses().collect::<Vec<_>>() {
+        let witnesses: Vec<_> = self.failover.witnesses().collect();
+        self.databases.mark_primaries(|machine| {
+            let mut states = witnesses
+                .iter()
+                .filter_map(|(_, nodes)| nodes.get(&machine));
+            states.any(|state| *state == quorate_failover::MachineState::Gone)
+        });
+        for (witness, nodes) in witnesses {
             // Each is the only pod of the Service for writes.
             let primaries = self.databases.primary_pods();
             let pods = self.with_kube(|kube, env| kube.withdraw(env, witness, &nodes, &primaries));

@@ -1,0 +1,39 @@
+//! The operator that promotes the replicas of a database: which of its pods leads, and what it knows of the primary.
+
+use crate::database::OPERATOR_TAKEOVER;
+use crate::kube::PodId;
+use quorate_engine::time::Time;
+
+#[derive(Debug, Clone)]
+pub(super) struct DatabaseOperator {
+    /// The name of its workload.
+    pub(super) workload: String,
+    /// The database's pods let failover agents mark them as not ready.
+    pub(super) is_told_early: bool,
+    /// The agents have marked the primary.
+    pub(super) is_told: bool,
+    /// The pod that holds its Lease, and when that was last renewed.
+    leader: Option<(PodId, Time)>,
+}
+
+impl DatabaseOperator {
+    pub(super) fn new(workload: &str, is_told_early: bool) -> Self {
+        Self {
+            workload: workload.to_owned(),
+            is_told_early,
+            is_told: false,
+            leader: None,
+        }
+    }
+
+    /// Whether one of its pods leads now. `able` are those that run and reach the API.
+    pub(super) fn works(&mut self, now: Time, able: &[PodId]) -> bool {
+        let leader = match self.leader {
+            Some((pod, _)) if able.contains(&pod) => Some(pod),
+            Some((_, renewed)) if now.since(renewed) < OPERATOR_TAKEOVER => None,
+            _ => able.first().copied(),
+        };
+        self.leader = leader.map(|pod| (pod, now)).or(self.leader);
+        leader.is_some()
+    }
+}
