@@ -2,7 +2,7 @@
 //! steps before it leave.
 
 use super::PlanCheck;
-use crate::call::{ReplicaState, Verb};
+use crate::call::Verb;
 use crate::copies::{Copies, Disruption};
 use crate::manifest::Role;
 use crate::plan::{Step, WaitCondition};
@@ -55,7 +55,7 @@ impl PlanCheck<'_> {
     }
 
     /// Primaries are switched away before their replicas are interrupted or given up, and the wait for successors
-    /// follows that. A replica that is half given up is no primary.
+    /// follows that.
     fn replicas(&mut self, at: usize, observed: &Copies<'_>) {
         let step = &self.plan.steps[at];
         let machine = step.resource.machine();
@@ -63,12 +63,8 @@ impl PlanCheck<'_> {
         if step.until == Some(WaitCondition::Replicated) {
             self.must_follow(at, Verb::Retire, &replicas);
         }
-        let mut own = observed.replicas_on(&machine);
-        let takes_replicas = match step.data.as_ref().map(|data| data.disruption) {
-            Some(Disruption::Interrupt) => true,
-            Some(Disruption::Retire) => own.all(|it| it.state != ReplicaState::Retiring),
-            _ => false,
-        };
+        let asked = step.data.as_ref().map(|data| data.disruption);
+        let takes_replicas = matches!(asked, Some(Disruption::Interrupt | Disruption::Retire));
         if takes_replicas && observed.needs_switchover(&machine, &self.plan.consent) {
             self.must_follow(at, Verb::SwitchOver, &replicas);
         }

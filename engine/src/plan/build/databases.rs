@@ -12,7 +12,7 @@ use crate::plan::draft::StepRef;
 use crate::plan::durations::copy_duration;
 use crate::plan::{Step, WaitCondition};
 use crate::resource::{Kind, ResourceId};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 impl PlanBuilder<'_> {
     /// The place of a machine among those that leave. What was begun is finished first, because the others wait
@@ -79,22 +79,36 @@ impl PlanBuilder<'_> {
     pub(super) fn move_replicas(&mut self, machine: &ResourceId) -> Option<(StepRef, StepRef)> {
         let consent = &self.desired.topology.manifest.spec.volumes;
         let copies = self.data.copies.as_ref();
-        let copies = copies.filter(|copies| copies.has_replicas_to_move(machine, consent))?;
-        let takes = copy_duration(copies.volumes_on(machine).map(|it| it.bytes).sum());
-        let switches = copies.needs_switchover(machine, consent);
-        let names = database_names(copies, machine);
-        let switch = switches.then(|| self.switch_over(machine));
-        let why = format!("its replica of {names} is given up, and made anew on another node");
-        let retire = self.replica_step(Verb::Retire, machine, &why);
+        let copies = copies
+            .filter(|copies| copies.has_replicas_to_move(machine, consent))?
+            .clone();
+        let names = database_names(&copies, machine);
+        let why = format!("its replica of {names} is replaced by one on another node");
+        let (first, retire) = self.retire(&copies, machine, &why);
         let why = "until the new replica has caught up";
         let wait = self.replica_step(Verb::Read, machine, why);
+        let takes = copy_duration(copies.volumes_on(machine).map(|it| it.bytes).sum());
         self.draft
             .wait_for_data(wait, WaitCondition::Replicated, takes);
         self.draft.after(wait, retire);
-        if let Some(switch) = switch {
-            self.draft.after(retire, switch);
-        }
-        Some((switch.unwrap_or(retire), wait))
+        Some((first, wait))
+    }
+
+    /// Gives up replicas after a switchover, if one is needed. Returns the first step and the last.
+    fn retire(
+        &mut self,
+        copies: &Copies<'_>,
+        machine: &ResourceId,
+        why: &str,
+    ) -> (StepRef, StepRef) {
+        let consent = &self.desired.topology.manifest.spec.volumes;
+        let switch = copies
+            .needs_switchover(machine, consent)
+            .then(|| self.switch_over(machine));
+        let retire = self.replica_step(Verb::Retire, machine, why);
+        let first = switch.unwrap_or(retire);
+        self.draft.after(retire, first);
+        (first, retire)
     }
 
     /// Finishes giving up replicas on machines that are desired again. Their claims may be deleted already.
@@ -119,8 +133,8 @@ impl PlanBuilder<'_> {
                 }
                 None => {
                     let why = "an earlier plan has begun to give up its replica";
-                    let retire = self.replica_step(Verb::Retire, machine, why);
-                    self.take_turn((machine, Disruption::Retire), retire, retire);
+                    let (first, retire) = self.retire(&copies, machine, why);
+                    self.take_turn((machine, Disruption::Retire), first, retire);
                 }
             }
         }
@@ -136,10 +150,18 @@ impl PlanBuilder<'_> {
         let interrupts = |step: &Step| {
             step.verb == Verb::Drain || (step.verb == Verb::Update && step.resource.is_system())
         };
+        let switches = self
+            .draft
+            .steps()
+            .filter(|(_, it)| it.verb == Verb::SwitchOver);
+        let switched: BTreeSet<_> = switches.map(|(_, it)| it.resource.machine()).collect();
         let mut first = BTreeMap::new();
         for (at, step) in self.draft.steps().filter(|(_, step)| interrupts(step)) {
             let machine = step.resource.machine();
-            if self.desired.get(&machine).is_some() && copies.needs_switchover(&machine, consent) {
+            if self.desired.get(&machine).is_some()
+                && !switched.contains(&machine)
+                && copies.needs_switchover(&machine, consent)
+            {
                 first.entry(machine).or_insert(at);
             }
         }
