@@ -124,7 +124,7 @@ fn workers_with_local_volumes_are_held_unless_the_manifest_gives_their_data_up()
     // Only replicas elsewhere keep the data of a volume that is given up.
     let mut database = cluster(&LOCAL);
     database.spec.volumes = manifest.spec.volumes;
-    let run = play(database, phases, &replaced(2));
+    let run = play(database, phases, "{measure: replaced, atLeast: 2}");
     assert_eq!(
         count(&run, "default/data-orders-1 has lost its last copy"),
         1

@@ -112,8 +112,9 @@ fn machine_with_a_local_volume_stays_until_the_manifest_gives_it_up() {
     assert_eq!(removed(&plan), ["shop/w/2"]);
     assert_eq!(
         held(&plan, "shop/w/1"),
-        "it is not removed: it has the last copy of default/data-db-0; to give these data up, name w/1 or \
-         the claims in spec.volumes.mayLose"
+        "it is not removed: it has the last copy of default/data-db-0; if its StatefulSet replicates the \
+         data, give it the annotation quorate.dev/replicas-needed, and Quorate moves one replica at a time; to \
+         give these data up, name w/1 or the claims in spec.volumes.mayLose"
     );
     assert!(!titles(&plan).contains(&"drain shop/w/1/worker".to_owned()));
     for name in ["w/1", "default/data-db-0"] {
