@@ -88,6 +88,10 @@ fn report_options(args: &Args) -> Result<Exit, Exit> {
             None => advised_file::without_advice(path),
         });
     }
+    Ok(exit_code(args, &document))
+}
+
+fn exit_code(args: &Args, document: &ReportDocument) -> Exit {
     let change = document.change.as_ref();
     let sound =
         change.is_none_or(|change| change.problems.is_empty() && change.trouble().is_none());
@@ -100,11 +104,11 @@ fn report_options(args: &Args) -> Result<Exit, Exit> {
         let steps = quorate_report::count_text(irreversible, "step");
         terminal::error(&format!("{steps} of the change cannot be undone"));
     }
-    Ok(if met && sound && !is_forbidden {
+    if met && sound && !is_forbidden {
         Exit::Fine
     } else {
         Exit::Failed
-    })
+    }
 }
 
 /// The directory with measured round-trip times. The user's may have only tables of prices.
