@@ -1,8 +1,8 @@
 """A client of the lab's PostgreSQL that keeps a log of its writes, and the checks of such logs.
 
-    client.py write ADDRESS RATE PATIENCE   inserts RATE rows a second until SIGTERM, and prints the log
-    client.py pause LOG                     prints the longest time without an acknowledged write, in seconds
-    client.py verify ADDRESS LOG...         fails if an acknowledged row is missing, or two primaries acknowledged rows
+    writes.py write ADDRESS RATE PATIENCE   inserts RATE rows a second until SIGTERM, and prints the log
+    writes.py pause LOG                     prints the longest time without an acknowledged write, in seconds
+    writes.py verify ADDRESS LOG...         fails if an acknowledged row is missing, or two primaries acknowledged rows
 
 A connection is kept until an error. A new one has one second to open, and a write has PATIENCE seconds. The password is
 in PGPASSWORD. A line of the log has the times of its beginning and end in milliseconds, and then one of:
