@@ -24,7 +24,7 @@ fn monitors_keep_their_quorum_in_the_outage_after_a_long_one() {
     let outage = |zone: char, length: &str| {
         format!(
             "{{name: {zone}, for: 1h, faults: [
-               {{do: zone.outage, where: {{zone: eu-central-1{zone}}}, at: 1m, for: {length}}}]}}"
+               {{do: provider.outage, where: {{provider: aws, zone: eu-central-1{zone}}}, at: 1m, for: {length}}}]}}"
         )
     };
     let phases = [outage('a', "30m"), outage('b', "8m"), outage('c', "8m")];
