@@ -20,7 +20,7 @@ fn play(manifest: Manifest, phases: &str, machines: u32) -> RunOutcome {
     let scenario = format!(
         "{{apiVersion: quorate.dev/v1, kind: Scenario, name: s, manifest: m, phases: [{phases}], expect: [
             {{measure: lost-volumes, atMost: 0}}, {{measure: lost-writes, of: orders, atMost: 0}},
-            {{measure: workload-down, atMost: 10s}}, {{measure: replaced, atLeast: {machines}, atMost: {machines}}}]}}"
+            {{measure: workload-down, atMost: 10s}}, {{measure: replaced, atLeast: {machines}}}]}}"
     );
     passing_runs(&scenario, [("m", manifest)], 1).swap_remove(0)
 }

@@ -129,7 +129,8 @@ fn short_text(text: &str) -> String {
     }
 }
 
-/// Returns a sentence for each reason for which the plan leaves resources alone.
+/// Returns a sentence for each reason for which the plan leaves resources alone. Networks and firewalls stay for
+/// their machines, so they count only if nothing else is left alone.
 fn note_plan(shared: &mut SharedState, steps: u32, held: &[String]) -> Vec<String> {
     if steps > 0 {
         shared.note(TimelineTrack::Engine, format!("plan of {steps} steps"));
@@ -143,16 +144,26 @@ fn note_plan(shared: &mut SharedState, steps: u32, held: &[String]) -> Vec<Strin
             .or_default()
             .push(short_text(resource));
     }
-    let mut sentences = Vec::new();
+    let (mut causes, mut consequences) = (Vec::new(), Vec::new());
     for (reason, resources) in reasons {
         let who = match resources.as_slice() {
             [one] => one.clone(),
             many => format!("{} and {} more", many[0], many.len() - 1),
         };
         shared.note_once(TimelineTrack::Engine, format!("holds {who}: {reason}"));
+        let is_shared = who.starts_with("network.") || who.starts_with("firewall.");
+        let sentences = if is_shared {
+            &mut consequences
+        } else {
+            &mut causes
+        };
         sentences.push(format!("Quorate holds {who}: {reason}"));
     }
-    sentences
+    if causes.is_empty() {
+        consequences
+    } else {
+        causes
+    }
 }
 
 /// What is said of a plan that the check refuses.
