@@ -50,12 +50,12 @@ spec:
       endpoint: lxc:///?roots=@ROOTS@/d&forward=open
       networkCidr: 10.@NETWORK_D@.0.0/24
   mesh: { cidr: 10.88.0.0/24 }
-  @FAILOVER@failover: { pods: true }
+  @THREE@@FAILOVER@failover: { pods: true }
   nodePools:
-    @IN_A@- { name: cp-a, provider: a, region: lab, machineType: 2x2GiB, image: @NODE@, count: 1, roles: [control-plane] }
+    @THREE@@IN_A@- { name: cp-a, provider: a, region: lab, machineType: 2x2GiB, image: @NODE@, count: 1, roles: [control-plane] }
     - { name: cp-b, provider: b, region: lab, machineType: 2x2GiB, image: @NODE@, count: 1, roles: [control-plane] }
-    - { name: cp-c, provider: c, region: lab, machineType: 2x2GiB, image: @NODE@, count: 1, roles: [control-plane] }
-    @IN_D@- { name: cp-d, provider: d, region: lab, machineType: 2x2GiB, image: @NODE@, count: 1, roles: [control-plane] }
+    @THREE@- { name: cp-c, provider: c, region: lab, machineType: 2x2GiB, image: @NODE@, count: 1, roles: [control-plane] }
+    @THREE@@IN_D@- { name: cp-d, provider: d, region: lab, machineType: 2x2GiB, image: @NODE@, count: 1, roles: [control-plane] }
     @IN_A@- { name: w-a, provider: a, region: lab, machineType: @TYPE_W@, image: @NODE@, count: 1, roles: [worker], taints: [@TAINTS@] }
     - { name: w-b, provider: b, region: lab, machineType: @TYPE_W@, image: @NODE@, count: 1, roles: [worker], taints: [@TAINTS@] }
     - { name: w-c, provider: c, region: lab, machineType: @TYPE_W@, image: @NODE@, count: 1, roles: [worker], taints: [@TAINTS@] }
