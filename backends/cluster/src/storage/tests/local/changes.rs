@@ -7,7 +7,9 @@ impl Lab {
     /// The changes that Quorate has asked for, as `DELETE pods/db-2`.
     fn writes(&self) -> Vec<String> {
         let asked = &self.api.store.lock().unwrap().asked;
-        let writes = asked.iter().filter(|it| !it.starts_with("GET"));
+        let writes = asked
+            .iter()
+            .filter(|it| it.starts_with("PATCH") || it.starts_with("DELETE"));
         let short = writes.map(|it| {
             let words: Vec<_> = it.split('?').next().unwrap().split([' ', '/']).collect();
             format!("{} {}", words[0], words[words.len() - 2..].join("/"))
@@ -16,7 +18,10 @@ impl Lab {
     }
 
     fn bodies(&self) -> Vec<Value> {
-        self.api.store.lock().unwrap().bodies.clone()
+        let mut bodies = self.api.store.lock().unwrap().bodies.clone();
+        // The search for a control plane asks etcd for its status.
+        bodies.retain(|body| *body != json!({}));
+        bodies
     }
 
     async fn refused(&self, verb: Verb, number: u32) -> String {
