@@ -177,7 +177,7 @@ def main() -> int:
             stage = Stage(plane, arguments.quorate, pods)
             for case in arguments.cases.split(","):
                 columns = list(zip(*(play(stage, case) for _ in range(1 if case == "slow" else arguments.rounds))))
-                result = Result(*map(statistics.median, columns[:2]), *map(max, columns[2:]))
+                result = Result._make([*map(statistics.median, columns[:2]), *map(max, columns[2:])])
                 print(f"{stage.pods:5} {case:8}", *(f"{round(value, 2):{len(name)}}" for name, value
                                                     in zip(Result._fields, result)), sep="  ", flush=True)
                 missed += missed_goals(pods, case, result)
