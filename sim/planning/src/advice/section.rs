@@ -171,7 +171,7 @@ impl Proposal {
                 self.steps, self.minutes
             )),
         ];
-        blocks.extend(self.only_for_new_cluster.clone().map(PageBlock::Caution));
+        blocks.extend(self.only_for_new_cluster.clone().map(PageBlock::Text));
         let missing = self.point.missing_in_more.as_ref();
         let missing = missing.map(|names| format!("Its price leaves out {names}."));
         blocks.extend(missing.map(PageBlock::Caution));
