@@ -2,7 +2,7 @@
 
 use quorate_engine::graph::record_id;
 use quorate_engine::journal::{JournalEntry, JournalState};
-use quorate_engine::manifest::{Dns, Manifest};
+use quorate_engine::manifest::{Dns, Manifest, ProviderKind};
 use quorate_engine::seam::Verb;
 use quorate_live::{RunRecord, StateStore, StoreError};
 use quorate_providers::PreflightProblem;
@@ -80,10 +80,18 @@ pub(super) fn abandoned_names(
 ) -> Vec<PreflightProblem> {
     let names = former_names(former.get(..1).unwrap_or_default(), journal);
     let mut providers: BTreeSet<_> = names.iter().map(|dns| &dns.provider).collect();
-    providers.retain(|name| manifest.spec.providers.iter().all(|it| it.name != **name));
+    // A static provider has no API.
+    let usable = || {
+        manifest
+            .spec
+            .providers
+            .iter()
+            .filter(|it| it.kind != ProviderKind::Static)
+    };
+    providers.retain(|name| usable().all(|it| it.name != **name));
     let problem = |name| PreflightProblem {
         what: format!(
-            "provider {name} still has names of this cluster, but the manifest does not name it"
+            "provider {name} still has names of this cluster, but the manifest does not name it as a DNS provider"
         ),
         fix: format!(
             "if it was renamed, give it `previousName: {name}`; else apply once with `{name}` under \
@@ -131,6 +139,24 @@ mod tests {
     use super::*;
     use quorate_engine::resource::ResourceId;
     use serde_json::json;
+
+    #[test]
+    fn a_provider_with_dns_records_cannot_become_static() {
+        let text = include_str!("../../../../scenarios/manifests/three-clouds.yaml");
+        let old = quorate_engine::manifest::load(text.as_bytes(), None)
+            .manifest
+            .unwrap();
+        let journal = JournalState {
+            created: quorate_engine::graph::record_ids(&old).collect(),
+            ..JournalState::default()
+        };
+        let (mut new, former) = (old.clone(), [old]);
+        let name = new.spec.dns.remove(0).provider;
+        assert!(abandoned_names(&new, &former, &journal).is_empty());
+        let provider = new.spec.providers.iter_mut().find(|it| it.name == name);
+        provider.unwrap().kind = ProviderKind::Static;
+        assert_eq!(abandoned_names(&new, &former, &journal).len(), 1);
+    }
 
     #[test]
     fn former_names_are_those_that_still_exist() {

@@ -224,7 +224,8 @@ impl Schema {
             // Each constant has a meaning of its own, so one does not stand for the others.
             _ if forms.iter().all(|form| form["const"].is_string()) => {
                 let constants = forms.iter().map(|form| &form["const"]);
-                let others = constants.filter(|it| Some(*it) != now);
+                // The command line, not the engine, refuses to make a provider with DNS records static.
+                let others = constants.filter(|it| Some(*it) != now && *it != "static");
                 others
                     .map(|it| (format!(" = {it}"), vec![it.clone()]))
                     .collect()

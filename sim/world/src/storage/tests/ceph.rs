@@ -149,7 +149,7 @@ fn worker_that_joins_a_degraded_ceph_gets_no_osd_until_rook_restarts() {
     fixture.storage.restart_rook().unwrap();
     fixture.run(200);
     assert_eq!(fixture.copies(VolumeSystem::Ceph, Good), [1, 2, 3, 5]);
-    assert!(fixture.view().details.is_empty());
+    assert!(fixture.view().details.without_osd.is_empty());
 }
 
 #[test]
