@@ -46,7 +46,12 @@ pub(crate) fn state(machine: &Machine) -> BTreeMap<String, String> {
             .annotations
             .iter()
             .filter(|(_, value)| !value.is_empty());
-        all.extend(annotations.map(|(key, value)| (format!("{name} {key}"), value.clone())));
+        // `MARK-SECONDS-done`: after a reboot, the restart of pods begins later.
+        let undated = |value: &str| match value.split('-').collect::<Vec<_>>()[..] {
+            [mark, _, "done"] => format!("{mark}-done"),
+            _ => value.to_owned(),
+        };
+        all.extend(annotations.map(|(key, value)| (format!("{name} {key}"), undated(value))));
     }
     all.insert("add-ons".to_owned(), machine.cluster.addons.clone());
     all.insert(
