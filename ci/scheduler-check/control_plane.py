@@ -76,10 +76,9 @@ class ControlPlane(contextlib.ExitStack):
     def start_api_server(self, addresses: list[str], *arguments: str) -> subprocess.Popen[bytes]:
         """Its certificate is for these addresses. Returns when it answers."""
         names = ",".join(f"IP:{it}" for it in addresses)
-        signed = [
-                "-CA", "ca.crt", "-CAkey", "ca.key", "-addext", f"subjectAltName={names}",
-                "-addext", "basicConstraints=CA:FALSE"]
-        for name, options in {"ca": [], "apiserver": signed}.items():
+        signed = ["-CA", "ca.crt", "-CAkey", "ca.key", "-addext", f"subjectAltName={names}",
+                  "-addext", "basicConstraints=CA:FALSE"]
+        for name, options in (("ca", list[str]()), ("apiserver", signed)):
             subprocess.run(["openssl", "req", "-x509", "-newkey", "rsa:2048", "-nodes", "-keyout", f"{name}.key",
                             "-out", f"{name}.crt", "-subj", f"/CN={name}", *options],
                            cwd=self.folder, check=True, capture_output=True)
