@@ -13,7 +13,7 @@ use std::io;
 use std::net::Ipv4Addr;
 use std::time::Duration;
 use tokio::sync::watch;
-use tracked::{PROBE_NUMBER, probe, tracked};
+use tracked::{PROBE_NUMBER, forget, probe, tracked};
 
 /// In these states the kernel keeps the translation for a SYN from the same port: while a connection is being opened,
 /// and for ten seconds after a reset that did not come from its client.
@@ -155,14 +155,10 @@ async fn forget_dead_ends(lost: &BTreeSet<Ipv4Addr>) -> io::Result<bool> {
     let mut has_found = false;
     for state in MISLEADING_STATES {
         let translated = tracked(state).await?.into_iter();
-        let translated = translated.filter(|it| it.dialled != it.server);
-        let servers: BTreeSet<_> = translated.map(|it| *it.server.ip()).collect();
-        for server in servers.intersection(lost) {
-            let forget =
-                format!("conntrack --delete --proto tcp --state {state} --reply-src {server}");
-            run(&forget, "").await?;
-            has_found = true;
-        }
+        let dead = translated.filter(|it| it.dialled != it.server && lost.contains(it.server.ip()));
+        let dead: Vec<_> = dead.collect();
+        has_found |= !dead.is_empty();
+        forget(&dead)?;
     }
     Ok(has_found)
 }

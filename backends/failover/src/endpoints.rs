@@ -35,7 +35,7 @@ const LAST_PAUSE: Duration = Duration::from_secs(10);
 const AVOIDING_PAUSE: Duration = Duration::from_secs(2);
 
 /// So long a round begins writes to slices, and then to pods. After that, what it has read is out of date.
-const SLICES_TIME: Duration = Duration::from_secs(5);
+const SLICES_TIME: Duration = Duration::from_secs(8);
 const PODS_TIME: Duration = Duration::from_secs(2);
 
 /// systemd gives `undo` 90 s.
@@ -51,6 +51,8 @@ struct Witness {
     share: Share,
     /// The pods that it has marked as not ready, by uid, with their nodes.
     marked: BTreeMap<String, Ipv4Addr>,
+    /// How many Services had patches pending in the last round, if any.
+    pending: Option<usize>,
     /// How long the lists of the last round took.
     reading: Duration,
 }
@@ -108,6 +110,7 @@ impl Witness {
             writer: Writer::default(),
             share: Share::default(),
             marked: BTreeMap::new(),
+            pending: None,
             reading: Duration::ZERO,
         }
     }
@@ -139,11 +142,15 @@ impl Witness {
             webhook::unregister(&client).await?;
             INTENT.remove()?;
         }
+        // Each marked pod makes Kubernetes' controllers write, too. That must not delay the slices, unless they are stuck.
+        let count = changes.services.len();
+        let before = std::mem::replace(&mut self.pending, has_slices.then_some(count));
+        let slices_go_first = has_slices && before.is_none_or(|before| count < before);
         let services = changes.services.into_iter();
         let services = services.map(|(name, patches)| (now.is_work_of(self.own, &name), patches));
         let services = self.share.take(services);
         let slices = self.change_slices(&client, services).await;
-        let has_pods = self.mark_pods(&client, &changes.gone_pods).await?;
+        let has_pods = !slices_go_first && self.mark_pods(&client, &changes.gone_pods).await?;
         slices.map(|()| has_slices || has_pods)
     }
 

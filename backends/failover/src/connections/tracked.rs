@@ -1,9 +1,9 @@
-//! The TCP connections that the kernel tracks, and how to make a client speak that only waits.
+//! The TCP connections that the kernel tracks: how to delete them, and how to make a client speak that only waits.
 
 use crate::checksum::internet_checksum;
 use crate::system::run;
 use socket2::{Domain, Protocol, Socket, Type};
-use std::io;
+use std::io::{self, Read as _};
 use std::net::SocketAddrV4;
 
 /// Sequence and acknowledgement number of a probe, by which our rules know it.
@@ -11,6 +11,9 @@ pub(super) const PROBE_NUMBER: u32 = 0x5155_4F52;
 
 const IPPROTO_TCP: u8 = 6;
 const IPPROTO_RAW: i32 = 255;
+const AF_NETLINK: i32 = 16;
+const NETLINK_NETFILTER: i32 = 12;
+const ENOENT: i32 = 2;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) struct TrackedConnection {
@@ -19,6 +22,8 @@ pub(super) struct TrackedConnection {
     pub(super) dialled: SocketAddrV4,
     /// Where that has led.
     pub(super) server: SocketAddrV4,
+    /// The client as the server sees it, after masquerading.
+    peer: SocketAddrV4,
 }
 
 /// Those in this state of conntrack.
@@ -28,6 +33,24 @@ pub(super) async fn tracked(state: &str) -> io::Result<Vec<TrackedConnection>> {
         .lines()
         .filter_map(TrackedConnection::parse)
         .collect())
+}
+
+/// Deletes their entries. `conntrack --delete` would need a process for each pod, and each reads the whole table.
+pub(super) fn forget(connections: &[TrackedConnection]) -> io::Result<()> {
+    let mut socket = Socket::new(AF_NETLINK.into(), Type::RAW, Some(NETLINK_NETFILTER.into()))?;
+    // The kernel answers before `send` returns.
+    socket.set_nonblocking(true)?;
+    for connection in connections {
+        socket.send(&connection.deletion())?;
+        let mut answer = [0; 20];
+        socket.read_exact(&mut answer)?;
+        let [.., a, b, c, d] = answer;
+        match -i32::from_ne_bytes([a, b, c, d]) {
+            0 | ENOENT => {}
+            code => return Err(io::Error::from_raw_os_error(code)),
+        }
+    }
+    Ok(())
 }
 
 /// Sends each client a segment outside of its window, as a keepalive of its server. The client answers with an ACK
@@ -59,7 +82,36 @@ impl TrackedConnection {
             client: end("src=", "sport=", 0)?,
             dialled: end("dst=", "dport=", 0)?,
             server: end("src=", "sport=", 1)?,
+            peer: end("dst=", "dport=", 1)?,
         })
+    }
+
+    /// The netlink message that deletes it, with the numbers of `linux/netfilter/nfnetlink_conntrack.h`. It names the
+    /// server, so it does not match a later connection from the same port that has reached another pod.
+    fn deletion(self) -> Vec<u8> {
+        let attribute = |kind: u16, value: &[u8]| {
+            let length = 4 + value.len() as u16;
+            let mut bytes = [&length.to_ne_bytes(), &kind.to_ne_bytes(), value].concat();
+            bytes.resize(bytes.len().next_multiple_of(4), 0);
+            bytes
+        };
+        let nested = |kind: u16, parts: &[Vec<u8>]| attribute(0x8000 | kind, &parts.concat());
+        // CTA_IP_V4_SRC and CTA_IP_V4_DST.
+        let addresses = [(1, self.server), (2, self.peer)];
+        let addresses = addresses.map(|(kind, end)| attribute(kind, &end.ip().octets()));
+        // CTA_PROTO_NUM, CTA_PROTO_SRC_PORT and CTA_PROTO_DST_PORT.
+        let protocol = [
+            attribute(1, &[IPPROTO_TCP]),
+            attribute(2, &self.server.port().to_be_bytes()),
+            attribute(3, &self.peer.port().to_be_bytes()),
+        ];
+        // CTA_TUPLE_REPLY, with CTA_TUPLE_IP and CTA_TUPLE_PROTO. Without a tuple the kernel would delete all entries.
+        let tuple = nested(2, &[nested(1, &addresses), nested(2, &protocol)]);
+        // IPCTNL_MSG_CT_DELETE of NFNL_SUBSYS_CTNETLINK, as NLM_F_REQUEST with NLM_F_ACK, for AF_INET.
+        let (length, kind, flags) = (20 + tuple.len() as u32, 0x0102_u16, 5_u16);
+        let header = [kind, flags].map(u16::to_ne_bytes).concat();
+        let family = [2, 0, 0, 0];
+        [&length.to_ne_bytes()[..], &header, &[0; 8], &family, &tuple].concat()
     }
 
     /// The kernel fills in length and checksum of the IP header.
@@ -90,5 +142,32 @@ mod tests {
             ends,
             ["10.244.4.2:41000", "10.96.0.80:80", "10.244.5.3:8080"]
         );
+    }
+
+    /// Runs itself again in a network namespace of its own.
+    #[tokio::test]
+    #[ignore = "needs root and conntrack"]
+    async fn the_kernel_forgets_only_the_named_connections() {
+        const INSIDE: &str = "QUORATE_TEST_IN_NAMESPACE";
+        if std::env::var_os(INSIDE).is_none() {
+            if run("unshare --net conntrack --count", "").await.is_err() {
+                return println!("SKIPPED: it needs root and conntrack");
+            }
+            let mut again = std::process::Command::new("unshare");
+            again.arg("--net").arg(std::env::current_exe().unwrap());
+            again.args(["--ignored", "the_kernel_forgets_only"]);
+            return assert!(again.env(INSIDE, "1").status().unwrap().success());
+        }
+        for pod in 1..=3 {
+            let masqueraded = format!(
+                "conntrack --create --proto tcp --state SYN_SENT --timeout 100 \
+                 --src 10.244.4.2 --sport 4100{pod} --dst 10.96.0.80 --dport 80 \
+                 --reply-src 10.244.5.{pod} --reply-port-src 8080 --reply-dst 10.88.0.4 --reply-port-dst 77"
+            );
+            run(&masqueraded, "").await.unwrap();
+        }
+        let all = tracked("SYN_SENT").await.unwrap();
+        forget(&[all[0], all[0], all[2]]).unwrap();
+        assert_eq!(tracked("SYN_SENT").await.unwrap(), [all[1]]);
     }
 }
