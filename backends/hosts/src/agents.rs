@@ -1,7 +1,9 @@
 //! Brings Quorate's own program to machines, as their mesh agent, failover agent or standby.
 
 use crate::machine::RemoteMachine;
-use crate::scripts::{FAILOVER_LIB, INSTALL_FAILOVER, PACKAGES, READ_FAILOVER, UPLOAD_AGENT};
+use crate::scripts::{
+    FAILOVER_LIB, INSTALL_FAILOVER, PACKAGES, READ_FAILOVER, TELL_FAILOVER, UPLOAD_AGENT,
+};
 use crate::{JobOutput, JobRunner, LIMIT, MachineAdapter, MachineJob, PREPARE_LIMIT};
 use quorate_engine::graph::FAILOVER_PORT;
 use quorate_engine::resource::{ResourceId, ResourceSpec};
@@ -28,12 +30,10 @@ impl<R: JobRunner> MachineAdapter<R> {
         spec: &ResourceSpec,
     ) -> CallResult {
         let parts = [PACKAGES, FAILOVER_LIB, INSTALL_FAILOVER];
-        let settings = serde_json::to_string(spec).expect("a spec is plain data");
         let job = MachineJob::changing("set up the failover agent", &parts, PREPARE_LIMIT)
-            .with("Q_PRINT", format!("{:016x}", spec.fingerprint()))
-            .with("Q_SETTINGS", settings)
-            .with("Q_PORT", FAILOVER_PORT.to_string());
-        self.run_with_agent(at, job, FAILOVER_AGENT).await?;
+            .with("Q_PRINT", format!("{:016x}", spec.fingerprint()));
+        self.run_with_agent(at, with_settings(job, spec), FAILOVER_AGENT)
+            .await?;
         Ok(Reply::Done)
     }
 
@@ -57,7 +57,12 @@ impl<R: JobRunner> MachineAdapter<R> {
         let Some(spec) = with_avoided(&at.run(job).await?.stdout, avoided) else {
             return Ok(false);
         };
-        self.install_failover(&at, &spec).await.map(|_| true)
+        let title = "change the failover agent's settings";
+        let job = MachineJob::changing(title, &[TELL_FAILOVER], LIMIT);
+        if wants_agent(&at.run(with_settings(job, &spec)).await?) {
+            self.install_failover(&at, &spec).await?;
+        }
+        Ok(true)
     }
 
     /// Runs a job. If it asks for the program, uploads that, and runs it again.
@@ -70,7 +75,7 @@ impl<R: JobRunner> MachineAdapter<R> {
         let digest = self.agent_binary.as_deref().map(file_digest).transpose()?;
         let job = job.with("Q_AGENT", digest.clone().unwrap_or_default());
         let output = at.run_with_packages(job.clone()).await?;
-        if !output.stdout.lines().any(|line| line == "wants agent") {
+        if !wants_agent(&output) {
             return Ok(output);
         }
         let Some(digest) = digest else {
@@ -85,6 +90,16 @@ impl<R: JobRunner> MachineAdapter<R> {
             .await?;
         at.run_with_packages(job).await
     }
+}
+
+fn with_settings<'a>(job: MachineJob<'a>, spec: &ResourceSpec) -> MachineJob<'a> {
+    let settings = serde_json::to_string(spec).expect("a spec is plain data");
+    job.with("Q_SETTINGS", settings)
+        .with("Q_PORT", FAILOVER_PORT.to_string())
+}
+
+fn wants_agent(output: &JobOutput) -> bool {
+    output.stdout.lines().any(|line| line == "wants agent")
 }
 
 /// The stored settings of a witness, with other avoided machines.

@@ -35,6 +35,7 @@ pub(crate) const TRIAL: &str = include_str!("../scripts/trial.sh");
 pub(crate) const FAILOVER_LIB: &str = include_str!("../scripts/failover_lib.sh");
 pub(crate) const INSTALL_FAILOVER: &str = include_str!("../scripts/install_failover.sh");
 pub(crate) const READ_FAILOVER: &str = include_str!("../scripts/read_failover.sh");
+pub(crate) const TELL_FAILOVER: &str = include_str!("../scripts/tell_failover.sh");
 pub(crate) const REMOVE_FAILOVER: &str = include_str!("../scripts/remove_failover.sh");
 pub(crate) const STANDBY_LIB: &str = include_str!("../scripts/standby_lib.sh");
 pub(crate) const INSTALL_STANDBY: &str = include_str!("../scripts/install_standby.sh");
