@@ -73,8 +73,13 @@ fn observed_entries(observed: &Observation) -> Vec<JournalEntry> {
             machine: machine.clone(),
             address,
         }));
-        if observed.installed(machine, Kind::ControlPlane).is_some() {
-            entries.push(confirmed(machine.child("control-plane"), Verb::Create));
+        for (kind, part) in [
+            (Kind::ControlPlane, "control-plane"),
+            (Kind::Worker, "worker"),
+        ] {
+            if observed.installed(machine, kind).is_some() {
+                entries.push(confirmed(machine.child(part), Verb::Create));
+            }
         }
     }
     // If a machine has joined the cluster, the cluster was initialised.

@@ -70,9 +70,13 @@ impl PlanBuilder<'_> {
             MachineCondition::Missing | MachineCondition::Unprepared => true,
             MachineCondition::Fine => self.observed.installed(machine, task).is_none(),
             MachineCondition::Stopped | MachineCondition::Silent | MachineCondition::Held(_) => {
+                // A join that was interrupted may have left a Node that was never ready.
+                let is_made = |part| self.observed.history.created.contains(&machine.child(part));
+                let is_half_joined = is_made("host") && !is_made("worker");
+                let node = self.index.node(machine);
                 let has_not_joined = task == Kind::Worker
                     && self.cluster().is_some()
-                    && self.index.node(machine).is_none();
+                    && node.is_none_or(|it| is_half_joined && !it.ready);
                 has_not_joined || !self.observed.history.prepared.contains(machine)
             }
             // It is created again under its old name, and replaces only itself.

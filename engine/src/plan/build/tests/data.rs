@@ -359,22 +359,42 @@ fn remains_of_a_machine_are_replaced_under_its_name() {
     );
 }
 
+/// The manifest that replaces three workers, and a cluster that has them and their successors.
+fn halfway(storage: Option<&str>) -> (Manifest, Observation) {
+    let new = with_other_machines(&with_data(storage, &[("w", 3)]));
+    let mut observed = built(&with_data(storage, &[("w", 6)]));
+    let mut bigger = new.clone();
+    bigger.spec.node_pools[1].count = Some(6);
+    let made = built(&bigger);
+    let is_new = |id: &ResourceId| ["shop/w/4", "shop/w/5", "shop/w/6"].contains(&id.as_str());
+    let lists = observed.providers.values_mut().flatten();
+    for listed in lists.flatten().filter(|listed| is_new(&listed.id)) {
+        let mut all = made.listed().map(|(_, made)| made);
+        listed.fingerprint = all.find(|made| made.id == listed.id).unwrap().fingerprint;
+    }
+    (new, observed)
+}
+
+#[test]
+fn old_worker_stays_if_its_successor_has_stopped_while_it_joined() {
+    for (parts, removals) in [(&["host"][..], 2), (&["host", "worker"], 3)] {
+        let (new, mut observed) = halfway(None);
+        view(&mut observed).data.volumes.clear();
+        break_machine(&mut observed, "w/4", Some(MachineState::Stopped));
+        let made = parts.iter().map(|it| ResourceId::new("shop/w/4").child(it));
+        observed.history.created.extend(made);
+        assert_eq!(
+            removed(&planned(&new, &observed)).len(),
+            removals,
+            "{parts:?}"
+        );
+    }
+}
+
 #[test]
 fn successor_stays_when_an_old_machine_stops_or_is_gone() {
-    let old = with_data(Some("longhorn"), &[("w", 3)]);
-    let new = with_other_machines(&old);
     for state in [Some(MachineState::Stopped), None] {
-        // Halfway: the three old machines, and the three new ones.
-        let mut observed = built(&with_data(Some("longhorn"), &[("w", 6)]));
-        let mut bigger = new.clone();
-        bigger.spec.node_pools[1].count = Some(6);
-        let made = built(&bigger);
-        let is_new = |id: &ResourceId| ["shop/w/4", "shop/w/5", "shop/w/6"].contains(&id.as_str());
-        let lists = observed.providers.values_mut().flatten();
-        for listed in lists.flatten().filter(|listed| is_new(&listed.id)) {
-            let mut all = made.listed().map(|(_, made)| made);
-            listed.fingerprint = all.find(|made| made.id == listed.id).unwrap().fingerprint;
-        }
+        let (new, mut observed) = halfway(Some("longhorn"));
         break_machine(&mut observed, "w/1", state);
         let plan = planned(&new, &observed);
         let expected = ["shop/w/1", "shop/w/2", "shop/w/3"];
