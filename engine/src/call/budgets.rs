@@ -22,6 +22,8 @@ pub enum BudgetCause {
     Unhealthy,
     /// Another budget has the same pod, and Kubernetes evicts no pod that has two.
     Overlap,
+    /// It selects only the primary of a database.
+    Primary,
 }
 
 impl fmt::Display for BlockingBudget {
@@ -30,6 +32,7 @@ impl fmt::Display for BlockingBudget {
             BudgetCause::Never => "never lets a pod go",
             BudgetCause::Unhealthy => "lets no pod go until more of them are healthy",
             BudgetCause::Overlap => "shares a pod with another one, so that pod cannot be evicted",
+            BudgetCause::Primary => "lets its pod go only after a switchover",
         };
         write!(f, "disruption budget {} {why}", self.name)
     }

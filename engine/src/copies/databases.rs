@@ -198,8 +198,13 @@ impl<'a> Copies<'a> {
                 }
             }
             Disruption::Interrupt | Disruption::SwitchOver => {
-                if self.serving(database, machine) == 0 {
-                    return Ok(());
+                match self.serving(database, machine) {
+                    0 => return Ok(()),
+                    // A PodDisruptionBudget would stop the drain halfway, and leave the database degraded.
+                    count @ 2.. if disruption == Disruption::Interrupt => {
+                        return Err(DatabaseRefusal::Several(count));
+                    }
+                    _ => {}
                 }
                 let living = own().filter(|it| it.state != ReplicaState::Retired);
                 database.has_current(living.count() as u32, |it| it.machine != *machine, works)?;

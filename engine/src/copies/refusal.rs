@@ -39,6 +39,8 @@ pub enum CopyRefusal {
 pub enum DatabaseRefusal {
     /// All its replicas are on the machine.
     Together,
+    /// So many of them are on the machine, and a drain would stop them at once.
+    Several(u32),
     /// It has a replica on this machine, which does not work.
     Down(ResourceId),
     /// This replica is not current. None: one is missing.
@@ -55,6 +57,9 @@ impl DatabaseRefusal {
     fn describe(&self, database: &str) -> String {
         match self {
             Self::Together => format!("it has all replicas of the database {database}"),
+            Self::Several(count) => format!(
+                "it has {count} replicas of the database {database}, and only one may be down at a time"
+            ),
             Self::Down(machine) => {
                 format!("the database {database} has a replica on {machine}, which is not ready")
             }
@@ -81,7 +86,10 @@ impl CopyRefusal {
     #[must_use]
     pub fn passes(&self) -> bool {
         match self {
-            Self::Database(_, DatabaseRefusal::Together | DatabaseRefusal::Down(_)) => false,
+            Self::Database(
+                _,
+                DatabaseRefusal::Together | DatabaseRefusal::Several(_) | DatabaseRefusal::Down(_),
+            ) => false,
             Self::Rebuilding(_) | Self::Database(..) => true,
             _ => false,
         }

@@ -33,7 +33,7 @@ use super::condition::{MachineCondition, conditions};
 use super::data_effects;
 use super::draft::{PlanDraft, StepRef};
 use super::index::ObservationIndex;
-use crate::call::{ClusterView, MemberView, Verb};
+use crate::call::{BudgetCause, ClusterView, MemberView, ReplicaState, Verb};
 use crate::copies::Copies;
 use crate::graph::Desired;
 use crate::observation::Observation;
@@ -171,6 +171,12 @@ impl<'a> PlanBuilder<'a> {
         for drain in drains.filter(|step| step.verb == Verb::Drain) {
             if let Some(node) = self.index.node(&drain.resource.machine()) {
                 drain.budgets.clone_from(&node.budgets);
+                // Such a drain follows a switchover.
+                let copies = self.data.copies.iter();
+                let mut replicas = copies.flat_map(|it| it.replicas_on(&node.machine));
+                if replicas.any(|it| it.state == ReplicaState::Primary) {
+                    drain.budgets.retain(|it| it.cause != BudgetCause::Primary);
+                }
             }
         }
         plan

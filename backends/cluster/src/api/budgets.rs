@@ -16,6 +16,8 @@ use std::collections::{BTreeMap, BTreeSet};
 /// The label of Longhorn's instance managers. Each has a budget that lets no pod go, and Longhorn deletes
 /// it when the node is cordoned, unless a last replica runs there. The guard for copies reports that.
 const INSTANCE_MANAGER: (&str, &str) = ("longhorn.io/component", "instance-manager");
+/// The label by which CloudNativePG's budget selects the primary.
+const PRIMARY: (&str, &str) = ("cnpg.io/instanceRole", "primary");
 /// The beginnings of the names of Rook's budgets. They let no pod go only until Ceph is whole again.
 const ROOK_BUDGETS: [&str; 2] = ["rook-ceph-osd", "rook-ceph-mon-pdb"];
 
@@ -95,8 +97,7 @@ impl Budget {
     /// None for a budget without a selector, which has no pods, and for one of [`INSTANCE_MANAGER`].
     pub(super) fn of(object: PodDisruptionBudget) -> Option<Self> {
         let selector = object.spec.as_ref()?.selector.clone()?;
-        let mut labels = selector.match_labels.iter().flatten();
-        if labels.any(|(key, value)| (key.as_str(), value.as_str()) == INSTANCE_MANAGER) {
+        if selects(&object, INSTANCE_MANAGER) {
             return None;
         }
         let pods = Selector::try_from(selector).ok()?;
@@ -123,6 +124,7 @@ impl Budget {
         let for_now = ROOK_BUDGETS.iter().any(|begin| name.starts_with(begin));
         let never = needed > 0 && needed >= status.expected_pods && !for_now;
         Some(match never {
+            true if selects(&self.object, PRIMARY) => BudgetCause::Primary,
             true => BudgetCause::Never,
             false => BudgetCause::Unhealthy,
         })
@@ -140,6 +142,13 @@ impl Budget {
             cause,
         }
     }
+}
+
+/// Whether the pods of a budget must have this label.
+fn selects(budget: &PodDisruptionBudget, (key, value): (&str, &str)) -> bool {
+    let selector = budget.spec.iter().flat_map(|spec| &spec.selector);
+    let mut labels = selector.flat_map(|it| &it.match_labels);
+    labels.any(|all| all.get(key).is_some_and(|it| it == value))
 }
 
 fn is_ready(pod: &Pod) -> bool {
@@ -232,6 +241,8 @@ mod tests {
         );
         let monitors = blocking("rook-ceph-mon-pdb", json!({"app": "rook-ceph-mon"}));
         assert_eq!(monitors, [BudgetCause::Unhealthy]);
+        let primary = blocking("db-primary", json!({"cnpg.io/instanceRole": "primary"}));
+        assert_eq!(primary, [BudgetCause::Primary]);
     }
 
     #[tokio::test]

@@ -118,6 +118,16 @@ fn writes_stop_only_with_consent_which_does_not_give_a_replica_up() {
 }
 
 #[test]
+fn machine_with_two_replicas_is_drained_only_with_consent() {
+    let (mut view, mut consent) = (database("CCP"), VolumeConsent::default());
+    let database = &mut view.data.databases[0];
+    (database.needed, database.replicas[1].machine) = (1, worker(1));
+    assert_eq!(verdicts(&view, &consent), "yes no yes plan");
+    consent.may_interrupt.push("shop/db-*".to_owned());
+    assert_eq!(verdicts(&view, &consent), "yes yes yes plan");
+}
+
+#[test]
 fn two_replicas_on_one_machine_go_one_at_a_time_and_the_primary_last() {
     let mut view = database("PCC");
     let database = &mut view.data.databases[0];

@@ -28,6 +28,23 @@ fn cordon(observed: &mut Observation, number: usize, state: ReplicaState) {
 }
 
 #[test]
+fn budget_of_the_primary_holds_up_no_drain_that_follows_a_switchover() {
+    use crate::call::{BlockingBudget, BudgetCause};
+    let old = with_database();
+    let mut observed = built(&old);
+    let machine = replica(&mut observed, 1).machine.clone();
+    let budgets = [BudgetCause::Primary, BudgetCause::Never].map(|cause| BlockingBudget {
+        name: "default/db".to_owned(),
+        cause,
+    });
+    let mut nodes = view(&mut observed).nodes.iter_mut();
+    nodes.find(|it| it.machine == machine).unwrap().budgets = budgets.to_vec();
+    let plan = planned(&with_other_machines(&old), &observed);
+    let named: Vec<_> = plan.steps.iter().flat_map(|it| &it.budgets).collect();
+    assert_eq!(named, [&budgets[1]]);
+}
+
+#[test]
 fn replicas_are_replaced_one_at_a_time_and_the_primary_last() {
     let old = with_database();
     let plan = planned(&with_other_machines(&old), &built(&old));
