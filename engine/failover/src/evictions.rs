@@ -15,6 +15,9 @@ pub struct SeenNode<N> {
     pub takes_pods: bool,
 }
 
+/// The key of a `PreferNoSchedule` taint, which keeps the successor of an evicted controller away from lost nodes.
+pub const LOST_TAINT: &str = "quorate.dev/lost";
+
 /// Those that both have given up. None if their pods had nowhere to go: they would only be back later.
 #[must_use]
 pub fn nodes_to_evict<N: Copy>(nodes: &[SeenNode<N>]) -> Vec<N> {

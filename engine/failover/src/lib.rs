@@ -16,7 +16,7 @@ mod services;
 pub use agent::{
     AgentMessages, AgentReport, AgentSettings, DETECTION_TICKS, FailoverAgent, MachineState,
 };
-pub use evictions::{SeenNode, nodes_to_evict};
+pub use evictions::{LOST_TAINT, SeenNode, nodes_to_evict};
 pub use services::{ServiceEndpoint, pods_to_withdraw};
 
 /// The time between two ticks, in milliseconds. A driver that is late does not catch up.

@@ -16,7 +16,6 @@ pub use leader::Elections;
 use crate::design::{Design, LostParts};
 use quorate_engine::random::Seed;
 use quorate_engine::time::Span;
-use quorate_sim::database::OPERATOR_TAKEOVER;
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -114,6 +113,8 @@ pub struct DisplacedPod {
     pub toleration: Option<Span>,
     /// Failover agents evict it, so it waits for no taint.
     pub is_evicted_early: bool,
+    /// When they do that if it holds an operator's Lease, even if its node is still Ready.
+    pub lease_expires: Option<Span>,
 }
 
 /// A workload that the loss leaves fewer pods than it needs.
@@ -139,8 +140,8 @@ pub struct LostPrimary {
 pub struct PromotingOperator {
     /// Failover agents tell it of the loss, and not only Kubernetes.
     pub is_told_early: bool,
-    /// One of its pods is lost, which may have been its leader.
-    pub is_hit: bool,
+    /// Until its Lease is free again. Zero unless one of its pods is lost, which may have been its leader.
+    pub takeover: Span,
     /// Its workload, if too few pods are left.
     pub interrupted: Option<InterruptedWorkload>,
 }
@@ -187,10 +188,8 @@ pub fn recovery(
             Some(operator) => {
                 let early = pods::marking_times(design, &gaps).filter(|_| operator.is_told_early);
                 let known = RecoveryTimes::of(early.or(gone.map(<[Span]>::to_vec))?)?;
-                let leads =
-                    RecoveryTimes::of(vec![OPERATOR_TAKEOVER.times(operator.is_hit.into())])?;
                 known
-                    .at_least(leads)
+                    .at_least(RecoveryTimes::of(vec![operator.takeover])?)
                     .at_least(until_ready(operator.interrupted.as_slice())?)
             }
             None => RecoveryTimes::of(vec![Span::ZERO])?,

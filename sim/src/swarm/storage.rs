@@ -63,6 +63,15 @@ pub(super) fn has_room_for_copies(manifest: &Manifest) -> bool {
         && with(&NodePool::takes_pods).len() >= monitors
 }
 
+/// Whether there is a worker for each replica of a database on local volumes. A node with two of them cannot be drained.
+pub(super) fn keeps_replicas_apart(manifest: &Manifest) -> bool {
+    let cluster = &manifest.spec;
+    let pools = cluster.node_pools.iter().filter(|pool| pool.takes_pods());
+    let workers: u64 = pools.map(|pool| pool.node_range().0).sum();
+    let mut databases = cluster.workloads.iter().filter(|it| it.is_database());
+    cluster.storage.is_some() || databases.all(|it| u64::from(it.replicas) <= workers)
+}
+
 /// Whether the data can follow a cluster from one manifest to another.
 pub(super) fn can_follow(old: &Manifest, new: &Manifest) -> bool {
     let workers = |manifest: &Manifest| -> Vec<NodePool> {

@@ -1,7 +1,7 @@
 //! Small variations of a manifest: a defect may need five members, another release or more nodes at once.
 
 use super::is_changing;
-use super::storage::{has_room_for_copies, with_small_volumes};
+use super::storage::{has_room_for_copies, keeps_replicas_apart, with_small_volumes};
 use crate::run::can_be_simulated;
 use quorate_engine::manifest::{Manifest, NodePool, Role, major_minor};
 use quorate_engine::quorum::EtcdVersion;
@@ -37,7 +37,8 @@ pub(super) fn varied(manifest: &Manifest, world: u64) -> Manifest {
     let mut vary = |variation: Variation, rng: &mut SeededRng| {
         let mut next = varied.clone();
         variation(&mut next, rng);
-        if can_be_simulated(&next) && has_room_for_copies(&next) >= has_room_for_copies(&varied) {
+        let keeps = |test: fn(&Manifest) -> bool| test(&next) >= test(&varied);
+        if can_be_simulated(&next) && keeps(has_room_for_copies) && keeps(keeps_replicas_apart) {
             varied = next;
         }
     };

@@ -10,16 +10,24 @@
 //! "Streaming Replication Protocol") and then releases the lock. This switchover loses nothing. Must not know
 //! pods, machines or networks.
 
-use quorate_engine::manifest::DataSet;
+use quorate_engine::manifest::{Replication, Workload};
 use quorate_engine::time::{Span, Time};
 use quorate_engine::units::Rate;
 
 /// How long a pod may take to end: Kubernetes' default of `terminationGracePeriodSeconds`.
 const GRACE_PERIOD: Span = Span::from_secs(30);
 
-/// Until another pod of an operator leads after the loss of its leader: controller-runtime's default Lease of 15 s, and
-/// its retry period.
-pub const OPERATOR_TAKEOVER: Span = Span::from_secs(17);
+/// How long writes stop in a switchover by an operator, as measured with CloudNativePG: it shuts the primary down,
+/// promotes a replica and moves the Service.
+const OPERATOR_SWITCHOVER: Span = Span::from_secs(9);
+
+/// Until another pod of an operator may lead after the loss of its leader: the Lease, and controller-runtime's retry
+/// period.
+#[must_use]
+pub fn operator_takeover(replication: &Replication) -> Span {
+    let lease = replication.operator_lease;
+    lease.map_or(Span::from_secs(15), |it| it.0) + Span::from_secs(2)
+}
 
 /// The settings of a database.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -28,6 +36,8 @@ pub struct DatabaseSettings {
     pub lag: Span,
     /// How long the primary must be lost until a replica takes over.
     pub failover: Span,
+    /// How long a switchover takes after the replica has all writes.
+    pub switchover: Span,
     /// The size of the data set, in bytes.
     pub size: u64,
     /// Writes; `None`: some, nobody knows how many.
@@ -37,13 +47,15 @@ pub struct DatabaseSettings {
 }
 
 impl DatabaseSettings {
-    /// The settings of a data set, if a database replicates it.
+    /// The settings of a workload, if it is a database.
     #[must_use]
-    pub fn of(data: &DataSet) -> Option<Self> {
+    pub fn of(workload: &Workload) -> Option<Self> {
+        let data = workload.data?;
         let replication = data.replication?;
         Some(Self {
             lag: replication.lag.0,
             failover: replication.failover.0,
+            switchover: OPERATOR_SWITCHOVER.times(workload.operator.is_some().into()),
             size: data.size.0,
             writes: data.writes,
             write_size: data.bytes_per_write().0,
@@ -160,8 +172,7 @@ impl SimDatabase {
     /// The primary stops taking writes, and this replica takes over as soon as it has all of them.
     pub fn switch_over(&mut self, now: Time, next: usize) {
         if self.serves() && self.is_whole(next) {
-            self.lost_since = Some(now);
-            self.switchover = Some((next, now + self.settings.lag));
+            self.begin_switchover(now, next, now);
         }
     }
 
@@ -191,9 +202,14 @@ impl SimDatabase {
             .min()
             .filter(|(whole, _)| *whole <= now + GRACE_PERIOD);
         if let Some((whole, next)) = first.filter(|_| self.serves()) {
-            self.lost_since = Some(now);
-            self.switchover = Some((next, whole + self.settings.lag));
+            self.begin_switchover(now, next, whole);
         }
+    }
+
+    /// `whole`: when the replica has caught up.
+    fn begin_switchover(&mut self, now: Time, next: usize, whole: Time) {
+        self.lost_since = Some(now);
+        self.switchover = Some((next, whole + self.settings.lag + self.settings.switchover));
     }
 
     /// To be called at short intervals. `connected` tells for each copy whether it runs and could hold the

@@ -309,7 +309,10 @@ impl SimWorld {
             }
             WorldEvent::ObserveDatabases => {
                 self.databases
-                    .observe(&mut self.shared, &self.kube, self.etcd.as_ref())
+                    .observe(&mut self.shared, &self.kube, self.etcd.as_ref());
+                if self.databases.has_lease_just_expired(self.shared.now()) {
+                    self.wake_failover();
+                }
             }
             WorldEvent::FailoverTick => self.tick_failover(),
             WorldEvent::FailoverReport => self.take_failover_reports(),

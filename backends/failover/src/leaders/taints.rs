@@ -8,13 +8,11 @@ use crate::system::Intent;
 use http::Method;
 use k8s_openapi::api::core::v1::{Node, Taint};
 use kube::{Client, ResourceExt as _};
-use quorate_failover::MachineState;
+use quorate_failover::{LOST_TAINT, MachineState};
 use serde_json::{Value, json};
 use std::io;
 
 pub(crate) const INTENT: Intent = Intent("/var/lib/quorate/tainted-nodes");
-
-const KEY: &str = "quorate.dev/lost";
 
 /// Taints all lost nodes.
 pub(super) async fn add(client: &Client, nodes: &[Node], now: &Situation) -> io::Result<()> {
@@ -29,7 +27,9 @@ pub(super) async fn add(client: &Client, nodes: &[Node], now: &Situation) -> io:
 /// Removes the taint from the nodes that answer.
 pub(super) async fn remove(client: &Client, nodes: &[Node], now: &Situation) -> io::Result<()> {
     // Another witness may have set it, and be lost itself before the node returns.
-    let has_any = nodes.iter().any(|it| taints(it).any(|it| it.key == KEY));
+    let has_any = nodes
+        .iter()
+        .any(|it| taints(it).any(|it| it.key == LOST_TAINT));
     if has_any {
         INTENT.record()?;
     } else if INTENT.exists() && !now.has(MachineState::is_lost) {
@@ -50,12 +50,14 @@ fn patches(
     is_wanted: impl Fn(MachineState, bool) -> bool,
 ) -> Vec<(String, Value)> {
     let patch = |node: &Node| {
-        let has = taints(node).any(|it| it.key == KEY);
+        let has = taints(node).any(|it| it.key == LOST_TAINT);
         if is_wanted(now.state_of(mesh_node(node).map(|it| it.1)), has) == has {
             return None;
         }
-        let others = taints(node).filter(|it| it.key != KEY).map(|it| json!(it));
-        let own = (!has).then(|| json!({"key": KEY, "effect": "PreferNoSchedule"}));
+        let others = taints(node)
+            .filter(|it| it.key != LOST_TAINT)
+            .map(|it| json!(it));
+        let own = (!has).then(|| json!({"key": LOST_TAINT, "effect": "PreferNoSchedule"}));
         let patch = json!({
             "metadata": {"resourceVersion": node.resource_version()},
             "spec": {"taints": others.chain(own).collect::<Vec<_>>()},
@@ -105,7 +107,7 @@ pub(super) mod tests {
     #[test]
     fn the_taints_of_others_stay_when_ours_comes_and_goes() {
         let theirs = json!({"key": "gpu", "value": "yes", "effect": "NoSchedule"});
-        let ours = json!({"key": KEY, "effect": "PreferNoSchedule"});
+        let ours = json!({"key": LOST_TAINT, "effect": "PreferNoSchedule"});
         let (without, with) = (json!([theirs]), json!([theirs, ours]));
         for (before, changed, after) in [(&without, "node-0", &with), (&with, "node-1", &without)] {
             let (nodes, now) = nodes(&[Gone, Answers], before);

@@ -168,6 +168,22 @@ fn workloads_restart_once_and_are_given_up_after_a_quarter_of_an_hour() {
 }
 
 #[test]
+fn restart_that_an_earlier_release_has_finished_is_not_repeated() {
+    let (manifest, new) = (manifest(VERSION), authorities_pem(&["NEW"]));
+    let mut machine = control_plane(&manifest);
+    take(&mut machine, &manifest, AuthorityStep::Trust, &FILES).unwrap();
+    machine.cluster.operator_pod = Some("2020-01-01T00:00:00Z");
+    let map = machine.cluster.maps.get_mut("kubeadm-config").unwrap();
+    map.annotations
+        .insert("quorate.dev/pods".to_owned(), "00ff-done".to_owned());
+    let maps = machine.cluster.maps.clone();
+    assert!(!machine.done().is_empty());
+    let restart = quorate_node::restart_workloads(node(&mut machine, &manifest), &new, "00ff");
+    run(restart).unwrap();
+    assert!(machine.done().is_empty() && machine.cluster.maps == maps);
+}
+
+#[test]
 fn pods_of_operators_are_awaited_and_then_named_by_every_call() {
     let (manifest, new) = (manifest(VERSION), authorities_pem(&["NEW"]));
     let restart = |it: &mut Machine| {

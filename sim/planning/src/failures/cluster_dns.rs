@@ -30,6 +30,7 @@ pub(super) fn interrupted_dns(design: &Design, lost: &LostParts) -> Option<Inter
     let from = first.filter(|node| !lost.leaves(*node) && !is_on_each_node(&design.manifest))?;
     let pod = DisplacedPod {
         is_evicted_early: false,
+        lease_expires: None,
         from,
         volume: false,
         toleration: None,

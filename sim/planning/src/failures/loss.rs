@@ -13,6 +13,7 @@ use crate::recovery::{
 };
 use quorate_engine::manifest::Workload;
 use quorate_engine::random::Seed;
+use quorate_sim::database::operator_takeover;
 use std::collections::BTreeMap;
 
 /// How much of a table is made. Recovery times take longer than all the rest.
@@ -134,11 +135,12 @@ impl<'a> LossAnalysis<'a> {
             let operator = all
                 .iter()
                 .position(|it| Some(&it.name) == workload.operator.as_ref());
+            let is_hit = |at: usize| before.pods[at].iter().flatten().any(|it| !lost.leaves(*it));
             Some(LostPrimary {
                 failover: replication.failover.0,
                 operator: operator.map(|at| PromotingOperator {
                     is_told_early: replication.fast_failover,
-                    is_hit: before.pods[at].iter().flatten().any(|it| !lost.leaves(*it)),
+                    takeover: operator_takeover(&replication).times(is_hit(at).into()),
                     interrupted: interrupted.get(&at).cloned(),
                 }),
             })
@@ -208,6 +210,10 @@ fn displaced(
     let of = |(at, workload): (usize, &Workload)| {
         let mut displaced = Vec::new();
         let is_evicted_early = design.manifest.spec.evicts_early() && workload.is_evicted_early();
+        let all = design.manifest.spec.workloads.iter();
+        let operated = all.filter(|it| it.operator.as_ref() == Some(&workload.name));
+        let leases = operated.filter_map(|it| Some(operator_takeover(&it.data?.replication?)));
+        let lease_expires = leases.max().filter(|_| is_evicted_early);
         let pods = before.pods[at].iter().zip(&after.pods[at]);
         for (number, (was, is)) in pods.enumerate() {
             if let Some(from) = was
@@ -220,6 +226,7 @@ fn displaced(
                     volume: workload.data.is_some(),
                     toleration: workload.own_toleration(),
                     is_evicted_early,
+                    lease_expires,
                 });
             }
         }

@@ -132,13 +132,15 @@ pub(super) fn workload_recovery(
         let mut last = Span::ZERO;
         for workload in interrupted {
             let pods = workload.pods.iter();
-            let ready =
-                pods.map(|pod| start_delay(pod, &waits, &times) + start_time(rng.normal(), &times));
+            let ready = pods.map(|pod| {
+                let begin = pod.lease_expires.map_or(*gone, |it| it.min(*gone));
+                begin + start_delay(pod, &waits, &times) + start_time(rng.normal(), &times)
+            });
             let mut ready: Vec<Span> = ready.collect();
             ready.sort_unstable();
             last = last.max(ready[workload.missing - 1]);
         }
-        *gone + times.sync + last
+        times.sync + last
     });
     RecoveryTimes::of(samples.collect())
 }

@@ -193,9 +193,14 @@ fn change_that_does_not_finish_says_why() {
 
 #[test]
 fn failover_by_an_operator_includes_the_detection_and_the_place_of_the_operator() {
-    let seconds = |operators: Option<u32>| {
+    let with_agents = |operators: Option<u32>, failover: Value, lease: Value| {
         let mut manifest = Manifest::clone(&spread_over(["a", "b", "c"], "i"));
+        let replication =
+            json!({"lag": "0s", "failover": "30s", "fastFailover": true, "operatorLease": lease});
+        manifest.spec.failover = serde_json::from_value(failover).expect("valid settings");
         let workloads = &mut manifest.spec.workloads;
+        let data = workloads[0].data.as_mut().expect("it has data");
+        data.replication = serde_json::from_value(replication).expect("valid settings");
         workloads[0].operator = operators.map(|_| "operator".to_owned());
         workloads.push(Workload {
             replicas: operators.unwrap_or(3),
@@ -211,8 +216,13 @@ fn failover_by_an_operator_includes_the_detection_and_the_place_of_the_operator(
         let row = table.row_of(&design.domains[provider]).expect("a row");
         row.recovery.workloads.expect("it recovers").p50
     };
+    let seconds = |operators| with_agents(operators, Value::Null, Value::Null);
     assert!((30.0..31.0).contains(&seconds(None)));
     assert!((70.0..100.0).contains(&seconds(Some(3))));
     // Its only pod stays on the lost node for five minutes.
     assert!((370.0..420.0).contains(&seconds(Some(1))));
+    // The agents evict it when its Lease has expired, and a standby replica takes that Lease at once.
+    let agents = |operators, lease| with_agents(Some(operators), json!({"pods": true}), lease);
+    assert!((52.0..60.0).contains(&agents(1, Value::Null)));
+    assert!((40.0..41.0).contains(&agents(3, json!("8s"))));
 }

@@ -20,7 +20,7 @@ fn play(manifest: Manifest, phases: &str, machines: u32) -> RunOutcome {
     let scenario = format!(
         "{{apiVersion: quorate.dev/v1, kind: Scenario, name: s, manifest: m, phases: [{phases}], expect: [
             {{measure: lost-volumes, atMost: 0}}, {{measure: lost-writes, of: orders, atMost: 0}},
-            {{measure: workload-down, atMost: 10s}}, {{measure: replaced, atLeast: {machines}}}]}}"
+            {{measure: workload-down, atMost: 10s}}, {{measure: replaced, atLeast: {machines}, atMost: {machines}}}]}}"
     );
     passing_runs(&scenario, [("m", manifest)], 1).swap_remove(0)
 }
@@ -58,6 +58,16 @@ fn orchestrator_that_is_killed_again_and_again_finishes_the_move() {
 }
 
 #[test]
+fn move_continues_when_a_person_deletes_the_claim_of_a_destroyed_worker_at_once() {
+    let scenario = "{apiVersion: quorate.dev/v1, kind: Scenario, name: s, manifest: m, phases: [
+        {name: p, for: 10s, changes: [{replace: [workers]}], faults: [{do: node.destroy, where: {name: workers/2}}]},
+        {name: q, for: 1h, until: converged, changes: [{restoreVolumes: true}]}],
+        expect: [{measure: replaced, atLeast: 2}]}";
+    let run = passing_runs(scenario, [("m", three_replicas())], 1).swap_remove(0);
+    assert_eq!(count(&run, "is given up"), 2);
+}
+
+#[test]
 fn suite_replaces_the_workers_and_leaves_the_provider() {
     let manifest = three_replicas();
     let failures = suite(&Arc::new(manifest.clone()), "m").expect("the mesh has room");
@@ -90,32 +100,49 @@ fn cause_of_an_unfinished_move_is_the_held_worker_and_not_a_wait_that_has_ended(
     assert!(cause.starts_with("Quorate holds workers/"), "{cause}");
 }
 
+/// With failover agents, and an operator that has so many replicas.
+fn with_operator(replicas: u32, is_fast: bool) -> Manifest {
+    let mut manifest = three_replicas();
+    manifest.spec.failover = serde_json::from_str(r#"{"pods": true}"#).expect("valid settings");
+    let workloads = &mut manifest.spec.workloads;
+    workloads[0].operator = Some("operator".to_owned());
+    let data = workloads[0].data.as_mut().expect("it has data");
+    data.replication.as_mut().expect("a database").fast_failover = is_fast;
+    workloads.push(Workload {
+        replicas,
+        spread: workloads[0].spread,
+        ..Workload::named("operator")
+    });
+    manifest
+}
+
+/// The most seconds until a replica takes over, if the workers of one of these sets are cut off.
+fn takes_over_after(manifest: &Manifest, sets: [&[u32]; 3]) -> u64 {
+    let seconds = sets.into_iter().filter_map(|workers| {
+        let fault = |it| format!("{{do: net.partition, where: {{name: workers/{it}}}}}");
+        let faults = workers.iter().map(fault).collect::<Vec<_>>().join(", ");
+        let scenario = format!(
+            "{{apiVersion: quorate.dev/v1, kind: Scenario, name: s, manifest: m, expect: [{{measure: lost-volumes, atMost: 0}}],
+              phases: [{{name: p, for: 9m, faults: [{faults}]}}]}}"
+        );
+        let run = passing_runs(&scenario, [("m", manifest.clone())], 1).swap_remove(0);
+        let note = run.notes.iter().find(|it| it.text.contains("takes over"))?;
+        Some(note.at.0 / 1_000_000_000)
+    });
+    seconds.max().expect("one worker has the primary")
+}
+
 #[test]
 fn operator_promotes_a_replica_only_after_the_loss_is_detected() {
-    let takes_over_after = |operator: Option<&str>, is_fast: bool| {
-        let mut manifest = three_replicas();
-        manifest.spec.failover = serde_json::from_str("{}").expect("the defaults");
-        let workloads = &mut manifest.spec.workloads;
-        workloads[0].operator = operator.map(str::to_owned);
-        let data = workloads[0].data.as_mut().expect("it has data");
-        data.replication.as_mut().expect("a database").fast_failover = is_fast;
-        workloads.push(Workload {
-            replicas: 3,
-            spread: workloads[0].spread,
-            ..Workload::named("operator")
-        });
-        let seconds = (1..=3).filter_map(|worker| {
-            let scenario = format!(
-                "{{apiVersion: quorate.dev/v1, kind: Scenario, name: s, manifest: m, expect: [{{measure: lost-volumes, atMost: 0}}],
-                  phases: [{{name: p, for: 9m, faults: [{{do: net.partition, where: {{name: workers/{worker}}}}}]}}]}}"
-            );
-            let run = passing_runs(&scenario, [("m", manifest.clone())], 1).swap_remove(0);
-            let note = run.notes.iter().find(|it| it.text.contains("takes over"))?;
-            Some(note.at.0 / 1_000_000_000)
-        });
-        seconds.max().expect("one worker has the primary")
-    };
-    assert!((20..25).contains(&takes_over_after(None, false)));
-    assert!((55..85).contains(&takes_over_after(Some("operator"), false)));
-    assert!((22..42).contains(&takes_over_after(Some("operator"), true)));
+    let seconds = |manifest| takes_over_after(&manifest, [&[1], &[2], &[3]]);
+    assert!((20..25).contains(&seconds(three_replicas())));
+    assert!((55..85).contains(&seconds(with_operator(3, false))));
+    assert!((22..42).contains(&seconds(with_operator(3, true))));
+}
+
+#[test]
+fn operator_that_is_lost_with_the_primary_is_evicted_when_its_lease_has_expired() {
+    let seconds = takes_over_after(&with_operator(1, true), [&[1, 2], &[2, 3], &[1, 3]]);
+    // The Lease, the start of a pod, and the failover.
+    assert!((38..58).contains(&seconds), "{seconds}");
 }

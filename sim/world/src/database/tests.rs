@@ -11,6 +11,7 @@ fn database(lag_ms: u64) -> SimDatabase {
     SimDatabase::new(DatabaseSettings {
         lag: Span::from_ms(lag_ms),
         failover: Span::from_secs(30),
+        switchover: Span::ZERO,
         size: TERABYTE,
         writes: Some(Rate(100_000)),
         write_size: 4_096,

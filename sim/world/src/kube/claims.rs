@@ -93,15 +93,23 @@ impl SimKube {
         }
     }
 
-    /// A person deletes the claim of a volume on one node, so that its pod can run anywhere.
+    /// A person deletes the claim of a volume on one node, so that its pod can run anywhere. A pod on a machine that
+    /// runs stays, and gets its new volume there.
     pub fn unbind_volume<G: KubeEnv>(&mut self, g: &mut G, workload: WorkloadId, slot: u32) {
-        let volume = &mut self.workload_mut(workload).volumes[slot as usize];
-        let claimed = volume.claimed;
-        if claimed.is_none_or(|id| self.pods[&id].node.is_none()) {
-            self.workload_mut(workload).volumes[slot as usize].node = None;
-            self.work.schedule = true;
-            self.queue_follow_ups(g);
+        let volume = &self.workloads[usize::from(workload.0)].volumes[slot as usize];
+        let is_local = volume.node.is_some();
+        if let Some(id) = volume.claimed
+            && let Some(machine) = self.pods[&id].node
+        {
+            if g.machine_runs(machine) || !is_local {
+                return;
+            } else if !self.pods[&id].terminating {
+                self.delete_pod(g, id);
+            }
         }
+        self.workload_mut(workload).volumes[slot as usize].node = None;
+        self.work.schedule = true;
+        self.queue_follow_ups(g);
     }
 
     /// The pod that uses each volume of a workload.

@@ -57,12 +57,14 @@ impl SimKube {
         withdrawn.len()
     }
 
-    /// It deletes the stateless pods of nodes that are gone. Returns how many.
+    /// It deletes the stateless pods of nodes that are gone: those in `leaders`, whose Leases have expired, at once, and
+    /// the others when their nodes are not ready. Returns how many.
     pub fn evict_early<G: KubeEnv>(
         &mut self,
         g: &mut G,
         witness: EndpointId,
         states: &BTreeMap<EndpointId, MachineState>,
+        leaders: &[PodId],
     ) -> usize {
         let seen = states.iter().filter_map(|(machine, state)| {
             let node = self.node(*machine).filter(|it| !it.removed)?;
@@ -70,14 +72,16 @@ impl SimKube {
             Some(SeenNode {
                 node: *machine,
                 state: *state,
-                is_unreachable: !node.ready,
+                is_unreachable: !node.ready || *state == MachineState::Gone,
                 takes_pods: !node.cordoned
                     && taints.all(|it| it.effect == TaintEffect::PreferNoSchedule),
             })
         });
         let mut evicted = Vec::new();
         for machine in nodes_to_evict(&seen.collect::<Vec<_>>()) {
-            for id in &self.node(machine).expect("it was seen").pods {
+            let node = self.node(machine).expect("it was seen");
+            let is_due = |id: &&PodId| !node.ready || leaders.contains(id);
+            for id in node.pods.iter().filter(is_due) {
                 let pod = &self.pods[id];
                 let spec = &self.workloads[usize::from(pod.workload.0)].spec;
                 if spec.is_evicted_early && !pod.terminating {
@@ -87,6 +91,13 @@ impl SimKube {
         }
         if evicted.is_empty() || !g.api_writable(ApiCaller::ControlPlane(witness)) {
             return 0;
+        }
+        if evicted.iter().any(|(id, ..)| leaders.contains(id)) {
+            for (machine, _) in states.iter().filter(|(_, state)| state.is_lost()) {
+                if let Some(node) = self.node_mut(*machine) {
+                    node.tainted_as_lost = Some(node.renewed);
+                }
+            }
         }
         for (id, workload, machine) in &evicted {
             self.evict(g, *id, *workload, *machine);

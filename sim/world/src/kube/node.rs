@@ -61,6 +61,8 @@ pub(super) struct NodeState {
     pub(super) out_of_service: bool,
     /// The lease in the API.
     pub(super) renewed: Time,
+    /// Its last renewal when failover agents gave it the taint for lost nodes. The next renewal ends that.
+    pub(super) tainted_as_lost: Option<Time>,
     /// The last renewal that the lifecycle controller has seen; `probe` is when it saw it.
     pub(super) observed: Time,
     pub(super) probe: Time,

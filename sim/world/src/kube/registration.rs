@@ -70,6 +70,7 @@ impl SimKube {
             cordoned: false,
             out_of_service: false,
             renewed: now,
+            tainted_as_lost: None,
             observed: now,
             probe: now,
             taint: Evicting::None,

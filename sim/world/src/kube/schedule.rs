@@ -6,7 +6,10 @@
 use super::pod::PodId;
 use super::{KubeEnv, KubeNote, SimKube};
 use crate::ids::EndpointId;
-use quorate_engine::placement::{Cluster, NodeId, NodeState, Pod, WhenUnsatisfiable};
+use quorate_engine::placement::{
+    Cluster, NodeId, NodeState, Pod, Taint, TaintEffect, WhenUnsatisfiable,
+};
+use quorate_failover::LOST_TAINT;
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -199,6 +202,18 @@ impl super::node::NodeState {
         if scheduler.node(self.id).unschedulable != self.cordoned {
             let mut node = quorate_engine::placement::Node::clone(scheduler.node(self.id));
             node.unschedulable = self.cordoned;
+            scheduler.update_node(self.id, node);
+        }
+        let Some(renewed) = self.tainted_as_lost else {
+            return;
+        };
+        let mut node = quorate_engine::placement::Node::clone(scheduler.node(self.id));
+        node.taints.retain(|it| it.key != LOST_TAINT);
+        if renewed == self.renewed {
+            node.taints
+                .push(Taint::new(LOST_TAINT, TaintEffect::PreferNoSchedule));
+        }
+        if node.taints != scheduler.node(self.id).taints {
             scheduler.update_node(self.id, node);
         }
     }

@@ -17,7 +17,7 @@ use crate::net::FlowLimits;
 use crate::timeline::TimelineTrack;
 use operator::DatabaseOperator;
 use quorate_engine::manifest::Workload;
-use quorate_engine::time::Span;
+use quorate_engine::time::{Span, Time};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// How often the holder of the lock is checked.
@@ -121,6 +121,18 @@ impl WorldDatabases {
         }
     }
 
+    /// The pods of operators whose Leases have expired, and have no other holder yet.
+    pub(super) fn expired_leaders(&self, now: Time) -> Vec<PodId> {
+        let operators = self.0.values().filter_map(|it| it.operator.as_ref());
+        operators.filter_map(|it| it.expired_leader(now)).collect()
+    }
+
+    /// Whether one of these Leases has expired since the last observation.
+    pub(super) fn has_lease_just_expired(&self, now: Time) -> bool {
+        let before = Time(now.0.saturating_sub(INTERVAL.0));
+        self.expired_leaders(now).len() > self.expired_leaders(before).len()
+    }
+
     pub(super) fn get_mut(&mut self, workload: WorkloadId) -> &mut WorldDatabase {
         self.0.get_mut(&workload).expect("it is a database")
     }
@@ -153,19 +165,17 @@ impl WorldDatabases {
 
     /// Adds the database of a workload, if it is one.
     pub(super) fn add(&mut self, shared: &mut SharedState, id: WorkloadId, workload: &Workload) {
-        let settings = workload.data.as_ref().and_then(DatabaseSettings::of);
-        let Some(settings) = settings else {
+        let Some(settings) = DatabaseSettings::of(workload) else {
             return;
         };
         if self.0.is_empty() {
             shared.after(INTERVAL, WorldEvent::ObserveDatabases);
         }
         let replication = workload.data.and_then(|data| data.replication);
-        let is_fast = replication.is_some_and(|it| it.fast_failover);
-        let operator = workload.operator.as_deref();
+        let operator = workload.operator.as_deref().zip(replication);
         let database = WorldDatabase {
             name: workload.name.clone(),
-            operator: operator.map(|name| DatabaseOperator::new(name, is_fast)),
+            operator: operator.map(|(name, it)| DatabaseOperator::new(name, &it)),
             model: SimDatabase::new(settings),
             retiring: BTreeSet::new(),
             retired: BTreeSet::new(),

@@ -67,6 +67,8 @@ pub struct WorldMonitor {
     addresses: BTreeMap<ResourceId, Ipv4Addr>,
     /// Machines that the orchestrator deleted or created again.
     replaced: Vec<(Time, ResourceId)>,
+    /// The machines that were deleted, and not created again.
+    deleted: BTreeSet<ResourceId>,
     made: BTreeSet<ResourceId>,
     /// Claims whose data are gone, whatever took them.
     lost_volumes: Vec<(Time, String)>,
@@ -223,9 +225,13 @@ impl WorldMonitor {
             // Its new creation is part of the same replacement.
             Verb::Delete => {
                 self.made.remove(resource);
-                true
+                // After a crash, the orchestrator may delete what is already gone.
+                self.deleted.insert(resource.clone())
             }
-            Verb::Create => !self.made.insert(resource.clone()),
+            Verb::Create => {
+                self.deleted.remove(resource);
+                !self.made.insert(resource.clone())
+            }
             _ => false,
         };
         if replaced {

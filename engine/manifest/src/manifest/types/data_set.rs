@@ -42,4 +42,7 @@ pub struct Replication {
     /// lost primary within seconds. This field only describes that, and sets no label.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub fast_failover: bool,
+    /// The duration of the Lease in the leader election of its `operator`. By default 15 s, as in controller-runtime.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub operator_lease: Option<Duration>,
 }

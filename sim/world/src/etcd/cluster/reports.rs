@@ -79,6 +79,14 @@ impl SimEtcd {
         if now == before {
             return;
         }
+        // etcd stores its members when it applies a change. The model would write the commit index only with the next
+        // entry, and without clients none may come.
+        for state in [&mut process.durable]
+            .into_iter()
+            .chain(&mut process.writing)
+        {
+            process.member.record_applied(state);
+        }
         process.removed = before
             .all()
             .filter(|m| !now.all().contains(*m))

@@ -296,6 +296,20 @@ fn a_member_is_replaced_by_way_of_a_learner() {
 }
 
 #[test]
+fn last_member_that_is_killed_after_a_removal_leads_again() {
+    let (mut etcd, mut flat, leader) = elected(V3_5, 2, 6);
+    let other = etcd.config().voters.without(leader).next().expect("two");
+    let removal = MembershipRequest::Change(ConfigChange::Remove(other));
+    etcd.request(&mut flat, (leader, 1), removal, &always);
+    flat.run(&mut etcd, secs(20));
+    assert_eq!(outcome(&flat, 1), Some(Ok(())));
+    etcd.crash(&mut flat, leader);
+    etcd.start(&mut flat, leader);
+    flat.run(&mut etcd, secs(30));
+    assert_eq!(etcd.leader(), Some(leader));
+}
+
+#[test]
 fn membership_change_follows_the_given_rules() {
     let (mut etcd, mut flat, leader) = elected(V3_5, 3, 7);
     let new = etcd.provision().expect("there is room");

@@ -75,6 +75,11 @@ impl RaftMember {
         }
     }
 
+    /// Adds to a state on disk that the entries which it has applied are committed, as far as they are on disk.
+    pub fn record_applied(&self, durable: &mut DurableState) {
+        durable.commit = durable.commit.max(self.applied.min(self.persisted));
+    }
+
     /// Restarts the member from the state on its disk.
     pub fn restart(&mut self, durable: &DurableState, entries: &EntryTree) {
         self.log = RaftLog::rebuild(entries, durable.oldest, durable.tip);

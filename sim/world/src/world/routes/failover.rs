@@ -105,7 +105,9 @@ impl SimWorld {
                 .machine(witness)
                 .is_some_and(|it| it.duties.evicts.is_some())
             {
-                let pods = self.with_kube(|kube, env| kube.evict_early(env, witness, &nodes));
+                let leaders = self.databases.expired_leaders(self.shared.now());
+                let pods =
+                    self.with_kube(|kube, env| kube.evict_early(env, witness, &nodes, &leaders));
                 self.note_pods(witness, "evicts", pods);
             }
         }
