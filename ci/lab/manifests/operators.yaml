@@ -10,10 +10,7 @@ spec:
     packages: { @PACKAGES@ }
     # Six nodes and a database can keep a small host busy. That must not cause elections.
     etcd: { heartbeat: 250ms, election: 2500ms }
-    controllerManager:
-      extraArgs: { leader-elect-lease-duration: 40s, leader-elect-renew-deadline: 30s, leader-elect-retry-period: 4s }
-    scheduler:
-      extraArgs: { leader-elect-lease-duration: 40s, leader-elect-renew-deadline: 30s, leader-elect-retry-period: 4s }
+    controllerManager: { extraArgs: { @ELECTION@ } }
     cni: { @CNI@ }
     serviceCidr: 10.96.0.0/16
     # Images stay however full the disk is, because nothing can be fetched again here; and the host may
@@ -52,13 +49,13 @@ spec:
   mesh: { cidr: 10.88.0.0/24 }
   @THREE@@FAILOVER@failover: { pods: true }
   nodePools:
-    @THREE@@IN_A@- { name: cp-a, provider: a, region: lab, machineType: 2x2GiB, image: @NODE@, count: 1, roles: [control-plane] }
-    - { name: cp-b, provider: b, region: lab, machineType: 2x2GiB, image: @NODE@, count: 1, roles: [control-plane] }
-    @THREE@- { name: cp-c, provider: c, region: lab, machineType: 2x2GiB, image: @NODE@, count: 1, roles: [control-plane] }
-    @THREE@@IN_D@- { name: cp-d, provider: d, region: lab, machineType: 2x2GiB, image: @NODE@, count: 1, roles: [control-plane] }
-    @IN_A@- { name: w-a, provider: a, region: lab, machineType: @TYPE_W@, image: @NODE@, count: 1, roles: [worker], taints: [@TAINTS@] }
-    - { name: w-b, provider: b, region: lab, machineType: @TYPE_W@, image: @NODE@, count: 1, roles: [worker], taints: [@TAINTS@] }
-    - { name: w-c, provider: c, region: lab, machineType: @TYPE_W@, image: @NODE@, count: 1, roles: [worker], taints: [@TAINTS@] }
+    @THREE@@IN_A@- { name: cp-a, provider: a, region: lab, machineType: 2x2GiB, image: @NODE@, count: 1, roles: [@ROLES@] }
+    - { name: cp-b, provider: b, region: lab, machineType: 2x2GiB, image: @NODE@, count: 1, roles: [@ROLES@] }
+    @THREE@- { name: cp-c, provider: c, region: lab, machineType: 2x2GiB, image: @NODE@, count: 1, roles: [@ROLES@] }
+    @THREE@@IN_D@- { name: cp-d, provider: d, region: lab, machineType: 2x2GiB, image: @NODE@, count: 1, roles: [@ROLES@] }
+    @APART@@IN_A@- { name: w-a, provider: a, region: lab, machineType: @TYPE_W@, image: @NODE@, count: 1, roles: [worker], taints: [@TAINTS@] }
+    @APART@- { name: w-b, provider: b, region: lab, machineType: @TYPE_W@, image: @NODE@, count: 1, roles: [worker], taints: [@TAINTS@] }
+    @APART@- { name: w-c, provider: c, region: lab, machineType: @TYPE_W@, image: @NODE@, count: 1, roles: [worker], taints: [@TAINTS@] }
     @IN_D@- { name: w-d, provider: d, region: lab, machineType: @TYPE_W@, image: @NODE@, count: 1, roles: [worker], taints: [@TAINTS@] }
   ssh:
     user: root
