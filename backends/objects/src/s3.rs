@@ -9,9 +9,10 @@ mod request;
 use crate::answer::{KeyPage, code, refusal};
 use crate::{ObjectError, ObjectStore};
 use async_trait::async_trait;
+use quorate_providers::aws::AwsKeySource;
 use request::{S3Request, next_part, text, too_long};
 use reqwest::{Body, Client, Response, StatusCode};
-use rusty_s3::{Bucket, Credentials, Method};
+use rusty_s3::{Bucket, Method};
 use std::fmt;
 use std::path::Path;
 use tokio::fs::File;
@@ -28,7 +29,7 @@ const FILE_BYTES_MAX: u64 = 20 << 30;
 pub struct S3Bucket {
     client: Client,
     bucket: Bucket,
-    credentials: Credentials,
+    credentials: AwsKeySource,
     prefix: String,
 }
 

@@ -13,6 +13,8 @@ mod changes;
 mod credentials;
 mod images;
 mod instances;
+mod key_command;
+mod key_source;
 mod limits;
 mod listing;
 mod machine_types;
@@ -21,6 +23,7 @@ mod network;
 mod permissions;
 mod power;
 mod prices;
+mod profile;
 mod query;
 mod security_groups;
 mod signature;
@@ -29,6 +32,7 @@ mod subnets;
 mod tests;
 
 pub use credentials::{UserKey, key, user_key};
+pub use key_source::AwsKeySource;
 pub(crate) use prices::list_prices;
 pub use signature::{AwsKey, AwsSignature};
 
@@ -121,7 +125,7 @@ impl VendorApi for AwsApi {
     ) -> Result<(Self, ApiClient), PreflightProblem> {
         let access = AwsAccess::of(instance)?;
         let home = access.home(&instance.regions).to_owned();
-        let clients = AwsClients::new(&access, endpoint, timeouts);
+        let clients = AwsClients::new(access.into_key(), endpoint, timeouts);
         let client = clients.connect("ec2", &home, Self::DIALECT)?;
         let vendor = Self {
             clients,

@@ -20,7 +20,7 @@ mod turns;
 mod typed;
 
 pub use answer_format::AnswerFormat;
-pub use authorize::{Authorize, BearerToken, SecretsInBody};
+pub use authorize::{Authorize, BearerToken, SecretsInBody, WithHeader};
 pub use error_class::{ApiRefusal, RefusalMeaning, unless_missing};
 pub use fetched_token::{ExpiringToken, FetchedToken, TokenSource};
 pub use rate_limit::{ApiRateLimit, RateLimitReset};

@@ -104,7 +104,7 @@ impl VendorApi for OpenStackApi {
         let endpoint = endpoint.or_else(|| account.get("auth_url").map(str::to_owned));
         let endpoint = endpoint.ok_or_else(|| missing("auth_url"))?;
         let request = account.token_request();
-        let request = request.ok_or_else(|| missing("user, password or project"))?;
+        let request = request.map_err(|setting| missing(&setting))?;
         let (token, api) = services::identity(&account, &endpoint, request, timeouts)?;
         let is_key = |line: &&String| line.starts_with("ssh-") || line.starts_with("ecdsa-");
         let vendor = Self {

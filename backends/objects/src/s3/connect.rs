@@ -4,11 +4,11 @@
 use super::S3Bucket;
 use crate::answer::unanswered;
 use crate::{BucketUrl, ObjectError};
-use quorate_providers::UserEnvironment;
-use quorate_providers::aws::{UserKey, user_key};
+use quorate_providers::aws::{AwsKeySource, UserKey, user_key};
+use quorate_providers::{PreflightProblem, UserEnvironment};
 use reqwest::redirect::Policy;
 use reqwest::{Client, Url};
-use rusty_s3::{Bucket, Credentials, UrlStyle};
+use rusty_s3::{Bucket, UrlStyle};
 use std::net::Ipv4Addr;
 use std::time::Duration;
 
@@ -18,7 +18,8 @@ const ENDPOINT: [&str; 2] = ["AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL"];
 const REGION: [&str; 2] = ["AWS_REGION", "AWS_DEFAULT_REGION"];
 
 impl S3Bucket {
-    /// Finds the access key as the adapter for AWS does. What the URL says comes first. Sends nothing yet.
+    /// Finds the access key as the adapter for AWS does. What the URL says comes first. Runs the
+    /// login's command, if it has one, and sends nothing to the bucket yet.
     ///
     /// # Errors
     /// If a setting is missing or wrong, or this machine has no root certificates.
@@ -33,16 +34,11 @@ impl S3Bucket {
             )));
         }
         let UserKey { key, region } = access_key(place, user)?;
-        let (id, secret) = (key.id, key.secret.reveal());
-        let credentials = match &key.session {
-            Some(token) => Credentials::new_with_token(id, secret, token.reveal()),
-            None => Credentials::new(id, secret),
-        };
         let region = place.region.clone().or(region);
         let region = region.or_else(|| user.first(&REGION));
         let region = region.unwrap_or_else(|| "us-east-1".to_owned());
         let endpoint = place.endpoint.clone().or_else(|| user.first(&ENDPOINT));
-        Self::new(place, endpoint.as_deref(), region, credentials)
+        Self::new(place, endpoint.as_deref(), region, key)
     }
 
     /// Without an endpoint it is AWS's own for the region.
@@ -50,7 +46,7 @@ impl S3Bucket {
         place: &BucketUrl,
         endpoint: Option<&str>,
         region: String,
-        credentials: Credentials,
+        credentials: AwsKeySource,
     ) -> Result<Self, ObjectError> {
         // A certificate for `*.s3…` has no name with more dots.
         let style = match endpoint.is_some() || place.bucket.contains('.') {
@@ -101,28 +97,18 @@ impl BucketUrl {
 }
 
 fn access_key(place: &BucketUrl, user: &UserEnvironment) -> Result<UserKey, ObjectError> {
-    let mut user = UserEnvironment {
-        variables: user.variables.clone(),
-        home: user.home.clone(),
+    let found = user_key(user, place.profile.as_deref()).map_err(no_credentials)?;
+    let what = match &place.profile {
+        Some(profile) => format!("~/.aws has no key for `{profile}`"),
+        None => "AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY are not set".to_owned(),
     };
-    if let Some(profile) = &place.profile {
-        // These are for the machines at AWS, or for another bucket.
-        let others = |name: &str| name == "AWS_ACCESS_KEY_ID" || REGION.contains(&name);
-        user.variables.retain(|name, _| !others(name));
-        user.variables.insert("AWS_PROFILE".into(), profile.clone());
-    }
-    let why = match (user_key(&user), &place.profile) {
-        (Ok(Some(key)), _) => return Ok(key),
-        (Err(problem), _) => format!("{}; {}", problem.what, problem.fix),
-        (Ok(None), Some(profile)) => format!("~/.aws/credentials has no key for `{profile}`"),
-        (Ok(None), None) => {
-            "set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or give an access key in \
-                             ~/.aws/credentials"
-                .to_owned()
-        }
-    };
-    let text = format!("the bucket needs credentials: {why}");
-    Err(ObjectError::Refused(text))
+    let fix = "log in with the AWS CLI, or give an access key in ~/.aws/credentials".to_owned();
+    found.ok_or_else(|| no_credentials(PreflightProblem { what, fix }))
+}
+
+pub(super) fn no_credentials(problem: PreflightProblem) -> ObjectError {
+    let PreflightProblem { what, fix } = problem;
+    ObjectError::Refused(format!("the bucket needs credentials: {what}; {fix}"))
 }
 
 fn is_unencrypted(endpoint: &str) -> bool {
@@ -139,6 +125,8 @@ fn is_loopback(url: &Url) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::ObjectStore;
+    use quorate_testing::{Loopback, wait_until, write_program};
 
     const PROFILES: &str = "[default]\naws_access_key_id = usual\naws_secret_access_key = a\n\
         [other]\naws_access_key_id = other\naws_secret_access_key = b\nregion = nbg1\n";
@@ -166,7 +154,7 @@ mod tests {
             credentials,
             ..
         } = opened.map_err(|error| error.to_string())?;
-        let (key, region) = (credentials.key(), bucket.region());
+        let (key, region) = (credentials.current().unwrap().id, bucket.region());
         Ok(format!("{key} {region} {}", bucket.base_url()))
     }
 
@@ -186,6 +174,38 @@ mod tests {
         assert_eq!(region.unwrap(), "machines auto http://store.test/b/");
         let error = opened("s3://b?profile=none", &MACHINES).unwrap_err();
         assert!(error.contains("no key for `none`"), "{error}");
+    }
+
+    /// Prints keys that last two seconds. Files beside it change what it does.
+    const KEYS: &str = r#"#!/bin/sh
+[ -e "$0.ended" ] && exit 1
+[ -e "$0.next" ] && id=second || id=first
+printf '{"Version": 1, "AccessKeyId": "%s", "SecretAccessKey": "a", "Expiration": "%s"}' \
+    "$id" "$(date -u -d '+2 seconds' +%Y-%m-%dT%H:%M:%SZ)""#;
+
+    #[tokio::test]
+    async fn bucket_renews_the_key_of_a_command_until_it_fails() {
+        let (home, nobody) = (tempfile::tempdir().unwrap(), Loopback::reserve());
+        let write = |name: &str, text: &str| std::fs::write(home.path().join(name), text).unwrap();
+        let program = home.path().join("keys");
+        write_program(&program, KEYS);
+        std::fs::create_dir(home.path().join(".aws")).unwrap();
+        let config = format!("[default]\ncredential_process = '{}'", program.display());
+        write(".aws/config", &config);
+        let user = UserEnvironment {
+            home: Some(home.path().to_owned()),
+            ..UserEnvironment::default()
+        };
+        let place = format!("s3://b?endpoint=http://{}", nobody.port(8333));
+        let bucket = S3Bucket::of_user(&BucketUrl::parse(&place).unwrap(), &user).unwrap();
+        let id = || bucket.credentials.current().ok().map(|key| key.id);
+        assert_eq!(id().as_deref(), Some("first"));
+        write("keys.next", "");
+        wait_until("the key is renewed", || id().as_deref() == Some("second"));
+        write("keys.ended", "");
+        wait_until("the key is given up", || id().is_none());
+        let error = bucket.get("a").await.unwrap_err().to_string();
+        assert!(error.contains("profile `default`"), "{error}");
     }
 
     #[test]

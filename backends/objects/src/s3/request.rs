@@ -3,9 +3,11 @@
 //! The signature is part of the URL, so no log and no error may have one.
 
 use super::S3Bucket;
+use super::connect::no_credentials;
 use crate::ObjectError;
 use crate::answer::unanswered;
 use jiff::Timestamp;
+use quorate_providers::Secret;
 use reqwest::header::{CONTENT_LENGTH, IF_NONE_MATCH};
 use reqwest::{Body, Response};
 use rusty_s3::Method;
@@ -129,13 +131,14 @@ impl S3Bucket {
         } else {
             &[]
         };
+        let access = self.credentials.current().map_err(no_credentials)?;
         let url = sign(
             &Timestamp::now(),
             method,
             url,
-            self.credentials.key(),
-            self.credentials.secret(),
-            self.credentials.token(),
+            &access.id,
+            access.secret.reveal(),
+            access.session.as_ref().map(Secret::reveal),
             self.bucket.region(),
             SIGNATURE_LIFETIME,
             query.iter().copied(),

@@ -6,6 +6,8 @@ use axum::Router;
 use axum::body::Bytes;
 use axum::extract::State;
 use axum::http::{HeaderMap, Method as Verb, StatusCode as Status, Uri};
+use quorate_providers::Secret;
+use quorate_providers::aws::AwsKey;
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
 
@@ -89,7 +91,11 @@ fn page(server: &TestServer, query: &str) -> String {
 /// The folder `shop` of a bucket.
 fn bucket_at(endpoint: &str, name: &str) -> S3Bucket {
     let place = BucketUrl::parse(&format!("s3://{name}/shop")).unwrap();
-    let credentials = Credentials::new("key", "a secret");
+    let credentials = AwsKeySource::fixed(AwsKey {
+        id: "key".to_owned(),
+        secret: Secret::new("a secret"),
+        session: None,
+    });
     S3Bucket::new(&place, Some(endpoint), "us-east-1".to_owned(), credentials).unwrap()
 }
 

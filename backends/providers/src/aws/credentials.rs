@@ -1,24 +1,26 @@
-//! Access keys in AWS's own way: environment variables, and the profiles in the files of its tools.
+//! Chooses the login as AWS's own tools do, from environment variables and from the profiles in their files.
 //!
-//! Between here and the adapter they are in the JSON form that `aws configure export-credentials` prints,
-//! with the region beside them. Roles and single sign-on stay with AWS's own program, which makes keys of
-//! them.
+//! Runs no command. Between here and the adapter the choice is JSON: a fixed key in the form that
+//! `aws configure export-credentials` prints, or the command that prints one, with the region beside it.
+//! Source of the order: `create_credential_resolver` of botocore.
 
-use super::AwsKey;
-use crate::{PreflightProblem, ProviderInstance, Secret, UserEnvironment};
+#[cfg(test)]
+mod tests;
+
+use super::AwsKeySource;
+use super::key_command::{KeyCommand, KeyFields, LoginMethod};
+use super::profile::{AwsProfile, Settings, file, words};
+use crate::{PreflightProblem, ProviderInstance, UserEnvironment};
 use serde::{Deserialize, Serialize};
-use std::collections::{BTreeMap, BTreeSet};
-use std::path::PathBuf;
+use std::collections::BTreeSet;
 
 /// How a user gets valid credentials; part of refusals, too.
-pub(super) const KEY_FIX: &str = "give an access key in AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, in \
-    ~/.aws/credentials, or by the provider's `credentials`";
+pub(super) const KEY_FIX: &str = "log in with the AWS CLI, or give an access key in AWS_ACCESS_KEY_ID and \
+    AWS_SECRET_ACCESS_KEY, in ~/.aws/credentials, or by the provider's `credentials`";
 
-const EXPORT_FIX: &str = "get keys for it by `eval \"$(aws configure export-credentials --format env)\"`, \
-    and run again";
+const NAMED_FIX: &str = "remove `credentials` from the provider, and keep the profile in ~/.aws";
 
-const NAMED_EXPORT_FIX: &str = "remove `credentials` from the provider, get keys by `eval \"$(aws configure \
-    export-credentials --format env)\"`, and run again";
+const KEY_ID: &str = "aws_access_key_id";
 
 /// The region that is asked for the list of all, if the user's settings name none.
 const HOME: &str = "us-east-1";
@@ -30,30 +32,31 @@ const OTHER_HOMES: [(&str, &str); 3] = [
     ("eusc-", "eusc-de-east-1"),
 ];
 
-#[derive(Clone, Serialize, Deserialize)]
+#[derive(Serialize, Deserialize)]
 #[serde(rename_all = "PascalCase")]
 pub(super) struct AwsAccess {
-    access_key_id: String,
-    secret_access_key: String,
-    #[serde(default)]
-    session_token: Option<String>,
-    #[serde(default)]
+    #[serde(flatten)]
+    login: AwsLogin,
     region: Option<String>,
+}
+
+#[derive(Serialize, Deserialize)]
+#[serde(untagged)]
+enum AwsLogin {
+    Key(KeyFields),
+    Command(KeyCommand),
 }
 
 impl AwsAccess {
     pub(super) fn of(instance: &ProviderInstance) -> Result<Self, PreflightProblem> {
         let name = &instance.provider.name;
-        let problem = |what: &str| PreflightProblem {
-            what: format!("{name}: {what}"),
-            fix: KEY_FIX.to_owned(),
-        };
         let secret = instance.secret.as_ref();
         let text = secret.map_or("", |secret| secret.reveal().trim());
         if text.is_empty() {
-            return Err(problem("no access key for AWS"));
+            return Err(problem(format!("{name}: no access key for AWS")));
         }
-        serde_json::from_str(text).map_err(|_| problem("its credentials are no access key of AWS"))
+        let no_key = || problem(format!("{name}: its credentials are no access key of AWS"));
+        serde_json::from_str(text).map_err(|_| no_key())
     }
 
     /// The region whose API lists all others. `used` are those of the manifest.
@@ -65,215 +68,222 @@ impl AwsAccess {
         self.region.as_deref().unwrap_or(usual)
     }
 
-    pub(super) fn key(&self) -> AwsKey {
-        AwsKey {
-            id: self.access_key_id.clone(),
-            secret: Secret::new(self.secret_access_key.as_str()),
-            session: self.session_token.as_deref().map(Secret::new),
+    /// Runs the login's command, if it has one.
+    pub(super) fn into_key(self) -> AwsKeySource {
+        match self.login {
+            AwsLogin::Key(fields) => AwsKeySource::fixed(fields.into()),
+            AwsLogin::Command(command) => AwsKeySource::of_command(command),
         }
-    }
-
-    /// `None` if the profile has no key.
-    fn of_profile(profile: &Settings) -> Option<Self> {
-        Some(Self {
-            access_key_id: profile.get("aws_access_key_id")?.clone(),
-            secret_access_key: profile.get("aws_secret_access_key")?.clone(),
-            session_token: profile.get("aws_session_token").cloned(),
-            region: profile.get("region").cloned(),
-        })
     }
 }
 
-/// The access key of a provider instance, for AWS's other services.
+/// The access key of a provider instance, for AWS's other services. Runs the login's command, if it has
+/// one.
 ///
 /// # Errors
-/// The instance has none.
-pub fn key(instance: &ProviderInstance) -> Result<AwsKey, PreflightProblem> {
-    Ok(AwsAccess::of(instance)?.key())
+/// The instance has no login.
+pub fn key(instance: &ProviderInstance) -> Result<AwsKeySource, PreflightProblem> {
+    Ok(AwsAccess::of(instance)?.into_key())
 }
 
 /// An access key of the user's own settings.
 #[derive(Debug)]
 pub struct UserKey {
     /// The key.
-    pub key: AwsKey,
+    pub key: AwsKeySource,
     /// The region, if these settings name one.
     pub region: Option<String>,
 }
 
-/// The access key that a provider without `credentials` uses; none if the user has none.
+/// The access key that a provider without `credentials` uses; none if the user has none. Runs the login's
+/// command, if it has one. `profile` acts as `--profile` of the AWS CLI: the keys and the web identity of
+/// the environment do not count. Neither does its region.
 ///
 /// # Errors
-/// The profile is one whose keys AWS's own program has to fetch.
-pub fn user_key(user: &UserEnvironment) -> Result<Option<UserKey>, PreflightProblem> {
-    let access = find_access(None, user)?;
-    Ok(access.map(|access| UserKey {
-        key: access.key(),
-        region: access.region,
+/// The settings of the login are incomplete.
+pub fn user_key(
+    user: &UserEnvironment,
+    profile: Option<&str>,
+) -> Result<Option<UserKey>, PreflightProblem> {
+    Ok(own_access(user, profile)?.map(|access| UserKey {
+        region: access.region.clone(),
+        key: access.into_key(),
     }))
 }
-
-/// The names and values of one profile.
-type Settings = BTreeMap<String, String>;
 
 /// `named` is a credentials file, or the JSON form; without it, the user's own settings count.
 pub(super) fn find(
     named: Option<String>,
     user: &UserEnvironment,
 ) -> Result<Option<String>, PreflightProblem> {
-    let text = |access| serde_json::to_string(&access).expect("texts are plain data");
-    Ok(find_access(named, user)?.map(text))
+    let access = match named {
+        Some(text) => Some(named_access(&text, user)?),
+        // Nothing at all is no mistake here: the adapter says what it needs.
+        None => own_access(user, None)?,
+    };
+    Ok(access.map(|access| serde_json::to_string(&access).expect("texts are plain data")))
 }
 
-fn find_access(
-    named: Option<String>,
-    user: &UserEnvironment,
-) -> Result<Option<AwsAccess>, PreflightProblem> {
-    let profile = user.first(&["AWS_PROFILE", "AWS_DEFAULT_PROFILE"]);
-    let profile = profile.unwrap_or_else(|| "default".to_owned());
-    let config = profile_in(&file(user, "AWS_CONFIG_FILE", ".aws/config"), &profile);
-    let export = if named.is_some() {
-        NAMED_EXPORT_FIX
-    } else {
-        EXPORT_FIX
-    };
-    let mut found = match named {
-        Some(text) if text.trim_start().starts_with('{') => serde_json::from_str(&text).ok(),
-        Some(text) => AwsAccess::of_profile(&profile_in(&text, &profile)),
-        None => {
-            let shared = file(user, "AWS_SHARED_CREDENTIALS_FILE", ".aws/credentials");
-            let own = AwsAccess::of_profile(&of_environment(user));
-            let own = own.or_else(|| AwsAccess::of_profile(&profile_in(&shared, &profile)));
-            let own = own.or_else(|| AwsAccess::of_profile(&config));
-            // Nothing at all is no mistake here: the adapter says what it needs.
-            if own.is_none() && config.keys().all(|name| !is_source(name)) {
-                return Ok(None);
-            }
-            own
-        }
-    };
-    let Some(access) = &mut found else {
-        let role = config.keys().any(|name| is_source(name));
-        return Err(PreflightProblem {
-            what: format!("the AWS profile `{profile}` has no access key"),
-            fix: if role { export } else { KEY_FIX }.to_owned(),
-        });
-    };
-    let region = user.first(&["AWS_REGION", "AWS_DEFAULT_REGION"]);
-    let region = region.or_else(|| access.region.take());
-    access.region = region.or_else(|| config.get("region").cloned());
-    Ok(found)
+fn problem(what: String) -> PreflightProblem {
+    PreflightProblem {
+        what,
+        fix: KEY_FIX.to_owned(),
+    }
 }
 
-/// Settings of profiles whose keys AWS's own program has to fetch.
-fn is_source(name: &str) -> bool {
-    name == "role_arn" || name == "credential_process" || name.starts_with("sso_")
+/// If both variables are set, version 2 of the AWS CLI takes the first.
+fn profile_name(user: &UserEnvironment) -> String {
+    let name = user.first(&["AWS_PROFILE", "AWS_DEFAULT_PROFILE"]);
+    name.unwrap_or_else(|| "default".to_owned())
 }
 
-fn of_environment(user: &UserEnvironment) -> Settings {
-    let names = [
-        "AWS_ACCESS_KEY_ID",
-        "AWS_SECRET_ACCESS_KEY",
-        "AWS_SESSION_TOKEN",
+fn region_variable(user: &UserEnvironment) -> Option<String> {
+    user.first(&["AWS_REGION", "AWS_DEFAULT_REGION"])
+}
+
+/// The texts of the user's credentials file and config file.
+fn own_files(user: &UserEnvironment) -> (String, String) {
+    (
+        file(user, "AWS_SHARED_CREDENTIALS_FILE", ".aws/credentials"),
+        file(user, "AWS_CONFIG_FILE", ".aws/config"),
+    )
+}
+
+/// Where the key of a profile comes from.
+enum KeyOrigin<'a> {
+    Fixed(&'a Settings),
+    Command(LoginMethod),
+}
+
+/// The first source that the profile has. `has_token_file` says that the environment names the token of
+/// a web identity.
+fn origin(profile: &AwsProfile, has_token_file: bool) -> Option<KeyOrigin<'_>> {
+    use KeyOrigin::{Command, Fixed};
+    let has = |name: &str| profile.get(name).is_some();
+    let is_web = has("web_identity_token_file");
+    let is_sso = has("sso_role_name") || has("sso_account_id");
+    let order = [
+        (has("role_arn") && !is_web, Command(LoginMethod::Role)),
+        (is_web || has_token_file, Command(LoginMethod::WebIdentity)),
+        (is_sso, Command(LoginMethod::SingleSignOn)),
+        (profile.shared.contains_key(KEY_ID), Fixed(&profile.shared)),
+        (has("login_session"), Command(LoginMethod::Console)),
+        (has("credential_process"), Command(LoginMethod::Process)),
+        (profile.config.contains_key(KEY_ID), Fixed(&profile.config)),
     ];
-    let set = names
-        .into_iter()
-        .filter_map(|name| Some((name.to_ascii_lowercase(), user.first(&[name])?)));
-    set.collect()
+    order.into_iter().find(|(is, _)| *is).map(|(_, it)| it)
 }
 
-/// The text of a file of AWS's tools; empty if there is none.
-fn file(user: &UserEnvironment, variable: &str, in_home: &str) -> String {
-    let named = user.first(&[variable]).map(PathBuf::from);
-    let path = named.or_else(|| Some(user.home.as_ref()?.join(in_home)));
-    let text = path.and_then(|path| std::fs::read_to_string(path).ok());
-    text.unwrap_or_default()
+fn own_access(
+    user: &UserEnvironment,
+    explicit: Option<&str>,
+) -> Result<Option<AwsAccess>, PreflightProblem> {
+    let name = explicit.map_or_else(|| profile_name(user), str::to_owned);
+    let (shared, config) = own_files(user);
+    let profile = AwsProfile::read(&name, &shared, &config);
+    let nothing = UserEnvironment::default();
+    let environment = if explicit.is_some() { &nothing } else { user };
+    let token_file = environment.first(&["AWS_WEB_IDENTITY_TOKEN_FILE"]);
+    let of_profile = origin(&profile, token_file.is_some());
+    let login = match (key_of_variables(environment)?, of_profile) {
+        (Some(key), _) => AwsLogin::Key(key),
+        (None, Some(KeyOrigin::Fixed(settings))) => AwsLogin::Key(key_in(settings, &name)?),
+        (None, Some(KeyOrigin::Command(method))) => {
+            let line = command_line(method, &profile, explicit).unwrap_or_default();
+            let (program, arguments) = line.split_first().ok_or_else(|| PreflightProblem {
+                what: format!("`credential_process` of the AWS profile `{name}` is no command"),
+                fix: "name a program there, and close all quotation marks".to_owned(),
+            })?;
+            AwsLogin::Command(KeyCommand {
+                profile: name,
+                method,
+                program: program.clone(),
+                arguments: arguments.to_vec(),
+                path: user.first(&["PATH"]),
+            })
+        }
+        (None, None) => return Ok(None),
+    };
+    let region = region_variable(environment);
+    let region = region.or_else(|| profile.get("region").map(str::to_owned));
+    Ok(Some(AwsAccess { login, region }))
 }
 
-/// One profile of an INI file: `[name]`, or `[profile name]` as in `~/.aws/config`.
-fn profile_in(text: &str, profile: &str) -> Settings {
-    let (mut settings, mut here) = (Settings::new(), false);
-    for line in text.lines() {
-        // Nested settings are indented; none of them is needed.
-        if line.starts_with([' ', '\t', '#', ';']) {
-            continue;
-        }
-        let line = line.trim_end();
-        if let Some(section) = line.strip_prefix('[') {
-            let section = section.trim_end_matches(']').trim();
-            let name = section.strip_prefix("profile ").unwrap_or(section);
-            here = name.trim() == profile;
-        } else if here && let Some((name, value)) = line.split_once('=') {
-            settings.insert(name.trim().to_owned(), value.trim().to_owned());
-        }
+/// The program and its arguments. The AWS CLI gets `--profile` only for an explicit profile, because it
+/// ignores the web identity of the environment then.
+fn command_line(
+    method: LoginMethod,
+    profile: &AwsProfile,
+    explicit: Option<&str>,
+) -> Option<Vec<String>> {
+    if method == LoginMethod::Process {
+        return words(profile.get("credential_process")?);
     }
-    settings
+    let mut line = words("aws configure export-credentials --format process")?;
+    if let Some(name) = explicit {
+        line.extend(["--profile".to_owned(), name.to_owned()]);
+    }
+    Some(line)
 }
 
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    const FILE: &str = "# keys\n[default]\naws_access_key_id = AKIA1\naws_secret_access_key=a/b=\n\
-        s3 =\n  max_queue_size = 1\n\n[ci]\naws_access_key_id = ASIA2\naws_secret_access_key = c\n\
-        aws_session_token = d\nregion = eu-west-1\n";
-
-    fn user(variables: &[(&str, &str)]) -> UserEnvironment {
-        let variables = variables.iter();
-        UserEnvironment {
-            variables: variables
-                .map(|(name, value)| ((*name).to_owned(), (*value).to_owned()))
-                .collect(),
-            home: None,
+/// The result is always a fixed key: a text that a manifest refers to must not run a command.
+fn named_access(text: &str, user: &UserEnvironment) -> Result<AwsAccess, PreflightProblem> {
+    let name = profile_name(user);
+    let (shared, config) = own_files(user);
+    let no_key = || problem(format!("the AWS profile `{name}` has no access key"));
+    let (key, region) = if text.trim_start().starts_with('{') {
+        let access: AwsAccess = serde_json::from_str(text).map_err(|_| no_key())?;
+        match access.login {
+            AwsLogin::Key(key) => (key, access.region),
+            AwsLogin::Command(_) => return Err(no_key()),
         }
-    }
+    } else {
+        // The config file says what the keys of the user's own credentials file are for.
+        let is_own = !text.is_empty() && text == shared;
+        let beside = if is_own { config.as_str() } else { "" };
+        let profile = AwsProfile::read(&name, text, beside);
+        let region = profile.get("region").map(str::to_owned);
+        match origin(&profile, false).ok_or_else(no_key)? {
+            KeyOrigin::Fixed(settings) => (key_in(settings, &name)?, region),
+            KeyOrigin::Command(method) => {
+                let method = method.name();
+                return Err(PreflightProblem {
+                    what: format!(
+                        "the AWS profile `{name}` uses {method}, but `credentials` gives only fixed keys"
+                    ),
+                    fix: NAMED_FIX.to_owned(),
+                });
+            }
+        }
+    };
+    let configured = AwsProfile::read(&name, "", &config).config.remove("region");
+    Ok(AwsAccess {
+        login: AwsLogin::Key(key),
+        region: region_variable(user).or(region).or(configured),
+    })
+}
 
-    fn found(named: Option<&str>, variables: &[(&str, &str)]) -> AwsAccess {
-        let text = find(named.map(str::to_owned), &user(variables)).unwrap();
-        serde_json::from_str(&text.unwrap()).unwrap()
-    }
+/// Half a key is an error: the next source may be another identity.
+fn key_of_variables(user: &UserEnvironment) -> Result<Option<KeyFields>, PreflightProblem> {
+    let Some(access_key_id) = user.first(&["AWS_ACCESS_KEY_ID"]) else {
+        return Ok(None);
+    };
+    let half = || problem("AWS_ACCESS_KEY_ID is set, but AWS_SECRET_ACCESS_KEY is not".to_owned());
+    Ok(Some(KeyFields {
+        access_key_id,
+        secret_access_key: user.first(&["AWS_SECRET_ACCESS_KEY"]).ok_or_else(half)?,
+        session_token: user.first(&["AWS_SECURITY_TOKEN", "AWS_SESSION_TOKEN"]),
+    }))
+}
 
-    #[test]
-    fn find_reads_profiles_and_exported_credentials() {
-        let default = found(Some(FILE), &[("AWS_REGION", "eu-central-1")]);
-        assert_eq!(
-            (default.key().id.as_str(), default.home(&BTreeSet::new())),
-            ("AKIA1", "eu-central-1")
-        );
-        assert_eq!(default.key().secret.reveal(), "a/b=");
-        let ci = found(Some(FILE), &[("AWS_PROFILE", "ci")]);
-        assert_eq!(ci.key().session, Some(Secret::new("d")));
-        assert_eq!(ci.home(&BTreeSet::new()), "eu-west-1");
-        let exported = r#"{"Version": 1, "AccessKeyId": "ASIA3", "SecretAccessKey": "e"}"#;
-        assert_eq!(found(Some(exported), &[]).key().id, "ASIA3");
-    }
-
-    #[test]
-    fn find_reads_the_environment_without_named_credentials() {
-        let keys = [
-            ("AWS_ACCESS_KEY_ID", "AKIA4"),
-            ("AWS_SECRET_ACCESS_KEY", "f"),
-            ("AWS_SESSION_TOKEN", ""),
-        ];
-        let access = found(None, &keys);
-        let home = |region: &str| access.home(&BTreeSet::from([region.to_owned()]));
-        assert_eq!(access.key().id, "AKIA4");
-        assert_eq!(home("eu-central-1"), HOME);
-        assert_eq!(home("cn-northwest-1"), "cn-north-1");
-        assert_eq!(access.key().session, None);
-        assert_eq!(find(None, &user(&[])), Ok(None));
-    }
-
-    #[test]
-    fn find_says_how_to_get_keys_for_a_role() {
-        let folder = tempfile::tempdir().unwrap();
-        let path = folder.path().join("config");
-        std::fs::write(&path, "[profile ops]\nrole_arn = arn:aws:iam::1:role/ops\n").unwrap();
-        let path = path.to_str().unwrap();
-        let role = user(&[("AWS_CONFIG_FILE", path), ("AWS_PROFILE", "ops")]);
-        let problem = find(None, &role).unwrap_err();
-        assert!(problem.fix.contains("export-credentials"), "{problem:?}");
-        let missing = find(Some(FILE.to_owned()), &user(&[("AWS_PROFILE", "x")]));
-        assert!(missing.unwrap_err().what.contains("`x`"));
-    }
+fn key_in(settings: &Settings, profile: &str) -> Result<KeyFields, PreflightProblem> {
+    let get = |name: &str| settings.get(name).cloned();
+    let needed = |name: &str| {
+        get(name).ok_or_else(|| problem(format!("the AWS profile `{profile}` has no `{name}`")))
+    };
+    Ok(KeyFields {
+        access_key_id: needed(KEY_ID)?,
+        secret_access_key: needed("aws_secret_access_key")?,
+        session_token: get("aws_security_token").or_else(|| get("aws_session_token")),
+    })
 }

@@ -2,7 +2,7 @@
 
 use super::AwsSignature;
 use super::answers::PARAMETERS;
-use super::credentials::AwsAccess;
+use super::credentials;
 use super::query::{AwsClients, Parameters};
 use crate::http::{ApiBody, ApiClient, ApiRequest, ApiTimeouts, from_text, typed};
 use crate::prices::{ListedPrices, MachineItem, PriceQuestion, failed};
@@ -84,15 +84,15 @@ pub(crate) async fn list_prices(
     endpoint: Option<String>,
     question: &PriceQuestion,
 ) -> Result<ListedPrices, PreflightProblem> {
-    let (access, timeouts) = (AwsAccess::of(instance)?, ApiTimeouts::default());
+    let (key, timeouts) = (credentials::key(instance)?, ApiTimeouts::default());
     let signature = AwsSignature {
-        key: access.key(),
+        key: key.clone(),
         region: "us-east-1".to_owned(),
         service: "pricing",
     };
     let base = endpoint.as_deref().unwrap_or(ENDPOINT);
     let api = ApiClient::authorized(base, Arc::new(signature), PARAMETERS, timeouts)?;
-    let ec2 = AwsClients::new(&access, endpoint, timeouts);
+    let ec2 = AwsClients::new(key, endpoint, timeouts);
     let listed = ask(&api, &ec2, question).await;
     listed.map_err(failed(instance, ACCESS_FIX))
 }

@@ -3,9 +3,8 @@
 //! Knows no kind of object.
 
 use super::answers::{DIALECT, PARAMETERS};
-use super::credentials::AwsAccess;
 use super::limits::limit;
-use super::{AwsKey, AwsSignature};
+use super::{AwsKeySource, AwsSignature};
 use crate::PreflightProblem;
 use crate::cloud::LabelMap;
 use crate::http::{
@@ -87,7 +86,7 @@ struct PublicParameter {
 
 /// The clients for all regions of one account.
 pub(super) struct AwsClients {
-    key: AwsKey,
+    key: AwsKeySource,
     /// For all services and regions, in place of AWS's own.
     endpoint: Option<String>,
     timeouts: ApiTimeouts,
@@ -95,9 +94,9 @@ pub(super) struct AwsClients {
 }
 
 impl AwsClients {
-    pub(super) fn new(access: &AwsAccess, endpoint: Option<String>, timeouts: ApiTimeouts) -> Self {
+    pub(super) fn new(key: AwsKeySource, endpoint: Option<String>, timeouts: ApiTimeouts) -> Self {
         Self {
-            key: access.key(),
+            key,
             endpoint,
             timeouts,
             open: Mutex::new(BTreeMap::new()),

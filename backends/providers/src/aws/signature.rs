@@ -2,6 +2,7 @@
 //!
 //! Source: "Create a signed AWS API request" in the IAM user guide.
 
+use super::AwsKeySource;
 use crate::http::Authorize;
 use crate::{BoxFuture, Secret};
 use jiff::Timestamp;
@@ -25,7 +26,7 @@ pub struct AwsKey {
 /// Signs requests to one service in one region.
 pub struct AwsSignature {
     /// Whose requests they are.
-    pub key: AwsKey,
+    pub key: AwsKeySource,
     /// `eu-central-1`; for Route 53 `us-east-1`.
     pub region: String,
     /// `ec2`, `route53`.
@@ -40,22 +41,24 @@ impl Authorize for AwsSignature {
     }
 
     fn secrets(&self) -> Vec<Secret> {
-        let mut all = vec![self.key.secret.clone()];
-        all.extend(self.key.session.clone());
-        all
+        self.key.secrets()
     }
 }
 
 impl AwsSignature {
     /// `now` as in `20150830T123600Z`.
     fn sign(&self, request: &mut Request, now: &str) -> Result<(), ApiError> {
+        let access = self.key.current().map_err(|problem| {
+            let detail = format!("{}; {}", problem.what, problem.fix);
+            ApiError::new(ErrorClass::Auth, detail)
+        })?;
         let header = |text: &str| {
             let detail = "the AWS credentials have characters that no header may have";
             let value = HeaderValue::from_str(text);
             value.map_err(|_| ApiError::new(ErrorClass::Auth, detail))
         };
         request.headers_mut().insert("x-amz-date", header(now)?);
-        if let Some(session) = &self.key.session {
+        if let Some(session) = &access.session {
             let mut session = header(session.reveal())?;
             session.set_sensitive(true);
             request
@@ -80,7 +83,7 @@ impl AwsSignature {
             "AWS4-HMAC-SHA256\n{now}\n{scope}\n{}",
             hash(canonical.as_bytes())
         );
-        let first = format!("AWS4{}", self.key.secret.reveal()).into_bytes();
+        let first = format!("AWS4{}", access.secret.reveal()).into_bytes();
         let parts = [day, &self.region, self.service, "aws4_request", &text];
         let signature = parts.iter().fold(first, |key, part| {
             let key = hmac::Key::new(hmac::HMAC_SHA256, &key);
@@ -88,7 +91,7 @@ impl AwsSignature {
         });
         let proof = header(&format!(
             "AWS4-HMAC-SHA256 Credential={}/{scope}, SignedHeaders={names}, Signature={}",
-            self.key.id,
+            access.id,
             hex(&signature),
         ))?;
         request.headers_mut().insert(AUTHORIZATION, proof);
@@ -155,11 +158,11 @@ mod tests {
     /// The signature of a request, with the credentials of the vendor's test suite.
     fn signature(request: &mut Request, session: Option<&str>) -> String {
         let signer = AwsSignature {
-            key: AwsKey {
+            key: AwsKeySource::fixed(AwsKey {
                 id: "AKIDEXAMPLE".to_owned(),
                 secret: Secret::new("wJalrXUtnFEMI/K7MDENG+bPxRfiCYEXAMPLEKEY"),
                 session: session.map(Secret::new),
-            },
+            }),
             region: "us-east-1".to_owned(),
             service: "service",
         };

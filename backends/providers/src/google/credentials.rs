@@ -7,9 +7,9 @@
 use super::tokens::{SCOPES, ServiceAccount, TOKEN_URI, UserAccount, token_client};
 use super::workload_identity::WorkloadIdentity;
 use super::{DIALECT, host};
-use crate::http::{ApiTimeouts, Authorize, BearerToken, FetchedToken};
+use crate::http::{ApiTimeouts, Authorize, BearerToken, FetchedToken, WithHeader};
 use crate::{PreflightProblem, ProviderInstance, Secret, UserEnvironment};
-use reqwest::header::AUTHORIZATION;
+use reqwest::header::{AUTHORIZATION, HeaderName, HeaderValue};
 use serde_json::{Value, json};
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -23,14 +23,18 @@ pub struct GoogleAccount {
     pub authorization: Arc<dyn Authorize>,
 }
 
-const PROJECT_NAMES: [&str; 3] = [
+const PROJECT_NAMES: [&str; 4] = [
     "GOOGLE_CLOUD_PROJECT",
+    "GCLOUD_PROJECT",
     "GOOGLE_PROJECT",
     "CLOUDSDK_CORE_PROJECT",
 ];
 
 const PROJECT_FIX: &str =
     "name it in GOOGLE_CLOUD_PROJECT, or as `project_id` in the credentials file";
+
+/// The field with the project that pays for requests. It does not say where resources are.
+const QUOTA_PROJECT: &str = "quota_project_id";
 
 fn problem(what: String, fix: &str) -> PreflightProblem {
     PreflightProblem {
@@ -50,15 +54,30 @@ pub(super) fn find(
         return Ok(None);
     };
     let mut credentials = parse(&text)?;
-    let own = |name: &str| credentials[name].as_str().map(str::to_owned);
-    let (own, quota) = (own("project_id"), own("quota_project_id"));
+    let own = credentials["project_id"].as_str().map(str::to_owned);
     let set = user.first(&PROJECT_NAMES);
     let project = if is_named { own.or(set) } else { set.or(own) };
-    let project = project.or(quota).or_else(|| configured_project(user));
+    let project = project.or_else(|| configured_project(user));
     if let Some(project) = project {
         credentials["project_id"] = json!(project);
     }
+    if let Some(quota) = quota_project(&credentials, user) {
+        credentials[QUOTA_PROJECT] = json!(quota);
+    } else if let Some(fields) = credentials.as_object_mut() {
+        fields.remove(QUOTA_PROJECT);
+    }
     Ok(Some(credentials.to_string()))
+}
+
+/// The quota project that google-auth uses with these credentials.
+fn quota_project(credentials: &Value, user: &UserEnvironment) -> Option<String> {
+    let set = user.first(&["GOOGLE_CLOUD_QUOTA_PROJECT"]);
+    let own = credentials[QUOTA_PROJECT].as_str().map(str::to_owned);
+    match credentials["type"].as_str()? {
+        "authorized_user" | "external_account" => set.or(own),
+        "service_account" => set,
+        _ => None,
+    }
 }
 
 /// A text that is no JSON object is an access token.
@@ -225,6 +244,19 @@ impl Credentials<'_> {
             }
             other => return Err(self.problem(&format!("are of the unknown type `{other}`"))),
         };
-        Ok(authorization)
+        self.with_quota_project(authorization)
+    }
+
+    fn with_quota_project(
+        &self,
+        inner: Arc<dyn Authorize>,
+    ) -> Result<Arc<dyn Authorize>, PreflightProblem> {
+        let Ok(project) = self.text(QUOTA_PROJECT) else {
+            return Ok(inner);
+        };
+        let value = HeaderValue::from_str(&project);
+        let value = value.map_err(|_| self.problem("have an invalid quota project"))?;
+        let name = HeaderName::from_static("x-goog-user-project");
+        Ok(Arc::new(WithHeader { name, value, inner }))
     }
 }

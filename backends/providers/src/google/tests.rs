@@ -108,6 +108,37 @@ fn instance(secret: &Value) -> ProviderInstance {
 }
 
 #[tokio::test]
+async fn the_quota_project_is_a_header_and_never_the_project() {
+    let fake = FakeHttpServer::start(|request: &ReceivedRequest| match request.path.as_str() {
+        "/v1/token" => FakeReaction::json(200, &json!({"access_token": "ya29.d"})),
+        _ => FakeReaction::json(200, &json!({})),
+    })
+    .await;
+    let login = r#"{"type": "authorized_user", "quota_project_id": "pays", "client_id": "a",
+        "client_secret": "hunter2", "refresh_token": "hunter3"}"#;
+    assert_eq!(found(Some(login), &user(&[]))["project_id"], Value::Null);
+    let folder = tempfile::tempdir().unwrap();
+    let gcloud = folder.path().join("configurations");
+    std::fs::create_dir(&gcloud).unwrap();
+    std::fs::write(gcloud.join("config_default"), "[core]\nproject = prod\n").unwrap();
+    let configured = user(&[("CLOUDSDK_CONFIG", folder.path().to_str().unwrap())]);
+    let secret = found(Some(login), &configured);
+    let adapter = GoogleAdapter::new(instance(&secret), Some(fake.url())).unwrap();
+    assert_eq!(adapter.owners().await, Ok(Vec::new()));
+    let requests = fake.requests();
+    assert!(!requests[0].headers.contains_key("x-goog-user-project"));
+    assert!(requests[1].path.contains("/projects/prod/"));
+    assert_eq!(requests[1].headers["x-goog-user-project"], "pays");
+
+    let set = user(&[("GOOGLE_CLOUD_QUOTA_PROJECT", "other")]);
+    let key = r#"{"type": "service_account", "quota_project_id": "pays"}"#;
+    assert_eq!(found(Some(login), &set)["quota_project_id"], "other");
+    assert_eq!(found(Some(key), &set)["quota_project_id"], "other");
+    let without = found(Some(key), &user(&[]));
+    assert_eq!(without, json!({"type": "service_account"}));
+}
+
+#[tokio::test]
 async fn a_service_account_gets_its_token_first() {
     let fake = FakeHttpServer::start(|request: &ReceivedRequest| {
         let is_token = request.path == "/v1/token";

@@ -5,7 +5,8 @@
 use crate::{BoxFuture, Secret};
 use quorate_engine::seam::ApiError;
 use reqwest::Request;
-use reqwest::header::{AUTHORIZATION, HeaderMap, HeaderValue, InvalidHeaderValue};
+use reqwest::header::{AUTHORIZATION, HeaderMap, HeaderName, HeaderValue, InvalidHeaderValue};
+use std::sync::Arc;
 
 /// Proves to an API who sends a request.
 pub trait Authorize: Send + Sync {
@@ -48,6 +49,32 @@ impl Authorize for BearerToken {
 
     fn secrets(&self) -> Vec<Secret> {
         vec![self.token.clone()]
+    }
+}
+
+/// Adds one header to each request, beside those of another authorisation.
+pub struct WithHeader {
+    /// The header's name.
+    pub name: HeaderName,
+    /// Its value, which is no secret.
+    pub value: HeaderValue,
+    /// Proves who sends the request.
+    pub inner: Arc<dyn Authorize>,
+}
+
+impl Authorize for WithHeader {
+    fn authorize<'a>(&'a self, request: &'a mut Request) -> BoxFuture<'a, Result<(), ApiError>> {
+        let headers = request.headers_mut();
+        headers.insert(self.name.clone(), self.value.clone());
+        self.inner.authorize(request)
+    }
+
+    fn secrets(&self) -> Vec<Secret> {
+        self.inner.secrets()
+    }
+
+    fn refused(&self, sent: &HeaderMap) -> bool {
+        self.inner.refused(sent)
     }
 }
 

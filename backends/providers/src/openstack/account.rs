@@ -11,7 +11,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 /// The settings that are read. As variables they are in capitals, after `OS_`.
-const SETTINGS: [&str; 17] = [
+const SETTINGS: [&str; 19] = [
     "auth_url",
     "username",
     "user_id",
@@ -20,6 +20,8 @@ const SETTINGS: [&str; 17] = [
     "user_domain_id",
     "project_name",
     "project_id",
+    "tenant_name",
+    "tenant_id",
     "project_domain_name",
     "project_domain_id",
     "application_credential_id",
@@ -30,6 +32,10 @@ const SETTINGS: [&str; 17] = [
     "external_network",
     "floating_ip_source",
 ];
+
+/// Older names of settings, each with the present one, which has priority.
+const OLDER_NAMES: [(&str, &str); 2] =
+    [("tenant_name", "project_name"), ("tenant_id", "project_id")];
 
 /// The settings whose values are secret.
 const SECRETS: [&str; 2] = ["password", "application_credential_secret"];
@@ -53,6 +59,13 @@ pub(super) fn credentials(
         (None, Some(cloud)) => of_files(cloud, user)?,
         (None, None) => Account::of_variables(user),
     };
+    for (older, name) in OLDER_NAMES {
+        if let Some(value) = account.0.remove(older)
+            && account.get(name).is_none()
+        {
+            account.0.insert(name.to_owned(), value);
+        }
+    }
     if let Some(region) = user.first(&["OS_REGION_NAME"]) {
         account.0.insert("region_name".to_owned(), region);
     }
@@ -103,13 +116,21 @@ impl Account {
         source.eq_ignore_ascii_case("none")
     }
 
-    /// The body of the request for a token; `None` if a user, a secret or a project is missing.
-    pub(super) fn token_request(&self) -> Option<Value> {
+    /// A setting that must be there. The error names it, and the `other` one that would do as well.
+    fn needed(&self, name: &str, other: &str) -> Result<&str, String> {
+        self.get(name).ok_or_else(|| {
+            let variables = format!("OS_{name}, OS_{other}").to_uppercase();
+            format!("{name} or {other} ({variables})")
+        })
+    }
+
+    /// The body of the request for a token. The error names the first setting that is missing.
+    pub(super) fn token_request(&self) -> Result<Value, String> {
         if let Some(secret) = self.get("application_credential_secret") {
             let credential = match self.get("application_credential_id") {
                 Some(id) => json!({"id": id, "secret": secret}),
                 None => json!({
-                    "name": self.get("application_credential_name")?,
+                    "name": self.needed("application_credential_name", "application_credential_id")?,
                     "user": self.entity("user", "username")?,
                     "secret": secret,
                 }),
@@ -119,21 +140,23 @@ impl Account {
                 "application_credential": credential,
             });
             // It belongs to one project, so the request names none.
-            return Some(json!({"auth": {"identity": identity}}));
+            return Ok(json!({"auth": {"identity": identity}}));
         }
+        let password = self.needed("password", "application_credential_secret")?;
         let mut user = self.entity("user", "username")?;
-        user["password"] = json!(self.get("password")?);
+        user["password"] = json!(password);
         let project = self.entity("project", "project_name")?;
-        Some(json!({"auth": {
+        Ok(json!({"auth": {
             "identity": {"methods": ["password"], "password": {"user": user}},
             "scope": {"project": project},
         }}))
     }
 
     /// A user or a project: by its id, or by its name within a domain.
-    fn entity(&self, kind: &str, name: &str) -> Option<Value> {
-        if let Some(id) = self.get(&format!("{kind}_id")) {
-            return Some(json!({ "id": id }));
+    fn entity(&self, kind: &str, name: &str) -> Result<Value, String> {
+        let by_id = format!("{kind}_id");
+        if let Some(id) = self.get(&by_id) {
+            return Ok(json!({ "id": id }));
         }
         let domain = match self.get(&format!("{kind}_domain_name")) {
             Some(name) => json!({ "name": name }),
@@ -142,7 +165,7 @@ impl Account {
                 json!({"id": id.unwrap_or("default")})
             }
         };
-        Some(json!({"name": self.get(name)?, "domain": domain}))
+        Ok(json!({"name": self.needed(name, &by_id)?, "domain": domain}))
     }
 }
 

@@ -5,13 +5,13 @@ use super::answers::DIALECT;
 use super::{OpenStackAdapter, OpenStackApi};
 use crate::http::{
     ApiBody, ApiClient, ApiRequest, ApiTimeouts, Authorize, ExpiringToken, FetchedToken,
-    SecretsInBody, TokenSource,
+    SecretsInBody, TokenSource, WithHeader,
 };
 use crate::{BoxFuture, PreflightProblem, Secret};
 use jiff::Timestamp;
 use quorate_engine::seam::{ApiError, ErrorClass};
-use reqwest::header::{HeaderMap, HeaderName, HeaderValue};
-use reqwest::{Method, Request};
+use reqwest::Method;
+use reqwest::header::{HeaderName, HeaderValue};
 use serde::Deserialize;
 use serde_json::Value;
 use std::collections::BTreeSet;
@@ -96,23 +96,12 @@ fn validity(token: &Value) -> Duration {
 }
 
 /// Adds the version of Nova's API that answers are to have.
-struct WithMicroversion(Arc<dyn Authorize>);
-
-impl Authorize for WithMicroversion {
-    fn authorize<'a>(&'a self, request: &'a mut Request) -> BoxFuture<'a, Result<(), ApiError>> {
-        let name = HeaderName::from_static("openstack-api-version");
-        let version = HeaderValue::from_static(MICROVERSION);
-        request.headers_mut().insert(name, version);
-        self.0.authorize(request)
-    }
-
-    fn secrets(&self) -> Vec<Secret> {
-        self.0.secrets()
-    }
-
-    fn refused(&self, sent: &HeaderMap) -> bool {
-        self.0.refused(sent)
-    }
+fn with_microversion(inner: Arc<dyn Authorize>) -> Arc<dyn Authorize> {
+    Arc::new(WithHeader {
+        name: HeaderName::from_static("openstack-api-version"),
+        value: HeaderValue::from_static(MICROVERSION),
+        inner,
+    })
 }
 
 /// Makes the client for Keystone, whose token all services take.
@@ -216,7 +205,7 @@ fn find_services(vendor: &OpenStackApi, catalogue: &[Service]) -> Result<Service
     };
     let token = || Arc::clone(&vendor.token);
     Ok(Services {
-        compute: client("compute", "v2.1", Arc::new(WithMicroversion(token())))?,
+        compute: client("compute", "v2.1", with_microversion(token()))?,
         network: client("network", "v2.0", token())?,
         image: client("image", "v2", token())?,
         region: region.clone(),

@@ -157,6 +157,43 @@ fn credentials_come_from_variables_or_a_clouds_yaml() {
 }
 
 #[test]
+fn a_tenant_is_a_project_unless_a_project_is_named() {
+    let project = |named: Option<&str>, more: &[(&str, &str)]| {
+        let mut variables = vec![("OS_USERNAME", "a"), ("OS_PASSWORD", "b")];
+        variables.extend_from_slice(more);
+        let request = token_request(named, &user(&variables, None));
+        request["auth"]["scope"]["project"].clone()
+    };
+    let openrc = [("OS_TENANT_ID", "c"), ("OS_TENANT_NAME", "d")];
+    assert_eq!(project(None, &openrc), json!({"id": "c"}));
+    assert_eq!(project(None, &openrc[1..])["name"], "d");
+    let both = [("OS_TENANT_ID", "c"), ("OS_PROJECT_ID", "e")];
+    assert_eq!(project(None, &both), json!({"id": "e"}));
+    let clouds = "clouds: {lab: {auth: {username: a, password: b, tenant_name: f}}}";
+    assert_eq!(project(Some(clouds), &[])["name"], "f");
+}
+
+#[test]
+fn the_setting_that_is_missing_is_named() {
+    let all = [
+        ("OS_AUTH_URL", "https://cloud:5000/v3"),
+        ("OS_USERNAME", "a"),
+        ("OS_PASSWORD", "b"),
+        ("OS_PROJECT_NAME", "c"),
+    ];
+    for &(missing, _) in &all[1..] {
+        let mut variables = all.to_vec();
+        variables.retain(|(name, _)| *name != missing);
+        let secret = credentials(None, &user(&variables, None)).unwrap();
+        let provider = json!({"name": "os", "type": "openstack"});
+        let provider = serde_json::from_value(provider).unwrap();
+        let instance = ProviderInstance::new("shop", 1, provider, secret.map(Secret::new));
+        let problem = OpenStackAdapter::new(instance, None).map(drop).unwrap_err();
+        assert!(problem.what.contains(missing), "{problem:?}");
+    }
+}
+
+#[test]
 fn the_providers_endpoint_is_the_authentication_address() {
     let variables = [
         ("OS_USERNAME", "a"),
