@@ -18,7 +18,7 @@ inputs:
     description: Whether to show what fails at its line; needs the permission `security-events` `write`
     default: "false"
   fail-on-irreversible:
-    description: Whether to fail if the change cannot be undone, is refused, does not finish, or misses an objective
+    description: Whether to fail if the change cannot be compared or undone, is refused, does not finish, or misses an objective
     default: "false"
   token:
     description: The token to download a release and to comment with
@@ -62,24 +62,25 @@ runs:
         BASE: ${{ github.event.pull_request.base.sha }}
         STRICT: ${{ inputs.fail-on-irreversible }}
       run: |
-        reports=$RUNNER_TEMP/quorate-reports base=() strict=() change=0
+        reports=$RUNNER_TEMP/quorate-reports base=() strict=() change=0 uncompared=''
         [ "$STRICT" != true ] || strict=(--fail-on-irreversible)
         mkdir -p "$reports"
         rm -f "$reports"/*
-        if [ -n "$BASE" ] && git fetch --quiet --depth 1 origin "$BASE" \
-          && git show "$BASE:./$MANIFEST" >"$reports/before.yaml"; then
-          before=$reports/before.yaml
-          # The files that it extends have to be the earlier ones, too.
-          if grep -q extends "$before"; then
-            tree=$(mktemp -d)
-            git -C "./$(git rev-parse --show-cdup)" archive "$BASE" | tar -x -C "$tree"
-            before=$tree/$(git rev-parse --show-prefix)$MANIFEST
-          fi
+        if [ -n "$BASE" ] && ! git fetch --quiet --depth 1 origin "$BASE"; then
+          uncompared="the base commit cannot be fetched" change=1
+        elif [ -n "$BASE" ] && git cat-file -e "$BASE:./$MANIFEST"; then
+          # The files that the manifest names have to be the earlier ones, too. An archive would lack
+          # those with the attribute export-ignore.
+          tree=$(mktemp -d "$RUNNER_TEMP/quorate-base.XXXXXX")
+          GIT_INDEX_FILE=$tree.index git read-tree "$BASE"
+          GIT_INDEX_FILE=$tree.index git -C "./$(git rev-parse --show-cdup)" checkout-index --all --prefix="$tree/"
+          before=$tree/$(git rev-parse --show-prefix)$MANIFEST
           base=(--base "$before")
           # Exit code 1: the change is refused or does not finish, or the design misses an objective. The comment says so.
           quorate report --change "$before" "$MANIFEST" --no-progress "${strict[@]}" \
             --comment "$reports/change.md" || change=$?
           [ "$change" -le 1 ]
+          [ -s "$reports/change.md" ] || uncompared="the manifest has errors before or after the change"
         fi
         code=0
         [ "$STRICT" != true ] || code=$change
@@ -88,6 +89,11 @@ runs:
           --sarif "$reports/quorate.sarif" --junit "$reports/quorate.xml" || code=$?
         printf 'reports=%s\ncode=%s\n' "$reports" "$code" >>"$GITHUB_OUTPUT"
         [ -s "$reports/summary.md" ] || exit "$code" # the command line was wrong, and it said so
+        if [ -n "$uncompared" ]; then
+          summary=$(cat "$reports/summary.md")
+          printf '**Nothing was compared, because %s.** %s\n\n%s\n' "$uncompared" \
+            "The change may delete or replace machines. See the log of the job." "$summary" >"$reports/summary.md"
+        fi
         cat "$reports/summary.md" >>"$GITHUB_STEP_SUMMARY"
 
     # One comment for each manifest, which later runs change.

@@ -15,7 +15,7 @@ spec:
       description: More arguments for `quorate chaos`, such as `--seeds 20`, or scenarios
       default: ""
     fail-on-irreversible:
-      description: Whether to fail if the change cannot be undone, is refused, does not finish, or misses an objective
+      description: Whether to fail if the change cannot be compared or undone, is refused, does not finish, or misses an objective
       default: "false"
     stage:
       default: test
@@ -56,23 +56,23 @@ quorate:
       fi
   script:
     - |
-      before= strict= change=0
+      base=$CI_MERGE_REQUEST_DIFF_BASE_SHA before= strict= change=0 uncompared=
       [ "$STRICT" != true ] || strict=--fail-on-irreversible
-      if [ -n "$CI_MERGE_REQUEST_DIFF_BASE_SHA" ] \
-        && git fetch --quiet --depth 1 origin "$CI_MERGE_REQUEST_DIFF_BASE_SHA" \
-        && git show "$CI_MERGE_REQUEST_DIFF_BASE_SHA:./$MANIFEST" >"$REPORTS/before.yaml"; then
-        earlier=$REPORTS/before.yaml
-        # The files that it extends have to be the earlier ones, too.
-        if grep -q extends "$earlier"; then
-          tree=$(mktemp -d)
-          git archive "$CI_MERGE_REQUEST_DIFF_BASE_SHA" | tar -x -C "$tree"
-          earlier=$tree/$MANIFEST
-        fi
+      if [ -n "$base" ] && ! git fetch --quiet --depth 1 origin "$base"; then
+        uncompared="the base commit cannot be fetched" change=1
+      elif [ -n "$base" ] && git cat-file -e "$base:./$MANIFEST"; then
+        # The files that the manifest names have to be the earlier ones, too. An archive would lack
+        # those with the attribute export-ignore.
+        tree=$(mktemp -d)
+        GIT_INDEX_FILE=$tree.index git read-tree "$base"
+        GIT_INDEX_FILE=$tree.index git checkout-index --all --prefix="$tree/"
+        earlier=$tree/$MANIFEST
         before="--base $earlier"
         # Exit code 1: the change is refused or does not finish, or the design misses an objective. The note says so.
         quorate report --change "$earlier" "$MANIFEST" --no-progress $strict \
           --comment "$REPORTS/change.md" || change=$?
         [ "$change" -le 1 ]
+        [ -s "$REPORTS/change.md" ] || uncompared="the manifest has errors before or after the change"
       fi
     - |
       code=0
@@ -80,6 +80,11 @@ quorate:
       # shellcheck disable=SC2086 # words
       quorate chaos "$MANIFEST" $ARGUMENTS $before --no-progress --md "$REPORTS/summary.md" \
         --sarif "$REPORTS/quorate.sarif" --junit "$REPORTS/quorate.xml" || code=$?
+      if [ -n "$uncompared" ] && [ -s "$REPORTS/summary.md" ]; then
+        summary=$(cat "$REPORTS/summary.md")
+        printf '**Nothing was compared, because %s.** %s\n\n%s\n' "$uncompared" \
+          "The change may delete or replace machines. See the log of the job." "$summary" >"$REPORTS/summary.md"
+      fi
     # One note for each manifest, which later pipelines change.
     - |
       if [ -n "$QUORATE_TOKEN" ] && [ -n "$CI_MERGE_REQUEST_IID" ] && [ -s "$REPORTS/summary.md" ]; then
