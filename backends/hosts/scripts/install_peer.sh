@@ -1,9 +1,13 @@
 # Sets up the mesh interface of a machine, also for reboots, and what reaches the machine past the mesh.
-# After access.sh, set_access.sh and other_firewalls.sh. Prints its public key.
+# After access.sh, set_access.sh, other_firewalls.sh and other_cluster.sh. Prints its public key.
 # Q_OWNER; Q_PRINT; Q_ADDRESS; Q_PORT; Q_MTU;
 # Q_UP: the script for boots; Q_AGENT: sha256 of the agent's binary, or empty where there is none.
 
 check_prepared
+# A machine that becomes no node can share the mesh with another cluster, but not a packet filter.
+if [ -n "$Q_RULES" ] && [ ! -e "$mesh/peer" ]; then
+    refuse_other_cluster "the packet filter would close its ports" "set \`spec.firewall.machines\` to false"
+fi
 lock
 mkdir -p "$mesh"
 

@@ -8,10 +8,6 @@
 # not be newer than the API servers. `link_kubelet` is called later, during the upgrade of the node.
 
 systemd || fail 65 "a node of Kubernetes needs systemd"
-if [ -e /etc/kubernetes/kubelet.conf ] && [ ! -e "$var/kubernetes" ]; then
-    fail 73 "this machine is a node of another Kubernetes cluster: if that is not needed any more, run" \
-        "\`kubeadm reset\` on the machine"
-fi
 missing=
 for tool in conntrack socat ethtool iptables tar containerd; do
     has "$tool" || missing="$missing $tool"

@@ -1,7 +1,7 @@
 # Prepares a machine: checks that its first boot is complete, installs packages for the mesh, turns on
-# IP forwarding, and marks the owner. Can be repeated. Needs packages.sh and egress.sh before it and
-# mark_prepared.sh at the end; the scripts for Kubernetes go in between. Q_OWNER: cluster, identity,
-# machine.
+# IP forwarding, and marks the owner. Can be repeated. Needs packages.sh, egress.sh and other_cluster.sh
+# before it and mark_prepared.sh at the end; the scripts for Kubernetes go in between. Q_OWNER: cluster,
+# identity, machine. Q_KUBERNETES: unset if the machine does not become a node.
 
 if has cloud-init; then
     # A status of `error` may mean only a failed module, and the machine is usable.
@@ -11,6 +11,8 @@ if has cloud-init; then
 fi
 
 check_owner
+# Before the lock, so that a reset finds nothing of Quorate on a machine that was refused.
+[ -z "${Q_KUBERNETES:-}" ] || refuse_other_cluster "a second node would break it" "use another machine"
 lock
 set_resolvers
 set_proxy

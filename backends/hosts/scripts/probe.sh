@@ -54,6 +54,9 @@ if [ -e "$var/etcd" ]; then
         inside { body = body $0 }
         /^-----BEGIN CERTIFICATE/ { if (!found) inside = 1; found = 1 }' "$@"
     [ ! -e "$var/renewing" ] || echo "renewal interrupted"
+    # The API server has its new key, and still its old certificate.
+    new=/etc/kubernetes/pki/apiserver.new
+    [ ! -e "$new/apiserver.crt" ] || [ -e "$new/apiserver.key" ] || echo "exchange interrupted"
 fi
 # The certificate authorities of this node, with new ones that are about to replace them, and how far that is.
 # One line has the base64 of DER.

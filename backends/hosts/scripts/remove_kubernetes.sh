@@ -1,4 +1,4 @@
-# Removes Kubernetes from a machine. Part of other scripts; after pod_network.sh.
+# Removes Kubernetes from a machine. Part of other scripts; after pod_network.sh and other_cluster.sh.
 
 # Removes the rules and chains of kube-proxy, which kubeadm leaves behind.
 remove_kube_proxy_rules() {
@@ -17,11 +17,8 @@ remove_kube_proxy_rules() {
     done
 }
 
-remove_kubernetes() {
-    if systemd; then
-        systemctl disable --quiet --now kubelet.service 2>/dev/null || true
-        systemctl disable --quiet --now quorate-pods.service 2>/dev/null || true
-    fi
+# Removes what kubeadm and the pods have left.
+reset_node() {
     # Without these files kubeadm contacts no API server, which may not exist any more. etcd's members
     # are removed by other calls.
     rm -f /etc/kubernetes/admin.conf /etc/kubernetes/super-admin.conf
@@ -35,6 +32,18 @@ remove_kubernetes() {
         rmdir /var/log/kubernetes 2>/dev/null || true
     fi
     remove_kube_proxy_rules
+}
+
+remove_kubernetes() {
+    if systemd; then
+        systemctl disable --quiet --now kubelet.service 2>/dev/null || true
+        systemctl disable --quiet --now quorate-pods.service 2>/dev/null || true
+    fi
+    # An earlier release may have prepared a node of another cluster, which kubeadm then refused. The
+    # kubelet's folder and the rules of kube-proxy belong to that cluster.
+    if [ -e /etc/kubernetes/kubelet.conf ] || [ -z "$(kubernetes_sign)" ]; then
+        reset_node
+    fi
     [ ! -e "$var/pods" ] || remove_pod_routes
 
     for link in /usr/local/bin/*; do

@@ -36,9 +36,12 @@ pub(crate) fn parse_certificates(probe: &str, now: SystemTime) -> Option<Certifi
     };
     let all = facts("certificate ").take(MAX_CERTIFICATES);
     let report = all.filter_map(certificate).reduce(CertificateReport::and)?;
-    // An interrupted renewal has to be completed, because processes still use the old certificates.
-    let interrupted = probe.lines().any(|line| line == "renewal interrupted");
-    let age = if interrupted {
+    let says = |fact: &str| probe.lines().any(|line| line == fact);
+    let age = if says("exchange interrupted") {
+        // The API server does not start with a key that belongs to another certificate.
+        CertificateAge::Expired
+    } else if says("renewal interrupted") {
+        // Processes still use the old certificates.
         report.age.max(CertificateAge::Due)
     } else {
         report.age

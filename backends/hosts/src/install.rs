@@ -4,8 +4,9 @@ use crate::kubernetes;
 use crate::machine::RemoteMachine;
 use crate::scripts::{
     ACCESS, EGRESS, FAILOVER_LIB, HAPROXY_LIB, INSTALL_HAPROXY, MARK_PREPARED, MESH_DOWN, MESH_UP,
-    OTHER_FIREWALLS, PACKAGES, PODS, PREPARE_MACHINE, REMOVE_FAILOVER, REMOVE_HAPROXY,
-    REMOVE_KUBERNETES, REMOVE_LINKS, REMOVE_PEER, REMOVE_STANDBY, RESET, SET_LINKS, STANDBY_LIB,
+    OTHER_CLUSTER, OTHER_FIREWALLS, PACKAGES, PODS, PREPARE_MACHINE, REMOVE_FAILOVER,
+    REMOVE_HAPROXY, REMOVE_KUBERNETES, REMOVE_LINKS, REMOVE_PEER, REMOVE_STANDBY, RESET, SET_LINKS,
+    STANDBY_LIB,
 };
 use crate::{
     JobRunner, LIMIT, MachineAdapter, MachineJob, PREPARE_LIMIT, haproxy, links, unsupported_call,
@@ -89,7 +90,13 @@ impl<R: JobRunner> MachineAdapter<R> {
             unreachable!("only the spec of a machine is prepared");
         };
         if kubernetes.is_empty() {
-            let parts = [PACKAGES, EGRESS, PREPARE_MACHINE, MARK_PREPARED];
+            let parts = [
+                PACKAGES,
+                EGRESS,
+                OTHER_CLUSTER,
+                PREPARE_MACHINE,
+                MARK_PREPARED,
+            ];
             let job = MachineJob::changing("prepare the machine", &parts, PREPARE_LIMIT)
                 .with("Q_PRINT", format!("{fingerprint:016x}"));
             return at
@@ -120,6 +127,7 @@ impl<R: JobRunner> MachineAdapter<R> {
                     STANDBY_LIB,
                     HAPROXY_LIB,
                     PODS,
+                    OTHER_CLUSTER,
                     REMOVE_KUBERNETES,
                     RESET,
                 ];

@@ -6,8 +6,8 @@ use crate::containerd::ContainerdVersions;
 use crate::install::with_egress;
 use crate::machine::RemoteMachine;
 use crate::scripts::{
-    EGRESS, ISCSI, KUBERNETES, MARK_PREPARED, PACKAGES, PODS, PREPARE_MACHINE, RBD, RELEASE,
-    RUNTIME,
+    EGRESS, ISCSI, KUBERNETES, MARK_PREPARED, OTHER_CLUSTER, PACKAGES, PODS, PREPARE_MACHINE, RBD,
+    RELEASE, RUNTIME,
 };
 use crate::{JobRunner, MachineJob, PREPARE_LIMIT, job, packages, upload};
 use quorate_engine::manifest::{Egress, PackageArchive, PackageRepository, Packages};
@@ -145,6 +145,7 @@ pub(crate) async fn prepare<R: JobRunner>(
     let mut parts = vec![
         PACKAGES,
         EGRESS,
+        OTHER_CLUSTER,
         PREPARE_MACHINE,
         RELEASE,
         RUNTIME,

@@ -7,7 +7,8 @@ use crate::agents::MESH_AGENT;
 use crate::filter::{client_ports, filter_rules, inside_interfaces};
 use crate::machine::RemoteMachine;
 use crate::scripts::{
-    ACCESS, CONFIRM_ACCESS, INSTALL_PEER, MESH_DOWN, MESH_UP, OTHER_FIREWALLS, SET_ACCESS,
+    ACCESS, CONFIRM_ACCESS, INSTALL_PEER, MESH_DOWN, MESH_UP, OTHER_CLUSTER, OTHER_FIREWALLS,
+    SET_ACCESS,
 };
 use crate::{JobRunner, LIMIT, MachineAdapter, MachineJob, job};
 use quorate_engine::manifest::CniName;
@@ -39,6 +40,7 @@ fn peer_job(
         ACCESS,
         SET_ACCESS,
         OTHER_FIREWALLS,
+        OTHER_CLUSTER,
         INSTALL_PEER,
     ];
     let keys = access.keys.iter().flatten().map(|key| format!("{key}\n"));

@@ -2,6 +2,7 @@
 
 pub(crate) const PACKAGES: &str = include_str!("../scripts/packages.sh");
 pub(crate) const EGRESS: &str = include_str!("../scripts/egress.sh");
+pub(crate) const OTHER_CLUSTER: &str = include_str!("../scripts/other_cluster.sh");
 pub(crate) const OTHER_FIREWALLS: &str = include_str!("../scripts/other_firewalls.sh");
 pub(crate) const PREPARE_MACHINE: &str = include_str!("../scripts/prepare.sh");
 pub(crate) const RELEASE: &str = include_str!("../scripts/kubernetes_release.sh");

@@ -81,7 +81,7 @@ pub enum CertificateAge {
     Fresh,
     /// Less than a third: it is time to renew it.
     Due,
-    /// Nothing: it is no longer accepted.
+    /// Nothing: it is no longer accepted, or its key has been replaced.
     Expired,
 }
 

@@ -74,6 +74,13 @@ impl SimNode {
         self.files().exists(paths::RENEWING)
     }
 
+    /// Whether its API server has a new key, and still its old certificate.
+    #[must_use]
+    pub fn is_exchanging_certificate(&self) -> bool {
+        let has = |name| (self.files()).exists(&format!("{}/{name}", paths::NEW_CERTIFICATE));
+        has("apiserver.crt") && !has("apiserver.key")
+    }
+
     /// Whether it asks for a reboot.
     #[must_use]
     pub fn asks_for_reboot(&self) -> bool {

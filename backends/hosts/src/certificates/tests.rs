@@ -61,6 +61,10 @@ fn interrupted_renewal_is_due_again() {
     let interrupted = probe() + "renewal interrupted\n";
     let report = parsed(&interrupted, FEBRUARY).unwrap();
     assert_eq!(report.age, CertificateAge::Due);
+
+    let unusable = probe() + "exchange interrupted\n";
+    let report = parsed(&unusable, FEBRUARY).unwrap();
+    assert_eq!(report.age, CertificateAge::Expired);
 }
 
 #[test]

@@ -33,13 +33,16 @@ pub(crate) struct TestMachine {
 }
 
 /// Prepares the mounts of a machine before its sshd starts: private copies of this computer's
-/// folders.
+/// folders, without a Kubernetes cluster that it may have.
 const SURROUNDINGS: &str = "\
     mount -t tmpfs qhosts \"$1\"
     for folder in etc opt root var/lib usr/local; do
         mkdir -p \"$1/$folder\" \"$1/scratch/$folder\"
         mount -t overlay -o \"lowerdir=/$folder,upperdir=$1/$folder,workdir=$1/scratch/$folder\" \
             qhosts \"/$folder\"
+    done
+    for folder in /etc/kubernetes /var/lib/rancher /var/lib/k0s; do
+        [ ! -d $folder ] || mount -t tmpfs qhosts $folder
     done
     mount -t tmpfs qhosts /run
     mkdir -p /run/sshd /run/wireguard

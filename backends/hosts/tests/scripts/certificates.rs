@@ -69,6 +69,12 @@ fn probe_script_prints_certificates_without_keys() {
 
     fs::write(folder.path().join("var/renewing"), "").unwrap();
     assert!(output().contains("\nrenewal interrupted\n"));
+    let new = folder.path().join("kubernetes/pki/apiserver.new");
+    fs::create_dir(&new).unwrap();
+    for (name, is_half_done) in [("apiserver.crt", true), ("apiserver.key", false)] {
+        fs::write(new.join(name), "").unwrap();
+        assert_eq!(output().contains("exchange interrupted"), is_half_done);
+    }
     fs::write(folder.path().join("var/new-authorities"), "trusted\n").unwrap();
     let next = folder.path().join("kubernetes/pki/next");
     fs::create_dir(&next).unwrap();

@@ -7,6 +7,7 @@ mod haproxy;
 mod iscsi;
 mod maintenance;
 mod marks;
+mod other_cluster;
 mod outdated_peer;
 mod packages;
 mod rbd;

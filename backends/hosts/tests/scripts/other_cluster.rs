@@ -1,0 +1,134 @@
+//! `scripts/other_cluster.sh`, and the scripts that use it, on machines with and without another cluster.
+
+use std::fs;
+use std::process::{Command, Output};
+use tempfile::TempDir;
+
+const LIBRARIES: &str = concat!(
+    include_str!("../../scripts/common.sh"),
+    include_str!("../../scripts/other_cluster.sh"),
+    // Nothing of this machine's own.
+    "
+    systemd() { true; }
+    has() { false; }
+    systemctl() { for word; do grep -sxF -e \"$word\" units || true; done; }
+    ss() { cat sockets; }
+    kubeadm() { : >kubeadm-has-run; }
+    Q_OWNER=shop
+    ",
+);
+
+const PREPARE: &str = include_str!("../../scripts/prepare.sh");
+const INSTALL_PEER: &str = include_str!("../../scripts/install_peer.sh");
+const RESET: &str = include_str!("../../scripts/reset.sh");
+const REMOVE_KUBERNETES: &str = include_str!("../../scripts/remove_kubernetes.sh");
+
+/// A path and its content.
+type File = (&'static str, &'static str);
+
+const K3S: File = ("var/lib/rancher/k3s/agent/kubelet.kubeconfig", "");
+const KUBEADM: File = ("etc/kubernetes/kubelet.conf", "");
+const OWNER: File = ("etc/quorate/owner", "shop\n");
+const LISTENER: File = (
+    "proc/net/tcp6",
+    "   0: 00000000000000000000000000000000:280A 00000000000000000000000000000000:0000 0A 0",
+);
+
+/// A folder that stands for a machine with these files.
+fn machine(files: &[File]) -> TempDir {
+    let folder = tempfile::tempdir().expect("a folder");
+    for (name, text) in files {
+        let path = folder.path().join(name);
+        fs::create_dir_all(path.parent().expect("it is in the folder")).expect("it is ours");
+        fs::write(path, text).expect("it is ours");
+    }
+    folder
+}
+
+/// Runs a script whose paths lead into the folder.
+fn run(machine: &TempDir, script: &str) -> Output {
+    let mut text = format!("{LIBRARIES}\n{script}");
+    for top in ["/etc/", "/opt/", "/proc/", "/run/", "/usr/", "/var/"] {
+        text = text.replace(top, &format!(".{top}"));
+    }
+    let mut shell = Command::new("sh");
+    let output = shell.args(["-c", &text]).current_dir(machine).output();
+    output.expect("there is a shell")
+}
+
+/// Runs a script until it has taken the lock, which is its first change. Returns its refusal, if any.
+fn refusal(machine: &TempDir, arguments: &str, script: &str) -> Option<String> {
+    let (checks, _) = script.split_once("\nlock\n").expect("it takes the lock");
+    let output = run(machine, &format!("{arguments}\n{checks}\nlock"));
+    assert!(matches!(output.status.code(), Some(0 | 73)), "{output:?}");
+    let said = String::from_utf8_lossy(&output.stderr).into_owned();
+    (!output.status.success()).then_some(said)
+}
+
+fn refusal_of_node(machine: &TempDir) -> Option<String> {
+    refusal(machine, "Q_KUBERNETES=1.35.2", PREPARE)
+}
+
+#[test]
+fn server_of_another_cluster_is_refused_and_neither_prepared_nor_reset() {
+    let sockets = ("sockets", "LISTEN *:10250 users:((\"kubelite\",pid=7))");
+    let cases: [(&[File], &str); 8] = [
+        (&[K3S], "k3s has created"),
+        (&[("var/lib/rancher/rke2/agent/a", "")], "RKE2 has created"),
+        (&[("var/lib/k0s/bin/kubelet", "")], "k0s has created"),
+        (&[KUBEADM], "kubeadm has created"),
+        (&[("units", "k3s-agent.service")], "unit k3s-agent.service"),
+        (&[("units", "k0sworker.service")], "unit k0sworker.service"),
+        (&[LISTENER], "a process listens"),
+        (&[LISTENER, sockets], "kubelite listens"),
+    ];
+    for (files, sign) in cases {
+        let server = machine(files);
+        let said = refusal_of_node(&server).expect(sign);
+        assert!(said.contains(sign), "{said}");
+        // Without its libraries, the script fails if it begins to remove anything.
+        let reset = run(&server, RESET);
+        assert!(reset.status.success(), "{reset:?}");
+        assert!(!server.path().join("var/lib/quorate").exists(), "{sign}");
+    }
+}
+
+#[test]
+fn unused_machines_and_nodes_of_quorate_are_not_refused() {
+    // A connection to a kubelet, one that has ended, and a listener on another port.
+    let sockets = "   0: 0100007F:9C40 0200007F:280A 01 0\n   \
+                   1: 0100007F:280A 0200007F:9C40 06 0\n   \
+                   2: 00000000:0016 00000000:0000 0A 0\n";
+    let unused = [("proc/net/tcp", sockets), ("units", "kubelet.service")];
+    assert_eq!(refusal_of_node(&machine(&unused)), None);
+    let mark = ("var/lib/quorate/kubernetes", "1.35.2 5e1f\n");
+    let node = machine(&[OWNER, mark, KUBEADM, LISTENER, K3S]);
+    assert_eq!(refusal_of_node(&node), None);
+    assert_eq!(refusal(&node, "Q_RULES=drop", INSTALL_PEER), None);
+}
+
+#[test]
+fn machine_that_is_no_node_is_refused_only_as_a_new_peer_with_a_filter() {
+    let server = machine(&[OWNER, K3S]);
+    assert_eq!(refusal(&server, "", PREPARE), None);
+    assert_eq!(refusal(&server, "Q_RULES=", INSTALL_PEER), None);
+    let said = refusal(&server, "Q_RULES=drop", INSTALL_PEER).expect("a refusal");
+    assert!(said.contains("k3s has created"), "{said}");
+    let peer = machine(&[OWNER, K3S, ("var/lib/quorate/mesh/peer", "")]);
+    assert_eq!(refusal(&peer, "Q_RULES=drop", INSTALL_PEER), None);
+}
+
+#[test]
+fn reset_runs_kubeadm_unless_only_another_cluster_has_used_the_machine() {
+    let prepared = [OWNER, ("etc/kubernetes/a", ""), ("var/lib/quorate/a", "")];
+    let cases: [(&[File], bool); 3] = [(&[], true), (&[KUBEADM, K3S], true), (&[K3S], false)];
+    for (files, resets) in cases {
+        let server = machine(&[&prepared[..], files].concat());
+        let kubeadm = server.path().join("usr/local/bin/kubeadm");
+        quorate_testing::write_program(&kubeadm, "#!/bin/sh");
+        let output = run(&server, &format!("{REMOVE_KUBERNETES}\nremove_kubernetes"));
+        assert!(output.status.success(), "{output:?}");
+        let has_run = server.path().join("kubeadm-has-run").exists();
+        assert_eq!(has_run, resets, "{files:?}");
+    }
+}
