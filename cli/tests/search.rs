@@ -127,3 +127,53 @@ fn run_of_a_search_can_be_replayed() {
     let scenario = quorate(folder.path(), &["chaos", "crashes.yaml", "--swarm", "2"]);
     assert_eq!(scenario.status.code(), Some(3), "{scenario:?}");
 }
+
+#[test]
+fn runs_with_a_moving_database_that_once_failed_pass() {
+    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../ci/moving-database");
+    for (seed, what) in [
+        (
+            "5000000252.4022.4025",
+            "a provider is left while its API fails",
+        ),
+        (
+            "5000002963.47395.47407",
+            "a successor stops before it is prepared",
+        ),
+        (
+            "5000003023.48356.48361.48364",
+            "a worker without a Node is desired again",
+        ),
+        (
+            "3000005323.85156.85160",
+            "a control plane node returns during its repair",
+        ),
+        (
+            "4000001750.27986.27992",
+            "a reboot between a new key and its certificate",
+        ),
+        (
+            "3000001627.26022",
+            "a machine is destroyed before its Node gets labels",
+        ),
+        (
+            "5000004463.71393.71400",
+            "a replica is scheduled to a destroyed node",
+        ),
+        (
+            "3000002012.32177.32183.32190",
+            "a volume is restored while pods are pending",
+        ),
+        (
+            "5000004956.79283",
+            "successors are cut off before their join ends",
+        ),
+        (
+            "5000001956.31286.31287.31289.31294",
+            "a volume is restored while its pod's machine is off",
+        ),
+    ] {
+        let output = quorate(&folder, &["replay", "cluster.yaml", "--swarm", seed]);
+        assert_eq!(output.status.code(), Some(0), "{what}: {}", out(&output));
+    }
+}

@@ -55,6 +55,13 @@ pub struct MachineAddresses {
 }
 
 impl MeshPeer {
+    /// The name of the provider at which its machine was created.
+    #[must_use]
+    pub fn provider(&self) -> &str {
+        let parts = self.underlay.split_once('/');
+        parts.map_or(&self.underlay, |(provider, _)| provider)
+    }
+
     /// The peer of this spec. None if the spec is not a [`ResourceSpec::Peer`].
     #[must_use]
     pub fn new(

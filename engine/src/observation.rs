@@ -10,7 +10,8 @@ mod new_taints;
 pub(crate) use new_taints::NewTaints;
 
 use crate::call::{
-    ApiError, CertificateReport, ClusterView, MachineReport, MachineState, ProviderResource,
+    ApiError, CertificateReport, ClusterView, ErrorClass, MachineReport, MachineState,
+    ProviderResource,
 };
 use crate::mesh::PeerTable;
 use crate::resource::{Kind, ResourceId};
@@ -39,7 +40,7 @@ pub struct Observation {
 pub struct History {
     /// Machines that were prepared. If one does not answer, it is not just new.
     pub prepared: BTreeSet<ResourceId>,
-    /// Machines that have not answered for too long.
+    /// Machines that have shown no sign of life for too long.
     pub lost: BTreeSet<ResourceId>,
     /// Machines that have not answered for half of that time, and what was done about them.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
@@ -174,6 +175,28 @@ impl Observation {
     #[must_use]
     pub fn answers(&self, machine: &ResourceId) -> bool {
         matches!(self.machines.get(machine), Some(Ok(_)))
+    }
+
+    /// Why Quorate cannot log in to a machine, if the cause is not the machine's silence: the login is refused, the host
+    /// key has changed, or ssh fails on this computer.
+    #[must_use]
+    pub fn login_error(&self, machine: &ResourceId) -> Option<&ApiError> {
+        let error = self.machines.get(machine)?.as_ref().err();
+        error.filter(|it| matches!(it.class, ErrorClass::Auth | ErrorClass::Invalid))
+    }
+
+    /// The machines on which the cluster reports a ready node or a healthy etcd member.
+    #[must_use]
+    pub fn working_machines(&self) -> BTreeSet<&ResourceId> {
+        let Some(cluster) = self.cluster() else {
+            return BTreeSet::new();
+        };
+        let ready = cluster.nodes.iter().filter(|node| node.ready);
+        let healthy = cluster.members.iter().filter(|member| member.healthy);
+        ready
+            .map(|node| &node.machine)
+            .chain(healthy.map(|member| &member.machine))
+            .collect()
     }
 
     /// Whether a machine does not answer, and its provider shows that it does not run. Kubernetes goes on

@@ -7,10 +7,10 @@ use super::surge::surge;
 use crate::call::{MachineState, ProviderResource};
 use crate::graph::Desired;
 use crate::manifest::{Manifest, Role};
-use crate::observation::Observation;
+use crate::observation::{Observation, ProviderView};
 use crate::quorum::{FailureTolerance, Policy};
 use crate::resource::{Kind, ResourceId};
-use crate::topology::{MeshFull, Topology, TopologyInputs};
+use crate::topology::{MeshFull, Node, Topology, TopologyInputs};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
@@ -41,10 +41,10 @@ impl ResolvedCluster {
     ) -> Result<Desired, MeshFull> {
         let usable = observed.usable_machines().map(|machine| machine.id.clone());
         inputs.existing.extend(usable);
-        inputs.surge = surge(manifest, &inputs, observed);
         inputs.networks = observed.networks();
         inputs.gone = gone_machines(observed);
         loop {
+            inputs.surge = surge(manifest, &inputs, observed);
             let desired = self.resolve(manifest, &inputs)?;
             let outdated = outdated_machines(&desired, observed);
             if outdated.iter().all(|id| inputs.retired.contains(id)) {
@@ -107,7 +107,19 @@ fn outdated_machines(desired: &Desired, observed: &Observation) -> Vec<ResourceI
         !listed.any(|it| it.1.id == machine.id && at_provider(&it) == Some(true))
     });
     let machines = may_run(observed).filter(differs).chain(moved);
-    machines.map(|machine| machine.id.clone()).collect()
+    let nodes = desired.topology.nodes.iter();
+    let unlisted = nodes.filter(|node| is_at_silent_provider(node, observed));
+    let ids = machines.map(|machine| &machine.id);
+    ids.chain(unlisted.map(|node| &node.id)).cloned().collect()
+}
+
+/// Whether a machine of this name was created at another provider, whose API does not answer. It is not lost, and
+/// its successor must not be taken for a surplus machine.
+fn is_at_silent_provider(node: &Node, observed: &Observation) -> bool {
+    let is_silent = |provider: &str| matches!(observed.providers.get(provider), Some(Err(_)));
+    let peer = observed.history.peers.get(&node.id);
+    peer.is_some_and(|peer| is_silent(peer.provider()))
+        && observed.provider_view(&node.provider, &node.id) == Some(ProviderView::Absent)
 }
 
 /// The policy for the quorum guard. The desired number of control planes is a lower limit, unless

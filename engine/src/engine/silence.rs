@@ -10,6 +10,7 @@ use crate::observation::{Observation, Revival};
 use crate::plan::Plan;
 use crate::resource::ResourceId;
 use crate::time::{Span, Time};
+use std::cell::LazyCell;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// How long a refusal to start a machine is believed. Then somebody may have granted the permission.
@@ -21,7 +22,10 @@ pub(super) struct SilentMachines(BTreeMap<ResourceId, Silence>);
 
 #[derive(Debug, Clone)]
 struct Silence {
+    /// The first observation without any sign of life.
     since: Time,
+    /// The last observation had one.
+    was_alive: bool,
     /// Until then it may be booting.
     boots_until: Time,
     /// A restart was tried.
@@ -34,6 +38,7 @@ impl Silence {
     fn begins(now: Time) -> Self {
         Self {
             since: now,
+            was_alive: false,
             boots_until: now,
             restarted: false,
             refused_start: None,
@@ -42,7 +47,8 @@ impl Silence {
 }
 
 impl SilentMachines {
-    /// Notes which of the prepared machines are silent in an observation.
+    /// Notes which of the prepared machines are silent in an observation. Any other sign of life starts the patience
+    /// again.
     pub(super) fn observe(
         &mut self,
         now: Time,
@@ -51,8 +57,13 @@ impl SilentMachines {
     ) {
         let silent = |id: &ResourceId| prepared.contains(id) && !observed.answers(id);
         self.0.retain(|id, _| silent(id));
+        let working = LazyCell::new(|| observed.working_machines());
         for id in prepared.iter().filter(|id| silent(id)) {
-            self.0.entry(id.clone()).or_insert(Silence::begins(now));
+            let silence = self.0.entry(id.clone()).or_insert(Silence::begins(now));
+            let is_alive = working.contains(id) || observed.login_error(id).is_some();
+            if std::mem::replace(&mut silence.was_alive, is_alive) || is_alive {
+                (silence.since, silence.restarted) = (now, false);
+            }
         }
     }
 
@@ -133,5 +144,39 @@ impl SilentMachines {
     pub(super) fn any_boots(&self, now: Time) -> bool {
         let mut machines = self.0.values();
         machines.any(|silence| now < silence.boots_until && !silence.restarted)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::graph::Desired;
+    use crate::topology::{Topology, TopologyInputs, tests::manifest};
+    use std::sync::Arc;
+
+    #[test]
+    fn patience_of_a_node_without_ssh_begins_when_it_is_no_longer_ready() {
+        let pools = [
+            ("cp", "a", 1, &["control-plane"][..]),
+            ("w", "a", 1, &["worker"]),
+        ];
+        let topology = Topology::resolve(&manifest(&pools), &TopologyInputs::default()).unwrap();
+        let mut observed = Observation::as_desired(&Desired::of(Arc::new(topology)));
+        let (prepared, worker) = (
+            observed.history.prepared.clone(),
+            ResourceId::new("shop/w/1"),
+        );
+        observed.machines.remove(&worker);
+        let (mut silent, patience) = (SilentMachines::default(), Span::from_secs(600));
+        let at = |seconds| Time::ZERO + Span::from_secs(seconds);
+        silent.observe(at(0), &prepared, &observed);
+        silent.observe(at(3_600), &prepared, &observed);
+        for node in &mut observed.cluster.as_mut().unwrap().as_mut().unwrap().nodes {
+            node.ready = node.machine != worker;
+        }
+        silent.observe(at(3_630), &prepared, &observed);
+        assert_eq!(silent.revivals(at(3_630), patience), BTreeMap::new());
+        assert_eq!(silent.lost(at(4_229), patience), BTreeSet::new());
+        assert_eq!(silent.lost(at(4_230), patience), [worker].into());
     }
 }

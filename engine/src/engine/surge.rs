@@ -36,14 +36,15 @@ pub(super) fn surge(
             // The upgrade is refused, or the cluster does not answer: keep the surge nodes that
             // exist, and add none.
             None => {
-                let there = inputs.existing.iter().filter(|id| of_pool(id)).count() as u32;
+                let kept = inputs.existing.difference(&inputs.retired);
+                let there = kept.filter(|id| of_pool(id)).count() as u32;
                 there.saturating_sub(inputs.size_of(pool)).min(most)
             }
         }
     };
     let pools = manifest.spec.node_pools.iter().filter(|pool| {
         let only_works = pool.roles == [Role::Worker];
-        most > 0 && only_works && pool.hosts.is_empty()
+        most > 0 && only_works && pool.hosts.is_empty() && pool.count != Some(0)
     });
     let extra = pools.map(|pool| (pool.name.clone(), extra(pool)));
     extra.filter(|(_, nodes)| *nodes > 0).collect()

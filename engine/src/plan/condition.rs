@@ -169,10 +169,14 @@ fn condition(
                 (MachineState::Building, _) => {
                     MachineCondition::Held(format!("{} is starting or changing it", node.provider))
                 }
-                (MachineState::Running, Some(outage)) => MachineCondition::Held(outage.clone()),
-                (MachineState::Running, None) => {
-                    unreachable_machine(node, (observed, index), is_spot)
-                }
+                (MachineState::Running, outage) => match (observed.login_error(&node.id), outage) {
+                    (Some(error), _) => MachineCondition::Held(format!(
+                        "Quorate cannot log in, so the machine is neither restarted nor replaced: {}",
+                        error.detail
+                    )),
+                    (None, Some(outage)) => MachineCondition::Held(outage.clone()),
+                    (None, None) => unreachable_machine(node, (observed, index), is_spot),
+                },
             }
         }
     }

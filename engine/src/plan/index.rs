@@ -31,11 +31,7 @@ impl<'a> ObservationIndex<'a> {
     pub(super) fn of(observed: &'a Observation) -> Self {
         let providers = observed.providers.iter();
         let providers = providers.map(|(name, list)| (name.as_str(), listed(list)));
-        let (nodes, members) = observed.cluster().map_or((&[][..], &[][..]), |cluster| {
-            (&cluster.nodes, &cluster.members)
-        });
-        let ready = nodes.iter().filter(|node| node.ready);
-        let healthy = members.iter().filter(|member| member.healthy);
+        let nodes = observed.cluster().map_or(&[][..], |it| &it.nodes);
         Self {
             providers: providers.collect(),
             // In reverse, so that the first of two entries for one machine counts.
@@ -44,10 +40,7 @@ impl<'a> ObservationIndex<'a> {
                 .rev()
                 .map(|node| (&node.machine, node))
                 .collect(),
-            working: ready
-                .map(|node| &node.machine)
-                .chain(healthy.map(|member| &member.machine))
-                .collect(),
+            working: observed.working_machines(),
             hosts: HostAddresses::of(&observed.history),
         }
     }

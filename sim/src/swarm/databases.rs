@@ -25,8 +25,7 @@ pub(super) fn with_local_database(manifest: &Manifest, world: u64) -> Manifest {
     {
         workload.data = None;
     }
-    let pools = spec.node_pools.iter().filter(|pool| pool.takes_pods());
-    let workers: u64 = pools.map(|pool| pool.node_range().0).sum();
+    let workers = storage::fewest_workers(manifest);
     if !spec.workloads.iter().any(can_move_replicas) {
         let lag = ["0s", "2s"][rng.below(2) as usize];
         let database = json!({

@@ -63,11 +63,17 @@ pub(super) fn has_room_for_copies(manifest: &Manifest) -> bool {
         && with(&NodePool::takes_pods).len() >= monitors
 }
 
+/// The number of nodes that take pods, with autoscaled pools at their minimum.
+pub(super) fn fewest_workers(manifest: &Manifest) -> u64 {
+    let pools = manifest.spec.node_pools.iter();
+    let pools = pools.filter(|pool| pool.takes_pods());
+    pools.map(|pool| pool.node_range().0).sum()
+}
+
 /// Whether there is a worker for each replica of a database on local volumes. A node with two of them cannot be drained.
 pub(super) fn keeps_replicas_apart(manifest: &Manifest) -> bool {
     let cluster = &manifest.spec;
-    let pools = cluster.node_pools.iter().filter(|pool| pool.takes_pods());
-    let workers: u64 = pools.map(|pool| pool.node_range().0).sum();
+    let workers = fewest_workers(manifest);
     let mut databases = cluster.workloads.iter().filter(|it| it.is_database());
     cluster.storage.is_some() || databases.all(|it| u64::from(it.replicas) <= workers)
 }

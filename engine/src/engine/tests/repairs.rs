@@ -113,6 +113,27 @@ fn silent_machine_is_restarted_once_and_replaced_if_that_does_not_help() {
 }
 
 #[test]
+fn refused_login_blocks_the_repair_and_the_patience_begins_after_it() {
+    let (manifest, machine) = (manifest(3, &[]), ResourceId::new("shop/w/1"));
+    // It refuses the login for an hour, and then falls silent. The patience is 300 s.
+    for (seconds, expected) in [(3_690, &[][..]), (3_890, &["restart shop/w/1"])] {
+        let mut cluster = TestCluster::built(&manifest);
+        let until = cluster.now + Span::from_secs(3_600);
+        cluster.refusing.insert(machine.clone(), until);
+        cluster.silent.insert(machine.clone());
+        let EngineExit::Incomplete(undone) = cluster.apply(&manifest) else {
+            panic!("the machine is held");
+        };
+        let reason = &undone[0].1.detail;
+        assert!(
+            reason.ends_with("replaced: the login is refused"),
+            "{reason}"
+        );
+        assert_eq!(cluster.keep(&manifest, seconds), expected);
+    }
+}
+
+#[test]
 fn machine_that_was_prepared_without_an_answer_is_known_as_prepared() {
     let manifest = manifest(2, &[]);
     let mut cluster = TestCluster::built(&manifest);

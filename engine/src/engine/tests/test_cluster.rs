@@ -51,6 +51,8 @@ pub(super) struct TestCluster {
     pub(super) unreachable_until: Time,
     /// Hosts that do not answer.
     pub(super) silent: BTreeSet<ResourceId>,
+    /// Hosts that refuse the login until this time, also if they are silent afterwards.
+    pub(super) refusing: BTreeMap<ResourceId, Time>,
     /// Hosts on which no change has an effect.
     pub(super) without_effect: BTreeSet<ResourceId>,
     /// Resources that exist, and are not listed before this time.
@@ -164,6 +166,9 @@ impl TestCluster {
                 Err(ApiError::new(ErrorClass::Auth, "no such token"))
             }
             AdapterId::Provider(_) => self.at_provider(call),
+            AdapterId::Machines if self.refusing.get(&call.target.machine()) > Some(&self.now) => {
+                Err(ApiError::new(ErrorClass::Auth, "the login is refused"))
+            }
             AdapterId::Machines if !self.answers(&call.target.machine()) => {
                 Err(ApiError::new(ErrorClass::Retryable, "no route to host"))
             }

@@ -88,6 +88,10 @@ impl PlanBuilder<'_> {
         let node_deleted = (!node_goes_last)
             .then(|| self.delete_node(&node.id, why))
             .flatten();
+        // A control plane node that returns while it is still a member of etcd does not join again.
+        if let Some((delete, removal)) = node_deleted.zip(before.first().copied()) {
+            self.draft.after(delete, removal);
+        }
         before.extend(node_deleted);
         if is_listed {
             let target = (&node.id, Kind::Machine, node.provider.as_str());
@@ -177,6 +181,10 @@ impl PlanBuilder<'_> {
             return None;
         }
         let (verb, why) = match installed {
+            Some(fingerprint) if fingerprint == wanted && self.lacks_node(resource) => (
+                Verb::Update,
+                "its Node was deleted, so it joins again".to_owned(),
+            ),
             Some(fingerprint) if fingerprint == wanted => {
                 let why = "it was left drained, and takes pods again";
                 self.is_left_drained(id)
@@ -199,6 +207,16 @@ impl PlanBuilder<'_> {
             self.after_host(step, id);
         }
         Some(step)
+    }
+
+    /// Whether this is the kubelet of a worker that the cluster does not know: its removal was interrupted and taken
+    /// back, or somebody has deleted its Node. A running kubelet does not register again.
+    fn lacks_node(&self, resource: &Resource) -> bool {
+        let machine = resource.id.machine();
+        resource.spec.kind() == Kind::Worker
+            && self.cluster().is_some_and(|view| !view.nodes.is_empty())
+            && self.index.node(&machine).is_none()
+            && self.desired.get(&machine.child("control-plane")).is_none()
     }
 
     /// The fingerprint of what is installed on a machine. A machine that has to be prepared has

@@ -66,21 +66,21 @@ impl PlanBuilder<'_> {
     }
 
     fn arrives(&self, machine: &ResourceId, task: Kind) -> bool {
+        let history = &self.observed.history;
+        // A join that was interrupted may have left a Node that takes no pods.
+        let is_made = |part| history.created.contains(&machine.child(part));
+        let is_half_joined = || task == Kind::Worker && is_made("host") && !is_made("worker");
         match self.condition(machine) {
             MachineCondition::Missing | MachineCondition::Unprepared => true,
             MachineCondition::Fine => self.observed.installed(machine, task).is_none(),
             MachineCondition::Stopped | MachineCondition::Silent | MachineCondition::Held(_) => {
-                // A join that was interrupted may have left a Node that was never ready.
-                let is_made = |part| self.observed.history.created.contains(&machine.child(part));
-                let is_half_joined = is_made("host") && !is_made("worker");
-                let node = self.index.node(machine);
                 let has_not_joined = task == Kind::Worker
                     && self.cluster().is_some()
-                    && node.is_none_or(|it| is_half_joined && !it.ready);
-                has_not_joined || !self.observed.history.prepared.contains(machine)
+                    && (self.index.node(machine).is_none() || is_half_joined());
+                has_not_joined || !history.prepared.contains(machine)
             }
-            // It is created again under its old name, and replaces only itself.
-            MachineCondition::Lost(_) => false,
+            // One that has worked is created again under its old name, and replaces only itself.
+            MachineCondition::Lost(_) => !history.prepared.contains(machine) || is_half_joined(),
         }
     }
 

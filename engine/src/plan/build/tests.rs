@@ -131,6 +131,26 @@ fn old_machine_waits_for_a_pool_of_another_name() {
 }
 
 #[test]
+fn pool_leaves_a_provider_whose_api_does_not_answer_under_new_names() {
+    let control = ("cp", "b", 1, &["control-plane"][..]);
+    let old = small_manifest(&[control, ("w", "a", 1, &["worker"])]);
+    let mut new = Manifest::clone(&old);
+    new.spec.node_pools[1].provider = "b".to_owned();
+    let mut observed = built(&old);
+    let error = ApiError::new(ErrorClass::Retryable, "503");
+    observed.providers.insert("a".to_owned(), Err(error));
+    for is_silent in [false, true] {
+        if is_silent {
+            data::break_machine(&mut observed, "w/1", None);
+        }
+        let titles = titles(&planned(&new, &observed));
+        assert!(titles.contains(&"create shop/w/2".to_owned()), "{titles:?}");
+        let mut of_old = titles.iter().filter(|it| it.contains("/w/1"));
+        assert!(of_old.all(|it| it.ends_with("/links")), "{titles:?}");
+    }
+}
+
+#[test]
 fn old_worker_stays_while_its_successor_is_silent_and_has_never_joined() {
     let pools = |count| {
         small_manifest(&[

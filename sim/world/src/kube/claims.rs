@@ -6,7 +6,7 @@ use super::pod::{PodId, PodPhase};
 use super::workload::WorkloadId;
 use super::{KubeEnv, SimKube};
 use crate::ids::EndpointId;
-use quorate_engine::placement::{Node, NodeSelector, NodeSelectorTerm, Requirement};
+use quorate_engine::placement::{Node, NodeSelector, NodeSelectorTerm, Operator, Requirement};
 
 /// What the volumes of a workload mean for its pods.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
@@ -42,7 +42,10 @@ impl SimKube {
     ) -> impl Iterator<Item = ClaimStatus> {
         let volumes = &self.workloads[usize::from(workload.0)].volumes;
         (0..).zip(volumes).map(move |(slot, volume)| {
-            let claimant = volume.claimed.and_then(|id| self.pods[&id].node);
+            // The pod of a deleted claim gets no new volume while it terminates.
+            let has_claim = !volume.is_restored || volume.node.is_some();
+            let claimant = volume.claimed.filter(|_| has_claim);
+            let claimant = claimant.and_then(|id| self.pods[&id].node);
             let machine = volume.attached.or(claimant);
             let mut containers = self.containers(g, workload);
             ClaimStatus {
@@ -93,9 +96,29 @@ impl SimKube {
         }
     }
 
-    /// A person deletes the claim of a volume on one node, so that its pod can run anywhere. A pod on a machine that
-    /// runs stays, and gets its new volume there.
-    pub fn unbind_volume<G: KubeEnv>(&mut self, g: &mut G, workload: WorkloadId, slot: u32) {
+    /// A person restores a volume from a backup, with a new claim.
+    pub fn restore_volume<G: KubeEnv>(&mut self, g: &mut G, workload: WorkloadId, slot: u32) {
+        let volume = &mut self.workload_mut(workload).volumes[slot as usize];
+        volume.is_restored |= volume.node.is_some();
+        self.unbind_volume(g, workload, slot);
+    }
+
+    /// The provisioner has made no local volume on the node that the scheduler chose. When the pod has left that node,
+    /// the scheduler chooses again.
+    pub fn reschedule_claim<G: KubeEnv>(&mut self, g: &mut G, workload: WorkloadId, slot: u32) {
+        let volume = &self.workloads[usize::from(workload.0)].volumes[slot as usize];
+        if volume.node.is_some()
+            && volume
+                .claimed
+                .is_none_or(|id| self.pods[&id].node.is_none())
+        {
+            self.unbind_volume(g, workload, slot);
+        }
+    }
+
+    /// Deletes the claim of a volume on one node, so that its pod can run anywhere. A pod on a machine that runs stays,
+    /// and gets its new volume there.
+    fn unbind_volume<G: KubeEnv>(&mut self, g: &mut G, workload: WorkloadId, slot: u32) {
         let volume = &self.workloads[usize::from(workload.0)].volumes[slot as usize];
         let is_local = volume.node.is_some();
         if let Some(id) = volume.claimed
@@ -171,12 +194,12 @@ impl SimKube {
 
     /// Gives a pending pod the template with the node affinity of its volume, if that has one.
     pub(super) fn update_template(&mut self, id: PodId) {
-        let required = self.required_node(id).map(str::to_owned);
+        let required = self.node_requirements(id);
         let state = &mut self.workloads[usize::from(self.pods[&id].workload.0)];
-        let on_node = |name: &String| {
+        let with_affinity = |match_fields: &Vec<Requirement>| {
             let mut template = state.spec.template.clone();
             let node_selector_terms = vec![NodeSelectorTerm {
-                match_fields: vec![Requirement::equals("metadata.name", name)],
+                match_fields: match_fields.clone(),
                 ..NodeSelectorTerm::default()
             }];
             template.volume_affinity = vec![NodeSelector {
@@ -184,20 +207,32 @@ impl SimKube {
             }];
             self.scheduler.add_template(template)
         };
-        let local = required.map(|name| {
-            *state
-                .local_templates
-                .entry(name)
-                .or_insert_with_key(on_node)
-        });
-        self.pod_mut(id).template = local.unwrap_or(state.template);
+        let template = match required.is_empty() {
+            true => state.template,
+            false => *(state.local_templates.entry(required)).or_insert_with_key(with_affinity),
+        };
+        self.pod_mut(id).template = template;
     }
 
-    /// The name of the only node on which a pod can run.
-    fn required_node(&self, id: PodId) -> Option<&str> {
-        let (workload, slot) = self.pods[&id].volume()?;
+    /// What a local volume demands of the name of its pod's node. A person restores no volume on a node to which
+    /// another pod of the workload has to return: a pod anti-affinity would keep that one away for ever.
+    fn node_requirements(&self, id: PodId) -> Vec<Requirement> {
+        let Some((workload, slot)) = self.pods[&id].volume() else {
+            return Vec::new();
+        };
         let volumes = &self.workloads[usize::from(workload.0)].volumes;
-        volumes[slot as usize].node.as_deref()
+        let own = &volumes[slot as usize];
+        let is_named = |name: &String| Requirement::equals("metadata.name", name);
+        if own.node.is_some() || !own.is_restored {
+            return own.node.iter().map(is_named).collect();
+        }
+        let has_pod = |pod: PodId| self.pods[&pod].node.is_some() && !self.pods[&pod].terminating;
+        let awaited = volumes.iter().filter(|it| !it.claimed.is_some_and(has_pod));
+        let others = awaited.flat_map(|it| &it.node).map(|name| Requirement {
+            operator: Operator::NotIn,
+            ..is_named(name)
+        });
+        others.collect()
     }
 
     /// Binds a local volume to the node of its pod.
@@ -210,7 +245,8 @@ impl SimKube {
             .map(|node| self.scheduler.node(node.id).name.clone());
         let state = self.workload_mut(workload);
         if state.spec.volumes == VolumeClass::Local {
-            state.volumes[slot as usize].node = name;
+            let volume = &mut state.volumes[slot as usize];
+            (volume.node, volume.is_restored) = (name, false);
         }
     }
 }

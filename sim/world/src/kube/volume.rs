@@ -19,6 +19,8 @@ pub(super) struct PodVolume {
     pub(super) is_blocked: bool,
     /// The name of the node on whose disk it is. Such a volume is never attached.
     pub(super) node: Option<String>,
+    /// It is a local volume that a person has restored from a backup, and no new pod has used yet.
+    pub(super) is_restored: bool,
     /// Counts attachments and new leaders of the controller: timers of earlier ones are void.
     epoch: u32,
     /// Its node does not answer, and another pod waits for the volume.

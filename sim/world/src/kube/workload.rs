@@ -5,7 +5,7 @@ use super::volume::PodVolume;
 use super::{KubeEnv, SimKube, VolumeClass};
 use crate::ids::EndpointId;
 use quorate_engine::manifest::{Manifest, Workload, disruption_budget};
-use quorate_engine::placement::{PodTemplate, TemplateId};
+use quorate_engine::placement::{PodTemplate, Requirement, TemplateId};
 use quorate_engine::scheduling::pod_template;
 use quorate_engine::time::{Span, Time};
 use std::collections::{BTreeMap, BTreeSet};
@@ -79,7 +79,7 @@ pub(super) struct WorkloadState {
     pub(super) spec: WorkloadSpec,
     pub(super) template: TemplateId,
     /// For pods whose volume is on one node, by the name of that node.
-    pub(super) local_templates: BTreeMap<String, TemplateId>,
+    pub(super) local_templates: BTreeMap<Vec<Requirement>, TemplateId>,
     /// None of its pods has had a node yet.
     pub(super) is_new: bool,
     pub(super) counts: WorkloadCounts,

@@ -16,6 +16,12 @@ impl SimStorage {
         set.nodes().next().map(|at| &self.nodes[at].spec.id)
     }
 
+    /// Whether a volume was provisioned. It may have lost its data since.
+    #[must_use]
+    pub fn exists(&self, id: VolumeId) -> bool {
+        self.volumes.contains_key(&id)
+    }
+
     /// Whether a machine could take a new local volume of the same size as this one.
     #[must_use]
     pub fn has_room(&self, like: VolumeId, machine: EndpointId) -> bool {

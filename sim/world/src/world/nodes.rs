@@ -147,9 +147,13 @@ impl SimNodes {
         if has(Kind::EtcdMember) {
             report.certificates = shared.certificates(endpoint);
         }
-        // Processes still use the old certificates.
-        if let Some(found) = report.certificates.as_mut().filter(|_| node.is_renewing()) {
-            found.age = found.age.max(CertificateAge::Due);
+        if let Some(found) = &mut report.certificates {
+            if node.is_exchanging_certificate() {
+                found.age = CertificateAge::Expired;
+            } else if node.is_renewing() {
+                // Processes still use the old certificates.
+                found.age = found.age.max(CertificateAge::Due);
+            }
         }
     }
 }

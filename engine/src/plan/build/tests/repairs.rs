@@ -69,6 +69,27 @@ fn node_is_not_restarted_while_only_the_cluster_could_say_that_it_works() {
 }
 
 #[test]
+fn worker_whose_node_was_deleted_joins_again() {
+    let manifest = workers(2);
+    let mut observed = built(&manifest);
+    let view = observed.cluster.as_mut().unwrap().as_mut().unwrap();
+    view.nodes.retain(|it| it.machine.as_str() != "shop/w/2");
+    let plan = planned(&manifest, &observed);
+    assert_eq!(titles(&plan), ["update shop/w/2/worker"]);
+}
+
+#[test]
+fn node_of_a_lost_control_plane_is_deleted_only_after_its_member() {
+    let manifest = small_manifest(&[("cp", "a", 3, &["control-plane"])]);
+    let mut observed = built(&manifest);
+    lose(&mut observed, "cp/3");
+    observed.cluster.as_mut().unwrap().as_mut().unwrap().members[2].healthy = false;
+    let plan = planned(&manifest, &observed);
+    let removal = "remove-member shop/cp/3/etcd";
+    assert_requires(&plan, "delete shop/cp/3/control-plane", removal);
+}
+
+#[test]
 fn many_silent_machines_are_an_outage_although_another_one_answers() {
     let mut manifest = workers(4);
     let mut observed = built(&manifest);

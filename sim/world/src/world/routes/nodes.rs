@@ -181,6 +181,10 @@ impl SimWorld {
     /// Gives a node these taints, and ends its drain. `is_worker`: the storage may use it.
     pub(super) fn set_node(&mut self, endpoint: EndpointId, taints: Vec<Taint>, is_worker: bool) {
         let machine = self.shared.machine(endpoint).expect("it runs").id.clone();
+        if self.cloud.machine(&machine).is_none() {
+            // A Node outlasts its machine, and nothing runs there with the new labels.
+            return;
+        }
         let is_control_plane = self.view().has_role(&machine, Role::ControlPlane);
         let node = self.view().node_spec(&machine, taints, is_control_plane);
         self.with_kube(|kube, env| kube.add_node(env, endpoint, &node));

@@ -56,9 +56,12 @@ impl SimWorld {
         for note in self.storage.observe(&env, &uses) {
             self.on_storage(note);
         }
-        for VolumeUse { id, .. } in uses {
+        for VolumeUse { id, machine, .. } in uses {
             let (workload, is) = (WorkloadId(id.workload), self.storage.is_writable(id));
             self.with_kube(|kube, env| kube.set_writable(env, workload, id.slot, is));
+            if machine.is_none() && !self.storage.exists(id) {
+                self.with_kube(|kube, env| kube.reschedule_claim(env, workload, id.slot));
+            }
         }
     }
 
@@ -145,7 +148,7 @@ impl SimWorld {
         for id in self.storage.restore() {
             let text = format!("{} is restored from a backup", self.storage.claim(id));
             self.shared.note(TimelineTrack::Fault, text);
-            self.with_kube(|kube, env| kube.unbind_volume(env, WorkloadId(id.workload), id.slot));
+            self.with_kube(|kube, env| kube.restore_volume(env, WorkloadId(id.workload), id.slot));
         }
         self.deliver_outbox();
     }
