@@ -24,6 +24,28 @@ fn check_reports_place_and_fix_of_each_mistake() {
     );
 }
 
+/// The refusal of a renamed pool advises this.
+#[test]
+fn check_accepts_an_empty_pool_beside_the_one_that_replaces_it() {
+    let living = include_str!("../../../scenarios/manifests/three-clouds.yaml");
+    for (name, machine_type, role) in [
+        ("control-htz", "cx33", "control-plane"),
+        ("workers-htz", "cx43", "worker"),
+        ("lb-htz", "cx23", "load-balancer"),
+    ] {
+        let with_old_pool = format!(
+            "  nodePools:\n    - {{ name: {name}, provider: htz, region: fsn1, image: ubuntu-24.04, \
+             machineType: {machine_type}, count: 0, roles: [{role}] }}\n"
+        );
+        let renamed = living.replace(name, "successor");
+        let advised = renamed.replace("  nodePools:\n", &with_old_pool);
+        let output = with_input(&["check", "-"], advised.as_bytes());
+        let said = out(&output);
+        assert_eq!(code(&output), 0, "{said}");
+        assert!(said.contains("warning[pool-empty]"), "{said}");
+    }
+}
+
 #[test]
 fn check_prints_json() {
     let output = with_input(&["check", "--json", "-"], BROKEN.as_bytes());

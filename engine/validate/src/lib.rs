@@ -87,6 +87,7 @@ pub const CODES: &[&str] = &[
     // orchestrator
     "orchestrator-nowhere",
     "standby-pool-unfit",
+    "standby-on-worker",
     "standbys-in-one-place",
     "backup-shares-fate",
     // providers
@@ -293,6 +294,7 @@ pub const CODES: &[&str] = &[
     "needs-in-a-circle",
     "replication-without-replica",
     "operator-unknown",
+    "operator-missing",
     "replication-exceeds-rpo",
     "replication-slower-than-rto",
     "traffic-exceeds-pods",

@@ -51,7 +51,7 @@ fn pools(view: ManifestView<'_>, path: &Path, balancer: &LoadBalancer, found: &m
         );
         found.push(
             Finding::error("load-balancer-empty", &path, message)
-                .fix("give each of its pools at least one node"),
+                .fix("give that pool at least one node, or remove it from this list"),
         );
         return;
     }
@@ -113,16 +113,18 @@ fn targets(view: ManifestView<'_>, path: &Path, role: &LbRole, found: &mut Vec<F
             );
         }
     }
-    if role.target_pools.is_empty() && view.pools_with_role(wanted).next().is_none() {
-        found.push(
-            Finding::error(
-                "role-without-targets",
-                path,
-                format!("`{}` has no backend", role.name),
-            )
-            .fix("add a pool with the role control-plane (for api) or worker (for ingress)"),
-        );
-    }
+    let has_no_nodes = |name: &String| view.pool(name).is_some_and(|pool| pool.count == Some(0));
+    let fix = match role.target_pools.as_slice() {
+        [] if view.pools_with_role(wanted).next().is_none() => {
+            "add a pool with the role control-plane (for api) or worker (for ingress)"
+        }
+        names @ [_, ..] if names.iter().all(has_no_nodes) => {
+            "add a pool that has nodes to `targetPools`"
+        }
+        _ => return,
+    };
+    let message = format!("`{}` has no backend", role.name);
+    found.push(Finding::error("role-without-targets", path, message).fix(fix));
 }
 
 fn backend_check(path: &Path, balancer: &LoadBalancer, found: &mut Vec<Finding>) {

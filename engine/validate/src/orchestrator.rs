@@ -42,6 +42,10 @@ fn standbys(view: ManifestView<'_>, found: &mut Vec<Finding>) {
         let why = match view.pool(name) {
             _ if names[..at].contains(name) => "is named twice",
             Some(pool) if pool.node_range().0 == 0 => "may have no machine",
+            Some(pool) if pool.roles.contains(&Role::Worker) => {
+                found.push(standby_on_worker(&list.index(at), name));
+                continue;
+            }
             _ => continue,
         };
         let finding = Finding::error(
@@ -57,6 +61,16 @@ fn standbys(view: ManifestView<'_>, found: &mut Vec<Finding>) {
         let finding = Finding::warning("standbys-in-one-place", &list, message);
         found.push(finding.fix("name pools at several providers"));
     }
+}
+
+fn standby_on_worker(path: &Path, pool: &str) -> Finding {
+    let message = format!("the standby in `{pool}` runs on a worker node");
+    Finding::warning("standby-on-worker", path, message)
+        .why(
+            "a pod that is privileged or mounts a hostPath volume there can read the credentials of \
+             all providers, the access key of the state's bucket, and the ssh key of all machines",
+        )
+        .fix("name a pool without the role worker, such as one of control planes")
 }
 
 fn backup_path(view: ManifestView<'_>) -> Path {
@@ -101,9 +115,10 @@ pub(crate) mod tests {
             )
         };
         vec![
-            standbys("standbys-in-one-place", &["workers-htz"]),
-            standbys("standby-pool-unfit", &["workers-htz"; 2]).with("standbys-in-one-place"),
-            standbys("unknown-pool", &["workers-htz", "none"]),
+            standbys("standbys-in-one-place", &["control-htz"]),
+            standbys("standby-pool-unfit", &["control-htz"; 2]).with("standbys-in-one-place"),
+            standbys("standby-on-worker", &["control-aws", "workers-htz"]).with_warning(),
+            standbys("unknown-pool", &["control-htz", "none"]),
             case("orchestrator-nowhere", PLACES, json!({"at": []})),
             case(
                 "unknown-provider",

@@ -34,7 +34,7 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
             Finding::error(
                 "no-control-plane",
                 &whole,
-                "no pool has the role control-plane",
+                "no node has the role control-plane",
             )
             .why("without API servers and etcd there is no cluster")
             .fix(
@@ -45,7 +45,7 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
     }
     if view.pools_with_role(Role::Worker).next().is_none() {
         found.push(
-            Finding::warning("no-worker", &whole, "no pool has the role worker")
+            Finding::warning("no-worker", &whole, "no node has the role worker")
                 .why("control planes are tainted, so no workload could run")
                 .fix("add a pool with the role worker"),
         );

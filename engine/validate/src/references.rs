@@ -135,7 +135,7 @@ fn unused(view: ManifestView<'_>, found: &mut Vec<Finding>) {
             .load_balancers
             .iter()
             .any(|b| b.pools.contains(&pool.name));
-        if pool.roles == [Role::LoadBalancer] && !used {
+        if pool.roles == [Role::LoadBalancer] && pool.count != Some(0) && !used {
             let message = format!("no load balancer uses the pool `{}`", pool.name);
             found.push(
                 Finding::warning("unused-load-balancer-pool", &path, message)

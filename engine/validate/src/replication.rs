@@ -25,6 +25,17 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
                 .fix("set replicas to 2 or more, or remove `data.replication`"),
             );
         }
+        if workload.operator.is_none()
+            && (replication.fast_failover || replication.operator_lease.is_some())
+        {
+            let message = format!(
+                "`{name}` has no `operator`, so `fastFailover` and `operatorLease` have no effect"
+            );
+            found.push(
+                Finding::warning("operator-missing", &path, message)
+                    .fix("name the operator's workload in `operator`, or remove these fields"),
+            );
+        }
         let path = path.field("data").field("replication");
         if let Some(rpo) = resilience.rpo
             && replication.lag > rpo
@@ -112,6 +123,11 @@ pub(crate) mod tests {
             ),
             case("operator-unknown", PLACE, replication("0s", "30s"))
                 .and_set("/spec/workloads/1/operator", json!("none")),
+            case(
+                "operator-missing",
+                PLACE,
+                json!({"lag": "0s", "failover": "30s", "fastFailover": true}),
+            ),
             RuleCase::clean(PLACE, replication("200ms", "15m")).and_set(rpo, json!("200ms")),
         ]
     }

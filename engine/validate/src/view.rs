@@ -45,9 +45,10 @@ impl<'a> ManifestView<'a> {
         self.provider(&pool.provider).map(|provider| provider.kind)
     }
 
+    /// The pools with a role, except for those with `count: 0`.
     pub(super) fn pools_with_role(self, role: Role) -> impl Iterator<Item = &'a NodePool> {
         let pools = self.spec.node_pools.iter();
-        pools.filter(move |pool| pool.roles.contains(&role))
+        pools.filter(move |pool| pool.roles.contains(&role) && pool.count != Some(0))
     }
 
     pub(super) fn pools_taking_pods(self) -> impl Iterator<Item = &'a NodePool> {

@@ -29,8 +29,9 @@ pub(super) fn size(path: &Path, pool: &NodePool, found: &mut Vec<Finding>) {
     }
     if pool.count == Some(0) {
         found.push(
-            Finding::error("pool-empty", &path.field("count"), "the pool has no nodes")
-                .fix("write at least 1, or remove the pool"),
+            Finding::warning("pool-empty", &path.field("count"), "the pool has no nodes")
+                .why("Quorate removes any machines that the pool still has")
+                .fix("remove the pool when its machines are gone, or write at least 1"),
         );
     }
     if let Some(bounds) = pool.autoscale {

@@ -14,13 +14,16 @@ pub(crate) fn cases() -> Vec<RuleCase> {
             scaled.clone(),
         ),
         case("pool-empty", "/spec/nodePools/4/count", json!(0))
-            .with("storage-replicas-exceed-domains"),
+            .with("storage-replicas-exceed-domains")
+            .with("preference-without-workers")
+            .with_warning(),
         case(
             "pool-empty",
             "/spec/nodePools/5/autoscale",
             json!({"min": 0, "max": 0}),
         )
-        .with("storage-replicas-exceed-domains"),
+        .with("storage-replicas-exceed-domains")
+        .with_error(),
         case(
             "autoscale-inverted",
             "/spec/nodePools/5/autoscale",
@@ -115,4 +118,19 @@ fn role_cases() -> Vec<RuleCase> {
 #[test]
 fn pool_rules_report_their_codes() {
     assert_codes(cases());
+}
+
+#[test]
+fn pools_without_nodes_are_neither_control_plane_nor_backends() {
+    let no_control_plane = case("no-control-plane", "/spec/nodePools/0/count", json!(0))
+        .and_set("/spec/nodePools/1/count", json!(0))
+        .and_set("/spec/nodePools/2/count", json!(0))
+        .with("role-without-targets");
+    let targets = "/spec/loadBalancers/1/roles/0/targetPools";
+    let no_backend = case("role-without-targets", targets, json!(["workers-htz"]))
+        .and_set("/spec/nodePools/4/count", json!(0))
+        .with("storage-replicas-exceed-domains")
+        .with("preference-without-workers");
+    let cases = [no_control_plane, no_backend].map(|it| it.with("pool-empty").with_error());
+    assert_codes(cases.into());
 }

@@ -41,7 +41,7 @@ pub(super) fn capacity(manifest: &Manifest, pool: &NodePool) -> Resources {
 
 pub(super) fn of_role(manifest: &Manifest, role: Role) -> impl Iterator<Item = (usize, &NodePool)> {
     let pools = manifest.spec.node_pools.iter().enumerate();
-    pools.filter(move |(_, pool)| pool.roles.contains(&role))
+    pools.filter(move |(_, pool)| pool.roles.contains(&role) && pool.count != Some(0))
 }
 
 /// One more node of a role in a region: the pool there grows, or a new pool copies `like`.
