@@ -1,8 +1,9 @@
-//! Two services share a state in a bucket that goes away and comes back. Everything is on loopback.
+//! Services and standbys that share a state in a bucket. Everything is on loopback.
 
 use crate::memory_bucket;
 use crate::simulated_cluster::{SimulatedCluster, manifest, text};
-use quorate_testing::wait_until;
+use quorate_testing::{wait_until, write_program};
+use serde_json::Value;
 use std::fs::{self, File};
 use std::io::{Read as _, Write as _};
 use std::net::TcpStream;
@@ -11,9 +12,18 @@ use std::process::{Child, Command};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-fn command(cluster: &SimulatedCluster, state: &str) -> Command {
-    let mut command = cluster.command(&["run", "shop.yaml", "--listen=127.0.0.1:0"]);
-    command.args(["--agent=key", "--state", state]);
+const RUN: &[&str] = &["run", "shop.yaml", "--listen=127.0.0.1:0", "--agent=key"];
+const STANDBY: &[&str] = &["standby", "--listen=127.0.0.1:0"];
+
+/// Stands in for `ssh`. Every login is refused, so an observation does not wait for machines.
+const LOCKED_SSH: &str = r#"#!/bin/sh
+while [ $# -gt 0 ]; do [ "$1" = -E ] && log=$2; shift; done
+echo 'root@machine: Permission denied (publickey).' >"${log:-/dev/stderr}"
+exit 255"#;
+
+fn command(cluster: &SimulatedCluster, state: &str, args: &[&str]) -> Command {
+    let mut command = cluster.command(args);
+    command.args(["--state", state]);
     command.envs([("AWS_ACCESS_KEY_ID", "a"), ("AWS_SECRET_ACCESS_KEY", "b")]);
     command
 }
@@ -31,9 +41,9 @@ impl Drop for RunningService {
 }
 
 impl RunningService {
-    fn start(cluster: &SimulatedCluster, state: &str, name: &str) -> Self {
+    fn start(cluster: &SimulatedCluster, state: &str, args: &[&str], name: &str) -> Self {
         let log = cluster.dir.path().join(name);
-        let mut command = command(cluster, state);
+        let mut command = command(cluster, state, args);
         let child = command.stderr(File::create(&log).unwrap()).spawn().unwrap();
         Self { child, log }
     }
@@ -48,6 +58,15 @@ impl RunningService {
             assert_eq!(ended, None, "{}", self.printed());
             self.printed().contains(wanted)
         });
+    }
+
+    /// Sends SIGTERM, and returns all that the command has printed.
+    fn stop(mut self) -> String {
+        let id = self.child.id().to_string();
+        let sent = Command::new("kill").args(["-s", "TERM", &id]).status();
+        assert!(sent.unwrap().success());
+        self.child.wait().unwrap();
+        self.printed()
     }
 
     fn get(&self, path: &str) -> String {
@@ -69,11 +88,11 @@ fn services_outlive_their_bucket_and_one_continues() {
     let state = format!("s3://states/shop?endpoint={endpoint}");
     let cluster = SimulatedCluster::new();
     cluster.write(&manifest(1, "cx23"));
-    let mut first = RunningService::start(&cluster, &state, "first.log");
+    let mut first = RunningService::start(&cluster, &state, RUN, "first.log");
     first.wait_for("and waits");
     away.store(false, Ordering::SeqCst);
     first.wait_for("create shop/w/1");
-    let mut second = RunningService::start(&cluster, &state, "second.log");
+    let mut second = RunningService::start(&cluster, &state, RUN, "second.log");
     second.wait_for("takes over after that");
     assert!(second.get("/healthz").starts_with("HTTP/1.0 200"));
     assert!(second.get("/readyz").starts_with("HTTP/1.0 503"));
@@ -97,11 +116,81 @@ fn service_does_not_wait_for_a_bucket_that_does_not_exist() {
     let state = format!("s3://none/shop?endpoint={}", memory_bucket::serve());
     let cluster = SimulatedCluster::new();
     cluster.write(&manifest(1, "cx23"));
-    let refused = command(&cluster, &state).output().unwrap();
+    let refused = command(&cluster, &state, RUN).output().unwrap();
     assert_eq!(refused.status.code(), Some(1), "{}", text(&refused));
     assert!(
         text(&refused).contains("NoSuchBucket"),
         "{}",
         text(&refused)
     );
+}
+
+fn manifest_with_standbys(count: u32) -> String {
+    manifest(count, "cx23") + "  standbys: { pools: [w], home: home }\n"
+}
+
+/// A cluster of two machines with standbys, and its state. The command that created the machines was stopped: the
+/// last value is its log.
+fn stopped_while_building(args: &[&str]) -> (SimulatedCluster, String, String) {
+    let state = format!("s3://states/shop?endpoint={}", memory_bucket::serve());
+    let cluster = SimulatedCluster::new();
+    write_program(&cluster.dir.path().join("bin/ssh"), LOCKED_SSH);
+    fs::create_dir(cluster.dir.path().join("home")).unwrap();
+    cluster.write(&manifest_with_standbys(2));
+    let mut building = RunningService::start(&cluster, &state, args, "building.log");
+    // The plan names these steps, too, so only the state tells that they are done.
+    wait_until("both machines exist", || {
+        let ended = building.child.try_wait().unwrap();
+        assert_eq!(ended, None, "{}", building.printed());
+        let machines = &shown_state(&cluster, &state)["machines"];
+        machines["shop/w/1"].is_object() && machines["shop/w/2"].is_object()
+    });
+    (cluster, state, building.stop())
+}
+
+/// Null while there is no state.
+fn shown_state(cluster: &SimulatedCluster, state: &str) -> Value {
+    let shown = command(cluster, state, &["state", "show", "--json"]).output();
+    serde_json::from_slice(&shown.unwrap().stdout).unwrap_or_default()
+}
+
+/// Starts a standby, and returns it with the `spec` of the manifest that it uses.
+fn working_standby(cluster: &SimulatedCluster, state: &str) -> (RunningService, Value) {
+    let mut standby = RunningService::start(cluster, state, STANDBY, "standby.log");
+    standby.wait_for("keeping shop");
+    let mut task = Value::Null;
+    wait_until("the standby begins a run", || {
+        let shown = shown_state(cluster, state);
+        let last = shown["runs"].as_array().and_then(|runs| runs.last());
+        if let Some(run) = last.filter(|run| run["command"] == "quorate standby") {
+            task = serde_json::from_str(run["task"].as_str().unwrap()).unwrap();
+        }
+        !task.is_null()
+    });
+    (standby, task["manifest"]["spec"].take())
+}
+
+#[test]
+fn standby_ignores_a_manifest_that_was_withdrawn_during_its_notice() {
+    let (cluster, state, _) = stopped_while_building(RUN);
+    cluster.write(&manifest_with_standbys(1));
+    let mut mistaken = RunningService::start(&cluster, &state, RUN, "mistaken.log");
+    mistaken.wait_for("if that is a mistake");
+    mistaken.stop();
+    let (_standby, spec) = working_standby(&cluster, &state);
+    assert_eq!(spec["nodePools"][0]["count"], 2, "{spec}");
+    assert_ne!(spec["paused"], true, "{spec}");
+}
+
+#[test]
+fn stopped_apply_pauses_standbys_and_commands_say_so() {
+    let apply = ["apply", "shop.yaml", "--yes", "--agent=key"];
+    let (cluster, state, printed) = stopped_while_building(&apply);
+    assert!(printed.contains("Standbys wait"), "{printed}");
+    let (standby, spec) = working_standby(&cluster, &state);
+    assert_eq!(spec["paused"], true, "{spec}");
+    assert!(standby.get("/healthz").starts_with("HTTP/1.0 200"));
+    let status = ["status", "shop.yaml", "--no-mesh", "--agent=key"];
+    let printed = text(&command(&cluster, &state, &status).output().unwrap());
+    assert!(printed.contains("Standbys wait"), "{printed}");
 }

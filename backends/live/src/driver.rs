@@ -103,13 +103,13 @@ pub async fn drive(
     signals: &mut StopRequests,
 ) -> Result<RunResult, DriveError> {
     check_adapters(&task, adapters)?;
+    let converged_task = TaskForm::of_converged_service(&task);
     let (form, task) = TaskForm::of(&task);
     let mode = task.mode;
     let engine = Engine::new(task, &store.journal()?);
     let clock = EngineClock::after(store.latest()?);
-    let service = matches!(mode, Mode::Keep { .. });
-    let run = store.begin_run(form, service)?;
-    let recorder = RunRecorder::of_run(store, run, service);
+    let run = store.begin_run(form, converged_task.as_deref())?;
+    let recorder = RunRecorder::of_run(store, run, converged_task);
     let driver = LiveDriver::new((engine, mode), clock, Some(recorder), adapters, observer);
     driver.run(signals).await
 }

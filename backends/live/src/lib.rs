@@ -2,9 +2,10 @@
 //!
 //! Reading order: `driver` (the loop around the engine), `store` (what survives a crash), `lock`
 //! (one process at a time), `shared` (a state in an object store), `trace` (the events and effects of
-//! a run, for replay). This crate knows no provider and no ssh: its caller supplies the [`Adapters`]
-//! that carry out calls.
+//! a run, for replay), `accepted` (which run has the manifest to keep). This crate knows no provider
+//! and no ssh: its caller supplies the [`Adapters`] that carry out calls.
 
+mod accepted;
 mod driver;
 mod lock;
 mod progress;

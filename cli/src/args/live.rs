@@ -97,7 +97,7 @@ pub(crate) enum FailoverCommand {
 
 #[derive(Debug, Args)]
 pub(crate) struct StandbyArgs {
-    /// The state, as `s3://BUCKET/PREFIX`; it has the manifest that was applied last
+    /// The state, as `s3://BUCKET/PREFIX`; it has the last accepted manifest
     #[arg(long, value_name = "URL")]
     pub(crate) state: PathBuf,
     /// Address on which to serve /metrics, /healthz and /readyz; port 0 picks a free port

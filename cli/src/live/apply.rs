@@ -17,6 +17,7 @@ use crate::args::{self, ApplyArgs, ConsentArgs, DestroyArgs};
 use crate::exit::Exit;
 use crate::live::backup;
 use crate::live::refuse;
+use crate::live::run::installed::waiting_note;
 use crate::live::runtime;
 use crate::live::unready_nodes;
 use crate::live::world::{self, LiveWorld};
@@ -34,6 +35,9 @@ use std::cell::RefCell;
 use std::path::Path;
 use std::sync::Arc;
 use std::time::Instant;
+
+/// The command of the run that initialises a recovered cluster.
+pub(crate) const RECOVER_COMMAND: &str = "quorate recover";
 
 /// What both commands need.
 struct ApplyRequest<'a> {
@@ -120,7 +124,7 @@ pub(crate) fn apply_until_initialised(
         Err(exit) => return exit,
     };
     execute(&ApplyRequest {
-        command: "quorate recover",
+        command: RECOVER_COMMAND,
         mode: Mode::Apply,
         manifest,
         given: Some(wanted),
@@ -295,6 +299,7 @@ async fn run(
         terminal::eprint(&mesh::warnings(&views, wanted.manifest.spec.mesh.port));
         terminal::eprint(&notes.unwrap_or_default());
     }
+    terminal::eprint(&waiting_note(store));
     if converged && wanted.mode == Mode::Apply {
         backup::after_apply(world, store).await;
     }

@@ -12,8 +12,10 @@ pub(crate) mod storage;
 use crate::args::{LiveArgs, StatusArgs as Args};
 use crate::exit::Exit;
 use crate::live::observe;
+use crate::live::run::installed::waiting_note;
 use crate::live::runtime;
 use crate::live::unready_nodes;
+use crate::live::world;
 use crate::read_manifest::read_manifest_of;
 use crate::terminal;
 use mesh::MeshStatus;
@@ -41,12 +43,26 @@ pub(crate) fn run(args: &Args) -> Exit {
     } else {
         let by_node = args.nodes || (!args.resources && terminal::is_read_by_person());
         terminal::print(&status.text(by_node, &args.wanted.command("plan")));
+        terminal::print(&standbys_text(
+            &status.desired.topology.manifest,
+            &args.wanted.live,
+        ));
     }
     let plan = &status.plan;
     match plan.is_empty() && plan.held.is_empty() && mesh::is_fully_connected(&status.mesh) {
         true => Exit::Fine,
         false => Exit::Changes,
     }
+}
+
+/// Says so if standbys wait. The state is read again only for a manifest that has standbys.
+fn standbys_text(manifest: &Manifest, args: &LiveArgs) -> String {
+    if manifest.spec.standbys.is_none() {
+        return String::new();
+    }
+    let place = world::state_dir(args.state.as_deref(), &manifest.metadata.name);
+    let store = world::journal_state(&place).ok().flatten();
+    store.as_ref().map(waiting_note).unwrap_or_default()
 }
 
 /// One observation, beside the manifest.

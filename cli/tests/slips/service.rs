@@ -151,6 +151,19 @@ fn service_goes_on_with_its_manifest_while_a_removal_lacks_its_confirmation() {
 }
 
 #[test]
+fn restarted_service_goes_on_with_the_accepted_manifest() {
+    let clouds = converged();
+    edit(&clouds, "spec:\n", "spec:\n  protect: true\n");
+    edit(&clouds, "count: 1", "count: 2");
+    drop(RunningService::start(&clouds));
+    edit(&clouds, "count: 2", "count: 1");
+    // It starts only if the cluster matches the manifest that it uses.
+    let service = RunningService::start(&clouds);
+    assert!(service.is_withheld_for("confirmation"));
+    assert_eq!(clouds.machines().len(), 4);
+}
+
+#[test]
 fn service_takes_renewed_keys_from_their_file() {
     let clouds = converged();
     let renew = |session: &str| {

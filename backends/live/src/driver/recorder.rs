@@ -4,12 +4,13 @@
 //! of the trace and observations of machines wait for the next such transaction.
 //!
 //! A service writes lines only together with journal entries, so the state does not grow while the
-//! cluster is at rest. A replay needs every line up to a change, so they wait in memory.
+//! cluster is at rest. A replay needs every line up to a change, so they wait in memory. The first
+//! convergence of a service is noted in the record of its run.
 
 use crate::store::{MachineObservation, StateStore, StoreError};
 use crate::trace::TraceRecorder;
 use quorate_engine::journal::JournalEntry;
-use quorate_engine::seam::{Call, CallResult, Effect, Event};
+use quorate_engine::seam::{Call, CallResult, Effect, Event, Notice};
 use quorate_engine::time::Time;
 
 /// After so many events without a journal entry, what waits is written nevertheless.
@@ -21,6 +22,8 @@ pub(super) struct RunRecorder<'a> {
     run: u64,
     /// Whether the run goes on when the cluster matches its manifest.
     service: bool,
+    /// The task that a service stores at its first convergence.
+    converged_task: Option<String>,
     /// Events since the last write.
     events: usize,
     recorder: TraceRecorder,
@@ -28,12 +31,17 @@ pub(super) struct RunRecorder<'a> {
 }
 
 impl<'a> RunRecorder<'a> {
-    /// For a run that starts.
-    pub(super) fn of_run(store: &'a mut StateStore, run: u64, service: bool) -> Self {
+    /// For a run that starts. Only a service has a `converged_task`.
+    pub(super) fn of_run(
+        store: &'a mut StateStore,
+        run: u64,
+        converged_task: Option<String>,
+    ) -> Self {
         Self {
             store,
             run,
-            service,
+            service: converged_task.is_some(),
+            converged_task,
             events: 0,
             recorder: TraceRecorder::of_run(run),
             observations: Vec::new(),
@@ -61,26 +69,28 @@ impl<'a> RunRecorder<'a> {
         self.recorder.line(now, event, effects);
         let mut entries = Vec::new();
         let mut ending = None;
+        let mut task = None;
         for effect in effects {
             match effect {
                 Effect::Record(entry) => entries.push(entry.clone()),
                 Effect::Done(how) => {
                     ending = Some(serde_json::to_string(how).expect("an ending is plain data"));
                 }
+                Effect::Notify(Notice::Converged) => task = self.converged_task.take(),
                 Effect::Call { .. } | Effect::WakeAt(_) | Effect::Notify(_) => {}
             }
         }
         self.events += 1;
         let few = self.events < MAX_WAITING_EVENTS;
-        if entries.is_empty() && ending.is_none() && few {
+        if entries.is_empty() && ending.is_none() && task.is_none() && few {
             return Ok(());
         }
-        self.write(&entries, ending.as_deref())
+        self.write(&entries, task.as_deref(), ending.as_deref())
     }
 
     /// Ends the run before the engine is done.
     pub(super) fn stop(&mut self, why: &str) -> Result<(), StoreError> {
-        self.write(&[], Some(why))
+        self.write(&[], None, Some(why))
     }
 
     /// The journal in the file.
@@ -89,7 +99,12 @@ impl<'a> RunRecorder<'a> {
         journal.expect("the journal that was just written is readable")
     }
 
-    fn write(&mut self, entries: &[JournalEntry], ending: Option<&str>) -> Result<(), StoreError> {
+    fn write(
+        &mut self,
+        entries: &[JournalEntry],
+        task: Option<&str>,
+        ending: Option<&str>,
+    ) -> Result<(), StoreError> {
         let (run, observations) = (self.run, &self.observations);
         let rests = self.service && entries.is_empty();
         let lines = if rests { &[] } else { self.recorder.waiting() };
@@ -99,6 +114,9 @@ impl<'a> RunRecorder<'a> {
                 writing.put_line(line)?;
             }
             writing.record_observations(observations)?;
+            if let Some(task) = task {
+                writing.set_task(run, task)?;
+            }
             ending.map_or(Ok(()), |ending| writing.end_run(run, ending))
         })?;
         if !rests {

@@ -143,12 +143,22 @@ impl StateStore {
         Ok(self.query_all(sql, |row| row.get(0))?.pop().unwrap_or(0))
     }
 
-    /// Records the start of a run and returns its number. A run of a `service` takes the place of the
-    /// last one if that had the same task and changed nothing.
-    pub(crate) fn begin_run(&mut self, task: String, service: bool) -> Result<u64, StoreError> {
+    /// Records the start of a run and returns its number. Only a service has a `converged_task`,
+    /// which later replaces its task. Its run takes the place of the last one if that had the same
+    /// command and task and changed nothing. It keeps that one's text, so a convergence stays known.
+    pub(crate) fn begin_run(
+        &mut self,
+        task: String,
+        converged_task: Option<&str>,
+    ) -> Result<u64, StoreError> {
         let last = self.runs()?.pop();
         let id = last.as_ref().map_or(1, |run| run.id + 1);
-        let idle = last.filter(|run| service && run.task == task && run.journal == self.length());
+        let idle = last.filter(|run| {
+            converged_task.is_some_and(|converged| run.task == converged || run.task == task)
+                && run.command == self.command()
+                && run.journal == self.length()
+        });
+        let task = idle.as_ref().map_or(task, |run| run.task.clone());
         let run = RunRecord {
             id,
             command: self.command().to_owned(),
@@ -237,6 +247,14 @@ impl WriteTransaction<'_> {
                 line.chain
             ],
         )?;
+        Ok(())
+    }
+
+    /// Replaces the text of a run's task.
+    pub(crate) fn set_task(&self, run: u64, task: &str) -> Result<(), StoreError> {
+        let sql = "UPDATE runs SET task = ?2 WHERE id = ?1";
+        let changed = self.run(sql, params![run, task])?;
+        assert_eq!(changed, 1, "run {run} has a record");
         Ok(())
     }
 

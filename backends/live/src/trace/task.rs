@@ -24,6 +24,9 @@ pub(crate) struct TaskForm {
     agreed: Option<u64>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     safeguards: Option<Safeguards>,
+    /// A service has found that the cluster matches the manifest. The journal has no entry for an empty plan.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    converged: bool,
 }
 
 #[derive(Debug, Serialize, Deserialize)]
@@ -85,6 +88,23 @@ impl crate::RunRecord {
 impl TaskForm {
     /// The text of a task, and the task that is read from that text.
     pub(crate) fn of(task: &Task) -> (String, Task) {
+        let text = Self::new(task, false).text();
+        let again = Self::task(&text).expect("what was written can be read");
+        (text, again)
+    }
+
+    /// The text that a service stores when the cluster matches its manifest. None for other tasks.
+    pub(crate) fn of_converged_service(task: &Task) -> Option<String> {
+        matches!(task.mode, Mode::Keep { .. }).then(|| Self::new(task, true).text())
+    }
+
+    /// Whether this is the task of a service that has not recorded a convergence. False if it cannot be read.
+    pub(crate) fn is_of_unconverged_service(text: &str) -> bool {
+        let form = serde_json::from_str::<Self>(text);
+        form.is_ok_and(|form| matches!(form.mode, ModeForm::Keep { .. }) && !form.converged)
+    }
+
+    fn new(task: &Task, converged: bool) -> Self {
         // Destructured, so that the compiler demands a new field here, too.
         let Task {
             manifest,
@@ -96,7 +116,7 @@ impl TaskForm {
             agreed,
             safeguards,
         } = task;
-        let form = Self {
+        Self {
             manifest: Arc::clone(manifest),
             mode: match *mode {
                 Mode::Apply => ModeForm::Apply,
@@ -110,10 +130,12 @@ impl TaskForm {
             uid: *uid,
             agreed: *agreed,
             safeguards: safeguards.clone(),
-        };
-        let text = serde_json::to_string(&form).expect("a task is plain data");
-        let again = Self::task(&text).expect("what was written can be read");
-        (text, again)
+            converged,
+        }
+    }
+
+    fn text(&self) -> String {
+        serde_json::to_string(self).expect("a task is plain data")
     }
 
     /// Reads a task from its text.

@@ -1,5 +1,6 @@
 //! The driver and the store with simulated providers and machines, in tokio's paused time.
 
+mod accepted;
 mod cancel;
 mod crash;
 mod growth;

@@ -411,6 +411,19 @@ pub(crate) fn run_driver(
     dir: &Path,
     world: &SharedProviders,
     mode: Mode,
+    observer: impl FnMut(Time, RunNews<'_>) + Send,
+    signals: Option<StopRequests>,
+) -> Result<Result<EngineExit, DriveError>, DriverPanic> {
+    let task = task(manifest(), mode);
+    run_task(dir, world, "quorate test", task, observer, signals)
+}
+
+/// As `run_driver`, for any command and task.
+pub(crate) fn run_task(
+    dir: &Path,
+    world: &SharedProviders,
+    command: &str,
+    task: Task,
     mut observer: impl FnMut(Time, RunNews<'_>) + Send,
     signals: Option<StopRequests>,
 ) -> Result<Result<EngineExit, DriveError>, DriverPanic> {
@@ -422,11 +435,10 @@ pub(crate) fn run_driver(
             .expect("a runtime");
         runtime.block_on(async {
             world.lock().unwrap().enter();
-            let mut store = StateStore::open(dir, "shop", "quorate test").expect("a state");
+            let mut store = StateStore::open(dir, "shop", command).expect("a state");
             let mut signals = signals.unwrap_or_else(|| tokio::sync::mpsc::unbounded_channel().1);
             let mut observe = |now, news: RunNews<'_>| observer(now, news);
             let adapters = adapters(world);
-            let task = task(manifest(), mode);
             let work = drive(task, &mut store, &adapters, &mut observe, &mut signals);
             let work = tokio::time::timeout(Duration::from_secs(36_000), work);
             let ended = work.await.expect("it ends in ten hours");

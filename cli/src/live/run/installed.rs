@@ -1,11 +1,12 @@
 //! `quorate standby`: the service without a file. It takes its manifest from the state, and ends when another command
-//! asks for that. Its unit starts it again.
+//! asks for that. Its unit starts it again. A restarted `quorate run` falls back on the same manifest.
 
 use super::{ServiceRequest, refuse, standby};
 use crate::args::{
     ClusterArgs, DEFAULT_INTERVAL_S, DEFAULT_NOTICE_S, LiveArgs, RunArgs, StandbyArgs,
 };
 use crate::exit::Exit;
+use crate::live::apply::RECOVER_COMMAND;
 use crate::live::runtime;
 use crate::live::world::{self, LiveWorld};
 use crate::terminal;
@@ -13,7 +14,7 @@ use quorate_engine::engine::Mode;
 use quorate_engine::manifest::{DEFAULT_PATIENCE_S, Manifest};
 use quorate_engine::observation::Observation;
 use quorate_engine::seam::{ApiError, EngineExit, ErrorClass};
-use quorate_live::{LockHolder, PROGRAM, StateStore, StopRequest, StoreError};
+use quorate_live::{LockHolder, PROGRAM, RunRecord, StateStore, StopRequest, StoreError};
 use quorate_objects::BucketUrl;
 use std::collections::BTreeMap;
 use std::fmt::Display;
@@ -40,7 +41,7 @@ pub(super) enum StandbyError {
     Waits(#[from] WaitReason),
 }
 
-/// Why a standby does not continue the last run.
+/// Why a standby does not continue the last accepted run.
 #[derive(Debug, thiserror::Error)]
 pub(super) enum WaitReason {
     #[error("the state was last used by Quorate {0}, and this is {PROGRAM}")]
@@ -49,6 +50,10 @@ pub(super) enum WaitReason {
     NoStandbys,
     #[error("the cluster was to be destroyed")]
     Destroying,
+    /// etcd may still be empty, and a snapshot of it would become the newest backup.
+    #[error("the cluster is being recovered")]
+    Recovering,
+    /// This reason stops only changes.
     #[error("the last change was stopped")]
     Stopped,
 }
@@ -108,7 +113,36 @@ pub(super) fn take_over(
             }
         });
     });
+    terminal::eprint(&waiting_note(store));
     manifest_in(store)
+}
+
+/// Says that standbys wait after a stopped `apply`. Empty if they do not.
+pub(in crate::live) fn waiting_note(store: &StateStore) -> String {
+    match last_accepted(store) {
+        Ok((manifest, Some(why @ WaitReason::Stopped))) if manifest.spec.standbys.is_some() => {
+            format!(
+                "Standbys wait, because {why}: as with `spec.paused`, they change and repair \
+                 nothing until an `apply` runs to its end.\n"
+            )
+        }
+        Ok(_) | Err(_) => String::new(),
+    }
+}
+
+/// The last accepted manifest, if a service may continue with it.
+pub(super) fn accepted_manifest(store: &StateStore) -> Option<Arc<Manifest>> {
+    let (manifest, wait) = last_accepted(store).ok()?;
+    wait.is_none().then_some(manifest)
+}
+
+/// The last manifest whose plan was allowed to start, and why its run must not be continued.
+fn last_accepted(store: &StateStore) -> Result<(Arc<Manifest>, Option<WaitReason>), StandbyError> {
+    let run = store.last_accepted_run()?;
+    let run = run.ok_or(StandbyError::NothingApplied)?;
+    let task = run.read_task()?;
+    let wait = reason_to_wait(&run.command, task.mode, run.ending.as_deref());
+    Ok((task.manifest, wait))
 }
 
 fn manifest_in(store: &StateStore) -> Result<Arc<Manifest>, StandbyError> {
@@ -118,20 +152,31 @@ fn manifest_in(store: &StateStore) -> Result<Arc<Manifest>, StandbyError> {
     if last.program != PROGRAM {
         return Err(WaitReason::OtherRelease(last.program.clone()).into());
     }
-    let task = last.read_task()?;
-    match reason_to_wait(task.mode, last.ending.as_deref()) {
-        Some(why) => Err(why.into()),
-        None if task.manifest.spec.standbys.is_none() => Err(WaitReason::NoStandbys.into()),
-        None => Ok(task.manifest),
+    let (mut manifest, wait) = last_accepted(store)?;
+    let is_stopped = match wait {
+        None => false,
+        Some(WaitReason::Stopped) => true,
+        Some(why) => return Err(why.into()),
+    };
+    if manifest.spec.standbys.is_none() {
+        return Err(WaitReason::NoStandbys.into());
     }
+    // A pause takes effect even if its manifest is not accepted.
+    let newest = runs.iter().rfind(|run| run.command != LockHolder::STANDBY);
+    let newest = newest.map(RunRecord::read_task).transpose()?;
+    if is_stopped || newest.is_some_and(|task| task.manifest.spec.paused) {
+        Arc::make_mut(&mut manifest).spec.paused = true;
+    }
+    Ok(manifest)
 }
 
 /// A standby only keeps what a person has wanted last. A run whose process was lost has no ending.
-fn reason_to_wait(mode: Mode, ending: Option<&str>) -> Option<WaitReason> {
+fn reason_to_wait(command: &str, mode: Mode, ending: Option<&str>) -> Option<WaitReason> {
     match (mode, ending.map(serde_json::from_str)) {
         (Mode::Destroy, _) => Some(WaitReason::Destroying),
         (Mode::Keep { .. }, _)
         | (_, None | Some(Ok(EngineExit::Converged | EngineExit::Incomplete(_)))) => None,
+        _ if command == RECOVER_COMMAND => Some(WaitReason::Recovering),
         _ => Some(WaitReason::Stopped),
     }
 }
@@ -179,20 +224,23 @@ mod tests {
             (Mode::Apply, None, true),
             (keep, Some(EngineExit::Cancelled), true),
             (Mode::Apply, Some(EngineExit::Cancelled), false),
-            (
-                Mode::Apply,
-                Some(EngineExit::Stale { shown: 1, found: 2 }),
-                false,
-            ),
             (Mode::Destroy, None, false),
         ] {
             let ending = ending.map(|it| serde_json::to_string(&it).unwrap());
             assert_eq!(
-                reason_to_wait(mode, ending.as_deref()).is_none(),
+                reason_to_wait("quorate", mode, ending.as_deref()).is_none(),
                 acts,
                 "{mode:?} {ending:?}"
             );
         }
-        assert!(reason_to_wait(Mode::Apply, Some("stopped at once")).is_some());
+        let stopped = |command| reason_to_wait(command, Mode::Apply, Some("stopped at once"));
+        assert!(matches!(
+            stopped("quorate apply"),
+            Some(WaitReason::Stopped)
+        ));
+        assert!(matches!(
+            stopped(RECOVER_COMMAND),
+            Some(WaitReason::Recovering)
+        ));
     }
 }

@@ -1,6 +1,7 @@
 //! Opens the world for the service. A changed manifest has to pass what `apply` checks before its first step,
 //! and may need a confirmation. Until then the service goes on with the last one, and so do its repairs.
 
+use super::installed;
 use super::metrics::ServiceMetrics;
 use super::requests::TIME_TO_TAKE;
 use crate::args::RunArgs;
@@ -26,29 +27,58 @@ pub(super) async fn open(
 ) -> Opened {
     metrics.awaits_confirmation(false);
     let Some(last) = last else {
-        let world = open_with(args, newest, store).await?;
-        let (problems, _) = try_plan(&world).await;
-        if !problems.is_empty() && JournalState::replay(&world.journal).created_nothing() {
-            return Err(problems);
-        }
-        // A cluster that exists needs its repairs and snapshots all the same.
-        world::print_problems(&problems);
-        return Ok(world);
+        return open_first(args, newest, store, metrics).await;
     };
-    // A pause takes effect whatever else its manifest says.
-    let mut last = Manifest::clone(last);
-    last.spec.paused = newest.spec.paused;
-    if last != **newest {
+    let last = with_pause_of(last, newest);
+    if last != *newest {
         match open_changed(args, newest, store, metrics).await {
             Ok(world) => return Ok(world),
-            Err(problems) => world::print_problems(&problems),
+            Err(problems) => report_unused(&problems, metrics),
         }
-        terminal::eprint(
-            "the changed manifest is not used: the service continues with the last one\n",
-        );
-        metrics.reloaded(false);
     }
-    open_with(args, &Arc::new(last), store).await
+    open_with(args, &last, store).await
+}
+
+/// A service that has carried out no plan yet falls back on the last manifest that the state has accepted. That one
+/// may be unusable here, for example because it names credentials of another computer.
+async fn open_first(
+    args: &RunArgs,
+    newest: &Arc<Manifest>,
+    store: &StateStore,
+    metrics: &ServiceMetrics,
+) -> Opened {
+    let last = installed::accepted_manifest(store).map(|last| with_pause_of(&last, newest));
+    if let Some(last) = last
+        && last != *newest
+        && let Ok(fallback) = open_with(args, &last, store).await
+    {
+        let changed = open_changed(args, newest, store, metrics).await;
+        return Ok(changed.unwrap_or_else(|problems| {
+            report_unused(&problems, metrics);
+            fallback
+        }));
+    }
+    let world = open_with(args, newest, store).await?;
+    let (problems, _) = try_plan(&world).await;
+    if !problems.is_empty() && JournalState::replay(&world.journal).created_nothing() {
+        return Err(problems);
+    }
+    // A cluster that exists needs its repairs and snapshots all the same.
+    world::print_problems(&problems);
+    Ok(world)
+}
+
+/// A pause takes effect whatever else its manifest says.
+fn with_pause_of(last: &Manifest, newest: &Manifest) -> Arc<Manifest> {
+    let mut last = last.clone();
+    last.spec.paused = newest.spec.paused;
+    Arc::new(last)
+}
+
+fn report_unused(problems: &[PreflightProblem], metrics: &ServiceMetrics) {
+    world::print_problems(problems);
+    terminal::eprint("the changed manifest is not used: the service continues with the last one\n");
+    metrics.reloaded(false);
 }
 
 async fn open_changed(
