@@ -3,7 +3,7 @@
 use crate::access::with_timeout;
 use crate::api::{PAGE_TIMEOUT, Pages};
 use k8s_openapi::api::core::v1::Pod;
-use kube::api::{DeleteParams, ListParams, Patch, PatchParams, Preconditions};
+use kube::api::{DeleteParams, GetParams, ListParams, Patch, PatchParams, Preconditions};
 use kube::core::Request;
 use kube::{Client, ResourceExt as _};
 use quorate_engine::seam::{ApiError, ErrorClass};
@@ -62,6 +62,17 @@ impl Requests {
         collection: &str,
     ) -> Result<Option<Vec<T>>, ApiError> {
         unless_missing(self.list(collection, "").await)
+    }
+
+    /// One object of a collection.
+    pub(super) async fn get<T: DeserializeOwned>(
+        &self,
+        collection: &str,
+        name: &str,
+    ) -> Result<T, ApiError> {
+        let request = Request::new(collection).get(name, &GetParams::default());
+        serde_json::from_str(&self.send(request, false).await?)
+            .map_err(|error| ApiError::new(ErrorClass::Invalid, format!("{name}: {error}")))
     }
 
     /// Merges fields into an object, if it exists.

@@ -33,6 +33,9 @@ const SUSPENSIONS: [(&str, &str); 3] = [
 ];
 /// A primary on a lost node must not use up the time of an observation.
 const PRIMARY_TIMEOUT: Duration = Duration::from_secs(6);
+/// How long a switchover is watched, and how often.
+const PROMOTION_TIME: Duration = Duration::from_secs(10);
+const PROMOTION_POLL: Duration = Duration::from_millis(250);
 /// Under load a replica is always a little behind. It has caught up if it is within both limits.
 const MAX_BYTES_BEHIND: i64 = 64 << 20;
 const MAX_SECONDS_BEHIND: f64 = 5.0;
@@ -257,7 +260,32 @@ impl Cluster {
             },
         });
         let clusters = format!("{API}/namespaces/{namespace}/clusters");
-        (requests.merge(&clusters, &format!("{name}/status"), fields)).await
+        (requests.merge(&clusters, &format!("{name}/status"), fields)).await?;
+        let pods = format!("/api/v1/namespaces/{namespace}/pods");
+        let labelled = label_primary(requests, (&clusters, name), (&pods, replica));
+        // If this fails, the operator sets the label a few seconds later.
+        drop(tokio::time::timeout(PROMOTION_TIME, labelled).await);
+        Ok(())
+    }
+}
+
+/// Adds a replica to the Service for writes as soon as it reports its promotion. The operator sets the same labels only
+/// after it has asked the former primary for its status, which takes seconds while that restarts.
+async fn label_primary(
+    requests: &Requests,
+    (clusters, name): (&str, &str),
+    (pods, replica): (&str, &str),
+) -> Result<(), ApiError> {
+    loop {
+        tokio::time::sleep(PROMOTION_POLL).await;
+        // The pod is read first: a later failover changes its labels, and so makes the write fail.
+        let pod: Pod = requests.get(pods, replica).await?;
+        let Cluster { status, .. } = requests.get(clusters, name).await?;
+        if status.current_primary == replica && status.target_primary == replica {
+            let labels = json!({"cnpg.io/instanceRole": "primary", "role": "primary"});
+            let metadata = json!({"resourceVersion": pod.resource_version(), "labels": labels});
+            return (requests.merge(pods, replica, json!({"metadata": metadata}))).await;
+        }
     }
 }
 

@@ -167,8 +167,23 @@ async fn switchover_chooses_a_current_replica_and_starts_no_second_one() {
     lab.primary_says(&[]);
     assert!(lab.busy(Verb::SwitchOver, 1).await.contains("no replica"));
     lab.primary_says(&[sender(2, 0, 0.0), sender(3, 1 << 30, 9.0)]);
-    lab.busy(Verb::SwitchOver, 1).await;
-    let [patch] = lab.bodies().try_into().unwrap();
+    let instance = async {
+        while !lab.has_written() {
+            tokio::time::sleep(std::time::Duration::from_millis(10)).await;
+        }
+        lab.edit(CLUSTER, json!({"status": {"targetPrimary": "db-2"}}));
+        tokio::time::sleep(std::time::Duration::from_millis(600)).await;
+        assert_eq!(lab.writes(), ["PATCH db/status"], "it is not promoted yet");
+        lab.edit(CLUSTER, json!({"status": {"currentPrimary": "db-2"}}));
+    };
+    tokio::join!(lab.busy(Verb::SwitchOver, 1), instance);
+    let [patch, label] = lab.bodies().try_into().unwrap();
+    assert_eq!(
+        label["metadata"]["labels"]["cnpg.io/instanceRole"],
+        "primary"
+    );
+    lab.role(2, "replica");
+    lab.edit(CLUSTER, json!({"status": {"currentPrimary": "db-1"}}));
     assert_eq!(patch["status"]["targetPrimary"], "db-2");
     assert_eq!(patch["metadata"]["resourceVersion"], "7");
 
@@ -181,7 +196,7 @@ async fn switchover_chooses_a_current_replica_and_starts_no_second_one() {
     lab.busy(Verb::SwitchOver, 1).await;
     lab.role(2, "primary");
     assert_eq!(lab.change(Verb::SwitchOver, 1).await, Ok(Reply::Done));
-    assert_eq!(lab.writes(), ["PATCH db/status"]);
+    assert_eq!(lab.writes().len(), 2);
 }
 
 #[tokio::test]
