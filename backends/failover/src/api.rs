@@ -99,10 +99,14 @@ pub(crate) async fn list<T: DeserializeOwned>(client: &Client, url: &str) -> io:
     struct List<T> {
         items: Option<Vec<T>>,
     }
-    let request = http::Request::get(url).body(Vec::new());
-    let answer = client.request::<List<T>>(request.map_err(io::Error::other)?);
-    let list = timeout(REQUEST_LIMIT, answer)
-        .await?
-        .map_err(io::Error::other)?;
+    let list: List<T> = get(client, url).await?;
     Ok(list.items.unwrap_or_default())
+}
+
+pub(crate) async fn get<T: DeserializeOwned>(client: &Client, url: &str) -> io::Result<T> {
+    let request = http::Request::get(url).body(Vec::new());
+    let answer = client.request(request.map_err(io::Error::other)?);
+    timeout(REQUEST_LIMIT, answer)
+        .await?
+        .map_err(io::Error::other)
 }

@@ -2,14 +2,16 @@
 //!
 //! It marks the pods of a node that is gone as not ready if they ask for that with a label, also if a Service has no
 //! other pod. When the Lease of such a pod has expired, it releases the Lease, so that a successor does not wait for it
-//! once more. With `failover.pods` it does the same for a stateless controller, and evicts that.
+//! once more. With `failover.pods` it does the same for a stateless controller, and evicts that. When
+//! CloudNativePG has promoted a successor, it adds that to the Service for writes.
 
 mod leases;
+mod primaries;
 mod taints;
 
 use crate::api::{self, cached};
 use crate::evictions::{self, is_stateless};
-use crate::readiness::not_ready;
+use crate::readiness::{is_ready, not_ready};
 use crate::reports::WithdrawnPods;
 use crate::situation::{Share, Situation};
 use crate::system::{ErrorLog, Stored};
@@ -47,6 +49,8 @@ struct Witness {
     writer: Writer,
     share: Share,
     leases: LeaseWatch,
+    /// Those of the last round.
+    failovers: Vec<primaries::Failover>,
 }
 
 pub(crate) async fn keep(
@@ -61,6 +65,7 @@ pub(crate) async fn keep(
         writer: Writer::default(),
         share: Share::default(),
         leases: LeaseWatch::default(),
+        failovers: Vec::new(),
     };
     let lost = |now: &Situation| {
         let lost = now.states.iter().filter(|(_, state)| state.is_lost());
@@ -68,6 +73,7 @@ pub(crate) async fn keep(
             .collect::<Vec<_>>()
     };
     let (mut errors, mut last_news) = (ErrorLog::default(), Instant::now());
+    let mut label_errors = ErrorLog::default();
     loop {
         let (evicts, known) = (stored.borrow().duties.evicts, lost(&situation.borrow()));
         let begun = Instant::now();
@@ -79,10 +85,11 @@ pub(crate) async fn keep(
         sleep(begun.elapsed().saturating_sub(PAUSE)).await;
         let is_recent = last_news.elapsed() < KUBERNETES_NOTICES;
         let news = situation.wait_for(|now| lost(now) != known);
-        if timeout(if is_recent { PAUSE } else { LATE_PAUSE }, news)
-            .await
-            .is_ok()
-        {
+        let pause = if is_recent { PAUSE } else { LATE_PAUSE };
+        let news = async { timeout(pause, news).await.is_ok() };
+        let (has_news, labelled) = tokio::join!(news, witness.label_primaries());
+        label_errors.check("label a promoted primary", labelled);
+        if has_news {
             last_news = Instant::now();
         }
     }
@@ -127,6 +134,7 @@ impl Witness {
         self.leases.see(leases);
         let (now, addresses) = (situation.borrow().clone(), api::mesh_addresses(&nodes));
         let marked = self.mark(&client, &pods, &addresses, &now).await;
+        self.failovers = primaries::failovers(&pods, &addresses, &now, self.own);
         let mut result = taints::remove(&client, &nodes, &now).await.and(marked);
         for lease in self.leases.expired() {
             let now = situation.borrow().clone();
@@ -139,6 +147,15 @@ impl Witness {
         }
         self.client = result.is_ok().then_some(client);
         result
+    }
+
+    /// Fills the short pause between two rounds.
+    async fn label_primaries(&mut self) -> io::Result<()> {
+        let failovers = std::mem::take(&mut self.failovers);
+        let Some(client) = &self.client else {
+            return Ok(());
+        };
+        primaries::label(client, failovers, PAUSE).await
     }
 
     async fn mark(
@@ -163,10 +180,7 @@ impl Witness {
             if let Some(address) = address.filter(|_| state.is_lost()) {
                 withdrawn.entry(node).or_default().insert(address);
             }
-            let mut conditions = status.conditions.iter().flatten();
-            if state == MachineState::Gone
-                && conditions.any(|it| it.type_ == "Ready" && it.status == "True")
-            {
+            if state == MachineState::Gone && is_ready(pod) {
                 let [namespace, uid] = [pod.namespace(), pod.uid()].map(Option::unwrap_or_default);
                 let patch = not_ready(&namespace, &pod.name_any(), &uid);
                 pending.push((now.is_work_of(self.own, &uid), vec![patch]));

@@ -2,8 +2,14 @@
 //! back when it reaches the API server again.
 
 use crate::writes::ObjectPatch;
+use k8s_openapi::api::core::v1::Pod;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 use serde_json::json;
+
+pub(crate) fn is_ready(pod: &Pod) -> bool {
+    let mut conditions = pod.status.iter().flat_map(|it| &it.conditions).flatten();
+    conditions.any(|it| it.type_ == "Ready" && it.status == "True")
+}
 
 /// The patch is refused for another pod of the same name.
 pub(crate) fn not_ready(namespace: &str, name: &str, uid: &str) -> ObjectPatch {

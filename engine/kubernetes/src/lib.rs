@@ -4,6 +4,7 @@
 //! run and what depends on them. Of other kinds, Secrets among them, it reads only the name of the
 //! kind. Must not know what a failure does, nor where the bytes come from.
 
+pub mod cloudnative_pg;
 mod controller;
 mod error;
 mod import;

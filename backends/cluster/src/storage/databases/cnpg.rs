@@ -13,11 +13,11 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 use k8s_openapi::jiff::Timestamp;
 use kube::ResourceExt as _;
 use quorate_engine::seam::{ApiError, ReplicaState};
+use quorate_kubernetes::cloudnative_pg::{API, Primaries, is_labelled_primary, primary_patch};
 use serde::Deserialize;
 use serde_json::json;
 use std::time::Duration;
 
-const API: &str = "/apis/postgresql.cnpg.io/v1";
 const SWITCHOVER: &str = "Switchover in progress";
 /// The phases in which the operator restarts no instance and keeps the primary.
 const SETTLED: [&str; 3] = [
@@ -99,8 +99,8 @@ struct Storage {
 #[derive(Deserialize, Default)]
 #[serde(default, rename_all = "camelCase")]
 struct Status {
-    current_primary: String,
-    target_primary: String,
+    #[serde(flatten)]
+    primaries: Primaries,
     phase: String,
 }
 
@@ -144,12 +144,12 @@ pub(super) fn is_working_operator(pod: &Pod) -> bool {
 
 impl Cluster {
     pub(super) async fn ask_primary(&mut self, requests: &Requests) {
-        if self.status.current_primary.is_empty() {
+        if self.status.primaries.current_primary.is_empty() {
             return;
         }
         let container = Container {
             namespace: self.metadata.namespace.clone().unwrap_or_default(),
-            pod: self.status.current_primary.clone(),
+            pod: self.status.primaries.current_primary.clone(),
             name: "postgres".to_owned(),
         };
         let options = ["--no-psqlrc", "--no-align", "--tuples-only"].map(str::to_owned);
@@ -186,7 +186,7 @@ impl Cluster {
             return ReplicaState::Unknown;
         };
         match answer.replicas.iter().find(|it| it.name == replica) {
-            _ if replica == self.status.current_primary => ReplicaState::Primary,
+            _ if replica == self.status.primaries.current_primary => ReplicaState::Primary,
             Some(sender) if sender.has_caught_up() => ReplicaState::Current,
             Some(_) => ReplicaState::CatchingUp,
             None => ReplicaState::Unknown,
@@ -202,10 +202,9 @@ impl Cluster {
         };
         // The Service for writes follows this label, which the operator sets last.
         let lacks_label = |pod: &&Pod| {
-            let role = pod.labels().get("cnpg.io/instanceRole");
-            pod.name_any() == status.current_primary && role.is_none_or(|it| it != "primary")
+            pod.name_any() == status.primaries.current_primary && !is_labelled_primary(pod.labels())
         };
-        let is_switching = status.target_primary != status.current_primary
+        let is_switching = status.primaries.target_primary != status.primaries.current_primary
             || status.phase == SWITCHOVER
             || own.iter().any(lacks_label);
         let spaces = spec.tablespaces.iter().map(|it| &it.storage);
@@ -214,7 +213,7 @@ impl Cluster {
             wanted: spec.instances,
             needed: 1 + synchronous,
             unsettled: self.unsettled(is_switching, has_operator),
-            primary: Some(status.current_primary.clone()).filter(|it| !it.is_empty()),
+            primary: Some(status.primaries.current_primary.clone()).filter(|it| !it.is_empty()),
             is_switching,
             templates: storage.chain(spaces).map(Storage::template).collect(),
         }
@@ -226,11 +225,7 @@ impl Cluster {
             let value = annotations.and_then(|all| all.get(*key));
             value.is_some_and(|value| value != harmless)
         });
-        let Status {
-            current_primary,
-            phase,
-            ..
-        } = &self.status;
+        let (current_primary, phase) = (&self.status.primaries.current_primary, &self.status.phase);
         Some(match (&self.replication, suspension) {
             _ if self.metadata.deletion_timestamp.is_some() => "it is being deleted".to_owned(),
             (_, Some((key, _))) => format!("it has the annotation {key}"),
@@ -269,8 +264,7 @@ impl Cluster {
     }
 }
 
-/// Adds a replica to the Service for writes as soon as it reports its promotion. The operator sets the same labels only
-/// after it has asked the former primary for its status, which takes seconds while that restarts.
+/// Adds a replica to the Service for writes as soon as it reports its promotion.
 async fn label_primary(
     requests: &Requests,
     (clusters, name): (&str, &str),
@@ -278,13 +272,11 @@ async fn label_primary(
 ) -> Result<(), ApiError> {
     loop {
         tokio::time::sleep(PROMOTION_POLL).await;
-        // The pod is read first: a later failover changes its labels, and so makes the write fail.
         let pod: Pod = requests.get(pods, replica).await?;
         let Cluster { status, .. } = requests.get(clusters, name).await?;
-        if status.current_primary == replica && status.target_primary == replica {
-            let labels = json!({"cnpg.io/instanceRole": "primary", "role": "primary"});
-            let metadata = json!({"resourceVersion": pod.resource_version(), "labels": labels});
-            return (requests.merge(pods, replica, json!({"metadata": metadata}))).await;
+        if status.primaries.is_promoted(replica) {
+            let patch = primary_patch(pod.metadata.resource_version.as_deref());
+            return requests.merge(pods, replica, patch).await;
         }
     }
 }

@@ -1,0 +1,270 @@
+//! Adds the successor of a lost primary of CloudNativePG to the Service for writes as soon as it reports its promotion.
+//!
+//! The operator alone decides on a failover and chooses the successor. A witness acts only after the operator has removed
+//! the label from the former primary, so the Service for writes never selects two pods. It sets the label, and then makes
+//! the change of the EndpointSlice that follows from it, because the leader of the controller manager may be lost, too.
+
+use super::node_of;
+use crate::api::{self, is_object_name};
+use crate::readiness::is_ready;
+use crate::situation::Situation;
+use http::Method;
+use k8s_openapi::api::core::v1::Pod;
+use k8s_openapi::api::discovery::v1::EndpointSlice;
+use kube::{Client, ResourceExt as _};
+use quorate_failover::MachineState;
+use quorate_kubernetes::cloudnative_pg::{
+    API, Primaries, cluster_of, is_labelled_primary, primary_patch,
+};
+use serde::Deserialize;
+use serde_json::{Value, json};
+use std::collections::BTreeMap;
+use std::io;
+use std::net::Ipv4Addr;
+use std::time::Duration;
+use tokio::time::{Instant, sleep};
+
+const POLL: Duration = Duration::from_millis(200);
+
+/// A Cluster that has an instance on a node that is gone, and no pod with the label of the primary.
+pub(super) struct Failover {
+    /// The path of the Cluster.
+    cluster: String,
+    /// Its instances on nodes that answer.
+    candidates: Vec<Pod>,
+}
+
+/// The failovers that are the work of this witness.
+pub(super) fn failovers(
+    pods: &[Pod],
+    addresses: &BTreeMap<String, Ipv4Addr>,
+    now: &Situation,
+    own: Ipv4Addr,
+) -> Vec<Failover> {
+    let mut clusters = BTreeMap::<String, Vec<&Pod>>::new();
+    for pod in pods {
+        if let Some(name) = cluster_of(pod.labels()).filter(|it| is_object_name(it)) {
+            let namespace = pod.namespace().unwrap_or_default();
+            let path = format!("{API}/namespaces/{namespace}/clusters/{name}");
+            clusters.entry(path).or_default().push(pod);
+        }
+    }
+    let state = |pod: &Pod| now.state_of(node_of(pod).and_then(|it| addresses.get(it)).copied());
+    clusters.retain(|cluster, pods| {
+        now.is_work_of(own, cluster)
+            && pods.iter().any(|it| state(it) == MachineState::Gone)
+            && !pods.iter().any(|it| is_labelled_primary(it.labels()))
+    });
+    let failover = |(cluster, pods): (String, Vec<&Pod>)| {
+        let candidates = pods.into_iter().filter(|it| !state(it).is_lost());
+        let candidates = candidates.cloned().collect();
+        Failover {
+            cluster,
+            candidates,
+        }
+    };
+    clusters.into_iter().map(failover).collect()
+}
+
+impl Failover {
+    fn promoted(&self, primaries: &Primaries) -> Option<&Pod> {
+        let mut candidates = self.candidates.iter();
+        candidates.find(|it| primaries.is_promoted(&it.name_any()))
+    }
+
+    /// Returns whether a successor is promoted.
+    async fn label(&self, client: &Client) -> io::Result<bool> {
+        #[derive(Deserialize)]
+        struct Cluster {
+            #[serde(default)]
+            status: Status,
+        }
+        #[derive(Deserialize, Default)]
+        #[serde(default, rename_all = "camelCase")]
+        struct Status {
+            #[serde(flatten)]
+            primaries: Primaries,
+            write_service: String,
+        }
+        // Not from the cache, which could be older than the pods.
+        let Cluster { status } = api::get(client, &self.cluster).await?;
+        let Some(pod) = self.promoted(&status.primaries) else {
+            return Ok(false);
+        };
+        let (namespace, name) = (pod.namespace().unwrap_or_default(), pod.name_any());
+        let path = format!("/api/v1/namespaces/{namespace}/pods/{name}");
+        let patch = primary_patch(pod.metadata.resource_version.as_deref());
+        if api::send(client, (Method::PATCH, &path), &patch).await? {
+            eprintln!("the promoted instance {namespace}/{name} is labelled as the primary");
+            replace_endpoint(client, &status.write_service, pod).await?;
+        }
+        Ok(true)
+    }
+}
+
+async fn replace_endpoint(client: &Client, service: &str, primary: &Pod) -> io::Result<()> {
+    if !is_object_name(service) {
+        return Ok(());
+    }
+    let namespace = primary.namespace().unwrap_or_default();
+    let slices = format!("/apis/discovery.k8s.io/v1/namespaces/{namespace}/endpointslices");
+    let list = format!("{slices}?labelSelector=kubernetes.io%2Fservice-name%3D{service}");
+    for slice in api::list::<EndpointSlice>(client, &list).await? {
+        if let Some(patch) = endpoint_patch(&slice, primary) {
+            let path = format!("{slices}/{}", slice.name_any());
+            api::send(client, (Method::PATCH, &path), &patch).await?;
+        }
+    }
+    Ok(())
+}
+
+/// The merge patch for a slice that still has the former primary. A controller manager that works has removed that, and
+/// adds the new primary by itself.
+fn endpoint_patch(slice: &EndpointSlice, primary: &Pod) -> Option<Value> {
+    let address: Ipv4Addr = primary.status.as_ref()?.pod_ip.as_ref()?.parse().ok()?;
+    let [former] = slice.endpoints.as_slice() else {
+        return None;
+    };
+    let is_other = former.target_ref.as_ref()?.uid != primary.metadata.uid;
+    let target = json!({"kind": "Pod", "namespace": primary.namespace(), "name": primary.name_any(), "uid": primary.uid()});
+    let endpoint = json!({
+        "addresses": [address],
+        "conditions": {"ready": true, "serving": true, "terminating": false},
+        "nodeName": node_of(primary),
+        "targetRef": target,
+    });
+    let patch =
+        json!({"metadata": {"resourceVersion": slice.resource_version()}, "endpoints": [endpoint]});
+    (is_other && slice.address_type == "IPv4" && is_ready(primary)).then_some(patch)
+}
+
+/// Ends when each of these failovers has promoted a successor, or after the first attempt that ends later than `time`. It
+/// must not be cancelled: a failover is no longer found once its pod has the label, so its slice would stay as it is.
+pub(super) async fn label(
+    client: &Client,
+    mut failovers: Vec<Failover>,
+    time: Duration,
+) -> io::Result<()> {
+    let end = Instant::now() + time;
+    while !failovers.is_empty() && Instant::now() < end {
+        for failover in std::mem::take(&mut failovers) {
+            if !failover.label(client).await? {
+                failovers.push(failover);
+            }
+        }
+        sleep(POLL).await;
+    }
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use MachineState::{Answers, Gone, Lost};
+    use serde_json::from_value;
+
+    #[test]
+    fn only_the_promoted_successor_of_an_unlabelled_primary_gets_the_label() {
+        // The instance db-N runs on node N, and db-0 was the primary.
+        for (state, role, current, target, expected) in [
+            (Gone, "unhealthy", "db-1", "db-1", Some("db-1")),
+            (Gone, "unhealthy", "db-0", "db-1", None),
+            (Gone, "unhealthy", "db-1", "db-2", None),
+            (Gone, "unhealthy", "db-0", "db-0", None),
+            (Gone, "primary", "db-1", "db-1", None),
+            (Lost, "unhealthy", "db-1", "db-1", None),
+        ] {
+            let (nodes, now) =
+                super::super::taints::tests::nodes(&[state, Answers, Answers], &json!([]));
+            let pod = |(n, role): (usize, &str)| {
+                let labels = json!({"cnpg.io/cluster": "db", "cnpg.io/podRole": "instance", "cnpg.io/instanceRole": role});
+                let metadata =
+                    json!({"name": format!("db-{n}"), "namespace": "shop", "labels": labels});
+                from_value(json!({"metadata": metadata, "spec": {"nodeName": format!("node-{n}")}}))
+                    .unwrap()
+            };
+            let roles = [role, "replica", "replica"].into_iter().enumerate();
+            let pods: Vec<Pod> = roles.map(pod).collect();
+            let addresses = api::mesh_addresses(&nodes);
+            let found = failovers(&pods, &addresses, &now, Ipv4Addr::LOCALHOST);
+            let status = json!({"currentPrimary": current, "targetPrimary": target});
+            let status = from_value(status).unwrap();
+            let promoted = found.iter().find_map(|it| it.promoted(&status));
+            assert_eq!(
+                promoted.map(Pod::name_any).as_deref(),
+                expected,
+                "{state:?} {role} {status:?}"
+            );
+        }
+    }
+
+    #[tokio::test]
+    async fn the_slice_follows_a_label_that_takes_longer_than_the_pause() {
+        use std::io::{Read as _, Write as _};
+        let time = Duration::from_millis(300);
+        let server = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+        let url = format!("http://{}", server.local_addr().unwrap());
+        let (sender, requests) = std::sync::mpsc::channel();
+        std::thread::spawn(move || {
+            let status =
+                json!({"currentPrimary": "db-1", "targetPrimary": "db-1", "writeService": "db-rw"});
+            let former = json!({"addresses": ["10.244.0.9"], "targetRef": {"uid": "old"}});
+            let slice = json!({"metadata": {"name": "db-rw-1"}, "addressType": "IPv4", "endpoints": [former]});
+            let answer = json!({"status": status, "items": [slice]});
+            for mut stream in server.incoming().flatten() {
+                let mut request = [0; 4096];
+                let length = stream.read(&mut request).unwrap();
+                let request = String::from_utf8_lossy(&request[..length]).into_owned();
+                if request.contains("/pods/") {
+                    std::thread::sleep(time * 2);
+                }
+                sender.send(request).unwrap();
+                write!(stream, "HTTP/1.0 200 OK\r\n\r\n{answer}").unwrap();
+                stream.shutdown(std::net::Shutdown::Write).unwrap();
+                drop(stream.read_to_end(&mut Vec::new()));
+            }
+        });
+        let pod = json!({
+            "metadata": {"name": "db-1", "namespace": "shop", "uid": "new"},
+            "status": {"podIP": "10.244.1.5", "conditions": [{"type": "Ready", "status": "True"}]},
+        });
+        let failover = Failover {
+            cluster: "/db".to_owned(),
+            candidates: vec![from_value(pod).unwrap()],
+        };
+        let _ = rustls::crypto::ring::default_provider().install_default();
+        let client = Client::try_from(kube::Config::new(url.parse().unwrap())).unwrap();
+        label(&client, vec![failover], time).await.unwrap();
+        let last = requests.try_iter().last().unwrap();
+        assert!(
+            last.starts_with("PATCH ") && last.contains("/endpointslices/db-rw-1 "),
+            "{last}"
+        );
+    }
+
+    #[test]
+    fn a_ready_primary_replaces_the_former_one_in_its_slice() {
+        for (listed, ready, expected) in [
+            ("old", "True", json!(["10.244.1.5"])),
+            ("old", "False", Value::Null),
+            ("new", "True", Value::Null),
+        ] {
+            let slice = json!({
+                "metadata": {"resourceVersion": "7"},
+                "addressType": "IPv4",
+                "endpoints": [{"addresses": ["10.244.0.9"], "targetRef": {"uid": listed}}],
+            });
+            let pod = json!({
+                "metadata": {"uid": "new"},
+                "status": {"podIP": "10.244.1.5", "conditions": [{"type": "Ready", "status": ready}]},
+            });
+            let patch = endpoint_patch(&from_value(slice).unwrap(), &from_value(pod).unwrap());
+            let patch = patch.unwrap_or_default();
+            assert_eq!(patch["endpoints"][0]["addresses"], expected);
+            assert_eq!(
+                patch["metadata"]["resourceVersion"] == "7",
+                !expected.is_null()
+            );
+        }
+    }
+}
