@@ -1,28 +1,37 @@
 # Installs a release of Kubernetes beside others: $kubernetes/1.35.2 with bin/ and cni/. Part of other
-# scripts. Q_KUBERNETES: the release; Q_SOURCE, Q_FROM: its source: `repository` and a URL, `archive`
+# scripts. Q_KUBERNETES: the release; Q_SOURCE, Q_FROM: its source: `repository`, `binaries` or `archive`
 # and a URL, `directory` and the sha256 of an uploaded archive, `preinstalled` and a directory in the
 # machine's image. Q_SUM: the fingerprint of a repository's key, or the sha256 of an archive; empty: the
-# manifest has none for its archive.
+# manifest has none for its archive. Q_BINARIES: the URL of the release binaries, which also replace a
+# repository whose key has expired; empty: they are not used. Q_TOOLS: the archives that go with them,
+# one on each line: folder, architecture, sha256 and URL.
 
 release=$kubernetes/$Q_KUBERNETES
 uploaded_archive=$kubernetes/carried.tar
 
-# download URL FILE: returns 44 if there is no such file. The server of the Kubernetes project answers
-# 403 then.
+# download URL FILE: fails if the server answers 403 or 404, and leaves that in $code.
 download() {
     if has curl; then
         code=$(proxied curl -sSL --connect-timeout 15 -o "$2" -w '%{http_code}' "$1") || {
             [ $? != 6 ] || fail_unresolved "$(echo "$1" | cut -d / -f 3)"
             fail 1 "cannot download $1"
         }
-        case $code in 2*) ;; 403 | 404) return 44 ;; *) fail 1 "cannot download $1: status $code" ;; esac
-    elif proxied wget -q -T 15 -O "$2" "$1"; then
-        :
+    elif headers=$(proxied wget -q -S -T 15 -O "$2" "$1" 2>&1); then
+        code=200
     else
-        # GNU wget: the server has answered with an error.
-        [ $? = 8 ] && return 44
-        fail 1 "cannot download $1"
+        code=$(echo "$headers" | sed -n 's|.*HTTP/[0-9.]* \([45][0-9][0-9]\).*|\1|p' | tail -n 1)
+        [ -n "$code" ] || fail 1 "cannot download $1"
     fi
+    case $code in 2*) ;; 403 | 404) return 1 ;; *) fail 1 "cannot download $1: status $code" ;; esac
+}
+
+# fail_download URL MESSAGE...: ends the script after a failed download. The message is for a missing file.
+fail_download() {
+    [ "$code" != 403 ] || fail 65 "the server of $1 refuses this machine with the status 403: if it blocks" \
+        "the machine's address, set \`egress.proxy\`, or name a mirror in \`kubernetes.packages\`. A private" \
+        "bucket gives the same answer for a missing file"
+    shift
+    fail 65 "$@"
 }
 
 # unpack FILE: the files belong to root, whoever has packed them.
@@ -32,7 +41,7 @@ unpack() {
 
 from_archive() {
     download "$Q_FROM" "$release.tar" ||
-        fail 65 "there is no archive at $Q_FROM: check \`kubernetes.packages\`"
+        fail_download "$Q_FROM" "there is no archive at $Q_FROM: check \`kubernetes.packages\`"
     sum=$Q_SUM
     if [ -n "$sum" ]; then
         of="\`sha256\` in the manifest"
@@ -47,6 +56,36 @@ from_archive() {
         fail 1 "the checksum of $Q_FROM differs from $of"
     unpack "$release.tar"
     rm -f "$release.tar" "$release.sha256"
+}
+
+# download_verified URL FILE SHA256
+download_verified() {
+    download "$1" "$2" || fail_download "$1" "there is no file at $1: check \`kubernetes.packages\`"
+    [ "$(sha256 <"$2")" = "$3" ] || fail 1 "the checksum of $1 is not $3"
+}
+
+from_binaries() {
+    case $(uname -m) in
+    x86_64) architecture=amd64 ;;
+    aarch64) architecture=arm64 ;;
+    *) fail 65 "Quorate knows no release binaries for $(uname -m): set \`kubernetes.packages\`" ;;
+    esac
+    mkdir -p "$release.new/bin" "$release.new/cni"
+    file=$release.new/download
+    for program in kubeadm kubelet kubectl; do
+        url=$Q_BINARIES/release/v$Q_KUBERNETES/bin/linux/$architecture/$program
+        download "$url.sha256" "$file" ||
+            fail_download "$url" "there is no $program $Q_KUBERNETES for $architecture at $Q_BINARIES"
+        download_verified "$url" "$release.new/bin/$program" "$(head -c 64 "$file")"
+    done
+    while read -r folder built_for sum url; do
+        [ "$built_for" = "$architecture" ] || continue
+        download_verified "$url" "$file" "$sum"
+        $gently tar --no-same-owner -xzf "$file" -C "$release.new/$folder"
+    done <<END
+$Q_TOOLS
+END
+    rm -f "$file" "$release.new/cni/LICENSE" "$release.new/cni/README.md"
 }
 
 # primary_key FILE: prints where the key packet is in a binary OpenPGP key: the length of its header and its
@@ -75,8 +114,13 @@ primary_key() {
 # fetch_key URL: writes the repository's key to $work/key.asc, if it has the expected fingerprint. Machines
 # may have no gpg.
 fetch_key() {
-    download "$1" "$work/key.text" ||
-        fail 65 "there are no packages of Kubernetes ${Q_KUBERNETES%.*} at $Q_FROM"
+    if ! download "$1" "$work/key.text"; then
+        # The project's server also answers 403 for a missing release. It has this one.
+        if [ "$code" = 403 ]; then
+            if download "$Q_FROM/v1.34${1#"$from"}" "$work/key.text"; then code=404; else code=403; fi
+        fi
+        fail_download "$1" "there are no packages of Kubernetes ${Q_KUBERNETES%.*} at $Q_FROM"
+    fi
     tr -d '\r' <"$work/key.text" | grep -E '^[A-Za-z0-9+/]+=*$' | base64 -d >"$work/key" &&
         packet=$(primary_key "$work/key") || fail 1 "$1 is not exactly one OpenPGP key"
     size=${packet#* }
@@ -118,9 +162,10 @@ END
         repository=$from
         run_package_tool apt-get -q update
         # Any build of exactly this release.
-        (cd "$work" && run_package_tool apt-get -q download "kubeadm=$Q_KUBERNETES-*" \
+        [ -n "$has_expired" ] || (cd "$work" && run_package_tool apt-get -q download "kubeadm=$Q_KUBERNETES-*" \
             "kubelet=$Q_KUBERNETES-*" "kubectl=$Q_KUBERNETES-*" cri-tools kubernetes-cni)
         unset APT_CONFIG
+        [ -z "$has_expired" ] || return 0
         for file in "$work"/*.deb; do dpkg-deb --extract "$file" "$work/root"; done
     elif has dnf; then
         fetch_key "$from/rpm/repodata/repomd.xml.key"
@@ -138,12 +183,13 @@ END
         run_package_tool dnf -q -y "--setopt=reposdir=$work" "--setopt=cachedir=$work/lists" \
             download "--destdir=$work" "kubeadm-$Q_KUBERNETES" "kubelet-$Q_KUBERNETES" \
             "kubectl-$Q_KUBERNETES" cri-tools kubernetes-cni
+        [ -z "$has_expired" ] || return 0
         for file in "$work"/*.rpm; do
             (cd "$work/root" && rpm2cpio "$file" | cpio -idm --quiet)
         done
     else
-        fail 65 "the Kubernetes project has no packages for this distribution: set" \
-            "\`kubernetes.packages\` in the manifest"
+        fail 65 "the Kubernetes project has no packages for this distribution: write" \
+            "\`packages: { binaries: {} }\` in \`spec.kubernetes\`"
     fi
     mkdir -p "$release.new/bin" "$release.new/cni"
     mv "$work"/root/usr/bin/* "$release.new/bin/"
@@ -178,7 +224,13 @@ install_release() {
     fi
     rm -rf "$release.new"
     mkdir -p "$release.new"
+    has_expired=
     "from_$Q_SOURCE"
+    if [ -n "$has_expired" ]; then
+        note "the key that signs $Q_FROM has expired, so Kubernetes comes from the release binaries at $Q_BINARIES"
+        rm -rf "$release.new"
+        from_binaries
+    fi
     for program in kubeadm kubelet kubectl; do
         [ -f "$release.new/bin/$program" ] ||
             fail 65 "the packages of Kubernetes have no bin/$program"

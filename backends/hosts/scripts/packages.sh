@@ -9,7 +9,8 @@ fail_unresolved() {
 }
 
 # run_package_tool COMMAND...: runs a package tool. If another program holds its lock, the machine is
-# busy. $repository: that of Kubernetes, while it is the only source.
+# busy. $repository: that of Kubernetes, while it is the only source. If its key has expired and there
+# are release binaries in Q_BINARIES, this only sets $has_expired.
 run_package_tool() {
     # Services that a package starts must not inherit our lock.
     code=0
@@ -24,10 +25,12 @@ run_package_tool() {
     fi
     # The words of gpgv, sqv and dnf. No repetition changes that.
     if grep -Eqi 'EXPKEYSIG|KEYEXPIRED|key .*(is not live|expired)' "$var/packages.log"; then
-        [ -z "${repository:-}" ] ||
-            fail 65 "the key that signs $repository has expired: until its owner has prolonged it, name" \
-                "another source in \`kubernetes.packages\`: an \`archive\`, a \`directory\`, or a" \
-                "\`repository\` with a key of its own"
+        if [ -n "${repository:-}" ]; then
+            [ -n "${Q_BINARIES:-}" ] || fail 65 "the key that signs $repository has expired: write" \
+                "\`packages: { binaries: {} }\` in \`spec.kubernetes\`, because the release binaries need no key"
+            has_expired=yes
+            return 0
+        fi
         fail 65 "the key of a package source of this machine has expired: renew the key there, or use" \
             "a newer image"
     fi

@@ -5,99 +5,15 @@
 use crate::containerd::ContainerdVersions;
 use crate::install::with_egress;
 use crate::machine::RemoteMachine;
+use crate::package_source::{Binaries, PackageSource};
 use crate::scripts::{
     EGRESS, ISCSI, KUBERNETES, MARK_PREPARED, OTHER_CLUSTER, PACKAGES, PODS, PREPARE_MACHINE, RBD,
     RELEASE, RUNTIME,
 };
-use crate::{JobRunner, MachineJob, PREPARE_LIMIT, job, packages, upload};
-use quorate_engine::manifest::{Egress, PackageArchive, PackageRepository, Packages};
+use crate::{JobRunner, MachineJob, PREPARE_LIMIT, job, upload};
+use quorate_engine::manifest::Egress;
 use quorate_engine::resource::PodBridge;
 use quorate_engine::seam::{ApiError, ErrorClass};
-use std::path::Path;
-
-/// The package repository of the project, with a folder for each minor version: `v1.35/deb/`,
-/// `v1.35/rpm/`.
-const REPOSITORY: &str = "https://pkgs.k8s.io/core:/stable:";
-/// The fingerprint of the key that signs it. The key comes from the same server as the packages, so
-/// without this its signature would prove no more than TLS does.
-const FINGERPRINT: &str = "DE15B14486CD377B9E876E1A234654DA9A296436";
-
-/// Where the packages of Kubernetes come from.
-pub(crate) enum PackageSource {
-    /// A package repository.
-    Repository(PackageRepository),
-    /// A tar archive.
-    Archive(PackageArchive),
-    /// A directory on this computer, as archives with all files and without those for control
-    /// planes.
-    Directory {
-        all: Box<packages::PackageTar>,
-        worker: Box<packages::PackageTar>,
-    },
-    /// A directory on the machine.
-    Preinstalled(String),
-}
-
-impl PackageSource {
-    pub(crate) fn from_manifest(packages: Option<&Packages>) -> Self {
-        match packages {
-            None => Self::Repository(PackageRepository::default()),
-            Some(Packages::Repository(repository)) => Self::Repository(repository.clone()),
-            Some(Packages::Archive(archive)) => Self::Archive(archive.clone()),
-            Some(Packages::Directory(path)) => Self::Directory {
-                all: Box::new(packages::PackageTar::release(Path::new(path))),
-                worker: Box::new(packages::PackageTar::worker(Path::new(path))),
-            },
-            Some(Packages::Preinstalled(path)) => Self::Preinstalled(path.clone()),
-        }
-    }
-
-    /// Where machines download the packages, if they do.
-    pub(crate) fn url(&self) -> Option<&str> {
-        match self {
-            Self::Repository(repository) => Some(repository.url.as_deref().unwrap_or(REPOSITORY)),
-            Self::Archive(archive) => Some(archive.url()),
-            Self::Directory { .. } | Self::Preinstalled(_) => None,
-        }
-    }
-
-    /// The arguments `Q_SOURCE` and `Q_FROM` of the scripts.
-    async fn script_arguments(&self, plane: bool) -> Result<(&'static str, String), ApiError> {
-        Ok(match self {
-            Self::Repository(repository) => {
-                let url = repository.url.as_deref().unwrap_or(REPOSITORY);
-                ("repository", url.trim_end_matches('/').to_owned())
-            }
-            Self::Archive(archive) => ("archive", archive.url().to_owned()),
-            Self::Directory { .. } => ("directory", self.packages(plane).digest().await?),
-            Self::Preinstalled(path) => ("preinstalled", path.clone()),
-        })
-    }
-
-    /// `Q_SUM` of the scripts: the SHA-256 that the manifest gives for an archive, or the fingerprint
-    /// of a repository's key.
-    fn checksum(&self) -> String {
-        match self {
-            Self::Archive(archive) => archive.sha256().unwrap_or_default().to_owned(),
-            Self::Repository(repository) => {
-                let fingerprint = repository.fingerprint.as_deref();
-                fingerprint.unwrap_or(FINGERPRINT).to_ascii_uppercase()
-            }
-            Self::Directory { .. } | Self::Preinstalled(_) => String::new(),
-        }
-    }
-
-    /// The archive to upload to a machine.
-    fn packages(&self, plane: bool) -> &packages::PackageTar {
-        match self {
-            Self::Directory { all, .. } if plane => all,
-            Self::Directory { worker, .. } => worker,
-            Self::Repository(_) | Self::Archive(_) | Self::Preinstalled(_) => {
-                unreachable!("a machine requests only packages of a directory")
-            }
-        }
-    }
-}
 
 /// Settings that are the same for all nodes.
 pub(crate) struct ReleaseSettings {
@@ -142,6 +58,7 @@ pub(crate) async fn prepare<R: JobRunner>(
     })?;
     let containerd = ContainerdVersions::for_kubernetes(version);
     let (source, from) = release.source.script_arguments(plane).await?;
+    let binaries = release.source.binaries();
     let mut parts = vec![
         PACKAGES,
         EGRESS,
@@ -161,6 +78,11 @@ pub(crate) async fn prepare<R: JobRunner>(
         .with("Q_SOURCE", source.to_owned())
         .with("Q_FROM", from.clone())
         .with("Q_SUM", release.source.checksum())
+        .with(
+            "Q_BINARIES",
+            binaries.map(|it| it.url().to_owned()).unwrap_or_default(),
+        )
+        .with("Q_TOOLS", binaries.map(Binaries::tools).unwrap_or_default())
         .with("Q_REGISTRY", release.registry.clone())
         .with("Q_CONTAINERD_REQUIRED", containerd.required.to_owned())
         .with("Q_CONTAINERD_TESTED", containerd.tested.to_owned())
@@ -184,7 +106,7 @@ pub(crate) async fn prepare<R: JobRunner>(
 
 /// A full version without the `v`; none for a partial one, and for anything that could be a path or
 /// pattern.
-fn exact_version(version: &str) -> Option<&str> {
+pub(crate) fn exact_version(version: &str) -> Option<&str> {
     let bare = version.strip_prefix('v').unwrap_or(version);
     let core = bare.split(['-', '+']).next()?;
     let number = |part: &str| !part.is_empty() && part.bytes().all(|b| b.is_ascii_digit());

@@ -22,6 +22,7 @@ mod kubernetes;
 mod links;
 mod machine;
 mod maintenance;
+mod package_source;
 mod packages;
 mod peer;
 mod probe;
@@ -43,6 +44,7 @@ pub use host_keys::{HostKeyStore, MemoryHostKeys, key_fingerprint};
 pub use install::services_script;
 pub use job::{JobOutput, JobRunner, MachineJob, SshTunnel, shell_quoted};
 pub use known_hosts::keys_known_to_user;
+pub use package_source::SourceCheck;
 pub use packages::missing_programs;
 pub use routes::{AllowedAddresses, Detours, MeshRoutes, tunnel_address};
 pub use ssh::{SshRunner, SshTimeouts};
@@ -51,8 +53,9 @@ pub use support::SshLogin;
 pub use trial::TrialMachine;
 pub use x509::CertificateFields;
 
-use kubernetes::{PackageSource, ReleaseSettings};
+use kubernetes::ReleaseSettings;
 use machine::RemoteMachine;
+use package_source::PackageSource;
 use quorate_engine::manifest::{CniName, Maintenance, Packages};
 use quorate_engine::resource::ResourceId;
 use quorate_engine::seam::{ApiError, Call, CallResult, ErrorClass, Reply, Verb};
@@ -135,8 +138,7 @@ impl<R: JobRunner> MachineAdapter<R> {
     pub fn with_runner(runner: R, settings: MachineSettings) -> Self {
         let distribution = match &settings.packages {
             Some(Packages::Directory(path)) => packages::PackageTar::distribution(Path::new(path)),
-            Some(Packages::Archive(_) | Packages::Preinstalled(_) | Packages::Repository(_))
-            | None => None,
+            _ => None,
         };
         Self {
             distribution,

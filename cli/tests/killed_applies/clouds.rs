@@ -177,6 +177,8 @@ impl SimulatedClouds {
             .env_clear()
             .env("PATH", search_path(&dir.join("bin")))
             .env("HOME", dir)
+            // `apply` asks the server of the packages, and no request may leave this machine.
+            .env("HTTPS_PROXY", "http://127.0.0.1:1")
             .envs(&self.variables)
             .stdin(Stdio::null());
         command

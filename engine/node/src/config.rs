@@ -293,10 +293,13 @@ impl<'a> KubeadmConfig<'a> {
     }
 }
 
-/// Whether the images of Kubernetes come with its packages. With a repository, machines pull them from a registry.
+/// Whether the images of Kubernetes come with its packages. Otherwise machines pull them from a registry.
 #[must_use]
 pub fn brings_images(settings: &Kubernetes) -> bool {
-    !matches!(settings.packages, None | Some(Packages::Repository(_)))
+    !matches!(
+        settings.packages,
+        None | Some(Packages::Repository(_) | Packages::Binaries(_))
+    )
 }
 
 fn endpoint(address: &str) -> Value {

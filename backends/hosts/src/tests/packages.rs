@@ -118,6 +118,12 @@ async fn call_sends_the_package_source() {
             project,
             "AB12",
         ),
+        (
+            Some(Packages::Binaries(Default::default())),
+            "binaries",
+            "https://dl.k8s.io",
+            "",
+        ),
         (Some(Packages::Archive(beside)), "archive", &*url, ""),
         (Some(Packages::Archive(pinned)), "archive", &*url, "ab12"),
         (
@@ -127,6 +133,7 @@ async fn call_sends_the_package_source() {
             "",
         ),
     ] {
+        let uses_binaries = packages.is_none() || source == "binaries";
         let (hosts, asked) = hosts_with(&[""], None, true, packages);
         let create = call(Verb::Create, Some(kubernetes("1.35.2")), Kind::Host, &[]);
         assert_eq!(hosts.call(&create).await, Ok(Reply::Done));
@@ -134,6 +141,8 @@ async fn call_sends_the_package_source() {
         assert_eq!(argument(&asked[0], "Q_SOURCE"), Some(source));
         assert_eq!(argument(&asked[0], "Q_SUM"), Some(sum));
         assert_eq!(argument(&asked[0], "Q_FROM"), Some(from));
+        let binaries = argument(&asked[0], "Q_BINARIES");
+        assert_eq!(binaries == Some("https://dl.k8s.io"), uses_binaries);
     }
 }
 

@@ -12,7 +12,7 @@ const SCRIPT: &str = concat!(
     include_str!("../../scripts/common.sh"),
     // Nothing of this machine's own.
     "\nopt=$SANDBOX/opt\nkubernetes=$opt/kubernetes\nvar=$SANDBOX\n",
-    "run_package_tool() { \"$@\"; }\n",
+    include_str!("../../scripts/packages.sh"),
     include_str!("../../scripts/kubernetes_release.sh"),
     "\ninstall_release\n",
 );
@@ -23,15 +23,20 @@ fn get(sandbox: &Path, source: &str, from: &str) -> Output {
 }
 
 pub(super) fn get_pinned(sandbox: &Path, source: &str, from: &str, sum: &str) -> Output {
+    let mut script = script(sandbox, source, from, sum);
+    script.output().expect("there is a shell")
+}
+
+pub(super) fn script(sandbox: &Path, source: &str, from: &str, sum: &str) -> Command {
     let path = std::env::var("PATH").expect("there is a PATH");
-    Command::new("sh")
+    let mut shell = Command::new("sh");
+    shell
         .args(["-c", SCRIPT])
         .envs([("Q_KUBERNETES", "1.35.2"), ("Q_SOURCE", source)])
         .envs([("Q_FROM", from), ("Q_SUM", sum), ("NO_PROXY", "127.0.0.1")])
         .env("PATH", format!("{}/bin:{path}", sandbox.display()))
-        .env("SANDBOX", sandbox)
-        .output()
-        .expect("there is a shell")
+        .env("SANDBOX", sandbox);
+    shell
 }
 
 pub(super) fn program(path: &Path, text: &str) {
@@ -108,10 +113,10 @@ fn release_script_gives_the_files_of_an_archive_to_root() {
     assert_eq!(fs::metadata(kubelet).unwrap().uid(), own, "not 1000");
 }
 
-/// The server of the Kubernetes project answers 403 for a release that does not exist.
+/// The server of the Kubernetes project answers 403 both for a release that does not exist and to an address that it blocks.
 #[test]
 #[ignore = "needs curl"]
-fn release_script_does_not_retry_a_missing_release() {
+fn release_script_tells_a_missing_release_from_a_blocked_address() {
     if Command::new("curl").arg("--version").output().is_err() {
         eprintln!("SKIPPED: needs curl in the PATH");
         return;
@@ -121,18 +126,33 @@ fn release_script_does_not_retry_a_missing_release() {
     program(&sandbox.join("bin/apt-get"), "exit 1");
     let server = TcpListener::bind("127.0.0.1:0").unwrap();
     let from = format!("http://{}/core:/stable:", server.local_addr().unwrap());
-    for (status, code) in [("403 Forbidden", 65), ("500 Internal Server Error", 1)] {
+    for (statuses, code, cause) in [
+        (
+            &[403, 200][..],
+            65,
+            "there are no packages of Kubernetes 1.35",
+        ),
+        (&[403, 403], 65, "refuses this machine"),
+        (&[404], 65, "there are no packages of Kubernetes 1.35"),
+        (&[500], 1, "status 500"),
+    ] {
         let output = std::thread::scope(|scope| {
             scope.spawn(|| {
-                let (mut stream, _) = server.accept().unwrap();
-                let mut asked = [0; 1024];
-                let length = stream.read(&mut asked).unwrap();
-                let asked = String::from_utf8_lossy(&asked[..length]);
-                assert!(asked.contains(" /core:/stable:/v1.35/deb/Release.key "));
-                write!(stream, "HTTP/1.1 {status}\r\ncontent-length: 0\r\n\r\n").unwrap();
+                for (status, minor) in statuses.iter().zip(["1.35", "1.34"]) {
+                    let (mut stream, _) = server.accept().unwrap();
+                    let mut asked = [0; 1024];
+                    let length = stream.read(&mut asked).unwrap();
+                    let asked = String::from_utf8_lossy(&asked[..length]);
+                    assert!(asked.contains(&format!(" /core:/stable:/v{minor}/deb/Release.key ")));
+                    write!(stream, "HTTP/1.1 {status} -\r\ncontent-length: 0\r\n\r\n").unwrap();
+                }
             });
             get(sandbox, "repository", &from)
         });
-        assert_eq!(output.status.code(), Some(code), "{status}: {output:?}");
+        let said = String::from_utf8_lossy(&output.stderr);
+        assert!(
+            output.status.code() == Some(code) && said.contains(cause),
+            "{statuses:?}: {output:?}"
+        );
     }
 }

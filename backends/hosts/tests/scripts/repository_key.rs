@@ -5,7 +5,7 @@ use std::fs;
 use std::path::Path;
 
 /// Made by `gpg --armor --export`.
-const KEY: &str = "\
+pub(super) const KEY: &str = "\
 -----BEGIN PGP PUBLIC KEY BLOCK-----
 
 mDMEay62wBYJKwYBBAHaRw8BAQdAWU3mFKPLmmxJ0yey2j05vMZerJMPR8yWPKzw
@@ -17,7 +17,7 @@ s1+EVEPBx4b3N30O
 -----END PGP PUBLIC KEY BLOCK-----
 ";
 /// As `gpg --show-keys` prints it.
-const FINGERPRINT: &str = "6EF0F5532BF61A0B437B231EB92A54317B65A703";
+pub(super) const FINGERPRINT: &str = "6EF0F5532BF61A0B437B231EB92A54317B65A703";
 
 const OTHER_KEY: &str = "\
 -----BEGIN PGP PUBLIC KEY BLOCK-----

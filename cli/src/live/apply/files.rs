@@ -1,14 +1,19 @@
-//! Checks the files that a manifest names before the first change, because later steps need them.
+//! Checks the files and downloads that a manifest names before the first change, because later steps need them.
 
-use quorate_engine::manifest::{Manifest, Packages};
-use quorate_engine::plan::Plan;
-use quorate_engine::resource::Kind;
+use crate::live::world::LiveWorld;
+use crate::terminal;
+use quorate_engine::manifest::Packages;
+use quorate_engine::plan::{Plan, Step};
+use quorate_engine::resource::{Kind, ResourceSpec};
 use quorate_engine::seam::Verb;
+use quorate_hosts::SourceCheck;
 use quorate_providers::PreflightProblem;
+use quorate_report::plain;
 use std::path::Path;
 
 /// Problems with the files that the plan needs.
-pub(super) async fn missing_files(manifest: &Manifest, plan: &Plan) -> Vec<PreflightProblem> {
+pub(super) async fn missing_files(world: &LiveWorld, plan: &Plan) -> Vec<PreflightProblem> {
+    let manifest = &world.manifest;
     let releases = quorate_cluster::objects::preflight(manifest, plan).await;
     let releases = releases.into_iter().map(|(field, fault)| PreflightProblem {
         what: format!("{field}: {}", fault.detail),
@@ -20,10 +25,21 @@ pub(super) async fn missing_files(manifest: &Manifest, plan: &Plan) -> Vec<Prefl
     let mut steps = plan.steps.iter();
     let prepares = steps
         .any(|step| step.kind == Kind::Host && matches!(step.verb, Verb::Create | Verb::Update));
-    let packages = manifest.spec.kubernetes.as_ref();
-    if let Some(Packages::Directory(path)) = packages.and_then(|it| it.packages.as_ref())
-        && prepares
-    {
+    let Some(kubernetes) = manifest.spec.kubernetes.as_ref().filter(|_| prepares) else {
+        return found;
+    };
+    // The other machines, such as load balancers, download no Kubernetes.
+    if plan.steps.iter().any(installs_kubernetes) {
+        match world.hosts.check_source(&kubernetes.version).await {
+            SourceCheck::Available => {}
+            SourceCheck::Note(text) => terminal::eprint(&format!("note: {}\n", plain(&text))),
+            SourceCheck::Refused { what, fix } => found.push(PreflightProblem {
+                what,
+                fix: fix.to_owned(),
+            }),
+        }
+    }
+    if let Some(Packages::Directory(path)) = &kubernetes.packages {
         let lacking = quorate_hosts::missing_programs(Path::new(path));
         if !lacking.is_empty() {
             found.push(PreflightProblem {
@@ -38,4 +54,10 @@ pub(super) async fn missing_files(manifest: &Manifest, plan: &Plan) -> Vec<Prefl
         }
     }
     found
+}
+
+fn installs_kubernetes(step: &Step) -> bool {
+    let spec = step.desired.as_ref().map(|it| &it.spec);
+    matches!(step.verb, Verb::Create | Verb::Update)
+        && matches!(spec, Some(ResourceSpec::Host { kubernetes, .. }) if !kubernetes.is_empty())
 }

@@ -47,6 +47,6 @@ pub(crate) async fn preflight(
                   current directory".to_owned(),
         }));
     }
-    problems.extend(files::missing_files(&world.manifest, &preview.plan).await);
+    problems.extend(files::missing_files(world, &preview.plan).await);
     problems
 }

@@ -30,7 +30,7 @@ pub struct Kubernetes {
     #[serde(default)]
     pub etcd: EtcdSettings,
     /// Where nodes get kubeadm, kubelet and images; by default from the Kubernetes project's own
-    /// package repository and registry.
+    /// package repository and registry. While the repository's key is expired, they use its release binaries.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub packages: Option<Packages>,
     /// Another registry than `registry.k8s.io` for Kubernetes' own images.
@@ -119,6 +119,8 @@ pub enum Packages {
     /// The address of a tar archive (`.tar`, `.tar.gz`) with the content of such a directory; with
     /// `url` and `sha256` in its place, the archive must have that checksum.
     Archive(PackageArchive),
+    /// The release binaries of the Kubernetes project, which are verified by their checksums and need no signing key.
+    Binaries(ReleaseBinaries),
     /// A directory on the machine that Quorate runs on: `bin/` with executables, `images/` with
     /// images as tar files, `cni/` with network plugins. With `debs/` or `rpms/` in it, packages of
     /// their distribution (containerd, HAProxy and others: `docs/kubernetes.md`), machines need no way
@@ -129,6 +131,18 @@ pub enum Packages {
     Preinstalled(String),
     /// A mirror of the Kubernetes project's package repository, or that repository with another key.
     Repository(PackageRepository),
+}
+
+/// The servers of the release binaries.
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+pub struct ReleaseBinaries {
+    /// A mirror of `https://dl.k8s.io`, for kubeadm, kubelet and kubectl.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub url: Option<String>,
+    /// A mirror of `https://github.com`, for crictl and the CNI plugins.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub github_url: Option<String>,
 }
 
 /// A signed repository with packages of Kubernetes.

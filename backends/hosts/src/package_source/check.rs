@@ -1,0 +1,342 @@
+//! Asks the source of the packages whether it has a release, before any machine is created.
+//!
+//! The requests come from this computer, whose way to the server is not that of the machines. So only an answer that
+//! would be the same for them is a refusal.
+
+use super::key_expiry::key_expiry;
+use super::{Binaries, PackageSource};
+use crate::kubernetes::exact_version;
+use crate::{JobRunner, MachineAdapter};
+use quorate_engine::units::Date;
+use reqwest::{Client, StatusCode};
+use std::time::{Duration, SystemTime};
+
+const TIMEOUT: Duration = Duration::from_secs(8);
+/// More than a key or the index of one minor version has.
+const MAX_BYTES: usize = 4 << 20;
+/// A minor version that the project's repository has. Its server answers 403 both to a blocked address and for a missing
+/// file, so a request for this one tells them apart. `kubernetes_release.sh` does the same.
+const KNOWN_MINOR: &str = "1.34";
+
+/// What the source of the packages says about a release.
+#[derive(Debug, PartialEq, Eq)]
+pub enum SourceCheck {
+    /// It has the release, or machines download nothing.
+    Available,
+    /// The plan can start, and people should read this.
+    Note(String),
+    /// No machine could install the release.
+    Refused {
+        /// The cause.
+        what: String,
+        /// What the user can do.
+        fix: &'static str,
+    },
+}
+
+enum Failure {
+    NotFound,
+    Forbidden,
+    Other(String),
+}
+
+impl Failure {
+    fn verdict(self, url: &str, version: &str) -> SourceCheck {
+        let why = match self {
+            Self::NotFound => {
+                return SourceCheck::Refused {
+                    what: format!("Kubernetes {version} is not at {}", without_secrets(url)),
+                    fix: "name a release that exists in `spec.kubernetes.version`, or another source in `packages`",
+                };
+            }
+            Self::Forbidden => "it refuses this computer with the status 403".to_owned(),
+            Self::Other(why) => why,
+        };
+        SourceCheck::Note(format!(
+            "it is unknown whether {} has Kubernetes {version}: {why}. The machines will ask it themselves",
+            without_secrets(url)
+        ))
+    }
+}
+
+/// A URL may have a password, or a signature in its query.
+fn without_secrets(url: &str) -> String {
+    let Ok(mut url) = reqwest::Url::parse(url) else {
+        return "the source in `packages`".to_owned();
+    };
+    url.set_query(None);
+    let _ = url.set_password(None);
+    url.into()
+}
+
+fn cause(error: &reqwest::Error) -> Failure {
+    let mut cause: &dyn std::error::Error = error;
+    while let Some(source) = cause.source() {
+        cause = source;
+    }
+    Failure::Other(cause.to_string())
+}
+
+struct Asker<'a> {
+    client: Client,
+    version: &'a str,
+}
+
+impl Asker<'_> {
+    async fn open(&self, url: &str) -> Result<reqwest::Response, Failure> {
+        let answer = self.client.get(url).send().await;
+        let answer = answer.map_err(|error| cause(&error.without_url()))?;
+        match answer.status() {
+            StatusCode::NOT_FOUND => Err(Failure::NotFound),
+            StatusCode::FORBIDDEN => Err(Failure::Forbidden),
+            status if status.is_success() => Ok(answer),
+            status => Err(Failure::Other(format!(
+                "it answers with the status {status}"
+            ))),
+        }
+    }
+
+    async fn text(&self, url: &str) -> Result<String, Failure> {
+        let (mut answer, mut bytes) = (self.open(url).await?, Vec::new());
+        while let Some(part) = answer.chunk().await.map_err(|error| cause(&error))? {
+            bytes.extend_from_slice(&part);
+            if bytes.len() > MAX_BYTES {
+                return Err(Failure::Other("its answer is too long".to_owned()));
+            }
+        }
+        Ok(String::from_utf8_lossy(&bytes).into_owned())
+    }
+
+    /// Whether one of these files exists. A mirror may have only one architecture.
+    async fn any(&self, source: &str, urls: &[String]) -> SourceCheck {
+        for url in urls {
+            match self.open(url).await {
+                Ok(_) => return SourceCheck::Available,
+                Err(Failure::NotFound) => {}
+                Err(failure) => return failure.verdict(source, self.version),
+            }
+        }
+        Failure::NotFound.verdict(source, self.version)
+    }
+
+    async fn binaries(&self, binaries: &Binaries) -> SourceCheck {
+        let (url, version) = (binaries.url(), self.version);
+        let kubelet = |it| format!("{url}/release/v{version}/bin/linux/{it}/kubelet.sha256");
+        self.any(url, &["amd64", "arm64"].map(kubelet)).await
+    }
+
+    /// The key of a minor version. A mirror may have only RPM packages.
+    async fn key(&self, url: &str, minor: &str) -> Result<String, Failure> {
+        match self.text(&format!("{url}/v{minor}/deb/Release.key")).await {
+            Err(Failure::NotFound | Failure::Forbidden) => {
+                let rpm = format!("{url}/v{minor}/rpm/repodata/repomd.xml.key");
+                self.text(&rpm).await
+            }
+            other => other,
+        }
+    }
+
+    async fn repository(&self, url: &str, fallback: Option<&Binaries>, now: Date) -> SourceCheck {
+        let version = self.version;
+        let minor = version.split('.').take(2).collect::<Vec<_>>().join(".");
+        let key = match self.key(url, &minor).await {
+            Ok(key) => key,
+            Err(Failure::Forbidden) if self.key(url, KNOWN_MINOR).await.is_ok() => {
+                return Failure::NotFound.verdict(url, version);
+            }
+            Err(failure) => return failure.verdict(url, version),
+        };
+        if let Some(end) = key_expiry(&key).filter(|end| *end <= now) {
+            let what = format!(
+                "the key that signs {} has expired ({end})",
+                without_secrets(url)
+            );
+            let Some(binaries) = fallback else {
+                let fix = "write `packages: { binaries: {} }` in `spec.kubernetes`: the release binaries need no key";
+                return SourceCheck::Refused { what, fix };
+            };
+            return match self.binaries(binaries).await {
+                SourceCheck::Available => SourceCheck::Note(format!(
+                    "{what}, so nodes get the release binaries from {}",
+                    binaries.url()
+                )),
+                other => other,
+            };
+        }
+        let line = format!("Version: {version}-");
+        match self.text(&format!("{url}/v{minor}/deb/Packages")).await {
+            Ok(index) if index.lines().any(|it| it.starts_with(&line)) => SourceCheck::Available,
+            Ok(index) if index.contains("Package: kubeadm") => {
+                Failure::NotFound.verdict(url, version)
+            }
+            Ok(_) | Err(Failure::NotFound | Failure::Forbidden) => {
+                Failure::Other("it has no uncompressed index for apt".to_owned())
+                    .verdict(url, version)
+            }
+            Err(failure) => failure.verdict(url, version),
+        }
+    }
+}
+
+impl PackageSource {
+    async fn check(&self, version: &str, now: Date) -> SourceCheck {
+        // A malformed version is refused with the manifest.
+        let (Some(url), Some(version)) = (self.url(), exact_version(version)) else {
+            return SourceCheck::Available;
+        };
+        let _ = rustls::crypto::ring::default_provider().install_default();
+        let asker = match Client::builder().timeout(TIMEOUT).build() {
+            Ok(client) => Asker { client, version },
+            Err(error) => return cause(&error).verdict(url, version),
+        };
+        match self {
+            Self::Repository { fallback, .. } => {
+                asker.repository(url, fallback.as_ref(), now).await
+            }
+            Self::Binaries(binaries) => asker.binaries(binaries).await,
+            Self::Archive(_) | Self::Directory { .. } | Self::Preinstalled(_) => {
+                asker.any(url, &[url.to_owned()]).await
+            }
+        }
+    }
+}
+
+impl<R: JobRunner> MachineAdapter<R> {
+    /// Asks the server from which machines download Kubernetes whether it has this release.
+    pub async fn check_source(&self, version: &str) -> SourceCheck {
+        let now = SystemTime::UNIX_EPOCH.elapsed().unwrap_or_default();
+        self.release
+            .source
+            .check(version, Date(now.as_secs()))
+            .await
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::key_expiry::tests::{EXPIRED, PROLONGED};
+    use super::*;
+    use quorate_engine::manifest::{PackageArchive, PackageRepository, ReleaseBinaries};
+    use std::io::{BufRead as _, BufReader, Write as _};
+    use std::net::TcpListener;
+
+    const KEY: &str = "/v1.35/deb/Release.key";
+    const INDEX: (&str, &str) = (
+        "/v1.35/deb/Packages",
+        "Package: kubeadm\nVersion: 1.35.2-1.1\n",
+    );
+    const KUBELET: (&str, &str) = ("/release/v1.35.2/bin/linux/arm64/kubelet.sha256", "");
+
+    /// A server with these files, which answers with the status `otherwise` for all others.
+    fn serve(files: &[(&'static str, &'static str)], otherwise: u16) -> String {
+        let (server, files) = (TcpListener::bind("127.0.0.1:0").unwrap(), files.to_vec());
+        let url = format!("http://{}", server.local_addr().unwrap());
+        std::thread::spawn(move || {
+            for mut stream in server.incoming().flatten() {
+                let lines = BufReader::new(&stream).lines().map_while(Result::ok);
+                let head: Vec<_> = lines.take_while(|it| !it.is_empty()).collect();
+                let found = files
+                    .iter()
+                    .find(|it| head[0].split(' ').nth(1) == Some(it.0));
+                let (status, body) = found.map_or((otherwise, ""), |it| (200, it.1));
+                let _ = write!(stream, "HTTP/1.0 {status} -\r\n\r\n{body}");
+            }
+        });
+        url
+    }
+
+    fn binaries(url: &str) -> Binaries {
+        let url = Some(url.to_owned());
+        Binaries(ReleaseBinaries {
+            url,
+            github_url: None,
+        })
+    }
+
+    fn source(kind: &str, url: &str) -> PackageSource {
+        match kind {
+            "binaries" => PackageSource::Binaries(binaries(url)),
+            "archive" => PackageSource::Archive(PackageArchive::Address(format!(
+                "{url}/k.tar?signature=secret"
+            ))),
+            _ => PackageSource::Repository {
+                repository: PackageRepository {
+                    url: Some(url.to_owned()),
+                    fingerprint: None,
+                },
+                fallback: (kind == "default").then(|| binaries(url)),
+            },
+        }
+    }
+
+    #[tokio::test]
+    async fn only_what_would_fail_on_every_machine_is_refused() {
+        let older = [("/v1.34/deb/Release.key", PROLONGED)];
+        let (missing, blocked) = ("refused: is not at", "note: status 403");
+        for (kind, version, files, otherwise, expected) in [
+            (
+                "repository",
+                "v1.35.2",
+                &[(KEY, PROLONGED), INDEX][..],
+                403,
+                "available: ",
+            ),
+            (
+                "repository",
+                "1.35.20",
+                &[(KEY, PROLONGED), INDEX],
+                403,
+                missing,
+            ),
+            ("repository", "1.35.2", &older, 403, missing),
+            ("repository", "1.35.2", &[], 403, blocked),
+            ("repository", "1.35.2", &[], 503, "note: status 503"),
+            (
+                "repository",
+                "1.35.2",
+                &[("/v1.35/rpm/repodata/repomd.xml.key", PROLONGED)],
+                404,
+                "note: no uncompressed",
+            ),
+            (
+                "repository",
+                "1.35.2",
+                &[(KEY, EXPIRED), INDEX, KUBELET],
+                404,
+                "refused: expired (2025-01-01",
+            ),
+            (
+                "default",
+                "1.35.2",
+                &[(KEY, EXPIRED), INDEX, KUBELET],
+                404,
+                "note: get the release binaries",
+            ),
+            ("default", "1.35.2", &[(KEY, EXPIRED), INDEX], 404, missing),
+            ("binaries", "1.35.2", &[KUBELET], 404, "available: "),
+            ("binaries", "1.35.3", &[KUBELET], 404, missing),
+            ("binaries", "1.35.2", &[], 403, blocked),
+            (
+                "archive",
+                "1.35.2",
+                &[("/k.tar?signature=secret", "")],
+                404,
+                "available: ",
+            ),
+            ("archive", "1.35.2", &[], 404, missing),
+        ] {
+            let (source, now) = (
+                source(kind, &serve(files, otherwise)),
+                "2026-12-30".parse().unwrap(),
+            );
+            let (verdict, text) = match source.check(version, now).await {
+                SourceCheck::Available => ("available", String::new()),
+                SourceCheck::Note(text) => ("note", text),
+                SourceCheck::Refused { what, .. } => ("refused", what),
+            };
+            let (expected, part) = expected.split_once(": ").unwrap();
+            let is_right = verdict == expected && text.contains(part) && !text.contains("secret");
+            assert!(is_right, "{kind} {version} {otherwise}: {verdict}: {text}");
+        }
+    }
+}

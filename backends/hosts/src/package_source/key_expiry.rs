@@ -1,0 +1,113 @@
+//! Reads when an OpenPGP key expires (RFC 4880). It verifies no signature: the machines' package tools do that.
+
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD;
+use quorate_engine::units::Date;
+
+const SIGNATURE: u8 = 2;
+const PUBLIC_SUBKEY: u8 = 14;
+const CREATION_TIME: u8 = 2;
+const KEY_LIFETIME: u8 = 9;
+
+/// The end of the primary key by its newest signature with a lifetime; none if there is none, or if this is no key.
+pub(super) fn key_expiry(armored: &str) -> Option<Date> {
+    let is_data = |line: &&str| !line.starts_with(['-', '=']) && !line.contains(':');
+    let data: String = armored.lines().map(str::trim).filter(is_data).collect();
+    let bytes = STANDARD.decode(data).ok()?;
+    let mut rest = bytes.as_slice();
+    let created = number(packet(&mut rest)?.1.get(1..5)?);
+    let packets = std::iter::from_fn(|| packet(&mut rest));
+    let of_primary = packets.take_while(|(tag, _)| *tag != PUBLIC_SUBKEY);
+    let signatures = of_primary.filter(|(tag, _)| *tag == SIGNATURE);
+    let lifetime = |(_, body)| {
+        Some((
+            subpacket(body, CREATION_TIME)?,
+            subpacket(body, KEY_LIFETIME)?,
+        ))
+    };
+    let (_, lifetime) = signatures.filter_map(lifetime).max()?;
+    (lifetime != 0).then_some(Date(created + lifetime))
+}
+
+fn number(bytes: &[u8]) -> u64 {
+    bytes.iter().fold(0, |sum, it| sum << 8 | u64::from(*it))
+}
+
+fn take<'a>(rest: &mut &'a [u8], count: u64) -> Option<&'a [u8]> {
+    rest.split_off(..usize::try_from(count).ok()?)
+}
+
+/// The bytes after a length in the format of new packets and of subpackets.
+fn sized<'a>(rest: &mut &'a [u8]) -> Option<&'a [u8]> {
+    let length = match number(take(rest, 1)?) {
+        short @ ..192 => short,
+        255 => number(take(rest, 4)?),
+        high => ((high - 192) << 8) + number(take(rest, 1)?) + 192,
+    };
+    take(rest, length)
+}
+
+/// The tag and the body of the next packet.
+fn packet<'a>(rest: &mut &'a [u8]) -> Option<(u8, &'a [u8])> {
+    let first = *rest.split_off_first()?;
+    if first & 0x40 != 0 {
+        return Some((first & 0x3f, sized(rest)?));
+    }
+    let length = number(take(rest, 1 << (first & 3))?);
+    Some((first >> 2 & 0xf, take(rest, length)?))
+}
+
+/// A number among the hashed subpackets of a signature of version 4.
+fn subpacket(signature: &[u8], kind: u8) -> Option<u64> {
+    let mut rest = signature.strip_prefix(&[4])?.get(3..)?;
+    let length = number(take(&mut rest, 2)?);
+    let mut hashed = take(&mut rest, length)?;
+    let mut all = std::iter::from_fn(|| sized(&mut hashed)?.split_first());
+    let (_, value) = all.find(|(it, value)| **it & 0x7f == kind && value.len() == 4)?;
+    Some(number(value))
+}
+
+#[cfg(test)]
+pub(super) mod tests {
+    use super::*;
+
+    /// Made by `gpg --quick-gen-key`, which prints 2025-01-01 as its end.
+    pub(crate) const EXPIRED: &str = "\
+-----BEGIN PGP PUBLIC KEY BLOCK-----
+Version: GnuPG
+
+mDMEZZIAgBYJKwYBBAHaRw8BAQdAPfiIEFE+NcBJOO2G/6+PVmnOai7/z8rFUuyk
+wcGI4f20BXNob3J0iJYEExYIAD4WIQSfoUsmO/Uj0n5jwLA25JzgKYm0uAUCZZIA
+gAIbAwUJAeMtwAULCQgHAgYVCgkICwIEFgIDAQIeAQIXgAAKCRA25JzgKYm0uIZx
+AP9nAI9Z19rxIlFcehkgpNP6XsME+I5CPWDNdJ+bDXrOfwD+JK7Lm4to/82SD7dk
+Nr8e8hU4s3zDfSwYPLc40XBCYAQ=
+=JCHs
+-----END PGP PUBLIC KEY BLOCK-----
+";
+    /// The same key after `gpg --quick-set-expire`, until 2027-01-01.
+    pub(crate) const PROLONGED: &str = "\
+-----BEGIN PGP PUBLIC KEY BLOCK-----
+
+mDMEZZIAgBYJKwYBBAHaRw8BAQdAPfiIEFE+NcBJOO2G/6+PVmnOai7/z8rFUuyk
+wcGI4f20BXNob3J0iJYEExYIAD4CGwMFCwkIBwIGFQoJCAsCBBYCAwECHgECF4AW
+IQSfoUsmO/Uj0n5jwLA25JzgKYm0uAUCZ0unAAUJBaWUwAAKCRA25JzgKYm0uErH
+AP9LdVK12Xocqngo5bRsqrK6RRMsJjxh4i5oTOp8Bu/CqwD/Y53tUZyCc017kDNw
+Y87K5iIZBUJ2DtOxYPqEkT1ZmAs=
+=SEg9
+-----END PGP PUBLIC KEY BLOCK-----
+";
+
+    #[test]
+    fn the_end_of_a_key_is_the_one_that_gpg_prints() {
+        let end = |text: &str| key_expiry(text).map(|it| it.to_string());
+        assert_eq!(end(EXPIRED).unwrap(), "2025-01-01T12:00Z");
+        assert_eq!(
+            end(&PROLONGED.replace('\n', "\r\n")).unwrap(),
+            "2027-01-01T12:00Z"
+        );
+        assert_eq!(end("<html>Not found</html>"), None);
+        for length in 0..PROLONGED.len() - 70 {
+            assert_eq!(end(&PROLONGED[..length]), None, "{length}");
+        }
+    }
+}
