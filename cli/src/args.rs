@@ -101,6 +101,9 @@ pub(crate) struct CommandLine {
     pub(crate) command: Command,
     #[command(flatten)]
     pub(crate) log: LogArgs,
+    /// Let `extends` name files outside the Git repository of the manifest
+    #[arg(long, global = true, hide = true)]
+    pub(crate) extends_anywhere: bool,
 }
 
 /// Options for the log of requests to clouds, machines and clusters.

@@ -12,7 +12,7 @@ mod without_adapter;
 
 #[cfg(all(feature = "live", feature = "reports"))]
 pub(crate) use bases::load_files;
-pub(crate) use bases::{all_bytes, load_again};
+pub(crate) use bases::{EXTENDS_ANYWHERE, all_bytes, load_again};
 pub(crate) use chaos::{ChaosInput, chaos};
 pub(crate) use dump::dump;
 pub(crate) use file::{FileError, STDIN_NAME};

@@ -61,6 +61,7 @@ use clap::Parser as _;
 use clap::error::{ContextKind, ContextValue, ErrorKind};
 use exit::Exit;
 use std::process::ExitCode;
+use std::sync::atomic::Ordering::Relaxed;
 
 /// Simulated runs are faster with it, most of all in static programs: musl's own has one lock for all threads. It needs a
 /// C compiler, as the feature does.
@@ -81,6 +82,7 @@ fn run(line: CommandLine) -> Exit {
     if let Err(exit) = log::start(&line.log) {
         return exit;
     }
+    input::EXTENDS_ANYWHERE.store(line.extends_anywhere, Relaxed);
     match line.command {
         Command::Init(args) => init::run(&args),
         Command::Check(args) => check::run(&args),

@@ -101,3 +101,40 @@ fn mistakes_and_failures_are_shown_at_the_line_of_the_base() {
     let (file, line) = all.sarif_place("clusters/production.yaml --failure node-control");
     assert!(file == "clusters/base.yaml" && line > 1, "{file}:{line}");
 }
+
+#[test]
+fn extends_stays_inside_the_repository_unless_a_flag_allows_more() {
+    let all = Environments::new();
+    let clusters = all.0.path().join("clusters");
+    std::fs::rename(clusters.join("base.yaml"), all.0.path().join("base.yaml")).unwrap();
+    std::os::unix::fs::symlink("../base.yaml", clusters.join("base.yaml")).unwrap();
+    let renders = |flags: &str| {
+        let output = all.run(&format!("render clusters/staging.yaml{flags}"));
+        let is_refused = text(&output).contains("outside the Git repository");
+        assert_ne!(output.status.success(), is_refused, "{}", text(&output));
+        output.status.success()
+    };
+    assert!(renders(""), "there is no repository");
+    std::fs::create_dir(clusters.join(".git")).unwrap();
+    assert!(!renders(""));
+    assert!(renders(" --extends-anywhere"));
+}
+
+#[test]
+fn no_output_quotes_a_base_that_is_not_a_manifest() {
+    let all = Environments::new();
+    for secret in [
+        "{\"private_key\": \"hunter2\"}",
+        "hunter2",
+        "[http]\n\ta = b: hunter2",
+        "A=1\nB=hunter2",
+    ] {
+        all.write("base.yaml", secret);
+        let printed = text(&all.run("chaos clusters/staging.yaml --md clusters/summary.md"));
+        let all_text = printed + &all.read("summary.md");
+        assert!(
+            all_text.contains("nor a part of one") && !all_text.contains("hunter2"),
+            "{all_text}"
+        );
+    }
+}

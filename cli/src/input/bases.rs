@@ -6,6 +6,11 @@ use super::scenario::directory;
 use quorate_claudie::Claudie;
 use quorate_engine::manifest::{Loaded, ManifestSources, UnreadableFile, load_from};
 use std::path::{Path, PathBuf};
+use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
+
+/// Whether `--extends-anywhere` was given. The author of a pull request chooses the paths in `extends`, and must not choose
+/// among the files of the job.
+pub(crate) static EXTENDS_ANYWHERE: AtomicBool = AtomicBool::new(false);
 
 /// Loads the manifest of the file with this name, and returns the files that it extends, too.
 pub(crate) fn load_files(
@@ -14,10 +19,7 @@ pub(crate) fn load_files(
     cluster: Option<&str>,
 ) -> (Loaded, Vec<IncludedFile>) {
     let folder = directory(Path::new(name));
-    let loaded = load_reading(bytes, cluster, &|path| match read(&below(&folder, path)) {
-        Ok((_, bytes)) => Ok(bytes),
-        Err(mut failed) => Err(UnreadableFile(failed.diagnostics.remove(0).finding.message)),
-    });
+    let loaded = load_reading(bytes, cluster, &|path| read_base(&folder, path));
     let bases = loaded.bases.iter().map(|base| IncludedFile {
         name: base.path.clone(),
         path: below(&folder, &base.path).display().to_string(),
@@ -25,6 +27,40 @@ pub(crate) fn load_files(
     });
     let bases = bases.collect();
     (loaded, bases)
+}
+
+fn read_base(folder: &Path, named: &str) -> Result<Vec<u8>, UnreadableFile> {
+    let path = below(folder, named);
+    let is_asked_for = || std::env::var("QUORATE_EXTENDS_ANYWHERE").is_ok_and(|it| it == "true");
+    if leaves_repository(folder, &path) && !EXTENDS_ANYWHERE.load(Relaxed) && !is_asked_for() {
+        return Err(UnreadableFile(format!(
+            "{named} is outside the Git repository of the manifest, which only `--extends-anywhere` allows"
+        )));
+    }
+    match read(&path) {
+        Ok((_, bytes)) => Ok(bytes),
+        Err(mut failed) => Err(UnreadableFile(failed.diagnostics.remove(0).finding.message)),
+    }
+}
+
+/// Whether the folder is in a Git repository, and the file, after its links are resolved, is not in that work tree.
+fn leaves_repository(folder: &Path, file: &Path) -> bool {
+    let (Ok(folder), Ok(file)) = (
+        Path::new(".").join(folder).canonicalize(),
+        file.canonicalize(),
+    ) else {
+        return false;
+    };
+    // In a submodule, which belongs to the repository around it, and in a second work tree, `.git` is a file.
+    let roots: Vec<_> = folder
+        .ancestors()
+        .filter(|it| it.join(".git").exists())
+        .collect();
+    let root = roots
+        .iter()
+        .find(|it| it.join(".git").is_dir())
+        .or(roots.last());
+    root.is_some_and(|root| !file.starts_with(root) || file.starts_with(root.join(".git")))
 }
 
 /// Loads a text with the files that [`load_files`] has returned, whatever has become of these since.

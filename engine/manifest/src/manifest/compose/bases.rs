@@ -2,8 +2,9 @@
 
 use super::{Findings, IDENTITY, Layer, ManifestSources};
 use crate::diagnostic::{Diagnostic, TextSpan};
+use crate::manifest::load::{API_VERSION, KIND};
 use crate::text::plain;
-use crate::yaml::{self, YamlNode, YamlScalar, YamlValue, quote};
+use crate::yaml::{self, ParsedYaml, YamlNode, YamlScalar, YamlValue, quote};
 
 /// The most files that one manifest may extend.
 const MAX_BASES: usize = 32;
@@ -87,7 +88,18 @@ impl BaseReader<'_> {
                 return (self.found).error("extends-unreadable", span, &plain(&why), fix);
             }
         };
-        let root = self.document(&bytes, self.files.len() + 1);
+        let parsed = yaml::parse(&bytes);
+        // Such a file is not kept, so that no diagnostic quotes it: it could be one with secrets.
+        if !is_part_of_a_manifest(&bytes, parsed.documents.first()) {
+            let message = format!(
+                "{} is neither a manifest of Quorate nor a part of one",
+                quote(&path)
+            );
+            let fix =
+                "begin it with `spec:`, or with `apiVersion: quorate.dev/v1` and `kind: Cluster`";
+            return self.found.error("not-a-manifest", span, &message, fix);
+        }
+        let root = self.document(parsed, self.files.len() + 1);
         self.files.push(BaseFile {
             path: path.clone(),
             bytes,
@@ -100,8 +112,7 @@ impl BaseReader<'_> {
     }
 
     /// The only document of a file, with places that have the file's number.
-    fn document(&mut self, bytes: &[u8], number: usize) -> Option<YamlNode> {
-        let parsed = yaml::parse(bytes);
+    fn document(&mut self, parsed: ParsedYaml, number: usize) -> Option<YamlNode> {
         for Diagnostic { finding, span } in parsed.diagnostics {
             self.found.add(finding, span.in_file(number));
         }
@@ -113,25 +124,30 @@ impl BaseReader<'_> {
             let (span, fix) = (second.head().in_file(number), "keep one document per file");
             self.found.error("second-document", span, message, fix);
         }
-        let other = [
-            ("apiVersion", crate::manifest::load::API_VERSION),
-            ("kind", crate::manifest::load::KIND),
-        ];
-        let other = other
-            .into_iter()
-            .find_map(|(name, own)| root.get(name).filter(|it| it.text() != Some(own)));
-        let has_fields = matches!(root.value, YamlValue::Mapping(_));
-        if let Some(node) = other.or((!has_fields).then_some(&root)) {
-            let message =
-                "a file in `extends` is a manifest of Quorate or a part of one, and this is not";
-            let fix =
-                "begin it with `spec:`, or with `apiVersion: quorate.dev/v1` and `kind: Cluster`";
-            self.found
-                .error("not-a-manifest", node.head(), message, fix);
-            return None;
-        }
         Some(root)
     }
+}
+
+/// Whether a file has a top-level field of manifests, and is of no other kind. `root` is none if it is not valid YAML.
+fn is_part_of_a_manifest(bytes: &[u8], root: Option<&YamlNode>) -> bool {
+    let is_own =
+        |key: &str| ["spec", "variables", "extends"].contains(&key) || key.starts_with("x-");
+    let Some(root) = root else {
+        let text = String::from_utf8_lossy(bytes);
+        let mut lines = text.trim_start_matches('\u{feff}').lines();
+        let has_own = |line: &str| line.split_once(':').is_some_and(|(key, _)| is_own(key));
+        return text.trim().is_empty() || text.contains(API_VERSION) || lines.any(has_own);
+    };
+    let YamlValue::Mapping(entries) = &root.value else {
+        return false;
+    };
+    let says = |name, own| root.get(name).map(|it| it.text() == Some(own));
+    let identity = [says("apiVersion", API_VERSION), says("kind", KIND)];
+    let mut keys = entries.iter().map(|it| it.key.as_str());
+    !identity.contains(&Some(false))
+        && (keys.clone().all(|it| IDENTITY.contains(&it))
+            || identity[0].is_some()
+            || keys.any(is_own))
 }
 
 fn mark(node: &mut YamlNode, number: usize) {
