@@ -7,6 +7,7 @@ mod init;
 mod installed;
 mod killed_applies;
 mod live;
+mod logins;
 mod memory_bucket;
 mod names;
 mod objects;

@@ -103,6 +103,10 @@ impl FakeAws {
             let message = "AWS was not able to validate the provided access credentials";
             return Err(Ec2Refusal::of(401, "AuthFailure", message));
         }
+        if action == "GetCallerIdentity" {
+            let (account, arn) = ("123456789012", "arn:aws:iam::123456789012:user/quorate");
+            return Ok(json!({"GetCallerIdentityResult": {"Account": account, "Arn": arn}}));
+        }
         let form = Form::read(&context.request.body);
         form.check(action)?;
         if let Some(kind) = action.strip_prefix("Describe") {

@@ -20,7 +20,7 @@ pub use driver::{
 pub use lock::{LockError, LockHolder, StateLock, UnlockResult, unlock};
 pub use progress::{OverdueStep, PlanProgress, ProgressRow, StepProgress};
 pub use store::{
-    HostKeyChanged, Inventory, MachineFacts, PROGRAM, PinSource, PinnedKey, PinnedKeys, RunRecord,
-    StateDocument, StateStore, StoreError, make_private_dir, random_u64, unix_ms,
+    Accounts, HostKeyChanged, Inventory, MachineFacts, PROGRAM, PinSource, PinnedKey, PinnedKeys,
+    RunRecord, StateDocument, StateStore, StoreError, make_private_dir, random_u64, unix_ms,
 };
 pub use trace::{ReplayDifference, ReplayResult, ReplayVerdict, replay};

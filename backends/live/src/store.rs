@@ -11,6 +11,7 @@
 //! Reading order: this file (opening), `place` (directories and buckets), `transaction` (writing),
 //! `schema`, `journal`, `inventory`, `pins`, `runs`, `document` (export and import).
 
+mod accounts;
 mod document;
 mod error;
 mod inventory;
@@ -21,6 +22,7 @@ mod runs;
 mod schema;
 mod transaction;
 
+pub use accounts::Accounts;
 pub use document::StateDocument;
 pub use error::StoreError;
 pub use inventory::{Inventory, MachineFacts};

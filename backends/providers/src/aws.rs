@@ -140,6 +140,11 @@ impl VendorApi for AwsApi {
         limits::limit(request)
     }
 
+    async fn account(cloud: &CloudAdapter<Self>) -> Result<Option<String>, ApiError> {
+        let AwsApi { clients, home, .. } = cloud.vendor();
+        Ok(Some(format!("account {}", clients.account(home).await?)))
+    }
+
     async fn list_objects(
         cloud: &CloudAdapter<Self>,
         of: &ApiCollection,

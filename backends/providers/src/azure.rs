@@ -10,6 +10,7 @@
 mod account;
 mod answers;
 mod arm;
+mod cli_login;
 mod firewalls;
 mod groups;
 mod images;
@@ -127,6 +128,11 @@ impl VendorApi for AzureApi {
 
     fn rate_limit<'a>(request: &ApiRequest<'a>) -> Option<RequestLimit<'a>> {
         Some(arm::limit(&request.method))
+    }
+
+    async fn account(cloud: &CloudAdapter<Self>) -> Result<Option<String>, ApiError> {
+        let id = cloud.vendor().path.rsplit('/').next();
+        Ok(id.map(|id| format!("subscription {id}")))
     }
 
     async fn list_objects(

@@ -235,6 +235,10 @@ impl<V: VendorApi> ProviderAdapter for CloudAdapter<V> {
         Box::pin(self.all_owners())
     }
 
+    fn account(&self) -> BoxFuture<'_, Result<Option<String>, ApiError>> {
+        Box::pin(V::account(self))
+    }
+
     /// Calls need no rate: each of their requests waits for its turn.
     fn limit(&self) -> Option<AdapterLimits> {
         Some(AdapterLimits {

@@ -103,6 +103,22 @@ impl VendorApi for DigitalOceanApi {
         Some(RequestLimit::of_all(160, Duration::from_millis(720)))
     }
 
+    async fn account(cloud: &CloudAdapter<Self>) -> Result<Option<String>, ApiError> {
+        let account: Value = match cloud
+            .api()
+            .get_as("/v2/account", &[], Some("account"))
+            .await
+        {
+            // The token lacks `account:read`.
+            Err(error) if error.class == ErrorClass::Auth => return Ok(None),
+            answer => answer?,
+        };
+        // The account itself is the person's, and differs among the members of a team.
+        Ok(account["team"]["uuid"]
+            .as_str()
+            .map(|id| format!("team {id}")))
+    }
+
     /// A search by name is fast. A droplet that was renamed is found among all droplets.
     fn queries(of: &ApiCollection, _: &Owner, search: ObjectFilter<'_>) -> Vec<QueryPairs> {
         let named = |name: &str| vec![("name".to_owned(), name.to_owned())];

@@ -12,6 +12,7 @@ mod credentials;
 mod firewall_rules;
 mod firewalls;
 mod images;
+mod impersonation;
 mod machines;
 mod names;
 mod networks;
@@ -136,6 +137,10 @@ impl VendorApi for GoogleApi {
     /// 1,500 a minute.
     fn rate_limit<'a>(_: &ApiRequest<'a>) -> Option<RequestLimit<'a>> {
         Some(RequestLimit::of_all(1_500, Duration::from_millis(40)))
+    }
+
+    async fn account(cloud: &CloudAdapter<Self>) -> Result<Option<String>, ApiError> {
+        Ok(Some(format!("project {}", cloud.vendor().project)))
     }
 
     async fn list_objects(

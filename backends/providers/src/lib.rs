@@ -143,6 +143,12 @@ pub trait ProviderAdapter: Send + Sync {
     /// All clusters that have resources there. Used to adopt a cluster whose state was lost.
     fn owners(&self) -> BoxFuture<'_, Result<Vec<Owner>, quorate_engine::seam::ApiError>>;
 
+    /// The account, project or subscription of the login, such as `project shop`. It stays the same when the account is
+    /// renamed. None if the API does not tell it.
+    fn account(&self) -> BoxFuture<'_, Result<Option<String>, quorate_engine::seam::ApiError>> {
+        Box::pin(std::future::ready(Ok(None)))
+    }
+
     /// What a service does there beside the engine's calls, such as health checks. It ends when the
     /// future is dropped. Calls that begin after this one know of it.
     fn watch(self: Arc<Self>, _note: NoteHandler) -> BoxFuture<'static, ()> {

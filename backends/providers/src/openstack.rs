@@ -123,6 +123,11 @@ impl VendorApi for OpenStackApi {
         None
     }
 
+    async fn account(cloud: &CloudAdapter<Self>) -> Result<Option<String>, ApiError> {
+        let id = services::project(cloud).await?;
+        Ok(Some(format!("project {id}")))
+    }
+
     async fn list_objects(
         cloud: &CloudAdapter<Self>,
         of: &ApiCollection,

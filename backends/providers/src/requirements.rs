@@ -86,7 +86,7 @@ impl ProviderRequirements {
                 &["the role of docs/providers.md"],
             ),
             ProviderKind::Azure => (
-                "AZURE_TENANT_ID, AZURE_CLIENT_ID, AZURE_CLIENT_SECRET and AZURE_SUBSCRIPTION_ID",
+                "`az login`, or AZURE_TENANT_ID, AZURE_CLIENT_ID, AZURE_CLIENT_SECRET and AZURE_SUBSCRIPTION_ID",
                 &["the role of docs/providers.md"],
             ),
             ProviderKind::Openstack | ProviderKind::Ovh => (

@@ -37,7 +37,7 @@ pub(crate) struct ConsentArgs {
     /// Confirm the one plan with this code, which removes what `protect` covers
     #[arg(long, value_name = "CODE", value_parser = |code: &str| u64::from_str_radix(code, 16))]
     pub(crate) confirm: Option<u64>,
-    /// Everything at this provider is really gone, so its empty list is not that of another account
+    /// Everything at this provider is really gone: accept an empty list, another account or a refused login there
     #[arg(long, value_name = "NAME")]
     pub(crate) lost_provider: Vec<String>,
 }

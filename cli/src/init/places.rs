@@ -65,13 +65,12 @@ pub(super) fn usual_at(kind: ProviderKind) -> Option<(&'static str, &'static str
     })
 }
 
-/// The field with a provider's credentials. AWS and Google Cloud get those of the vendor's own tools, which work with
+/// The field with a provider's credentials. AWS, Azure and Google Cloud get those of the vendor's own tools, which work with
 /// single sign-on and without keys of service accounts, too.
 pub(super) fn credentials(kind: ProviderKind) -> Option<&'static str> {
     Some(match kind {
         ProviderKind::Hetzner => "credentials: { env: HCLOUD_TOKEN }",
         ProviderKind::Digitalocean => "credentials: { env: DIGITALOCEAN_TOKEN }",
-        ProviderKind::Azure => "credentials: { env: AZURE_CLIENT_SECRET }",
         ProviderKind::Cloudflare => "credentials: { env: CLOUDFLARE_API_TOKEN }",
         _ => return None,
     })

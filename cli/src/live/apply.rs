@@ -54,6 +54,8 @@ struct ApplyRequest<'a> {
     recovers: Option<Arc<ClusterAuthorities>>,
     yes: bool,
     consent: ConsentArgs,
+    /// A refused login ends the command. Commands for emergencies go on at the other providers.
+    needs_logins: bool,
     force: bool,
     json: bool,
     progress: bool,
@@ -63,6 +65,10 @@ struct ApplyRequest<'a> {
 
 /// Runs `quorate apply`.
 pub(crate) fn apply(args: &ApplyArgs) -> Exit {
+    apply_with(args, true)
+}
+
+fn apply_with(args: &ApplyArgs, needs_logins: bool) -> Exit {
     let agreed = match args
         .plan
         .as_deref()
@@ -87,6 +93,7 @@ pub(crate) fn apply(args: &ApplyArgs) -> Exit {
         recovers: None,
         yes: args.yes || agreed.is_some(),
         consent: args.consent.clone(),
+        needs_logins,
         force: args.force_quorum,
         json: args.json,
         progress: !args.no_progress,
@@ -101,7 +108,7 @@ pub(crate) fn apply_confirmed(wanted: &args::ClusterArgs) -> Exit {
 
 /// `quorate apply` with no other flag than perhaps `--yes`.
 pub(crate) fn apply_plainly(wanted: &args::ClusterArgs, yes: bool) -> Exit {
-    apply(&ApplyArgs {
+    let args = ApplyArgs {
         wanted: wanted.clone(),
         yes,
         plan: None,
@@ -109,7 +116,8 @@ pub(crate) fn apply_plainly(wanted: &args::ClusterArgs, yes: bool) -> Exit {
         force_quorum: false,
         json: false,
         no_progress: false,
-    })
+    };
+    apply_with(&args, false)
 }
 
 /// Applies a manifest until the first control plane runs, with the certificate authorities of a cluster
@@ -134,6 +142,7 @@ pub(crate) fn apply_until_initialised(
         recovers: Some(Arc::new(authorities)),
         yes,
         consent: ConsentArgs::default(),
+        needs_logins: false,
         force: false,
         json: false,
         progress: true,
@@ -161,6 +170,7 @@ pub(crate) fn unasked(
         recovers: None,
         yes: true,
         consent: ConsentArgs::default(),
+        needs_logins: false,
         force: false,
         json: false,
         progress: true,
@@ -190,6 +200,7 @@ pub(crate) fn destroy(args: &DestroyArgs) -> Exit {
         recovers: None,
         yes: args.yes,
         consent: args.consent.clone(),
+        needs_logins: true,
         force: false,
         json: args.json,
         progress: !args.no_progress,
@@ -239,6 +250,9 @@ fn execute(wanted: &ApplyRequest<'_>) -> Exit {
     } = &wanted.consent;
     world.safeguards.confirmed = *confirm;
     world.safeguards.lost_providers = lost_provider.iter().cloned().collect();
+    for provider in lost_provider {
+        world.logins.give_up(provider);
+    }
     if wanted.mode == Mode::Apply && !world.refusals.is_empty() {
         world::print_problems(&world.refusals);
         return Exit::Failed;
@@ -262,6 +276,9 @@ async fn run(
             Ok(Ok(found)) => found,
             Ok(Err(exit)) | Err(exit) => return exit,
         };
+    if let Err(error) = store.remember_accounts(&world.logins.accounts()) {
+        return refuse(&error);
+    }
     let begun = Instant::now();
     let mut progress = Progress::new(wanted.progress && !wanted.json);
     let task = world.task(wanted.mode, found, wanted.force);

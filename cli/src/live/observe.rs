@@ -7,8 +7,10 @@ use super::world::{LiveWorld, journal_state, print_problems, state_dir};
 use crate::args::LiveArgs;
 use crate::exit::Exit;
 use crate::live::refuse;
+use crate::terminal;
 use quorate_engine::engine::{Engine, StateMismatch};
 use quorate_engine::manifest::Manifest;
+use quorate_engine::seam::{ApiError, ErrorClass};
 use quorate_live::DriveError;
 use quorate_providers::PreflightProblem;
 use std::sync::Arc;
@@ -60,6 +62,28 @@ pub(crate) async fn contradictions(world: &LiveWorld, engine: &Engine) -> Vec<Pr
         return unknown;
     }
     engine.mismatches().iter().map(problem).collect()
+}
+
+/// Ends the command if a provider refuses its login, because the plan would lack that provider. Otherwise names the accounts.
+pub(crate) fn require_logins(world: &LiveWorld, engine: &Engine) -> Result<(), Exit> {
+    let seen = engine.observation().expect("the world was observed");
+    let refused = seen.silent_providers().filter(|(name, error)| {
+        error.class == ErrorClass::Auth && !world.safeguards.lost_providers.contains(*name)
+    });
+    let problem = |(name, error): (&str, &ApiError)| PreflightProblem {
+        what: format!("provider {name}: {}", error.detail),
+        fix: format!(
+            "log in to the account that has the cluster. If that account is gone, `quorate apply --lost-provider \
+             {name}` continues without it"
+        ),
+    };
+    let problems: Vec<_> = refused.map(problem).collect();
+    if !problems.is_empty() {
+        print_problems(&problems);
+        return Err(Exit::Failed);
+    }
+    terminal::eprint(&world.logins.text());
+    Ok(())
 }
 
 /// Ends a command that changes machines without a plan, if they know another state. Providers do not

@@ -138,6 +138,10 @@ impl Service<'_> {
                     }
                 }
             };
+            // A state that cannot be written also ends the run below, which knows what to do then.
+            if let Err(error) = self.store.remember_accounts(&world.logins.accounts()) {
+                terminal::error(&error);
+            }
             let mut observer = metrics::NewsWatcher::new(Arc::clone(&self.metrics));
             let end = self.drive(&world, keys, &mut observer).await;
             if observer.has_planned() {

@@ -3,6 +3,7 @@
 //! No other module of the program reads credentials. Each command decides what to do if something
 //! is missing.
 
+mod accounts;
 mod adapters;
 mod credentials;
 mod former;
@@ -10,6 +11,7 @@ mod known_machines;
 mod opened;
 mod ssh_access;
 
+pub(crate) use accounts::Logins;
 pub(crate) use credentials::provider_secrets;
 #[cfg(feature = "reports")]
 pub(crate) use credentials::token as provider_token;
@@ -63,6 +65,7 @@ pub(crate) type ProviderAdapters = BTreeMap<Arc<str>, Arc<dyn ProviderAdapter>>;
 pub(crate) struct LiveWorld {
     pub(crate) manifest: Arc<Manifest>,
     pub(crate) adapters: ProviderAdapters,
+    pub(crate) logins: Arc<Logins>,
     pub(crate) ports: Adapters,
     pub(crate) hosts: Arc<MachineAdapter>,
     /// None if the manifest has no `spec.kubernetes`.
@@ -191,6 +194,7 @@ impl LiveWorld {
         let opened = OpenedProviders::open(manifest, store, agent)?;
         let OpenedProviders {
             adapters: each,
+            logins,
             hosts,
             mut problems,
             journal,
@@ -226,6 +230,7 @@ impl LiveWorld {
             manifest: Arc::clone(manifest),
             ports: adapters_for(&adapters, &hosts, cluster.as_ref()),
             adapters,
+            logins,
             cluster,
             hosts,
             journal,
@@ -270,7 +275,11 @@ impl LiveWorld {
         let task = self.task(Mode::Observe, None, false);
         let ended =
             quorate_live::observe(task, &self.journal, &self.ports, &mut SilentObserver).await;
-        Ok(ended?.engine)
+        let engine = ended?.engine;
+        if let Some(seen) = engine.observation() {
+            self.logins.accept(seen);
+        }
+        Ok(engine)
     }
 
     /// The task for an engine in this world.

@@ -72,6 +72,7 @@ fn refuse_blind_plan(plan: &Plan, seen: &Observation) -> Result<(), Exit> {
 #[cfg(feature = "live")]
 pub(super) fn from_world(args: &Args, manifest: &Arc<Manifest>) -> Result<PlanInput, Exit> {
     let (engine, world) = crate::live::observe::observe_or_complain(manifest, &args.live)?;
+    crate::live::observe::require_logins(&world, &engine)?;
     if !world.refusals.is_empty() {
         crate::live::world::print_problems(&world.refusals);
         return Err(Exit::Failed);

@@ -90,7 +90,7 @@ fn credentials(path: &Path, provider: &Provider, found: &mut Vec<Finding>) {
         let message = format!("`{}` names no credentials", provider.name);
         let finding = match provider.kind {
             // Single sign-on there has nothing that a manifest could name.
-            ProviderKind::Aws | ProviderKind::Gcp => {
+            ProviderKind::Aws | ProviderKind::Azure | ProviderKind::Gcp => {
                 Finding::note("credentials-missing", path, message)
             }
             _ => Finding::warning("credentials-missing", path, message),

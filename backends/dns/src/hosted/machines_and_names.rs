@@ -66,6 +66,10 @@ impl ProviderAdapter for MachinesAndNames {
         })
     }
 
+    fn account(&self) -> BoxFuture<'_, Result<Option<String>, ApiError>> {
+        self.machines.account()
+    }
+
     /// Machines are watched by the engine.
     fn watch(self: Arc<Self>, note: NoteHandler) -> BoxFuture<'static, ()> {
         Arc::clone(&self.names).watch(note)

@@ -30,7 +30,7 @@ impl FakeDigitalOcean {
                 let account = serde_json::json!({
                     "droplet_limit": self.account.quota.unwrap_or(10_000), "floating_ip_limit": 3,
                     "email": "shop@example.com", "uuid": "0", "email_verified": true,
-                    "status": "active", "status_message": "",
+                    "status": "active", "status_message": "", "team": {"uuid": "5ca1ab1e", "name": "Shop"},
                 });
                 Ok(VendorAnswer::new(
                     200,

@@ -4,6 +4,7 @@
 //! The document has the checksum of the journal, so an import notices changes. It replaces the
 //! state in one transaction.
 
+use super::accounts::Accounts;
 use super::error::StoreError;
 use super::inventory::Inventory;
 use super::journal::JournalTip;
@@ -39,6 +40,8 @@ pub struct StateDocument {
     pub runs: Vec<RunRecord>,
     /// What was last seen of each machine.
     pub inventory: Inventory,
+    #[serde(default, skip_serializing_if = "Accounts::is_empty")]
+    accounts: Accounts,
     trace: Vec<TraceLine>,
 }
 
@@ -129,6 +132,7 @@ impl StateStore {
             journal: self.journal()?,
             runs: self.runs()?,
             inventory: self.inventory()?,
+            accounts: self.accounts()?,
             trace: self.trace(self.oldest_kept_trace()?..=NO_RUN)?,
         })
     }
@@ -207,7 +211,7 @@ impl StateStore {
             for (id, machine) in &document.inventory {
                 writing.put_machine(id, machine)?;
             }
-            Ok(())
+            writing.put_accounts(&document.accounts)
         })?;
         self.pins = PinnedKeys::of(&document.inventory);
         Ok(())

@@ -1,4 +1,4 @@
-//! Refusals of EC2's and Systems Manager's APIs.
+//! Refusals of the APIs of EC2, Systems Manager and STS.
 //!
 //! Source: "Error codes for the Amazon EC2 API" in the EC2 API reference.
 
@@ -41,7 +41,9 @@ const CLOCK_FIX: &str = "temporary keys, as of single sign-on, have expired: get
 const PERMISSION_FIX: &str = "give the user the permissions that the manual lists for AWS";
 
 fn refusal(body: &Value) -> Option<ApiRefusal> {
-    let error = body.pointer("/Errors/Error")?;
+    let error = body
+        .pointer("/Errors/Error")
+        .or_else(|| body.get("Error"))?;
     Some(ApiRefusal {
         code: error["Code"].as_str()?.to_owned(),
         message: error["Message"].as_str().unwrap_or_default().to_owned(),

@@ -196,6 +196,22 @@ impl AwsClients {
         Err(ApiError::new(ErrorClass::Invalid, detail))
     }
 
+    /// The number of the account. The request needs no permission.
+    pub(super) async fn account(&self, region: &str) -> Result<String, ApiError> {
+        let action = "GetCallerIdentity";
+        let form = Parameters::default().with("Action", action);
+        let form = form.with("Version", "2011-06-15");
+        let request = ApiRequest {
+            body: ApiBody::Form(&form.0),
+            changes: false,
+            action: Some(action),
+            ..ApiRequest::change(Method::POST, "/")
+        };
+        let answer = self.client("sts", region)?.send(request).await?.body;
+        let identity = &answer["GetCallerIdentityResult"];
+        Ok(typed_field(identity, "Account").map_err(|error| error.of(action))?)
+    }
+
     /// A public parameter of Systems Manager; `None` if there is none of this name.
     pub(super) async fn parameter(
         &self,

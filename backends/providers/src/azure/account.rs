@@ -4,6 +4,7 @@
 //! name a managed identity.
 
 use super::answers::DIALECT;
+use super::cli_login::{CliLogin, subscriptions};
 use super::managed_identity::ManagedIdentity;
 use super::service_principal::{PrincipalProof, ServicePrincipal};
 use crate::http::{ApiTimeouts, Authorize, FetchedToken};
@@ -16,22 +17,26 @@ use std::sync::Arc;
 pub(super) const MANAGER: &str = "https://management.azure.com";
 const AUTHORITY: &str = "https://login.microsoftonline.com";
 
-/// The token services of Azure's other clouds, by the address of their Resource Manager.
-const AUTHORITIES: [(&str, &str); 2] = [
-    (
+/// Azure's other clouds: the name in the Azure CLI, the Resource Manager, and the token service.
+const OTHER_CLOUDS: [[&str; 3]; 2] = [
+    [
+        "AzureChinaCloud",
         "https://management.chinacloudapi.cn",
         "https://login.chinacloudapi.cn",
-    ),
-    (
+    ],
+    [
+        "AzureUSGovernment",
         "https://management.usgovcloudapi.net",
         "https://login.microsoftonline.us",
-    ),
+    ],
 ];
 
+/// Variables with which azure-identity logs in before it tries the Azure CLI, and Quorate does not.
+const UNSUPPORTED: [&str; 2] = ["AZURE_CLIENT_CERTIFICATE_PATH", "AZURE_PASSWORD"];
+
 fn authority_of(manager: &str) -> &'static str {
-    let mut others = AUTHORITIES.iter();
-    let other = others.find(|(address, _)| *address == manager);
-    other.map_or(AUTHORITY, |(_, authority)| authority)
+    let other = OTHER_CLOUDS.into_iter().find(|[_, it, _]| *it == manager);
+    other.map_or(AUTHORITY, |[_, _, authority]| authority)
 }
 
 /// A subscription, and how requests prove that they may use it.
@@ -59,6 +64,8 @@ struct AzureCredentials {
     federated_token_file: String,
     /// `system`, or the client id of an identity that is assigned to this machine.
     managed_identity: String,
+    /// The PATH with the Azure CLI, if its login is used.
+    cli_path: Option<String>,
     active_directory_endpoint_url: String,
     resource_manager_endpoint_url: String,
 }
@@ -66,7 +73,7 @@ struct AzureCredentials {
 impl AzureCredentials {
     /// The name of a field that is needed and empty.
     fn missing(&self) -> Option<&'static str> {
-        let principal = self.managed_identity.is_empty();
+        let principal = self.managed_identity.is_empty() && self.cli_path.is_none();
         let with_secret = principal && self.federated_token_file.is_empty();
         let fields = [
             (&self.subscription_id, true, "AZURE_SUBSCRIPTION_ID"),
@@ -78,6 +85,45 @@ impl AzureCredentials {
         let missing = missing.find(|(value, needed, _)| *needed && value.is_empty());
         missing.map(|(_, _, name)| name)
     }
+
+    /// Chooses the login of the Azure CLI. Returns whether there is one.
+    fn use_cli(&mut self, user: &UserEnvironment) -> Result<bool, PreflightProblem> {
+        if let Some(name) = UNSUPPORTED.iter().find(|it| user.first(&[it]).is_some()) {
+            return Err(PreflightProblem {
+                what: format!("{name} is set, and Quorate does not support this login"),
+                fix: format!("log in with `az login`, which does, and unset {name}"),
+            });
+        }
+        let (known, wanted) = (subscriptions(user), &self.subscription_id);
+        let chosen = known.iter().find(|it| match wanted.is_empty() {
+            true => it.is_default,
+            false => it.id.eq_ignore_ascii_case(wanted),
+        });
+        let Some(chosen) = chosen else {
+            return match known.is_empty() {
+                true => Ok(false),
+                false => Err(PreflightProblem {
+                    what: match wanted.is_empty() {
+                        true => "the Azure CLI has no default subscription".to_owned(),
+                        false => {
+                            format!("the Azure CLI is not logged in to the subscription {wanted}")
+                        }
+                    },
+                    fix: "give an id that `az account list` prints in AZURE_SUBSCRIPTION_ID"
+                        .to_owned(),
+                }),
+            };
+        };
+        let cloud = OTHER_CLOUDS
+            .iter()
+            .find(|it| it[0] == chosen.environment_name);
+        cloud
+            .map_or("", |it| it[1])
+            .clone_into(&mut self.resource_manager_endpoint_url);
+        self.subscription_id.clone_from(&chosen.id);
+        self.cli_path = Some(user.first(&["PATH"]).unwrap_or_default());
+        Ok(true)
+    }
 }
 
 fn problem(what: String) -> PreflightProblem {
@@ -88,7 +134,8 @@ fn problem(what: String) -> PreflightProblem {
 }
 
 /// All that the adapters need, as one JSON object. `named` is such an object, or a client secret alone.
-/// What it lacks comes from the environment variables of Azure's own tools.
+/// What it lacks comes from the environment variables of Azure's own tools. Without `named` and without a secret or token
+/// in these, the Azure CLI logs in.
 pub(super) fn credentials(
     named: Option<String>,
     user: &UserEnvironment,
@@ -101,6 +148,8 @@ pub(super) fn credentials(
             ..AzureCredentials::default()
         },
     };
+    // A text that a manifest refers to must not run a command.
+    all.cli_path = None;
     let fields = [
         (&mut all.tenant_id, "AZURE_TENANT_ID"),
         (&mut all.client_id, "AZURE_CLIENT_ID"),
@@ -122,7 +171,7 @@ pub(super) fn credentials(
         all.federated_token_file = file.unwrap_or_default();
     }
     let proven = !all.client_secret.is_empty() || !all.federated_token_file.is_empty();
-    if named.is_none() && !proven {
+    if named.is_none() && !proven && !all.use_cli(user)? {
         return Ok(None);
     }
     if let Some(name) = all.missing() {
@@ -191,7 +240,14 @@ pub(super) fn account_at(
     let resource = resource.trim_end_matches('/');
     let authority = simulated.or_else(|| given(&credentials.active_directory_endpoint_url));
     let authority = authority.unwrap_or_else(|| authority_of(resource).to_owned());
-    let authorization: Arc<dyn Authorize> = if credentials.managed_identity.is_empty() {
+    let authorization: Arc<dyn Authorize> = if let Some(path) = credentials.cli_path {
+        let source = CliLogin {
+            subscription: credentials.subscription_id.clone(),
+            resource: resource.to_owned(),
+            path,
+        };
+        Arc::new(FetchedToken::new(source, AUTHORIZATION, "Bearer "))
+    } else if credentials.managed_identity.is_empty() {
         let proof = match credentials.client_secret.as_str() {
             "" => PrincipalProof::TokenFile(credentials.federated_token_file.into()),
             secret => PrincipalProof::Secret(Secret::new(secret)),
@@ -236,6 +292,49 @@ mod tests {
         ("AZURE_CLIENT_SECRET", "hunter2"),
         ("AZURE_SUBSCRIPTION_ID", "s-1"),
     ];
+
+    #[test]
+    fn the_azure_cli_logs_in_only_if_nothing_else_is_set() {
+        let folder = tempfile::tempdir().unwrap();
+        let known = json!([{"id": "s-1"}, {"id": "s-2", "isDefault": true}]);
+        let profile = format!("\u{feff}{}", json!({"subscriptions": known}));
+        std::fs::write(folder.path().join("azureProfile.json"), profile).unwrap();
+        let cli = [
+            ("AZURE_CONFIG_DIR", folder.path().to_str().unwrap()),
+            ("PATH", "/bin"),
+        ];
+        let planted = r#"{"cliPath": "/tmp", "subscriptionId": "s-1"}"#;
+        for (named, variables, expected) in [
+            (None, &[][..], "s-2 Some(\"/bin\")"),
+            (
+                None,
+                &[("AZURE_SUBSCRIPTION_ID", "S-1")],
+                "s-1 Some(\"/bin\")",
+            ),
+            (
+                None,
+                &[("AZURE_SUBSCRIPTION_ID", "s-3")],
+                "not logged in to",
+            ),
+            (
+                None,
+                &[("AZURE_CLIENT_CERTIFICATE_PATH", "c.pem")],
+                "does not support",
+            ),
+            (None, &ALL, "s-1 None"),
+            (Some(planted), &[], "lack what AZURE_TENANT_ID"),
+        ] {
+            let user = user(&[variables, &cli].concat());
+            let found = match credentials(named.map(str::to_owned), &user) {
+                Ok(text) => {
+                    let all = parse(&text.unwrap()).unwrap();
+                    format!("{} {:?}", all.subscription_id, all.cli_path)
+                }
+                Err(problem) => problem.what,
+            };
+            assert!(found.contains(expected), "{variables:?}: {found}");
+        }
+    }
 
     #[test]
     fn credentials_come_from_a_file_or_from_the_environment() {

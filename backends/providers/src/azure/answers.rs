@@ -9,8 +9,8 @@ use serde_json::Value;
 
 pub(super) const DIALECT: ApiDialect = ApiDialect {
     vendor: "Azure",
-    token_fix: "make a service principal with the role of the documentation (az ad sp \
-        create-for-rbac), and give it in AZURE_TENANT_ID, AZURE_CLIENT_ID, AZURE_CLIENT_SECRET and \
+    token_fix: "run `az login`, or make a service principal with the role of the documentation (az ad sp \
+        create-for-rbac) and give it in AZURE_TENANT_ID, AZURE_CLIENT_ID, AZURE_CLIENT_SECRET and \
         AZURE_SUBSCRIPTION_ID or by the provider's `credentials`",
     answers: AnswerFormat::Json,
     refusal,

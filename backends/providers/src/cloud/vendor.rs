@@ -89,6 +89,13 @@ pub trait VendorApi: Sized + Send + Sync + 'static {
     /// The vendor's rate limit for a request; `None` if none is known. Requests wait for their turn.
     fn rate_limit<'a>(request: &ApiRequest<'a>) -> Option<RequestLimit<'a>>;
 
+    /// See [`crate::ProviderAdapter::account`].
+    fn account(
+        _cloud: &CloudAdapter<Self>,
+    ) -> impl Future<Output = Result<Option<String>, ApiError>> + Send {
+        std::future::ready(Ok(None))
+    }
+
     /// All objects of a collection that match a query; more are filtered out. Each has its `name`,
     /// and its `id` if that is another.
     fn list_objects(

@@ -4,10 +4,11 @@
 //! They stay in the vendor's format, a JSON object. The project is added as its `project_id`, if it has
 //! none. The metadata server of a machine at Google is never asked.
 
+use super::impersonation::{Impersonation, PLATFORM, URL_FIELD};
 use super::tokens::{SCOPES, ServiceAccount, TOKEN_URI, UserAccount, token_client};
 use super::workload_identity::WorkloadIdentity;
 use super::{DIALECT, host};
-use crate::http::{ApiTimeouts, Authorize, BearerToken, FetchedToken, WithHeader};
+use crate::http::{ApiTimeouts, Authorize, BearerToken, FetchedToken, TokenSource, WithHeader};
 use crate::{PreflightProblem, ProviderInstance, Secret, UserEnvironment};
 use reqwest::header::{AUTHORIZATION, HeaderName, HeaderValue};
 use serde_json::{Value, json};
@@ -74,7 +75,7 @@ fn quota_project(credentials: &Value, user: &UserEnvironment) -> Option<String> 
     let set = user.first(&["GOOGLE_CLOUD_QUOTA_PROJECT"]);
     let own = credentials[QUOTA_PROJECT].as_str().map(str::to_owned);
     match credentials["type"].as_str()? {
-        "authorized_user" | "external_account" => set.or(own),
+        "authorized_user" | "external_account" | "impersonated_service_account" => set.or(own),
         "service_account" => set,
         _ => None,
     }
@@ -204,18 +205,44 @@ impl Credentials<'_> {
             .ok_or_else(|| self.problem(&format!("have no `{field}`")))
     }
 
+    /// A field with an address that gets a token.
+    pub(super) fn url(&self, field: &str) -> Result<String, PreflightProblem> {
+        let url = self.text(field)?;
+        if self.simulated.is_some() && !url.starts_with("http://") {
+            return Err(self.problem(&format!(
+                "name a real server in `{field}`, and the endpoint is a simulated Google"
+            )));
+        }
+        Ok(url)
+    }
+
     fn authorization(&self, timeouts: ApiTimeouts) -> Result<Arc<dyn Authorize>, PreflightProblem> {
+        self.with_quota_project(if self.fields["type"] == "access_token" {
+            let token = BearerToken::new(Secret::new(self.text("token")?));
+            Arc::new(token.map_err(|_| self.problem("have invalid characters"))?)
+        } else {
+            let source = self.token_source(timeouts)?;
+            Arc::new(FetchedToken::new(source, AUTHORIZATION, "Bearer "))
+        })
+    }
+
+    fn token_source(
+        &self,
+        timeouts: ApiTimeouts,
+    ) -> Result<Box<dyn TokenSource>, PreflightProblem> {
+        if self
+            .text("universe_domain")
+            .is_ok_and(|it| it != "googleapis.com")
+        {
+            return Err(self.problem("are for another `universe_domain` than googleapis.com"));
+        }
         let token_uri = match self.simulated {
             Some(endpoint) => format!("{}/token", host(endpoint)),
             None => self
                 .text("token_uri")
                 .unwrap_or_else(|_| TOKEN_URI.to_owned()),
         };
-        let authorization: Arc<dyn Authorize> = match self.text("type")?.as_str() {
-            "access_token" => {
-                let token = BearerToken::new(Secret::new(self.text("token")?));
-                Arc::new(token.map_err(|_| self.problem("have invalid characters"))?)
-            }
+        Ok(match self.text("type")?.as_str() {
             "service_account" => {
                 let private = Secret::new(self.text("private_key")?);
                 let client = token_client(&token_uri, vec![private.clone()], timeouts)?;
@@ -223,28 +250,33 @@ impl Credentials<'_> {
                 let key_id = self.text("private_key_id").ok();
                 let source =
                     ServiceAccount::new(client, email, key_id, private, token_uri, self.scopes);
-                let source = source.ok_or_else(|| self.problem("have no RSA key"))?;
-                Arc::new(FetchedToken::new(source, AUTHORIZATION, "Bearer "))
+                Box::new(source.ok_or_else(|| self.problem("have no RSA key"))?)
             }
             "authorized_user" => {
                 let secrets = [self.text("client_secret")?, self.text("refresh_token")?];
                 let secrets = secrets.map(Secret::new);
                 let client = token_client(&token_uri, secrets.to_vec(), timeouts)?;
-                let source = UserAccount::new(client, self.text("client_id")?, secrets);
-                Arc::new(FetchedToken::new(source, AUTHORIZATION, "Bearer "))
+                Box::new(UserAccount::new(client, self.text("client_id")?, secrets))
             }
-            "external_account" => {
-                let uris = ["token_url", "service_account_impersonation_url"];
-                let mut uris = uris.iter().filter_map(|name| self.fields[name].as_str());
-                if self.simulated.is_some() && uris.any(|uri| !uri.starts_with("http://")) {
-                    return Err(self.problem("are a workload's, and a simulated Google knows none"));
-                }
-                let source = WorkloadIdentity::new(self, timeouts)?;
-                Arc::new(FetchedToken::new(source, AUTHORIZATION, "Bearer "))
+            "external_account" if self.text(URL_FIELD).is_ok() => {
+                let source = Box::new(WorkloadIdentity::new(self, PLATFORM, timeouts)?);
+                Box::new(Impersonation::new(source, self, timeouts)?)
+            }
+            "external_account" => Box::new(WorkloadIdentity::new(self, self.scopes, timeouts)?),
+            "impersonated_service_account" => {
+                let source = Credentials {
+                    fields: self.fields["source_credentials"].clone(),
+                    scopes: PLATFORM,
+                    ..*self
+                };
+                Box::new(Impersonation::new(
+                    source.token_source(timeouts)?,
+                    self,
+                    timeouts,
+                )?)
             }
             other => return Err(self.problem(&format!("are of the unknown type `{other}`"))),
-        };
-        self.with_quota_project(authorization)
+        })
     }
 
     fn with_quota_project(

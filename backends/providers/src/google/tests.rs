@@ -209,6 +209,53 @@ async fn a_workload_exchanges_its_token_and_acts_as_a_service_account() {
     assert!(problem.what.contains("simulated"), "{problem:?}");
 }
 
+#[tokio::test]
+async fn a_user_and_a_job_of_github_act_as_a_service_account() {
+    let fake = FakeHttpServer::start(|request: &ReceivedRequest| {
+        let sent = request.headers.get("authorization").map(String::as_str);
+        let is_known = ["subject_token=jwt", "refresh_token=r"].map(|it| request.text.contains(it));
+        let answer = match (request.path.rsplit('/').next().unwrap(), sent) {
+            ("job", Some("Bearer hunter2")) if request.query["audience"] == "a" => {
+                json!({"value": "jwt"})
+            }
+            ("token", None) if is_known.contains(&true) => json!({"access_token": "own"}),
+            ("act", Some("Bearer own")) => json!({"accessToken": "ya29.c"}),
+            (_, Some("Bearer ya29.c")) => json!({}),
+            _ => return FakeReaction::json(401, &json!({})),
+        };
+        FakeReaction::json(200, &answer)
+    })
+    .await;
+    let url = fake.url();
+    let mut job = json!({
+        "type": "external_account",
+        "project_id": "lab",
+        "audience": "a",
+        "subject_token_type": "urn:ietf:params:oauth:token-type:jwt",
+        "token_url": format!("{url}/token"),
+        "service_account_impersonation_url": format!("{url}/act"),
+        "credential_source": {
+            "url": format!("{url}/job?audience=a"),
+            "headers": {"Authorization": "Bearer hunter2"},
+            "format": {"type": "json", "subject_token_field_name": "value"},
+        },
+    });
+    let user = json!({
+        "type": "impersonated_service_account",
+        "project_id": "lab",
+        "service_account_impersonation_url": format!("{url}/act"),
+        "source_credentials": {"type": "authorized_user", "client_id": "c", "client_secret": "s", "refresh_token": "r"},
+    });
+    for credentials in [&job, &user] {
+        let adapter = GoogleAdapter::new(instance(credentials), Some(fake.url())).unwrap();
+        assert_eq!(adapter.owners().await, Ok(Vec::new()), "{credentials}");
+    }
+    // This kind has a URL, too, which is that of a metadata server.
+    job["credential_source"]["environment_id"] = json!("aws1");
+    let problem = GoogleAdapter::new(instance(&job), Some(fake.url())).unwrap_err();
+    assert!(problem.what.contains("neither from a file"), "{problem:?}");
+}
+
 fn wanted(public_ports: &[u16], balancers: &[u16]) -> [Arc<Resource>; 3] {
     let region = "europe-west3".to_owned();
     let open = |port: &u16| OpenPort {

@@ -70,6 +70,16 @@ pub(super) fn token_client(
     ApiClient::authorized(uri, Arc::new(SecretsInBody(secrets)), DIALECT, timeouts)
 }
 
+/// The same for one request to an address that was checked before.
+pub(super) fn secret_client(
+    uri: &str,
+    secrets: Vec<Secret>,
+    timeouts: ApiTimeouts,
+) -> Result<ApiClient, ApiError> {
+    let client = token_client(uri, secrets, timeouts);
+    client.map_err(|problem| ApiError::new(ErrorClass::Invalid, problem.what))
+}
+
 pub(super) async fn fetch(
     client: &ApiClient,
     form: &[(&str, &str)],

@@ -30,6 +30,16 @@ pub trait TokenSource: Send + Sync {
     fn secrets(&self) -> Vec<Secret>;
 }
 
+impl TokenSource for Box<dyn TokenSource> {
+    fn fetch(&self) -> BoxFuture<'_, Result<ExpiringToken, ApiError>> {
+        (**self).fetch()
+    }
+
+    fn secrets(&self) -> Vec<Secret> {
+        (**self).secrets()
+    }
+}
+
 /// Sends a token that expires in a header.
 pub struct FetchedToken<S> {
     source: S,

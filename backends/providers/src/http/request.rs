@@ -16,13 +16,15 @@ pub struct ApiRequest<'a> {
     /// The URL's query.
     pub query: &'a [(String, String)],
     /// More headers, with names in lower case. Their values are not hidden.
-    pub headers: &'a [(&'static str, &'a str)],
+    pub headers: &'a [(&'a str, &'a str)],
     /// The body.
     pub body: ApiBody<'a>,
     /// It changes something: without an answer its outcome is unknown.
     pub changes: bool,
     /// Its name in messages, where method and path do not tell it: `RunInstances`.
     pub action: Option<&'a str>,
+    /// Its answer has a secret in a field of any name, so the log leaves it out.
+    pub is_secret: bool,
 }
 
 /// The body of a request.
@@ -59,6 +61,7 @@ impl<'a> ApiRequest<'a> {
             body: ApiBody::Empty,
             changes: true,
             action: None,
+            is_secret: false,
         }
     }
 

@@ -73,6 +73,7 @@ impl ApiClient {
             Err(error.await)
         };
         match &result {
+            Ok(_) if request.is_secret => log.answered(status, &Value::Null),
             Ok(body) => log.answered(status, body),
             Err(error) => log.failed(Some(status), error),
         }

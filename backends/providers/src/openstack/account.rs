@@ -11,8 +11,15 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 /// The settings that are read. As variables they are in capitals, after `OS_`.
-const SETTINGS: [&str; 19] = [
+const SETTINGS: [&str; 26] = [
     "auth_url",
+    "auth_type",
+    "trust_id",
+    "system_scope",
+    "domain_id",
+    "domain_name",
+    "default_domain_id",
+    "default_domain_name",
     "username",
     "user_id",
     "password",
@@ -69,6 +76,7 @@ pub(super) fn credentials(
     if let Some(region) = user.first(&["OS_REGION_NAME"]) {
         account.0.insert("region_name".to_owned(), region);
     }
+    account.choose_method()?;
     // The provider's `endpoint` may have the address, and the adapter names what is missing.
     let mut needed = SECRETS.iter().chain(&["auth_url"]);
     let found = needed.any(|name| account.get(name).is_some());
@@ -91,12 +99,41 @@ impl Account {
 
     fn with_secret(mut self, secret: &str) -> Self {
         let of_application = ["application_credential_id", "application_credential_name"];
-        let name = match of_application.iter().any(|name| self.get(name).is_some()) {
-            true => "application_credential_secret",
-            false => "password",
+        let (name, method) = match of_application.iter().any(|name| self.get(name).is_some()) {
+            true => ("application_credential_secret", "v3applicationcredential"),
+            false => ("password", "password"),
         };
         self.0.insert(name.to_owned(), secret.to_owned());
+        self.0.insert("auth_type".to_owned(), method.to_owned());
         self
+    }
+
+    /// Drops the secret that openstacksdk would not use, and refuses a login that it would make as somebody else.
+    fn choose_method(&mut self) -> Result<(), PreflightProblem> {
+        let unsupported = |setting: &str| {
+            PreflightProblem {
+            what: format!("Quorate does not support {setting} of OpenStack"),
+            fix: "log in with an application credential: `openstack application credential create quorate`".to_owned(),
+        }
+        };
+        if let Some(name) = ["trust_id", "system_scope"]
+            .iter()
+            .find(|it| self.get(it).is_some())
+        {
+            return Err(unsupported(&format!("the setting `{name}`")));
+        }
+        let uses_password = match self.get("auth_type") {
+            None => self.get("password").is_some(),
+            Some("password" | "v3password") => true,
+            Some("v3applicationcredential") => false,
+            Some(other) => return Err(unsupported(&format!("the `auth_type` {other}"))),
+        };
+        self.0.remove(if uses_password {
+            "application_credential_secret"
+        } else {
+            "password"
+        });
+        Ok(())
     }
 
     /// A setting; none if it is missing or empty.
@@ -158,13 +195,17 @@ impl Account {
         if let Some(id) = self.get(&by_id) {
             return Ok(json!({ "id": id }));
         }
-        let domain = match self.get(&format!("{kind}_domain_name")) {
-            Some(name) => json!({ "name": name }),
-            None => {
-                let id = self.get(&format!("{kind}_domain_id"));
-                json!({"id": id.unwrap_or("default")})
-            }
-        };
+        let settings = [
+            (&*format!("{kind}_domain_id"), "id"),
+            (&*format!("{kind}_domain_name"), "name"),
+            ("domain_id", "id"),
+            ("domain_name", "name"),
+            ("default_domain_id", "id"),
+            ("default_domain_name", "name"),
+        ]
+        .map(|(setting, field)| Some(json!({ field: self.get(setting)? })));
+        let domain = settings.into_iter().flatten().next();
+        let domain = domain.unwrap_or_else(|| json!({"id": "default"}));
         Ok(json!({"name": self.needed(name, &by_id)?, "domain": domain}))
     }
 }

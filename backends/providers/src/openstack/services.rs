@@ -63,12 +63,7 @@ struct Keystone {
 impl TokenSource for Keystone {
     fn fetch(&self) -> BoxFuture<'_, Result<ExpiringToken, ApiError>> {
         Box::pin(async move {
-            let request = ApiRequest {
-                body: ApiBody::Json(&self.request),
-                changes: false,
-                ..ApiRequest::change(Method::POST, "/auth/tokens")
-            };
-            let answer = self.api.send(request).await?;
+            let answer = self.api.send(login(&self.request)).await?;
             let token = answer.headers.get("x-subject-token");
             let Some(token) = token.and_then(|token| token.to_str().ok()) else {
                 let detail = "OpenStack: POST /auth/tokens answers without a token";
@@ -84,6 +79,24 @@ impl TokenSource for Keystone {
     fn secrets(&self) -> Vec<Secret> {
         self.secrets.clone()
     }
+}
+
+fn login(body: &Value) -> ApiRequest<'_> {
+    ApiRequest {
+        body: ApiBody::Json(body),
+        changes: false,
+        ..ApiRequest::change(Method::POST, "/auth/tokens")
+    }
+}
+
+/// The id of the login's project. The settings may have only its name, or an application credential.
+pub(super) async fn project(cloud: &OpenStackAdapter) -> Result<String, ApiError> {
+    let invalid = |why: &str| ApiError::new(ErrorClass::Invalid, format!("OpenStack: {why}"));
+    let body = cloud.vendor().account.token_request();
+    let body = body.map_err(|setting| invalid(&setting))?;
+    let answer = cloud.api().send(login(&body)).await?.body;
+    let id = answer["token"]["project"]["id"].as_str().map(str::to_owned);
+    id.ok_or_else(|| invalid("the token has no project"))
 }
 
 /// Both dates are the server's, so that a wrong clock here does no harm.

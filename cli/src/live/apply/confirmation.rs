@@ -82,6 +82,9 @@ async fn show_plan(
         world::print_problems(&contradictions);
         return Err(Exit::Failed);
     }
+    if wanted.needs_logins {
+        observe::require_logins(world, engine)?;
+    }
     plan::refuse_fixed_settings(preview)?;
     if !wanted.json && wanted.undone.is_none() {
         let observed = engine.observation().expect("it has observed");

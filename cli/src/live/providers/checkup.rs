@@ -4,7 +4,7 @@
 use crate::args::ClusterArgs;
 use crate::exit::Exit;
 use crate::live::runtime;
-use crate::live::world::{self, OpenedProviders};
+use crate::live::world::{self, Logins, OpenedProviders};
 use crate::read_manifest::read_manifest_of;
 use crate::terminal;
 use quorate_engine::engine::resolve_desired;
@@ -35,15 +35,15 @@ pub(super) fn run(wanted: &ClusterArgs, as_json: bool) -> Exit {
         Ok(opened) => opened,
         Err(exit) => return exit,
     };
-    let common = opened.problems.clone();
+    let (common, logins) = (opened.problems.clone(), Arc::clone(&opened.logins));
     let found = match runtime::until_stopped(test_all(&manifest, opened)) {
         Ok(found) => found,
         Err(exit) => return exit,
     };
     if as_json {
-        terminal::print(&report(&manifest, &found, &common));
+        terminal::print(&report(&manifest, &logins, &found, &common));
     } else {
-        terminal::print(&summary(&manifest, &found));
+        terminal::print(&summary(&manifest, &logins, &found));
         let each = found.values().flatten();
         let all: Vec<_> = common.iter().chain(each).cloned().collect();
         world::print_problems(&all);
@@ -172,7 +172,12 @@ async fn test_host(
     })
 }
 
-fn report(manifest: &Manifest, found: &FoundProblems, common: &[PreflightProblem]) -> String {
+fn report(
+    manifest: &Manifest,
+    logins: &Logins,
+    found: &FoundProblems,
+    common: &[PreflightProblem],
+) -> String {
     let shown = |problems: &[PreflightProblem]| -> Vec<Value> {
         let each = problems.iter();
         each.map(|problem| json!({ "what": problem.what, "fix": problem.fix }))
@@ -180,7 +185,8 @@ fn report(manifest: &Manifest, found: &FoundProblems, common: &[PreflightProblem
     };
     let providers = manifest.spec.providers.iter().map(|provider| {
         let problems = found.get(&provider.name).map_or(&[][..], Vec::as_slice);
-        json!({ "name": provider.name, "type": provider.kind, "problems": shown(problems) })
+        let account = logins.account(&provider.name);
+        json!({ "name": provider.name, "type": provider.kind, "account": account, "problems": shown(problems) })
     });
     let report = json!({
         "cluster": manifest.metadata.name,
@@ -190,7 +196,7 @@ fn report(manifest: &Manifest, found: &FoundProblems, common: &[PreflightProblem
     format!("{report:#}\n")
 }
 
-fn summary(manifest: &Manifest, found: &FoundProblems) -> String {
+fn summary(manifest: &Manifest, logins: &Logins, found: &FoundProblems) -> String {
     let rows = manifest.spec.providers.iter().map(|provider| {
         let problems = found.get(&provider.name).map_or(0, Vec::len);
         let result = match problems {
@@ -200,5 +206,5 @@ fn summary(manifest: &Manifest, found: &FoundProblems) -> String {
         [provider.name.clone(), provider.kind.to_string(), result]
     });
     let table = PageTable::of_words(["provider", "type", "result"], rows);
-    quorate_report::terminal::table(&table, terminal::width())
+    quorate_report::terminal::table(&table, terminal::width()) + &logins.text()
 }

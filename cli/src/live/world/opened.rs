@@ -3,12 +3,12 @@
 
 use super::adapters::{OpenedAdapters, abandoned_providers, open_adapters};
 use super::former::{abandoned_names, former_manifests, former_names};
-use super::{problem, ssh_access};
+use super::{Logins, problem, ssh_access};
 use quorate_engine::journal::{JournalEntry, JournalState};
 use quorate_engine::manifest::{Manifest, Role, StorageEngine};
 use quorate_hosts::{MachineAdapter, MachineSettings, SshTimeouts, StandbySetup};
 use quorate_live::{
-    Inventory, LockHolder, PROGRAM, PinnedKeys, StateStore, StoreError, random_u64,
+    Accounts, Inventory, LockHolder, PROGRAM, PinnedKeys, StateStore, StoreError, random_u64,
 };
 use quorate_providers::PreflightProblem;
 use std::path::Path;
@@ -21,6 +21,7 @@ const SSH_SESSIONS_MAX: usize = 32;
 pub(crate) struct OpenedProviders {
     /// Static hosts have no adapter of their own: `hosts` reaches them.
     pub(crate) adapters: OpenedAdapters,
+    pub(crate) logins: Arc<Logins>,
     pub(crate) hosts: Arc<MachineAdapter>,
     /// Problems that belong to no single provider.
     pub(crate) problems: Vec<PreflightProblem>,
@@ -54,7 +55,10 @@ impl OpenedProviders {
         let names = former_names(&former, &state);
         let mut problems = abandoned_providers(manifest, &inventory);
         problems.extend(abandoned_names(manifest, &former, &state));
-        let adapters = open_adapters(manifest, &former, &names, uid, &mut problems);
+        let mut adapters = open_adapters(manifest, &former, &names, uid, &mut problems);
+        let living = store.filter(|_| !state.created.is_empty() || !state.in_flight.is_empty());
+        let accounts = living.map_or(Ok(Accounts::new()), StateStore::accounts);
+        let logins = Logins::guard(manifest, &accounts.map_err(unreadable)?, &mut adapters);
         let mut key_problems = Vec::new();
         let machines = ssh_access::machines(manifest, &former, &inventory, &mut key_problems);
         problems.extend_from_slice(&key_problems);
@@ -83,6 +87,7 @@ impl OpenedProviders {
             .with_authorities_after(kubernetes.and_then(|k| k.ca_issued_after));
         Ok(Self {
             adapters,
+            logins,
             hosts: Arc::new(hosts),
             problems,
             key_problems,

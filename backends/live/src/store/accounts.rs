@@ -1,0 +1,48 @@
+//! The accounts in which the cluster was built, so that a login for another one is noticed.
+
+use super::error::StoreError;
+use super::{StateStore, WriteTransaction};
+use std::collections::BTreeMap;
+
+/// The account, project or subscription of each provider. States of earlier releases have none.
+pub type Accounts = BTreeMap<String, String>;
+
+/// Each is a row of the table `meta`, whose key is this and the provider.
+const PREFIX: &str = "account ";
+
+impl StateStore {
+    /// The accounts of the last run.
+    ///
+    /// # Errors
+    /// If they cannot be read.
+    pub fn accounts(&self) -> Result<Accounts, StoreError> {
+        let rows = self.query_all("SELECT key, value FROM meta", |row| {
+            Ok((row.get::<_, String>(0)?, row.get(1)?))
+        })?;
+        let account =
+            |(key, value): (String, String)| Some((key.strip_prefix(PREFIX)?.to_owned(), value));
+        Ok(rows.into_iter().filter_map(account).collect())
+    }
+
+    /// Replaces them.
+    ///
+    /// # Errors
+    /// If they cannot be written.
+    pub fn remember_accounts(&mut self, accounts: &Accounts) -> Result<(), StoreError> {
+        if self.accounts()? == *accounts {
+            return Ok(());
+        }
+        self.write("store the accounts in", |it| it.put_accounts(accounts))
+    }
+}
+
+impl WriteTransaction<'_> {
+    pub(super) fn put_accounts(&self, accounts: &Accounts) -> Result<(), StoreError> {
+        self.run("DELETE FROM meta WHERE key LIKE ?1 || '%'", [PREFIX])?;
+        for (provider, account) in accounts {
+            let sql = "INSERT INTO meta (key, value) VALUES (?1 || ?2, ?3)";
+            self.run(sql, [PREFIX, provider, account])?;
+        }
+        Ok(())
+    }
+}

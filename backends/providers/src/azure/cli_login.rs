@@ -1,0 +1,111 @@
+//! The login of `az login`: its subscription, and the tokens that the Azure CLI prints.
+//!
+//! No message quotes the output of the command. Source of its arguments: `AzureCliCredential` of azure-identity.
+
+use crate::http::{ExpiringToken, TokenSource};
+use crate::{BoxFuture, Secret, UserEnvironment};
+use jiff::Timestamp;
+use quorate_engine::seam::{ApiError, ErrorClass};
+use serde::Deserialize;
+use std::path::PathBuf;
+use std::process::Stdio;
+use std::time::Duration;
+use tokio::process::Command;
+use tokio::time::timeout;
+
+const COMMAND_MAX: Duration = Duration::from_secs(30);
+/// The Azure CLI prints no token that is valid for fewer seconds. Before its version 2.54 it gives the end only in local time.
+const LEAST_VALID_S: u64 = 300;
+
+/// A subscription that the Azure CLI is logged in to.
+#[derive(Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub(super) struct Subscription {
+    pub(super) id: String,
+    #[serde(default)]
+    pub(super) is_default: bool,
+    /// Its cloud, such as `AzureCloud`.
+    #[serde(default)]
+    pub(super) environment_name: String,
+}
+
+/// What `az account list` prints. The file is read instead, because a service looks for new credentials every few seconds.
+pub(super) fn subscriptions(user: &UserEnvironment) -> Vec<Subscription> {
+    #[derive(Deserialize)]
+    struct Profile {
+        subscriptions: Vec<Subscription>,
+    }
+    let read = || {
+        let folder = user.first(&["AZURE_CONFIG_DIR"]).map(PathBuf::from);
+        let folder = folder.or_else(|| Some(user.home.as_ref()?.join(".azure")))?;
+        let text = std::fs::read_to_string(folder.join("azureProfile.json")).ok()?;
+        serde_json::from_str::<Profile>(text.trim_start_matches('\u{feff}')).ok()
+    };
+    read().map_or_else(Vec::new, |it| it.subscriptions)
+}
+
+/// Runs `az account get-access-token`.
+pub(super) struct CliLogin {
+    pub(super) subscription: String,
+    /// The address of the API that gets the tokens.
+    pub(super) resource: String,
+    /// The user's PATH.
+    pub(super) path: String,
+}
+
+impl CliLogin {
+    async fn fetch_token(&self) -> Result<ExpiringToken, ApiError> {
+        #[derive(Deserialize)]
+        struct Printed {
+            #[serde(rename = "accessToken")]
+            token: String,
+            expires_on: Option<i64>,
+        }
+        let error = |class, why: &str| ApiError::new(class, format!("the Azure CLI {why}"));
+        let mut command = Command::new("az");
+        command.args(["account", "get-access-token", "--output", "json"]);
+        command.args([
+            "--resource",
+            &self.resource,
+            "--subscription",
+            &self.subscription,
+        ]);
+        command
+            .env("PATH", &self.path)
+            .stdin(Stdio::null())
+            .kill_on_drop(true);
+        let output = timeout(COMMAND_MAX, command.output()).await;
+        let output =
+            output.map_err(|_| error(ErrorClass::Retryable, "does not print a token in time"))?;
+        let output =
+            output.map_err(|why| error(ErrorClass::Auth, &format!("cannot start: {why}")))?;
+        if !output.status.success() {
+            let said = String::from_utf8_lossy(&output.stderr);
+            return Err(if said.contains("az login") || said.contains("AADSTS") {
+                error(ErrorClass::Auth, "has no valid login: run `az login`")
+            } else {
+                error(
+                    ErrorClass::Retryable,
+                    "fails: run `az account get-access-token` to see why",
+                )
+            });
+        }
+        let printed = serde_json::from_slice::<Printed>(&output.stdout);
+        let printed = printed.map_err(|_| error(ErrorClass::Invalid, "prints no token"))?;
+        let left = |end: i64| u64::try_from(end - Timestamp::now().as_second()).unwrap_or(0);
+        Ok(ExpiringToken {
+            token: Secret::new(printed.token),
+            valid: Duration::from_secs(printed.expires_on.map_or(LEAST_VALID_S, left)),
+        })
+    }
+}
+
+impl TokenSource for CliLogin {
+    fn fetch(&self) -> BoxFuture<'_, Result<ExpiringToken, ApiError>> {
+        Box::pin(self.fetch_token())
+    }
+
+    fn secrets(&self) -> Vec<Secret> {
+        Vec::new()
+    }
+}

@@ -1,0 +1,85 @@
+//! Access tokens of a service account as which another login may act.
+//!
+//! Source: `generateAccessToken` of the IAM Service Account Credentials API.
+
+use super::credentials::Credentials;
+use super::tokens::{secret_client, token_client};
+use crate::http::{ApiBody, ApiRequest, ApiTimeouts, ExpiringToken, TokenSource};
+use crate::{BoxFuture, PreflightProblem, Secret};
+use quorate_engine::seam::{ApiError, ErrorClass};
+use reqwest::Method;
+use serde_json::{Value, json};
+use std::time::Duration;
+
+/// The field of the credentials with the address at which the service account gives tokens.
+pub(super) const URL_FIELD: &str = "service_account_impersonation_url";
+
+/// The scope of a token that only serves to act as a service account.
+pub(super) const PLATFORM: &str = "https://www.googleapis.com/auth/cloud-platform";
+
+pub(super) struct Impersonation {
+    source: Box<dyn TokenSource>,
+    url: String,
+    request: Value,
+    lifetime: Duration,
+    timeouts: ApiTimeouts,
+}
+
+impl Impersonation {
+    /// `source` gives tokens with the scope [`PLATFORM`].
+    pub(super) fn new(
+        source: Box<dyn TokenSource>,
+        credentials: &Credentials<'_>,
+        timeouts: ApiTimeouts,
+    ) -> Result<Self, PreflightProblem> {
+        let url = credentials.url(URL_FIELD)?;
+        token_client(&url, Vec::new(), timeouts)?;
+        let fields = &credentials.fields;
+        let seconds = fields["service_account_impersonation"]["token_lifetime_seconds"].as_u64();
+        let seconds = seconds.unwrap_or(3_600);
+        let scopes: Vec<_> = credentials.scopes.split(' ').collect();
+        let mut request = json!({"scope": scopes, "lifetime": format!("{seconds}s")});
+        if fields["delegates"].is_array() {
+            request["delegates"] = fields["delegates"].clone();
+        }
+        Ok(Self {
+            source,
+            url,
+            request,
+            lifetime: Duration::from_secs(seconds),
+            timeouts,
+        })
+    }
+
+    async fn fetch_token(&self) -> Result<ExpiringToken, ApiError> {
+        let own = self.source.fetch().await?.token;
+        let bearer = format!("Bearer {}", own.reveal());
+        let request = ApiRequest {
+            headers: &[("authorization", bearer.as_str())],
+            body: ApiBody::Json(&self.request),
+            changes: false,
+            action: Some("the request for a service account's token"),
+            ..ApiRequest::change(Method::POST, "")
+        };
+        let client = secret_client(&self.url, vec![own], self.timeouts)?;
+        let answer = client.send(request).await?.body;
+        let token = answer["accessToken"].as_str().ok_or_else(|| {
+            let detail = "Google's IAM service answers without a token";
+            ApiError::new(ErrorClass::Invalid, detail)
+        })?;
+        Ok(ExpiringToken {
+            token: Secret::new(token),
+            valid: self.lifetime,
+        })
+    }
+}
+
+impl TokenSource for Impersonation {
+    fn fetch(&self) -> BoxFuture<'_, Result<ExpiringToken, ApiError>> {
+        Box::pin(self.fetch_token())
+    }
+
+    fn secrets(&self) -> Vec<Secret> {
+        self.source.secrets()
+    }
+}
