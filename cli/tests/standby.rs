@@ -100,7 +100,7 @@ fn services_outlive_their_bucket_and_one_continues() {
     away.store(true, Ordering::SeqCst);
     for service in [&mut first, &mut second] {
         service.wait_for("health checks of DNS names go on");
-        assert!(service.get("/healthz").starts_with("HTTP/1.0 200"));
+        assert!(service.get("/healthz").starts_with("HTTP/1.0 503"));
         assert!(service.get("/metrics").contains("state_unreachable 1"));
     }
     away.store(false, Ordering::SeqCst);

@@ -1,5 +1,6 @@
 # Installs a standby, after it has shown that it could work. Standard input: its home, as a compressed tar.
 # Q_OWNER; Q_PRINT; Q_AGENT: sha256 of its program; Q_STATE: the bucket; Q_STANDBY: what identifies program and home.
+# Q_KEEPS_HOME: not empty if there is no input; the standby keeps its home, and Q_STANDBY lacks the part for that.
 
 check_prepared
 lock
@@ -10,13 +11,23 @@ if [ ! -x "$standby_program" ] || [ "$(sha256 <"$standby_program")" != "$Q_AGENT
     exit 0
 fi
 
+if [ -n "$Q_KEEPS_HOME" ]; then
+    [ -d "$standby_home" ] && [ -e "$standby_unit" ] || fail 65 "a new standby needs the folder of spec.standbys.home"
+    Q_STANDBY=$Q_STANDBY$(sed -n 's/^# Has: .* //p' "$standby_unit")
+    note "the standby keeps its files, because this computer does not have the folder of spec.standbys.home"
+fi
+
 # From here on there is something to remove.
 echo 0 | write_file "$var/standby"
 new=$standby_home.new
 rm -rf "$new"
 mkdir -p "$new" "$standby_data"
-tar -x -z -m -f - -C "$new"
-ln -s "$standby_data" "$new/.quorate"
+if [ -n "$Q_KEEPS_HOME" ]; then
+    cp -RPp "$standby_home/." "$new"
+else
+    tar -x -z -m -f - -C "$new"
+    ln -s "$standby_data" "$new/.quorate"
+fi
 
 # systemd reads the file of variables, here as later.
 said=$var/standby.log

@@ -23,6 +23,8 @@ pub struct StandbySetup {
     state: String,
     /// Their home as a tar, or why it cannot be read.
     home: io::Result<Vec<u8>>,
+    /// Whether this computer has the folder of their home.
+    has_folder: bool,
     /// It differs if they need an update.
     identity: String,
     /// Whether standbys with another identity count as outdated.
@@ -34,7 +36,7 @@ impl StandbySetup {
     /// files may be the old ones.
     #[must_use]
     pub fn new(state: String, program: &str, home: &Path, is_compared: bool) -> Self {
-        let mut tar = tar::Builder::new(Vec::new());
+        let (mut tar, has_folder) = (tar::Builder::new(Vec::new()), home.exists());
         let home = append(&mut tar, home, Path::new("")).and_then(|()| tar.into_inner());
         let digest = home
             .as_ref()
@@ -43,6 +45,7 @@ impl StandbySetup {
             identity: format!("{program} {}", digest.unwrap_or_default()),
             state,
             home,
+            has_folder,
             is_compared,
         }
     }
@@ -54,16 +57,12 @@ impl StandbySetup {
             false => String::new(),
         }
     }
+}
 
-    fn archive(&self) -> io::Result<NamedTempFile> {
-        let tar = self
-            .home
-            .as_ref()
-            .map_err(|it| io::Error::other(it.to_string()))?;
-        let mut gzip = GzEncoder::new(NamedTempFile::new()?, Compression::fast());
-        gzip.write_all(tar)?;
-        gzip.finish()
-    }
+fn archive(tar: &[u8]) -> io::Result<NamedTempFile> {
+    let mut gzip = GzEncoder::new(NamedTempFile::new()?, Compression::fast());
+    gzip.write_all(tar)?;
+    gzip.finish()
 }
 
 /// Equal files give an equal tar. Links are followed.
@@ -103,18 +102,22 @@ impl<R: JobRunner> MachineAdapter<R> {
         self
     }
 
-    /// What standbys get.
+    /// What standbys get. One that is installed keeps its home if this computer does not have the folder, so that the person
+    /// on call does not need the credentials in it.
     ///
     /// # Errors
     /// `Invalid`: the state is in no bucket, or their home cannot be read.
-    pub fn standby_setup(&self) -> Result<&StandbySetup, ApiError> {
+    pub fn standby_setup(&self, is_new: bool) -> Result<&StandbySetup, ApiError> {
         let setup = self.standbys.as_ref().ok_or_else(|| {
             ApiError::new(
                 ErrorClass::Invalid,
                 "spec.standbys needs the state in a bucket",
             )
         })?;
-        setup.home.as_ref().map(|_| setup).map_err(unusable_home)
+        match &setup.home {
+            Err(error) if is_new || setup.has_folder => Err(unusable_home(error)),
+            _ => Ok(setup),
+        }
     }
 
     pub(crate) async fn install_standby(
@@ -122,18 +125,21 @@ impl<R: JobRunner> MachineAdapter<R> {
         at: &RemoteMachine<'_, R>,
         fingerprint: u64,
     ) -> CallResult {
-        let setup = self.standby_setup()?;
-        let archive = setup.archive().map_err(|error| unusable_home(&error))?;
+        let setup = self.standby_setup(false)?;
+        let archive = setup.home.as_deref().ok().map(archive).transpose();
+        let archive = archive.map_err(|error| unusable_home(&error))?;
+        let keeps_home = if archive.is_none() { "yes" } else { "" };
         let job = MachineJob::changing(
             "set up the standby",
             &[STANDBY_LIB, INSTALL_STANDBY],
             PREPARE_LIMIT,
         )
         .with("Q_PRINT", format!("{fingerprint:016x}"))
+        .with("Q_KEEPS_HOME", keeps_home.to_owned())
         .with("Q_STATE", setup.state.clone())
         .with("Q_STANDBY", setup.identity.clone());
         let job = MachineJob {
-            input: Some(archive.path()),
+            input: archive.as_ref().map(NamedTempFile::path),
             ..job
         };
         self.run_with_agent(at, job, ("upload the standby", "quorate-standby"))

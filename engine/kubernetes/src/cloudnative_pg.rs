@@ -2,7 +2,8 @@
 //!
 //! An instance reports its promotion in the Cluster's status. The Service for writes selects a label, which the operator
 //! sets only after it has asked the former primary for its status. That takes seconds if the former primary restarts or
-//! is lost, so Quorate sets the label, too.
+//! is lost, so Quorate sets the label, too. It also writes the EndpointSlice that follows from the label, because the
+//! controller manager may have no leader: after the loss of its node, and while Quorate removes that node.
 
 use serde::Deserialize;
 use serde_json::{Value, json};
@@ -10,6 +11,9 @@ use std::collections::BTreeMap;
 
 /// The path of its API group.
 pub const API: &str = "/apis/postgresql.cnpg.io/v1";
+
+/// The label of an EndpointSlice with the name of its Service.
+pub const SERVICE_LABEL: &str = "kubernetes.io/service-name";
 
 const ROLE: &str = "cnpg.io/instanceRole";
 
@@ -21,6 +25,8 @@ pub struct Primaries {
     pub current_primary: String,
     /// The instance that should be the primary.
     pub target_primary: String,
+    /// The name of the Service for writes.
+    pub write_service: String,
 }
 
 impl Primaries {
@@ -47,4 +53,63 @@ pub fn is_labelled_primary(labels: &BTreeMap<String, String>) -> bool {
 pub fn primary_patch(resource_version: Option<&str>) -> Value {
     let labels = json!({ROLE: "primary", "role": "primary"});
     json!({"metadata": {"resourceVersion": resource_version, "labels": labels}})
+}
+
+/// The path of the EndpointSlices of a namespace.
+pub fn slices_path(namespace: &str) -> String {
+    format!("/apis/discovery.k8s.io/v1/namespaces/{namespace}/endpointslices")
+}
+
+/// The merge patch after which this version of a slice of the Service for writes has only the pod that was just labelled.
+/// None if it has that pod already, or if the pod is not ready.
+pub fn endpoint_patch(slice: &Value, primary: &Value) -> Option<Value> {
+    let (metadata, status) = (&primary["metadata"], &primary["status"]);
+    let address: std::net::Ipv4Addr = status["podIP"].as_str()?.parse().ok()?;
+    let mut conditions = status["conditions"].as_array()?.iter();
+    let is_ready = conditions.any(|it| it["type"] == "Ready" && it["status"] == "True");
+    let mut listed = slice["endpoints"].as_array().into_iter().flatten();
+    let is_listed = listed.any(|it| it["targetRef"]["uid"] == metadata["uid"]);
+    let endpoint = json!({
+        "addresses": [address],
+        "conditions": {"ready": true, "serving": true, "terminating": false},
+        "nodeName": primary["spec"]["nodeName"],
+        "targetRef": {"kind": "Pod", "namespace": metadata["namespace"], "name": metadata["name"], "uid": metadata["uid"]},
+    });
+    let patch = json!({
+        "metadata": {"resourceVersion": slice["metadata"]["resourceVersion"]},
+        "endpoints": [endpoint],
+        // The slice of a Service without pods has no ports. This is the only one that the operator gives the Service.
+        "ports": [{"name": "postgres", "port": 5432, "protocol": "TCP"}],
+    });
+    (is_ready && !is_listed && slice["addressType"] == "IPv4").then_some(patch)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_ready_primary_becomes_the_only_endpoint() {
+        let listing = |uid| json!([{"addresses": ["10.244.0.9"], "targetRef": {"uid": uid}}]);
+        for (endpoints, ready, is_patched) in [
+            (listing("old"), "True", true),
+            (Value::Null, "True", true),
+            (listing("old"), "False", false),
+            (listing("new"), "True", false),
+        ] {
+            let slice = json!({"metadata": {"resourceVersion": "7"}, "addressType": "IPv4", "endpoints": endpoints});
+            let status =
+                json!({"podIP": "10.244.1.5", "conditions": [{"type": "Ready", "status": ready}]});
+            let patch = endpoint_patch(
+                &slice,
+                &json!({"metadata": {"uid": "new"}, "status": status}),
+            );
+            assert_eq!(patch.is_some(), is_patched, "{slice} {ready}");
+            if let Some(patch) = patch {
+                assert_eq!(patch["metadata"]["resourceVersion"], "7");
+                assert_eq!(patch["endpoints"].as_array().unwrap().len(), 1);
+                assert_eq!(patch["endpoints"][0]["addresses"], json!(["10.244.1.5"]));
+            }
+        }
+    }
 }

@@ -6,7 +6,6 @@
 
 use super::node_of;
 use crate::api::{self, is_object_name};
-use crate::readiness::is_ready;
 use crate::situation::Situation;
 use http::Method;
 use k8s_openapi::api::core::v1::Pod;
@@ -14,10 +13,11 @@ use k8s_openapi::api::discovery::v1::EndpointSlice;
 use kube::{Client, ResourceExt as _};
 use quorate_failover::MachineState;
 use quorate_kubernetes::cloudnative_pg::{
-    API, Primaries, cluster_of, is_labelled_primary, primary_patch,
+    API, Primaries, SERVICE_LABEL, cluster_of, endpoint_patch, is_labelled_primary, primary_patch,
+    slices_path,
 };
 use serde::Deserialize;
-use serde_json::{Value, json};
+use serde_json::json;
 use std::collections::BTreeMap;
 use std::io;
 use std::net::Ipv4Addr;
@@ -77,18 +77,11 @@ impl Failover {
         #[derive(Deserialize)]
         struct Cluster {
             #[serde(default)]
-            status: Status,
-        }
-        #[derive(Deserialize, Default)]
-        #[serde(default, rename_all = "camelCase")]
-        struct Status {
-            #[serde(flatten)]
-            primaries: Primaries,
-            write_service: String,
+            status: Primaries,
         }
         // Not from the cache, which could be older than the pods.
         let Cluster { status } = api::get(client, &self.cluster).await?;
-        let Some(pod) = self.promoted(&status.primaries) else {
+        let Some(pod) = self.promoted(&status) else {
             return Ok(false);
         };
         let (namespace, name) = (pod.namespace().unwrap_or_default(), pod.name_any());
@@ -106,36 +99,15 @@ async fn replace_endpoint(client: &Client, service: &str, primary: &Pod) -> io::
     if !is_object_name(service) {
         return Ok(());
     }
-    let namespace = primary.namespace().unwrap_or_default();
-    let slices = format!("/apis/discovery.k8s.io/v1/namespaces/{namespace}/endpointslices");
-    let list = format!("{slices}?labelSelector=kubernetes.io%2Fservice-name%3D{service}");
+    let slices = slices_path(&primary.namespace().unwrap_or_default());
+    let list = format!("{slices}?labelSelector={SERVICE_LABEL}%3D{service}");
     for slice in api::list::<EndpointSlice>(client, &list).await? {
-        if let Some(patch) = endpoint_patch(&slice, primary) {
+        if let Some(patch) = endpoint_patch(&json!(slice), &json!(primary)) {
             let path = format!("{slices}/{}", slice.name_any());
             api::send(client, (Method::PATCH, &path), &patch).await?;
         }
     }
     Ok(())
-}
-
-/// The merge patch for a slice that still has the former primary. A controller manager that works has removed that, and
-/// adds the new primary by itself.
-fn endpoint_patch(slice: &EndpointSlice, primary: &Pod) -> Option<Value> {
-    let address: Ipv4Addr = primary.status.as_ref()?.pod_ip.as_ref()?.parse().ok()?;
-    let [former] = slice.endpoints.as_slice() else {
-        return None;
-    };
-    let is_other = former.target_ref.as_ref()?.uid != primary.metadata.uid;
-    let target = json!({"kind": "Pod", "namespace": primary.namespace(), "name": primary.name_any(), "uid": primary.uid()});
-    let endpoint = json!({
-        "addresses": [address],
-        "conditions": {"ready": true, "serving": true, "terminating": false},
-        "nodeName": node_of(primary),
-        "targetRef": target,
-    });
-    let patch =
-        json!({"metadata": {"resourceVersion": slice.resource_version()}, "endpoints": [endpoint]});
-    (is_other && slice.address_type == "IPv4" && is_ready(primary)).then_some(patch)
 }
 
 /// Ends when each of these failovers has promoted a successor, or after the first attempt that ends later than `time`. It
@@ -240,31 +212,5 @@ mod tests {
             last.starts_with("PATCH ") && last.contains("/endpointslices/db-rw-1 "),
             "{last}"
         );
-    }
-
-    #[test]
-    fn a_ready_primary_replaces_the_former_one_in_its_slice() {
-        for (listed, ready, expected) in [
-            ("old", "True", json!(["10.244.1.5"])),
-            ("old", "False", Value::Null),
-            ("new", "True", Value::Null),
-        ] {
-            let slice = json!({
-                "metadata": {"resourceVersion": "7"},
-                "addressType": "IPv4",
-                "endpoints": [{"addresses": ["10.244.0.9"], "targetRef": {"uid": listed}}],
-            });
-            let pod = json!({
-                "metadata": {"uid": "new"},
-                "status": {"podIP": "10.244.1.5", "conditions": [{"type": "Ready", "status": ready}]},
-            });
-            let patch = endpoint_patch(&from_value(slice).unwrap(), &from_value(pod).unwrap());
-            let patch = patch.unwrap_or_default();
-            assert_eq!(patch["endpoints"][0]["addresses"], expected);
-            assert_eq!(
-                patch["metadata"]["resourceVersion"] == "7",
-                !expected.is_null()
-            );
-        }
     }
 }

@@ -15,3 +15,4 @@ mod rbd;
 mod release;
 mod repository_key;
 mod retransmission;
+mod standby;

@@ -39,9 +39,13 @@ pub(crate) async fn preflight(
             });
         }
     }
-    let mut steps = preview.plan.steps.iter();
-    if steps.any(|it| it.kind == Kind::Standby && it.verb != Verb::Delete) {
-        problems.extend(world.hosts.standby_setup().err().map(|error| PreflightProblem {
+    let has_step = |verb| {
+        let mut steps = preview.plan.steps.iter();
+        steps.any(|it| it.kind == Kind::Standby && it.verb == verb)
+    };
+    if has_step(Verb::Create) || has_step(Verb::Update) {
+        let setup = world.hosts.standby_setup(has_step(Verb::Create));
+        problems.extend(setup.err().map(|error| PreflightProblem {
             what: error.detail,
             fix: "standbys need `--state s3://BUCKET/PREFIX`, and their folder; a relative path starts at the \
                   current directory".to_owned(),

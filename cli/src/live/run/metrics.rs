@@ -172,8 +172,11 @@ impl ServiceMetrics {
 
     /// Why the service does not do its work, if so.
     pub(super) fn stuck(&self) -> Option<String> {
+        if self.access.is_away() {
+            return Some("the bucket with the state cannot be used: read the log".to_owned());
+        }
         if self.access.is_standby() {
-            // Waiting is its work, and a restart would end its health checks.
+            // Waiting is its work.
             return None;
         }
         let (last_news, blocked) = *self

@@ -13,9 +13,11 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 use k8s_openapi::jiff::Timestamp;
 use kube::ResourceExt as _;
 use quorate_engine::seam::{ApiError, ReplicaState};
-use quorate_kubernetes::cloudnative_pg::{API, Primaries, is_labelled_primary, primary_patch};
+use quorate_kubernetes::cloudnative_pg::{
+    API, Primaries, SERVICE_LABEL, endpoint_patch, is_labelled_primary, primary_patch, slices_path,
+};
 use serde::Deserialize;
-use serde_json::json;
+use serde_json::{Value, json};
 use std::time::Duration;
 
 const SWITCHOVER: &str = "Switchover in progress";
@@ -276,9 +278,28 @@ async fn label_primary(
         let Cluster { status, .. } = requests.get(clusters, name).await?;
         if status.primaries.is_promoted(replica) {
             let patch = primary_patch(pod.metadata.resource_version.as_deref());
-            return requests.merge(pods, replica, patch).await;
+            requests.merge(pods, replica, patch).await?;
+            return replace_endpoint(requests, &status.primaries.write_service, &pod).await;
         }
     }
+}
+
+async fn replace_endpoint(
+    requests: &Requests,
+    service: &str,
+    primary: &Pod,
+) -> Result<(), ApiError> {
+    let slices = slices_path(&primary.namespace().unwrap_or_default());
+    for slice in requests
+        .list::<Value>(&slices, &format!("{SERVICE_LABEL}={service}"))
+        .await?
+    {
+        if let Some(patch) = endpoint_patch(&slice, &json!(primary)) {
+            let name = slice["metadata"]["name"].as_str().unwrap_or_default();
+            requests.merge(&slices, name, patch).await?;
+        }
+    }
+    Ok(())
 }
 
 impl Storage {

@@ -34,6 +34,10 @@ impl AccessMetrics {
         self.away.set(i64::from(access == StateAccess::Away));
     }
 
+    pub(super) fn is_away(&self) -> bool {
+        self.away.get() == 1
+    }
+
     pub(super) fn is_standby(&self) -> bool {
         self.standby.get() == 1
     }

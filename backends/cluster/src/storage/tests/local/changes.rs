@@ -167,6 +167,19 @@ async fn switchover_chooses_a_current_replica_and_starts_no_second_one() {
     lab.primary_says(&[]);
     assert!(lab.busy(Verb::SwitchOver, 1).await.contains("no replica"));
     lab.primary_says(&[sender(2, 0, 0.0), sender(3, 1 << 30, 9.0)]);
+    // No controller manager fills this slice.
+    lab.api
+        .store
+        .lock()
+        .unwrap()
+        .groups
+        .push("discovery.k8s.io");
+    let metadata = json!({"name": "db-rw-1", "labels": {"kubernetes.io/service-name": "db-rw"}});
+    let path = "/apis/discovery.k8s.io/v1/namespaces/default/endpointslices/db-rw-1";
+    lab.api
+        .put(path, json!({"metadata": metadata, "addressType": "IPv4"}));
+    lab.edit(CLUSTER, json!({"status": {"writeService": "db-rw"}}));
+    lab.edit(&pod_path(2), json!({"status": {"podIP": "10.244.2.5"}}));
     let instance = async {
         while !lab.has_written() {
             tokio::time::sleep(std::time::Duration::from_millis(10)).await;
@@ -177,7 +190,8 @@ async fn switchover_chooses_a_current_replica_and_starts_no_second_one() {
         lab.edit(CLUSTER, json!({"status": {"currentPrimary": "db-2"}}));
     };
     tokio::join!(lab.busy(Verb::SwitchOver, 1), instance);
-    let [patch, label] = lab.bodies().try_into().unwrap();
+    let [patch, label, slice] = lab.bodies().try_into().unwrap();
+    assert_eq!(slice["endpoints"][0]["addresses"][0], "10.244.2.5");
     assert_eq!(
         label["metadata"]["labels"]["cnpg.io/instanceRole"],
         "primary"
@@ -196,7 +210,7 @@ async fn switchover_chooses_a_current_replica_and_starts_no_second_one() {
     lab.busy(Verb::SwitchOver, 1).await;
     lab.role(2, "primary");
     assert_eq!(lab.change(Verb::SwitchOver, 1).await, Ok(Reply::Done));
-    assert_eq!(lab.writes().len(), 2);
+    assert_eq!(lab.writes().len(), 3);
 }
 
 #[tokio::test]

@@ -1,0 +1,57 @@
+//! `scripts/install_standby.sh`, with stand-ins for systemd.
+
+use super::release::program;
+use std::fs;
+use std::process::Command;
+
+const SCRIPT: &str = concat!(
+    include_str!("../../scripts/common.sh"),
+    // Nothing of this machine's own.
+    "\nopt=$PWD\nvar=$PWD/var\ncheck_prepared() { :; }\nsystemd() { :; }\nsha256() { echo same; }\n",
+    include_str!("../../scripts/standby_lib.sh"),
+    "\nstandby_unit=$PWD/unit\n",
+    include_str!("../../scripts/install_standby.sh"),
+);
+
+#[test]
+fn update_without_the_folder_keeps_the_home_and_its_digest() {
+    let folder = tempfile::tempdir().unwrap();
+    let sandbox = folder.path();
+    for name in ["systemctl", "systemd-run", "quorate-standby"] {
+        program(&sandbox.join("bin").join(name), "");
+    }
+    fs::write(sandbox.join("environment"), "TOKEN=1").unwrap();
+    let install = |identity: &str, keeps_home: &str| {
+        let path = format!(
+            "{}/bin:{}",
+            sandbox.display(),
+            std::env::var("PATH").unwrap()
+        );
+        let input = if keeps_home.is_empty() {
+            "tar -czf - environment"
+        } else {
+            "true"
+        };
+        Command::new("sh")
+            .args(["-c", &format!("{input} | sh -c \"$0\""), SCRIPT])
+            .envs([
+                ("Q_AGENT", "same"),
+                ("Q_PRINT", "1"),
+                ("Q_STATE", "s3://a"),
+                ("PATH", &path),
+            ])
+            .envs([("Q_STANDBY", identity), ("Q_KEEPS_HOME", keeps_home)])
+            .current_dir(sandbox)
+            .output()
+            .unwrap()
+    };
+    assert_eq!(install("1.0 ", "yes").status.code(), Some(65), "it is new");
+    for (identity, keeps_home) in [("1.0 digest", ""), ("2.0 ", "yes")] {
+        let output = install(identity, keeps_home);
+        assert!(output.status.success(), "{output:?}");
+    }
+    let read = |name| fs::read_to_string(sandbox.join(name)).unwrap();
+    assert_eq!(read("var/standby-home/environment"), "TOKEN=1");
+    assert!(sandbox.join("var/standby-home/.quorate").is_symlink());
+    assert!(read("unit").starts_with("# Has: 2.0 digest\n"));
+}
