@@ -132,6 +132,11 @@ fn run_of_a_search_can_be_replayed() {
 fn runs_with_a_moving_database_that_once_failed_pass() {
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../ci/moving-database");
     for (seed, what) in [
+        ("470.7510.7515", "a replica begins to copy during a delay"),
+        (
+            "5000000179.2851.2859",
+            "the primary's pod ends just before it is given up",
+        ),
         (
             "5000000252.4022.4025",
             "a provider is left while its API fails",

@@ -348,7 +348,8 @@ impl DatabaseCopy {
             _ if !source => self.whole_at = None,
             None => self.whole_at = Some(now + takes(bytes)),
             Some(at) if at <= now => *self = copy(MissingData::Nothing),
-            Some(_) => {}
+            // The connection may have been slow only when the copy began.
+            Some(at) => self.whole_at = Some(at.min(now + takes(bytes))),
         }
     }
 }

@@ -38,12 +38,21 @@ impl WorldView<'_> {
             })
         }));
         replicas.sort_by(|a, b| a.name.cmp(&b.name));
+        // The model notices later than Kubernetes that the pod of its primary has ended.
+        let primary = database
+            .model
+            .primary()
+            .map(|it| database.replica_name(it as u32));
+        let is_lost = |it: &ReplicaView| {
+            it.state == ReplicaState::Unknown && Some(&it.name) == primary.as_ref()
+        };
+        let has_primary = database.serves() && !replicas.iter().any(is_lost);
         Some(DatabaseView {
             name: format!("default/{}", database.name),
             wanted,
             // The model's primary takes writes without a replica.
             needed: 1,
-            unsettled: (!database.serves()).then(|| "it has no primary".to_owned()),
+            unsettled: (!has_primary).then(|| "it has no primary".to_owned()),
             replicas,
         })
     }
