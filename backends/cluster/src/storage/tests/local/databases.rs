@@ -368,3 +368,16 @@ async fn successor_needs_another_node_with_room_and_a_volume() {
         );
     }
 }
+
+#[tokio::test]
+#[ignore = "needs openssl"]
+async fn primary_whose_pod_is_not_ready_is_not_given_up() {
+    for lab in [Lab::with_cnpg().await, Lab::with_stateful_set().await] {
+        let Some(lab) = lab else { return };
+        let conditions = json!([{"type": "Ready", "status": "False"}]);
+        lab.edit(&pod_path(1), json!({"status": {"conditions": conditions}}));
+        let database = lab.database().await;
+        let refusal = database.reason_not_to_retire(&database.replicas[0].machine);
+        assert!(refusal.is_some_and(|it| it.contains("its primary db-1 is not ready")));
+    }
+}
