@@ -170,6 +170,10 @@ fn runs_with_a_moving_database_that_once_failed_pass() {
             "a volume is restored while pods are pending",
         ),
         (
+            "3000004388.70193.70206",
+            "a worker is cordoned while it is not ready, and returns",
+        ),
+        (
             "5000004956.79283",
             "successors are cut off before their join ends",
         ),

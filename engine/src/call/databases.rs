@@ -18,6 +18,9 @@ pub struct DatabaseView {
     /// operator does not answer.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub unsettled: Option<String>,
+    /// The name of the replica that its controller calls the primary, whether that replica is healthy or not.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub primary: Option<String>,
     /// Its replicas that have a volume on a machine, in order of name.
     pub replicas: Vec<ReplicaView>,
 }

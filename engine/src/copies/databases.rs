@@ -70,8 +70,16 @@ impl DatabaseView {
                 None => DatabaseRefusal::Behind(counted().find(|it| !is_current(it)).cloned()),
             });
         }
-        let unsettled = self.unsettled.clone();
+        let unsettled = self.unsettled.clone().or_else(|| self.unready_primary());
         unsettled.map_or(Ok(()), |why| Err(DatabaseRefusal::Unsettled(why)))
+    }
+
+    /// A primary whose pod is not ready has the state of any other broken replica, but may have writes that they lack.
+    fn unready_primary(&self) -> Option<String> {
+        let primary = self.primary.as_ref()?;
+        let state = self.replicas.iter().find(|it| it.name == *primary)?.state;
+        matches!(state, ReplicaState::Unknown | ReplicaState::CatchingUp)
+            .then(|| format!("its primary {primary} is not ready"))
     }
 }
 
@@ -129,6 +137,20 @@ impl<'a> Copies<'a> {
         let out = replicas.filter(|it| !it.state.is_current() && !self.is_retired(it));
         let machines = out.map(|replica| &replica.machine);
         machines.filter(move |other| *other != machine && self.is_drained(other))
+    }
+
+    /// A drained machine whose turn has to end before this one is drained. Its replica may still be evicted, and
+    /// cannot return while the node is cordoned. Of two drained machines, the one whose replica is out goes first.
+    #[must_use]
+    pub fn drained_earlier(&self, machine: &ResourceId) -> Option<&'a ResourceId> {
+        if self.is_drained(machine) {
+            let waits_too = |other| self.awaited_machines(other).any(|it| it == machine);
+            return self.awaited_machines(machine).find(|it| !waits_too(it));
+        }
+        let replicas = self.databases_on(machine).flat_map(DatabaseView::living);
+        let staying = replicas.filter(|it| !self.is_retired(it));
+        let mut machines = staying.map(|replica| &replica.machine);
+        machines.find(|other| self.is_drained(other))
     }
 
     /// Why the databases that gave up a replica on this machine are not complete yet.

@@ -103,6 +103,7 @@ fn database(workload: &str, volumes: &[VolumeView]) -> DatabaseView {
         wanted: volumes.len() as u32,
         needed: 1,
         unsettled: None,
+        primary: None,
         replicas: volumes.iter().enumerate().map(replica).collect(),
     }
 }

@@ -46,6 +46,7 @@ pub(crate) fn database(workers: &str) -> ClusterView {
         wanted: 3,
         needed: 2,
         unsettled: None,
+        primary: None,
         replicas,
     });
     view
@@ -104,6 +105,16 @@ fn replica_stays_while_its_database_is_unsettled_or_its_successor_has_no_node() 
             .unwrap(),
         "no node can take a new replica of the database shop/db: 2 nodes have one"
     );
+}
+
+#[test]
+fn primary_whose_pod_is_not_ready_is_not_given_up() {
+    for workers in ["UCC", "LCC"] {
+        let mut view = database(workers);
+        view.data.databases[0].primary = Some("db-1".to_owned());
+        let found = verdicts(&view, &VolumeConsent::default());
+        assert_eq!(found, "wait wait wait plan", "{workers}");
+    }
 }
 
 #[test]

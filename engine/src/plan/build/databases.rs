@@ -56,10 +56,8 @@ impl PlanBuilder<'_> {
     pub(super) fn reason_to_drain_later(&self, machine: &ResourceId) -> Option<String> {
         let copies = self.data.copies.as_ref()?;
         let is_control_plane = self.index.node(machine)?.control_plane;
-        let other = copies.awaited_machines(machine).next();
-        other
-            .filter(|_| !is_control_plane && !copies.is_drained(machine))
-            .map(waits_for)
+        let other = copies.drained_earlier(machine);
+        other.filter(|_| !is_control_plane).map(waits_for)
     }
 
     /// Whether a desired worker is about to take pods, or a replica that is on its way may change where the others fit.

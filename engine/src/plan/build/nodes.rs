@@ -274,6 +274,11 @@ impl PlanBuilder<'_> {
             }
             steps.push(step);
         }
+        // A node that was left drained goes first: the pods that it lacks may keep the next drain waiting.
+        steps.sort_by_cached_key(|step| {
+            let node = self.index.node(&self.draft.get(*step).resource.machine());
+            !node.is_some_and(|it| it.drained)
+        });
         self.order_worker_updates(&steps, last_control_plane_update);
     }
 

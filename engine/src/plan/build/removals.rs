@@ -7,8 +7,13 @@ use crate::copies::Disruption;
 use crate::observation::ProviderView;
 use crate::plan::draft::{Milestone, StepEdge, StepRef};
 use crate::resource::{Kind, ResourceId};
+use crate::time::Span;
 
 const WHY: &str = "not in the manifest";
+
+/// After this time the clients of a removed API server use another one: client-go checks a silent connection after
+/// 30 s, and waits 15 s for the answer. Leader elections of controllers take less.
+const CLIENTS_RECONNECT: Span = Span::from_secs(45);
 
 /// How a machine is removed.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -25,6 +30,8 @@ struct EarlierSteps {
     rerouted: Vec<StepRef>,
     /// By them new nodes join, which take the pods.
     joins: Vec<StepRef>,
+    /// They take API servers away, and no switchover waits for them yet.
+    api_removals: Vec<StepRef>,
 }
 
 impl PlanBuilder<'_> {
@@ -32,7 +39,13 @@ impl PlanBuilder<'_> {
     /// ended, which lead traffic away from it.
     pub(super) fn remove_machines(&mut self, rerouted: Vec<StepRef>) {
         let joins = self.draft.joins();
-        let mut earlier = EarlierSteps { rerouted, joins };
+        let steps = self.draft.steps();
+        let api_removals = steps.filter(|(_, step)| step.verb == Verb::RemoveMember);
+        let mut earlier = EarlierSteps {
+            rerouted,
+            joins,
+            api_removals: api_removals.map(|(at, _)| at).collect(),
+        };
         for (how, machine) in self.leaving_machines() {
             if let Some(why) = self.reason_to_keep(&how, &machine) {
                 self.draft.hold(&machine, why);
@@ -146,11 +159,15 @@ impl PlanBuilder<'_> {
             .gather(&mut earlier.rerouted, StepEdge::Settled, why);
         let removed = Milestone::MemberRemoved(machine.clone());
         let mut before = self.successor_steps(machine);
-        before.extend(self.draft.step_reaching(&removed));
+        let member_removed = self.draft.step_reaching(&removed);
+        before.extend(member_removed);
         let mut first = None;
         for move_data in [Self::move_replicas, Self::evacuate] {
             if let Some((begin, moved)) = move_data(self, machine) {
                 self.after_arrivals(begin, &before, earlier);
+                if self.draft.get(begin).verb == Verb::SwitchOver {
+                    self.after_api_removals(begin, earlier);
+                }
                 first = first.or(Some(begin));
                 before.push(moved);
             }
@@ -183,6 +200,23 @@ impl PlanBuilder<'_> {
         }
         let last = self.forget_storage_node(machine, &[last]).unwrap_or(last);
         self.take_turn((machine, Disruption::Destroy), first, last);
+        earlier.api_removals.extend(member_removed.map(|_| last));
+    }
+
+    /// Keeps a switchover apart from the removal of control plane nodes. Writes stop until the operator, the instances
+    /// and the controller manager have all done their part, and each of them may be connected to such a node.
+    fn after_api_removals(&mut self, switchover: StepRef, earlier: &mut EarlierSteps) {
+        if earlier.api_removals.is_empty() {
+            return;
+        }
+        let id = self.draft.get(switchover).resource.clone();
+        let why = "the clients of a removed API server connect to another one";
+        let target = (&id, Kind::StorageNode, "");
+        let pause = self.draft.pause(target, why, CLIENTS_RECONNECT);
+        for step in earlier.api_removals.drain(..) {
+            self.draft.after_end(pause, step);
+        }
+        self.draft.after(switchover, pause);
     }
 
     /// Stops a load balancer before its machine vanishes. Clients with open connections would wait for their

@@ -91,21 +91,13 @@ impl<'a> Databases<'a> {
 }
 
 impl<'a> Database<'a> {
-    /// A primary whose pod is not ready does not have the state of a primary, so the guard would let it be given up.
-    fn unready_primary(&self) -> Option<String> {
-        let primary = self.description.primary.as_ref()?;
-        let mut views = self.replicas.iter().map(|it| &it.view);
-        let state = views.find(|it| it.name == *primary)?.state;
-        matches!(state, ReplicaState::Unknown | ReplicaState::CatchingUp)
-            .then(|| format!("its primary {primary} is not ready"))
-    }
-
     pub(super) fn view(&self) -> DatabaseView {
         DatabaseView {
             name: self.workload.name(),
             wanted: self.description.wanted,
             needed: self.description.needed,
-            unsettled: (self.description.unsettled.clone()).or_else(|| self.unready_primary()),
+            unsettled: self.description.unsettled.clone(),
+            primary: self.description.primary.clone(),
             replicas: self.replicas.iter().map(|it| it.view.clone()).collect(),
         }
     }

@@ -142,11 +142,31 @@ fn upgrade_switches_the_primary_away_and_takes_one_replica_at_a_time() {
 #[test]
 fn worker_that_was_left_drained_is_upgraded_before_the_others() {
     let old = with_database();
-    let mut observed = built(&old);
-    cordon(&mut observed, 3, ReplicaState::Unknown);
-    let plan = planned(&upgraded(&old), &observed);
-    assert!(held(&plan, "shop/w/1/worker").contains("shop/w/3, which is drained"));
-    at(&plan, "update shop/w/3/worker");
+    for (state, is_first_drained) in [
+        (ReplicaState::Unknown, false),
+        (ReplicaState::Current, false),
+        (ReplicaState::Unknown, true),
+    ] {
+        let mut observed = built(&old);
+        cordon(&mut observed, 3, state);
+        if is_first_drained {
+            cordon(&mut observed, 1, ReplicaState::Primary);
+        }
+        let plan = planned(&upgraded(&old), &observed);
+        assert!(held(&plan, "shop/w/1/worker").contains("shop/w/3, which is drained"));
+        at(&plan, "update shop/w/3/worker");
+    }
+}
+
+#[test]
+fn switchover_waits_until_a_removed_control_plane_node_is_gone() {
+    let old = with_database();
+    let mut new = with_other_machines(&old);
+    new.spec.node_pools[0].machine_type = Some("cx53".to_owned());
+    let plan = planned(&new, &built(&old));
+    let pause = "await shop/w/2/replicas";
+    assert_follows(&plan, pause, "delete shop/cp/1");
+    assert_requires(&plan, "switch-over shop/w/2/replicas", pause);
 }
 
 #[test]

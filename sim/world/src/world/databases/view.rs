@@ -38,21 +38,14 @@ impl WorldView<'_> {
             })
         }));
         replicas.sort_by(|a, b| a.name.cmp(&b.name));
-        // The model notices later than Kubernetes that the pod of its primary has ended.
-        let primary = database
-            .model
-            .primary()
-            .map(|it| database.replica_name(it as u32));
-        let is_lost = |it: &ReplicaView| {
-            it.state == ReplicaState::Unknown && Some(&it.name) == primary.as_ref()
-        };
-        let has_primary = database.serves() && !replicas.iter().any(is_lost);
+        let primary = database.model.primary();
         Some(DatabaseView {
             name: format!("default/{}", database.name),
             wanted,
             // The model's primary takes writes without a replica.
             needed: 1,
-            unsettled: (!has_primary).then(|| "it has no primary".to_owned()),
+            unsettled: (!database.serves()).then(|| "it has no primary".to_owned()),
+            primary: primary.map(|it| database.replica_name(it as u32)),
             replicas,
         })
     }
