@@ -137,6 +137,24 @@ mod tests {
         ("AWS_ENDPOINT_URL_S3", "http://store.test"),
     ];
 
+    #[test]
+    fn key_that_is_replaced_in_its_file_is_used() {
+        let home = tempfile::tempdir().unwrap();
+        let file = home.path().join(".aws/credentials");
+        std::fs::create_dir(home.path().join(".aws")).unwrap();
+        std::fs::write(&file, PROFILES).unwrap();
+        let user = UserEnvironment {
+            variables: [].into(),
+            home: Some(home.path().to_owned()),
+        };
+        let bucket =
+            S3Bucket::of_user(&BucketUrl::parse("s3://states/shop").unwrap(), &user).unwrap();
+        let id = || bucket.credentials.current().unwrap().id;
+        assert_eq!(id(), "usual");
+        std::fs::write(&file, PROFILES.replace("usual", "renewed")).unwrap();
+        wait_until("the new key is used", || id() == "renewed");
+    }
+
     /// The key's id, the region and the URL. Nothing is sent.
     fn opened(place: &str, variables: &[(&str, &str)]) -> Result<String, String> {
         let home = tempfile::tempdir().unwrap();

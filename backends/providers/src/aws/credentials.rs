@@ -96,7 +96,7 @@ pub struct UserKey {
 }
 
 /// The access key that a provider without `credentials` uses; none if the user has none. Runs the login's
-/// command, if it has one. `profile` acts as `--profile` of the AWS CLI: the keys and the web identity of
+/// command, if it has one, and follows a key that is replaced in its file. `profile` acts as `--profile` of the AWS CLI: the keys and the web identity of
 /// the environment do not count. Neither does its region.
 ///
 /// # Errors
@@ -105,10 +105,20 @@ pub fn user_key(
     user: &UserEnvironment,
     profile: Option<&str>,
 ) -> Result<Option<UserKey>, PreflightProblem> {
-    Ok(own_access(user, profile)?.map(|access| UserKey {
-        region: access.region.clone(),
-        key: access.into_key(),
-    }))
+    let Some(access) = own_access(user, profile)? else {
+        return Ok(None);
+    };
+    let (user, profile) = (user.clone(), profile.map(str::to_owned));
+    let read = move || match own_access(&user, profile.as_deref()).ok()??.login {
+        AwsLogin::Key(fields) => Some(fields.into()),
+        AwsLogin::Command(_) => None,
+    };
+    let key = match access.login {
+        AwsLogin::Key(fields) => AwsKeySource::of_files(fields.into(), read),
+        AwsLogin::Command(command) => AwsKeySource::of_command(command),
+    };
+    let region = access.region;
+    Ok(Some(UserKey { region, key }))
 }
 
 /// `named` is a credentials file, or the JSON form; without it, the user's own settings count.

@@ -56,6 +56,29 @@ impl AwsKeySource {
         Self(receiver)
     }
 
+    /// A key that another program may replace in its file. `read` has to give the new one twice, because the file may
+    /// be half written.
+    pub(super) fn of_files(
+        key: AwsKey,
+        read: impl Fn() -> Option<AwsKey> + Send + 'static,
+    ) -> Self {
+        let lasting = |key| Ok(ExpiringKey { key, expires: None });
+        let (sender, receiver) = watch::channel(HeldKey::of(lasting(key), now()));
+        thread::spawn(move || {
+            let mut before = None;
+            while !sender.is_closed() {
+                thread::sleep(TICK);
+                let found = read();
+                let is_steady = mem::replace(&mut before, found.clone()) == found;
+                let is_new = sender.borrow().current.as_ref().ok() != found.as_ref();
+                if let Some(key) = found.filter(|_| is_steady && is_new) {
+                    sender.send_modify(|it| it.update(lasting(key), now()));
+                }
+            }
+        });
+        Self(receiver)
+    }
+
     /// The key for a request that is sent now.
     ///
     /// # Errors

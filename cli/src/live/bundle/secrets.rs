@@ -32,6 +32,8 @@ impl SecretFilter {
             r"((?i:bearer|basic) )[A-Za-z0-9._~+/=-]{16,}",
             &format!(r#"({NAME}\\?["']?[ \t]*[=:][ \t]*)(?:(?i:bearer|basic) )?{value}"#),
             &format!(r"(--[a-z-]*{NAME} ){value}"),
+            // The parameters of a signed URL, at AWS, Google and Azure.
+            r#"((?:[?&]|\\u0026|&amp;)(?i:(?:x-(?:amz|goog)-)?(?:signature|credential)|sig|awsaccesskeyid)=)[^\s"'&\\]+"#,
             // A bootstrap token of kubeadm, a JSON Web Token, an identity of age.
             r"()\b[a-z0-9]{6}\.[a-z0-9]{16}\b",
             r"()\beyJ[A-Za-z0-9_-]{8,}\.[A-Za-z0-9_.-]{8,}",
@@ -126,6 +128,10 @@ mod tests {
             (
                 &format!("12:00 sh: {body}\nnext"),
                 "12:00 sh: (removed)\nnext",
+            ),
+            (
+                "GET /k?X-Amz-Credential=AKIA%2F1&X-Amz-Date=1&X-Amz-Signature=0f ok",
+                "GET /k?X-Amz-Credential=(removed)&X-Amz-Date=1&X-Amz-Signature=(removed) ok",
             ),
             ("a\x1b[2Jb", "a[2Jb"),
         ] {
