@@ -31,8 +31,7 @@ pub(crate) fn load_files(
 
 fn read_base(folder: &Path, named: &str) -> Result<Vec<u8>, UnreadableFile> {
     let path = below(folder, named);
-    let is_asked_for = || std::env::var("QUORATE_EXTENDS_ANYWHERE").is_ok_and(|it| it == "true");
-    if leaves_repository(folder, &path) && !EXTENDS_ANYWHERE.load(Relaxed) && !is_asked_for() {
+    if is_out_of_bounds(folder, &path) {
         return Err(UnreadableFile(format!(
             "{named} is outside the Git repository of the manifest, which only `--extends-anywhere` allows"
         )));
@@ -41,6 +40,12 @@ fn read_base(folder: &Path, named: &str) -> Result<Vec<u8>, UnreadableFile> {
         Ok((_, bytes)) => Ok(bytes),
         Err(mut failed) => Err(UnreadableFile(failed.diagnostics.remove(0).finding.message)),
     }
+}
+
+/// Whether a file lies outside the repository of this folder, and the user has not allowed that.
+pub(super) fn is_out_of_bounds(folder: &Path, file: &Path) -> bool {
+    let is_asked_for = || std::env::var("QUORATE_EXTENDS_ANYWHERE").is_ok_and(|it| it == "true");
+    leaves_repository(folder, file) && !EXTENDS_ANYWHERE.load(Relaxed) && !is_asked_for()
 }
 
 /// Whether the folder is in a Git repository, and the file, after its links are resolved, is not in that work tree.

@@ -39,7 +39,26 @@ pub(super) fn put_back(file: &Path, bytes: Vec<u8>) {
 
 /// Reads a manifest, a scenario or a file of the same size.
 pub(super) fn read(file: &Path) -> Result<(String, Vec<u8>), CheckedInput> {
-    read_up_to(file, yaml::MAX_BYTES)
+    let (name, bytes) = read_up_to(file, yaml::MAX_BYTES)?;
+    // The author of a pull request can replace the manifest by a link to any file of the job.
+    let text = String::from_utf8_lossy(&bytes);
+    let is_ours = ["quorate.dev/v", "claudie.io/v"]
+        .iter()
+        .any(|it| text.contains(it));
+    let mut folders = file.ancestors().skip(1).filter(|it| it.is_relative());
+    let own = file.parent().unwrap_or(file);
+    let leaves = |folder| super::bases::is_out_of_bounds(folder, file);
+    let is_link = || file.ancestors().any(Path::is_symlink);
+    if !is_ours && is_link() && (leaves(own) || folders.any(leaves)) {
+        let message =
+            format!("{name} is a link to a file outside the Git repository, which is no manifest");
+        let finding = Finding::error("not-a-manifest", &Place::root(), message);
+        return Err(CheckedInput::failed(
+            name,
+            finding.fix("give the path of the manifest itself"),
+        ));
+    }
+    Ok((name, bytes))
 }
 
 /// Reads a file whose errors are shown as findings.

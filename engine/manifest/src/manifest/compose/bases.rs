@@ -25,6 +25,8 @@ struct BaseReader<'a> {
     files: Vec<BaseFile>,
     /// Each after those that it extends.
     layers: Vec<Layer>,
+    /// The YAML elements of all files so far.
+    elements: usize,
 }
 
 /// All files in the order of merging, with the manifest at the end, and the contents of the others. A file that
@@ -39,6 +41,7 @@ pub(super) fn layers(
         found,
         files: Vec::new(),
         layers: Vec::new(),
+        elements: 0,
     };
     reader.add(String::new(), root);
     (reader.layers, reader.files)
@@ -69,7 +72,7 @@ impl BaseReader<'_> {
     }
 
     fn extend(&mut self, path: String, span: TextSpan) {
-        if self.layers.iter().any(|layer| layer.path == path) {
+        if self.elements > yaml::MAX_NODES || self.layers.iter().any(|layer| layer.path == path) {
             return;
         }
         if self.files.iter().any(|file| file.path == path) {
@@ -98,6 +101,12 @@ impl BaseReader<'_> {
             let fix =
                 "begin it with `spec:`, or with `apiVersion: quorate.dev/v1` and `kind: Cluster`";
             return self.found.error("not-a-manifest", span, &message, fix);
+        }
+        self.elements += parsed.documents.iter().map(elements).sum::<usize>();
+        if self.elements > yaml::MAX_NODES {
+            let most = yaml::MAX_NODES;
+            let message = format!("the extended files have more than {most} elements together");
+            return (self.found).error("extends-too-many", span, &message, "extend smaller files");
         }
         let root = self.document(parsed, self.files.len() + 1);
         self.files.push(BaseFile {
@@ -148,6 +157,14 @@ fn is_part_of_a_manifest(bytes: &[u8], root: Option<&YamlNode>) -> bool {
         && (keys.clone().all(|it| IDENTITY.contains(&it))
             || identity[0].is_some()
             || keys.any(is_own))
+}
+
+fn elements(node: &YamlNode) -> usize {
+    1 + match &node.value {
+        YamlValue::Scalar { .. } => 0,
+        YamlValue::Sequence(items) => items.iter().map(elements).sum(),
+        YamlValue::Mapping(entries) => entries.iter().map(|it| elements(&it.value)).sum(),
+    }
 }
 
 fn mark(node: &mut YamlNode, number: usize) {
