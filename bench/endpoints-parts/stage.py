@@ -100,10 +100,10 @@ class Stage:
         self.affected = [self.node_address(n) for n in range(self.nodes) if is_affected(n)]
         (plane.folder / "audit.json").write_text(json.dumps({
             "apiVersion": "audit.k8s.io/v1", "kind": "Policy", "omitStages": ["RequestReceived"],
-            "rules": [{"level": "Metadata", "users": ["client"]}]}))
+            "rules": [{"level": "Metadata", "users": ["system:serviceaccount:kube-system:quorate-failover"]}]}))
         self.server = plane.start_api_server(
             ["127.0.0.1", *WITNESSES], "--service-cluster-ip-range=10.96.0.0/16", "--audit-policy-file=audit.json",
-            "--audit-log-path=audit.log")
+            "--audit-log-path=audit.log", "--authorization-mode=RBAC")
         self.for_each(self.nodes, self.create_node)
         self.for_each(self.pods, self.create_pod)
         self.for_each(self.services, self.create_service)
@@ -169,19 +169,21 @@ class Stage:
 
     def start_witness(self, quorate: str, number: int) -> None:
         home = self.plane.folder / f"witness-{number}"
-        for folder in ("var/quorate/mesh", "kubernetes/pki"):
+        for folder in ("var/quorate/mesh", "var/quorate-failover", "kubernetes/pki"):
             (home / folder).mkdir(parents=True)
         for name in ("ca.crt", "apiserver.crt", "apiserver.key"):
             shutil.copy(self.plane.folder / name, home / "kubernetes/pki")
-        self.plane.kubeconfig("client", home / "kubernetes/admin.conf")
+        self.plane.kubeconfig("admin", home / "kubernetes/admin.conf")
         peers = [it for it in WITNESSES if it != WITNESSES[number - 1]] + list(map(self.node_address, range(self.nodes)))
         links = "".join(f"\nkey-{it} - off {it}/32" for it in peers)
         (home / "var/quorate/mesh/links").write_text(f"# {0:016x} {list_digest(links):016x}{links}")
         self.write_settings(number, [])
         network = ["ip", "netns", "exec", str(number)] if number > 1 else []
         mounts = f"mount --bind {home}/var /var/lib; mount -t tmpfs tmpfs /etc; ln -s {home}/kubernetes /etc"
-        self.plane.start(home.name, *network, "unshare", "--mount", "sh", "-euc",
-                         f'{mounts}; echo haproxy:x:99:99::/: >/etc/passwd; exec "$0" failover run', quorate)
+        for part in ("identity", "run"):
+            self.plane.start(f"{home.name}-{part}", *network, "unshare", "--mount", "sh", "-euc",
+                             f'{mounts}; echo haproxy:x:99:99::/: >/etc/passwd; exec "$0" failover {part}', quorate)
+        wait_for("the witness has its token", (home / "var/quorate/failover-identity.json").exists)
 
     def write_settings(self, number: int, avoided: list[str]) -> None:
         settings = {"address": WITNESSES[number - 1], "witnesses": WITNESSES, "hubs": [], "duties": {"avoided": avoided}}

@@ -1,20 +1,26 @@
 //! Requests to the API server of the agent's own machine.
 
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD as BASE64;
 use http::Method;
 use k8s_openapi::api::core::v1::{Node, Pod};
 use kube::config::{KubeConfigOptions, Kubeconfig};
 use kube::{Client, Config};
 use quorate_engine::graph::API_PORT;
 use serde::de::DeserializeOwned;
-use serde_json::Value;
+use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use std::io;
 use std::net::Ipv4Addr;
+use std::os::unix::fs::OpenOptionsExt as _;
 use std::time::Duration;
 use tokio::time::timeout;
 
-/// Quorate renews it with the other certificates of a control plane.
-const KUBECONFIG: &str = "/etc/kubernetes/admin.conf";
+/// Quorate renews it with the other certificates of a control plane. Only `identity` can read it.
+const ADMIN_KUBECONFIG: &str = "/etc/kubernetes/admin.conf";
+
+/// `identity` writes it, and the agent can only read it.
+pub(crate) const CREDENTIALS: &str = "/var/lib/quorate/failover-identity.json";
 
 pub(crate) const REQUEST_LIMIT: Duration = Duration::from_secs(7);
 
@@ -44,18 +50,75 @@ pub(crate) fn is_object_name(name: &str) -> bool {
             .all(|it| it.is_ascii_alphanumeric() || matches!(it, '-' | '.'))
 }
 
+/// The token of the agent's ServiceAccount, and the CA certificates of the cluster.
+#[derive(serde::Serialize, serde::Deserialize)]
+pub(crate) struct Credentials {
+    pub(crate) token: String,
+    pub(crate) ca: String,
+}
+
+impl Credentials {
+    pub(crate) fn read() -> io::Result<Self> {
+        let text = std::fs::read(CREDENTIALS).ok();
+        let found = text.and_then(|text| serde_json::from_slice(&text).ok());
+        let missing = "the agent has no token yet: see `journalctl -u quorate-failover-identity`";
+        found.ok_or_else(|| io::Error::other(missing))
+    }
+
+    pub(crate) fn store(&self) -> io::Result<()> {
+        let new = format!("{CREDENTIALS}.new");
+        let mut options = std::fs::File::options();
+        options.write(true).create(true).truncate(true).mode(0o600);
+        let file = options.open(&new)?;
+        serde_json::to_writer(&file, self)?;
+        file.sync_all()?;
+        std::fs::rename(new, CREDENTIALS)
+    }
+}
+
+/// A client with the agent's own identity.
 pub(crate) async fn connect(own: Ipv4Addr) -> io::Result<Client> {
+    let Credentials { token, ca } = Credentials::read()?;
+    let cluster = json!({"server": server(own), "certificate-authority-data": BASE64.encode(ca)});
+    let kubeconfig = serde_json::from_value(json!({
+        "clusters": [{"name": "own", "cluster": cluster}],
+        "users": [{"name": "own", "user": {"token": token}}],
+        "contexts": [{"name": "own", "context": {"cluster": "own", "user": "own"}}],
+        "current-context": "own",
+    }));
+    client(own, kubeconfig.ok(), CREDENTIALS).await
+}
+
+pub(crate) async fn connect_as_admin(own: Ipv4Addr) -> io::Result<Client> {
+    let kubeconfig = Kubeconfig::read_from(ADMIN_KUBECONFIG);
+    client(own, kubeconfig.ok(), ADMIN_KUBECONFIG).await
+}
+
+fn server(own: Ipv4Addr) -> String {
+    format!("https://{own}:{API_PORT}")
+}
+
+async fn client(own: Ipv4Addr, kubeconfig: Option<Kubeconfig>, file: &str) -> io::Result<Client> {
     let _ = rustls::crypto::ring::default_provider().install_default();
     // The parser's error would quote the key.
-    let unusable = |_| io::Error::other(format!("{KUBECONFIG} cannot be used"));
-    let kubeconfig = Kubeconfig::read_from(KUBECONFIG).map_err(unusable)?;
-    let config = Config::from_custom_kubeconfig(kubeconfig, &KubeConfigOptions::default()).await;
-    let mut config = config.map_err(unusable)?;
-    config.cluster_url = format!("https://{own}:{API_PORT}")
-        .parse()
-        .expect("it is a URL");
+    let unusable = || io::Error::other(format!("{file} cannot be used"));
+    let (kubeconfig, options) = (
+        kubeconfig.ok_or_else(unusable)?,
+        KubeConfigOptions::default(),
+    );
+    let config = Config::from_custom_kubeconfig(kubeconfig, &options).await;
+    let mut config = config.map_err(|_| unusable())?;
+    config.cluster_url = server(own).parse().expect("it is a URL");
     config.proxy_url = None;
     Client::try_from(config).map_err(io::Error::other)
+}
+
+/// The HTTP status with which the API server has refused a request.
+pub(crate) fn status_code(error: &io::Error) -> Option<u16> {
+    match error.get_ref()?.downcast_ref()? {
+        kube::Error::Api(status) => Some(status.code),
+        _ => None,
+    }
 }
 
 /// From the API server's cache, which needs no leader of etcd.
@@ -104,7 +167,22 @@ pub(crate) async fn list<T: DeserializeOwned>(client: &Client, url: &str) -> io:
 }
 
 pub(crate) async fn get<T: DeserializeOwned>(client: &Client, url: &str) -> io::Result<T> {
-    let request = http::Request::get(url).body(Vec::new());
+    answer(client, http::Request::get(url).body(Vec::new())).await
+}
+
+pub(crate) async fn post<T: DeserializeOwned>(
+    client: &Client,
+    url: &str,
+    body: &Value,
+) -> io::Result<T> {
+    let request = http::Request::post(url).header(http::header::CONTENT_TYPE, "application/json");
+    answer(client, request.body(body.to_string().into_bytes())).await
+}
+
+async fn answer<T: DeserializeOwned>(
+    client: &Client,
+    request: http::Result<http::Request<Vec<u8>>>,
+) -> io::Result<T> {
     let answer = client.request(request.map_err(io::Error::other)?);
     timeout(REQUEST_LIMIT, answer)
         .await?

@@ -26,7 +26,7 @@ use std::time::Duration;
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep, timeout};
 
-pub(crate) const INTENT: Intent = Intent("/var/lib/quorate/withdrawn-endpoints");
+pub(crate) const INTENT: Intent = Intent("/var/lib/quorate-failover/withdrawn-endpoints");
 
 /// The pause after a round. It doubles while nothing is left to do.
 const FIRST_PAUSE: Duration = Duration::from_millis(500);
@@ -139,7 +139,6 @@ impl Witness {
         self.withdrawn.send_replace(changes.withdrawn);
         let has_slices = !changes.services.is_empty();
         if !has_slices && now.states.is_empty() {
-            webhook::unregister(&client).await?;
             INTENT.remove()?;
         }
         // Each marked pod makes Kubernetes' controllers write, too. That must not delay the slices, unless they are stuck.
@@ -162,18 +161,14 @@ impl Witness {
         if services.is_empty() {
             return Ok(());
         }
-        // Without the webhook, a withdrawal still lasts a second, and for good once the pod is marked.
-        let registered = match webhook::registration() {
-            Ok(registration) => self.writer.first(client, registration).await,
-            Err(error) => Err(error),
-        };
+        let has_leader = self.writer.await_leader(client, &webhook::path()).await;
         let deadline = Instant::now() + SLICES_TIME;
         let written = self.writer.all(client, services, deadline).await;
         eprintln!(
             "Services whose endpoints were updated: {}",
             written.finished.len()
         );
-        written.error.map_or(registered, Err)
+        written.error.map_or(has_leader, Err)
     }
 
     /// Returns whether there were any. Kubernetes does the part of another witness that fails, so this one does not.

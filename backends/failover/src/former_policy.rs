@@ -23,11 +23,11 @@ pub(crate) async fn keep_deleting() -> Infallible {
     std::future::pending().await
 }
 
-pub(crate) async fn delete() -> io::Result<()> {
+async fn delete() -> io::Result<()> {
     if !INTENT.exists() {
         return Ok(());
     }
-    let client = api::connect(Stored::read()?.settings.address).await?;
+    let client = api::connect_as_admin(Stored::read()?.settings.address).await?;
     for plural in [
         "validatingadmissionpolicies",
         "validatingadmissionpolicybindings",

@@ -4,7 +4,7 @@
 //! make that true, each at its own pace, so that nothing slow delays a ping: `tunnels` sets detours, `endpoints`
 //! takes pods out of Services, `connections` ends connections to them, and `evictions` deletes them later. `leaders`
 //! lets databases and controllers fail over sooner. `services` sets up the ports of load balancers that are for
-//! Services or UDP.
+//! Services or UDP. `identity` is a process of its own, which gives the agent its credentials.
 //!
 //! Does not know the manifest or the state: it reads files that `quorate_hosts` stores on the machine.
 
@@ -15,6 +15,7 @@ mod driver;
 mod endpoints;
 mod evictions;
 mod former_policy;
+mod identity;
 mod leaders;
 mod ping;
 mod readiness;
@@ -26,6 +27,7 @@ mod tunnels;
 mod writes;
 
 pub use driver::run;
+pub use identity::keep as keep_identity;
 
 /// Takes back what an agent that has ended left on its machine. The last witness also takes back what the witnesses
 /// have changed in the cluster. Pods that were marked as not ready need nothing: their kubelets make them ready again.
@@ -35,16 +37,11 @@ pub use driver::run;
 pub async fn undo() -> std::io::Result<()> {
     let tunnels = tunnels::undo().await;
     let connections = connections::undo().await;
-    let policy = former_policy::delete().await;
-    undo_in_cluster()
-        .await
-        .and(policy)
-        .and(connections)
-        .and(tunnels)
+    undo_in_cluster().await.and(connections).and(tunnels)
 }
 
 async fn undo_in_cluster() -> std::io::Result<()> {
-    if !endpoints::INTENT.exists() && !leaders::INTENT.exists() {
+    if !std::path::Path::new(api::CREDENTIALS).exists() {
         return Ok(());
     }
     let settings = system::Stored::read()?.settings;
@@ -62,5 +59,6 @@ async fn undo_in_cluster() -> std::io::Result<()> {
         }
     }
     let endpoints = endpoints::undo(settings.address).await;
-    leaders::undo(settings.address).await.and(endpoints)
+    leaders::undo(settings.address).await.and(endpoints)?;
+    endpoints::webhook::unregister(&api::connect(settings.address).await?).await
 }

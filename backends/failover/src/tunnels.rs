@@ -9,7 +9,7 @@ use std::time::Duration;
 use tokio::sync::watch;
 
 /// Exists as long as the interface may differ from the stored links. Observations and `quorate status` read it.
-const DETOURS: &str = "/run/quorate-detours";
+const DETOURS: &str = "/run/quorate-failover/detours";
 
 /// Marks our routes. They are in the table `local`, because the links own the interface's routes in `main`.
 const OURS: &str = "table local proto 113";

@@ -1,6 +1,6 @@
 //! Sends many patches, at the pace that the API server can take: the slower it answers, the fewer requests it gets.
 
-use crate::api::REQUEST_LIMIT;
+use crate::api::{self, REQUEST_LIMIT};
 use kube::Client;
 use serde_json::Value;
 use std::io;
@@ -11,7 +11,7 @@ use tokio::time::{Instant, sleep, timeout};
 /// The API server records it with each change, and tells it to webhooks.
 pub(crate) const FIELD_MANAGER: &str = "quorate-failover";
 
-/// When the first write of a round is sent while it has no answer, in milliseconds. One that went to a lost leader of
+/// When the first request of a round is sent while it has no answer, in milliseconds. One that went to a lost leader of
 /// etcd has none for seconds. Earlier attempts go on, because the cluster may only be slow.
 const ATTEMPTS_MS: [u64; 6] = [0, 500, 1_000, 1_500, 2_500, 4_000];
 
@@ -27,6 +27,21 @@ pub(crate) struct ObjectPatch {
     pub(crate) path: String,
     pub(crate) content_type: &'static str,
     pub(crate) body: Value,
+}
+
+const APPLY: &str = "application/apply-patch+yaml";
+
+impl ObjectPatch {
+    /// Creates an object in this collection, or takes over its fields. `body` lacks the kind and the name.
+    pub(crate) fn apply(collection: &str, (kind, name): (&str, &str), mut body: Value) -> Self {
+        body["kind"] = kind.into();
+        body["metadata"]["name"] = name.into();
+        Self {
+            path: format!("{collection}/{name}"),
+            content_type: APPLY,
+            body,
+        }
+    }
 }
 
 /// Patches in their order. If one finds its object changed or deleted, the others are not sent.
@@ -54,11 +69,14 @@ impl Default for Writer {
 }
 
 impl Writer {
-    /// Sends one patch that does no harm twice. When it is answered, etcd has a leader.
-    pub(crate) async fn first(&mut self, client: &Client, patch: ObjectPatch) -> io::Result<()> {
-        let client = client.clone();
-        self.repeat(move || send(client.clone(), vec![patch.clone()]))
-            .await
+    /// Reads an object from etcd, and not from the API server's cache. When that is answered, etcd has a leader.
+    pub(crate) async fn await_leader(&mut self, client: &Client, path: &str) -> io::Result<()> {
+        let read =
+            async |client: Client, path: String| match api::get::<Value>(&client, &path).await {
+                Err(error) if api::status_code(&error) != Some(404) => Err(error),
+                Ok(_) | Err(_) => Ok(()),
+            };
+        self.repeat(|| read(client.clone(), path.to_owned())).await
     }
 
     /// Begins no sequence after the deadline: the caller then reads the objects again.
@@ -134,9 +152,14 @@ async fn timed<T>(work: impl Future<Output = T>) -> (Duration, T) {
     (begun.elapsed(), result)
 }
 
-async fn send(client: Client, sequence: PatchSequence) -> io::Result<()> {
+pub(crate) async fn send(client: Client, sequence: PatchSequence) -> io::Result<()> {
     for patch in sequence {
-        let request = http::Request::patch(format!("{}?fieldManager={FIELD_MANAGER}", patch.path))
+        let force = match patch.content_type {
+            APPLY => "&force=true",
+            _ => "",
+        };
+        let url = format!("{}?fieldManager={FIELD_MANAGER}{force}", patch.path);
+        let request = http::Request::patch(url)
             .header(http::header::CONTENT_TYPE, patch.content_type)
             .body(patch.body.to_string().into_bytes());
         let answer = client.request_text(request.map_err(io::Error::other)?);

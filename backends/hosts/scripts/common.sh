@@ -151,6 +151,19 @@ peer_setting() {
     sed -n "s/^$1 //p" "$mesh/peer"
 }
 
+# Prints the detours of the failover agent. An agent of an earlier release has them in the first file.
+list_detours() {
+    sed 's/^/detour /' /run/quorate-detours /run/quorate-failover/detours 2>/dev/null || true
+}
+
+# hide_from_agent FOLDER...: gives these folders to another user. The failover agent runs as root, but lacks the
+# capability to enter them then.
+hide_from_agent() {
+    for folder; do
+        [ ! -d "$folder" ] || { chmod 0700 "$folder" && chown 65534 "$folder" 2>/dev/null; } || true
+    done
+}
+
 # set_sysctl NAME VALUE: sets a value of the kernel and adds it to $var/sysctls. The old value is kept
 # for the reset.
 set_sysctl() {

@@ -3,20 +3,24 @@
 # Not the file of the mesh agent: a program that does not run here must not replace that one.
 failover_program=$opt/bin/quorate-failover
 failover_unit=/etc/systemd/system/quorate-failover.service
+identity_unit=/etc/systemd/system/quorate-failover-identity.service
+# The agent's own files.
+failover_state=/var/lib/quorate-failover
 
 failover_digest() {
-    cat "$failover_unit" "$var/failover.json" 2>/dev/null | sha256sum | cut -d ' ' -f 1
+    cat "$failover_unit" "$identity_unit" "$var/failover.json" 2>/dev/null | sha256sum | cut -d ' ' -f 1
 }
 
 # The unit takes back what the agent has done.
 remove_failover() {
     if [ -e "$failover_unit" ]; then
         systemctl disable --quiet --now quorate-failover.service
-        rm -f "$failover_unit"
+        rm -f "$failover_unit" "$identity_unit"
         systemctl daemon-reload
         # Forwarded ports outlast a restart of the agent.
         nft delete table ip quorate-udp 2>/dev/null || true
     fi
     rm -f "$failover_program" "$var/failover.json" "$var/failover" "$var/service-table.json" \
-        "$var/withdrawn-endpoints" "$var/tainted-nodes"
+        "$var/withdrawn-endpoints" "$var/tainted-nodes" "$var/failover-identity.json"
+    rm -rf "$failover_state"
 }

@@ -29,6 +29,8 @@ else
     ln -s "$standby_data" "$new/.quorate"
 fi
 
+hide_from_agent "$new" "$standby_data"
+
 # systemd reads the file of variables, here as later.
 said=$var/standby.log
 : >"$said"

@@ -75,8 +75,12 @@ for name in balancer api-proxy; do
     [ ! -e "$var/$name" ] || echo "proxy $name $(cat "$var/$name") $(proxy_digest)" \
         "$(yes_or_no proxy_is_sound)"
 done
+# An agent of an earlier release is not confined, and uses the credentials of the cluster's administrator.
+failover_is_current() {
+    is_active quorate-failover.service && grep -qs '^NoNewPrivileges=' "$failover_unit"
+}
 [ ! -e "$var/failover" ] || echo "agent failover $(cat "$var/failover") $(failover_digest)" \
-    "$(yes_or_no is_active quorate-failover.service)"
+    "$(yes_or_no failover_is_current)"
 # Q_STANDBY: the program and the home that it should have; empty if they are not known here.
 standby_is_current() {
     is_active quorate-standby.service && grep -qsF "# Has: ${Q_STANDBY:-}" /etc/systemd/system/quorate-standby.service
@@ -113,4 +117,4 @@ if wg show "$interface" >/dev/null 2>&1; then
     ip -4 route show dev "$interface" | awk '{ print "live-route " $1 }'
 fi
 [ ! -e "$mesh/links" ] || sed 's/^/links /' "$mesh/links"
-sed 's/^/detour /' /run/quorate-detours 2>/dev/null || true
+list_detours

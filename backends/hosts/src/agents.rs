@@ -2,7 +2,8 @@
 
 use crate::machine::RemoteMachine;
 use crate::scripts::{
-    FAILOVER_LIB, INSTALL_FAILOVER, PACKAGES, READ_FAILOVER, TELL_FAILOVER, UPLOAD_AGENT,
+    FAILOVER_LIB, HAPROXY_LIB, INSTALL_FAILOVER, PACKAGES, READ_FAILOVER, STANDBY_LIB,
+    TELL_FAILOVER, UPLOAD_AGENT,
 };
 use crate::{JobOutput, JobRunner, LIMIT, MachineAdapter, MachineJob, PREPARE_LIMIT};
 use quorate_engine::graph::FAILOVER_PORT;
@@ -29,8 +30,27 @@ impl<R: JobRunner> MachineAdapter<R> {
         at: &RemoteMachine<'_, R>,
         spec: &ResourceSpec,
     ) -> CallResult {
-        let parts = [PACKAGES, FAILOVER_LIB, INSTALL_FAILOVER];
+        let ResourceSpec::FailoverAgent {
+            address,
+            witnesses,
+            duties,
+            ..
+        } = spec
+        else {
+            panic!("{} is no failover agent", spec.kind())
+        };
+        let uses_api = witnesses.contains(address) || !duties.balancers.is_empty();
+        let flag = |is_set: bool| if is_set { "yes" } else { "" }.to_owned();
+        let parts = [
+            PACKAGES,
+            FAILOVER_LIB,
+            HAPROXY_LIB,
+            STANDBY_LIB,
+            INSTALL_FAILOVER,
+        ];
         let job = MachineJob::changing("set up the failover agent", &parts, PREPARE_LIMIT)
+            .with("Q_USES_API", flag(uses_api))
+            .with("Q_SERVICES", flag(!duties.controllers.is_empty()))
             .with("Q_PRINT", format!("{:016x}", spec.fingerprint()));
         self.run_with_agent(at, with_settings(job, spec), FAILOVER_AGENT)
             .await?;

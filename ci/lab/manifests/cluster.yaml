@@ -79,7 +79,7 @@ spec:
       roles:
         - { name: api, kind: api, port: 6443 }
         @WEB@- { name: web, kind: ingress, port: 80, @WEB_TARGET@ }
-        @SERVICES@- { name: tcp, kind: ingress, port: 81, service: true }
+        @SERVICES@- { name: tcp, kind: ingress, port: 81, service: true, reservedFor: users/both }
         @SERVICES@- { name: udp, kind: ingress, port: 81, protocol: udp, service: true }
         @SERVICES@- { name: fixed, kind: ingress, port: 82, protocol: udp, targetPort: 30082 }
   dns:

@@ -93,6 +93,8 @@ pub(crate) enum FailoverCommand {
     Run,
     /// Take back the detours and packet rules that a stopped agent has left on this machine
     Undo,
+    /// Keep the agent's ServiceAccount, role and token on a control plane node, and serve its webhook
+    Identity,
 }
 
 #[derive(Debug, Args)]

@@ -10,6 +10,9 @@ use quorate_sim::report::plain;
 pub(crate) fn run(command: &FailoverCommand) -> Exit {
     let result = match command {
         FailoverCommand::Run => block_on(quorate_failover_agent::run()).map(|never| match never {}),
+        FailoverCommand::Identity => {
+            block_on(quorate_failover_agent::keep_identity()).map(|never| match never {})
+        }
         FailoverCommand::Undo => block_on(quorate_failover_agent::undo()),
     };
     match result {

@@ -129,6 +129,7 @@ fn translate_role(
         protocol: role.protocol,
         target_pools,
         service: false,
+        reserved_for: None,
         proxy_protocol: proxied && role.settings.is_none_or(|settings| settings.proxy_protocol),
         sticky_sessions: role
             .settings

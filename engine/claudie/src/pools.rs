@@ -48,6 +48,7 @@ pub(super) fn node_pool(
         name: instance.name.clone(),
         previous_name: None,
         protect: None,
+        detour_hub: None,
         provider: target.pool_provider_name(&instance.pool),
         region: None,
         zone: None,

@@ -11,6 +11,9 @@ use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 
+/// For so many seconds a procedure relies on the quorum guard's decision.
+const GUARD_VALID_S: u64 = 10;
+
 /// The node's own API server.
 pub(crate) const LOCAL_URL: &str = "https://127.0.0.1:6443";
 
@@ -209,10 +212,15 @@ pub(crate) async fn annotate_cluster(node: &mut Node<'_>, name: &str, value: &st
 
 /// Whether the API server on this node is ready.
 pub(crate) async fn answers(node: &mut Node<'_>) -> NodeResult<bool> {
+    answers_by(node, ApiRoute::Local).await
+}
+
+/// Whether an API server is ready on this route.
+pub(crate) async fn answers_by(node: &mut Node<'_>, route: ApiRoute) -> NodeResult<bool> {
     if node.files().text(paths::ADMIN_CONF).is_none() {
         return Ok(false);
     }
-    let answer = node.step(NodeStep::Api(ApiRoute::Local, ApiRequest::IsReady));
+    let answer = node.step(NodeStep::Api(route, ApiRequest::IsReady));
     Ok(answer.await?.output.trim() == "ok")
 }
 
@@ -234,6 +242,18 @@ pub(crate) async fn await_answer(node: &mut Node<'_>, seconds: u64, when: &str) 
     }
     let why = format!("the API server on this machine does not answer{when}");
     node.fail(ErrorClass::Retryable, why)
+}
+
+/// The same before etcd is restarted. If the API was away for long, the quorum may have just returned with a member
+/// fewer, so the call ends, and the quorum guard decides again before the next one.
+pub(crate) async fn await_answer_under_guard(node: &mut Node<'_>, seconds: u64) -> NodeResult {
+    let guard_expires = node.deadline(GUARD_VALID_S);
+    await_answer(node, seconds, "").await?;
+    if node.now() > guard_expires {
+        let why = "the API server on this machine has only just returned";
+        return node.fail(ErrorClass::Retryable, why);
+    }
+    Ok(())
 }
 
 /// None if it cannot be read.

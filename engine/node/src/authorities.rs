@@ -102,7 +102,7 @@ async fn take_step(
     }
     let is_control_plane = node.has_pod(Component::ApiServer);
     if is_control_plane {
-        api::await_answer(node, 60, "").await?;
+        api::await_answer_under_guard(node, 60).await?;
         kubelet::require_running(node).await?;
         sign_with_own_file(node).await?;
     }

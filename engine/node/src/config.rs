@@ -86,6 +86,8 @@ pub struct KubeadmConfig<'a> {
     /// Whether the cluster has defaults of our own besides kubeadm's: those that the CIS benchmark
     /// asks for.
     hardened: bool,
+    /// Whether its defaults are of the second generation, which denies `externalIPs`.
+    denies_external_ips: bool,
     certificates: Option<String>,
     absent_addons: Vec<&'static str>,
 }
@@ -106,15 +108,21 @@ impl<'a> KubeadmConfig<'a> {
             settings,
             release,
             hardened: true,
+            denies_external_ips: true,
             certificates: None,
             absent_addons: Vec::new(),
         })
     }
 
-    /// A cluster that was initialised before there were defaults of our own keeps kubeadm's.
+    /// A cluster keeps the defaults with which it was initialised. `mark` is the content of [`ServerFile::defaults`] on
+    /// its control plane nodes; without one it has kubeadm's.
     #[must_use]
-    pub fn with_our_defaults(self, hardened: bool) -> Self {
-        Self { hardened, ..self }
+    pub fn with_defaults_of(self, mark: Option<&str>) -> Self {
+        Self {
+            hardened: mark.is_some(),
+            denies_external_ips: mark.is_some_and(|it| it.trim() != "1"),
+            ..self
+        }
     }
 
     /// With certificates in another folder than kubeadm's.

@@ -36,7 +36,7 @@ async fn update(
     // First, because the kubelet runs the pods.
     kubelet::revert(node).await?;
     pods::revert_interrupted(node).await?;
-    api::await_answer(node, 120, "").await?;
+    api::await_answer_under_guard(node, 120).await?;
     check_encryption(node)?;
     settings::write_server_files(node, files).await?;
     finish_interrupted(node, place).await?;

@@ -1,5 +1,6 @@
 //! Joins a machine to the cluster. Does not know where its credentials come from.
 
+use crate::config::ServerFile;
 use crate::config::{JoinCredentials, NodeRegistration};
 use crate::files::FileChange;
 use crate::node::{Finished, Node, NodeResult, NodeRole, Turn};
@@ -156,7 +157,11 @@ async fn run_kubeadm(
         // The files of the control plane that lets it in fit kubeadm's configuration in the cluster.
         let theirs = credentials.files.iter().cloned();
         let (signer, mut files): (Vec<_>, Vec<_>) = theirs.partition(|it| it.name == SIGNER_FILE);
-        files.extend(node.config().with_our_defaults(true).server_files());
+        files.extend(
+            node.config()
+                .with_defaults_of(Some(&ServerFile::defaults().text))
+                .server_files(),
+        );
         settings::write_server_files(node, &files).await?;
         for signer in signer {
             node.write(paths::SIGNER, signer.text);

@@ -16,8 +16,9 @@ use quorate_engine::time::{Span, Time};
 const POLL: Span = Span::from_ms(500);
 
 /// The files that procedures begin with, besides the static pods.
-const TEXTS: [&str; 15] = [
+const TEXTS: [&str; 16] = [
     paths::BEGUN,
+    paths::DEFAULTS,
     paths::MEMBER_MARK,
     paths::NAMES,
     paths::RENEWED,
@@ -288,8 +289,8 @@ impl<'a> Node<'a> {
 
     /// kubeadm's configuration for this cluster, which keeps the defaults with which it was initialised.
     pub(crate) fn config(&self) -> KubeadmConfig<'a> {
-        let has_defaults = self.files.exists(paths::DEFAULTS);
-        self.config.clone().with_our_defaults(has_defaults)
+        let mark = self.files.text(paths::DEFAULTS);
+        self.config.clone().with_defaults_of(mark)
     }
 
     /// The release that the manifest asks for: `v1.35.2`.

@@ -35,7 +35,8 @@ fn own_server(node: &Node<'_>) -> Option<String> {
 }
 
 /// Keeps clients away from the API server on this node. While its etcd restarts, that server lets all requests wait:
-/// also those of the kubelet, which has to start etcd, and of kubeadm, which waits for the kubelet.
+/// also those of the kubelet, which has to start etcd, and of kubeadm, which waits for the kubelet. If no other
+/// server answers, it stays in use.
 pub(crate) async fn set_aside(node: &mut Node<'_>) -> NodeResult {
     let Some(server) = own_server(node) else {
         return Ok(());
@@ -47,8 +48,16 @@ pub(crate) async fn set_aside(node: &mut Node<'_>) -> NodeResult {
         steps: vec![NodeStep::UseServer(server.clone())],
     };
     node.step(failsafe).await?;
-    if !node.step(NodeStep::SetAside(server)).await?.has_failed {
-        node.step(NodeStep::Pause(NOTICED)).await?;
+    if node.step(NodeStep::SetAside(server)).await?.has_failed {
+        return Ok(());
+    }
+    node.step(NodeStep::Pause(NOTICED)).await?;
+    // The proxy also lists control plane nodes that have not joined yet.
+    let deadline = node.deadline(5);
+    while !api::answers_by(node, ApiRoute::Proxy).await? {
+        if !node.waits(deadline).await? {
+            return take_back(node).await.map(drop);
+        }
     }
     Ok(())
 }

@@ -84,11 +84,14 @@ fn duties(topology: &Topology, node: &Node) -> AgentDuties {
     }
     for balancer in &spec.load_balancers {
         let roles = balancer.roles.iter().filter(|role| role.service);
-        let ports: Vec<_> = roles.map(|role| (role.port, role.protocol)).collect();
+        let ports: Vec<_> = roles.clone().map(|it| (it.port, it.protocol)).collect();
+        let reserved =
+            roles.filter_map(|it| Some(((it.port, it.protocol), it.reserved_for.clone()?)));
         if !ports.is_empty() {
             duties.balancers.push(ServiceBalancer {
                 name: balancer.name.clone(),
                 ports,
+                reserved: reserved.collect(),
                 machines: addresses(entry_nodes(topology, balancer)),
             });
         }
@@ -124,7 +127,9 @@ pub fn detour_hubs(topology: &Topology) -> Vec<usize> {
     };
     let mut regions = BTreeMap::<_, Vec<usize>>::new();
     let nodes = topology.nodes.iter().enumerate();
-    for (at, node) in nodes.filter(|(_, node)| !node.behind_nat) {
+    let may_be_hub =
+        |node: &Node| !node.behind_nat && spec.node_pools[node.pool].detour_hub != Some(false);
+    for (at, node) in nodes.filter(|(_, node)| may_be_hub(node)) {
         regions
             .entry((&node.provider, &node.region))
             .or_default()

@@ -1,11 +1,11 @@
 //! The admission webhook that keeps withdrawn endpoints withdrawn when Kubernetes' controller writes their slice.
 //!
-//! Each API server asks the agent of its own machine, and only about slices with a record. The webhook withdraws
+//! Each API server asks `identity` on its own machine, and only about slices with a record. The webhook withdraws
 //! nothing new and refuses nothing. If it does not answer, the controller's write goes through as it is.
 
 use super::slice::{Cause, Record, Slice, WITHDRAWN};
 use crate::api;
-use crate::system::{ErrorLog, Stored};
+use crate::system::ErrorLog;
 use crate::writes::{FIELD_MANAGER, ObjectPatch};
 use axum::{Json, Router, routing};
 use base64::Engine as _;
@@ -22,19 +22,18 @@ use std::net::{Ipv4Addr, SocketAddr};
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::net::{TcpListener, TcpStream};
-use tokio::sync::watch;
 use tokio::task::JoinSet;
 use tokio::time::{sleep, timeout};
 use tokio_rustls::TlsAcceptor;
 use tokio_rustls::server::TlsStream;
 
-const NAME: &str = "quorate-withdrawn-endpoints";
+pub(crate) const NAME: &str = "quorate-withdrawn-endpoints";
 const GROUP: &str = "admissionregistration.k8s.io/v1";
 
 /// The API server's own certificate is also for 127.0.0.1, and Quorate renews it.
 const CERTIFICATE: &str = "/etc/kubernetes/pki/apiserver.crt";
 const KEY: &str = "/etc/kubernetes/pki/apiserver.key";
-const CA: &str = "/etc/kubernetes/pki/ca.crt";
+pub(crate) const CA: &str = "/etc/kubernetes/pki/ca.crt";
 
 /// How long an API server waits for an agent that hangs.
 const TIMEOUT: Duration = Duration::from_secs(3);
@@ -55,16 +54,21 @@ struct Request {
     options: Value,
 }
 
-fn path() -> String {
-    format!("/apis/{GROUP}/mutatingwebhookconfigurations/{NAME}")
+fn collection() -> String {
+    format!("/apis/{GROUP}/mutatingwebhookconfigurations")
+}
+
+/// The path of its configuration.
+pub(crate) fn path() -> String {
+    format!("{}/{NAME}", collection())
 }
 
 /// Creates the webhook's configuration, or gives it the present CA.
-pub(super) fn registration() -> io::Result<ObjectPatch> {
+pub(crate) fn registration(ca: &str) -> ObjectPatch {
     let url = format!("https://{}:{FAILOVER_PORT}/", Ipv4Addr::LOCALHOST);
     let webhook = json!({
         "name": "withdrawn-endpoints.quorate.dev",
-        "clientConfig": {"url": url, "caBundle": BASE64.encode(std::fs::read(CA)?)},
+        "clientConfig": {"url": url, "caBundle": BASE64.encode(ca)},
         "rules": [{
             "apiGroups": ["discovery.k8s.io"],
             "apiVersions": ["v1"],
@@ -77,30 +81,19 @@ pub(super) fn registration() -> io::Result<ObjectPatch> {
         "sideEffects": "None",
         "admissionReviewVersions": ["v1"],
     });
-    Ok(ObjectPatch {
-        path: path(),
-        content_type: "application/apply-patch+yaml",
-        body: json!({
-            "apiVersion": GROUP,
-            "kind": "MutatingWebhookConfiguration",
-            "metadata": {"name": NAME},
-            "webhooks": [webhook],
-        }),
-    })
+    let body = json!({"apiVersion": GROUP, "webhooks": [webhook]});
+    ObjectPatch::apply(&collection(), ("MutatingWebhookConfiguration", NAME), body)
 }
 
-pub(super) async fn unregister(client: &kube::Client) -> io::Result<()> {
+pub(crate) async fn unregister(client: &kube::Client) -> io::Result<()> {
     api::send(client, (http::Method::DELETE, &path()), &json!({}))
         .await
         .map(drop)
 }
 
-/// Listens as soon as the machine is a witness.
-pub(crate) async fn keep(mut stored: watch::Receiver<Stored>) -> Infallible {
+pub(crate) async fn keep() -> Infallible {
     let mut errors = ErrorLog::default();
     loop {
-        let is_witness = |it: &Stored| it.settings.witnesses.contains(&it.settings.address);
-        drop(stored.wait_for(is_witness).await);
         errors.check("answer the API server's webhook", serve().await);
         sleep(RETRY).await;
     }

@@ -12,7 +12,7 @@ use quorate_failover::{LOST_TAINT, MachineState};
 use serde_json::{Value, json};
 use std::io;
 
-pub(crate) const INTENT: Intent = Intent("/var/lib/quorate/tainted-nodes");
+pub(crate) const INTENT: Intent = Intent("/var/lib/quorate-failover/tainted-nodes");
 
 /// Taints all lost nodes.
 pub(super) async fn add(client: &Client, nodes: &[Node], now: &Situation) -> io::Result<()> {

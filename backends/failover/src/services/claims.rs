@@ -1,6 +1,7 @@
 //! Which Service gets which port, and what its status says. Sends nothing.
 //!
-//! The status is the only memory: a Service keeps the ports that stand there. Free ones go to the oldest.
+//! The status is the only memory: a Service keeps the ports that stand there. Free ones go to the oldest. A reserved
+//! port goes only to its own Service, whoever has it.
 
 use super::{EntryPoint, Port, ServicePort};
 use ipnet::IpNet;
@@ -40,6 +41,8 @@ enum PortRefusal<'a> {
     NoRole(&'a str),
     #[error("of the load balancer {0} belongs to another Service")]
     Taken(&'a str),
+    #[error("of the load balancer {0} is reserved for the Service {1}")]
+    Reserved(&'a str, &'a str),
     #[error("needs a node port: remove allocateLoadBalancerNodePorts")]
     NoNodePort,
 }
@@ -115,14 +118,18 @@ fn offer<'a>(
         );
         value
     });
+    let namespace = service.namespace().unwrap_or_default();
+    let full_name = format!("{namespace}/{}", service.name_any());
     let granted = |wanted: &core::ServicePort, protocol| {
         let port = port_of(wanted.port, protocol).filter(|it| balancer.ports.contains(it));
         let port = port.ok_or(PortRefusal::NoRole(name))?;
-        if owners
-            .get(&(name, port))
-            .is_some_and(|it| *it != service.uid())
-        {
-            return Err(PortRefusal::Taken(name));
+        let is_taken = (owners.get(&(name, port))).is_some_and(|it| *it != service.uid());
+        match balancer.reserved.iter().find(|(it, _)| *it == port) {
+            Some((_, owner)) if *owner != full_name => {
+                return Err(PortRefusal::Reserved(name, owner));
+            }
+            None if is_taken => return Err(PortRefusal::Taken(name)),
+            Some(_) | None => {}
         }
         let node_port = wanted.node_port.and_then(|it| it.try_into().ok());
         Ok(ServicePort {

@@ -76,13 +76,9 @@ async fn read(own: Ipv4Addr, session: Option<Session>) -> io::Result<(Session, V
 
 /// The Services of type LoadBalancer. API servers before 1.31 refuse to select by type, and send all Services.
 async fn load_balancers(client: &Client) -> io::Result<Vec<Service>> {
-    let is_bad_request = |error: &io::Error| {
-        let cause = error.get_ref().and_then(|it| it.downcast_ref());
-        matches!(cause, Some(kube::Error::Api(status)) if status.code == 400)
-    };
     let mut services: Vec<Service> = match api::list(client, &format!("{SERVICES}{BY_TYPE}")).await
     {
-        Err(error) if is_bad_request(&error) => api::list(client, SERVICES).await?,
+        Err(error) if api::status_code(&error) == Some(400) => api::list(client, SERVICES).await?,
         selected => selected?,
     };
     services.retain(|it| {

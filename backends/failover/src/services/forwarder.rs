@@ -74,8 +74,9 @@ async fn set_up(
         .collect();
     udp.send_replace(Some(over_udp));
     let has_stopped = !over_tcp.is_empty() && !is_running();
-    if (table.is_some() || !has_services) && (has_stopped || in_haproxy.as_ref() != Some(&over_tcp))
-    {
+    // The unit of any other agent does not let it change HAProxy.
+    let is_in_charge = (has_services && table.is_some()) || (!has_services && is_running());
+    if is_in_charge && (has_stopped || in_haproxy.as_ref() != Some(&over_tcp)) {
         run("sh", &services_script(&line(OWNER)?, &over_tcp)).await?;
         *in_haproxy = Some(over_tcp);
     }

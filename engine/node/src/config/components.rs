@@ -10,6 +10,9 @@ use serde_json::{Map, Value, json};
 /// The folder of the audit log.
 const AUDIT_LOG: &str = "/var/log/kubernetes/audit";
 
+/// With `externalIPs`, a Service of any namespace could take over the traffic to any address, also one of the mesh.
+const DENY_EXTERNAL_IPS: &str = "DenyServiceExternalIPs";
+
 /// Arguments of a component, with Quorate's first.
 struct Arguments<'a>(Vec<(&'a str, String)>);
 
@@ -46,6 +49,15 @@ impl KubeadmConfig<'_> {
             // Tokens of pods end when they say so, and not a year later.
             let extended = "service-account-extend-token-expiration";
             ours.push((extended, "false".to_owned()));
+        }
+        let theirs = settings.extra_args.pairs();
+        let disables = |it: &(&str, &str)| {
+            it.0 == "disable-admission-plugins" && it.1.contains(DENY_EXTERNAL_IPS)
+        };
+        if self.denies_external_ips && !theirs.iter().any(disables) {
+            // The first is kubeadm's own.
+            let plugins = format!("NodeRestriction,{DENY_EXTERNAL_IPS}");
+            ours.push(("enable-admission-plugins", plugins));
         }
         if let Some((audit, policy)) = self.audit().zip(self.audit_policy()) {
             ours.extend([

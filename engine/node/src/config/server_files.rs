@@ -37,7 +37,7 @@ impl ServerFile {
     /// Says on each control plane that the cluster was initialised with our defaults; those that join copy it. If the
     /// defaults change, so has to this content for new clusters.
     pub fn defaults() -> Self {
-        Self::new("defaults", "1\n")
+        Self::new("defaults", "2\n")
     }
 
     /// A file with this name.

@@ -229,7 +229,7 @@ fn fields_set_the_arguments_that_they_name() {
     }
     let manifest = manifest_with("1.35.0", fields);
     let documents = KubeadmConfig::of(&manifest).unwrap();
-    let plain = phase(&documents.clone().with_our_defaults(false));
+    let plain = phase(&documents.clone().with_defaults_of(None));
     let mut names = argument_names(&plain);
     names.retain(|name| !SHUTDOWN_ARGUMENTS.contains(&name.as_str()));
     names.sort_unstable();
@@ -242,7 +242,7 @@ fn fields_set_the_arguments_that_they_name() {
 fn cluster_without_our_defaults_has_those_of_kubeadm() {
     let manifest = manifest("1.35.0");
     let documents = KubeadmConfig::of(&manifest).unwrap();
-    let [ours, plain] = [true, false].map(|it| phase(&documents.clone().with_our_defaults(it)));
+    let [ours, plain] = [Some("1"), None].map(|it| phase(&documents.clone().with_defaults_of(it)));
     assert_eq!(argument_names(&plain), SHUTDOWN_ARGUMENTS);
     assert!(!plain.contains("profiling") && !plain.contains("extraVolumes"));
     assert!(argument_names(&ours).contains(&"audit-log-path".to_owned()));
@@ -264,4 +264,21 @@ fn manifest_settings_override_kubelet_and_kube_proxy_defaults() {
         "apiVersion": "v", "kind": "K", "a": {"x": 1, "y": 0}, "b": [2], "c": 0
     });
     assert_eq!(Value::Object(document), expected);
+}
+
+#[test]
+fn only_new_clusters_deny_external_ips_unless_the_manifest_disables_that() {
+    let disabled = json!({"disable-admission-plugins": "DenyServiceExternalIPs"});
+    let new = ServerFile::defaults().text;
+    for (mark, arguments, denies) in [
+        (new.as_str(), json!({}), true),
+        ("1\n", json!({}), false),
+        (new.as_str(), disabled, false),
+    ] {
+        let manifest = manifest_with("1.35.0", json!({"apiServer": {"extraArgs": arguments}}));
+        let documents = KubeadmConfig::of(&manifest).unwrap();
+        let text = phase(&documents.with_defaults_of(Some(mark)));
+        let found = text.contains("NodeRestriction,DenyServiceExternalIPs");
+        assert_eq!(found, denies, "{mark} {arguments}");
+    }
 }

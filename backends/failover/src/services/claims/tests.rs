@@ -13,6 +13,7 @@ fn balancer(name: &str) -> ServiceBalancer {
             (443, Protocol::Tcp),
             (53, Protocol::Udp),
         ],
+        reserved: Vec::new(),
         machines: vec![machine(1), machine(2)],
     }
 }
@@ -140,4 +141,22 @@ fn source_ranges_never_open_more_than_they_say() {
         let it = service(1, &[], json!({"loadBalancerSourceRanges": given}));
         assert_eq!(json!(sources(&it, it.spec.as_ref().unwrap())), expected);
     }
+}
+
+#[test]
+fn a_reserved_port_goes_only_to_its_service_also_if_another_one_has_it() {
+    let mut edge = [balancer("edge")];
+    let mut all = [1, 2].map(|day| service(day, &[80, 443], json!({})));
+    for (service, namespace) in all.iter_mut().zip(["chart", "gateway"]) {
+        service.metadata.namespace = Some(namespace.to_owned());
+        service.metadata.name = Some("web".to_owned());
+    }
+    round(&mut all, &edge, &[1]);
+    assert_eq!(all.each_ref().map(ports), [vec![80, 443], vec![]]);
+    edge[0].reserved = vec![((443, Protocol::Tcp), "gateway/web".to_owned())];
+    round(&mut all, &edge, &[1]);
+    assert_eq!(all.each_ref().map(ports), [vec![80], vec![443]]);
+    let refusals = &claims(&all[..1], &edge)[0].refusals;
+    let why = "TCP port 443 of the load balancer edge is reserved for the Service gateway/web";
+    assert_eq!(refusals, &[why]);
 }

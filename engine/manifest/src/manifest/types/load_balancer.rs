@@ -47,6 +47,9 @@ pub struct LbRole {
     /// A Service of type LoadBalancer may take this port. It names the backends' port, in place of `targetPort`.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub service: bool,
+    /// Only this Service may take the port: `namespace/name`. By default the first Service that asks for it gets it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub reserved_for: Option<String>,
 }
 
 impl LbRole {

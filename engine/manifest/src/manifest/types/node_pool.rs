@@ -19,6 +19,9 @@ pub struct NodePool {
     /// As `spec.protect`, for the machines of this pool. It counts before that of the cluster.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub protect: Option<bool>,
+    /// With `false`, no detour of the failover agents leads through these machines. A hub can read what it passes on.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub detour_hub: Option<bool>,
     /// The provider's name.
     pub provider: String,
     /// The provider's region; required except for static hosts.
