@@ -1,5 +1,6 @@
 //! Tests that make the pages of `docs/reference` from the code, and compare them with the files.
 
+mod advice;
 mod codes;
 mod faults;
 mod fields;

@@ -18,6 +18,7 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
     };
     archive_checksum(view, found);
     repository_fingerprint(view, found);
+    mirrors_of_binaries(view, found);
     let path = view.spec_path("kubernetes").field("version");
     let Some((major, minor, patch)) = version_parts(version) else {
         found.push(
@@ -144,6 +145,31 @@ fn repository_fingerprint(view: ManifestView<'_>, found: &mut Vec<Finding>) {
     }
 }
 
+/// The servers of the release binaries.
+fn mirrors_of_binaries(view: ManifestView<'_>, found: &mut Vec<Finding>) {
+    let kubernetes = view.spec.kubernetes.as_ref();
+    let Some(Packages::Binaries(mirrors)) = kubernetes.and_then(|k| k.packages.as_ref()) else {
+        return;
+    };
+    let is_url = |text: &str| {
+        let rest = text
+            .strip_prefix("https://")
+            .or(text.strip_prefix("http://"));
+        rest.is_some_and(|it| !it.is_empty() && !it.contains(char::is_whitespace))
+    };
+    let path = view
+        .spec_path("kubernetes")
+        .field("packages")
+        .field("binaries");
+    for (field, url) in [("url", &mirrors.url), ("githubUrl", &mirrors.github_url)] {
+        if let Some(url) = url.as_deref().filter(|it| !is_url(it)) {
+            let message = format!("`{url}` is not a URL");
+            let finding = Finding::error("mirror-url-invalid", &path.field(field), message);
+            found.push(finding.fix("write it like `https://mirror.example.com/kubernetes`"));
+        }
+    }
+}
+
 /// Parts of a manifest that need Kubernetes.
 fn without_kubernetes(view: ManifestView<'_>, found: &mut Vec<Finding>) {
     let spec = view.spec;
@@ -204,6 +230,12 @@ pub(crate) mod tests {
         let archive = json!({"archive": {"url": "https://example.com/k.tar", "sha256": "AB12"}});
         let key_id = json!({"repository": {"fingerprint": "234654DA9A296436"}});
         vec![
+            case(
+                "mirror-url-invalid",
+                "/spec/kubernetes/packages",
+                json!({"binaries": {"url": "mirror"}}),
+            )
+            .with_error(),
             case("checksum-malformed", "/spec/kubernetes/packages", archive).with_error(),
             case("checksum-malformed", "/spec/kubernetes/packages", key_id).with_error(),
             case("kubernetes-version-form", path, json!("1.35")),

@@ -4,6 +4,8 @@
 //! reports an unknown name once, and all other rules ignore it. Knows no text, lines or files.
 
 mod addresses;
+#[cfg(test)]
+mod advice;
 mod amounts;
 mod cluster_dns;
 mod control_plane;
@@ -143,6 +145,7 @@ pub const CODES: &[&str] = &[
     "load-balancer-over-udp",
     "dns-check-without-tcp",
     "service-port-with-target",
+    "port-reservation-invalid",
     "proxy-protocol-to-api",
     "api-target-port",
     "port-clash",
@@ -235,6 +238,7 @@ pub const CODES: &[&str] = &[
     "kubernetes-version-unsupported",
     "needs-kubernetes",
     "checksum-malformed",
+    "mirror-url-invalid",
     "kubernetes-version-without-packages",
     // kubelet
     "setting-refused",

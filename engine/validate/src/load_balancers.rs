@@ -61,7 +61,7 @@ fn pools(view: ManifestView<'_>, path: &Path, balancer: &LoadBalancer, found: &m
         let message = format!("`{}` has no pools", balancer.name);
         found.push(
             Finding::error("load-balancer-without-pools", &path, message)
-                .fix("name at least one pool with the role load-balancer"),
+                .fix("name pools with the role load-balancer, at two providers or more"),
         );
     } else if count == 1 {
         let hard = view.must_survive(Domain::Node);

@@ -82,6 +82,36 @@ fn protocol(path: &Path, role: &LbRole, found: &mut Vec<Finding>) {
         let finding = Finding::error("service-port-with-target", &path.field("service"), message);
         found.push(finding.fix("use `kind: ingress` without `targetPort`, or remove `service`"));
     }
+    if let Some(reserved) = &role.reserved_for {
+        let is_name = |it: &str| {
+            !it.is_empty()
+                && it
+                    .bytes()
+                    .all(|b| matches!(b, b'a'..=b'z' | b'0'..=b'9' | b'-'))
+        };
+        let parts = reserved.split_once('/');
+        let mistake =
+            match parts.is_some_and(|(namespace, name)| is_name(namespace) && is_name(name)) {
+                false => Some((
+                    format!("`{reserved}` does not name a Service with its namespace"),
+                    "write it like `gateway/traefik`",
+                )),
+                true => (!role.service).then(|| {
+                    (
+                        "no Service can take the port of this role".to_owned(),
+                        "add `service: true`, or remove `reservedFor`",
+                    )
+                }),
+            };
+        found.extend(mistake.map(|(message, fix)| {
+            Finding::error(
+                "port-reservation-invalid",
+                &path.field("reservedFor"),
+                message,
+            )
+            .fix(fix)
+        }));
+    }
     if role.kind == LbKind::Ingress {
         return;
     }
@@ -193,6 +223,18 @@ pub(crate) mod tests {
                 .with("dns-check-without-tcp")
                 .with_error(),
             case("dns-check-without-tcp", &role(1, "protocol"), json!("udp")),
+            case(
+                "port-reservation-invalid",
+                &role(1, "reservedFor"),
+                json!("traefik"),
+            )
+            .with_error(),
+            case(
+                "port-reservation-invalid",
+                &role(1, "reservedFor"),
+                json!("gateway/traefik"),
+            )
+            .with_error(),
             case("service-port-with-target", &role(0, "service"), json!(true)).with_error(),
             case(
                 "proxy-protocol-to-api",

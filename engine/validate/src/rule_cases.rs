@@ -10,7 +10,7 @@ use std::collections::BTreeSet;
 pub(super) struct RuleCase {
     edits: Vec<(String, Value)>,
     codes: BTreeSet<&'static str>,
-    first: Option<&'static str>,
+    pub(super) first: Option<&'static str>,
     severity: Option<Severity>,
 }
 
@@ -33,6 +33,15 @@ impl RuleCase {
             first: None,
             severity: None,
         }
+    }
+
+    /// A manifest after the edits.
+    pub(super) fn document(&self, manifest: &Manifest) -> Value {
+        let mut document = serde_json::to_value(manifest).expect("manifests are data");
+        for (path, value) in &self.edits {
+            edit(&mut document, path, value.clone());
+        }
+        document
     }
 
     /// Another edit.
@@ -64,10 +73,7 @@ impl RuleCase {
 pub(super) fn assert_codes(cases: Vec<RuleCase>) {
     let shipped = shipped_manifest("three-clouds.yaml");
     for case in cases {
-        let mut document = serde_json::to_value(&shipped).expect("manifests are data");
-        for (path, value) in &case.edits {
-            edit(&mut document, path, value.clone());
-        }
+        let document = case.document(&shipped);
         let what = format!("{:?}", case.edits);
         let manifest = serde_json::from_value(document).unwrap_or_else(|e| panic!("{what}: {e}"));
         let found = validate(&manifest);
@@ -135,8 +141,8 @@ fn three_clouds_manifest_has_no_findings() {
     assert_eq!(validate(&shipped_manifest("three-clouds.yaml")), []);
 }
 
-#[test]
-fn each_code_has_a_case() {
+/// The cases of all rules.
+pub(super) fn all_cases() -> Vec<RuleCase> {
     let cases = [
         super::names::tests::cases(),
         super::orchestrator::tests::cases(),
@@ -184,11 +190,12 @@ fn each_code_has_a_case() {
         super::workload_nodes::tests::cases(),
         super::workloads::tests::cases(),
     ];
-    let tried: BTreeSet<_> = cases
-        .iter()
-        .flatten()
-        .filter_map(|case| case.first)
-        .collect();
+    cases.into_iter().flatten().collect()
+}
+
+#[test]
+fn each_code_has_a_case() {
+    let tried: BTreeSet<_> = all_cases().iter().filter_map(|case| case.first).collect();
     let listed: BTreeSet<_> = CODES.iter().copied().collect();
     assert_eq!(tried, listed);
     assert_eq!(CODES.len(), listed.len(), "each code is listed once");

@@ -11,6 +11,7 @@ use crate::time::Span;
 use crate::topology::{Topology, TopologyInputs, tests::manifest as small_manifest};
 use std::sync::Arc;
 
+mod advice;
 mod backends;
 mod ceph;
 mod cluster_dns;

@@ -71,7 +71,7 @@ fn snapshots(schedule: SnapshotSchedule, path: &Path, found: &mut Vec<Finding>) 
                 "no snapshot is kept",
             )
             .why("every snapshot would be deleted at once")
-            .fix("write how many to keep, like `14`; `every: 0s` turns snapshots off"),
+            .fix("write how many to keep, like `14`; to turn snapshots off, write `every: 0s` in its place"),
         );
     }
 }

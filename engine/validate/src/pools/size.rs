@@ -70,7 +70,7 @@ pub(super) fn size(path: &Path, pool: &NodePool, found: &mut Vec<Finding>) {
     if most > NODES_MAX {
         let message = format!("{most} nodes are more than any cluster has");
         found.push(Finding::error("pool-too-large", path, message).fix(format!(
-            "stay below {NODES_MAX}; Kubernetes itself supports 5000"
+            "stay below {NODES_MAX} nodes in all pools together; Kubernetes itself supports 5000"
         )));
     }
 }

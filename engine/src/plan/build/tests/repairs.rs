@@ -15,6 +15,18 @@ fn workers(count: u32) -> Manifest {
 }
 
 #[test]
+fn machine_that_its_provider_shows_as_failed_stays_while_its_node_is_ready() {
+    let manifest = workers(3);
+    let mut observed = built(&manifest);
+    break_machine(&mut observed, "w/1", Some(MachineState::Error));
+    assert_eq!(removed(&planned(&manifest, &observed)), ["shop/w/1"]);
+    for node in &mut super::data::view(&mut observed).nodes {
+        node.ready = true;
+    }
+    assert!(held(&planned(&manifest, &observed), "shop/w/1").contains("yet it runs"));
+}
+
+#[test]
 fn stopped_machines_are_started_all_at_once() {
     let manifest = workers(3);
     let mut observed = built(&manifest);

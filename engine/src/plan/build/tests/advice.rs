@@ -1,0 +1,127 @@
+//! A plan that holds a resource says what to do. Whoever does that gets a plan that goes on.
+
+use super::data::{break_machine, upgraded};
+use super::databases::with_database;
+use super::*;
+use crate::call::MachineState;
+use crate::topology::tests::with_data;
+
+type Edit = fn(&mut Manifest);
+
+/// After `mistake` a resource is held with these words. After `follow` it is not held at all, and the plan has steps.
+fn assert_helps(
+    old: &Manifest,
+    observed: &Observation,
+    (words, mistake, follow): (&str, Edit, Edit),
+) {
+    let mut new = old.clone();
+    mistake(&mut new);
+    let before = planned(&new, observed);
+    let held = before.held.iter().find(|it| it.reason.contains(words));
+    let held = held.unwrap_or_else(|| panic!("{words}: {:#?}", before.held));
+    follow(&mut new);
+    let after = planned(&new, observed);
+    let mut left = after.held.iter();
+    let left = left.find(|it| it.resource == held.resource || it.reason == held.reason);
+    assert_eq!(left, None, "{words}");
+    assert!(!after.is_empty(), "{words}");
+}
+
+fn set_version(manifest: &mut Manifest, version: &str) {
+    manifest.spec.kubernetes.as_mut().unwrap().version = version.to_owned();
+}
+
+/// Names a provider a second time, as `second`.
+fn name_again(manifest: &mut Manifest, provider: usize) {
+    let mut second = manifest.spec.providers[provider].clone();
+    second.name = "second".to_owned();
+    manifest.spec.providers.push(second);
+}
+
+#[test]
+fn advice_on_versions_hosts_networks_and_zones_helps() {
+    let cases: [(&str, Edit, Edit); 6] = [
+        (
+            "ask for 1.36 first",
+            |it| set_version(it, "1.37.0"),
+            |it| set_version(it, "1.36.0"),
+        ),
+        (
+            "ask for 1.35 or newer",
+            |it| set_version(it, "1.34.0"),
+            |it| set_version(it, "1.35.3"),
+        ),
+        (
+            "give this one `number: 2`",
+            |it| drop(it.spec.node_pools[3].hosts.remove(0)),
+            |it| it.spec.node_pools[3].hosts[0].number = 2.try_into().ok(),
+        ),
+        (
+            "first apply the manifest without it",
+            |it| {
+                let mut other = it.spec.node_pools[3].clone();
+                other.name = "other".to_owned();
+                other.hosts = it.spec.node_pools[3].hosts.split_off(1);
+                it.spec.node_pools.push(other);
+            },
+            |it| drop(it.spec.node_pools.pop()),
+        ),
+        (
+            "name a second provider with the new one and move the pools there",
+            |it| it.spec.providers[2].network_cidr = "10.40.0.0/16".parse().ok(),
+            |it| {
+                name_again(it, 2);
+                it.spec.providers[2] = three_clouds().spec.providers.remove(2);
+                let pools = it.spec.node_pools.iter_mut();
+                for pool in pools.filter(|pool| pool.provider == "gcp") {
+                    pool.provider = "second".to_owned();
+                }
+            },
+        ),
+        (
+            "name its provider a second time",
+            |it| {
+                let dns = &mut it.spec.dns[0];
+                (dns.zone, dns.hostname) = ("shop.example.com".to_owned(), "api".to_owned());
+            },
+            |it| {
+                name_again(it, 3);
+                it.spec.dns[0].provider = "second".to_owned();
+            },
+        ),
+    ];
+    let old = three_clouds();
+    let mut observed = built(&old);
+    observed
+        .providers
+        .insert("second".to_owned(), Ok(Vec::new()));
+    for listed in observed.providers.values_mut().flatten().flatten() {
+        listed
+            .fields
+            .insert("zone".to_owned(), "example.com".to_owned());
+    }
+    for case in cases {
+        assert_helps(&old, &observed, case);
+    }
+}
+
+#[test]
+fn advice_on_data_helps() {
+    let old = with_data(None, &[("w", 3)]);
+    let gives_up: (&str, Edit, Edit) = (
+        "name w/1 or the claims in spec.volumes.mayLose",
+        |it| *it = with_other_machines(it),
+        |it| it.spec.volumes.may_lose = vec!["w/1".to_owned()],
+    );
+    assert_helps(&old, &built(&old), gives_up);
+
+    let old = with_database();
+    let mut observed = built(&old);
+    break_machine(&mut observed, "w/3", Some(MachineState::Running));
+    let interrupts: (&str, Edit, Edit) = (
+        "name w/1 in spec.volumes.mayInterrupt",
+        |it| *it = upgraded(it),
+        |it| it.spec.volumes.may_interrupt = vec!["w/1".to_owned()],
+    );
+    assert_helps(&old, &observed, interrupts);
+}
