@@ -230,6 +230,9 @@ pub enum Reply {
     Machine(MachineReport),
     /// The state of etcd and Kubernetes.
     Cluster(ClusterView),
+    /// How long ago a machine had its last WireGuard handshake with each peer. It answers [`Verb::Read`] on a machine.
+    /// The same verb on a [`Kind::LoadBalancer`] is a health check: [`Self::Done`] if it passes, else [`Self::Absent`].
+    Handshakes(Vec<(crate::mesh::MeshKey, crate::time::Span)>),
 }
 
 impl Reply {

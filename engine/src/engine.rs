@@ -7,13 +7,15 @@
 //! Reading order: `task` (what it is to do), this file (the loop), `observe` (from answers to an
 //! observation), `decide` (from an observation to a plan), `rounds` (what follows a plan),
 //! `journal_updates` (what the journal learns from an observation), `resolve` (which machines there
-//! should be), `scale` and `surge` (sizes of pools), `silence` (machines that do not answer).
-//! `adopt`, `forget` and `unreachable_providers`
+//! should be), `scale` and `surge` (sizes of pools), `silence` and `life_signs` (machines that do not
+//! answer). `adopt`, `forget` and `unreachable_providers`
 //! answer commands about the last observation, and `preview` plans for one from elsewhere.
 //! `fixed_settings` names what no plan can change, and `first_filters` what a service must not
 //! close. `withhold` has the guards against slips of people: `mismatch` (another account or state),
-//! `removals` (what a manifest takes away) and `settling` (a file that is being written).
+//! `removals` (what a manifest takes away), `settling` (a file that is being written) and `accepted` (the manifest
+//! of a standby).
 
+mod accepted;
 mod adopt;
 mod decide;
 mod earlier;
@@ -21,6 +23,7 @@ mod first_filters;
 mod fixed_settings;
 mod forget;
 mod journal_updates;
+mod life_signs;
 mod mismatch;
 mod observe;
 mod preview;
@@ -36,6 +39,7 @@ mod task;
 mod unreachable_providers;
 mod withhold;
 
+pub use accepted::{Acceptance, RecordedRun, last_accepted};
 pub use decide::Preview;
 pub use earlier::earlier_states;
 pub use fixed_settings::{FixedSetting, changed_fixed_settings, changed_observed_settings};

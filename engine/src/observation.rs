@@ -15,6 +15,7 @@ use crate::call::{
 };
 use crate::mesh::PeerTable;
 use crate::resource::{Kind, ResourceId};
+use crate::time::Span;
 use ipnet::Ipv4Net;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
@@ -31,8 +32,21 @@ pub struct Observation {
     pub machines: BTreeMap<ResourceId, Result<MachineReport, ApiError>>,
     /// The state of the cluster, or its error; none if there is no cluster yet.
     pub cluster: Option<Result<ClusterView, ApiError>>,
+    /// Other signs of life of machines that have not answered twice in a row.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub life_signs: BTreeMap<ResourceId, LifeSign>,
     /// What the journal adds.
     pub history: History,
+}
+
+/// A sign of life that needs neither ssh nor Kubernetes. The most recent one is the least.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum LifeSign {
+    /// Its load balancer accepts connections.
+    HealthCheck,
+    /// A peer has had a WireGuard handshake with it, so long ago.
+    Handshake(Span),
 }
 
 /// What the journal knows, and an observation cannot show.

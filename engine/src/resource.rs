@@ -91,6 +91,9 @@ pub struct ServiceBalancer {
     pub name: String,
     /// The ports that Services may take.
     pub ports: Vec<(u16, Protocol)>,
+    /// Those that only one Service may take, with its `namespace/name`.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub reserved: Vec<((u16, Protocol), String)>,
     /// The mesh addresses of the machines to which clients are to connect.
     pub machines: Vec<Ipv4Addr>,
 }

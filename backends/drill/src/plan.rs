@@ -112,6 +112,7 @@ pub fn plan(
         | FaultVerb::LostReply
         | FaultVerb::ApiSlow
         | FaultVerb::Quota
+        | FaultVerb::ApiLoginRefused
         | FaultVerb::StockOut => Err(PlanError::ApiFault),
         FaultVerb::NodeKill | FaultVerb::NodePause | FaultVerb::NodeReboot => {
             plan_machines(fault, context, rng)
@@ -129,11 +130,18 @@ pub fn plan(
         | FaultVerb::PodsPartition
         | FaultVerb::PodKill
         | FaultVerb::NodeStop
+        | FaultVerb::LoginRefused
+        | FaultVerb::SshDown
         | FaultVerb::RebootRequired => Err(PlanError::OnlySimulated),
         FaultVerb::DnsOutage => plan_dns(fault, context),
-        FaultVerb::OrchestratorCrash | FaultVerb::ProcedureCrash | FaultVerb::ProcedureReboot => {
-            Err(PlanError::NoOrchestrator)
-        }
+        FaultVerb::OrchestratorCrash
+        | FaultVerb::ProcedureCrash
+        | FaultVerb::ProcedureReboot
+        | FaultVerb::DropPool
+        | FaultVerb::WrongAccount
+        | FaultVerb::Interrupt
+        | FaultVerb::Apply
+        | FaultVerb::OldState => Err(PlanError::NoOrchestrator),
     }
 }
 

@@ -24,4 +24,4 @@ for peer in $Q_PEERS; do
 done
 echo "now $(date +%s)"
 wg show "$interface" dump | sed '1d; s/^/live-peer /'
-sed 's/^/detour /' /run/quorate-detours 2>/dev/null || true
+list_detours

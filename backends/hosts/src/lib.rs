@@ -19,6 +19,7 @@ mod install;
 mod job;
 mod known_hosts;
 mod kubernetes;
+mod life_signs;
 mod links;
 mod machine;
 mod maintenance;
@@ -57,7 +58,7 @@ use kubernetes::ReleaseSettings;
 use machine::RemoteMachine;
 use package_source::PackageSource;
 use quorate_engine::manifest::{CniName, Maintenance, Packages};
-use quorate_engine::resource::ResourceId;
+use quorate_engine::resource::{Kind, ResourceId};
 use quorate_engine::seam::{ApiError, Call, CallResult, ErrorClass, Reply, Verb};
 use quorate_engine::units::Date;
 use scripts::{ACCESS, FAILOVER_LIB, HAPROXY_LIB, PROBE, UPDATES};
@@ -220,9 +221,12 @@ impl<R: JobRunner> MachineAdapter<R> {
                 Ok(self.install(call, &at).await?.with_notes(at.into_notes()))
             }
             Verb::Delete => Ok(self.remove(call, &at).await?.with_notes(at.into_notes())),
+            Verb::Read if call.kind == Kind::LoadBalancer => {
+                Ok(life_signs::health_check(call).await)
+            }
+            Verb::Read => life_signs::handshakes(&at).await,
             Verb::List
             | Verb::Await
-            | Verb::Read
             | Verb::Init
             | Verb::AddLearner
             | Verb::Promote

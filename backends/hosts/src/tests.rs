@@ -11,7 +11,7 @@ use quorate_engine::resource::{Kind, MachineAccess, PodBridge, Resource, Resourc
 use quorate_engine::seam::{AdapterId, IdempotencyKey as CallKey};
 use scripted_runner::{argument, hosts};
 
-fn call(verb: Verb, spec: Option<ResourceSpec>, kind: Kind, peers: &[MeshPeer]) -> Call {
+pub(crate) fn call(verb: Verb, spec: Option<ResourceSpec>, kind: Kind, peers: &[MeshPeer]) -> Call {
     let target = ResourceId::new("shop/w/1").child(kind.on_machine().unwrap_or("x"));
     let resource = spec.map(|spec| {
         Arc::new(Resource {

@@ -1,13 +1,9 @@
-//! Finds the last run whose manifest was accepted: its plan was allowed to start.
-//!
-//! A command records its run only after a person has agreed to the plan. A service records its run first, and may
-//! then withhold every plan. So the manifest of a service counts only after a plan has started, or after the cluster
-//! has matched the manifest.
+//! Reads from the state which run has the last accepted manifest. The engine has the rule.
 
 use crate::lock::LockHolder;
 use crate::store::{RunRecord, StateStore, StoreError};
 use crate::trace::TaskForm;
-use quorate_engine::journal::JournalEntry;
+use quorate_engine::engine::{Acceptance, RecordedRun, last_accepted};
 use quorate_engine::seam::EngineExit;
 
 impl StateStore {
@@ -17,30 +13,25 @@ impl StateStore {
     /// # Errors
     /// If the state cannot be read.
     pub fn last_accepted_run(&self) -> Result<Option<RunRecord>, StoreError> {
-        let journal = self.journal()?;
-        let mut end = journal.len();
-        for run in self.runs()?.into_iter().rev() {
-            let begin = run.journal as usize;
-            let entries = journal.get(begin..end).unwrap_or_default();
-            if run.command != LockHolder::STANDBY && is_accepted(&run, entries) {
-                return Ok(Some(run));
-            }
-            end = begin;
-        }
-        Ok(None)
+        let mut runs = self.runs()?;
+        let recorded: Vec<_> = runs.iter().map(recorded).collect();
+        let at = last_accepted(&recorded, &self.journal()?);
+        Ok(at.map(|at| runs.swap_remove(at)))
     }
 }
 
-/// `entries` are those that the journal got between this run's start and the next one's.
-fn is_accepted(run: &RunRecord, entries: &[JournalEntry]) -> bool {
-    if TaskForm::is_of_unconverged_service(&run.task) {
-        return entries
-            .iter()
-            .any(|entry| matches!(entry, JournalEntry::RunStarted { .. }));
+fn recorded(run: &RunRecord) -> RecordedRun {
+    let ending = run.ending.as_deref().map(serde_json::from_str);
+    let is_stale = matches!(ending, Some(Ok(EngineExit::Stale { .. })));
+    let acceptance = if is_stale || run.command == LockHolder::STANDBY {
+        Acceptance::Never
+    } else if TaskForm::is_of_unconverged_service(&run.task) {
+        Acceptance::OncePlanStarts
+    } else {
+        Acceptance::Accepted
+    };
+    RecordedRun {
+        journal: run.journal as usize,
+        acceptance,
     }
-    let ending = run
-        .ending
-        .as_deref()
-        .map(serde_json::from_str::<EngineExit>);
-    !matches!(ending, Some(Ok(EngineExit::Stale { .. })))
 }

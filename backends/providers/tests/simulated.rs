@@ -125,6 +125,7 @@ impl SimulatedAdapter {
                 | Reply::Absent
                 | Reply::List(_)
                 | Reply::Machine(_)
+                | Reply::Handshakes(_)
                 | Reply::Cluster(_) => Err(error),
             },
             outcome => outcome,

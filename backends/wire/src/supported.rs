@@ -135,6 +135,14 @@ fn unsupported_fault(fault: &Fault) -> Option<(&'static str, &'static str)> {
         | FaultVerb::RebootRequired
         | FaultVerb::ProcedureCrash
         | FaultVerb::ProcedureReboot
+        | FaultVerb::ApiLoginRefused
+        | FaultVerb::LoginRefused
+        | FaultVerb::SshDown
+        | FaultVerb::DropPool
+        | FaultVerb::WrongAccount
+        | FaultVerb::Interrupt
+        | FaultVerb::Apply
+        | FaultVerb::OldState
         | FaultVerb::OrchestratorCrash => "the wire has no orchestrator",
     };
     Some((reason, "leave it out, or run the scenario on the model"))

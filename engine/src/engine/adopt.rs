@@ -7,7 +7,10 @@
 
 use super::Engine;
 use crate::call::{MachineState, Verb};
+use crate::graph::{Desired, pod_subnet};
 use crate::journal::{JournalEntry, JournalState};
+use crate::manifest::CniName;
+use crate::mesh::MeshPeer;
 use crate::observation::Observation;
 use crate::resource::{Kind, ResourceId};
 use crate::seam::Effect;
@@ -34,6 +37,8 @@ impl Engine {
         // If the mesh has no address left, the next plan reports it.
         if let Ok(desired) = successor.desired(observed, &mut out) {
             successor.update_peers(&desired, observed, true, &mut out);
+            let leaving = leaving_peers(&desired, observed);
+            out.extend(leaving.map(|peer| Effect::Record(JournalEntry::PeerUpdated { peer })));
         }
         let recorded = out.into_iter().filter_map(|effect| match effect {
             Effect::Record(entry) => Some(entry),
@@ -41,6 +46,40 @@ impl Engine {
         });
         journal.drain(1..).chain(recorded).collect()
     }
+}
+
+/// The peers on machines that the manifest no longer has, as in the middle of a replacement. Without them the first plan
+/// would cut these machines off, with their pods and their members of etcd.
+fn leaving_peers<'a>(
+    desired: &'a Desired,
+    observed: &'a Observation,
+) -> impl Iterator<Item = MeshPeer> + 'a {
+    let spec = &desired.topology.manifest.spec;
+    let bridge = spec
+        .kubernetes
+        .as_ref()
+        .filter(|it| it.cni.name == CniName::Bridge);
+    let leaving = observed
+        .listed()
+        .filter(|(_, it)| desired.get(&it.id).is_none());
+    leaving.filter_map(move |(provider, machine)| {
+        let report = observed.machines.get(&machine.id)?.as_ref().ok()?;
+        let (address, region) = (report.mesh_address?, machine.fields.get("region"));
+        let mut kinds = report.installed.iter();
+        let is_node = kinds.any(|(kind, _)| matches!(kind, Kind::ControlPlane | Kind::Worker));
+        let pods = bridge.filter(|_| is_node);
+        Some(MeshPeer {
+            machine: machine.id.clone(),
+            key: report.mesh_key?,
+            address,
+            port: spec.mesh.port,
+            underlay: format!("{provider}/{}", region.map_or("", String::as_str)),
+            dial_out: false,
+            public: machine.address,
+            private: region.and(machine.private),
+            pods: pods.map(|it| pod_subnet(spec.mesh.cidr, it.pod_cidr, address)),
+        })
+    })
 }
 
 /// Entries that follow from the observation alone, without the manifest.

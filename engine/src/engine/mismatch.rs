@@ -61,6 +61,12 @@ pub enum StateMismatch {
         /// Its address.
         address: Ipv4Addr,
     },
+    /// A provider has a machine of the cluster that this state has never ordered, and it cannot be asked.
+    #[error("this state is probably old: it has never created {machine}, which does not answer")]
+    UnknownMachine {
+        /// The machine.
+        machine: ResourceId,
+    },
 }
 
 impl StateMismatch {
@@ -83,7 +89,7 @@ impl StateMismatch {
                  to `quorate apply` or `quorate destroy`"
             ),
             Self::EmptyProvider { .. } => right.to_owned(),
-            Self::OldState { .. } | Self::OtherCopy { .. } | Self::OtherAddress { .. } => {
+            Self::OldState { .. } | Self::OtherCopy { .. } | Self::OtherAddress { .. } | Self::UnknownMachine { .. } => {
                 "use only the state that has changed the cluster last; if that one is lost, rebuild it \
                  in a new place with `quorate adopt FILE --state DIR`"
                     .to_owned()
@@ -167,13 +173,27 @@ impl Engine {
             .filter_map(|(id, report)| Some((id, *report.as_ref().ok()?.serial.as_deref()?)));
         let foreign = serials.filter(|(_, serial)| !self.journal.has_run(*serial));
         let Some((machine, StateSerial { run, .. })) = foreign.max_by_key(|(_, it)| it.run) else {
-            return self.other_address(observed);
+            return (self.other_address(observed)).or_else(|| self.unknown_machine(observed));
         };
         let (machine, own) = (machine.clone(), self.journal.runs);
         Some(match run > own {
             true => StateMismatch::OldState { machine, run, own },
             false => StateMismatch::OtherCopy { machine, run },
         })
+    }
+
+    /// This sign needs no machine that answers. Without it, an old state would take the machines that it lacks for new and
+    /// empty ones while ssh is broken.
+    fn unknown_machine(&self, observed: &Observation) -> Option<StateMismatch> {
+        let journal = &self.journal;
+        let mut silent = observed.machines.iter().filter(|(_, it)| it.is_err());
+        let (machine, _) = silent.find(|(id, _)| {
+            !journal.attempted.contains(*id)
+                && !journal.incarnations.contains_key(*id)
+                && observed.listed().any(|(_, listed)| listed.id == **id)
+        })?;
+        let machine = machine.clone();
+        Some(StateMismatch::UnknownMachine { machine })
     }
 
     /// This sign needs no serial, which machines of earlier releases lack.

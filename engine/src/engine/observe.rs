@@ -41,7 +41,7 @@ pub(super) struct ObservationRun {
     asks_machines: bool,
 }
 
-fn read_step(verb: Verb, adapter: AdapterId, resource: ResourceId, kind: Kind) -> Step {
+pub(super) fn read_step(verb: Verb, adapter: AdapterId, resource: ResourceId, kind: Kind) -> Step {
     Step {
         resource,
         kind,
@@ -166,7 +166,7 @@ impl Engine {
         }
         let probe = |id: ResourceId| read_step(Verb::Probe, AdapterId::Machines, id, Kind::Machine);
         let asked_machines = run.asks_machines;
-        let mut observed = collect_answers(*run);
+        let mut observed = self.collect_answers(*run);
         if asked_machines {
             return self.observation_complete(now, observed, out);
         }
@@ -194,7 +194,8 @@ impl Engine {
         machines.retain(|machine| !unreachable.contains(machine));
         machines.sort_unstable();
         machines.dedup();
-        let steps = machines.into_iter().map(probe).collect();
+        let mut steps: Vec<_> = machines.into_iter().map(probe).collect();
+        steps.extend(self.life_questions(&observed));
         self.begin_observation(now, steps, observed, true, out);
     }
 
@@ -221,39 +222,44 @@ impl Engine {
         self.find_mismatches(&mut observed);
         self.decide(now, observed, out);
     }
-}
 
-/// Makes an observation from the answers.
-fn collect_answers(run: ObservationRun) -> Observation {
-    let summary = run.executor.finished().expect("it has ended");
-    let mut observed = run.observed;
-    let mut answers: BTreeMap<u32, Reply> = summary.replies.iter().cloned().collect();
-    let failed = summary.failed.iter();
-    let failed: BTreeMap<_, _> = failed
-        .map(|(title, error)| (title.as_str(), error))
-        .collect();
-    for (index, step) in run.plan.steps.iter().enumerate() {
-        let answer = answers.remove(&(index as u32)).ok_or_else(|| {
-            let error = failed.get(step.title().as_str()).copied().cloned();
-            error.unwrap_or_else(|| ApiError::new(ErrorClass::Retryable, "it was not asked"))
-        });
-        match (&step.adapter, answer) {
-            (AdapterId::Provider(name), Ok(Reply::List(list))) => {
-                observed.providers.insert(name.to_string(), Ok(list));
+    /// Makes an observation from the answers.
+    fn collect_answers(&self, run: ObservationRun) -> Observation {
+        let summary = run.executor.finished().expect("it has ended");
+        let mut observed = run.observed;
+        let mut answers: BTreeMap<u32, Reply> = summary.replies.iter().cloned().collect();
+        let failed = summary.failed.iter();
+        let failed: BTreeMap<_, _> = failed
+            .map(|(title, error)| (title.as_str(), error))
+            .collect();
+        for (index, step) in run.plan.steps.iter().enumerate() {
+            let answer = answers.remove(&(index as u32)).ok_or_else(|| {
+                let error = failed.get(step.title().as_str()).copied().cloned();
+                error.unwrap_or_else(|| ApiError::new(ErrorClass::Retryable, "it was not asked"))
+            });
+            match (&step.adapter, answer) {
+                (AdapterId::Provider(name), Ok(Reply::List(list))) => {
+                    observed.providers.insert(name.to_string(), Ok(list));
+                }
+                (AdapterId::Provider(name), Err(error)) => {
+                    observed.providers.insert(name.to_string(), Err(error));
+                }
+                (AdapterId::Cluster, Ok(Reply::Cluster(view))) => observed.cluster = Some(Ok(view)),
+                (AdapterId::Cluster, Err(error)) => observed.cluster = Some(Err(error)),
+                (AdapterId::Machines, answer) if step.verb == Verb::Read => {
+                    if let Ok(reply) = answer {
+                        self.note_life_signs(step, reply, &mut observed);
+                    }
+                }
+                (AdapterId::Machines, Ok(Reply::Machine(view))) => {
+                    observed.machines.insert(step.resource.clone(), Ok(view));
+                }
+                (AdapterId::Machines, Err(error)) => {
+                    observed.machines.insert(step.resource.clone(), Err(error));
+                }
+                (_, Ok(reply)) => panic!("{} was answered with {reply:?}", step.title()),
             }
-            (AdapterId::Provider(name), Err(error)) => {
-                observed.providers.insert(name.to_string(), Err(error));
-            }
-            (AdapterId::Cluster, Ok(Reply::Cluster(view))) => observed.cluster = Some(Ok(view)),
-            (AdapterId::Cluster, Err(error)) => observed.cluster = Some(Err(error)),
-            (AdapterId::Machines, Ok(Reply::Machine(view))) => {
-                observed.machines.insert(step.resource.clone(), Ok(view));
-            }
-            (AdapterId::Machines, Err(error)) => {
-                observed.machines.insert(step.resource.clone(), Err(error));
-            }
-            (_, Ok(reply)) => panic!("{} was answered with {reply:?}", step.title()),
         }
+        observed
     }
-    observed
 }

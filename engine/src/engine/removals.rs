@@ -15,7 +15,7 @@ use crate::plan::Plan;
 use crate::random::mix;
 use crate::resource::{Kind, ResourceId};
 use crate::topology::TopologyInputs;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// So many resources are named in a sentence.
 const NAMED_MAX: usize = 8;
@@ -120,7 +120,8 @@ impl Engine {
             it.kind == Kind::RecordSet || (it.kind == Kind::Machine && !self.is_spent(it))
         });
         let hosts = self.journal.prepared.difference(&self.journal.created);
-        let existing = listed.map(|it| &it.id).chain(hosts);
+        let unlisted = self.unlisted_surplus(observed);
+        let existing = listed.map(|it| &it.id).chain(hosts).chain(unlisted);
         let unwanted = existing.filter(|id| desired.get(id).is_none() && !retired.contains(id));
         let mut leaving: BTreeSet<_> = unwanted.cloned().collect();
         for (pool, surge) in &self.surged {
@@ -150,6 +151,32 @@ impl Engine {
         let mut pools = self.task.manifest.spec.node_pools.iter();
         let is_spot = pools.any(|pool| pool.spot && pool.name == machine.id.pool());
         machine.state == MachineState::Error || (machine.state == MachineState::Stopped && is_spot)
+    }
+
+    /// The machines of pools that have more than the manifest allows, at providers that give no list. Without them, a
+    /// manifest that lacks a pool would pass unannounced during an outage, and standbys would take it as accepted.
+    fn unlisted_surplus(&self, observed: &Observation) -> Vec<&ResourceId> {
+        let silent: BTreeSet<_> = observed.silent_providers().map(|it| it.0).collect();
+        if silent.is_empty() {
+            return Vec::new();
+        }
+        let (spec, journal) = (&self.task.manifest.spec, &self.journal);
+        let mut pools = BTreeMap::<&str, Vec<&ResourceId>>::new();
+        for id in journal.peers.values().map(|peer| &peer.machine) {
+            if journal.created.contains(id) && !journal.allowed_removals.contains(id) {
+                pools.entry(id.pool()).or_default().push(id);
+            }
+        }
+        let surge = spec.kubernetes.as_ref().map(|it| it.upgrade.max_surge);
+        pools.retain(|name, machines| {
+            let pool = spec.node_pools.iter().find(|pool| pool.name == *name);
+            pool.is_none_or(|pool| {
+                let most = pool.node_range().1;
+                let most = most + u64::from(surge.unwrap_or(0)) * u64::from(most > 0);
+                silent.contains(pool.provider.as_str()) && machines.len() as u64 > most
+            })
+        });
+        pools.into_values().flatten().collect()
     }
 
     /// Notes the surge nodes that a plan adds, so that as many may go again.

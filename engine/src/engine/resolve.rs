@@ -32,6 +32,11 @@ pub fn resolve_desired(
 }
 
 impl ResolvedCluster {
+    /// The desired resources, as last resolved.
+    pub(super) fn last(&self) -> Option<&Desired> {
+        self.0.as_ref().map(|(_, _, desired)| desired)
+    }
+
     /// See [`resolve_desired`].
     pub(super) fn desired(
         &mut self,

@@ -6,7 +6,7 @@
 use super::Task;
 use crate::call::{ErrorClass, Verb};
 use crate::exec::PlanSummary;
-use crate::observation::{Observation, Revival};
+use crate::observation::{LifeSign, Observation, Revival};
 use crate::plan::Plan;
 use crate::resource::ResourceId;
 use crate::time::{Span, Time};
@@ -60,11 +60,22 @@ impl SilentMachines {
         let working = LazyCell::new(|| observed.working_machines());
         for id in prepared.iter().filter(|id| silent(id)) {
             let silence = self.0.entry(id.clone()).or_insert(Silence::begins(now));
-            let is_alive = working.contains(id) || observed.login_error(id).is_some();
+            let sign = observed.life_signs.get(id);
+            let is_alive = working.contains(id)
+                || observed.login_error(id).is_some()
+                || sign == Some(&LifeSign::HealthCheck);
             if std::mem::replace(&mut silence.was_alive, is_alive) || is_alive {
                 (silence.since, silence.restarted) = (now, false);
+            } else if let Some(LifeSign::Handshake(age)) = sign {
+                let at = Time(now.0.saturating_sub(age.0));
+                (silence.since, silence.restarted) = (silence.since.max(at), false);
             }
         }
+    }
+
+    /// Whether a machine was silent in the last observation.
+    pub(super) fn has(&self, machine: &ResourceId) -> bool {
+        self.0.contains_key(machine)
     }
 
     /// Notes the machines that a plan has started or restarted.
@@ -177,6 +188,12 @@ mod tests {
         silent.observe(at(3_630), &prepared, &observed);
         assert_eq!(silent.revivals(at(3_630), patience), BTreeMap::new());
         assert_eq!(silent.lost(at(4_229), patience), BTreeSet::new());
-        assert_eq!(silent.lost(at(4_230), patience), [worker].into());
+        assert_eq!(silent.lost(at(4_230), patience), [worker.clone()].into());
+
+        let handshake = LifeSign::Handshake(Span::from_secs(100));
+        observed.life_signs.insert(worker.clone(), handshake);
+        silent.observe(at(4_300), &prepared, &observed);
+        assert_eq!(silent.lost(at(4_799), patience), BTreeSet::new());
+        assert_eq!(silent.lost(at(4_800), patience), [worker].into());
     }
 }

@@ -84,7 +84,7 @@ impl Executor {
                 Reply::Done | Reply::Exists(_) => true,
                 Reply::Absent => planned.verb != Verb::Create,
                 Reply::Machine(report) => planned.kind == Kind::Peer || !report.notes.is_empty(),
-                Reply::List(_) | Reply::Cluster(_) => false,
+                Reply::List(_) | Reply::Cluster(_) | Reply::Handshakes(_) => false,
             };
             assert!(fits, "{} is not answered by {reply:?}", planned.title());
             self.record_result(step, Ok(()), context);

@@ -30,6 +30,8 @@ pub struct JournalState {
     /// How many changes of each resource have certainly succeeded. Its next idempotency key depends
     /// on it.
     pub incarnations: BTreeMap<ResourceId, u32>,
+    /// Resources whose creation was ever begun, whatever became of it.
+    pub attempted: BTreeSet<ResourceId>,
     /// Mutating calls without a certain result.
     pub in_flight: BTreeMap<ResourceId, Verb>,
     /// Machines that were prepared after their creation.

@@ -347,6 +347,7 @@ fn forgotten_machine_keeps_only_its_address_and_used_keys() {
         plans: [(1, 1)].into(),
         running: true,
         addresses: before.addresses.clone(),
+        attempted: before.attempted.clone(),
         in_flight: BTreeMap::from([(neighbour, Verb::Create)]),
         incarnations: BTreeMap::from([(host.clone(), 2), (init.clone(), 1)]),
         ..JournalState::default()

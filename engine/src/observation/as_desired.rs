@@ -45,6 +45,7 @@ impl Observation {
                 .map(|node| (node.id.clone(), Ok(report(node))))
                 .collect(),
             cluster: cluster.map(Ok),
+            life_signs: std::collections::BTreeMap::new(),
             history,
         };
         let table = observed.history.peers.fingerprint();

@@ -11,7 +11,7 @@ use crate::call::MachineState;
 use crate::copies::Copies;
 use crate::graph::Desired;
 use crate::manifest::Role;
-use crate::observation::{Observation, ProviderView, Revival};
+use crate::observation::{LifeSign, Observation, ProviderView, Revival};
 use crate::quorum::FailureTolerance;
 use crate::resource::ResourceId;
 use crate::topology::Node;
@@ -112,17 +112,7 @@ fn condition(
 ) -> MachineCondition {
     let existing = node.existing.as_deref();
     if let Some(other) = existing.and_then(|address| index.hosts.other_at(&node.id, address)) {
-        let (pool, number) = other.as_str().rsplit_once('/').unwrap_or_default();
-        if !node.id.as_str().starts_with(&format!("{pool}/")) {
-            return MachineCondition::Held(format!(
-                "its address is that of {other}: to move a server to another pool, first apply the \
-                 manifest without it"
-            ));
-        }
-        return MachineCondition::Held(format!(
-            "its address is that of {other}: hosts go by their order in the list, or by their \
-             numbers, so give this one `number: {number}`"
-        ));
+        return MachineCondition::Held(address_of_another(&node.id, other));
     }
     if observed.answers(&node.id) {
         return MachineCondition::Fine;
@@ -160,6 +150,12 @@ fn condition(
                 (MachineState::Error, Some(outage)) if prepared && !is_spot => {
                     MachineCondition::Held(outage.clone())
                 }
+                (MachineState::Error, _)
+                    if index.works(&node.id) || observed.login_error(&node.id).is_some() =>
+                {
+                    let provider = &node.provider;
+                    MachineCondition::Held(format!("{provider} shows it as failed, yet it runs"))
+                }
                 (MachineState::Error, _) => {
                     MachineCondition::Lost("it has failed, or is being deleted".to_owned())
                 }
@@ -182,6 +178,21 @@ fn condition(
     }
 }
 
+/// What to do about a static host that the state knows under another id.
+fn address_of_another(host: &ResourceId, other: &ResourceId) -> String {
+    let (pool, number) = other.as_str().rsplit_once('/').unwrap_or_default();
+    match host.as_str().starts_with(&format!("{pool}/")) {
+        true => format!(
+            "its address is that of {other}: hosts go by their order in the list, or by their \
+             numbers, so give this one `number: {number}`"
+        ),
+        false => format!(
+            "its address is that of {other}: to move a server to another pool, first apply the \
+             manifest without it"
+        ),
+    }
+}
+
 /// The condition of a machine that does not answer, although its provider reports that it runs.
 fn unreachable_machine(
     node: &Node,
@@ -191,6 +202,15 @@ fn unreachable_machine(
     let held = |why: &str| MachineCondition::Held(why.to_owned());
     if index.works(&node.id) {
         return held("it does not answer here, yet the cluster says it works");
+    }
+    if let Some(sign) = observed.life_signs.get(&node.id) {
+        return held(match sign {
+            LifeSign::HealthCheck => "ssh does not reach it, yet it passes its health check",
+            LifeSign::Handshake(_) => {
+                "ssh does not reach it, yet a peer has had a WireGuard handshake with it in the last \
+                 three minutes"
+            }
+        });
     }
     let history = &observed.history;
     let is_lost = history.lost.contains(&node.id);

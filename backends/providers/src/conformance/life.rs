@@ -14,10 +14,7 @@ use std::collections::BTreeMap;
 fn external(outcome: &CallResult) -> Option<&str> {
     match outcome {
         Ok(Reply::Exists(observed)) => Some(&observed.provider_id),
-        Ok(
-            Reply::Done | Reply::Absent | Reply::List(_) | Reply::Machine(_) | Reply::Cluster(_),
-        )
-        | Err(_) => None,
+        Ok(_) | Err(_) => None,
     }
 }
 

@@ -155,6 +155,9 @@ fn volumes_move_only_with_a_proof_that_follows_the_eviction() {
         let listed = listed.find(|it| it.id == machine).unwrap();
         (listed.state, listed.powered_off) = (state, powered_off);
         let cluster = observed.cluster.as_mut().unwrap().as_mut().unwrap();
+        for node in cluster.nodes.iter_mut().filter(|it| it.machine == machine) {
+            node.ready = state != MachineState::Error;
+        }
         cluster
             .data
             .writers

@@ -9,7 +9,7 @@ fn members(observed: &mut Observation) -> &mut Vec<MemberView> {
     &mut cluster.members
 }
 
-/// The machine is lost: its provider shows it as failed, and its node is still ready.
+/// The machine is lost: its provider shows it as failed, and its node is not ready.
 fn lose(observed: &mut Observation, machine: &ResourceId) {
     let lists = observed.providers.values_mut().flatten();
     for listed in lists.flatten().filter(|listed| listed.id == *machine) {
@@ -20,6 +20,12 @@ fn lose(observed: &mut Observation, machine: &ResourceId) {
     let lost = members(observed).iter_mut();
     lost.filter(|member| member.machine == *machine)
         .for_each(|member| member.healthy = false);
+    let nodes = observed
+        .cluster
+        .iter_mut()
+        .flatten()
+        .flat_map(|it| &mut it.nodes);
+    nodes.for_each(|node| node.ready &= node.machine != *machine);
 }
 
 fn is_held(plan: &Plan, resource: &ResourceId, why: &str) -> bool {

@@ -118,3 +118,18 @@ fn removed_static_host_leaves_other_numbers_unchanged() {
     let links = ["update shop/own/2/links", "update shop/w/1/links"];
     assert_eq!(cluster.mutations(), links);
 }
+
+#[test]
+fn machines_that_are_about_to_leave_stay_in_the_mesh() {
+    let mut cluster = TestCluster::built(&manifest(2, &[]));
+    let before = JournalState::replay(&cluster.journal).peers;
+    cluster.journal = vec![JournalEntry::Initialised { uid: 7 }];
+    let (engine, _) = cluster.run(&manifest(1, &[]), Mode::Observe, None);
+    cluster.journal.extend(engine.adopted_entries());
+    let after = JournalState::replay(&cluster.journal).peers;
+    let peer = |peers: &crate::mesh::PeerTable| {
+        let peer = peers.get(&id("w/2")).expect("it is a peer");
+        (peer.key, peer.address, peer.public)
+    };
+    assert_eq!(peer(&after), peer(&before));
+}

@@ -131,6 +131,20 @@ fn old_state_changes_nothing_and_adoption_is_the_way_out() {
 }
 
 #[test]
+fn old_state_changes_nothing_while_no_machine_answers() {
+    let (small, grown) = (manifest(1, &[]), manifest(2, &[]));
+    let mut cluster = TestCluster::guarded(&small);
+    let old = cluster.journal.clone();
+    cluster.apply(&grown);
+    cluster.journal = old;
+    cluster.silent = cluster.hosts.keys().cloned().collect();
+    let machine = ResourceId::new("shop/w/2");
+    let found = mismatches(&mut cluster, &small);
+    assert_eq!(found, [StateMismatch::UnknownMachine { machine }]);
+    assert_nothing_changes(&mut cluster, &small, &[Mode::Apply]);
+}
+
+#[test]
 fn of_two_copies_only_the_one_goes_on_that_has_changed_machines_last() {
     let mut cluster = TestCluster::guarded(&manifest(2, &[]));
     let copy = cluster.journal.clone();

@@ -263,6 +263,7 @@ impl TestCluster {
         view.serial = call.serial.map(Box::new).or(view.serial.take());
         match call.verb {
             Verb::Probe => Reply::Machine(view.clone()),
+            Verb::Read => Reply::Handshakes(Vec::new()),
             Verb::Delete => {
                 *view = MachineReport::default();
                 Reply::Done

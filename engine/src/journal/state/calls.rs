@@ -23,6 +23,9 @@ impl JournalState {
             format!("the key of {verb} {resource} is {expected}, not {key}")
         })?;
         self.in_flight.insert(resource.clone(), verb);
+        if verb == Verb::Create && resource.at_provider() {
+            self.attempted.insert(resource.clone());
+        }
         if verb == Verb::Delete && self.created.contains(resource) {
             self.deleting.insert(resource.clone());
         }

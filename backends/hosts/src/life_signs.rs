@@ -1,0 +1,91 @@
+//! Signs of life of machines that ssh does not reach. The engine decides what they mean.
+
+use crate::job::JobRunner;
+use crate::machine::RemoteMachine;
+use crate::{LIMIT, MachineJob, links};
+use quorate_engine::mesh::MeshKey;
+use quorate_engine::resource::ResourceSpec;
+use quorate_engine::seam::{Call, CallResult, Reply};
+use quorate_engine::time::Span;
+use std::time::Duration;
+use tokio::net::TcpStream;
+use tokio::task::JoinSet;
+
+const HANDSHAKES: &str = include_str!("../scripts/handshakes.sh");
+
+const CONNECT_LIMIT: Duration = Duration::from_secs(3);
+
+/// Asks a machine how long ago it had a handshake with each of its peers.
+pub(crate) async fn handshakes<R: JobRunner>(at: &RemoteMachine<'_, R>) -> CallResult {
+    let job = MachineJob::reading("read the handshakes of the mesh", &[HANDSHAKES], LIMIT);
+    Ok(Reply::Handshakes(handshake_ages(
+        &at.run(job).await?.stdout,
+    )))
+}
+
+/// By the clock of the machine that has printed `output`. Peers without a handshake are left out.
+pub(crate) fn handshake_ages(output: &str) -> Vec<(MeshKey, Span)> {
+    let facts = |name| output.lines().filter_map(move |it| it.strip_prefix(name));
+    let now: Option<u64> = facts("now ").next().and_then(|now| now.parse().ok());
+    let peers = facts("live-peer ").filter_map(links::parse_live_peer);
+    let ages = peers.filter(|it| it.handshake_s > 0).filter_map(|peer| {
+        let seconds = u32::try_from(now?.saturating_sub(peer.handshake_s)).ok()?;
+        Some((peer.key.parse().ok()?, Span::from_secs(seconds.into())))
+    });
+    ages.collect()
+}
+
+/// Whether a load balancer accepts a connection at one of its TCP ports, as the health check of its DNS record asks.
+pub(crate) async fn health_check(call: &Call) -> Reply {
+    let machine = call.target.machine();
+    let address = call.addresses.iter().find(|(id, _)| *id == machine);
+    let spec = call.resource.as_ref().map(|it| &it.spec);
+    let (Some((_, address)), Some(ResourceSpec::LoadBalancer { forwards })) = (address, spec)
+    else {
+        return Reply::Absent;
+    };
+    let mut attempts = JoinSet::new();
+    for forward in forwards.iter().filter(|it| it.protocol.is_tcp()) {
+        let connection = TcpStream::connect((*address, forward.port));
+        attempts.spawn(tokio::time::timeout(CONNECT_LIMIT, connection));
+    }
+    while let Some(attempt) = attempts.join_next().await {
+        if matches!(attempt, Ok(Ok(Ok(_)))) {
+            return Reply::Done;
+        }
+    }
+    Reply::Absent
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use quorate_engine::resource::Kind;
+    use quorate_engine::seam::Verb;
+    use serde_json::{from_value, json};
+
+    #[test]
+    fn handshakes_are_dated_by_the_clock_of_the_machine() {
+        let line = |key: u8, at: u64| {
+            let key = MeshKey([key; 32]);
+            format!("live-peer {key}\t(none)\t(none)\t10.88.0.2/32\t{at}\t7\t8\toff\n")
+        };
+        let output = format!("now 1000\n{}{}{}", line(1, 970), line(2, 0), line(3, 1001));
+        let expected = [(1, 30), (3, 0)].map(|(key, s)| (MeshKey([key; 32]), Span::from_secs(s)));
+        assert_eq!(handshake_ages(&output), expected);
+    }
+
+    #[tokio::test]
+    async fn load_balancer_lives_while_one_of_its_ports_accepts_connections() {
+        let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+        let port = listener.local_addr().unwrap().port();
+        let forward = json!({"role": "web/https", "api": false, "port": port, "target_port": 1, "backends": [], "check": {}});
+        let forwards = vec![from_value(forward).unwrap()];
+        let spec = ResourceSpec::LoadBalancer { forwards };
+        let mut call = crate::tests::call(Verb::Read, Some(spec), Kind::LoadBalancer, &[]);
+        call.addresses = vec![(call.target.machine(), std::net::Ipv4Addr::LOCALHOST)];
+        assert_eq!(health_check(&call).await, Reply::Done);
+        drop(listener);
+        assert_eq!(health_check(&call).await, Reply::Absent);
+    }
+}

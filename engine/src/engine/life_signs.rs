@@ -1,0 +1,92 @@
+//! Looks for signs of life of machines that ssh does not reach: WireGuard handshakes that their peers have seen, and
+//! the health check of a load balancer.
+//!
+//! It asks only about machines that were silent in the observation before. No repair is due sooner, and the questions
+//! take no time of their own, because they are asked together with the probes.
+
+use super::Engine;
+use super::observe::read_step;
+use crate::call::{AdapterId, MachineState, Reply, Verb};
+use crate::mesh::MeshKey;
+use crate::observation::{LifeSign, Observation};
+use crate::plan::Step;
+use crate::resource::{Kind, ResourceId};
+use crate::time::Span;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+/// So many machines are asked for their handshakes.
+const ASKED_PEERS: usize = 3;
+
+/// A WireGuard session ends so long after its handshake. A tunnel in use has a new one every two minutes.
+const SESSION_LIFE: Span = Span::from_secs(180);
+
+impl Engine {
+    /// The questions to ask, once providers and the cluster have answered.
+    pub(super) fn life_questions(&self, observed: &Observation) -> Vec<Step> {
+        let suspects = self.suspects(observed);
+        if suspects.is_empty() {
+            return Vec::new();
+        }
+        let read = |id, kind| read_step(Verb::Read, AdapterId::Machines, id, kind);
+        let peers = self.peers_to_ask().into_iter();
+        let handshakes = peers.map(|peer| read(peer.child("handshakes"), Kind::Machine));
+        let health_checks = suspects.iter().filter_map(|machine| {
+            let balancer = self.resolved.last()?.get(&machine.child("balancer"))?;
+            Some(Step {
+                desired: Some(Arc::clone(balancer)),
+                ..read(balancer.id.clone(), Kind::LoadBalancer)
+            })
+        });
+        handshakes.chain(health_checks).collect()
+    }
+
+    /// Machines that were silent, that run by their provider's word, and of which the cluster knows no sign of life.
+    fn suspects<'a>(&self, observed: &'a Observation) -> Vec<&'a ResourceId> {
+        let running = observed.usable_machines();
+        let running = running.filter(|it| it.state == MachineState::Running);
+        let silent = running.map(|it| &it.id).filter(|id| self.silent.has(id));
+        let mut suspects: Vec<_> = silent.collect();
+        if !suspects.is_empty() {
+            let working = observed.working_machines();
+            suspects.retain(|id| !working.contains(id));
+        }
+        suspects
+    }
+
+    /// Machines that answered last time and have a tunnel to every other one, from as many networks as possible.
+    fn peers_to_ask(&self) -> Vec<ResourceId> {
+        let answered = |id| {
+            let last = self.observation.as_ref();
+            last.is_some_and(|it| it.installed(id, Kind::Links).is_some())
+        };
+        let peers = self.journal.peers.values();
+        let mut able: Vec<_> = peers.filter(|it| answered(&it.machine)).collect();
+        let mut networks = BTreeSet::new();
+        able.sort_by_cached_key(|peer| (peer.dial_out, !networks.insert(&peer.underlay)));
+        let asked = able.into_iter().take(ASKED_PEERS);
+        asked.map(|peer| peer.machine.clone()).collect()
+    }
+
+    /// Adds the answer to one of these questions to an observation.
+    pub(super) fn note_life_signs(&self, step: &Step, reply: Reply, observed: &mut Observation) {
+        match reply {
+            Reply::Done => {
+                let machine = step.resource.machine();
+                observed.life_signs.insert(machine, LifeSign::HealthCheck);
+            }
+            Reply::Handshakes(ages) => {
+                let ages: BTreeMap<MeshKey, Span> = ages.into_iter().collect();
+                let peers = self.journal.peers.values();
+                for peer in peers.filter(|it| self.silent.has(&it.machine)) {
+                    if let Some(age) = ages.get(&peer.key).filter(|age| **age < SESSION_LIFE) {
+                        let sign = LifeSign::Handshake(*age);
+                        let known = observed.life_signs.entry(peer.machine.clone());
+                        known.and_modify(|it| *it = sign.min(*it)).or_insert(sign);
+                    }
+                }
+            }
+            _ => {}
+        }
+    }
+}
