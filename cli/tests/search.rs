@@ -186,3 +186,39 @@ fn runs_with_a_moving_database_that_once_failed_pass() {
         assert_eq!(output.status.code(), Some(0), "{what}: {}", out(&output));
     }
 }
+
+#[test]
+fn runs_that_found_faults_of_safeguards_and_procedures_pass() {
+    let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
+    let (mistakes, one_writer) = ("ci/operator-mistakes.yaml", "ci/one-writer.yaml");
+    for (manifest, seed, what) in [
+        (
+            mistakes,
+            "6000000097.1538.1549",
+            "an old state while no machine answers",
+        ),
+        (
+            mistakes,
+            "6000002618.41873.41879.41886",
+            "an adoption while control plane nodes are replaced",
+        ),
+        (
+            one_writer,
+            "2227.35621",
+            "an upgrade before the second control plane node has joined",
+        ),
+        (
+            one_writer,
+            "4000002641.42241.42249",
+            "the quorum returns just before a member is restarted",
+        ),
+        (
+            "scenarios/manifests/ceph-zones.yaml",
+            "1905.30469",
+            "all load balancers are lost with a zone",
+        ),
+    ] {
+        let output = quorate(&root, &["replay", manifest, "--swarm", seed]);
+        assert_eq!(output.status.code(), Some(0), "{what}: {}", out(&output));
+    }
+}

@@ -4,11 +4,11 @@
 //! failure domain that the cluster can do without, and clients have to be served. At last everything works,
 //! and the cluster has to become as desired.
 //!
-//! In a sixth of the worlds the cluster is in the middle of an operation in every run, such as an upgrade or a move to
-//! new machines, and faults aim at what that needs. In another sixth few faults come together, at one moment of an
-//! operation. In the next one workers fail while they are replaced, upgraded or rebooted, and their data move. In
-//! another the procedures of nodes are interrupted between two of their changes. In the last one workers fail while a
-//! database on local volumes moves.
+//! There are seven kinds of worlds. In the second the cluster is in the middle of an operation in every run, such as an
+//! upgrade or a move to new machines, and faults aim at what that needs. In the third few faults come together, at one
+//! moment of an operation. In the fourth workers fail while they are replaced, upgraded or rebooted, and their data
+//! move. In the fifth the procedures of nodes are interrupted between two of their changes. In the sixth workers fail
+//! while a database on local volumes moves. The last one has safeguards and standbys, and an operator who makes mistakes.
 //!
 //! All of it is a function of the manifest and a [`SwarmSeed`]. Knows no world, thread or file.
 
@@ -16,6 +16,7 @@ mod block;
 mod corpus;
 mod databases;
 mod faults;
+mod mistakes;
 mod moments;
 mod operations;
 mod plan;
@@ -60,6 +61,9 @@ const PROCEDURE_WORLDS: u64 = 4_000_000_000;
 /// The worlds with a database on local volumes have the numbers above this one.
 const DATABASE_WORLDS: u64 = 5_000_000_000;
 
+/// The worlds with an operator have the numbers above this one.
+const OPERATOR_WORLDS: u64 = 6_000_000_000;
+
 /// The cluster of a block of runs, before its faults. Equal numbers give equal worlds.
 #[derive(Debug, Clone)]
 pub struct SwarmWorld {
@@ -88,17 +92,22 @@ fn has_moments(world: u64) -> bool {
 
 /// Whether the faults of a run aim at workers and their data in the world with this number.
 fn aims_at_storage(world: u64) -> bool {
-    world > STORAGE_WORLDS && !aims_at_procedures(world)
+    world > STORAGE_WORLDS && !aims_at_procedures(world) && !has_operator(world)
 }
 
 /// Whether procedures are interrupted in the world with this number.
 fn aims_at_procedures(world: u64) -> bool {
-    world > PROCEDURE_WORLDS && !moves_databases(world)
+    world > PROCEDURE_WORLDS && world <= DATABASE_WORLDS
 }
 
 /// Whether a database on local volumes moves in the world with this number.
 fn moves_databases(world: u64) -> bool {
-    world > DATABASE_WORLDS
+    world > DATABASE_WORLDS && !has_operator(world)
+}
+
+/// Whether an operator makes mistakes in the world with this number.
+fn has_operator(world: u64) -> bool {
+    world > OPERATOR_WORLDS
 }
 
 impl SwarmWorld {
@@ -111,6 +120,9 @@ impl SwarmWorld {
         let own = || Topology::resolve(manifest, &inputs);
         let varied = Arc::new(match moves_databases(number) {
             true => topology::varied(&databases::with_local_database(manifest, number), number),
+            false if has_operator(number) => {
+                topology::varied(&mistakes::with_standbys(manifest), number)
+            }
             false => topology::varied(manifest, number),
         });
         let topology = Topology::resolve(&varied, &inputs).or_else(|_| own())?;
@@ -122,7 +134,7 @@ impl SwarmWorld {
         if changes {
             next = operations::next_manifests(&topology.manifest, number);
         }
-        if number > MOMENT_WORLDS {
+        if number > MOMENT_WORLDS && !has_operator(number) {
             next.extend(routines::next_manifests(&topology.manifest));
         }
         if aims_at_procedures(number) {

@@ -35,7 +35,15 @@ net.loss, where: { provider: htz }, share: 5%
 dns.outage, where: { provider: cf }
 orchestrator.crash, at: 1m
 procedure.crash, step: 12
-procedure.reboot, optional: true";
+procedure.reboot, optional: true
+provider.login-refused, where: { provider: aws }, for: 5m
+node.login-refused, where: { pool: lb-aws }
+node.ssh-down, where: { role: worker, pick: one }
+operator.drop-pool, where: { pool: workers-htz }, for: 2m
+operator.wrong-account, where: { provider: htz }
+operator.interrupt, when: changing, for: 5m
+operator.apply, at: 1m
+operator.old-state, at: 1m";
 
 /// Moves the description of faults out of that of a scenario.
 pub(super) fn take(scenario: &mut Field) -> Field {
@@ -80,7 +88,7 @@ fn examples_of_faults_are_valid() {
     let cluster = manifest::load(&bytes, None).manifest.unwrap();
     for line in EXAMPLES.lines() {
         let text = format!(
-            "{{apiVersion: quorate.dev/v1, kind: Scenario, name: s, manifest: m,
+            "{{apiVersion: quorate.dev/v1, kind: Scenario, name: s, manifest: m, orchestrator: {{safeguards: {{}}}},
               phases: [{{name: a, for: 10m, faults: [{{do: {line}}}]}}],
               expect: [{{measure: elections, atMost: 9}}]}}"
         );

@@ -107,6 +107,27 @@ pub struct Orchestrator {
     pub patience: Duration,
     /// How long it is down after a crash.
     pub restart: Duration,
+    /// It has the safeguards of a real `quorate run`, and the `operator` faults are possible. `protect` and `paused`
+    /// then apply, and nobody confirms a protected removal.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub safeguards: Option<ScenarioSafeguards>,
+}
+
+/// The safeguards of the orchestrator.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase", deny_unknown_fields, default)]
+#[schemars(rename = "Safeguards")]
+pub struct ScenarioSafeguards {
+    /// How long it announces removals before it begins them.
+    pub notice: Duration,
+}
+
+impl Default for ScenarioSafeguards {
+    fn default() -> Self {
+        Self {
+            notice: Duration(Span::from_secs(300)),
+        }
+    }
 }
 
 impl Default for Orchestrator {
@@ -117,6 +138,7 @@ impl Default for Orchestrator {
             interval: secs(30),
             patience: secs(300),
             restart: secs(5),
+            safeguards: None,
         }
     }
 }

@@ -4,8 +4,8 @@
 //! So blocks can run on any number of threads and machines, and give the same runs.
 
 use super::{
-    CHANGING_WORLDS, DATABASE_WORLDS, MOMENT_WORLDS, PROCEDURE_WORLDS, STORAGE_WORLDS, SwarmCorpus,
-    SwarmSeed,
+    CHANGING_WORLDS, DATABASE_WORLDS, MOMENT_WORLDS, OPERATOR_WORLDS, PROCEDURE_WORLDS,
+    STORAGE_WORLDS, SwarmCorpus, SwarmSeed,
 };
 use crate::sometimes::Sometimes;
 use quorate_engine::random::Seed;
@@ -61,6 +61,7 @@ impl SwarmBlock {
             STORAGE_WORLDS,
             PROCEDURE_WORLDS,
             DATABASE_WORLDS,
+            OPERATOR_WORLDS,
         ];
         let own = self.number + 1 + kinds[(self.number / 2) as usize % kinds.len()];
         parent.map_or(own, |parent| parent.world)
@@ -103,18 +104,18 @@ mod tests {
     #[test]
     fn runs_that_reach_something_new_are_varied_in_their_own_world() {
         let (nothing, new) = (BTreeSet::new(), BTreeSet::from([Sometimes::QuorumLost]));
-        let mut block = SwarmBlock::new(12, &SwarmCorpus::default());
+        let mut block = SwarmBlock::new(14, &SwarmCorpus::default());
         let mut seeds = Vec::new();
         for _ in 0..RUNS_PER_BLOCK {
             let (run, seed) = block.next_run();
-            assert_eq!(run, 193 + seeds.len() as u64);
+            assert_eq!(run, 225 + seeds.len() as u64);
             // The third run reaches a new state.
             let reached = if seeds.len() < 2 { &nothing } else { &new };
             block.learn(&seed, reached);
             seeds.push(seed.to_string());
         }
-        assert_eq!(seeds[..4], ["13.193", "13.194", "13.195", "13.196"]);
-        assert_eq!(seeds[6..8], ["13.195.199", "13.195.200"]);
+        assert_eq!(seeds[..4], ["15.225", "15.226", "15.227", "15.228"]);
+        assert_eq!(seeds[6..8], ["15.227.231", "15.227.232"]);
     }
 
     #[test]

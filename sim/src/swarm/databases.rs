@@ -28,10 +28,15 @@ pub(super) fn with_local_database(manifest: &Manifest, world: u64) -> Manifest {
     let workers = storage::fewest_workers(manifest);
     if !spec.workloads.iter().any(can_move_replicas) {
         let lag = ["0s", "2s"][rng.below(2) as usize];
+        // A spread constraint would let two replicas meet on a node during a fault, and only a person can part them.
+        let labels = json!({"app": "search-database"});
+        let apart =
+            json!({"topologyKey": "kubernetes.io/hostname", "selector": {"matchLabels": labels}});
+        let pod = json!({"namespace": "default", "labels": labels, "podAntiAffinity": {"required": [apart]}});
         let database = json!({
             "name": "search-database",
             "replicas": workers.min(2 + rng.below(4).min(1)),
-            "spread": {"across": "node"},
+            "object": {"kind": "StatefulSet", "name": "search-database", "pod": pod},
             "data": {"size": "8Gi", "writes": "50/s", "replication": {"lag": lag, "failover": "30s"}},
         });
         spec.workloads

@@ -1,8 +1,9 @@
 //! Random faults. A run has only some kinds of them: all kinds at once would hide what each of them does
 //! (Groce et al., "Swarm Testing", ISSTA 2012).
 
+use super::mistakes::{broken_login, command, credentials, wrong_manifest};
 use super::storage::{lost_worker, sick_worker, silent_workers};
-use super::{SwarmWorld, aims_at_storage, is_changing};
+use super::{SwarmWorld, aims_at_storage, has_operator, is_changing};
 use crate::scenario::Fault;
 use quorate_engine::manifest::{ProviderKind, Role};
 use quorate_engine::random::SeededRng;
@@ -46,6 +47,17 @@ const KINDS_FOR_STORAGE: [FaultKind; 7] = [
     repeated,
 ];
 
+/// The kinds in worlds with an operator.
+const KINDS_WITH_OPERATOR: [FaultKind; 7] = [
+    wrong_manifest,
+    command,
+    command,
+    credentials,
+    broken_login,
+    needs_repair,
+    orchestrator,
+];
+
 /// Processes with the role of their machines. etcd is hit most often.
 const PROCESSES: [(&str, Role); 6] = [
     ("etcd", Role::ControlPlane),
@@ -57,7 +69,9 @@ const PROCESSES: [(&str, Role); 6] = [
 ];
 
 /// Faults whose effect does not last, so that they have no duration.
-const WITHOUT_END: [&str; 4] = [
+const WITHOUT_END: [&str; 6] = [
+    "operator.apply",
+    "operator.old-state",
     "node.reboot",
     "node.destroy",
     "process.kill",
@@ -89,6 +103,7 @@ impl<'a> FaultDraws<'a> {
     pub(super) fn new(world: &'a SwarmWorld, mut rng: SeededRng, within: Span) -> Self {
         let mut kinds: Vec<FaultKind> = Vec::new();
         let all = match is_changing(world.number) {
+            true if has_operator(world.number) => KINDS_WITH_OPERATOR,
             true if aims_at_storage(world.number) => KINDS_FOR_STORAGE,
             true => KINDS_IN_OPERATIONS,
             false => KINDS,
@@ -158,7 +173,7 @@ impl<'a> FaultDraws<'a> {
     }
 
     /// A provider that makes machines.
-    fn cloud(&mut self) -> Option<Value> {
+    pub(super) fn cloud(&mut self) -> Option<Value> {
         let providers = self.world.topology.manifest.spec.providers.iter();
         let makes =
             providers.filter(|one| one.kind.has_machines() && one.kind != ProviderKind::Static);
@@ -167,7 +182,7 @@ impl<'a> FaultDraws<'a> {
     }
 
     /// A machine by its name, or whichever leads etcd.
-    fn target(&mut self, role: Option<Role>) -> Option<Value> {
+    pub(super) fn target(&mut self, role: Option<Role>) -> Option<Value> {
         let nodes = self.world.topology.nodes.iter();
         let nodes = nodes.filter(|node| role.is_none_or(|role| node.has_role(role)));
         let node = self.pick(&nodes.collect::<Vec<&Node>>())?;
@@ -181,6 +196,12 @@ impl<'a> FaultDraws<'a> {
 fn machine(draws: &mut FaultDraws<'_>) -> Option<Value> {
     let verb = draws.pick(&["node.kill", "node.kill", "node.pause", "node.reboot"])?;
     Some(json!({"do": verb, "where": draws.target(None)?}))
+}
+
+/// Quorate has work to do while the operator slips.
+fn needs_repair(draws: &mut FaultDraws<'_>) -> Option<Value> {
+    let kinds: [FaultKind; 4] = [machine, lost_machine, provider_api, network];
+    draws.pick(&kinds)?(draws)
 }
 
 /// Any control plane, also one that the operation adds.

@@ -41,6 +41,10 @@ fn with_new_pool(
     let new = format!("{}-2", pool.name);
     let old = std::mem::replace(&mut pool.name, new.clone());
     pool.image.get_or_insert_default().push_str("-newer");
+    let standbys = next.spec.standbys.iter_mut().flat_map(|it| &mut it.pools);
+    for name in standbys.filter(|name| **name == old) {
+        name.clone_from(&new);
+    }
     for balancer in &mut next.spec.load_balancers {
         let roles = balancer.roles.iter_mut();
         let targets = roles.flat_map(|role| &mut role.target_pools);

@@ -2,12 +2,12 @@
 
 use super::faults::FaultDraws;
 use super::operations::operation;
-use super::rest::{broken_member, broken_rest};
+use super::rest::{broken_member, broken_rest, with_api_for_replacements};
 use super::routines::routine;
 use super::storage::{self, MOVING, can_shrink, has_data};
 use super::{
-    SwarmWorld, aims_at_procedures, aims_at_storage, databases, has_moments, is_changing, moments,
-    moves_databases, procedures,
+    SwarmWorld, aims_at_procedures, aims_at_storage, databases, has_moments, has_operator,
+    is_changing, moments, moves_databases, procedures,
 };
 use crate::run::validate;
 use crate::scenario::{Fault, FaultCondition, Scenario, ScenarioChange, retain_places};
@@ -37,6 +37,12 @@ const MOST_FAULTS: u64 = 7;
 /// Faults begin within this time of an operation: most are over by then.
 const OPERATION: Span = Span::from_secs(180);
 
+/// Removals are announced for so long. About half of the wrong manifests are withdrawn sooner.
+const NOTICE: &str = "90s";
+
+/// The operator's mistakes begin within this time.
+const MISTAKES: Span = Span::from_secs(300);
+
 /// What happens in one run.
 #[derive(Debug, Clone, PartialEq)]
 pub(super) struct SwarmPlan {
@@ -51,6 +57,9 @@ pub(super) struct SwarmPlan {
 impl SwarmPlan {
     pub(super) fn draw(world: &SwarmWorld, seed: u64) -> Self {
         let mut rng = Seed(seed).stream_of(world.number, "swarm-plan");
+        if has_operator(world.number) {
+            return Self::draw_mistakes(world, rng);
+        }
         if has_moments(world.number) {
             return Self::draw_moment(world, rng);
         }
@@ -93,6 +102,19 @@ impl SwarmPlan {
             lasts,
             within: OPERATION,
             faults: broken.into_iter().chain(others).collect(),
+            changes: change.into_iter().collect(),
+        }
+    }
+
+    fn draw_mistakes(world: &SwarmWorld, mut rng: SeededRng) -> Self {
+        let lasts = MISTAKES + Span::from_secs(60 * (3 + rng.below(8)));
+        let change = operation(world, &mut rng).filter(|_| rng.chance(0.4));
+        let count = 2 + rng.below(MOST_FAULTS - 1);
+        let mut draws = FaultDraws::new(world, rng, MISTAKES);
+        Self {
+            lasts,
+            within: MISTAKES,
+            faults: (0..count).filter_map(|_| draws.fault()).collect(),
             changes: change.into_iter().collect(),
         }
     }
@@ -183,7 +205,7 @@ impl SwarmPlan {
     }
 
     pub(super) fn scenario(&self, world: &SwarmWorld) -> Scenario {
-        let faults = storage::without_second_loss(world, &self.faults);
+        let faults = with_api_for_replacements(storage::without_second_loss(world, &self.faults));
         let mut phases = vec![json!({
             "name": "faults", "for": Duration(self.lasts), "faults": faults, "changes": self.changes,
         })];
@@ -202,6 +224,9 @@ impl SwarmPlan {
             // It sees what lasts only a moment, and is back before providers list what it has made.
             orchestrator["interval"] = json!("10s");
             orchestrator["restart"] = json!("1s");
+        }
+        if has_operator(world.number) {
+            orchestrator["safeguards"] = json!({"notice": NOTICE});
         }
         let scenario = json!({
             "apiVersion": "quorate.dev/v1",

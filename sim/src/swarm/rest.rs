@@ -4,7 +4,7 @@
 
 use super::SwarmWorld;
 use crate::run::is_valid_with;
-use crate::scenario::Fault;
+use crate::scenario::{Fault, FaultVerb, ProviderPlane};
 use quorate_engine::manifest::{Domain, Manifest, Resilience, Role};
 use quorate_engine::random::SeededRng;
 use quorate_engine::time::Span;
@@ -61,6 +61,20 @@ pub(super) fn broken_rest(world: &SwarmWorld, rng: &mut SeededRng) -> Vec<Fault>
         "do": way, "where": target, "at": at, "lastsUntil": super::plan::HEALED, "optional": true,
     });
     vec![serde_json::from_value(fault).expect("a valid fault")]
+}
+
+/// The faults of a run. If they destroy machines, a zone or region that stays lost leaves its provider's API working:
+/// without a complete list no machine is replaced there, so nothing could bring the service back.
+pub(super) fn with_api_for_replacements(faults: Vec<&Fault>) -> Vec<Fault> {
+    let destroys = faults.iter().any(|it| it.verb == FaultVerb::NodeDestroy);
+    let mut faults: Vec<Fault> = faults.into_iter().cloned().collect();
+    for fault in faults.iter_mut().filter(|_| destroys) {
+        let is_part = fault.target.iter().any(|it| it.region.is_some());
+        if fault.verb == FaultVerb::ProviderOutage && fault.lasts_until.is_some() && is_part {
+            fault.planes = vec![ProviderPlane::Data];
+        }
+    }
+    faults
 }
 
 /// In an operation: a control plane is lost for good, or etcd's leader does not hear the others until the

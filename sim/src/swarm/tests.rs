@@ -231,3 +231,23 @@ fn database_on_local_volumes_moves_in_its_own_worlds() {
         "{changes:?}"
     );
 }
+
+#[test]
+fn operator_makes_every_mistake_in_a_world_with_standbys() {
+    let mut verbs = BTreeSet::new();
+    for (text, number) in MANIFESTS.into_iter().zip(1..) {
+        let world = world(text, OPERATOR_WORLDS + number);
+        assert!(world.manifest().spec.standbys.is_some(), "{number}");
+        for faults in 1..=20 {
+            let scenario = world.scenario(&seed(&world, faults));
+            assert_eq!(validate(&scenario, world.manifest()), [], "{faults}");
+            verbs.extend(scenario.phases[0].faults.iter().map(|it| it.verb));
+        }
+    }
+    use FaultVerb::*;
+    let mistakes = [DropPool, WrongAccount, Interrupt, Apply, OldState];
+    let logins = [ApiLoginRefused, LoginRefused, SshDown];
+    for verb in mistakes.iter().chain(&logins) {
+        assert!(verbs.contains(verb), "{verb:?}");
+    }
+}

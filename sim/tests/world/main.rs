@@ -21,6 +21,7 @@ mod lost_state;
 mod machine_faults;
 mod maintenance;
 mod names;
+mod operator;
 mod passing;
 mod procedures;
 mod processes;

@@ -21,7 +21,7 @@ mod ssh;
 mod tests;
 mod truth;
 
-pub use env::{CloudEffect, CloudEnv, CloudEvent, CloudNote};
+pub use env::{CloudEffect, CloudEnv, CloudEvent, CloudNote, SshFault};
 pub use faults::{ApiOutage, CloudFault, CloudFaultId, FaultScope};
 pub use limit::{CountedRequests, RequestBucket, RequestLimit};
 pub use machine::MachineFact;
@@ -32,7 +32,7 @@ pub use truth::{CallerResult, OwnedResource};
 use faults::CloudFaults;
 use quorate_engine::manifest::ProviderKind;
 use quorate_engine::random::{Seed, SeededRng, hash_name, mix};
-use quorate_engine::resource::ResourceId;
+use quorate_engine::resource::{Kind, ResourceId};
 use quorate_engine::seam::{AdapterId, ApiError, Call, CallId, CallResult, ErrorClass, Verb};
 use quorate_engine::time::{Span, Time};
 use resources::SimResources;
@@ -175,6 +175,9 @@ impl SimCloud {
         self.requests.insert(number, Box::new(request));
         match &call.adapter {
             AdapterId::Provider(name) => self.send(env, number, name),
+            AdapterId::Machines if (call.verb, call.kind) == (Verb::Read, Kind::LoadBalancer) => {
+                self.check_health(env, number);
+            }
             AdapterId::Machines => self.connect(env, number),
             AdapterId::Cluster => panic!("{} {} is not for the clouds", call.verb, call.target),
         }

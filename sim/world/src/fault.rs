@@ -122,6 +122,8 @@ impl Fault {
                 | FaultVerb::RebootRequired
                 | FaultVerb::NodeDestroy
                 | FaultVerb::OrchestratorCrash
+                | FaultVerb::Apply
+                | FaultVerb::OldState
         )
     }
 
@@ -140,6 +142,14 @@ impl Fault {
             | FaultVerb::PodKill
             | FaultVerb::DnsOutage
             | FaultVerb::ProcedureCrash
+            | FaultVerb::ApiLoginRefused
+            | FaultVerb::LoginRefused
+            | FaultVerb::SshDown
+            | FaultVerb::DropPool
+            | FaultVerb::WrongAccount
+            | FaultVerb::Interrupt
+            | FaultVerb::Apply
+            | FaultVerb::OldState
             | FaultVerb::OrchestratorCrash => false,
             FaultVerb::ProcessKill | FaultVerb::ProcessPause | FaultVerb::CertificateExpire => self
                 .process
@@ -260,6 +270,43 @@ pub enum FaultVerb {
     /// The node loses its power before such a change, and boots again. The phases of kubeadm count, too.
     #[serde(rename = "procedure.reboot")]
     ProcedureReboot,
+    /// A provider's API refuses every request, as it does when credentials have expired.
+    #[serde(rename = "provider.login-refused")]
+    ApiLoginRefused,
+    /// The machine runs, and its sshd refuses Quorate's key.
+    #[serde(rename = "node.login-refused")]
+    LoginRefused,
+    /// The machine runs, and its sshd does not answer. A restart does not help.
+    #[serde(rename = "node.ssh-down")]
+    SshDown,
+    /// The file of `quorate run` has `count: 0` for the `pool` in `where`, and is corrected at the end of the fault.
+    /// Like all faults of the operator, it needs `orchestrator.safeguards`.
+    #[serde(rename = "operator.drop-pool")]
+    DropPool,
+    /// `quorate run` is restarted with the credentials of an empty account at the `provider` in `where`.
+    #[serde(rename = "operator.wrong-account")]
+    WrongAccount,
+    /// The operator stops `quorate run` or `quorate apply` with Ctrl-C, and starts `quorate run` again at the end of
+    /// the fault. A standby works meanwhile, if the manifest has one.
+    #[serde(rename = "operator.interrupt")]
+    Interrupt,
+    /// The operator runs `quorate apply`. The process that has the state gets 20 s to give it away.
+    #[serde(rename = "operator.apply")]
+    Apply,
+    /// The same with a copy of the state from before an earlier plan.
+    #[serde(rename = "operator.old-state")]
+    OldState,
+}
+
+impl FaultVerb {
+    /// Whether it is something that the operator does.
+    #[must_use]
+    pub fn is_of_operator(self) -> bool {
+        matches!(
+            self,
+            Self::DropPool | Self::WrongAccount | Self::Interrupt | Self::Apply | Self::OldState
+        )
+    }
 }
 
 /// A process that can be killed or paused. The certificates of etcd, kube-apiserver and kubelet can

@@ -53,6 +53,9 @@ impl ModelRun<'_> {
         let writers = self.safety(Invariant::OneWriter, "no volume ever has two writers");
         let is_promised = self.prepared.manifest.spec.moves_volumes_with_proof();
         checks.extend(Some(writers).filter(|row| is_promised || row.verdict != Verdict::Pass));
+        let deletions = self.safety(Invariant::Deletion, "Quorate deleted no machine on a guess");
+        let has_operator = scenario.orchestrator.safeguards.is_some();
+        checks.extend(Some(deletions).filter(|row| has_operator || row.verdict != Verdict::Pass));
         // Only a broken engine has this row: reports of all others stay as they are.
         let progress = self.safety(Invariant::Progress, "the engine makes progress");
         checks.extend(Some(progress).filter(|row| row.verdict != Verdict::Pass));

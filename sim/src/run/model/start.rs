@@ -51,6 +51,9 @@ impl StartSettings {
             patience: self.orchestrator.patience.0,
             restart: self.orchestrator.restart.0,
         });
+        if let Some(safeguards) = &self.orchestrator.safeguards {
+            world.add_operator(safeguards.notice.0);
+        }
         for known in &self.round_trips {
             let [a, b] = &known.between;
             world.set_measured_rtt((a, b), known.rtt.0);

@@ -29,6 +29,11 @@ impl ScenarioValidator<'_> {
                 "give an interval above zero",
             );
         }
+        if fault.verb.is_of_operator() && self.scenario.orchestrator.safeguards.is_none() {
+            let message = "this fault needs an orchestrator with safeguards";
+            let fix = "add `orchestrator: { safeguards: {} }` to the scenario";
+            self.error("fault-incomplete", path, message, fix);
+        }
         self.check_required_fields(fault, path);
         self.check_factor(fault, path);
         let sides = fault.between.iter().enumerate();
@@ -58,68 +63,11 @@ impl ScenarioValidator<'_> {
 
     /// The fields that each fault requires.
     fn check_required_fields(&mut self, fault: &Fault, path: &Path) {
-        let provider = fault
-            .target
-            .as_ref()
-            .is_some_and(|target| target.provider.is_some());
-        let (ok, message) = match fault.verb {
-            FaultVerb::ProviderOutage | FaultVerb::StockOut | FaultVerb::DnsOutage => (
-                provider,
-                "this fault needs a provider: `where: { provider: NAME }`",
-            ),
-            FaultVerb::ApiThrottle => (
-                provider && fault.rate.is_some(),
-                "this fault needs a provider in `where`, and a `rate`",
-            ),
-            FaultVerb::ApiError | FaultVerb::LostReply => (
-                provider && fault.share.is_some(),
-                "this fault needs a provider in `where`, and a `share`",
-            ),
-            FaultVerb::ApiSlow => (
-                provider && fault.add.is_some(),
-                "this fault needs a provider in `where`, and `add`",
-            ),
-            FaultVerb::Quota => (
-                provider && fault.limit.is_some(),
-                "this fault needs a provider in `where`, and a `limit`",
-            ),
-            FaultVerb::DiskSlow | FaultVerb::CpuSlow => (
-                fault.target.is_some() && fault.factor.is_some(),
-                "this fault needs a target in `where`, and a `factor`",
-            ),
-            FaultVerb::NodeKill
-            | FaultVerb::NodeStop
-            | FaultVerb::NodePause
-            | FaultVerb::NodeReboot
-            | FaultVerb::RebootRequired
-            | FaultVerb::NodeDestroy
-            | FaultVerb::PodsPartition => (
-                fault.target.is_some(),
-                "this fault needs a target in `where`",
-            ),
-            FaultVerb::ProcessKill | FaultVerb::ProcessPause | FaultVerb::CertificateExpire => {
-                return self.process(fault, path);
-            }
-            FaultVerb::Partition => (
-                has_two_sides(fault),
-                "this fault needs two targets in `between`, or `where`",
-            ),
-            FaultVerb::Delay => (
-                has_two_sides(fault) && fault.add.is_some(),
-                "this fault needs two targets, and `add`",
-            ),
-            FaultVerb::Loss => (
-                has_two_sides(fault) && fault.share.is_some(),
-                "this fault needs two targets, and a `share`",
-            ),
-            FaultVerb::PodKill => (
-                fault.target.iter().any(|target| target.workload.is_some()),
-                "this fault needs a workload: `where: { workload: NAME }`",
-            ),
-            FaultVerb::OrchestratorCrash
-            | FaultVerb::ProcedureCrash
-            | FaultVerb::ProcedureReboot => (true, ""),
-        };
+        use FaultVerb::{CertificateExpire, ProcessKill, ProcessPause};
+        if matches!(fault.verb, ProcessKill | ProcessPause | CertificateExpire) {
+            return self.process(fault, path);
+        }
+        let (ok, message) = required_fields(fault);
         if !ok {
             self.error("fault-incomplete", path, message, "add what is missing");
         }
@@ -206,6 +154,74 @@ impl ScenarioValidator<'_> {
                 .collect();
             self.require_known_name(&path.field("pool"), "pool", pool, &names);
         }
+    }
+}
+
+/// Whether a fault has the fields that it requires, and what to say if not. Those of processes have their own rule.
+fn required_fields(fault: &Fault) -> (bool, &'static str) {
+    let provider = fault.target.iter().any(|it| it.provider.is_some());
+    match fault.verb {
+        FaultVerb::ProviderOutage
+        | FaultVerb::StockOut
+        | FaultVerb::DnsOutage
+        | FaultVerb::ApiLoginRefused
+        | FaultVerb::WrongAccount => (
+            provider,
+            "this fault needs a provider: `where: { provider: NAME }`",
+        ),
+        FaultVerb::ApiThrottle => (
+            provider && fault.rate.is_some(),
+            "this fault needs a provider in `where`, and a `rate`",
+        ),
+        FaultVerb::ApiError | FaultVerb::LostReply => (
+            provider && fault.share.is_some(),
+            "this fault needs a provider in `where`, and a `share`",
+        ),
+        FaultVerb::ApiSlow => (
+            provider && fault.add.is_some(),
+            "this fault needs a provider in `where`, and `add`",
+        ),
+        FaultVerb::Quota => (
+            provider && fault.limit.is_some(),
+            "this fault needs a provider in `where`, and a `limit`",
+        ),
+        FaultVerb::DiskSlow | FaultVerb::CpuSlow => (
+            fault.target.is_some() && fault.factor.is_some(),
+            "this fault needs a target in `where`, and a `factor`",
+        ),
+        FaultVerb::NodeKill
+        | FaultVerb::NodeStop
+        | FaultVerb::NodePause
+        | FaultVerb::NodeReboot
+        | FaultVerb::RebootRequired
+        | FaultVerb::NodeDestroy
+        | FaultVerb::LoginRefused
+        | FaultVerb::SshDown
+        | FaultVerb::PodsPartition => (
+            fault.target.is_some(),
+            "this fault needs a target in `where`",
+        ),
+        FaultVerb::Partition => (
+            has_two_sides(fault),
+            "this fault needs two targets in `between`, or `where`",
+        ),
+        FaultVerb::Delay => (
+            has_two_sides(fault) && fault.add.is_some(),
+            "this fault needs two targets, and `add`",
+        ),
+        FaultVerb::Loss => (
+            has_two_sides(fault) && fault.share.is_some(),
+            "this fault needs two targets, and a `share`",
+        ),
+        FaultVerb::PodKill => (
+            fault.target.iter().any(|target| target.workload.is_some()),
+            "this fault needs a workload: `where: { workload: NAME }`",
+        ),
+        FaultVerb::DropPool => (
+            fault.target.iter().any(|target| target.pool.is_some()),
+            "this fault needs a pool: `where: { pool: NAME }`",
+        ),
+        _ => (true, ""),
     }
 }
 

@@ -30,6 +30,8 @@ impl ScenarioValidator<'_> {
             | FaultVerb::LostReply
             | FaultVerb::ApiSlow
             | FaultVerb::Quota
+            | FaultVerb::ApiLoginRefused
+            | FaultVerb::WrongAccount
             | FaultVerb::StockOut => self.provider_is_used(fault, path),
             FaultVerb::DnsOutage => self.provider_has_names(fault, path),
             FaultVerb::ProcessKill | FaultVerb::ProcessPause
@@ -51,6 +53,9 @@ impl ScenarioValidator<'_> {
             | FaultVerb::CertificateExpire
             | FaultVerb::Partition
             | FaultVerb::Delay
+            | FaultVerb::LoginRefused
+            | FaultVerb::SshDown
+            | FaultVerb::DropPool
             | FaultVerb::Loss => self.targets_have_machines(fault, path),
             FaultVerb::DiskSlow => {
                 let message = "no machine with a member of etcd matches this target, and nothing else \
@@ -64,6 +69,9 @@ impl ScenarioValidator<'_> {
             FaultVerb::PodKill
             | FaultVerb::OrchestratorCrash
             | FaultVerb::ProcedureCrash
+            | FaultVerb::Interrupt
+            | FaultVerb::Apply
+            | FaultVerb::OldState
             | FaultVerb::ProcedureReboot => {}
         }
     }

@@ -54,6 +54,8 @@ impl<'a> ScenarioValidator<'a> {
                 | FaultVerb::ApiSlow
                 | FaultVerb::Quota
                 | FaultVerb::StockOut
+                | FaultVerb::ApiLoginRefused
+                | FaultVerb::WrongAccount
                 | FaultVerb::DnsOutage
         );
         let picks_primary = matches!(target.pick, TargetPick::Leader | TargetPick::Primary);

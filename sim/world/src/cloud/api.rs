@@ -55,6 +55,10 @@ impl SimCloud {
             }
             None => {}
         }
+        if self.fault_applies(account, &call, |fault| fault == CloudFault::LoginRefused) {
+            let error = ApiError::new(ErrorClass::Auth, "401 unauthorized");
+            return self.reply(env, number, one_way, Err(error));
+        }
         if self.fault_applies(
             account,
             &call,

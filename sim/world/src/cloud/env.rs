@@ -19,6 +19,16 @@ pub trait CloudEnv {
     fn answer(&mut self, call: CallId, outcome: CallResult);
     /// The one-way delay from the orchestrator to the machine now; `None` if packets do not arrive.
     fn reachable(&mut self, machine: &ResourceId) -> Option<Span>;
+    /// What is wrong with the sshd of a machine.
+    fn ssh_fault(&self, machine: &ResourceId) -> Option<SshFault> {
+        let _ = machine;
+        None
+    }
+    /// Whether a machine runs, and exchanges packets with another one.
+    fn is_heard_by(&self, machine: &ResourceId, peer: &ResourceId) -> bool {
+        let _ = (machine, peer);
+        false
+    }
     /// Adds what a probe finds of the machine's node.
     fn complete_report(&self, machine: &ResourceId, report: &mut MachineReport) {
         let _ = (machine, report);
@@ -27,6 +37,15 @@ pub trait CloudEnv {
     fn changed(&mut self, change: CloudEffect);
     /// Reports an event for the timeline.
     fn note(&mut self, note: CloudNote);
+}
+
+/// Why the orchestrator cannot log in to a machine that runs.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum SshFault {
+    /// Connections time out.
+    Down,
+    /// The login is refused.
+    RefusesKey,
 }
 
 /// A change in the clouds that matters to the other models.

@@ -165,6 +165,8 @@ pub enum CloudFault {
     },
     /// The provider has no machines left.
     StockOut,
+    /// Every request is answered with 401.
+    LoginRefused,
     /// Machines take longer to build.
     Slow {
         /// By this factor.
@@ -191,6 +193,7 @@ impl fmt::Display for CloudFault {
             Self::LostReplies { rate } => write!(f, "{:.1}% of answers lost", rate * 100.0),
             Self::LateReplies { by } => write!(f, "answers come {by} later"),
             Self::Quota { machines } => write!(f, "quota of {machines} machines"),
+            Self::LoginRefused => f.write_str("the login is refused"),
             Self::StockOut => f.write_str("no machines left"),
             Self::Slow { factor } => write!(f, "machines take {factor:.1} times as long"),
             Self::FailedBuilds { rate } => write!(f, "{:.1}% of machines fail", rate * 100.0),

@@ -96,6 +96,8 @@ pub(super) struct MachineRuntime {
     pub(super) installed: BTreeMap<ResourceId, InstalledResource>,
     /// Components that a request is installing or removing, with the number of the request.
     pub(super) locks: BTreeMap<ResourceId, u64>,
+    /// The state that changed it last.
+    pub(super) serial: Option<quorate_engine::seam::StateSerial>,
 }
 
 /// A resource that exists or has existed.

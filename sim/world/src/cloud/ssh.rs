@@ -5,8 +5,8 @@
 
 use super::profile::LognormalTime;
 use super::resources::{InstalledResource, MachinePower, MachineRuntime};
-use super::{CONNECT_TIMEOUT, CloudEffect, CloudEnv, CloudEvent, SimCloud};
-use quorate_engine::resource::{Kind, ResourceSpec};
+use super::{CONNECT_TIMEOUT, CloudEffect, CloudEnv, CloudEvent, SimCloud, SshFault};
+use quorate_engine::resource::{Kind, ResourceId, ResourceSpec};
 use quorate_engine::seam::{ApiError, Call, CallResult, ErrorClass, MachineReport, Reply, Verb};
 use quorate_engine::time::Span;
 use std::sync::Arc;
@@ -99,6 +99,14 @@ impl SimCloud {
         let (Some((serial, boot)), Some(delay)) = (up, path) else {
             return self.fail(env, number, CONNECT_TIMEOUT, "no ssh");
         };
+        match env.ssh_fault(&call.target.machine()) {
+            Some(SshFault::Down) => return self.fail(env, number, CONNECT_TIMEOUT, "no ssh"),
+            Some(SshFault::RefusesKey) => {
+                let error = ApiError::new(ErrorClass::Auth, "the login is refused");
+                return self.reply(env, number, delay.times(LOGIN_TRIPS), Err(error));
+            }
+            None => {}
+        }
         let request = self.requests.get_mut(&number).expect("it was just made");
         request.machine = Some((serial, boot));
         request.one_way = delay.max(Span::from_ms(1));
@@ -106,6 +114,35 @@ impl SimCloud {
             request.one_way.times(LOGIN_TRIPS),
             CloudEvent::Arrive(number),
         );
+    }
+
+    /// Connects to the ports of a load balancer, without ssh.
+    pub(super) fn check_health(&mut self, env: &mut dyn CloudEnv, number: u64) {
+        let call = Arc::clone(&self.requests[&number].call);
+        let machine = call.target.machine();
+        let listens = self.machine_with_ssh(&call).is_some()
+            && self.installed(&machine).any(|it| match &it.spec {
+                ResourceSpec::LoadBalancer { forwards } => {
+                    forwards.iter().any(|it| it.protocol.is_tcp())
+                }
+                _ => false,
+            });
+        match listens.then(|| env.reachable(&machine)).flatten() {
+            Some(delay) => self.reply(env, number, delay.times(2), Ok(Reply::Done)),
+            None => self.reply(env, number, CONNECT_TIMEOUT, Ok(Reply::Absent)),
+        }
+    }
+
+    /// The peers that a machine has handshakes with. The model has none from before a path was cut.
+    fn handshakes(&self, env: &dyn CloudEnv, machine: &ResourceId) -> Reply {
+        let (_, peers) = self.mesh(machine);
+        let heard = peers.values().filter(|peer| {
+            let (key, links) = self.mesh(&peer.machine);
+            key == Some(peer.key)
+                && links.get(machine).is_some()
+                && env.is_heard_by(&peer.machine, machine)
+        });
+        Reply::Handshakes(heard.map(|peer| (peer.key, Span::ZERO)).collect())
     }
 
     /// The machine at the address that the caller knows, and its boot number, if ssh answers there.
@@ -182,6 +219,12 @@ impl SimCloud {
             env.complete_report(&machine, &mut report);
             return Ok(Reply::Machine(report));
         }
+        if call.verb == Verb::Read {
+            return Ok(self.handshakes(env, &machine));
+        }
+        let runtime = self.runtime(serial);
+        let is_reset = (call.verb, call.kind) == (Verb::Delete, Kind::Host);
+        runtime.serial = call.serial.or(runtime.serial).filter(|_| !is_reset);
         if call.verb == Verb::Delete {
             for gone in remove_installed(self.runtime(serial), call) {
                 env.changed(CloudEffect::Uninstalled {
@@ -221,7 +264,7 @@ fn work_time(runtime: &MachineRuntime, call: &Call) -> Result<LognormalTime, Api
     }
     let there = runtime.installed.get(&call.target);
     match (call.verb, &call.resource) {
-        (Verb::Probe, _) => Ok(PROBE_TIME),
+        (Verb::Probe | Verb::Read, _) => Ok(PROBE_TIME),
         (Verb::Delete, _) => {
             Ok(there.map_or(PROBE_TIME, |it| removal_time(it.resource.spec.kind())))
         }
@@ -251,7 +294,6 @@ fn work_time(runtime: &MachineRuntime, call: &Call) -> Result<LognormalTime, Api
         (
             Verb::List
             | Verb::Await
-            | Verb::Read
             | Verb::Init
             | Verb::AddLearner
             | Verb::Promote
@@ -298,6 +340,7 @@ fn view(runtime: &MachineRuntime) -> MachineReport {
         installed,
         mesh_key,
         mesh_address,
+        serial: runtime.serial.map(Box::new),
         ..MachineReport::default()
     }
 }

@@ -293,7 +293,9 @@ impl WorldView<'_> {
     fn reachable_control_plane(&self, not: Option<EndpointId>) -> Option<EndpointId> {
         let etcd = self.etcd;
         let able = |endpoint: &EndpointId| {
-            Some(*endpoint) != not && api_answers(etcd, self.shared, ORCHESTRATOR, *endpoint)
+            Some(*endpoint) != not
+                && self.shared.ssh_fault(*endpoint).is_none()
+                && api_answers(etcd, self.shared, ORCHESTRATOR, *endpoint)
         };
         self.shared.api_servers().find(able)
     }

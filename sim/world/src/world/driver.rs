@@ -7,11 +7,13 @@
 
 mod lifecycle;
 mod notices;
+mod operator;
 mod waits;
 
 pub use waits::OrchestratorWait;
 
 pub(super) use notices::unsound_text;
+pub(super) use operator::{Command, Mistake, SimOperator, without_pools};
 
 use super::events::WorldEvent;
 use super::shared::SharedState;
@@ -45,6 +47,8 @@ pub(crate) enum DriverTimer {
     Snapshot,
     /// A restore of etcd asks whether the API answers.
     Restore,
+    /// A process that was asked to stop is killed.
+    Handover(u32),
 }
 
 impl DriverTimer {
@@ -57,6 +61,7 @@ impl DriverTimer {
             Self::Work(number) => 5 << 52 ^ number,
             Self::Snapshot => 6 << 52,
             Self::Restore => 7 << 52,
+            Self::Handover(start) => 8 << 52 ^ u64::from(start),
         }
     }
 }
@@ -75,7 +80,7 @@ pub struct CrashPoint {
 pub(crate) struct SimDriver {
     task: Task,
     /// The manifest from which the current plan was made.
-    manifest_of_plan: Arc<Manifest>,
+    pub(super) manifest_of_plan: Arc<Manifest>,
     engine: Option<Engine>,
     journal: Vec<JournalEntry>,
     crash: Option<CrashPoint>,
@@ -96,6 +101,12 @@ pub(crate) struct SimDriver {
     contract: Contract,
     /// Events that one engine may need without converging; tests set less.
     event_budget: u64,
+    /// Without one, the same process runs with the right manifest all the time.
+    operator: Option<SimOperator>,
+    /// The running process was asked to stop.
+    is_stopping: bool,
+    /// No process runs, and none starts until the operator acts.
+    is_idle: bool,
 }
 
 impl SimDriver {
@@ -118,6 +129,9 @@ impl SimDriver {
             awaits_place: false,
             contract: Contract::default(),
             event_budget: EVENT_BUDGET,
+            operator: None,
+            is_stopping: false,
+            is_idle: false,
         }
     }
 
@@ -145,6 +159,18 @@ impl SimDriver {
         self.task.mode
     }
 
+    pub(super) fn patience(&self) -> Span {
+        self.task.patience
+    }
+
+    pub(super) fn operator(&self) -> Option<&SimOperator> {
+        self.operator.as_ref()
+    }
+
+    pub(super) fn operator_mut(&mut self) -> Option<&mut SimOperator> {
+        self.operator.as_mut()
+    }
+
     pub(super) fn journal(&self) -> &[JournalEntry] {
         &self.journal
     }
@@ -170,8 +196,15 @@ impl SimDriver {
         self.open.get(&id).map(|(call, _)| &**call)
     }
 
-    /// Starts the engine from the journal.
+    /// Starts the engine from the journal, unless the operator has stopped all processes.
     pub(super) fn start(&mut self, shared: &mut SharedState) {
+        if let Some(operator) = &mut self.operator {
+            let begun = operator.begin(shared.now(), &mut self.task, &mut self.journal);
+            (self.is_idle, self.is_stopping) = (begun.is_none(), false);
+            let Some(text) = begun else { return };
+            self.converged_at = None;
+            shared.note(TimelineTrack::Engine, text);
+        }
         self.engine = Some(Engine::new(self.task.clone(), &self.journal));
         shared.is_orchestrator_down = false;
         self.contract = Contract::with_budget(self.event_budget);
@@ -208,8 +241,11 @@ impl SimDriver {
             Effect::Notify(notice) => self.on_notice(shared, &notice),
             Effect::Done(ending) => {
                 self.ending = Some(ending);
-                self.engine = None;
-                self.starts += 1;
+                let is_command = self.operator().is_some_and(SimOperator::runs_command);
+                self.stop(shared);
+                if self.is_stopping || is_command {
+                    self.start_next(shared);
+                }
             }
         }
         true

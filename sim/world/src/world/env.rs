@@ -173,6 +173,15 @@ impl cloud::CloudEnv for WorldCloudEnv<'_> {
         self.shared.net.packet_delay(now, ORCHESTRATOR, endpoint)
     }
 
+    fn ssh_fault(&self, machine: &ResourceId) -> Option<cloud::SshFault> {
+        self.shared.ssh_fault(self.shared.find(machine)?)
+    }
+
+    fn is_heard_by(&self, machine: &ResourceId, peer: &ResourceId) -> bool {
+        let endpoints = self.shared.find(peer).zip(self.shared.find(machine));
+        endpoints.is_some_and(|(peer, machine)| self.shared.reaches(peer, machine))
+    }
+
     fn complete_report(&self, machine: &ResourceId, report: &mut MachineReport) {
         if let Some(endpoint) = self.shared.find(machine) {
             self.nodes.complete_report(self.shared, endpoint, report);

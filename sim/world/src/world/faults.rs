@@ -6,6 +6,7 @@ mod lasting;
 mod machines;
 mod name_servers;
 mod network;
+mod operator;
 mod pods;
 mod provider;
 mod sides;
@@ -13,6 +14,7 @@ mod targets;
 
 pub(super) use sides::NetFaults;
 
+use super::driver::{Command, Mistake};
 use super::interruptions::Interruption;
 use super::machine_faults::MachineFault;
 use super::name_servers::{DnsOutage, StoppedNameServers};
@@ -43,6 +45,8 @@ pub(super) enum FaultStep {
     StopNameServers(StoppedNameServers),
     CrashOrchestrator,
     Interrupt(Interruption),
+    Mistake(Mistake),
+    Command(Command),
 }
 
 /// The steps of a fault, and what the timeline says of it.
@@ -99,6 +103,7 @@ impl WorldView<'_> {
             | FaultVerb::ApiError
             | FaultVerb::LostReply
             | FaultVerb::ApiSlow
+            | FaultVerb::ApiLoginRefused
             | FaultVerb::Quota
             | FaultVerb::StockOut => self.plan_api_fault(fault),
             FaultVerb::NodeKill
@@ -112,6 +117,8 @@ impl WorldView<'_> {
             FaultVerb::DiskSlow
             | FaultVerb::CpuSlow
             | FaultVerb::CertificateExpire
+            | FaultVerb::LoginRefused
+            | FaultVerb::SshDown
             | FaultVerb::PodsPartition => self.plan_lasting_fault(fault, rng),
             FaultVerb::Partition | FaultVerb::Delay | FaultVerb::Loss => {
                 self.plan_network_fault(fault, rng)
@@ -121,6 +128,11 @@ impl WorldView<'_> {
                 let one = Interruption::of(fault, self.shared.seed.0);
                 Some(FaultPlan::new(vec![FaultStep::Interrupt(one)], one.text()))
             }
+            FaultVerb::DropPool
+            | FaultVerb::WrongAccount
+            | FaultVerb::Interrupt
+            | FaultVerb::Apply
+            | FaultVerb::OldState => self.plan_mistake(fault, rng),
             FaultVerb::OrchestratorCrash => {
                 let steps = vec![FaultStep::CrashOrchestrator];
                 Some(FaultPlan::new(steps, "orchestrator dies".to_owned()))

@@ -9,6 +9,7 @@ mod pods;
 mod processor;
 
 use super::shared::SharedState;
+use crate::cloud::SshFault;
 use crate::fault::FaultProcess;
 use crate::ids::EndpointId;
 use disk::SlowDisk;
@@ -26,6 +27,10 @@ pub(super) enum MachineFault {
     ExpiredCertificate(FaultProcess),
     /// Its pods and those of other machines do not reach each other.
     PodsCutOff,
+    /// Its sshd refuses the orchestrator's key.
+    LoginRefused,
+    /// Its sshd does not answer.
+    SshDown,
 }
 
 /// A machine with faults.
@@ -93,6 +98,16 @@ impl SharedState {
     /// Whether the answers to checks of backends change from one instant to the next.
     pub(super) fn has_unsteady_checks(&self) -> bool {
         let mut all = self.machine_faults.0.values().flat_map(|it| &it.on);
-        all.any(|fault| !matches!(fault, MachineFault::ExpiredCertificate(_)))
+        all.any(|fault| {
+            use MachineFault::{PodsCutOff, SlowDisk, SlowProcessor};
+            matches!(fault, SlowDisk(_) | SlowProcessor(_) | PodsCutOff)
+        })
+    }
+
+    /// What keeps the orchestrator from logging in to a machine that it reaches.
+    pub(super) fn ssh_fault(&self, endpoint: EndpointId) -> Option<SshFault> {
+        let has = |fault| self.machine_faults.has(endpoint, fault);
+        let down = has(MachineFault::SshDown).then_some(SshFault::Down);
+        down.or_else(|| has(MachineFault::LoginRefused).then_some(SshFault::RefusesKey))
     }
 }

@@ -31,6 +31,9 @@ pub enum Invariant {
     Guard,
     /// The orchestrator destroys no last copy of a volume, unless the manifest allows that.
     Copies,
+    /// The orchestrator deletes only a machine that an accepted manifest has dropped, that the autoscaler has given
+    /// up, or that has shown no sign of life for the whole repair timeout.
+    Deletion,
     /// With `failover.volumes` no volume ever has two writers.
     OneWriter,
     /// Everything that exists at providers is desired, exists once, and is known to the journal.

@@ -9,6 +9,7 @@ mod failover;
 mod faults;
 mod nodes;
 mod notes;
+mod operator;
 mod orchestrator;
 mod questions;
 mod replicas;

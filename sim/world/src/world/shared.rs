@@ -416,9 +416,9 @@ impl SharedState {
             .collect()
     }
 
-    /// Whether the orchestrator can reach a machine.
+    /// Whether the orchestrator can log in to a machine.
     pub(super) fn orchestrator_reaches(&self, endpoint: EndpointId) -> bool {
-        self.reaches(ORCHESTRATOR, endpoint)
+        self.reaches(ORCHESTRATOR, endpoint) && self.ssh_fault(endpoint).is_none()
     }
 }
 

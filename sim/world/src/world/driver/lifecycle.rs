@@ -1,6 +1,6 @@
 //! Orders of the orchestrator, and its starts, stops and crashes.
 
-use super::{CrashPoint, DriverTimer, SimDriver};
+use super::{CrashPoint, DriverTimer, SimDriver, SimOperator};
 use crate::timeline::TimelineTrack;
 use crate::world::events::WorldEvent;
 use crate::world::shared::SharedState;
@@ -10,7 +10,52 @@ use quorate_engine::manifest::Manifest;
 use quorate_engine::time::Span;
 use std::sync::Arc;
 
+/// Running steps get so long when their process has to stop.
+const HANDOVER: Span = Span::from_secs(20);
+
 impl SimDriver {
+    pub(in crate::world) fn add_operator(&mut self, notice: Span) {
+        self.operator = Some(SimOperator::new(&self.task, notice));
+    }
+
+    /// Starts a process if the operator wants one. Returns whether the running one has to be cancelled.
+    pub(in crate::world) fn follow_operator(&mut self, shared: &mut SharedState) -> bool {
+        if std::mem::take(&mut self.is_idle) {
+            self.start_next(shared);
+        }
+        let stops = !self.is_stopping && self.operator().is_some_and(SimOperator::wants_another);
+        if stops {
+            (self.is_stopping, self.converged_at) = (true, None);
+            let timer = DriverTimer::Handover(self.starts);
+            shared.after(HANDOVER, WorldEvent::Control(timer));
+        }
+        stops
+    }
+
+    /// No process runs, and the next one starts after a while.
+    pub(in crate::world) fn start_next(&mut self, shared: &mut SharedState) {
+        shared.is_orchestrator_down = true;
+        let timer = DriverTimer::Start(self.starts);
+        shared.after(self.restart, WorldEvent::Control(timer));
+    }
+
+    /// Whether the operator adopts the cluster when the running process says that machines know another state. As
+    /// `quorate adopt` does, that needs an answer of every provider and machine.
+    pub(in crate::world) fn can_adopt(&self) -> bool {
+        let observed = self.engine().and_then(|engine| engine.observation());
+        let is_complete = observed.is_some_and(|seen| {
+            let is_gone =
+                |id| seen.history.created.contains(id) && seen.listed().all(|(_, it)| it.id != *id);
+            let mut machines = seen.machines.iter();
+            seen.silent_providers().next().is_none()
+                && machines.all(|(id, report)| report.is_ok() || is_gone(id))
+        });
+        is_complete
+            && self
+                .operator()
+                .is_some_and(|it| it.has_two_states && it.is_right())
+    }
+
     /// The orchestrator starts in this instant.
     pub(in crate::world) fn schedule_start(&mut self, shared: &mut SharedState) {
         assert!(self.engine.is_none(), "there is one orchestrator");
@@ -24,6 +69,9 @@ impl SimDriver {
     pub(in crate::world) fn set_mode(&mut self, mode: Mode) {
         assert!(self.engine.is_none(), "orders are for the next start");
         self.task.mode = mode;
+        if let Some(operator) = &mut self.operator {
+            operator.service_mode = mode;
+        }
         self.converged_at = None;
     }
 
@@ -32,15 +80,23 @@ impl SimDriver {
     }
 
     pub(in crate::world) fn set_manifest(&mut self, manifest: &Arc<Manifest>) {
-        self.task.manifest = Arc::clone(manifest);
         self.converged_at = None;
+        if let Some(operator) = &mut self.operator {
+            // As a real service does, it starts another engine for the new manifest.
+            operator.meant = Arc::clone(manifest);
+            return;
+        }
+        self.task.manifest = Arc::clone(manifest);
         if let Some(engine) = &mut self.engine {
             engine.set_manifest(Arc::clone(manifest));
         }
     }
 
     /// Ends the engine at once; its journal stays.
-    pub(in crate::world) fn stop(&mut self) {
+    pub(in crate::world) fn stop(&mut self, shared: &SharedState) {
+        if let Some(operator) = &mut self.operator {
+            operator.end(shared.now(), &mut self.journal);
+        }
         self.engine = None;
         self.starts += 1;
         self.open.clear();
@@ -52,6 +108,9 @@ impl SimDriver {
         let uid = engine.journal_state().uid.expect("a cluster was observed");
         self.journal = vec![JournalEntry::Initialised { uid }];
         self.journal.extend(engine.adopted_entries());
+        if let Some(operator) = &mut self.operator {
+            operator.forget_runs();
+        }
     }
 
     pub(in crate::world) fn crash_at(&mut self, point: CrashPoint) {
@@ -60,12 +119,8 @@ impl SimDriver {
 
     /// The orchestrator has died, and starts again after a while.
     pub(in crate::world) fn restart_after_crash(&mut self, shared: &mut SharedState) {
-        shared.is_orchestrator_down = true;
         self.crashes += 1;
-        shared.after(
-            self.restart,
-            WorldEvent::Control(DriverTimer::Start(self.starts)),
-        );
+        self.start_next(shared);
     }
 
     /// The orchestrator is about to stop, because its place is lost.

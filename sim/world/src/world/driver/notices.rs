@@ -7,17 +7,24 @@ use quorate_engine::seam::{ErrorClass, Notice, Verb};
 use std::collections::BTreeMap;
 
 impl SimDriver {
+    /// It counts only if the running process has the manifest that the operator means.
+    fn on_converged(&mut self, shared: &mut SharedState) {
+        self.waits.planned(shared.now(), 0, Vec::new());
+        let is_right = self.operator.as_mut().is_none_or(|operator| {
+            operator.converged();
+            operator.is_right()
+        });
+        if is_right && self.converged_at.is_none() {
+            self.converged_at = Some(shared.now());
+            shared.note(TimelineTrack::Engine, "converged: nothing to do");
+        }
+    }
+
     /// Notes how far the engine is, and tells it in the timeline.
     pub(in crate::world) fn on_notice(&mut self, shared: &mut SharedState, notice: &Notice) {
         let now = shared.now();
         match notice {
-            Notice::Converged => {
-                self.waits.planned(now, 0, Vec::new());
-                if self.converged_at.is_none() {
-                    self.converged_at = Some(shared.now());
-                    shared.note(TimelineTrack::Engine, "converged: nothing to do");
-                }
-            }
+            Notice::Converged => self.on_converged(shared),
             Notice::Planned { steps: 0, held } if held.is_empty() => {}
             Notice::Planned { steps, held } => {
                 self.converged_at = None;

@@ -1,5 +1,5 @@
-//! Faults of machines that keep running: they are slow, their certificates expire, or their pods
-//! are cut off.
+//! Faults of machines that keep running: they are slow, their certificates expire, their pods
+//! are cut off, or their sshd is broken.
 
 use super::{FaultPlan, FaultStep};
 use crate::fault::{Fault, FaultProcess, FaultVerb};
@@ -39,6 +39,12 @@ impl WorldView<'_> {
                 Some(FaultProcess::Kubelet),
                 "pods are cut off".to_owned(),
             ),
+            FaultVerb::LoginRefused => (
+                MachineFault::LoginRefused,
+                None,
+                "sshd refuses the key".to_owned(),
+            ),
+            FaultVerb::SshDown => (MachineFault::SshDown, None, "sshd is down".to_owned()),
             _ => panic!("{:?} does not last on a running machine", fault.verb),
         };
         let target = fault.target.as_ref()?;

@@ -89,6 +89,7 @@ impl WorldView<'_> {
                 machines: fault.limit.unwrap_or(0),
             },
             FaultVerb::StockOut => CloudFault::StockOut,
+            FaultVerb::ApiLoginRefused => CloudFault::LoginRefused,
             _ => panic!("{:?} is no fault of an API", fault.verb),
         };
         let label = format!("{scope}: {api_fault}");

@@ -3,6 +3,7 @@
 //! Must not influence the world, and shares no rule with the planner, its check or the guards.
 
 mod copies;
+mod deletions;
 mod members;
 mod nodes;
 mod resources;
@@ -22,6 +23,9 @@ use std::collections::{BTreeMap, BTreeSet};
 pub(super) struct InvariantMemory {
     /// Voters whose process does not run, and since when.
     down: BTreeMap<MemberId, Time>,
+    /// Voters and learners that are not healthy, and since when.
+    unhealthy: BTreeMap<MemberId, Time>,
+    deletions: deletions::DeletionMemory,
     /// The workers when the plan began, with those that have joined and without those that it has removed.
     workers: BTreeSet<ResourceId>,
     /// So many of them have to stay.

@@ -14,6 +14,7 @@ impl Observer<'_> {
             Notice::Planned { steps, held } if *steps > 0 || !held.is_empty() => {
                 self.count_workers();
                 self.note_wanted_hosts();
+                self.note_dropped_machines();
             }
             Notice::Retrying { step, error, .. }
                 if error.class == ErrorClass::Refused

@@ -6,6 +6,7 @@ use crate::ids::EndpointId;
 use crate::net::NetFaultId;
 use crate::timeline::TimelineTrack;
 use crate::world::SimWorld;
+use crate::world::driver::Mistake;
 use crate::world::faults::FaultStep;
 use crate::world::machine_faults::MachineFault;
 use crate::world::name_servers::{DnsOutage, StoppedNameServers};
@@ -27,6 +28,7 @@ pub struct AppliedFault {
     paused_name_servers: Vec<StoppedNameServers>,
     on_machines: Vec<(EndpointId, MachineFault)>,
     interruption: Option<usize>,
+    mistake: Option<Mistake>,
     /// Its targets and effect, for the timeline.
     pub label: String,
 }
@@ -80,12 +82,16 @@ impl SimWorld {
             || !applied.dns.is_empty()
             || !applied.frozen.is_empty()
             || !applied.paused_name_servers.is_empty()
+            || applied.mistake.is_some()
             || !applied.on_machines.is_empty();
         if !lasting {
             return;
         }
         self.shared
             .note(TimelineTrack::Fault, format!("over: {}", applied.label));
+        if let Some(mistake) = &applied.mistake {
+            self.operate(|operator| operator.correct(mistake));
+        }
         for id in applied.cloud_faults {
             self.with_cloud(|cloud, env| cloud.end_fault(env, id));
         }
@@ -178,6 +184,11 @@ impl SimWorld {
                 applied.interruption = Some(self.nodes.interruptions.begin(one))
             }
             FaultStep::CrashOrchestrator => self.crash_orchestrator(),
+            FaultStep::Mistake(mistake) => {
+                applied.mistake = Some(mistake.clone());
+                return self.operate(|operator| operator.make(mistake));
+            }
+            FaultStep::Command(command) => return self.operate(|operator| operator.ask(command)),
         }
         true
     }

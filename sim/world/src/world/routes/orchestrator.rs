@@ -9,7 +9,7 @@ use quorate_engine::contract::NoProgress;
 use quorate_engine::engine::{Mode, Safeguards};
 use quorate_engine::manifest::Manifest;
 use quorate_engine::seam::{
-    AdapterId, ApiError, CallId, CallResult, Effect, ErrorClass, Event, Verb,
+    AdapterId, ApiError, CallId, CallResult, Effect, ErrorClass, Event, Notice, Verb, WithheldFor,
 };
 use quorate_node::needs_procedures;
 use std::sync::Arc;
@@ -35,7 +35,7 @@ impl SimWorld {
 
     /// Stops the orchestrator at once; its journal stays.
     pub fn stop_orchestrator(&mut self) {
-        self.driver.stop();
+        self.driver.stop(&self.shared);
         self.cloud.drop_callers();
     }
 
@@ -57,6 +57,7 @@ impl SimWorld {
         self.replace_old_names();
         self.add_static_hosts();
         self.driver.set_manifest(manifest);
+        self.operate(|_| ());
     }
 
     /// Lets the orchestrator die at a future entry of its journal.
@@ -76,7 +77,8 @@ impl SimWorld {
     pub(in crate::world) fn on_control(&mut self, event: DriverTimer) {
         let current = |start: u32| start == self.driver.starts();
         match event {
-            DriverTimer::Start(start) if current(start) => {
+            DriverTimer::Handover(start) if current(start) => self.force_handover(),
+            DriverTimer::Start(start) if current(start) && self.driver.engine().is_none() => {
                 self.driver.start(&mut self.shared);
                 self.send_to_engine(Event::Start);
             }
@@ -89,6 +91,7 @@ impl SimWorld {
             DriverTimer::Snapshot => self.with_cluster(SimCluster::snapshot_if_due),
             DriverTimer::Restore => self.with_cluster(SimCluster::await_restored_api),
             DriverTimer::Start(_)
+            | DriverTimer::Handover(_)
             | DriverTimer::Wake(_)
             | DriverTimer::Launch(..)
             | DriverTimer::Deadline(..) => {} // of an earlier start
@@ -99,6 +102,7 @@ impl SimWorld {
     pub(in crate::world) fn on_answer(&mut self, call: CallId, outcome: CallResult) {
         if let Some(made) = self.driver.close_call(call) {
             self.observer().call_is_answered(&made, &outcome);
+            self.observer().note_life(&made, &outcome);
             self.send_to_engine(Event::Answer { call, outcome });
         }
     }
@@ -116,13 +120,17 @@ impl SimWorld {
     }
 
     /// Passes an event to the engine, and its effects in order to the monitor and the driver.
-    fn send_to_engine(&mut self, event: Event) {
+    pub(super) fn send_to_engine(&mut self, event: Event) {
         let effects = match self.driver.handle(self.shared.now(), event) {
             Ok(effects) => effects,
             Err(no_progress) => return self.end_without_progress(&no_progress),
         };
+        let mut is_other_state = false;
         for effect in effects {
             match &effect {
+                Effect::Notify(Notice::Withheld { cause, .. }) => {
+                    is_other_state = *cause == WithheldFor::OtherState;
+                }
                 Effect::Record(entry) if self.driver.keeps_next_entry() => {
                     self.observer().on_journal_entry(entry)
                 }
@@ -132,6 +140,9 @@ impl SimWorld {
             if !self.driver.carry_out(&mut self.shared, effect) {
                 return self.crash_orchestrator();
             }
+        }
+        if is_other_state && self.driver.can_adopt() {
+            self.adopt_cluster();
         }
     }
 
@@ -149,6 +160,9 @@ impl SimWorld {
             return;
         };
         self.observer().check_call(&call);
+        if let Some(outcome) = self.answer_of_wrong_account(&call) {
+            return self.on_answer(id, outcome);
+        }
         match call.adapter {
             AdapterId::Provider(_) | AdapterId::Machines if !needs_procedures(&call) => {
                 self.with_cloud(|cloud, env| cloud.call(env, id, call, deadline));

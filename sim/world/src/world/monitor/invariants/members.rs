@@ -25,6 +25,11 @@ impl Observer<'_> {
         let known = std::mem::take(&mut self.monitor.memory.down);
         let since = |member| (member, known.get(&member).copied().unwrap_or(now));
         self.monitor.memory.down = config.voters.filter(is_down).map(since).collect();
+        let known = std::mem::take(&mut self.monitor.memory.unhealthy);
+        let since = |member| (member, known.get(&member).copied().unwrap_or(now));
+        let members = config.voters.chain(config.learners);
+        let unhealthy = members.filter(|member| !etcd.status(*member).healthy);
+        self.monitor.memory.unhealthy = unhealthy.map(since).collect();
         if config.learners.len() > 1 {
             let text = format!("etcd has {} learners", config.learners.len());
             self.violate(Invariant::Guard, text);
@@ -120,12 +125,17 @@ impl Observer<'_> {
             })
     }
 
-    /// No change leaves fewer healthy voters than a quorum, if there was a quorum before.
+    /// No change leaves fewer healthy voters than a quorum, if there was a quorum before. A member that has failed
+    /// after the orchestrator's last view counts as healthy: no guard can know better.
     fn check_quorum_after(&mut self, change: ConfigChange) {
         let Some(etcd) = self.world.etcd else { return };
         let config = etcd.config();
-        let running =
-            |members: MemberSet| members.filter(|m| etcd.status(*m).healthy).count() as u32;
+        let (now, unhealthy) = (self.world.shared.now(), &self.monitor.memory.unhealthy);
+        let is_healthy = |member: &MemberId| etcd.status(*member).healthy;
+        let has_just_failed = |member: &MemberId| {
+            let since = unhealthy.get(member).copied().unwrap_or(now);
+            now.since(since) < NOTICED
+        };
         let after = match change {
             ConfigChange::Remove(member) => config.voters.without(member),
             ConfigChange::Promote(member) | ConfigChange::AddVoter(member) => {
@@ -133,7 +143,9 @@ impl Observer<'_> {
             }
             ConfigChange::AddLearner(_) => config.voters,
         };
-        let (had, has) = (running(config.voters), running(after));
+        let had = config.voters.filter(is_healthy).count() as u32;
+        let has = after.filter(|it| is_healthy(it) || has_just_failed(it));
+        let has = has.count() as u32;
         let held = had >= quorum(config.voters.len() as u32);
         let holds = has >= quorum(after.len() as u32);
         if held && !holds {

@@ -13,7 +13,7 @@ impl Observer<'_> {
     /// The orchestrator begins a plan: it keeps as many workers as there are, or as the manifest asks for.
     pub(in crate::world) fn count_workers(&mut self) {
         let workers: BTreeSet<_> = self.workers().cloned().collect();
-        let pools = self.world.manifest.spec.node_pools.iter();
+        let pools = self.driver.manifest_of_plan().spec.node_pools.iter();
         let pools = pools.filter(|pool| pool.roles == [Role::Worker]);
         let wanted: u64 = pools.map(|pool| pool.node_range().0).sum();
         self.monitor.memory.fewest_workers = workers.len().min(wanted as usize);
@@ -41,11 +41,15 @@ impl Observer<'_> {
     pub(in crate::world) fn check_call(&mut self, call: &Call) {
         match (call.verb, call.kind) {
             (Verb::Drain, Kind::Worker) => self.check_drain(&call.target.machine()),
-            (Verb::Delete, Kind::Machine) => self.check_deletion(&call.target),
+            (Verb::Delete, Kind::Machine) => {
+                self.check_reason_to_delete(&call.target);
+                self.check_deletion(&call.target);
+            }
             (Verb::Delete, Kind::Host) => self.check_reset(&call.target.machine()),
             (Verb::Create, _) => {
                 if let AdapterId::Provider(provider) = &call.adapter {
                     self.check_creation(provider, &call.target);
+                    self.forget_life(&call.target);
                 }
             }
             _ => {}
@@ -131,7 +135,7 @@ impl Observer<'_> {
             *sizes.entry(id.pool()).or_default() +=
                 u64::from(self.world.cloud.machine(id).is_some());
         }
-        for pool in &self.world.manifest.spec.node_pools {
+        for pool in &self.driver.manifest_of_plan().spec.node_pools {
             let has = sizes.get(pool.name.as_str()).copied().unwrap_or(0);
             let most = pool.node_range().1;
             if has > most {

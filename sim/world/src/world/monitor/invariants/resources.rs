@@ -9,7 +9,7 @@ use quorate_engine::topology::static_hosts;
 impl Observer<'_> {
     /// The orchestrator begins a plan: these static hosts are wanted.
     pub(in crate::world) fn note_wanted_hosts(&mut self) {
-        let hosts = static_hosts(self.world.manifest);
+        let hosts = static_hosts(self.driver.manifest_of_plan());
         self.monitor.memory.hosts = hosts.map(|(_, _, host)| host.address.clone()).collect();
     }
 

@@ -112,7 +112,7 @@ fn only_another_minor_version_needs_a_drain() {
 fn converged_pool_has_no_more_machines_than_the_manifest_allows() {
     let mut world = built();
     assert_eq!(found(&world, |it| it.observer().check_pool_sizes()), "");
-    world.manifest = with_workers(&world, |pool| pool.count = Some(1));
+    world.driver.manifest_of_plan = with_workers(&world, |pool| pool.count = Some(1));
     let wrong = found(&world, |it| it.observer().check_pool_sizes());
     assert_eq!(wrong, "workers-htz has 2 machines, not 1");
 }

@@ -1,0 +1,48 @@
+//! Mistakes of the person who operates Quorate.
+
+use super::{FaultPlan, FaultStep};
+use crate::fault::{Fault, FaultVerb};
+use crate::world::driver::{Command, Mistake, without_pools};
+use crate::world::view::WorldView;
+use quorate_engine::diagnostic::Severity;
+use quorate_engine::manifest::Resilience;
+use quorate_engine::random::SeededRng;
+
+impl WorldView<'_> {
+    pub(super) fn plan_mistake(&self, fault: &Fault, rng: &mut SeededRng) -> Option<FaultPlan> {
+        let target = fault.target.clone().unwrap_or_default();
+        let (step, text) = match fault.verb {
+            FaultVerb::DropPool => {
+                let pool = target.pool.filter(|pool| self.can_drop(pool))?;
+                let text = format!("the manifest asks for no machine in {pool}");
+                (FaultStep::Mistake(Mistake::DroppedPool(pool)), text)
+            }
+            FaultVerb::WrongAccount => {
+                let provider = target.provider?;
+                let text = format!("the credentials for {provider} are those of another account");
+                (FaultStep::Mistake(Mistake::WrongAccount(provider)), text)
+            }
+            FaultVerb::Interrupt => (FaultStep::Mistake(Mistake::Interrupt), "Ctrl-C".to_owned()),
+            FaultVerb::Apply => {
+                let text = "quorate apply asks for the state";
+                (FaultStep::Command(Command::Apply), text.to_owned())
+            }
+            FaultVerb::OldState => {
+                let command = Command::ApplyOldState(rng.below(u64::MAX));
+                let text = "quorate apply gets an old copy of the state";
+                (FaultStep::Command(command), text.to_owned())
+            }
+            _ => panic!("{:?} is no mistake of an operator", fault.verb),
+        };
+        Some(FaultPlan::new(vec![step], text))
+    }
+
+    /// Whether the manifest has such a pool, and is valid without its machines. `quorate run` ignores any other file.
+    fn can_drop(&self, pool: &str) -> bool {
+        let mut wrong = without_pools(self.manifest, &[pool.to_owned()].into());
+        let is_changed = wrong != *self.manifest;
+        wrong.spec.resilience = Resilience::default();
+        let found = quorate_validate::validate(&wrong);
+        is_changed && found.iter().all(|it| it.severity != Severity::Error)
+    }
+}

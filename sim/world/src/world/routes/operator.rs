@@ -1,0 +1,59 @@
+//! What the operator does reaches the orchestrator: one process stops, and the next one starts.
+
+use crate::timeline::TimelineTrack;
+use crate::world::SimWorld;
+use crate::world::driver::SimOperator;
+use quorate_engine::engine::Safeguards;
+use quorate_engine::seam::{AdapterId, ApiError, Call, CallResult, ErrorClass, Event, Reply, Verb};
+use quorate_engine::time::Span;
+
+impl SimWorld {
+    /// Gives the orchestrator the safeguards of a real one, and an operator who can make mistakes. Call it before the
+    /// first start. `notice`: how long `quorate run` announces removals.
+    pub fn add_operator(&mut self, notice: Span) {
+        self.driver.set_safeguards(Safeguards {
+            notice,
+            ..Safeguards::default()
+        });
+        self.driver.add_operator(notice);
+    }
+
+    /// The operator acts. False if the world has none.
+    pub(in crate::world) fn operate(&mut self, act: impl FnOnce(&mut SimOperator)) -> bool {
+        let Some(operator) = self.driver.operator_mut() else {
+            return false;
+        };
+        act(operator);
+        if self.driver.follow_operator(&mut self.shared) {
+            self.send_to_engine(Event::Cancel);
+        }
+        true
+    }
+
+    /// The running steps have had their time.
+    pub(super) fn force_handover(&mut self) {
+        self.observer().orchestrator_is_lost();
+        self.stop_orchestrator();
+        self.driver.start_next(&mut self.shared);
+    }
+
+    /// The operator follows the advice for two copies of a state.
+    pub(super) fn adopt_cluster(&mut self) {
+        self.shared.note(TimelineTrack::Engine, "quorate adopt");
+        self.restart_without_journal();
+        self.driver.start_next(&mut self.shared);
+    }
+
+    /// The answer to a call that goes to an empty account.
+    pub(super) fn answer_of_wrong_account(&self, call: &Call) -> Option<CallResult> {
+        let (AdapterId::Provider(name), Some(operator)) = (&call.adapter, self.driver.operator())
+        else {
+            return None;
+        };
+        operator.is_in_wrong_account(name).then(|| match call.verb {
+            Verb::List => Ok(Reply::List(Vec::new())),
+            Verb::Await => Ok(Reply::Absent),
+            _ => Err(ApiError::new(ErrorClass::Invalid, "it is another account")),
+        })
+    }
+}
