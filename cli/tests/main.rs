@@ -1,5 +1,6 @@
 //! All tests are modules of one program, so that they are linked only once.
 
+mod advice;
 mod data;
 mod environments;
 mod goldens;

@@ -107,6 +107,13 @@ fn merged_shards_equal_one_machine() {
     assert_eq!(half.status.code(), Some(3));
     let said = String::from_utf8_lossy(&half.stderr).into_owned();
     assert!(said.contains("these shards are missing: 2/2"), "{said}");
+
+    let other = read("machines.yaml").replace("cx33", "cx43");
+    fs::write(folder.path().join("machines.yaml"), other).unwrap();
+    let with_sarif = [&["chaos"], &shards[..], &reports].concat();
+    let said = crate::simulated_cluster::text(&quorate(folder.path(), &with_sarif));
+    assert!(said.contains("or leave `--sarif` out"), "{said}");
+    assert_eq!(out(&run(&shards)), out(&whole));
 }
 
 #[test]

@@ -64,15 +64,17 @@ fn commands_in_messages_exist() {
     let mut lines = named(r"`quorate ([^`\n]+?)\\?`");
     assert!(lines.len() > 50, "{lines:?}");
     assert!(!is_command("apply --no-such-option", &program) && !is_command("aply", &program));
-    lines.retain(|(line, _)| !is_command(line, &program));
+    lines.retain(|(line, _)| !line.starts_with('{') && !is_command(line, &program));
     assert_eq!(lines, []);
 }
 
 #[test]
 fn fields_in_messages_exist() {
     let cluster = format_of("manifest");
-    let mut paths = named(r#""[^"\n]*[ `](spec(?:\.[a-zA-Z]+)+)[^"\n]*""#);
+    let mut paths = named(r#""[^"\n]*[ `](spec(?:\.[a-zA-Z]+)+)(?:[^a-zA-Z("\n][^"\n]*)?""#);
     assert!(paths.len() > 30, "{paths:?}");
+    let of_rook = "spec.placement.";
+    paths.retain(|(path, _)| !path.starts_with(of_rook));
     paths.retain(|(path, _)| {
         let mut names = path.split('.');
         names

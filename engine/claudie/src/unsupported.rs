@@ -191,7 +191,7 @@ fn dynamic(pool: &DynamicPool, path: &Path, worker: bool, report: &mut FindingCo
         if spec.gpus() > 0 || typed {
             let message = "Quorate does not request GPUs: it uses only cores and memory of \
                            `machineSpec`";
-            let fix = "choose a server type that has the GPU";
+            let fix = "choose a server type that has the GPU, and remove the fields for GPUs";
             report.warning(
                 "claudie-ignored-gpu",
                 &path.field("machineSpec"),

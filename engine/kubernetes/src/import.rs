@@ -200,10 +200,11 @@ fn resolve_services(
                 && selector.matches(&it.controller.pod.template.labels)
         });
         let selected: Vec<_> = selected.map(|it| it.workload.clone()).collect();
-        if selected.is_empty() {
+        let mut workloads = manifest.spec.workloads.iter();
+        if selected.is_empty() && !workloads.any(|it| it.object.is_none() && it.name == name.name) {
             let message = format!("the Service {name} selects the pods of no workload");
             let fix = "compare its selector with the labels of the pods; if an operator makes them, describe \
-                       them in `workloads`";
+                       them in `workloads`, under the name of the Service";
             found.push(Finding::warning("service-without-pods", &sources_path(), message).fix(fix));
         }
         backends.entry(&name.name).or_default().extend(selected);

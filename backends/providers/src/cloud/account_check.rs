@@ -191,10 +191,13 @@ impl<V: VendorApi> AccountInventory<V> {
         let Some(offered) = self.machine_type(machine_type) else {
             let names: Vec<_> = self.types.iter().map(|it| it.name.as_str()).collect();
             let vendor = V::DIALECT.vendor;
-            return Some(problem(
-                format!("machine type {machine_type}: {vendor} has no such type"),
-                format!("name one of {}", names.join(", ")),
-            ));
+            // Some vendors are asked only about the types of the manifest.
+            let fix = match names.is_empty() {
+                true => format!("name a type that {vendor} offers in {region}"),
+                false => format!("name one of {}", names.join(", ")),
+            };
+            let what = format!("machine type {machine_type}: {vendor} has no such type");
+            return Some(problem(what, fix));
         };
         let open = offered.regions.as_ref()?;
         if open.iter().any(|name| name == region) {

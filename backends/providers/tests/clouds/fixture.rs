@@ -490,6 +490,11 @@ macro_rules! conformance {
         }
 
         #[tokio::test]
+        async fn advice_of_the_preflight_helps() {
+            $fixture.advice_of_the_preflight_helps().await;
+        }
+
+        #[tokio::test]
         async fn roles_have_ports_of_their_own() {
             $fixture.roles_have_ports_of_their_own().await;
         }

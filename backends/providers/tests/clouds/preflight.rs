@@ -23,6 +23,40 @@ impl<V: VendorApi> VendorFixture<V> {
         assert!(problems[0].fix.contains(self.region), "{problems:?}");
     }
 
+    /// Follows the advice for a region, a machine type and an address range that the vendor does not have.
+    pub(crate) async fn advice_of_the_preflight_helps(&self) {
+        let cloud = fixture::cloud(self.fast(34)).await;
+        let ours = self.adapter(&cloud, 1);
+        let problems = async |resource: &Resource| ours.preflight(&[resource.clone().into()]).await;
+        let with = |resource: &Resource, field: &str, value: &str| -> Resource {
+            let mut resource = serde_json::to_value(resource).unwrap();
+            resource["spec"][field] = value.into();
+            serde_json::from_value(resource).unwrap()
+        };
+        let (machine, network) = (self.machine("shop/cp/1"), self.network());
+        for (resource, field, mistake, advice, value) in [
+            (&machine, "region", "mars-1", "name one of", self.region),
+            (&machine, "machine_type", "huge", "name ", self.machine_type),
+            (
+                &network,
+                "cidr",
+                "8.8.8.0/24",
+                "10.0.0.0/8",
+                "10.200.0.0/24",
+            ),
+        ] {
+            let wrong = with(resource, field, mistake);
+            let found = problems(&wrong).await;
+            let names_it = |fix: &str| !fix.contains("one of") || fix.contains(value);
+            let mut fixes = found.iter().map(|it| it.fix.as_str());
+            assert!(
+                fixes.any(|it| it.contains(advice) && names_it(it)),
+                "{found:?}"
+            );
+            assert_eq!(problems(&with(&wrong, field, value)).await, [], "{field}");
+        }
+    }
+
     /// The plan may choose a zone that does not offer the type, since the vendor alone knows. `place` is such
     /// a type, and the third zone of the region.
     pub(crate) async fn machines_are_made_where_a_type_is(&self, place: (&str, &str)) {
