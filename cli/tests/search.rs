@@ -210,6 +210,11 @@ fn runs_that_found_faults_of_safeguards_and_procedures_pass() {
             "an adoption while control plane nodes are replaced",
         ),
         (
+            mistakes,
+            "6000035658.570516.570522",
+            "a control plane node returns without its etcd member during an upgrade",
+        ),
+        (
             one_writer,
             "2227.35621",
             "an upgrade before the second control plane node has joined",

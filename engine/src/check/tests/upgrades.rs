@@ -77,3 +77,28 @@ fn check_reports_a_new_minor_version_without_a_drain() {
     let named = |problem: &Problem| problem.text.contains("does not wait for drain shop/");
     assert!(problems.iter().all(named), "{problems:#?}");
 }
+
+#[test]
+fn control_plane_node_that_lost_its_member_is_drained_before_it_joins_with_a_new_version() {
+    let old = three_clouds();
+    let new = desired(&with_version(&old, "1.36.0"));
+    let whole = plan(&new, &built(&old));
+    let mut observed = built(&old);
+    let machine = ResourceId::new("shop/control-gcp/1");
+    // The member is removed at every point of the upgrade before the node's own turn.
+    let own = machine.child("control-plane");
+    for step in whole.steps.iter().take_while(|step| step.resource != own) {
+        carry_out(step, &new, &mut observed);
+        let mut returned = observed.clone();
+        let members = &mut returned.cluster.as_mut().unwrap().as_mut().unwrap().members;
+        members.retain(|member| member.machine != machine);
+        for (at, member) in members.iter_mut().enumerate() {
+            member.leader = at == 0;
+        }
+        let plan = run(&new, &mut returned);
+        let at = |title: String| titles(&plan).iter().position(|it| *it == title).unwrap();
+        let join = &plan.steps[at(format!("add-learner {machine}/etcd"))];
+        assert!(join.after.contains(&(at(format!("drain {own}")) as u32)));
+        assert_eq!(titles(&plan_of(&new, &returned)), [""; 0]);
+    }
+}

@@ -226,7 +226,7 @@ impl<'a> PlanBuilder<'a> {
         if voter && started {
             return self.update_control_plane(machine, steps);
         }
-        let mut last = None;
+        let mut join = None;
         if !started {
             if let Some(refusal) = self.version_refusal.clone() {
                 return self.draft.hold(&id, refusal);
@@ -238,8 +238,9 @@ impl<'a> PlanBuilder<'a> {
                 self.draft.after(add, earlier);
             }
             self.draft.serialise(add);
-            last = Some(add);
+            join = Some(add);
         }
+        let mut last = join;
         if !voter {
             let why = "a learner becomes a voter";
             let promote = self.draft.step(Verb::Promote, resource, why);
@@ -250,7 +251,6 @@ impl<'a> PlanBuilder<'a> {
             steps.joined.push(promote);
             last = Some(promote);
         }
-        let api_server = self.install(&machine.child("control-plane"), last);
-        steps.joined.extend(api_server);
+        self.finish_join(machine, join, last, steps);
     }
 }

@@ -120,6 +120,33 @@ impl PlanBuilder<'_> {
         steps.last_update = Some(step);
     }
 
+    /// Brings a control plane node to its spec after the `last` step of its `join`. A node that returns during its
+    /// repair has no etcd member any more, but still runs pods, so it is drained as for any other update.
+    pub(super) fn finish_join(
+        &mut self,
+        machine: &ResourceId,
+        join: Option<StepRef>,
+        last: Option<StepRef>,
+        steps: &mut ControlPlaneSteps,
+    ) {
+        let id = machine.child("control-plane");
+        let installed = self.installed(self.condition(machine), machine, Kind::ControlPlane);
+        let runs_pods = installed.is_some() && self.index.node(machine).is_some_and(|it| it.ready);
+        if runs_pods && let Some(why) = self.reason_not_to_taint(machine) {
+            return self.draft.hold(&id, why);
+        }
+        let Some(step) = self.install(&id, last) else {
+            return;
+        };
+        steps.joined.push(step);
+        if runs_pods && let Some(drain) = self.drain_control_plane(&id, steps.last_update) {
+            // The join resets the node and starts the new kubelet.
+            self.draft.after(join.unwrap_or(step), drain);
+            self.take_turn((machine, Disruption::Interrupt), drain, step);
+            steps.last_update = Some(step);
+        }
+    }
+
     /// Whether a part of a control plane has the labels and taints of its node, which its etcd member has not.
     fn is_node(&self, id: &ResourceId) -> bool {
         self.desired(id).spec.kind() == Kind::ControlPlane
