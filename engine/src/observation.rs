@@ -40,13 +40,15 @@ pub struct Observation {
 }
 
 /// A sign of life that needs neither ssh nor Kubernetes. The most recent one is the least.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum LifeSign {
     /// Its load balancer accepts connections.
     HealthCheck,
     /// A peer has had a WireGuard handshake with it, so long ago.
     Handshake(Span),
+    /// The machine may have one of these signs, but they could not be read, for this reason.
+    Unknown(String),
 }
 
 /// What the journal knows, and an observation cannot show.

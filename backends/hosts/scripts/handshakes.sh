@@ -9,4 +9,6 @@ if [ -n "$idle" ] && has bash; then
     sleep 1
 fi
 echo "now $(date +%s)"
-wg show "$interface" dump | sed '1d; s/^/live-peer /'
+# A pipeline would hide a failure of wg, and an empty list means that no peer is alive.
+dump=$(wg show "$interface" dump)
+printf '%s\n' "$dump" | sed '1d; s/^/live-peer /'

@@ -74,6 +74,7 @@ fn leaving_peers<'a>(
             address,
             port: spec.mesh.port,
             underlay: format!("{provider}/{}", region.map_or("", String::as_str)),
+            // Only a static host can be behind a NAT, and no provider lists one.
             dial_out: false,
             public: machine.address,
             private: region.and(machine.private),

@@ -6,7 +6,7 @@
 
 use super::Engine;
 use super::observe::read_step;
-use crate::call::{AdapterId, MachineState, Reply, Verb};
+use crate::call::{AdapterId, CallResult, MachineState, Reply, Verb};
 use crate::mesh::MeshKey;
 use crate::observation::{LifeSign, Observation};
 use crate::plan::Step;
@@ -68,25 +68,49 @@ impl Engine {
         asked.map(|peer| peer.machine.clone()).collect()
     }
 
-    /// Adds the answer to one of these questions to an observation.
-    pub(super) fn note_life_signs(&self, step: &Step, reply: Reply, observed: &mut Observation) {
-        match reply {
-            Reply::Done => {
-                let machine = step.resource.machine();
-                observed.life_signs.insert(machine, LifeSign::HealthCheck);
+    /// The signs of life in the answers to these questions. A question without an answer proves nothing.
+    pub(super) fn life_signs(
+        &self,
+        observed: &Observation,
+        answers: &[(&Step, CallResult)],
+    ) -> BTreeMap<ResourceId, LifeSign> {
+        let mut signs = BTreeMap::new();
+        let mut note = |machine: &ResourceId, sign: LifeSign| {
+            if signs.get(machine).is_none_or(|known| sign < *known) {
+                signs.insert(machine.clone(), sign);
             }
-            Reply::Handshakes(ages) => {
-                let ages: BTreeMap<MeshKey, Span> = ages.into_iter().collect();
-                let peers = self.journal.peers.values();
-                for peer in peers.filter(|it| self.silent.has(&it.machine)) {
-                    if let Some(age) = ages.get(&peer.key).filter(|age| **age < SESSION_LIFE) {
-                        let sign = LifeSign::Handshake(*age);
-                        let known = observed.life_signs.entry(peer.machine.clone());
-                        known.and_modify(|it| *it = sign.min(*it)).or_insert(sign);
+        };
+        let (mut has_handshakes, mut failure) = (false, None);
+        for (step, answer) in answers {
+            let asked = step.resource.machine();
+            match answer {
+                Ok(Reply::Done) => note(&asked, LifeSign::HealthCheck),
+                Ok(Reply::Handshakes(ages)) => {
+                    has_handshakes = true;
+                    let ages: BTreeMap<MeshKey, Span> = ages.iter().copied().collect();
+                    let peers = self.journal.peers.values();
+                    for peer in peers.filter(|it| self.silent.has(&it.machine)) {
+                        if let Some(age) = ages.get(&peer.key).filter(|age| **age < SESSION_LIFE) {
+                            note(&peer.machine, LifeSign::Handshake(*age));
+                        }
                     }
                 }
+                Ok(_) => {}
+                Err(error) if step.kind == Kind::LoadBalancer => {
+                    let why = format!("its health check did not run: {}", error.detail);
+                    note(&asked, LifeSign::Unknown(why));
+                }
+                Err(error) => failure = failure.or(Some(format!("{asked}: {}", error.detail))),
             }
-            _ => {}
         }
+        if !has_handshakes && self.journal.peers.values().nth(1).is_some() {
+            let cause = failure.as_deref().unwrap_or("ssh reaches none of them");
+            let why = format!("no peer has reported its WireGuard handshakes ({cause})");
+            let suspects = self.suspects(observed).into_iter();
+            for machine in suspects.filter(|id| self.journal.peers.get(id).is_some()) {
+                note(machine, LifeSign::Unknown(why.clone()));
+            }
+        }
+        signs
     }
 }

@@ -232,6 +232,7 @@ impl Engine {
         let failed: BTreeMap<_, _> = failed
             .map(|(title, error)| (title.as_str(), error))
             .collect();
+        let mut about_life = Vec::new();
         for (index, step) in run.plan.steps.iter().enumerate() {
             let answer = answers.remove(&(index as u32)).ok_or_else(|| {
                 let error = failed.get(step.title().as_str()).copied().cloned();
@@ -247,9 +248,7 @@ impl Engine {
                 (AdapterId::Cluster, Ok(Reply::Cluster(view))) => observed.cluster = Some(Ok(view)),
                 (AdapterId::Cluster, Err(error)) => observed.cluster = Some(Err(error)),
                 (AdapterId::Machines, answer) if step.verb == Verb::Read => {
-                    if let Ok(reply) = answer {
-                        self.note_life_signs(step, reply, &mut observed);
-                    }
+                    about_life.push((step, answer));
                 }
                 (AdapterId::Machines, Ok(Reply::Machine(view))) => {
                     observed.machines.insert(step.resource.clone(), Ok(view));
@@ -259,6 +258,9 @@ impl Engine {
                 }
                 (_, Ok(reply)) => panic!("{} was answered with {reply:?}", step.title()),
             }
+        }
+        if run.asks_machines {
+            observed.life_signs = self.life_signs(&observed, &about_life);
         }
         observed
     }

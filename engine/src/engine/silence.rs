@@ -48,7 +48,7 @@ impl Silence {
 
 impl SilentMachines {
     /// Notes which of the prepared machines are silent in an observation. Any other sign of life starts the patience
-    /// again.
+    /// again, and so does a sign that could not be read.
     pub(super) fn observe(
         &mut self,
         now: Time,
@@ -63,7 +63,7 @@ impl SilentMachines {
             let sign = observed.life_signs.get(id);
             let is_alive = working.contains(id)
                 || observed.login_error(id).is_some()
-                || sign == Some(&LifeSign::HealthCheck);
+                || matches!(sign, Some(LifeSign::HealthCheck | LifeSign::Unknown(_)));
             if std::mem::replace(&mut silence.was_alive, is_alive) || is_alive {
                 (silence.since, silence.restarted) = (now, false);
             } else if let Some(LifeSign::Handshake(age)) = sign {

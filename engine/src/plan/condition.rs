@@ -204,13 +204,16 @@ fn unreachable_machine(
         return held("it does not answer here, yet the cluster says it works");
     }
     if let Some(sign) = observed.life_signs.get(&node.id) {
-        return held(match sign {
-            LifeSign::HealthCheck => "ssh does not reach it, yet it passes its health check",
-            LifeSign::Handshake(_) => {
+        return match sign {
+            LifeSign::HealthCheck => held("ssh does not reach it, yet it passes its health check"),
+            LifeSign::Handshake(_) => held(
                 "ssh does not reach it, yet a peer has had a WireGuard handshake with it in the last \
-                 three minutes"
-            }
-        });
+                 three minutes",
+            ),
+            LifeSign::Unknown(why) => MachineCondition::Held(format!(
+                "ssh does not reach the machine, and its repair is blocked because {why}"
+            )),
+        };
     }
     let history = &observed.history;
     let is_lost = history.lost.contains(&node.id);

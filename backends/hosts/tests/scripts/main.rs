@@ -4,6 +4,7 @@ mod binaries;
 mod certificates;
 mod containerd;
 mod egress;
+mod handshakes;
 mod haproxy;
 mod iscsi;
 mod maintenance;

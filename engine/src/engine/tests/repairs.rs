@@ -134,6 +134,28 @@ fn refused_login_blocks_the_repair_and_the_patience_begins_after_it() {
 }
 
 #[test]
+fn repair_is_blocked_while_no_peer_reports_its_handshakes() {
+    let manifest = manifest(3, &[]);
+    let restart = &["restart shop/w/1"][..];
+    // The requests fail for an hour. The repair timeout is 300 s.
+    for (failing, seconds, expected) in [
+        (&["shop/w/2", "shop/w/3"][..], 3_690, &[][..]),
+        (&["shop/w/2", "shop/w/3"], 3_890, restart),
+        (&["shop/w/2"], 290, restart),
+    ] {
+        let mut cluster = TestCluster::built(&manifest);
+        let until = cluster.now + Span::from_secs(3_600);
+        let peers = failing.iter().map(|id| (ResourceId::new(*id), until));
+        cluster.without_handshakes = peers.collect();
+        cluster.silent.insert(ResourceId::new("shop/w/1"));
+        assert_eq!(cluster.keep(&manifest, seconds), expected, "{failing:?}");
+        let notices = format!("{:?}", cluster.notices);
+        let names_cause = notices.contains("handshakes (shop/w/2: wg: permission denied)");
+        assert_eq!(names_cause, failing.len() == 2);
+    }
+}
+
+#[test]
 fn machine_that_was_prepared_without_an_answer_is_known_as_prepared() {
     let manifest = manifest(2, &[]);
     let mut cluster = TestCluster::built(&manifest);

@@ -53,6 +53,8 @@ pub(super) struct TestCluster {
     pub(super) silent: BTreeSet<ResourceId>,
     /// Hosts that refuse the login until this time, also if they are silent afterwards.
     pub(super) refusing: BTreeMap<ResourceId, Time>,
+    /// Hosts that cannot read their handshakes until this time.
+    pub(super) without_handshakes: BTreeMap<ResourceId, Time>,
     /// Hosts on which no change has an effect.
     pub(super) without_effect: BTreeSet<ResourceId>,
     /// Resources that exist, and are not listed before this time.
@@ -171,6 +173,12 @@ impl TestCluster {
             }
             AdapterId::Machines if !self.answers(&call.target.machine()) => {
                 Err(ApiError::new(ErrorClass::Retryable, "no route to host"))
+            }
+            AdapterId::Machines
+                if call.verb == Verb::Read
+                    && self.without_handshakes.get(&call.target.machine()) > Some(&self.now) =>
+            {
+                Err(ApiError::new(ErrorClass::Invalid, "wg: permission denied"))
             }
             AdapterId::Machines if self.without_effect.contains(&call.target.machine()) => {
                 let before = self.hosts.clone();
