@@ -10,6 +10,7 @@ mod primaries;
 mod taints;
 
 use crate::api::{self, cached};
+use crate::endpoints::webhook;
 use crate::evictions::{self, is_stateless};
 use crate::readiness::{is_ready, not_ready};
 use crate::reports::WithdrawnPods;
@@ -58,15 +59,7 @@ pub(crate) async fn keep(
     mut situation: watch::Receiver<Situation>,
     withdrawn: watch::Sender<WithdrawnPods>,
 ) -> Infallible {
-    let mut witness = Witness {
-        own: stored.borrow().settings.address,
-        withdrawn,
-        client: None,
-        writer: Writer::default(),
-        share: Share::default(),
-        leases: LeaseWatch::default(),
-        failovers: Vec::new(),
-    };
+    let mut witness = Witness::new(stored.borrow().settings.address, withdrawn);
     let lost = |now: &Situation| {
         let lost = now.states.iter().filter(|(_, state)| state.is_lost());
         lost.map(|(machine, state)| (*machine, *state))
@@ -106,6 +99,18 @@ pub(crate) async fn undo(own: Ipv4Addr) -> io::Result<()> {
 }
 
 impl Witness {
+    fn new(own: Ipv4Addr, withdrawn: watch::Sender<WithdrawnPods>) -> Self {
+        Self {
+            own,
+            withdrawn,
+            client: None,
+            writer: Writer::default(),
+            share: Share::default(),
+            leases: LeaseWatch::default(),
+            failovers: Vec::new(),
+        }
+    }
+
     /// `evicts`: the default toleration of pods, if stateless ones may be evicted.
     async fn round(
         &mut self,
@@ -136,7 +141,11 @@ impl Witness {
         let marked = self.mark(&client, &pods, &addresses, &now).await;
         self.failovers = primaries::failovers(&pods, &addresses, &now, self.own);
         let mut result = taints::remove(&client, &nodes, &now).await.and(marked);
-        for lease in self.leases.expired() {
+        let expired = self.leases.expired();
+        if !expired.is_empty() && now.has(|it| it == MachineState::Gone) {
+            self.await_etcd(&client).await;
+        }
+        for lease in expired {
             let now = situation.borrow().clone();
             if now.has(|it| it == MachineState::Gone) {
                 match hand_over(&client, &lease, &nodes, &now, evicts).await {
@@ -147,6 +156,13 @@ impl Witness {
         }
         self.client = result.is_ok().then_some(client);
         result
+    }
+
+    /// The lost node may have led etcd. A write that is forwarded to it gets no answer, also after the election, and
+    /// would delay the failover by its whole timeout.
+    async fn await_etcd(&mut self, client: &Client) {
+        // The writes that follow report their own errors.
+        let _ = self.writer.await_leader(client, &webhook::path()).await;
     }
 
     /// Fills the short pause between two rounds.
@@ -188,6 +204,9 @@ impl Witness {
         }
         self.withdrawn.send_replace(withdrawn);
         let patches = self.share.take(pending.into_iter());
+        if !patches.is_empty() {
+            self.await_etcd(client).await;
+        }
         let written = self
             .writer
             .all(client, patches, Instant::now() + PODS_TIME)
@@ -265,7 +284,65 @@ async fn hand_over(
 mod tests {
     use super::*;
     use MachineState::{Answers, Gone, Lost};
-    use serde_json::{from_value, json};
+    use serde_json::{Value, from_value, json};
+    use std::io::{Read as _, Write as _};
+    use std::sync::mpsc;
+
+    /// A client of a server that answers each request with this function, and the requests that it has got.
+    pub(super) fn api_server(
+        answer: impl Fn(&str) -> Value + Send + 'static,
+    ) -> (Client, mpsc::Receiver<String>) {
+        let server = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+        let url = format!("http://{}", server.local_addr().unwrap());
+        let (sender, requests) = mpsc::channel();
+        std::thread::spawn(move || {
+            for mut stream in server.incoming().flatten() {
+                let mut request = [0; 4096];
+                let length = stream.read(&mut request).unwrap_or_default();
+                let request = String::from_utf8_lossy(&request[..length]).into_owned();
+                let answer = answer(&request);
+                // The client may have given up a repeated request.
+                drop(sender.send(request));
+                drop(write!(stream, "HTTP/1.0 200 OK\r\n\r\n{answer}"));
+                drop(stream.shutdown(std::net::Shutdown::Write));
+                drop(stream.read_to_end(&mut Vec::new()));
+            }
+        });
+        let _ = rustls::crypto::ring::default_provider().install_default();
+        let client = Client::try_from(kube::Config::new(url.parse().unwrap()));
+        (client.unwrap(), requests)
+    }
+
+    #[tokio::test]
+    async fn pods_and_leases_are_written_only_after_etcd_has_answered() {
+        for (ready, seconds, written) in [("True", 600, "/pods/db-1/"), ("False", 0, "/leases/db ")]
+        {
+            let (nodes, now) = taints::tests::nodes(&[Gone, Answers], &json!([]));
+            let pod = json!({
+                "metadata": {"name": "db-1", "namespace": "shop", "labels": {FAST_FAILOVER: "true"}},
+                "spec": {"nodeName": "node-0"},
+                "status": {"conditions": [{"type": "Ready", "status": ready}]},
+            });
+            let lease = json!({
+                "metadata": {"name": "db", "namespace": "shop"},
+                "spec": {"holderIdentity": "db-1", "leaseDurationSeconds": seconds},
+            });
+            let (client, requests) = api_server(move |request| match request {
+                it if it.contains("/nodes?") => json!({"items": nodes}),
+                it if it.contains("/leases?") => json!({"items": [lease]}),
+                _ => json!({"items": [pod]}),
+            });
+            let mut witness = Witness::new(Ipv4Addr::LOCALHOST, watch::Sender::default());
+            witness.client = Some(client);
+            witness.round(&watch::channel(now).1, None).await.unwrap();
+            let requests: Vec<_> = requests.try_iter().collect();
+            let write = requests.iter().position(|it| it.starts_with("PATCH "));
+            let (reads, writes) = requests.split_at(write.unwrap());
+            assert!(writes[0].contains(written), "{requests:#?}");
+            let is_from_etcd = |it: &String| !it.contains("resourceVersion=0");
+            assert!(reads.iter().any(is_from_etcd), "{requests:#?}");
+        }
+    }
 
     #[test]
     fn only_a_stateless_or_labelled_holder_on_a_node_that_is_gone_hands_over() {

@@ -172,29 +172,16 @@ mod tests {
 
     #[tokio::test]
     async fn the_slice_follows_a_label_that_takes_longer_than_the_pause() {
-        use std::io::{Read as _, Write as _};
         let time = Duration::from_millis(300);
-        let server = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
-        let url = format!("http://{}", server.local_addr().unwrap());
-        let (sender, requests) = std::sync::mpsc::channel();
-        std::thread::spawn(move || {
+        let (client, requests) = super::super::tests::api_server(move |request| {
+            if request.contains("/pods/") {
+                std::thread::sleep(time * 2);
+            }
             let status =
                 json!({"currentPrimary": "db-1", "targetPrimary": "db-1", "writeService": "db-rw"});
             let former = json!({"addresses": ["10.244.0.9"], "targetRef": {"uid": "old"}});
             let slice = json!({"metadata": {"name": "db-rw-1"}, "addressType": "IPv4", "endpoints": [former]});
-            let answer = json!({"status": status, "items": [slice]});
-            for mut stream in server.incoming().flatten() {
-                let mut request = [0; 4096];
-                let length = stream.read(&mut request).unwrap();
-                let request = String::from_utf8_lossy(&request[..length]).into_owned();
-                if request.contains("/pods/") {
-                    std::thread::sleep(time * 2);
-                }
-                sender.send(request).unwrap();
-                write!(stream, "HTTP/1.0 200 OK\r\n\r\n{answer}").unwrap();
-                stream.shutdown(std::net::Shutdown::Write).unwrap();
-                drop(stream.read_to_end(&mut Vec::new()));
-            }
+            json!({"status": status, "items": [slice]})
         });
         let pod = json!({
             "metadata": {"name": "db-1", "namespace": "shop", "uid": "new"},
@@ -204,8 +191,6 @@ mod tests {
             cluster: "/db".to_owned(),
             candidates: vec![from_value(pod).unwrap()],
         };
-        let _ = rustls::crypto::ring::default_provider().install_default();
-        let client = Client::try_from(kube::Config::new(url.parse().unwrap())).unwrap();
         label(&client, vec![failover], time).await.unwrap();
         let last = requests.try_iter().last().unwrap();
         assert!(
