@@ -102,3 +102,20 @@ fn control_plane_node_that_lost_its_member_is_drained_before_it_joins_with_a_new
         assert_eq!(titles(&plan_of(&new, &returned)), [""; 0]);
     }
 }
+
+#[test]
+fn control_plane_node_that_lost_its_member_does_not_join_with_a_blocked_taint() {
+    let mut observed = built(&three_clouds());
+    let cluster = observed.cluster.as_mut().unwrap().as_mut().unwrap();
+    cluster
+        .members
+        .retain(|it| it.machine.pool() != "control-gcp");
+    let mut new = Manifest::clone(&three_clouds());
+    let mut pools = new.spec.node_pools.iter_mut();
+    let pool = pools.find(|pool| pool.name == "control-gcp").unwrap();
+    pool.taints = serde_json::from_str(r#"[{"key": "own", "effect": "NoExecute"}]"#).unwrap();
+    // The observation has no pods, which blocks the taint.
+    let plan = run(&desired(&Arc::new(new)), &mut observed);
+    assert!(plan.steps.iter().all(|it| it.verb != Verb::AddLearner));
+    assert!(plan.held.iter().any(|it| it.reason.contains("is blocked")));
+}

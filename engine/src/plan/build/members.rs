@@ -228,7 +228,10 @@ impl<'a> PlanBuilder<'a> {
         }
         let mut join = None;
         if !started {
-            if let Some(refusal) = self.version_refusal.clone() {
+            // A join sets the taints of the pool, also on a node that still runs pods.
+            let is_ready = self.index.node(machine).is_some_and(|node| node.ready);
+            let taint = self.reason_not_to_taint(machine).filter(|_| is_ready);
+            if let Some(refusal) = self.version_refusal.clone().or(taint) {
                 return self.draft.hold(&id, refusal);
             }
             self.make_way_for(&id);
