@@ -10,8 +10,10 @@
 use crate::store::{MachineObservation, StateStore, StoreError};
 use crate::trace::TraceRecorder;
 use quorate_engine::journal::JournalEntry;
-use quorate_engine::seam::{Call, CallResult, Effect, Event, Notice};
+use quorate_engine::resource::{Kind, ResourceId};
+use quorate_engine::seam::{Call, CallResult, Effect, Event, Notice, Reply, Verb};
 use quorate_engine::time::Time;
+use std::collections::BTreeSet;
 
 /// After so many events without a journal entry, what waits is written nevertheless.
 const MAX_WAITING_EVENTS: usize = 256;
@@ -28,6 +30,8 @@ pub(super) struct RunRecorder<'a> {
     events: usize,
     recorder: TraceRecorder,
     observations: Vec<MachineObservation>,
+    /// Machines that their providers still delete. Answers bring them back into the inventory until they are gone.
+    deleted: BTreeSet<ResourceId>,
 }
 
 impl<'a> RunRecorder<'a> {
@@ -45,6 +49,7 @@ impl<'a> RunRecorder<'a> {
             events: 0,
             recorder: TraceRecorder::of_run(run),
             observations: Vec::new(),
+            deleted: BTreeSet::new(),
         }
     }
 
@@ -57,6 +62,15 @@ impl<'a> RunRecorder<'a> {
     pub(super) fn observe(&mut self, call: &Call, outcome: &CallResult) {
         self.observations
             .extend(MachineObservation::of(call, outcome));
+        let machine = &call.target;
+        if call.verb == Verb::Delete && call.kind == Kind::Machine && outcome.is_ok() {
+            self.deleted.insert(machine.clone());
+        } else if call.verb == Verb::Create {
+            self.deleted.remove(machine);
+        } else if matches!(outcome, Ok(Reply::Absent)) && self.deleted.remove(machine) {
+            self.observations
+                .push(MachineObservation::Removed(machine.clone()));
+        }
     }
 
     /// Makes the engine's journal entries durable.

@@ -6,6 +6,7 @@ use quorate_cluster::ClusterAdapter;
 use quorate_dns::builtin::{Builtin, checks_at, health_checks};
 use quorate_dns::hosted::{self, ClusterZones};
 use quorate_dns::rfc2136::Rfc2136;
+use quorate_engine::journal::JournalState;
 use quorate_engine::manifest::{Dns, Manifest, Provider, ProviderKind};
 use quorate_hosts::{MachineAdapter, SshRunner};
 use quorate_live::{Adapter, Adapters, Inventory};
@@ -175,9 +176,14 @@ fn open_adapter(
 pub(super) fn abandoned_providers(
     manifest: &Manifest,
     inventory: &Inventory,
+    journal: &JournalState,
 ) -> Vec<PreflightProblem> {
     let mut left: BTreeMap<&str, usize> = BTreeMap::new();
-    for machine in inventory.values() {
+    for (id, machine) in inventory {
+        // A provider may have listed a machine once more after its deletion.
+        if !journal.created.contains(id) && !journal.in_flight.contains_key(id) {
+            continue;
+        }
         let named = |name: &str| manifest.spec.providers.iter().any(|p| p.name == name);
         if let Some(provider) = machine.provider.as_deref().filter(|name| !named(name)) {
             *left.entry(provider).or_default() += 1;

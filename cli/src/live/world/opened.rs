@@ -53,7 +53,7 @@ impl OpenedProviders {
         let former = store.map_or(Ok(Vec::new()), former_manifests);
         let former = former.map_err(unreadable)?;
         let names = former_names(&former, &state);
-        let mut problems = abandoned_providers(manifest, &inventory);
+        let mut problems = abandoned_providers(manifest, &inventory, &state);
         problems.extend(abandoned_names(manifest, &former, &state));
         let mut adapters = open_adapters(manifest, &former, &names, uid, &mut problems);
         let living = store.filter(|_| !state.created.is_empty() || !state.in_flight.is_empty());
