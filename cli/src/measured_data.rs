@@ -41,7 +41,8 @@ impl MeasuredData {
         };
         let (name, bytes) = input::bytes(&rtt_file(directory)).map_err(|mut missing| {
             for one in &mut missing.diagnostics {
-                one.finding.fix = "create this file with `quorate measure rtt MANIFEST`".to_owned();
+                one.finding.fix =
+                    "create this file with `quorate measure rtt MANIFEST --data DIR`".to_owned();
             }
             missing
         })?;

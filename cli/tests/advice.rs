@@ -18,8 +18,8 @@ const RESULTS: [&str; 4] = [
     "random-run-failed",
 ];
 
-/// It needs the reports of shards; `search.rs` follows its advice.
-const OF_SHARDS: &str = "changed-manifest";
+/// They need the output of other commands; `search.rs` and `sessions/servers.sh` follow their advice.
+const OF_OUTPUTS: [&str; 2] = ["changed-manifest", "not-an-observation"];
 
 struct Finding {
     is_error: bool,
@@ -35,6 +35,7 @@ fn expanded(text: &str) -> String {
     let Some((before, rest)) = text.split_once('«') else {
         let escapes = [
             ("\\n", "\n"),
+            ("\\r", "\r"),
             ("\\t", "\t"),
             ("\\s", " "),
             ("\\a", "\x07"),
@@ -163,13 +164,18 @@ fn advice_on_dns_files_helps() {
 }
 
 #[test]
+fn advice_on_measured_round_trips_helps() {
+    assert_helps("round_trips");
+}
+
+#[test]
 fn advice_of_every_code_is_followed() {
     let tables = fs::read_dir(in_repository("cli/tests/advice")).unwrap();
     let tables = tables.map(|it| it.unwrap().path());
     let tables = tables.chain([in_repository("engine/validate/src/advice.txt")]);
     let cases: String = tables.map(|it| fs::read_to_string(it).unwrap()).collect();
     let followed = cases.lines().filter_map(|it| Some(it.split_once(" | ")?.0));
-    let followed: BTreeSet<_> = followed.chain(RESULTS).chain([OF_SHARDS]).collect();
+    let followed: BTreeSet<_> = followed.chain(RESULTS).chain(OF_OUTPUTS).collect();
     let codes = include_str!("../src/explain/findings.txt").lines();
     let codes = codes.filter_map(|it| Some(it.split_once(": ")?.0));
     let missing: Vec<_> = codes.filter(|it| !followed.contains(it)).collect();

@@ -18,6 +18,7 @@ mod recover;
 mod report;
 mod review;
 mod search;
+mod sessions;
 mod shared_state;
 mod simulated_cluster;
 mod slips;

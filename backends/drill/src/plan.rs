@@ -30,9 +30,7 @@ pub enum PlanError {
     #[error("only the simulated world has it: `quorate chaos`")]
     OnlySimulated,
     /// It is a fault of a provider's API.
-    #[error(
-        "it affects only an orchestrator, and a drill runs none; `quorate sim serve` injects it"
-    )]
+    #[error("it affects only an orchestrator, and a drill runs none; `quorate chaos` injects it")]
     ApiFault,
     /// It is an outage of a provider's API alone.
     #[error("an outage of its API affects only an orchestrator, and a drill runs none")]

@@ -29,7 +29,10 @@ const VERDICT_CODES: [Exit; 3] = [Exit::Failed, Exit::Invalid, Exit::Nondetermin
 enum JobError {
     #[error("a job needs its files by name, and not on the standard input")]
     StandardInput,
-    #[error("{0} is not in this folder: run the command in one that has all files")]
+    #[error(
+        "{0} is not a relative path in this folder: run the command in one that has all files, and name them \
+         by relative paths"
+    )]
     OutsideFolder(String),
     #[error("the files are larger than a ConfigMap can be")]
     TooLarge,

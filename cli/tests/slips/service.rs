@@ -91,6 +91,14 @@ fn service_pauses_announces_and_takes_a_confirmation() {
 
     edit(&clouds, "count: 2", "count: 1");
     service.reload();
+    service.until("take the change back");
+    edit(&clouds, "count: 1", "count: 2");
+    service.reload();
+    service.until("the cluster matches the manifest");
+    assert!(!service.is_withheld_for("notice"));
+
+    edit(&clouds, "count: 2", "count: 1");
+    service.reload();
     let printed = service.until("in 1h00m the plan removes shop/a/2");
     assert!(service.is_withheld_for("notice") && !service.is_withheld_for("pause"));
     assert_eq!(clouds.machines().len(), 4);
@@ -140,8 +148,18 @@ fn service_goes_on_with_its_manifest_while_a_removal_lacks_its_confirmation() {
     service.until("the cluster matches the manifest");
     assert!(service.is_withheld_for("confirmation"));
 
+    assert!(printed.contains("take the change back"), "{printed}");
+    edit(&clouds, "spec:\n", "spec:\n  protect: true\n");
+    edit(&clouds, "count: 1", "count: 2");
+    service.reload();
+    assert!((0..3_600).any(|_| {
+        std::thread::sleep(PATIENCE / 3_600);
+        !service.is_withheld_for("confirmation")
+    }));
+
     // A wrong code confirms nothing.
-    edit(&clouds, "spec:\n", "spec:\n  confirm: \"0\"\n");
+    edit(&clouds, "count: 2", "count: 1");
+    edit(&clouds, "protect: true", "confirm: \"0\"");
     service.reload();
     let code = code_after(&service.until("confirm: \""), "confirm: \"");
     edit(&clouds, "confirm: \"0\"", &format!("confirm: \"{code}\""));

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Stands in for ssh and for the machines behind it. A machine answers while its cloud says that it runs. It
 # stores what jobs would install in machines/NAME, and reports that to the next probe.
-# The file `clouds` has the addresses of the simulated clouds.
+# The file `clouds` has the addresses of the simulated clouds. A server of the user has the file `own`, and always runs.
 set -eu
 for word; do
   case ${before:-} in -E) log=$word ;; -S) socket=$word ;; -O) exit 0 ;; esac
@@ -11,6 +11,7 @@ done
 
 runs() {
   local cloud clouds
+  [ ! -e "$HOME/machines/$1/own" ] || return 0
   mapfile -t clouds <"$HOME/clouds"
   for cloud in "${clouds[@]}"; do
     exec 3<>"/dev/tcp/${cloud%:*}/${cloud#*:}"
@@ -23,10 +24,15 @@ runs() {
 # The master process: its last word is the address.
 if [ -n "${name:-}" ]; then
   runs "$name" || { echo 'ssh: connect to host: Connection timed out' >"$log"; exit 255; }
+  [ ! -e "$HOME/machines/$name/locked" ] || { echo 'root@machine: Permission denied (publickey).' >"$log"; exit 255; }
   mkdir -p "$HOME/machines/$name"
   echo "$word" >"$HOME/machines/$name/address"
   # To a state without its host key, a machine shows the one that it has had.
   [ -s "${socket%/*}/known_hosts" ] || cp "$HOME/machines/$name/pin" "${socket%/*}/known_hosts"
+  if [ -e "$HOME/machines/$name/own" ] && ! grep -qF "$(cut -d' ' -f2 "$HOME/machines/$name/own.pub")" "${socket%/*}/known_hosts"; then
+    printf '%s\n' 'WARNING: REMOTE HOST IDENTIFICATION HAS CHANGED!' 'Host key verification failed.' >"$log"
+    exit 255
+  fi
   cp "${socket%/*}/known_hosts" "$HOME/machines/$name/pin"
   echo "$name" >"$socket"
   exit 0
@@ -36,7 +42,8 @@ cd "$HOME/machines/$(cat "$socket")"
 # A session of a person.
 [[ $* != *ProxyCommand=false* ]] || { echo "${PWD##*/}: ${*: -1}"; exit 7; }
 # A job begins with its arguments.
-eval "$(sed '/^quorate_job() {$/,$d')"
+job=$(cat)
+eval "$(sed '/^quorate_job() {$/,$d' <<<"$job")"
 [ -z "${Q_SERIAL:-}" ] || echo "serial $Q_SERIAL" >serial
 if [ -n "${Q_LINKS:-}" ]; then
   printf '%s\n' "$Q_LINKS" >links
@@ -48,9 +55,20 @@ elif [ -n "${Q_ADDRESS:-}" ]; then
   echo "key $(cat key)"
 elif [ -n "${Q_PRINT:-}" ]; then
   printf '%s\n' "owner $Q_OWNER" "host $Q_PRINT 1" >host
+elif [ "${Q_DO:-}" = make ]; then
+  echo "key $(head -c 32 /dev/urandom | base64 | tee key.new)"
+elif [ "${Q_DO:-}" = check ]; then
+  echo shaken
+elif [ "${Q_DO:-}" = confirm ] && [ -e key.new ]; then
+  sed -i "s|$(cat key)|$Q_NEW|" peer
+  mv key.new key
+elif [ -n "${Q_SAMPLES:-}" ]; then
+  for peer in $Q_PEERS; do echo "$peer $(seq -s ' ' "$Q_SAMPLES")"; done
+elif grep -qx 'rm -rf ".var"' <<<"$job"; then
+  rm -f host serial peer links key
 elif [ -n "${Q_LINES:-}" ]; then
   cat log
-elif [ -n "${Q_UPDATES+set}" ]; then
+elif [[ $job == *Q_UPDATES* ]]; then
   cat host serial peer 2>/dev/null || true
   [ ! -e links ] || awk '
     { print "links " $0 }

@@ -69,7 +69,8 @@ impl StateDocument {
             }
         };
         if head.format != FORMAT {
-            let message = "it is not an export of Quorate's state (`quorate state export`)";
+            let message =
+                "it is not an export of Quorate's state (`quorate state export --state DIR`)";
             return Err(wrong(message.to_owned()));
         }
         if head.version > u64::from(schema::VERSION) {

@@ -54,7 +54,7 @@ pub enum StoreError {
     /// The file is damaged.
     #[error(
         "{path} is damaged: {message}. Nothing was changed. Move the file away and import an export \
-         (`quorate state import FILE`)"
+         (`quorate state import FILE --state DIR`)"
     )]
     Corrupt {
         /// The file.
@@ -64,7 +64,8 @@ pub enum StoreError {
     },
     /// The state of another cluster.
     #[error(
-        "{path} is the state of the cluster `{found}`, not of `{wanted}`: use another `--state DIR`"
+        "{path} is the state of the cluster `{found}`, not of `{wanted}`: use another `--state DIR`; if you have \
+         renamed the cluster in its manifest, write `previousName: {found}` under `metadata`"
     )]
     OtherCluster {
         /// The file.

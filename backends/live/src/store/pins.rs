@@ -41,7 +41,8 @@ struct PinTable {
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error(
     "{machine} shows another ssh host key than before: it was reinstalled, or another machine answers \
-     in its place. If you have reinstalled it, `quorate forget --host-key {machine}` removes the old key"
+     in its place. If you have reinstalled it, `quorate forget --host-key {machine} --state DIR` \
+     removes the old key"
 )]
 pub struct HostKeyChanged {
     /// The machine.

@@ -77,7 +77,7 @@ pub(super) enum DrillError {
     },
     #[error("not undone: {}", joined(.0, "; "))]
     FormerNotUndone(Vec<ActionError>),
-    #[error("some faults could not be undone: {}; run `quorate drill --undo`", joined(.0, "; "))]
+    #[error("some faults could not be undone: {}; run `quorate drill --undo --state DIR`", joined(.0, "; "))]
     NotUndone(Vec<ActionError>),
     #[error("after the drill: {}", joined(.0, "; "))]
     Machines(Vec<MachineTrouble>),

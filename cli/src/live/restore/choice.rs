@@ -150,7 +150,7 @@ fn loss_of_snapshot(snapshot: &StoredSnapshot, best: Option<(&ResourceId, u64)>)
     match best {
         Some((machine, most)) if most > own => format!(
             "Lost: everything after revision {own} of {:.0}. {machine} still has {} revisions more \
-             on its disk: `--survivor {machine}` keeps them.",
+             on its disk: `--survivor {machine}` in place of --snapshot and --onto keeps them.",
             snapshot.taken,
             most - own
         ),

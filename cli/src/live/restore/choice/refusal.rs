@@ -36,7 +36,7 @@ pub(crate) enum RestoreRefusal {
     },
     #[error(
         "there is no intact snapshot to restore onto {0}: give one with --snapshot, or keep the \
-         data of a disk with --survivor"
+         data of a disk with --survivor in place of --onto"
     )]
     NoSnapshot(String),
     #[error("{0} has no readable data of etcd")]

@@ -52,6 +52,7 @@ fn restore_refuses_while_a_quorum_is_alive() {
     let old = snapshot(5);
     let why = chosen(&alive, Some(&old), &RestoreRequest::default()).unwrap_err();
     assert!(why.contains("shop/cp/2 knows a leader"), "{why}");
+    assert!(why.contains("add --despite-quorum"), "{why}");
     let wish = RestoreRequest {
         despite_quorum: true,
         snapshot: true,
@@ -167,4 +168,44 @@ fn restore_refuses_without_any_data() {
     };
     let why = chosen(&empty, Some(&snapshot(1)), &unknown).unwrap_err();
     assert!(why.contains("choose one of shop/cp/1, shop/cp/2"), "{why}");
+}
+
+#[test]
+fn advice_on_missing_data_leads_to_a_choice() {
+    let (disks, file) = (found(&[Some((false, None))]), snapshot(1));
+    let wish = |snapshot, onto, survivor| RestoreRequest {
+        snapshot,
+        survivor,
+        onto,
+        ..RestoreRequest::default()
+    };
+    let (first, unknown) = (Some("shop/cp/1"), Some("shop/cp/9"));
+    let cases = [
+        (
+            wish(false, None, None),
+            "give a snapshot with --snapshot",
+            wish(true, None, None),
+        ),
+        (
+            wish(false, first, None),
+            "give one with --snapshot",
+            wish(true, first, None),
+        ),
+        (
+            wish(false, first, None),
+            "--survivor in place of --onto",
+            wish(false, None, first),
+        ),
+        (
+            wish(true, unknown, None),
+            "choose one of shop/cp/1",
+            wish(true, first, None),
+        ),
+    ];
+    let run = |wish: &RestoreRequest<'_>| chosen(&disks, wish.snapshot.then_some(&file), wish);
+    for (wrong, advice, right) in cases {
+        let why = run(&wrong).unwrap_err();
+        assert!(why.contains(advice), "{why}");
+        assert_eq!(run(&right).unwrap().onto, control_plane(1));
+    }
 }
