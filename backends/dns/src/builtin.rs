@@ -168,7 +168,13 @@ impl Builtin {
         let (ours, wanted) = (Arc::clone(&self.ours), wanted.to_vec());
         let check = move |store: &ZoneStore| {
             store.check_writable()?;
-            ours.conflicts(&store.read()?, &wanted, &store.to_string())
+            match store.read() {
+                Err(error) if error.class == ErrorClass::Invalid => Ok(vec![PreflightProblem {
+                    what: error.detail,
+                    fix: "correct that file".to_owned(),
+                }]),
+                file => ours.conflicts(&file?, &wanted, &store.to_string()),
+            }
         };
         let results = self.servers.each(check).await?;
         let errors = results.errors.iter().map(unusable_directory);

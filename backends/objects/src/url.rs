@@ -141,6 +141,10 @@ mod tests {
         ] {
             assert!(BucketUrl::parse(text).is_err(), "{text}");
         }
+        let said = BucketUrl::parse("b/shop").unwrap_err().to_string();
+        let forms = said.split('`').filter(|it| it.contains("://"));
+        let advised = BucketUrl::parse(&forms.collect::<String>()).unwrap();
+        assert_eq!(advised.profile.as_deref(), Some("NAME"));
         assert!(BucketUrl::is_meant(Path::new("s3:/b/shop")));
         assert!(!BucketUrl::is_meant(Path::new("states/s3")));
     }

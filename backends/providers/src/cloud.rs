@@ -16,6 +16,8 @@
 //! place, so that a cleanup finds them. An ssh key that the account has already is reused.
 
 mod account_check;
+#[cfg(test)]
+mod advice_tests;
 mod api_object;
 mod choices;
 mod collections;

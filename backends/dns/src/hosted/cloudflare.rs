@@ -37,7 +37,7 @@ pub(super) const ACCESS: HostedAccess = HostedAccess {
 const DIALECT: ApiDialect = ApiDialect {
     vendor: "Cloudflare",
     token_fix: "make an API token with the permissions Zone Read and DNS Write for the zone (My Profile, \
-        API Tokens), and give it in CLOUDFLARE_API_TOKEN or by the provider's `credentials`",
+        API Tokens), and give it by the provider's `credentials` or, without that field, in CLOUDFLARE_API_TOKEN",
     answers: AnswerFormat::Json,
     refusal,
     meaning,

@@ -1,6 +1,6 @@
 //! The `builtin` provider with one directory.
 
-use super::{call, record, sample, site};
+use super::{TAKEN_FIX, advises, call, creates, record, sample, site};
 use quorate_dns::builtin::{Builtin, health_checks};
 use quorate_dns::check::CheckProtocol;
 use quorate_dns::config;
@@ -54,12 +54,15 @@ async fn records_of_others_are_kept_and_the_file_is_valid() {
         .await
         .unwrap_err();
     assert_eq!(refused.class, ErrorClass::Exists, "{refused}");
-    assert_eq!(provider.preflight(&[taken]).await.len(), 1);
+    advises(&provider, &taken, TAKEN_FIX).await;
     // A record set can be deleted without its spec: all zones are searched.
     let deleted = provider.call(&call(Verb::Delete, &resource, false)).await;
     assert_eq!(deleted, Ok(Reply::Done));
     let (after, _) = config::load(&std::fs::read(&path).unwrap()).unwrap();
     assert_eq!(after, before);
+    creates(&provider, &resource).await;
+    std::fs::write(&path, text.replace("mine", "moved")).unwrap();
+    creates(&provider, &taken).await;
 }
 
 #[tokio::test]
@@ -108,14 +111,26 @@ async fn broken_file_is_not_overwritten() {
         .unwrap_err();
     assert_eq!(error.class, ErrorClass::Invalid, "{error}");
     assert_eq!(std::fs::read_to_string(&path).unwrap(), "zones: nonsense");
-    let gone = Path::new("/nonexistent/quorate");
-    let problems = self::provider(gone, 1)
-        .preflight(&[Arc::clone(&resource)])
-        .await;
-    assert!(
-        problems[0].what.contains("/nonexistent/quorate"),
-        "{problems:?}"
-    );
+    advises(&provider, &resource, "correct that file").await;
+    std::fs::write(&path, "zones: []").unwrap();
+    creates(&provider, &resource).await;
+}
+
+#[tokio::test]
+async fn advice_leads_to_a_directory() {
+    let open = |endpoint: &str| Builtin::new(site("builtin", 1, endpoint, None), BTreeMap::new());
+    let fix = open("").map(drop).unwrap_err().fix;
+    assert!(fix.starts_with("name the directory"), "{fix}");
+    open(fix.split('`').nth(3).unwrap()).unwrap();
+    let place = tempfile::tempdir().unwrap();
+    let directory = place.path().join("missing");
+    let provider = provider(&directory, 1);
+    let resource = record("www.example.test", "example.test", 30, &[1]);
+    let problems = provider.preflight(&[Arc::clone(&resource)]).await;
+    assert!(problems[0].what.contains("/missing"), "{problems:?}");
+    advises(&provider, &resource, "that the directory exists").await;
+    std::fs::create_dir(directory).unwrap();
+    creates(&provider, &resource).await;
 }
 
 #[test]

@@ -1,6 +1,6 @@
 //! The adapter for DNS providers over HTTP, with zones in memory.
 
-use super::{call, machine, owner, record, sample};
+use super::{TAKEN_FIX, advises, call, creates, machine, owner, record, sample};
 use quorate_dns::check::{CheckProtocol, HealthCheck};
 use quorate_dns::config;
 use quorate_dns::hosted::{
@@ -170,9 +170,10 @@ async fn records_of_others_are_kept_and_changes_are_repaired() {
     let refused = adapter.call(&call(Verb::Create, &taken, true)).await;
     assert_eq!(refused.unwrap_err().class, ErrorClass::Exists);
     let no_zone = record("www.other.test", "other.test", 30, &[1]);
-    let problems = adapter.preflight(&[taken, no_zone]).await;
+    let problems = adapter.preflight(&[Arc::clone(&taken), no_zone]).await;
     assert_eq!(problems.len(), 2, "{problems:?}");
     assert_eq!(account.kinds_at("taken.example.test"), ["MX"]);
+    advises(&adapter, &taken, TAKEN_FIX).await;
 
     let resource = record("www.example.test", ZONE, 30, &[1, 2]);
     let made = adapter.call(&call(Verb::Create, &resource, true)).await;
@@ -183,9 +184,16 @@ async fn records_of_others_are_kept_and_changes_are_repaired() {
     assert!(matches!(seen, Ok(Reply::Exists(seen)) if seen.fingerprint == 0));
     let repaired = adapter.call(&call(Verb::Update, &resource, true)).await;
     assert_eq!(repaired, Ok(Reply::Done));
-    let sets = account.sets();
-    let www = sets.iter().find(|set| set.kind == "A").unwrap();
-    assert_eq!(www.values, ["192.0.2.1", "192.0.2.2"]);
+    assert_eq!(account.addresses(), ["192.0.2.1", "192.0.2.2"]);
+    account.sets().retain(|set| set.kind != "MX");
+    creates(&adapter, &taken).await;
+}
+
+#[test]
+fn advice_shows_a_valid_zone() {
+    let zones = |name: &str| ClusterZones::new(&[name.to_owned()], &[]).map(drop);
+    let fix = zones("a..b").unwrap_err().fix;
+    assert_eq!(zones(fix.split('`').nth(1).unwrap()), Ok(()));
 }
 
 #[tokio::test]

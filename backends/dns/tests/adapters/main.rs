@@ -33,6 +33,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 const PROVIDER: &str = "ns";
+const TAKEN_FIX: &str = "choose another hostname, or remove the existing records";
 
 fn owner(uid: u64) -> Owner {
     Owner {
@@ -106,6 +107,24 @@ fn sample(other: &dyn ProviderAdapter, secrets: Vec<String>) -> ConformanceSampl
         timeout: Duration::from_secs(5),
         poll: Duration::from_millis(20),
     }
+}
+
+/// Asserts that the only problem of a record set comes with this advice.
+async fn advises(adapter: &dyn ProviderAdapter, resource: &Arc<Resource>, advice: &str) {
+    let problems = adapter.preflight(&[Arc::clone(resource)]).await;
+    assert!(
+        problems.len() == 1 && problems[0].fix.contains(advice),
+        "{problems:?}"
+    );
+}
+
+/// Asserts that a record set has no problem and can be created.
+async fn creates(adapter: &dyn ProviderAdapter, resource: &Arc<Resource>) {
+    assert_eq!(adapter.preflight(&[Arc::clone(resource)]).await, []);
+    adapter
+        .call(&call(Verb::Create, resource, true))
+        .await
+        .unwrap();
 }
 
 fn call(verb: Verb, resource: &Arc<Resource>, told: bool) -> Call {

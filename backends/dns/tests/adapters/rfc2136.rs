@@ -1,7 +1,7 @@
 //! The `rfc2136` provider with BIND and Knot.
 
 use super::daemon::{Daemon, KEY, UNKNOWN, WRONG, bind, knot};
-use super::{call, record, sample, site};
+use super::{TAKEN_FIX, advises, call, creates, record, sample, site};
 use quorate_dns::rfc2136::Rfc2136;
 use quorate_engine::seam::{ErrorClass, Reply, Verb};
 use quorate_providers::ProviderAdapter as _;
@@ -62,6 +62,13 @@ async fn wrong_keys_are_auth_errors() {
             ErrorClass::Auth,
             "{name}: no such zone"
         );
+        advises(
+            &self::provider(&server, 1, Some(WRONG)),
+            &resource,
+            "the key may update the zone",
+        )
+        .await;
+        creates(&provider, &resource).await;
     }
 }
 
@@ -101,11 +108,7 @@ async fn records_of_others_are_kept() {
             .await
             .unwrap_err();
         assert_eq!(error.class, ErrorClass::Exists, "{name}: {error}");
-        assert_eq!(
-            provider.preflight(std::slice::from_ref(&taken)).await.len(),
-            1,
-            "{name}"
-        );
+        advises(&provider, &taken, TAKEN_FIX).await;
         let deleted = provider.call(&call(Verb::Delete, &taken, true)).await;
         assert_eq!(deleted, Ok(Reply::Done), "{name}: we own nothing there");
         assert_eq!(
@@ -113,6 +116,13 @@ async fn records_of_others_are_kept() {
             ["198.51.100.1"],
             "{name}"
         );
+        creates(
+            &provider,
+            &record("free.example.test", "example.test", 30, &[1]),
+        )
+        .await;
+        nsupdate(&server, "update delete taken.example.test");
+        creates(&provider, &taken).await;
     }
 }
 
@@ -146,6 +156,25 @@ async fn changes_of_others_are_observed_and_deleted() {
         let deleted = provider.call(&call(Verb::Delete, &resource, false)).await;
         assert_eq!(deleted, Ok(Reply::Done), "{name}");
         assert!(dig(&server, "www.example.test").is_empty(), "{name}");
+    }
+}
+
+/// Opening the adapter sends nothing.
+#[test]
+fn advice_shows_valid_settings() {
+    let open = |[endpoint, key, zone]: [&str; 3]| {
+        Rfc2136::new(site("rfc2136", 1, endpoint, Some(key)), &[zone.to_owned()]).map(drop)
+    };
+    for (index, mistake) in ["", "c2VjcmV0", "a..b"].into_iter().enumerate() {
+        let mut settings = ["127.0.0.1", KEY, "example.test"];
+        settings[index] = mistake;
+        let fix = open(settings).unwrap_err().fix.replace("SECRET", mistake);
+        settings[index] = fix
+            .split('`')
+            .nth(1)
+            .unwrap()
+            .trim_start_matches("endpoint: ");
+        assert_eq!(open(settings), Ok(()), "{fix}");
     }
 }
 

@@ -85,6 +85,7 @@ impl<M: VendorModel> Vendor<M> {
         let create = call(Verb::Create, &resource, true);
         let refused = self.adapter(1, open).call(&create).await.unwrap_err();
         assert_eq!(refused.class, ErrorClass::Invalid, "{refused}");
+        crate::advises(&self.adapter(1, open), &resource, "set `createZone`").await;
         let adapter = self.adapter_with(1, open, &[ZONE.to_owned()]);
         assert_eq!(adapter.preflight(&[resource]).await, []);
         let made = adapter.call(&create).await;

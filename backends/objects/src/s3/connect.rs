@@ -142,13 +142,18 @@ mod tests {
         let home = tempfile::tempdir().unwrap();
         let file = home.path().join(".aws/credentials");
         std::fs::create_dir(home.path().join(".aws")).unwrap();
-        std::fs::write(&file, PROFILES).unwrap();
         let user = UserEnvironment {
             variables: [].into(),
             home: Some(home.path().to_owned()),
         };
-        let bucket =
-            S3Bucket::of_user(&BucketUrl::parse("s3://states/shop").unwrap(), &user).unwrap();
+        let open = || S3Bucket::of_user(&BucketUrl::parse("s3://states/shop").unwrap(), &user);
+        let error = open().map(drop).unwrap_err().to_string();
+        assert!(
+            error.contains("give an access key in ~/.aws/credentials"),
+            "{error}"
+        );
+        std::fs::write(&file, PROFILES).unwrap();
+        let bucket = open().unwrap();
         let id = || bucket.credentials.current().unwrap().id;
         assert_eq!(id(), "usual");
         std::fs::write(&file, PROFILES.replace("usual", "renewed")).unwrap();
@@ -230,6 +235,7 @@ printf '{"Version": 1, "AccessKeyId": "%s", "SecretAccessKey": "a", "Expiration"
     fn endpoint_of_a_url_is_encrypted_or_on_this_machine() {
         let error = opened("s3://b?endpoint=http://own.test", &[]).unwrap_err();
         assert!(error.contains("use `https://`"), "{error}");
+        assert!(opened("s3://b?endpoint=https://own.test", &[]).is_ok());
         assert!(opened("s3://b?endpoint=http://127.0.0.1:8333", &[]).is_ok());
     }
 }

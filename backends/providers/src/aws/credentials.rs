@@ -15,8 +15,9 @@ use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 
 /// How a user gets valid credentials; part of refusals, too.
-pub(super) const KEY_FIX: &str = "log in with the AWS CLI, or give an access key in AWS_ACCESS_KEY_ID and \
-    AWS_SECRET_ACCESS_KEY, in ~/.aws/credentials, or by the provider's `credentials`";
+pub(super) const KEY_FIX: &str = "give an access key by the provider's `credentials`, or in \
+    AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or use a profile (a key in ~/.aws/credentials, or a \
+    login of the AWS CLI); only the first of these that is set counts";
 
 const NAMED_FIX: &str = "remove `credentials` from the provider, and keep the profile in ~/.aws";
 
@@ -278,7 +279,10 @@ fn key_of_variables(user: &UserEnvironment) -> Result<Option<KeyFields>, Preflig
     let Some(access_key_id) = user.first(&["AWS_ACCESS_KEY_ID"]) else {
         return Ok(None);
     };
-    let half = || problem("AWS_ACCESS_KEY_ID is set, but AWS_SECRET_ACCESS_KEY is not".to_owned());
+    let half = || PreflightProblem {
+        what: "AWS_ACCESS_KEY_ID is set, but AWS_SECRET_ACCESS_KEY is not".to_owned(),
+        fix: "set both variables, or neither".to_owned(),
+    };
     Ok(Some(KeyFields {
         access_key_id,
         secret_access_key: user.first(&["AWS_SECRET_ACCESS_KEY"]).ok_or_else(half)?,
@@ -289,7 +293,10 @@ fn key_of_variables(user: &UserEnvironment) -> Result<Option<KeyFields>, Preflig
 fn key_in(settings: &Settings, profile: &str) -> Result<KeyFields, PreflightProblem> {
     let get = |name: &str| settings.get(name).cloned();
     let needed = |name: &str| {
-        get(name).ok_or_else(|| problem(format!("the AWS profile `{profile}` has no `{name}`")))
+        get(name).ok_or_else(|| PreflightProblem {
+            what: format!("the AWS profile `{profile}` has no `{name}`"),
+            fix: "add that setting to the profile".to_owned(),
+        })
     };
     Ok(KeyFields {
         access_key_id: needed(KEY_ID)?,

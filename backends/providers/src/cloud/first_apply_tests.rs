@@ -220,6 +220,7 @@ async fn azure_names_a_family_without_quota() {
         said.contains("need 14 cores, and the quota `standardDSv5Family` has 0"),
         "{said}"
     );
+    assert!(!said.contains("fewer"), "not even one fits: {said}");
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -283,8 +284,11 @@ async fn hetzner_names_the_types_that_are_on_sale() {
             }
         }
     });
-    let said = account.await.problems("cx23", "fsn1").await;
+    let account = account.await;
+    let said = account.problems("cx23", "fsn1").await;
     assert!(said.ends_with("also for `machineTypes`: cpx22\n"), "{said}");
+    assert_eq!(account.problems("cpx22", "fsn1").await, "");
+    account.create_machine("cpx22").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]

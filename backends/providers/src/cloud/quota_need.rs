@@ -39,7 +39,12 @@ impl QuotaNeed<'_> {
                 "{place}: the new machines need {needed} {unit}, and the quota `{quota}` has \
                  {left} of {limit} left"
             );
-            problem(what, format!("{fix}, or choose fewer or smaller machines"))
+            let alternative = match (left, *unit) {
+                (0, _) => "",
+                (_, "instances" | "public addresses") => ", or choose fewer machines",
+                _ => ", or choose fewer or smaller machines",
+            };
+            problem(what, format!("{fix}{alternative}"))
         })
     }
 }

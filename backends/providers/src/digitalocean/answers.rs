@@ -9,8 +9,8 @@ use serde_json::Value;
 
 pub(super) const DIALECT: ApiDialect = ApiDialect {
     vendor: "DigitalOcean",
-    token_fix: "make a token with full access in the control panel (API, Tokens), and give it in \
-        DIGITALOCEAN_TOKEN or by the provider's `credentials`",
+    token_fix: "make a token with full access in the control panel (API, Tokens), and give it \
+        by the provider's `credentials` or, without that field, in DIGITALOCEAN_TOKEN",
     answers: AnswerFormat::Json,
     refusal,
     meaning,

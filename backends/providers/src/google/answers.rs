@@ -9,8 +9,9 @@ use serde_json::Value;
 /// That of Compute Engine and Cloud DNS.
 pub const DIALECT: ApiDialect = ApiDialect {
     vendor: "Google Cloud",
-    token_fix: "give the key file of a service account in GOOGLE_APPLICATION_CREDENTIALS or by the \
-        provider's `credentials`, or run `gcloud auth application-default login`",
+    token_fix: "give the key file of a service account by the provider's `credentials`, or a token in \
+        GOOGLE_OAUTH_ACCESS_TOKEN, or the key file in GOOGLE_APPLICATION_CREDENTIALS, or run \
+        `gcloud auth application-default login`; only the first of these that is set counts",
     answers: AnswerFormat::Json,
     refusal,
     meaning: |refusal| meaning(&refusal.code),

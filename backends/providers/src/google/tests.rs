@@ -254,6 +254,12 @@ async fn a_user_and_a_job_of_github_act_as_a_service_account() {
     job["credential_source"]["environment_id"] = json!("aws1");
     let problem = GoogleAdapter::new(instance(&job), Some(fake.url())).unwrap_err();
     assert!(problem.what.contains("neither from a file"), "{problem:?}");
+    assert!(problem.fix.contains("token to a file"), "{problem:?}");
+    let file = tempfile::NamedTempFile::new().unwrap();
+    std::fs::write(&file, "jwt").unwrap();
+    job["credential_source"] = json!({"file": file.path()});
+    let adapter = GoogleAdapter::new(instance(&job), Some(fake.url())).unwrap();
+    assert_eq!(adapter.owners().await, Ok(Vec::new()));
 }
 
 fn wanted(public_ports: &[u16], balancers: &[u16]) -> [Arc<Resource>; 3] {

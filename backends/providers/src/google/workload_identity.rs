@@ -50,7 +50,7 @@ impl WorkloadIdentity {
         };
         let source = source.filter(is_known).ok_or_else(|| PreflightProblem {
             fix: "write the workload's token to a file and name that in `credential_source`, or give an access \
-                  token in GOOGLE_OAUTH_ACCESS_TOKEN"
+                  token by the provider's `credentials` or, without that field, in GOOGLE_OAUTH_ACCESS_TOKEN"
                 .to_owned(),
             ..credentials.problem("get the workload's token neither from a file nor as JSON from a URL")
         })?;

@@ -9,7 +9,7 @@ use serde_json::Value;
 pub(super) const DIALECT: ApiDialect = ApiDialect {
     vendor: "Hetzner Cloud",
     token_fix: "make a token with read and write permission in the project (Security, API \
-        tokens), and give it in HCLOUD_TOKEN or by the provider's `credentials`",
+        tokens), and give it by the provider's `credentials` or, without that field, in HCLOUD_TOKEN",
     answers: AnswerFormat::Json,
     refusal,
     meaning: |refusal| match refusal.message.contains("location disabled") {
@@ -25,7 +25,8 @@ const CLOSED_FIX: &str = "Hetzner has closed this location for new servers of al
     give the pool another `region`";
 
 const UNPROTECT_FIX: &str = "it is protected from deletion: take the protection off it \
-    (hcloud <server|network> disable-protection <name> delete), and run again";
+    (`hcloud server disable-protection <name> delete rebuild` or \
+    `hcloud network disable-protection <name> delete`), and run again";
 
 pub(super) fn refusal(body: &Value) -> Option<ApiRefusal> {
     let error = body.get("error")?;

@@ -8,6 +8,10 @@ use quorate_engine::resource::ResourceId;
 use std::collections::BTreeSet;
 use std::net::Ipv4Addr;
 
+/// What to do about a full network. The address range of an existing network cannot change.
+pub(super) const FULL_FIX: &str = "use fewer machines, or give the provider a larger `networkCidr` \
+    after removing all machines of the region";
+
 /// The number of machines that fit: all addresses except the network's own, the gateway and the
 /// broadcast address.
 pub(super) fn capacity(cidr: Ipv4Net) -> usize {

@@ -1,11 +1,12 @@
 //! Finds problems before anything is created. Changes nothing.
 
-use super::address::capacity;
+use super::address::{FULL_FIX, capacity};
 use super::domain::{MachineSize, TYPE_FORM};
 use super::metadata::LibvirtMetadata;
 use super::network::cidr;
 use super::provision::REMOTE_LXC;
-use super::session::HypervisorSession;
+use super::session::{HypervisorSession, SASL_FIX};
+use super::transport::INSTALL_SSH_FIX;
 use super::uri::{HypervisorDriver, LibvirtHost, LibvirtUri};
 use super::xml::XmlElement;
 use super::{LibvirtAdapter, rootfs, volumes};
@@ -91,8 +92,10 @@ impl LibvirtAdapter {
             .rsplit_once("; ")
             .unwrap_or((&error.detail, ""));
         let fix = match (&target.place, error.class) {
-            (LibvirtHost::Ssh { host, .. }, _) => format!(
-                "`ssh {host} virsh -c {} list` must work without a prompt",
+            _ if [INSTALL_SSH_FIX, SASL_FIX].contains(&fix) => fix.to_owned(),
+            (LibvirtHost::Ssh { host, port }, _) => format!(
+                "`ssh {}{host} virsh -c {} list` must work without a prompt",
+                port.map_or_else(String::new, |port| format!("-p {port} ")),
                 target.uri
             ),
             (LibvirtHost::Local, _) if !fix.is_empty() => fix.to_owned(),
@@ -145,20 +148,12 @@ impl LibvirtAdapter {
             (HypervisorDriver::Qemu, place) if !images.is_empty() => {
                 let pool = match self.pool(session).await {
                     Ok(pool) => pool,
-                    Err(error) => {
-                        let fix = format!(
-                            "make it: `virsh pool-define-as {0} dir --target \
-                             /var/lib/libvirt/images && virsh pool-start {0} && virsh \
-                             pool-autostart {0}`, or name another one: `?pool=`",
-                            target.pool
-                        );
-                        return Ok(vec![problem(error.detail, fix)]);
-                    }
+                    Err(error) => return Ok(vec![problem(error.detail, pool_fix(target))]),
                 };
                 for image in images {
                     if let Err(error) = volumes::image(session, &pool, (image, place)).await {
-                        let fix = "`image` is a cloud image: a volume of the pool, or a file on \
-                                   the libvirt host";
+                        let fix = "`image` is a cloud image: a volume of the pool or, if libvirt \
+                                   runs on this host, the absolute path of a file";
                         problems.push(problem(error.detail, fix));
                     }
                 }
@@ -254,6 +249,16 @@ impl LibvirtAdapter {
     }
 }
 
+/// How to get a storage pool. libvirt refuses a second pool in the folder of the default one.
+fn pool_fix(LibvirtUri { uri, pool, .. }: &LibvirtUri) -> String {
+    let folder = if pool == "default" { "" } else { pool };
+    format!(
+        "make it on the libvirt host: `virsh -c {uri} 'pool-define-as {pool} dir --target \
+         /var/lib/libvirt/images/{folder}; pool-build {pool}; pool-start {pool}; \
+         pool-autostart {pool}'`, or name another one: `?pool=`"
+    )
+}
+
 /// Machine types that are not a size.
 fn type_problems(wanted: &[Arc<Resource>]) -> Vec<PreflightProblem> {
     let wrong = machines(wanted).filter(|(_, text, _)| MachineSize::parse(text).is_none());
@@ -290,7 +295,7 @@ fn capacity_problems(wanted: &[Arc<Resource>]) -> Vec<PreflightProblem> {
                 resource.id,
                 capacity(*cidr)
             );
-            problem(what, "give the provider a larger `networkCidr`")
+            problem(what, FULL_FIX)
         })
     });
     small.collect()

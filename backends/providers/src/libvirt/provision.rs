@@ -109,10 +109,10 @@ impl LibvirtAdapter {
         let free = kept.or_else(|| address::choose_address(cidr, id, &taken));
         free.ok_or_else(|| {
             let message = format!(
-                "no address is left for {id} in {cidr}: {} of {} are taken; give the provider a \
-                 larger networkCidr, or remove machines",
+                "no address is left for {id} in {cidr}: {} of {} are taken; {}",
                 taken.len(),
-                address::capacity(cidr)
+                address::capacity(cidr),
+                address::FULL_FIX
             );
             ApiError::new(ErrorClass::Quota, message)
         })

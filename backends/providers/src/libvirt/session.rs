@@ -93,6 +93,10 @@ pub(super) struct HypervisorSession {
     network_flags: u32,
 }
 
+/// Connections through ssh also end at the daemon's local socket.
+pub(super) const SASL_FIX: &str =
+    "set `auth_unix_rw = \"polkit\"` in the daemon's configuration file, and restart it";
+
 impl HypervisorSession {
     /// Connects and opens the hypervisor.
     pub(super) async fn open(target: &LibvirtUri, ssh: &str) -> Result<Self, RpcError> {
@@ -119,9 +123,9 @@ impl HypervisorSession {
             return Ok(());
         }
         if !types.contains(&2) {
-            let message = "libvirt asks for a user and a password (SASL), which only ssh and local \
-                        sockets spare: use one of them";
-            return Err(RpcError::Denied(message.to_owned()));
+            let message =
+                "libvirt asks for a user and a password (SASL), which Quorate cannot give";
+            return Err(RpcError::Denied(format!("{message}; {SASL_FIX}")));
         }
         self.read(Procedure::AuthPolkit, XdrEncoder::new()).await?;
         Ok(())

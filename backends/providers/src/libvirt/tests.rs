@@ -1,6 +1,7 @@
 //! The adapter against a fake daemon that closes connections at any point, and against a real
 //! libvirt.
 
+mod advice;
 mod containers;
 mod daemon;
 mod lost_connections;

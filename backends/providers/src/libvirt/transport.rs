@@ -24,6 +24,8 @@ pub(super) struct TransportProcess(
     #[expect(dead_code, reason = "dropping it ends the process")] Option<Child>,
 );
 
+pub(super) const INSTALL_SSH_FIX: &str = "install OpenSSH's client";
+
 /// libvirt cannot be reached.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("{what}")]
@@ -157,7 +159,7 @@ fn remote(
         .kill_on_drop(true);
     let mut child = command.spawn().map_err(|error| LibvirtConnectError {
         what: format!("`{ssh}` to {host} cannot be run: {error}"),
-        fix: "install OpenSSH's client".to_owned(),
+        fix: INSTALL_SSH_FIX.to_owned(),
         denied: false,
     })?;
     let input = child.stdout.take().expect("the command has a pipe");

@@ -67,7 +67,7 @@ pub(super) async fn image(
         return of_file(name).map_err(|error| disk_error(&doing, &error));
     }
     let message = format!(
-        "there is no image {name} in the pool {}: upload it, or use the path of a file",
+        "there is no image {name} in the pool {}: upload it to that pool",
         pool.name
     );
     Err(ApiError::new(ErrorClass::Invalid, message))

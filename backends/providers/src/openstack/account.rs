@@ -110,11 +110,11 @@ impl Account {
 
     /// Drops the secret that openstacksdk would not use, and refuses a login that it would make as somebody else.
     fn choose_method(&mut self) -> Result<(), PreflightProblem> {
-        let unsupported = |setting: &str| {
-            PreflightProblem {
+        let unsupported = |setting: &str| PreflightProblem {
             what: format!("Quorate does not support {setting} of OpenStack"),
-            fix: "log in with an application credential: `openstack application credential create quorate`".to_owned(),
-        }
+            fix: "remove that setting and any password, and log in with an application \
+                  credential: `openstack application credential create quorate`"
+                .to_owned(),
         };
         if let Some(name) = ["trust_id", "system_scope"]
             .iter()

@@ -9,9 +9,9 @@ use serde_json::Value;
 
 pub(super) const DIALECT: ApiDialect = ApiDialect {
     vendor: "OpenStack",
-    token_fix: "name a cloud of your clouds.yaml in OS_CLOUD, or source the openrc file of your \
-        project, or give a clouds.yaml by the provider's `credentials`; the user needs the role \
-        `member` in the project",
+    token_fix: "give a clouds.yaml by the provider's `credentials`, or name a cloud of your clouds.yaml \
+        in OS_CLOUD, or source the openrc file of your project; only the first of these that is set counts, \
+        and the user needs the role `member` in the project",
     answers: AnswerFormat::Json,
     refusal,
     meaning,

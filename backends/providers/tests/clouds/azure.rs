@@ -96,6 +96,7 @@ async fn a_group_with_something_of_others_stays() {
     let refused = ours.call(&call(Verb::Delete, &network)).await.unwrap_err();
     assert_eq!(refused.class, ErrorClass::Busy);
     assert!(refused.detail.contains("theirs"), "{refused}");
+    assert!(refused.detail.contains("move or delete it"), "{refused}");
     by_hand(&cloud, Method::DELETE, theirs, &Value::Null).await;
     let deleted = ours.call(&call(Verb::Delete, &network)).await;
     assert_eq!(deleted, Ok(Reply::Done));

@@ -151,6 +151,12 @@ impl DaemonState {
         match call.procedure {
             66 => return Ok(empty().u32(1).i32(0)),
             1 => return Ok(empty()),
+            // The only storage pool is `images`, and it has no volumes.
+            84 if from.text().unwrap() == "images" => {
+                return Ok(empty().text("images").fixed(&[0; 16]));
+            }
+            84 => return Err(error(49, "no such pool")),
+            95 | 97 => return Err(error(50, "no such volume")),
             286 => return Err(error(3, "this function is not supported")),
             11 | 41 => return self.define(&from.text().unwrap(), domain),
             273 | 283 => {

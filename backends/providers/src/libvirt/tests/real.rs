@@ -180,7 +180,12 @@ async fn libvirt_is_reached_through_ssh() {
 #[tokio::test]
 async fn errors_of_ssh_are_reported() {
     let folder = tempfile::tempdir().unwrap();
-    let mut libvirt = LibvirtAdapter::new(instance("shop", 1, "qemu+ssh://far/system"));
+    let mut libvirt = LibvirtAdapter::new(instance("shop", 1, "qemu+ssh://far:2222/system"));
+    libvirt.ssh = folder.path().join("ssh").display().to_string();
+    assert_eq!(
+        libvirt.preflight(&[]).await[0].fix,
+        "install OpenSSH's client"
+    );
     libvirt.ssh = ssh(
         folder.path(),
         "echo 'root@far: Permission denied (publickey).' >&2; exit 255",
@@ -195,5 +200,8 @@ async fn errors_of_ssh_are_reported() {
         error.detail
     );
     let problems = libvirt.preflight(&[]).await;
-    assert!(problems[0].fix.contains("ssh far virsh"), "{problems:?}");
+    assert!(
+        problems[0].fix.contains("ssh -p 2222 far virsh"),
+        "{problems:?}"
+    );
 }
