@@ -59,8 +59,8 @@ impl ClusterListing {
         let config = Config::from_custom_kubeconfig(kubeconfig, &options).await;
         let config = config.map_err(unusable)?;
         if config.proxy_url.is_some() {
-            let why = "Quorate cannot list through a proxy: unset HTTPS_PROXY or `proxy-url`, or give \
-                       it the output of kubectl";
+            let why = "Quorate cannot list through a proxy: unset HTTPS_PROXY, https_proxy and \
+                       `proxy-url`, or give it the output of kubectl";
             return Err(ListingError::Failed(why.to_owned()));
         }
         let client = Client::try_from(config).map_err(failed)?;

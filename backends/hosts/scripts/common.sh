@@ -120,7 +120,8 @@ check_owner() {
     [ -e "$etc/owner" ] || return 0
     read -r owner <"$etc/owner" || owner=unreadable
     [ "$owner" = "$Q_OWNER" ] || fail 73 "this machine belongs to \`$owner\` (cluster, identity," \
-        "machine), not to \`$Q_OWNER\`; if that cluster does not exist any more, remove $etc/owner"
+        "machine), not to \`$Q_OWNER\`; if that cluster does not exist any more, remove $etc/owner;" \
+        "if the machine was one of its nodes, also run \`kubeadm reset\` and remove $var/kubeadm"
 }
 
 check_prepared() {

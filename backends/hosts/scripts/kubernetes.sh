@@ -116,9 +116,12 @@ for name in bridge host-local loopback portmap; do
     for folder in /usr/lib/cni /usr/libexec/cni; do
         [ ! -x "$folder/$name" ] || install_plugin "$folder/$name"
     done
-    [ -x "/opt/cni/bin/$name" ] || [ -z "$Q_POD_NET" ] ||
+    [ -x "/opt/cni/bin/$name" ] || [ -z "$Q_POD_NET" ] || {
+        # The next run reads the source again, because the plugin may be added at the same URL or path.
+        rm -f "$release/from"
         fail 65 "the CNI plugin \`$name\` is missing: put it into cni/ of" \
             "\`kubernetes.packages\`, or install the distribution's"
+    }
 done
 
 changed=

@@ -68,7 +68,8 @@ from_binaries() {
     case $(uname -m) in
     x86_64) architecture=amd64 ;;
     aarch64) architecture=arm64 ;;
-    *) fail 65 "Quorate knows no release binaries for $(uname -m): set \`kubernetes.packages\`" ;;
+    *) fail 65 "Quorate knows no release binaries for $(uname -m): name an archive or a directory in" \
+        "\`kubernetes.packages\`" ;;
     esac
     mkdir -p "$release.new/bin" "$release.new/cni"
     file=$release.new/download

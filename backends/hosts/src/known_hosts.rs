@@ -4,6 +4,10 @@ use crate::destination::SshDestination;
 use crate::host_keys::plain_key;
 use std::process::{Command, Stdio};
 
+/// How a user gets rid of the key of a machine that was reinstalled.
+pub(crate) const REMOVE_OLD_KEY: &str = "remove the old key from your `known_hosts` (`ssh-keygen -R ADDRESS`, \
+    or `ssh-keygen -R '[ADDRESS]:PORT'` if the port is not 22)";
+
 /// The host keys that the user's `known_hosts` has for a destination, so that a host that `ssh` refuses
 /// on the command line is refused here, too. None if their ssh configuration turns that check off.
 #[must_use]
@@ -17,8 +21,12 @@ pub fn keys_known_to_user(destination: &SshDestination) -> Vec<String> {
         ssh.args(["-l", user]);
     }
     ssh.arg("--").arg(&destination.address);
-    let config = output(&mut ssh).unwrap_or_default();
-    let Some(known) = KnownHost::parse(&config) else {
+    known_keys(&output(&mut ssh).unwrap_or_default())
+}
+
+/// The keys of the host that this output of `ssh -G` describes.
+fn known_keys(config: &str) -> Vec<String> {
+    let Some(known) = KnownHost::parse(config) else {
         return Vec::new();
     };
     let look = |file: &&str| {
@@ -107,5 +115,26 @@ mod tests {
              # Host 192.0.2.7 found: line 3 CA\n@cert-authority * {KEY}\n192.0.2.7 ssh-new AAAA\n"
         );
         assert_eq!(plain_keys(&found), [KEY]);
+    }
+
+    #[test]
+    #[ignore = "needs ssh-keygen"]
+    fn advised_commands_remove_the_old_key() {
+        if Command::new("ssh-keygen").arg("-?").output().is_err() {
+            eprintln!("SKIPPED: needs ssh-keygen in the PATH");
+            return;
+        }
+        let folder = tempfile::tempdir().unwrap();
+        let file = folder.path().join("known_hosts").display().to_string();
+        std::fs::write(&file, format!("192.0.2.7 {KEY}\n[192.0.2.7]:2222 {KEY}\n")).unwrap();
+        let mut commands = REMOVE_OLD_KEY.split('`').filter(|it| it.contains(" -R "));
+        for port in ["22", "2222"] {
+            let config = format!("hostname 192.0.2.7\nport {port}\nuserknownhostsfile {file}");
+            assert_eq!(known_keys(&config), [KEY]);
+            let command = commands.next().unwrap().replace("ADDRESS", "192.0.2.7");
+            let command = command.replace("PORT", port) + " -f \"$0\"";
+            output(Command::new("sh").args(["-c", &command, &file])).unwrap();
+            assert_eq!(known_keys(&config), [""; 0]);
+        }
     }
 }

@@ -66,7 +66,7 @@ impl<R: JobRunner> ClusterAccess<R> {
                 format!(
                     "{machine} shows other certificate authorities than the cluster has ({} instead of \
                      {}): it was set up anew, or another machine answers in its place. If you have \
-                     replaced them yourself, `quorate state forget-ca` accepts the new ones",
+                     replaced them yourself, `quorate state forget-ca --state DIR` accepts the new ones",
                     short(shown),
                     short(now)
                 )

@@ -48,7 +48,10 @@ impl UserCertificate {
     pub fn new(name: &str, groups: &[String], valid: Duration) -> Result<Self, InvalidUser> {
         for word in std::iter::once(name).chain(groups.iter().map(String::as_str)) {
             let simple = |c: char| c.is_alphanumeric() || "@.:_-+/ ".contains(c);
-            if word.trim().is_empty() || word.len() > LONGEST_NAME || !word.chars().all(simple) {
+            if word.trim().is_empty()
+                || word.chars().count() > LONGEST_NAME
+                || !word.chars().all(simple)
+            {
                 return Err(InvalidUser::Name(word.to_owned()));
             }
             if word.starts_with("system:") {
@@ -144,6 +147,14 @@ mod tests {
             ("x".repeat(65).as_str(), "a"),
         ] {
             assert!(new(name, group, HOURS).is_err(), "{name} {group}");
+        }
+        for (wrong, advice, right) in [
+            ("a,b", "digits and @ . : _ - + /", "a1@.:_-+/"),
+            (&"é".repeat(65), "use up to 64 letters", &"é".repeat(64)),
+            ("system:ann", "a name of your own", "ann"),
+        ] {
+            assert!(new(wrong, "a", HOURS).unwrap_err().contains(advice));
+            assert_eq!(new(right, "a", HOURS), Ok(28_800));
         }
         for valid in [0, 59, 366 * 24 * 3_600] {
             assert!(new("ann", "a", Duration::from_secs(valid)).is_err());

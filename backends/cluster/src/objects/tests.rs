@@ -542,3 +542,29 @@ async fn apply_objects_writes_the_storage_mark() {
         "its definition may exist soon: {error}"
     );
 }
+
+#[tokio::test]
+async fn network_plugin_comes_from_the_file_that_a_refusal_asks_for() {
+    let (file, field) = (
+        tempfile::NamedTempFile::new().unwrap(),
+        "spec.kubernetes.cni.manifest",
+    );
+    let with = |name, path: Option<&str>| {
+        let mut manifest = with_network(Mtu::Auto, Mtu::Auto);
+        let cni = &mut manifest.spec.kubernetes.as_mut().unwrap().cni;
+        (cni.name, cni.manifest) = (name, path.map(str::to_owned));
+        manifest
+    };
+    let missing = releases::network(&with(CniName::Cilium, None)).await;
+    let url = cni::release(CniName::Flannel).unwrap();
+    let changed = checksums::verify(url, FLANNEL.as_bytes(), field);
+    for (name, text, error) in [
+        (CniName::Cilium, CILIUM, missing.unwrap_err()),
+        (CniName::Flannel, FLANNEL, changed.unwrap_err()),
+    ] {
+        assert!(error.detail.ends_with(field), "{error}");
+        std::fs::write(&file, text).unwrap();
+        let objects = releases::network(&with(name, file.path().to_str())).await;
+        assert!(!objects.unwrap().is_empty());
+    }
+}

@@ -339,4 +339,21 @@ mod tests {
             assert!(is_right, "{kind} {version} {otherwise}: {verdict}: {text}");
         }
     }
+
+    #[tokio::test]
+    async fn advice_of_a_refusal_helps() {
+        let now = "2026-12-30".parse().unwrap();
+        let newer = ("/release/v1.35.3/bin/linux/amd64/kubelet.sha256", "");
+        for (key, advice, kind, version) in [
+            (PROLONGED, "a release that exists", "repository", "1.35.2"),
+            (PROLONGED, "another source", "binaries", "1.35.3"),
+            (EXPIRED, "{ binaries: {} }", "binaries", "1.35.3"),
+        ] {
+            let url = serve(&[(KEY, key), INDEX, newer], 404);
+            let before = source("repository", &url).check("1.35.3", now).await;
+            assert!(matches!(before, SourceCheck::Refused { fix, .. } if fix.contains(advice)));
+            let after = source(kind, &url).check(version, now).await;
+            assert!(matches!(after, SourceCheck::Available), "{advice}");
+        }
+    }
 }

@@ -7,6 +7,7 @@ use super::connection::{ConnectError, JobEnd};
 use crate::destination::SshDestination;
 use crate::host_keys::{AcceptedKeys, key_fingerprint};
 use crate::job::{JobOutput, MachineJob};
+use crate::known_hosts::REMOVE_OLD_KEY;
 use quorate_engine::resource::ResourceId;
 use quorate_engine::seam::{ApiError, ErrorClass};
 
@@ -98,13 +99,12 @@ fn host_key_changed(machine: &ResourceId, log: &str, keys: &AcceptedKeys) -> Str
     let (old, fix) = match keys {
         AcceptedKeys::Known(keys) => {
             let old: Vec<_> = keys.iter().filter_map(|it| key_fingerprint(it)).collect();
-            let fix = "remove the old key from your `known_hosts` (`ssh-keygen -R ADDRESS`)";
-            (old.join(" or "), fix.to_owned())
+            (old.join(" or "), REMOVE_OLD_KEY.to_owned())
         }
         AcceptedKeys::Pinned(pin) => {
             let fix = format!(
-                "run `quorate forget --host-key {machine}`, and correct its `hostKey` if the manifest \
-                 has one,"
+                "run `quorate forget --host-key {machine} --state DIR`, and correct its `hostKey` if the \
+                 manifest has one,"
             );
             (key_fingerprint(pin).unwrap_or_default(), fix)
         }

@@ -14,10 +14,11 @@ async fn call_uploads_the_mesh_agent_once() {
         "note: SELinux may not let it be used\n",
         &key,
     ];
+    let create = call(Verb::Create, Some(peer()), Kind::Peer, &[]);
+    let error = hosts(&says, None, true).0.call(&create).await.unwrap_err();
+    assert!(error.detail.contains("program with --agent"), "{error}");
     let (hosts, asked) = hosts(&says, Some(file.path().to_owned()), true);
-    let outcome = hosts
-        .call(&call(Verb::Create, Some(peer()), Kind::Peer, &[]))
-        .await;
+    let outcome = hosts.call(&create).await;
     let view = MachineReport {
         installed: vec![(Kind::Peer, peer().fingerprint())],
         mesh_key: Some(MeshKey([5; 32])),

@@ -203,16 +203,18 @@ async fn wrong_or_missing_identity_is_an_auth_error() {
     };
     let folder = tempfile::tempdir().unwrap();
     lab::keygen(&folder.path().join("wrong"));
-    for (file, part) in [("wrong", "the login is refused"), ("missing", "missing")] {
+    for (file, part) in [("wrong", "check user and key"), ("missing", "missing")] {
         let reach = SshDestination {
             key: SshIdentity::File(folder.path().join(file)),
             ..sshd.reach()
         };
-        let error = run(&ssh(&Arc::default()), &reach, script("true"))
-            .await
-            .unwrap_err();
+        let pins = Arc::default();
+        let error = run(&ssh(&pins), &reach, script("true")).await.unwrap_err();
         assert_eq!(error.class, ErrorClass::Auth, "{error}");
         assert!(error.detail.contains(part), "{error}");
+        run(&ssh(&pins), &sshd.reach(), script("true"))
+            .await
+            .unwrap();
     }
 }
 

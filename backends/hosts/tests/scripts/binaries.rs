@@ -9,7 +9,7 @@ use std::process::{Command, Output};
 const BINARIES: &str = "served/release/v1.35.2/bin/linux/arm64";
 
 /// Fills the folder `served` for a machine with an ARM processor, and returns `Q_TOOLS`.
-fn serve(sandbox: &Path) -> String {
+pub(super) fn serve(sandbox: &Path) -> String {
     program(&sandbox.join("bin/uname"), "echo aarch64");
     let curl = "while [ $# -gt 1 ]; do [ \"$1\" != -o ] || to=$2; shift; done
         if cp \"$SANDBOX/served/${1#https://example.com/}\" \"$to\" 2>/dev/null; then printf 200; else printf 404; fi";

@@ -142,6 +142,13 @@ fn iscsi_script_names_what_is_missing_and_the_fix() {
     let message = String::from_utf8(output.stderr).unwrap();
     assert!(message.contains("use an image that has it"), "{message}");
     assert_ne!(output.status.code(), Some(65), "a mirror may be back soon");
+    let image = tempfile::tempdir().unwrap();
+    let output = run(image.path(), &[&ALL[..], &["iscsiadm"]].concat());
+    assert!(output.status.success(), "{output:?}");
+    assert!(message.contains("give this machine a package source"));
+    fs::write(folder.path().join("sources"), "").unwrap();
+    let output = run(folder.path(), &ALL);
+    assert!(output.status.success(), "{output:?}");
 
     let folder = tempfile::tempdir().unwrap();
     fs::write(folder.path().join("container"), "").unwrap();

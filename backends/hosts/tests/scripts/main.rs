@@ -1,5 +1,6 @@
 //! Scripts for machines, run here with stand-ins for the programs they call.
 
+mod advice;
 mod binaries;
 mod certificates;
 mod containerd;

@@ -90,6 +90,11 @@ fn server_of_another_cluster_is_refused_and_neither_prepared_nor_reset() {
         let reset = run(&server, RESET);
         assert!(reset.status.success(), "{reset:?}");
         assert!(!server.path().join("var/lib/quorate").exists(), "{sign}");
+        assert!(said.contains("remove that cluster from it"), "{said}");
+        for top in files.iter().filter_map(|(path, _)| path.split('/').next()) {
+            run(&server, &format!("rm -r ./{top}"));
+        }
+        assert_eq!(refusal_of_node(&server), None, "{sign}");
     }
 }
 
@@ -111,9 +116,10 @@ fn unused_machines_and_nodes_of_quorate_are_not_refused() {
 fn machine_that_is_no_node_is_refused_only_as_a_new_peer_with_a_filter() {
     let server = machine(&[OWNER, K3S]);
     assert_eq!(refusal(&server, "", PREPARE), None);
-    assert_eq!(refusal(&server, "Q_RULES=", INSTALL_PEER), None);
     let said = refusal(&server, "Q_RULES=drop", INSTALL_PEER).expect("a refusal");
     assert!(said.contains("k3s has created"), "{said}");
+    assert!(said.contains("`spec.firewall.machines` to false"), "{said}");
+    assert_eq!(refusal(&server, "Q_RULES=", INSTALL_PEER), None);
     let peer = machine(&[OWNER, K3S, ("var/lib/quorate/mesh/peer", "")]);
     assert_eq!(refusal(&peer, "Q_RULES=drop", INSTALL_PEER), None);
 }
@@ -131,4 +137,24 @@ fn reset_runs_kubeadm_unless_only_another_cluster_has_used_the_machine() {
         let has_run = server.path().join("kubeadm-has-run").exists();
         assert_eq!(has_run, resets, "{files:?}");
     }
+}
+
+#[test]
+fn machine_of_a_former_cluster_is_accepted_after_the_advice() {
+    let server = machine(&[
+        (OWNER.0, "bank\n"),
+        ("var/lib/quorate/kubeadm", "init done\n"),
+    ]);
+    let said = refusal_of_node(&server).expect("a refusal");
+    assert!(
+        said.contains("`kubeadm reset` and remove ./var/lib/quorate/kubeadm"),
+        "{said}"
+    );
+    for path in said
+        .split([' ', ';', '\n'])
+        .filter(|it| it.starts_with("./"))
+    {
+        fs::remove_file(server.path().join(path)).unwrap();
+    }
+    assert_eq!(refusal_of_node(&server), None);
 }

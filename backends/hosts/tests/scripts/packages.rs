@@ -157,4 +157,10 @@ fn packages_script_uses_only_uploaded_packages() {
         output.contains("lacks packages for quorate-tool 0ad"),
         "{output}"
     );
+    assert!(output.contains("add them to its debs/"), "{output}");
+    let add = "sed -i s/quorate-tool/0ad/ quorate-tool/DEBIAN/control
+        dpkg-deb --build quorate-tool debs/0ad.deb >&2
+        tar -cf - debs | tee opt/packages.tar | sha256sum | cut -d ' ' -f 1";
+    let done = install(sandbox, "quorate-tool 0ad", &shell(sandbox, add));
+    assert!(done.status.success() && done.stdout.is_empty(), "{done:?}");
 }

@@ -87,11 +87,12 @@ fn release_script_refuses_an_archive_with_another_checksum() {
     let sandbox = folder.path();
     let sum = archive(sandbox);
     let wrong = "0".repeat(64);
-    for (sum, installed) in [(&*wrong, false), (&*sum, true), ("", true)] {
+    for (sum, installed) in [(&*wrong, false), ("", true), (&*sum, true)] {
         let output = get_pinned(sandbox, "archive", "https://example.com/k.tar", sum);
         assert_eq!(output.status.success(), installed, "{sum}: {output:?}");
         let notes = String::from_utf8(output.stderr).unwrap();
-        assert_eq!(notes.contains("not checked"), sum.is_empty(), "{notes}");
+        let advice = "not checked: put its `sha256` into the manifest";
+        assert_eq!(notes.contains(advice), sum.is_empty(), "{notes}");
         let release = sandbox.join("opt/kubernetes/1.35.2");
         assert_eq!(release.exists(), installed, "{sum}");
         if installed {

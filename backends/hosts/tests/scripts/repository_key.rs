@@ -30,7 +30,7 @@ cC+dCdvmgvXaUOEG
 =pHvM
 -----END PGP PUBLIC KEY BLOCK-----
 ";
-const OTHER_FINGERPRINT: &str = "38785321BB75F22D87011488985A1161BBDBA47C";
+pub(super) const OTHER_FINGERPRINT: &str = "38785321BB75F22D87011488985A1161BBDBA47C";
 
 /// Installs from a repository that serves this key. Returns what the script says, and the key that apt gets.
 fn install(sandbox: &Path, served: &str) -> (String, Option<String>) {

@@ -56,6 +56,7 @@ async fn taint_is_set_only_after_the_pods_that_it_would_evict_have_left() {
     let error = label().await.unwrap_err();
     assert_eq!(error.class, ErrorClass::Busy);
     assert!(error.detail.contains("default/web"), "{error}");
+    assert!(error.detail.ends_with("drain the node first"), "{error}");
 
     api.store.lock().unwrap().guarded.clear();
     access.drain(&drain, &worker).await.unwrap_err();

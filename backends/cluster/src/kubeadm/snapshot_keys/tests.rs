@@ -105,6 +105,8 @@ async fn copy_has_every_key_that_its_secrets_may_need() {
     }
     let error = cluster.copied(&[2, 7]).await.unwrap_err();
     assert!(error.detail.contains("with key7, which"), "{error}");
+    assert!(error.detail.ends_with("take a new snapshot"), "{error}");
+    cluster.copied(&[2]).await.unwrap();
 
     let none = TestCluster::new([output("nothing", &[]), output("nothing", &[])]);
     assert_eq!(none.copied(&[]).await.unwrap(), None);
@@ -138,11 +140,15 @@ async fn snapshot_whose_keys_are_lost_is_refused() {
     let error = cluster.restored(&[3, 7], None).await.unwrap_err();
     assert!(error.detail.contains("with key7, which"), "{error}");
     assert!(error.detail.contains("--encryption-keys"), "{error}");
-
     let given = keys(&[7]);
+    cluster.restored(&[3, 7], Some(&given)).await.unwrap();
+    assert!(error.detail.ends_with("or use another snapshot"), "{error}");
+    cluster.restored(&[3], None).await.unwrap();
+
     let none = TestCluster::new([output("nothing", &[]), output("nothing", &[])]);
     let error = none.restored(&[7], Some(&given)).await.unwrap_err();
     assert!(error.detail.contains("has no keys: apply"), "{error}");
+    cluster.restored(&[7], Some(&given)).await.unwrap();
     assert_eq!(none.restored(&[], Some(&given)).await.unwrap(), None);
     // The user's own configuration is not ours to judge.
     let own = TestCluster::new([output("other", &[]), output("other", &[])]);
@@ -164,8 +170,12 @@ fn check_keys_refuses_what_a_new_cluster_could_not_read() {
     assert_eq!(check(&encrypting, &[1, 2], &[3, 2, 1]), Ok(()));
     let lost = check(&encrypting, &[1, 2], &[2]).unwrap_err();
     assert!(lost.contains("with key1, which"), "{lost}");
+    assert!(lost.ends_with(GIVE_KEYS), "{lost}");
+    assert_eq!(check(&encrypting, &[1, 2], &[2, 1]), Ok(()));
+    assert_eq!(check(&encrypting, &[2], &[2]), Ok(()));
     let unread = check(&plain, &[1], &[1]).unwrap_err();
     assert!(unread.contains("apiServer: { encryption: {} }"), "{unread}");
+    assert_eq!(check(&encrypting, &[1], &[1]), Ok(()));
 }
 
 #[test]

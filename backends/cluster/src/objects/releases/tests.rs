@@ -175,6 +175,14 @@ async fn storage_refuses_an_older_release() {
     assert_eq!(error.class, ErrorClass::Invalid);
     assert!(error.detail.contains("v1.9.2"), "{error}");
     assert_eq!(api.get(MANAGER), Some(manager));
+
+    assert!(error.detail.ends_with("of that release or of a later one"));
+    for version in ["v1.10.0", "v1.11.3"] {
+        let text = LONGHORN.replace("v1.9.2", version);
+        let (_file, pool) = self::pool(StorageEngine::Longhorn, &text, 1);
+        access.install_storage(&update, &pool).await.unwrap();
+        assert_eq!(release().await.as_deref(), Some(version));
+    }
 }
 
 #[tokio::test]

@@ -132,6 +132,10 @@ async fn evacuate_changes_nothing_while_the_monitor_cannot_move() {
         assert!(said.contains(why), "{said}");
         assert_eq!(lab.ceph_changes().len(), 0);
         assert!(!lab.has_written());
+        if why == "add a worker" {
+            lab.api.node(&node(5), "10.88.0.5", json!({}));
+            assert_eq!(lab.change(Verb::Evacuate, 3).await, Ok(Reply::Done));
+        }
     }
 }
 

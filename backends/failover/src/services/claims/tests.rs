@@ -85,6 +85,9 @@ fn an_older_service_takes_no_port_away_and_loses_none_by_asking() {
     );
     round(&mut all[1..], &edge, &[1]);
     assert_eq!(ports(&all[1]), [80, 443]);
+    let mut with_role = edge;
+    with_role[0].ports.push((53, Protocol::Tcp));
+    assert_eq!(claims(&all[1..], &with_role)[0].ports.len(), 3);
 }
 
 #[test]

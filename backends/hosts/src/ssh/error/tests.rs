@@ -103,7 +103,7 @@ fn changed_host_key_names_both_fingerprints_and_the_fix() {
     for (keys, fix) in [
         (
             AcceptedKeys::Pinned(pin.to_owned()),
-            "`quorate forget --host-key shop/w/1`",
+            "`quorate forget --host-key shop/w/1 --state DIR`",
         ),
         (
             AcceptedKeys::Known(vec![pin.to_owned()]),

@@ -232,7 +232,7 @@ async fn primary_of_a_stateful_set_is_deleted_only_once() {
     assert!(
         lab.refused(Verb::SwitchOver, 1)
             .await
-            .contains("primary again")
+            .contains("move the primary yourself")
     );
     lab.role(1, "replica");
     lab.role(3, "primary");

@@ -1,0 +1,196 @@
+//! A script that fails says what to do. After exactly that, it succeeds on the same machine.
+
+use super::binaries::serve;
+use super::release::program;
+use super::repository_key::{FINGERPRINT, OTHER_FINGERPRINT};
+use std::path::Path;
+use std::process::{Command, Output};
+
+const LIBRARIES: &str = concat!(
+    include_str!("../../scripts/common.sh"),
+    include_str!("../../scripts/egress.sh"),
+    include_str!("../../scripts/packages.sh"),
+    include_str!("../../scripts/kubernetes_release.sh"),
+);
+
+/// A machine with only the programs in its bin/, and the sources that a manifest can name.
+const MACHINE: &str = r#"
+    systemd() { false; }
+    has() { [ -x "$SANDBOX/bin/$1" ]; }
+    mkdir -p "$var"
+    repository() { Q_SOURCE=repository Q_FROM=https://example.com Q_SUM=$1 Q_BINARIES=; }
+    binaries() { Q_SOURCE=binaries Q_FROM=https://${1:-example.com} Q_BINARIES=$Q_FROM; }
+    archive() { Q_SOURCE=archive Q_FROM=https://example.com/${1:-k.tar} Q_SUM=; }
+    preinstalled() { Q_SOURCE=preinstalled Q_FROM=$SANDBOX/$1; }
+    pack() { tar -C image -cf served/k.tar .; }
+    stand_in() { printf '#!/bin/sh\n%s\n' "$2" >"$1" && chmod +x "$1"; }
+    plugins() { mkdir -p "$1"; for it in bridge host-local loopback portmap; do stand_in "$1/$it" :; done; }
+"#;
+
+/// Without the proxy, one server refuses the machine and another one has no address.
+const CURL: &str = r#"while [ $# -gt 1 ]; do [ "$1" != -o ] || to=$2; shift; done
+    [ "${https_proxy:-}" = http://proxy.example ] || case $1 in
+        https://blocks.example/*) printf 403; exit ;;
+        https://outside.example/*) exit 6 ;;
+    esac
+    if cp "$SANDBOX/served/${1#https://*/}" "$to" 2>/dev/null; then printf 200; else printf 404; fi"#;
+
+const PROXY: &str = "Q_HTTP_PROXY=http://proxy.example";
+
+/// The mistake, words of the advice, and each way to follow it.
+type Case<'a> = (&'a str, &'a str, &'a [&'a str]);
+
+fn run(sandbox: &Path, tools: &str, script: &str) -> Output {
+    let mut text = format!("{LIBRARIES}{MACHINE}{script}");
+    for top in ["/etc/", "/opt/", "/usr/l", "/var/"] {
+        for before in [' ', '=', '"'] {
+            text = text.replace(&format!("{before}{top}"), &format!("{before}$SANDBOX{top}"));
+        }
+    }
+    let mut shell = Command::new("sh");
+    shell
+        .args(["-c", &text])
+        .envs([("Q_KUBERNETES", "1.35.2"), ("Q_TOOLS", tools)])
+        .envs([("KEY", FINGERPRINT), ("OTHER_KEY", OTHER_FINGERPRINT)])
+        .env("PATH", format!("{}/bin:/usr/bin:/bin", sandbox.display()))
+        .env("SANDBOX", sandbox)
+        .current_dir(sandbox);
+    shell.output().expect("there is a shell")
+}
+
+fn assert_helps(script: &str, cases: &[Case<'_>]) {
+    for (mistake, advice, ways) in cases {
+        for way in *ways {
+            let folder = tempfile::tempdir().expect("a folder");
+            let sandbox = folder.path();
+            let tools = serve(sandbox);
+            program(&sandbox.join("bin/curl"), CURL);
+            let extract =
+                "mkdir -p $3/usr $3/opt/cni/bin; cp -R image/bin $3/usr; cp bridge $3/opt/cni/bin";
+            program(&sandbox.join("bin/dpkg-deb"), extract);
+            for name in ["kubeadm", "kubelet", "kubectl"] {
+                program(&sandbox.join("image/bin").join(name), "echo v1.35.2");
+            }
+            let before = run(sandbox, &tools, &format!("pack; {mistake}\n{script}"));
+            let is_advised = String::from_utf8_lossy(&before.stderr).contains(advice);
+            assert!(
+                !before.status.success() && is_advised,
+                "{advice}: {before:?}"
+            );
+            let after = run(sandbox, &tools, &format!("{mistake}; {way}\n{script}"));
+            assert!(after.status.success(), "{advice}: {way}: {after:?}");
+        }
+    }
+}
+
+const INSTALL: &str = "set_proxy; install_release; \"$release/bin/kubelet\"";
+
+#[test]
+fn advice_on_downloads_and_images_helps() {
+    let cases: [Case<'_>; 7] = [
+        (
+            "binaries blocks.example",
+            "set `egress.proxy`, or name a mirror",
+            &[PROXY, "binaries"],
+        ),
+        ("binaries outside.example", "set `egress.proxy`", &[PROXY]),
+        (
+            "archive typo.tar",
+            "check `kubernetes.packages`",
+            &["archive"],
+        ),
+        (
+            "binaries; right=$Q_TOOLS; Q_TOOLS=${Q_TOOLS%.*}.typo",
+            "typo: check `kubernetes.packages`",
+            &["Q_TOOLS=$right"],
+        ),
+        (
+            "binaries; stand_in bin/uname 'echo riscv64'",
+            "name an archive or a directory",
+            &[
+                "archive",
+                "mv served/k.tar $uploaded_archive; Q_SOURCE=directory Q_FROM=$(sha256 <$uploaded_archive)",
+            ],
+        ),
+        (
+            "preinstalled empty",
+            "use an image with Kubernetes 1.35.2, or set another source",
+            &["cp -R image empty", "binaries"],
+        ),
+        (
+            "archive; stand_in image/bin/kubeadm 'exit 126'; pack",
+            "check that it is for this processor",
+            &["cp image/bin/kubelet image/bin/kubeadm; pack"],
+        ),
+    ];
+    assert_helps(INSTALL, &cases);
+}
+
+#[test]
+fn advice_on_repositories_helps() {
+    let apt = |says| format!("repository $KEY; stand_in bin/apt-get 'echo \"{says}\"; exit 100'");
+    let outdated = apt(r"The repository '\''a'\'' is not signed: v3 is not considered secure");
+    let (expired, binaries) = (apt("EXPKEYSIG 1"), "write `packages: { binaries: {} }`");
+    let cases: [Case<'_>; 4] = [
+        ("repository $KEY", binaries, &["binaries"]),
+        (&expired, binaries, &["binaries"]),
+        (&outdated, "name another source", &["archive"]),
+        (
+            "repository $OTHER_KEY; stand_in bin/apt-get :",
+            "set `kubernetes.packages.repository.fingerprint`",
+            &["repository $KEY"],
+        ),
+    ];
+    assert_helps(INSTALL, &cases);
+}
+
+/// The lines of a script from one text up to another.
+fn part(script: &'static str, from: &str, to: &str) -> &'static str {
+    let rest = &script[script.find(from).expect(from)..];
+    &rest[..rest.find(to).expect(to)]
+}
+
+#[test]
+fn advice_on_programs_and_plugins_helps() {
+    let script = include_str!("../../scripts/kubernetes.sh");
+    let links = part(script, "# Links the programs", "\nchanged=\n");
+    let cases: [Case<'_>; 2] = [
+        (
+            "Q_POD_NET=; mkdir -p /usr/local/bin; touch /usr/local/bin/kubeadm",
+            "kubeadm was not installed by Quorate: remove it",
+            &["rm /usr/local/bin/kubeadm"],
+        ),
+        (
+            "Q_POD_NET=bridge",
+            "put it into cni/ of `kubernetes.packages`, or install the distribution's",
+            &["plugins image/cni; pack", "plugins /usr/lib/cni"],
+        ),
+    ];
+    assert_helps(&format!("archive; install_release\n{links}"), &cases);
+
+    let script = include_str!("../../scripts/prepare.sh");
+    let by_hand = "stand_in bin/wg :; stand_in bin/ip 'echo iproute2'";
+    assert_helps(
+        part(script, "missing=\n", "# Only the packet filter"),
+        &[(
+            "stand_in bin/ip :",
+            "install wireguard-tools iproute2 yourself",
+            &[by_hand],
+        )],
+    );
+}
+
+#[test]
+fn advice_on_a_damaged_mesh_key_helps() {
+    let script = include_str!("../../scripts/install_peer.sh");
+    let damage = "stand_in bin/wg 'if [ $1 = genkey ]; then echo valid; else grep -x valid; fi'
+        mkdir -p $mesh; echo damaged >$mesh/key";
+    assert_helps(
+        part(script, "# The private key", "# WireGuard of the kernel"),
+        &[(
+            damage,
+            "mesh/key is not a valid key: remove the file",
+            &["rm $mesh/key"],
+        )],
+    );
+}
