@@ -257,3 +257,32 @@ fn tolerance_is_that_of_the_weakest_volume() {
         ("shop/queue", 2, 1)
     );
 }
+
+#[test]
+fn advice_of_refusals_helps_with_each_name_that_it_offers() {
+    use super::databases::tests::database;
+    for (view, step, field) in [
+        (cluster(Longhorn, (3, 1), "Gxx"), Destroy, "mayLose"),
+        (cluster(Ceph, (3, 2), "GGx"), Interrupt, "mayInterrupt"),
+        (cluster(Ceph, (3, 2), "GGx"), Destroy, "mayInterrupt"),
+        (database("CPC"), Destroy, "mayLose"),
+        (database("CPx"), Interrupt, "mayInterrupt"),
+        (database("RPx"), Destroy, "mayLose"),
+    ] {
+        let allow = |consent| Copies::of(&view).allow(&worker(1), step, &consent);
+        let advice = allow(VolumeConsent::default())
+            .unwrap_err()
+            .with_way_out(&worker(1));
+        assert!(
+            advice.contains("name w/1") && advice.contains(field),
+            "{advice}"
+        );
+        let claim = advice
+            .contains("or the claims")
+            .then_some(&*view.data.volumes[0].claims[0]);
+        for name in claim.into_iter().chain(["w/1"]) {
+            let consent = serde_json::from_value(serde_json::json!({field: [name]})).unwrap();
+            assert_eq!(allow(consent).err(), None, "{name}: {advice}");
+        }
+    }
+}

@@ -222,6 +222,12 @@ fn members_that_never_started_do_not_count_as_started() {
             ..
         })
     ));
+    assert!(
+        refused
+            .unwrap_err()
+            .to_string()
+            .contains("start the members")
+    );
     view[1].started = true;
     assert!(etcd_allows(&MemberChange::Promote(id(3)), &view, NEW).is_ok());
 }
@@ -345,6 +351,71 @@ fn make(change: &MemberChange, view: &mut Vec<MemberView>, healthy: bool) {
         }
         MemberChange::Remove(id) => view.retain(|m| m.machine != *id),
         MemberChange::Restart(_) => {}
+    }
+}
+
+/// Does one thing to a member, as `add 3` says. The guard has to allow it, unless the member only recovers.
+fn act(
+    view: &mut Vec<MemberView>,
+    action: &str,
+    version: EtcdVersion,
+) -> Result<(), MembershipRefusal> {
+    let (verb, number) = action.split_once(' ').unwrap();
+    let (machine, mut policy) = (id(number.parse().unwrap()), policy(3));
+    policy.scale_down = verb == "scale-down";
+    let change = match verb {
+        "add" => MemberChange::AddLearner(machine),
+        "promote" => MemberChange::Promote(machine),
+        "hand-over" => MemberChange::MoveLeader(machine),
+        "restart" => MemberChange::Restart(machine),
+        "remove" | "scale-down" => MemberChange::Remove(machine),
+        "recover" => {
+            let member = view.iter_mut().find(|it| it.machine == machine).unwrap();
+            member.healthy = true;
+            return Ok(());
+        }
+        other => panic!("{other} is not an action"),
+    };
+    allow_change(&change, view, version, &policy)?;
+    make(&change, view, true);
+    Ok(())
+}
+
+/// The members, the refused action, words of the advice, and the actions that have to succeed for whoever follows it.
+/// `V` is a voter and `L` a learner, in lower case if it is unhealthy. The first member is the leader.
+const ADVICE: &str = "\
+Vvv  | add 9        | bring members back       | recover 1, recover 2, add 9
+VVV  | promote 9    | add it as a learner      | add 9, promote 9
+VVVL | add 9        | promote or remove it     | promote 3, add 9
+VVVL | add 9        | promote or remove it     | remove 3, add 9
+VVv  | add 9        | remove a dead one first  | remove 2, add 9
+VVv  | add 9        | or wait for it           | recover 2, add 9
+VVv  | remove 1     | bring another member     | recover 2, remove 1
+VVv  | restart 1    | bring another member     | recover 2, restart 1
+V    | scale-down 0 | add another one first    | add 9, promote 9, hand-over 0, scale-down 0
+VVVl | promote 3    | until it has caught up   | recover 3, promote 3
+VVVl | promote 3    | or remove it             | remove 3, add 9, promote 9
+VVV  | remove 0     | move leadership          | hand-over 0, remove 0
+V    | hand-over 0  | add one                  | add 9, promote 9, hand-over 0
+VV   | remove 1     | add a member first       | add 9, promote 9, remove 1
+VV   | remove 1     | or ask for a scale-down  | scale-down 1";
+
+#[test]
+fn advice_of_refusals_helps() {
+    for (row, version) in ADVICE.lines().flat_map(|row| [(row, OLD), (row, NEW)]) {
+        let cells: Vec<_> = row.split('|').map(str::trim).collect();
+        let [members, refused, advice, actions] = cells.try_into().unwrap();
+        let members = (0..).zip(members.chars()).map(|(number, it)| MemberView {
+            learner: "Ll".contains(it),
+            leader: number == 0,
+            ..member(number, it.is_uppercase())
+        });
+        let mut view = members.collect();
+        let refusal = act(&mut view, refused, version).unwrap_err();
+        assert!(refusal.to_string().contains(advice), "{row}: {refusal}");
+        for action in actions.split(", ") {
+            assert_eq!(act(&mut view, action, version), Ok(()), "{row}");
+        }
     }
 }
 

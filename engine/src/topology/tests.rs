@@ -96,6 +96,12 @@ fn mesh_address_is_kept() {
 fn resolve_reports_a_full_mesh() {
     let mut manifest = (*manifest(&[("a", "a", 3, &["worker"])])).clone();
     manifest.spec.mesh.cidr = "10.0.0.0/30".parse().unwrap();
-    let error = Topology::resolve(&Arc::new(manifest), &TopologyInputs::default()).unwrap_err();
+    let error =
+        Topology::resolve(&Arc::new(manifest.clone()), &TopologyInputs::default()).unwrap_err();
     assert!(error.to_string().contains("10.0.0.0/30"), "{error}");
+    assert!(error.to_string().ends_with("a shorter prefix"), "{error}");
+    let mut wider = manifest.clone();
+    wider.spec.mesh.cidr = "10.0.0.0/29".parse().unwrap();
+    assert_eq!(crate::engine::changed_fixed_settings(&manifest, &wider), []);
+    Topology::resolve(&Arc::new(wider), &TopologyInputs::default()).unwrap();
 }

@@ -20,10 +20,10 @@ fn forget_removes_a_dead_static_host() {
     let smaller = manifest(1, &HOSTS[..1]);
     cluster.silent.insert(id("own/2"));
     let (_, exit) = cluster.run(&smaller, Mode::Apply, None);
-    assert!(
-        matches!(exit, EngineExit::Incomplete(_)),
-        "the plan waits for it"
-    );
+    let EngineExit::Incomplete(undone) = exit else {
+        panic!("the plan waits for it");
+    };
+    assert!(format!("{undone:?}").contains("`quorate forget` lets it go"));
     let (engine, _) = cluster.run(&smaller, Mode::Observe, None);
     let entry = forget_machine(
         engine.journal_state(),

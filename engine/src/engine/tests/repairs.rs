@@ -4,9 +4,11 @@ use super::test_cluster::{TestCluster, manifest};
 use crate::call::{ApiError, ErrorClass, MachineState};
 use crate::engine::Mode;
 use crate::journal::{JournalEntry, JournalState};
+use crate::manifest::Role;
 use crate::resource::ResourceId;
 use crate::seam::EngineExit;
 use crate::time::Span;
+use std::sync::Arc;
 
 #[test]
 fn apply_starts_stopped_machines_and_waits_while_they_boot() {
@@ -152,6 +154,37 @@ fn repair_is_blocked_while_no_peer_reports_its_handshakes() {
         let notices = format!("{:?}", cluster.notices);
         let names_cause = notices.contains("handshakes (shop/w/2: wg: permission denied)");
         assert_eq!(names_cause, failing.len() == 2);
+    }
+}
+
+#[test]
+fn repair_is_blocked_while_ssh_reaches_no_peer() {
+    let manifest = manifest(3, &[]);
+    // The peers refuse the login for an hour, so only one machine counts as unhealthy.
+    for (seconds, expected) in [(3_690, &[][..]), (3_890, &["restart shop/w/1"])] {
+        let mut cluster = TestCluster::built(&manifest);
+        let until = cluster.now + Span::from_secs(3_600);
+        let peers = ["shop/w/2", "shop/w/3"].map(|id| (ResourceId::new(id), until));
+        cluster.refusing = peers.into();
+        cluster.silent.insert(ResourceId::new("shop/w/1"));
+        assert_eq!(cluster.keep(&manifest, seconds), expected);
+        let notices = format!("{:?}", cluster.notices);
+        assert!(notices.contains("handshakes (ssh reaches none of them)"));
+    }
+}
+
+#[test]
+fn repair_of_a_load_balancer_is_blocked_while_its_health_check_cannot_run() {
+    let mut manifest = manifest(3, &[]);
+    Arc::make_mut(&mut manifest).spec.node_pools[0].roles = vec![Role::LoadBalancer];
+    for (seconds, expected) in [(3_690, &[][..]), (3_890, &["restart shop/w/1"])] {
+        let mut cluster = TestCluster::built(&manifest);
+        cluster.without_health_checks = cluster.now + Span::from_secs(3_600);
+        cluster.silent.insert(ResourceId::new("shop/w/1"));
+        assert_eq!(cluster.keep(&manifest, seconds), expected);
+        let notices = format!("{:?}", cluster.notices);
+        let cause = "its health check did not run: not done within 15s: too many open files";
+        assert!(notices.contains(cause));
     }
 }
 

@@ -55,6 +55,8 @@ pub(super) struct TestCluster {
     pub(super) refusing: BTreeMap<ResourceId, Time>,
     /// Hosts that cannot read their handshakes until this time.
     pub(super) without_handshakes: BTreeMap<ResourceId, Time>,
+    /// No health check of a load balancer can run until this time. Later ones fail.
+    pub(super) without_health_checks: Time,
     /// Hosts on which no change has an effect.
     pub(super) without_effect: BTreeSet<ResourceId>,
     /// Resources that exist, and are not listed before this time.
@@ -168,6 +170,12 @@ impl TestCluster {
                 Err(ApiError::new(ErrorClass::Auth, "no such token"))
             }
             AdapterId::Provider(_) => self.at_provider(call),
+            AdapterId::Machines if (call.verb, call.kind) == (Verb::Read, Kind::LoadBalancer) => {
+                if self.now < self.without_health_checks {
+                    return Err(ApiError::new(ErrorClass::Retryable, "too many open files"));
+                }
+                Ok(Reply::Absent)
+            }
             AdapterId::Machines if self.refusing.get(&call.target.machine()) > Some(&self.now) => {
                 Err(ApiError::new(ErrorClass::Auth, "the login is refused"))
             }

@@ -161,6 +161,14 @@ fn wait_for_moving_data_is_postponed_and_one_without_progress_fails() {
             .detail
             .starts_with("not done within 30m: copies of shop/db")
     );
+    assert!(
+        summary.failed[0]
+            .1
+            .detail
+            .contains("lower the volumes' replicas")
+    );
+    let lowered = |_| cluster(VolumeSystem::Ceph, (2, 2), "GGG");
+    assert!(drive(&steps, lowered).0.complete());
 
     let (summary, _) = drive(&steps, |seconds| {
         ceph(if seconds < 600 { "GGGR" } else { "-GGG" }, 0)

@@ -6,7 +6,9 @@ use crate::procedures::*;
 use crate::surroundings::Surroundings;
 use quorate_engine::seam::ErrorClass::{Busy, Exists, Invalid, Retryable};
 use quorate_engine::time::Span;
-use quorate_node::{ClientCertificate, Component, KubeadmCommand, NodeRole, paths};
+use quorate_node::{
+    ClientCertificate, Component, KubeadmCommand, KubeadmRun, NodeRole, NodeStep, paths,
+};
 use quorate_node_model::authorities_pem;
 use serde_json::json;
 
@@ -255,4 +257,41 @@ fn the_api_server_of_a_control_plane_that_leaves_ends_at_once() {
         run(quorate_node::stop_api_server(node(&mut machine, &manifest))).unwrap();
         assert!(!machine.serves() && !machine.files().exists(&Component::ApiServer.path()));
     }
+}
+
+#[test]
+fn a_node_of_a_former_cluster_starts_a_new_one_after_kubeadm_reset() {
+    let manifest = manifest(VERSION);
+    let mut machine = control_plane(&manifest);
+    machine.remove(paths::BEGUN);
+    assert_fails(init(&mut machine, &manifest), Exists, "run `kubeadm reset`");
+    let reset = KubeadmRun {
+        command: KubeadmCommand::Reset,
+        release: format!("v{VERSION}"),
+        arguments: vec!["reset".to_owned()],
+        config: None,
+        kubeconfig: None,
+        then: Vec::new(),
+    };
+    machine.carry_out(&NodeStep::Kubeadm(reset)).unwrap();
+    // The model lacks the phase `remove-etcd-member`, which Quorate skips and a user does not.
+    machine.remove(paths::ETCD_MEMBER);
+    machine.cluster.maps.clear();
+    init(&mut machine, &manifest).unwrap();
+    assert_eq!(machine.done()[..2], ["kubeadm reset", "kubeadm init"]);
+}
+
+#[test]
+fn failed_preflight_checks_are_ignored_as_the_message_lists_them() {
+    let manifest = manifest(VERSION);
+    let (mut machine, credentials) =
+        invited(&mut control_plane(&manifest), &manifest, NodeRole::Worker);
+    machine.failure = Some((KubeadmCommand::Join, "[ERROR NumCPU]: 1\n[ERROR Mem]: 1"));
+    let advice = "list Mem,NumCPU under spec.kubernetes.ignorePreflightErrors";
+    assert_fails(join(&mut machine, &manifest, &credentials), Invalid, advice);
+    machine.failure = None;
+    let manifest = manifest_with(VERSION, json!({"ignorePreflightErrors": ["Mem", "NumCPU"]}));
+    join(&mut machine, &manifest, &credentials).unwrap();
+    let last = machine.done().pop().unwrap();
+    assert_eq!(last, "kubeadm join --ignore-preflight-errors=Mem,NumCPU");
 }

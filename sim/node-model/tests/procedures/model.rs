@@ -156,7 +156,7 @@ impl Machine {
         }))
     }
 
-    fn carry_out(&mut self, step: &NodeStep) -> NodeResult<NodeAnswer> {
+    pub(crate) fn carry_out(&mut self, step: &NodeStep) -> NodeResult<NodeAnswer> {
         self.pass(Span::from_ms(100));
         self.cluster.note_step(step, &self.node);
         if let Some(answer) = self.stand_in(step)? {

@@ -108,6 +108,11 @@ fn etcd_3_6_needs_a_safe_patch_release_on_every_member() {
         assert_eq!(machine.done().is_empty(), !is_safe, "{other}: {result:?}");
         if !is_safe {
             assert_fails(result, Invalid, "newest patch release of v1.32 first");
+            for (release, etcd) in [("1.32.11", other), (to, "r/etcd:3.5.24-0")] {
+                machine.cluster.other_etcd = Some(etcd);
+                machine.install(release);
+                update_control_plane(&mut machine, &manifest(release)).unwrap();
+            }
         }
     }
 }

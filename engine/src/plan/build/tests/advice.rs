@@ -124,4 +124,61 @@ fn advice_on_data_helps() {
         |it| it.spec.volumes.may_interrupt = vec!["w/1".to_owned()],
     );
     assert_helps(&old, &observed, interrupts);
+    let removes: (&str, Edit, Edit) = (
+        "name w/2 in spec.volumes.mayInterrupt for a drain, or in mayLose for its removal",
+        |it| *it = with_other_machines(it),
+        |it| it.spec.volumes.may_lose = vec!["w/2".to_owned()],
+    );
+    assert_helps(&old, &observed, removes);
+}
+
+#[test]
+fn advice_on_address_ranges_helps() {
+    let crowd: Edit = |it| it.spec.node_pools[1].count = Some(251);
+    let cases: [(&str, Edit, Edit); 4] = [
+        ("to another region", crowd, |it| {
+            it.spec.node_pools[1].region = Some("nbg1".to_owned());
+        }),
+        ("or to a second provider", crowd, |it| {
+            name_again(it, 0);
+            it.spec.node_pools[1].provider = "second".to_owned();
+        }),
+        (
+            "give the provider its old `networkCidr`",
+            |it| it.spec.providers[0].network_cidr = "10.40.0.0/16".parse().ok(),
+            |it| it.spec.providers[0].network_cidr = None,
+        ),
+        (
+            "set it back to a range with 10.88.0.1",
+            |it| it.spec.mesh.cidr = "10.99.0.0/16".parse().unwrap(),
+            |it| it.spec.mesh.cidr = "10.88.0.0/20".parse().unwrap(),
+        ),
+    ];
+    let with = |count| {
+        small_manifest(&[
+            ("cp", "a", 1, &["control-plane"]),
+            ("w", "a", count, &["worker"]),
+        ])
+    };
+    let mut observed = built(&with(1));
+    observed
+        .providers
+        .insert("second".to_owned(), Ok(Vec::new()));
+    for case in cases {
+        assert_helps(&with(2), &observed, case);
+    }
+}
+
+/// An evacuation that makes no progress advises this.
+#[test]
+fn machine_in_may_lose_is_removed_without_waiting_for_its_evacuation() {
+    let mut observed = built(&with_data(Some("longhorn"), &[("w", 3)]));
+    super::data::view(&mut observed).data.nodes[2].evacuating = true;
+    let mut new = with_data(Some("longhorn"), &[("w", 2)]);
+    let wait = "read shop/w/3/storage".to_owned();
+    assert_requires(&planned(&new, &observed), "delete shop/w/3", &wait);
+    new.spec.volumes.may_lose = vec!["w/3".to_owned()];
+    let plan = planned(&new, &observed);
+    at(&plan, "delete shop/w/3");
+    assert!(!titles(&plan).contains(&wait));
 }

@@ -129,11 +129,14 @@ fn firewall_keeps_its_port_for_ssh_until_a_machine_answers_at_the_new_one() {
     observed.machines.clear();
     let plan = planned(&new, &observed);
     assert_eq!(titles(&plan), [""; 0]);
-    assert!(
-        plan.held
-            .iter()
-            .any(|it| it.reason.contains("would close tcp 22"))
-    );
+    let firewall = "shop/firewall.a/fsn1";
+    let why = super::data::held(&plan, firewall);
+    assert!(why.contains("would close tcp 22"), "{why}");
+    assert!(why.contains("set spec.ssh.port back, or keep both ports open"));
+    let held = planned(&old, &observed).held;
+    assert!(held.iter().all(|it| it.resource.as_str() != firewall));
+    new.spec.firewall.get_or_insert_default().ports = serde_json::from_str("[22]").unwrap();
+    at(&planned(&new, &observed), "update shop/firewall.a/fsn1");
 }
 
 #[test]

@@ -307,6 +307,16 @@ fn upgrade_does_not_begin_if_a_control_plane_cannot_be_drained() {
     let plan = planned(&upgraded(&old), &observed);
     assert_eq!(titles(&plan), [""; 0]);
     assert!(held(&plan, "shop/w/1/host").starts_with("shop/cp/1 cannot be drained"));
+    assert!(held(&plan, "shop/w/1/host").ends_with("set the version back for now"));
+    let left = planned(&old, &observed).held;
+    assert!(
+        left.iter()
+            .all(|it| it.resource.machine().as_str() == "shop/w/2"),
+        "{left:?}"
+    );
+    let mut new = upgraded(&old);
+    new.spec.volumes.may_interrupt = vec!["cp/1".to_owned()];
+    at(&planned(&new, &observed), "drain shop/cp/1/control-plane");
 }
 
 #[test]

@@ -154,6 +154,9 @@ fn no_node_gets_the_taint_while_one_pod_has_no_room() {
         "shop/w/1/worker: the taint {TAINT} is blocked: it would evict a pod of web, which fits on no"
     );
     assert!(why.contains(&cause), "{why}");
+    assert!(why.contains("add a toleration to the pod, or nodes that can take it"));
+    let open = tolerating(&cluster(0), json!({"key": "dedicated", "value": "batch"}));
+    assert_eq!(drained(&planned(&tainted(&open), &running(&open))), WORKERS);
 
     // The new worker takes three cores, and not four.
     assert_eq!(
@@ -221,6 +224,11 @@ fn copies_of_replicated_volumes_block_a_taint_that_the_storage_does_not_tolerate
             why.contains("the node has copies of") && why.contains("default/data-db-0"),
             "{why}"
         );
+        assert!(why.contains("add a new pool with the taint and remove this one"));
+        let replaced = tainted(&with_data(Some(engine), &[("new", 3), ("other", 3)]));
+        let plan = planned(&replaced, &observed);
+        assert_eq!(plan.held, []);
+        assert_requires(&plan, "delete shop/w/3", "evacuate shop/w/3/storage");
 
         let manager = PodTemplate {
             labels: [("longhorn.io/component".into(), "instance-manager".into())].into(),
@@ -256,7 +264,13 @@ fn unknown_pods_and_critical_daemons_block_the_taint() {
             ..daemon
         },
     );
-    assert!(blocked(&planned(&new, &observed)).contains("ops/extra, which is critical"));
+    let why = blocked(&planned(&new, &observed));
+    assert!(why.contains("ops/extra, which is critical for the node; add a toleration"));
+    let critical = pods(&mut observed).templates.last_mut().unwrap();
+    Arc::make_mut(critical)
+        .tolerations
+        .push(Toleration::default());
+    assert_eq!(drained(&planned(&new, &observed)), WORKERS);
 }
 
 #[test]
