@@ -221,9 +221,7 @@ impl<R: JobRunner> MachineAdapter<R> {
                 Ok(self.install(call, &at).await?.with_notes(at.into_notes()))
             }
             Verb::Delete => Ok(self.remove(call, &at).await?.with_notes(at.into_notes())),
-            Verb::Read if call.kind == Kind::LoadBalancer => {
-                Ok(life_signs::health_check(call).await)
-            }
+            Verb::Read if call.kind == Kind::LoadBalancer => life_signs::health_check(call).await,
             Verb::Read => life_signs::handshakes(&at).await,
             Verb::List
             | Verb::Await

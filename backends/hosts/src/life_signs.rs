@@ -5,8 +5,9 @@ use crate::machine::RemoteMachine;
 use crate::{LIMIT, MachineJob, links};
 use quorate_engine::mesh::MeshKey;
 use quorate_engine::resource::ResourceSpec;
-use quorate_engine::seam::{Call, CallResult, Reply};
+use quorate_engine::seam::{ApiError, Call, CallResult, ErrorClass, Reply};
 use quorate_engine::time::Span;
+use std::io::{self, ErrorKind};
 use std::time::Duration;
 use tokio::net::TcpStream;
 use tokio::task::JoinSet;
@@ -36,25 +37,40 @@ pub(crate) fn handshake_ages(output: &str) -> Vec<(MeshKey, Span)> {
 }
 
 /// Whether a load balancer accepts a connection at one of its TCP ports, as the health check of its DNS record asks.
-pub(crate) async fn health_check(call: &Call) -> Reply {
+pub(crate) async fn health_check(call: &Call) -> CallResult {
     let machine = call.target.machine();
     let address = call.addresses.iter().find(|(id, _)| *id == machine);
     let spec = call.resource.as_ref().map(|it| &it.spec);
     let (Some((_, address)), Some(ResourceSpec::LoadBalancer { forwards })) = (address, spec)
     else {
-        return Reply::Absent;
+        return Ok(Reply::Absent);
     };
     let mut attempts = JoinSet::new();
     for forward in forwards.iter().filter(|it| it.protocol.is_tcp()) {
         let connection = TcpStream::connect((*address, forward.port));
         attempts.spawn(tokio::time::timeout(CONNECT_LIMIT, connection));
     }
+    let mut result = Ok(Reply::Absent);
     while let Some(attempt) = attempts.join_next().await {
-        if matches!(attempt, Ok(Ok(Ok(_)))) {
-            return Reply::Done;
+        match attempt {
+            Ok(Ok(Ok(_))) => return Ok(Reply::Done),
+            Ok(Ok(Err(error))) => result = result.and(failed_connection(&error)),
+            _ => {}
         }
     }
-    Reply::Absent
+    result
+}
+
+/// An error of this host, such as too many open files, says nothing about the load balancer.
+fn failed_connection(error: &io::Error) -> CallResult {
+    match error.kind() {
+        ErrorKind::ConnectionRefused
+        | ErrorKind::ConnectionReset
+        | ErrorKind::TimedOut
+        | ErrorKind::HostUnreachable
+        | ErrorKind::NetworkUnreachable => Ok(Reply::Absent),
+        _ => Err(ApiError::new(ErrorClass::Retryable, error.to_string())),
+    }
 }
 
 #[cfg(test)]
@@ -84,8 +100,15 @@ mod tests {
         let spec = ResourceSpec::LoadBalancer { forwards };
         let mut call = crate::tests::call(Verb::Read, Some(spec), Kind::LoadBalancer, &[]);
         call.addresses = vec![(call.target.machine(), std::net::Ipv4Addr::LOCALHOST)];
-        assert_eq!(health_check(&call).await, Reply::Done);
+        assert_eq!(health_check(&call).await, Ok(Reply::Done));
         drop(listener);
-        assert_eq!(health_check(&call).await, Reply::Absent);
+        assert_eq!(health_check(&call).await, Ok(Reply::Absent));
+    }
+
+    #[test]
+    fn lack_of_file_descriptors_is_no_failed_health_check() {
+        const EMFILE: i32 = 24;
+        let error = failed_connection(&io::Error::from_raw_os_error(EMFILE)).unwrap_err();
+        assert!(error.detail.contains("os error 24"), "{error:?}");
     }
 }
