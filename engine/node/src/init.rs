@@ -119,7 +119,10 @@ async fn lacks_coredns(node: &mut Node<'_>, config: &str) -> NodeResult<bool> {
     let (dns, others): (Vec<_>, Vec<_>) = missing.partition(|image| is(image, "coredns"));
     if !others.is_empty() {
         let others = others.join(" ");
-        let why = format!("images are missing: {others}: put them into images/ of the packages");
+        let why = format!(
+            "images are missing: {others}: put them into images/ of the packages for new machines, and \
+             import them on this one with `ctr --namespace k8s.io images import FILE`"
+        );
         return node.fail(ErrorClass::Invalid, why);
     }
     Ok(!dns.is_empty())

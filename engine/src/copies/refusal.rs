@@ -110,7 +110,11 @@ impl CopyRefusal {
         let id = machine.as_str();
         let name = id.split_once('/').map_or(id, |(_, name)| name);
         match self {
-            Self::Unread(_) | Self::LastCopy(_) | Self::Unmoved(_) => format!(
+            // It is unknown which claims have copies there, so naming them allows nothing.
+            Self::Unread(_) => {
+                format!("{self}; to give these data up, name {name} in spec.volumes.mayLose")
+            }
+            Self::LastCopy(_) | Self::Unmoved(_) => format!(
                 "{self}; to give these data up, name {name} or the claims in spec.volumes.mayLose"
             ),
             Self::OnlyCopy(_) => format!(

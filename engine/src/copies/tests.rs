@@ -261,6 +261,8 @@ fn tolerance_is_that_of_the_weakest_volume() {
 #[test]
 fn advice_of_refusals_helps_with_each_name_that_it_offers() {
     use super::databases::tests::database;
+    let mut unread = cluster(Ceph, (3, 2), "GGG");
+    unread.data.unread = Some("ceph does not answer".to_owned());
     for (view, step, field) in [
         (cluster(Longhorn, (3, 1), "Gxx"), Destroy, "mayLose"),
         (cluster(Ceph, (3, 2), "GGx"), Interrupt, "mayInterrupt"),
@@ -268,6 +270,7 @@ fn advice_of_refusals_helps_with_each_name_that_it_offers() {
         (database("CPC"), Destroy, "mayLose"),
         (database("CPx"), Interrupt, "mayInterrupt"),
         (database("RPx"), Destroy, "mayLose"),
+        (unread, Destroy, "mayLose"),
     ] {
         let allow = |consent| Copies::of(&view).allow(&worker(1), step, &consent);
         let advice = allow(VolumeConsent::default())

@@ -12,7 +12,7 @@ use crate::resource::ResourceId;
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum ForgetRefusal {
     /// The journal does not know the machine.
-    #[error("{machine} is unknown: `quorate state show` lists the machines")]
+    #[error("{machine} is unknown: `quorate state show --state DIR` lists the machines")]
     UnknownMachine {
         /// The name that was given.
         machine: ResourceId,
@@ -32,7 +32,9 @@ pub enum ForgetRefusal {
         error: ApiError,
     },
     /// Its provider still lists it.
-    #[error("provider {provider} lists {machine}: if it is lost, the next apply replaces it")]
+    #[error(
+        "provider {provider} lists {machine}: if it is lost, delete it there, and the next apply replaces it"
+    )]
     Listed {
         /// The machine.
         machine: ResourceId,

@@ -235,7 +235,7 @@ fn unreachable_machine(
         }
         Some(Revival::Due) if !is_spot => MachineCondition::Silent,
         Some(Revival::Due | Revival::Failed) | None => {
-            held("it does not answer; it is replaced if that lasts")
+            held("it does not answer; `quorate run` replaces it if that lasts")
         }
     }
 }

@@ -99,7 +99,7 @@ fn protocol(path: &Path, role: &LbRole, found: &mut Vec<Finding>) {
                 true => (!role.service).then(|| {
                     (
                         "no Service can take the port of this role".to_owned(),
-                        "add `service: true`, or remove `reservedFor`",
+                        "add `service: true` and remove `targetPort`, or remove `reservedFor`",
                     )
                 }),
             };

@@ -27,7 +27,7 @@ impl FromStr for Cidr {
         }
         if text.parse::<Ipv4Addr>().is_ok() {
             return Err(UnitError(format!(
-                "`{text}` has no prefix length: write it like `{text}/24`"
+                "`{text}` has no prefix length: write `{text}/32` for this address alone, or a block like `10.88.0.0/24`"
             )));
         }
         Err(unit_error(

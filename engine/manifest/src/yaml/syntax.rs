@@ -38,6 +38,8 @@ pub(super) fn explain(
         "check the indentation, and put text that contains `: ` in quotes"
     } else if info.contains("anchor") {
         "define the anchor before it is used, in the same document"
+    } else if info.contains("escape") {
+        "use single quotes, or double the backslash"
     } else if info.contains("quoted") {
         "close the quotes with the same straight character, and write nothing after them"
     } else {

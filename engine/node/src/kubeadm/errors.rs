@@ -69,7 +69,10 @@ fn failed_checks(lines: &[&str], is_offline: bool) -> (ErrorClass, String) {
     let words = first_lines(lines.iter().map(String::as_str), 4);
     let are_among = |known: &[&str]| names.iter().all(|name| known.contains(name));
     if are_among(&["ImagePull"]) && is_offline {
-        let why = format!("images are missing: {words}: put them into images/ of the packages");
+        let why = format!(
+            "images are missing: {words}: put them into images/ of the packages for new machines, and \
+             import them on this one with `ctr --namespace k8s.io images import FILE`"
+        );
         (ErrorClass::Invalid, why)
     } else if are_among(&["ImagePull"]) {
         (

@@ -27,7 +27,9 @@ pub(super) fn row(fields: &[String], separator: char) -> Result<Distance, Vec<Ro
     ] = fields[..]
     else {
         let what = format!("{} fields, and a row has 10", fields.len());
-        let fix = format!("put quotes around a field that contains {separator:?}");
+        let fix = format!(
+            "write a field for each column, and put quotes around a field that contains {separator:?}"
+        );
         return Err(vec![(what, fix)]);
     };
     let mut bad = Vec::new();

@@ -19,8 +19,8 @@ use std::collections::{BTreeMap, BTreeSet};
 /// The value of the PriorityClass `system-node-critical`, which network plugins and CSI drivers have.
 const NODE_CRITICAL: i32 = 2_000_001_000;
 
-const REPLACE: &str =
-    "add a new pool with the taint and remove this one, which moves the data first";
+const REPLACE: &str = "add a new pool with the taint and remove this one, which first moves the data \
+    to workers without a taint";
 
 /// The nodes that get a new NoExecute taint.
 #[derive(Default)]

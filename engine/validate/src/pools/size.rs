@@ -14,7 +14,7 @@ pub(super) fn size(path: &Path, pool: &NodePool, found: &mut Vec<Finding>) {
                 path,
                 format!("`{}` has no size", pool.name),
             )
-            .fix("add `count: 1`, `autoscale: { min: 1, max: 3 }`, or `hosts` if it is static"),
+            .fix("add `count: 1`, `autoscale: { min: 1, max: 3 }` if it has only workers, or `hosts` if it is static"),
         ),
         1 => {}
         _ => found.push(

@@ -106,7 +106,13 @@ impl<'s> SchemaValidator<'s> {
                 format!("put it in quotes: \"{}\"", text.trim())
             }
             "string" if (takes("integer") || takes("number")) && is_number(text) => {
-                format!("remove the quotes: {text}")
+                // A value that is joined from variables is text also without quotes.
+                match node.span.end == node.span.start + text.len() + 2 {
+                    true => format!("remove the quotes: {text}"),
+                    false => format!(
+                        "write {text} without quotes, here or as the value of a single variable"
+                    ),
+                }
             }
             "string" if takes("boolean") => match boolean_for_word(text) {
                 Some(value) => format!("write {value} without quotes"),
