@@ -1,4 +1,4 @@
-# Alert rules for Prometheus: see monitoring.md.
+# Alert rules for Prometheus: see guides/monitoring.md.
 groups:
   - name: quorate
     rules:

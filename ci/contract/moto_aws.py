@@ -3,7 +3,7 @@
     python -m contract.moto_aws ec2|route53 COMMAND...
 
 COMMAND is the adapter's test; it finds moto in QUORATE_MOTO. For EC2, moto checks each signature, and allows only
-what the policy in docs/providers.md allows. It cannot check signatures of Route 53. Afterwards boto3 reads what is
+what the policy in docs/reference/providers.md allows. It cannot check signatures of Route 53. Afterwards boto3 reads what is
 left.
 """
 
@@ -29,7 +29,7 @@ from moto.server import DomainDispatcherApplication, create_backend_app
 from werkzeug.serving import make_server
 
 REGION = "eu-central-1"
-PAGE = pathlib.Path(__file__).resolve().parents[2] / "docs/providers.md"
+PAGE = pathlib.Path(__file__).resolve().parents[2] / "docs/reference/providers.md"
 
 
 def policy():

@@ -68,7 +68,7 @@ fn every_field_has_a_type_and_a_description() {
 fn page_of_the_manifest_is_current() {
     let head = "# Reference: the manifest\n\n\
         A manifest describes one cluster, in YAML or JSON. `quorate explain spec.nodePools` prints a part of \
-        this page,\nand `quorate schema manifest` a JSON Schema for editors. [Real machines](../real-machines.md) \
+        this page,\nand `quorate schema manifest` a JSON Schema for editors. [Real machines](../guides/provisioning.md) \
         has an example.\n";
     let fields = fields::sections("manifest", &format_of("manifest"));
     assert_page("manifest.md", &format!("{head}{fields}"));
@@ -77,7 +77,7 @@ fn page_of_the_manifest_is_current() {
 #[test]
 fn page_of_scenarios_is_current() {
     let head = "# Reference: scenarios\n\n\
-        [Scenarios](../scenarios.md) says how to write one, and [faults](faults.md) have a page of their own.\n\
+        [Scenarios](../guides/scenarios.md) says how to write one, and [faults](faults.md) have a page of their own.\n\
         `quorate explain scenario.phases` prints a part of this page.\n";
     let mut scenario = format_of("scenario");
     faults::take(&mut scenario);
@@ -88,7 +88,7 @@ fn page_of_scenarios_is_current() {
 #[test]
 fn page_of_dns_files_is_current() {
     let head = "# Reference: DNS files\n\n\
-        The file of `quorate dns serve --config FILE`, in YAML or JSON: see [name servers](../name-servers.md).\n\
+        The file of `quorate dns serve --config FILE`, in YAML or JSON: see [name servers](../guides/name-servers.md).\n\
         `quorate check FILE` validates it, and `quorate explain dns.zones` prints a part of this page.\n";
     let fields = fields::sections("dns", &format_of("dns"));
     assert_page("dns.md", &format!("{head}{fields}"));

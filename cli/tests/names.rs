@@ -33,7 +33,7 @@ impl Drop for Server {
     }
 }
 
-/// Starts `quorate dns serve` as `docs/name-servers.md` describes it.
+/// Starts `quorate dns serve` as `docs/guides/name-servers.md` describes it.
 fn serve(directory: &Path) -> Server {
     let mut child = crate::bare_program()
         .args(["dns", "serve", "--listen=127.0.0.1:0", "--json"])

@@ -8,7 +8,7 @@ use std::path::Path;
 use std::process::Output;
 
 const README: &str = include_str!("../../README.md");
-const PAGE: &str = include_str!("../../docs/providers.md");
+const PAGE: &str = include_str!("../../docs/reference/providers.md");
 const UNSUPPORTED: &str = "cli/tests/without-adapter.yaml";
 
 fn quorate(args: &[&str]) -> Output {

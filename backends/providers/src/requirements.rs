@@ -79,15 +79,15 @@ impl ProviderRequirements {
             ),
             ProviderKind::Aws => (
                 "AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or ~/.aws",
-                &["the policy of docs/providers.md"],
+                &["the policy of docs/reference/providers.md"],
             ),
             ProviderKind::Gcp => (
                 "GOOGLE_APPLICATION_CREDENTIALS, or what gcloud has stored",
-                &["the role of docs/providers.md"],
+                &["the role of docs/reference/providers.md"],
             ),
             ProviderKind::Azure => (
                 "`az login`, or AZURE_TENANT_ID, AZURE_CLIENT_ID, AZURE_CLIENT_SECRET and AZURE_SUBSCRIPTION_ID",
-                &["the role of docs/providers.md"],
+                &["the role of docs/reference/providers.md"],
             ),
             ProviderKind::Openstack | ProviderKind::Ovh => (
                 "OS_CLOUD and clouds.yaml, or the variables of an openrc file",

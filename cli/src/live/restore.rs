@@ -136,7 +136,7 @@ impl RestoreContext {
         if let Some(engine) = self.storage {
             let limit = crate::live::status::storage::restore_limit(engine);
             say(&format!(
-                "{limit} See \"Storage after a restore\" in docs/etcd.md.\n"
+                "{limit} See \"Storage after a restore\" in docs/guides/etcd.md.\n"
             ));
         }
         let question = if begun {

@@ -70,7 +70,7 @@ fn page_of_faults_is_current() {
     let mut faults = take(&mut format_of("scenario"));
     let mut text = format!(
         "# Reference: faults\n\n\
-         Faults are listed under `faults` in a phase of a [scenario](../scenarios.md). The examples are for\n\
+         Faults are listed under `faults` in a phase of a [scenario](../guides/scenarios.md). The examples are for\n\
          [`maintained.yaml`](../../{MANIFEST}).\n{}",
         table_head(&["fault", "what happens, and an example"])
     );

@@ -113,7 +113,7 @@ fn table(mut metrics: Vec<ServedMetric>) -> String {
 fn page_of_metrics_is_current() {
     let text = format!(
         "# Reference: metrics\n\n\
-         [Monitoring](../monitoring.md) says where they are served, and has alert rules. A metric with \
+         [Monitoring](../guides/monitoring.md) says where they are served, and has alert rules. A metric with \
          labels is absent until\nit has a value.\n\n\
          ## `quorate run` and standbys\n{}\n## `quorate dns serve`\n{}",
         table(of_service()),

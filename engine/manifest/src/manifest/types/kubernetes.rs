@@ -123,7 +123,7 @@ pub enum Packages {
     Binaries(ReleaseBinaries),
     /// A directory on the machine that Quorate runs on: `bin/` with executables, `images/` with
     /// images as tar files, `cni/` with network plugins. With `debs/` or `rpms/` in it, packages of
-    /// their distribution (containerd, HAProxy and others: `docs/kubernetes.md`), machines need no way
+    /// their distribution (containerd, HAProxy and others: `docs/guides/packages.md`), machines need no way
     /// to the outside.
     Directory(String),
     /// A directory with the same content on the machines themselves: their image brought it along. What
