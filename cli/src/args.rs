@@ -93,7 +93,7 @@ use crate::exit::{CHAOS_CODES, CHECK_CODES, PLAN_CODES, TABLE};
 use clap::{ArgAction, Parser, Subcommand};
 use std::path::PathBuf;
 
-/// Build one Kubernetes cluster across several clouds, and test how it survives their failures.
+/// Build a multi-cloud Kubernetes cluster and test which failures it survives.
 #[derive(Debug, Parser)]
 #[command(name = "quorate", version, after_help = TABLE, max_term_width = 100)]
 pub(crate) struct CommandLine {
@@ -101,7 +101,7 @@ pub(crate) struct CommandLine {
     pub(crate) command: Command,
     #[command(flatten)]
     pub(crate) log: LogArgs,
-    /// Let `extends` name files outside the Git repository of the manifest
+    /// Allow `extends` to refer to files outside the manifest's Git repository
     #[arg(long, global = true, hide = true)]
     pub(crate) extends_anywhere: bool,
 }
@@ -109,7 +109,7 @@ pub(crate) struct CommandLine {
 /// Options for the log of requests to clouds, machines and clusters.
 #[derive(Debug, clap::Args)]
 pub(crate) struct LogArgs {
-    /// Log requests to clouds, machines and etcd, and their answers; `-vv` adds their contents
+    /// Log requests to clouds, machines and etcd, and the responses; `-vv` adds their contents
     #[arg(short, long, global = true, action = ArgAction::Count)]
     pub(crate) verbose: u8,
     /// Write the log to this file instead of stderr
@@ -119,14 +119,14 @@ pub(crate) struct LogArgs {
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum Command {
-    /// Write a small manifest to begin with
+    /// Create a starter manifest
     Init(InitArgs),
-    /// Validate manifests, scenarios and DNS files, and report all mistakes at once
+    /// Validate manifests, scenarios and DNS files, and report all errors at once
     #[command(after_help = CHECK_CODES)]
     Check(CheckArgs),
-    /// Describe a field of a manifest, scenario or DNS file, or the code of a finding
+    /// Describe a field of a manifest, scenario or DNS file, or a finding code
     Explain(ExplainArgs),
-    /// Print a manifest with the files that it extends and its variables in it
+    /// Print a manifest with its `extends` files merged and its variables substituted
     Render(RenderArgs),
     /// Print the JSON Schema of a file format, for editors
     Schema(SchemaArgs),
@@ -136,22 +136,22 @@ pub(crate) enum Command {
     #[cfg(feature = "live")]
     #[command(flatten)]
     Live(Box<LiveCommand>),
-    /// Simulate the failures of a manifest's cluster, or scenarios, and report what holds
+    /// Simulate a cluster's failures or run scenarios, and report what the cluster survives
     #[command(after_help = CHAOS_CODES)]
     Chaos(ChaosArgs),
-    /// Repeat one simulated run, or the decisions of real runs, and print each event
+    /// Replay one simulated run, or the decisions of real runs, and print each event
     #[command(after_help = CHAOS_CODES)]
     Replay(ReplayArgs),
-    /// Report which failures a design survives, its capacity, availability and cost
+    /// Report a design's capacity, availability and cost, and which failures it survives
     #[cfg(feature = "reports")]
     Report(ReportArgs),
-    /// Show, check and update the tables behind reports: prices, outages, estimates
+    /// Show, check and update the data that reports use: prices, outages and estimates
     #[cfg(feature = "reports")]
     #[command(subcommand)]
     Data(DataCommand),
     /// List the example scenarios and manifests, or write them into a directory
     Examples(ExamplesArgs),
-    /// Print the completions of commands and options for a shell
+    /// Print a shell completion script
     Completions(CompletionsArgs),
     /// Write a man page for each command into a directory
     Man(ManArgs),

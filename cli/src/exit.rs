@@ -28,16 +28,16 @@ pub(crate) enum Exit {
 /// The table of all codes, for `quorate --help`.
 pub(crate) const TABLE: &str = "\
 Exit codes:
-  0   success: no errors, no changes, every expectation held
+  0   success: no errors, no changes, all expectations passed
   1   check, plan: errors in the input; chaos, drill, replay: an expectation failed;
       apply, destroy: a step failed; any command that cannot start
   2   plan: there are changes; status: something differs from the manifest
-  3   chaos, drill, replay: a scenario cannot run, a run proves nothing (a fault was
-      never injected), or a report cannot be written
-  4   chaos, replay: two runs of one seed differ, which is a bug in quorate
-  64  the command line is wrong
+  3   chaos, drill, replay: a scenario cannot run, a run is inconclusive (a fault was
+      never injected), the verdict for a dump is unknown, or a report cannot be written
+  4   chaos, replay: two runs with the same seed differ, which is a bug in Quorate
+  64  the command line is invalid
   130  stopped by a signal, or not confirmed
-  74  the output cannot be written (141: its reader closed it)";
+  74  the output cannot be written (141: broken pipe)";
 
 /// Codes of `quorate check`.
 pub(crate) const CHECK_CODES: &str = "Exit codes: 0 no errors, 1 errors";
@@ -48,7 +48,7 @@ pub(crate) const PLAN_CODES: &str = "Exit codes: 0 no changes, 1 errors, 2 there
 /// Codes of commands that change the real world.
 #[cfg(feature = "live")]
 pub(crate) const APPLY_CODES: &str =
-    "Exit codes: 0 all done, 1 a step failed, 130 stopped or not confirmed";
+    "Exit codes: 0 success, 1 a step failed, 130 stopped or not confirmed";
 
 /// Codes of `quorate status`.
 #[cfg(feature = "live")]
@@ -61,8 +61,9 @@ pub(crate) const PROVIDERS_CODES: &str = "Exit codes: 0 no problems, 1 problems"
 
 /// Codes of commands that run scenarios.
 pub(crate) const CHAOS_CODES: &str = "\
-Exit codes: 0 every expectation held, 1 an expectation failed, 3 a scenario cannot run, a run
-proves nothing, or a report cannot be written, 4 two runs of one seed differ (a bug in quorate)";
+Exit codes: 0 all expectations passed, 1 an expectation failed, 3 a scenario cannot run, a run is
+inconclusive, the verdict for a dump is unknown, or a report cannot be written,
+4 two runs with the same seed differ (a bug in Quorate)";
 
 /// The output cannot be written: `EX_IOERR` of sysexits.h.
 pub(crate) const UNWRITABLE: u8 = 74;

@@ -66,19 +66,20 @@ fn every_field_has_a_type_and_a_description() {
 
 #[test]
 fn page_of_the_manifest_is_current() {
-    let head = "# Reference: the manifest\n\n\
-        A manifest describes one cluster, in YAML or JSON. `quorate explain spec.nodePools` prints a part of \
-        this page,\nand `quorate schema manifest` a JSON Schema for editors. [Real machines](../guides/provisioning.md) \
-        has an example.\n";
+    let head = "# Manifest reference\n\nThis page lists the fields of a manifest, the YAML or JSON file that \
+        describes one cluster.\nTo look up a field in your terminal, run a command such as `quorate explain \
+        spec.nodePools`.\nTo get a JSON Schema for your editor, run `quorate schema manifest`.\nFor an \
+        example manifest, see the [provisioning guide](../guides/provisioning.md).\n";
     let fields = fields::sections("manifest", &format_of("manifest"));
     assert_page("manifest.md", &format!("{head}{fields}"));
 }
 
 #[test]
 fn page_of_scenarios_is_current() {
-    let head = "# Reference: scenarios\n\n\
-        [Scenarios](../guides/scenarios.md) says how to write one, and [faults](faults.md) have a page of their own.\n\
-        `quorate explain scenario.phases` prints a part of this page.\n";
+    let head = "# Scenario reference\n\nThis page lists the fields of a [scenario](glossary.md). Faults are listed \
+        in the [fault reference](faults.md).\nTo learn how to write a scenario, see the [scenario \
+        guide](../guides/scenarios.md).\nTo look up a field in your terminal, run a command such as `quorate \
+        explain scenario.phases`.\n";
     let mut scenario = format_of("scenario");
     faults::take(&mut scenario);
     let fields = fields::sections("scenario", &scenario);
@@ -87,26 +88,27 @@ fn page_of_scenarios_is_current() {
 
 #[test]
 fn page_of_dns_files_is_current() {
-    let head = "# Reference: DNS files\n\n\
-        The file of `quorate dns serve --config FILE`, in YAML or JSON: see [name servers](../guides/name-servers.md).\n\
-        `quorate check FILE` validates it, and `quorate explain dns.zones` prints a part of this page.\n";
+    let head = "# DNS file reference\n\nThis page lists the fields of a DNS file, the YAML or JSON configuration for \
+        `quorate dns serve --config FILE`.\nTo validate the file, run `quorate check FILE`. For setup steps, \
+        see the [name server guide](../guides/name-servers.md).\nTo look up a field in your terminal, run a \
+        command such as `quorate explain dns.zones`.\n";
     let fields = fields::sections("dns", &format_of("dns"));
     assert_page("dns.md", &format!("{head}{fields}"));
 }
 
 #[test]
 fn page_of_findings_is_current() {
-    let mut text = "# Reference: findings\n\n\
-        `quorate check`, and every other command that reads a file, reports each finding with a code, as in \
-        `warning[even-voters]`.\nIts message has the place and the fix, and `quorate explain CODE` prints its \
-        meaning.\n\nAn error stops the command; a warning or a note does not. Some findings are errors only \
-        if the design misses an\nobjective of its own `spec.resilience`, and warnings otherwise.\n"
+    let mut text = "# Findings reference\n\nThis page lists the [findings](glossary.md) that `quorate check` and other \
+        commands report when they read a file.\nEach finding has a code, as in `warning[even-voters]`, and a \
+        message with the location and a fix.\nTo look up a code in your terminal, run `quorate explain \
+        CODE`.\n\nAn error stops the command; a warning or a note does not. Some findings are errors only if \
+        the design misses an\nobjective in `spec.resilience`, and are warnings otherwise.\n"
         .to_owned();
     let mut topic = "";
     for finding in findings::all() {
         if finding.topic != topic {
             topic = finding.topic;
-            text += &format!("\n## {topic}\n{}", table_head(&["code", "meaning"]));
+            text += &format!("\n## {topic}\n{}", table_head(&["Code", "Description"]));
         }
         text += &row(&[&format!("`{}`", finding.code), finding.meaning]);
     }

@@ -17,21 +17,22 @@ pub(crate) enum ScenarioWorld {
 
 #[derive(Debug, Args)]
 pub(crate) struct ChaosArgs {
-    /// Scenarios, manifests whose standard suite is run, or a dump of kubectl; `-` reads the standard input
+    /// Scenarios, manifests to run the standard suite on, or a kubectl dump; `-` reads from stdin
     #[arg(required = true, value_name = "FILE")]
     pub(crate) files: Vec<PathBuf>,
-    /// Run only this failure of a manifest's suite, named as in the printed `quorate replay` command
+    /// Run only this failure from the standard suite; use the name from the printed `quorate
+    /// replay` command
     #[arg(long = "failure", value_name = "NAME")]
     pub(crate) failures: Vec<String>,
     /// For each failure that the cluster does not survive, find the cheapest change that helps
     #[cfg(feature = "reports")]
     #[arg(long, conflicts_with_all = ["write", "swarm", "shard", "merge", "kubernetes", "shards"])]
     pub(crate) advice: bool,
-    /// Write a copy of the manifest with all advice in it; its comments stay
+    /// Write a copy of the manifest with all advice applied; comments are preserved
     #[cfg(feature = "reports")]
     #[arg(long, value_name = "FILE", requires = "advice")]
     pub(crate) write_advice: Option<PathBuf>,
-    /// Only write the suite to DIR, as scenario files that you can edit
+    /// Write the standard suite to DIR as editable scenario files, without running it
     #[arg(
         long,
         value_name = "DIR",
@@ -52,25 +53,25 @@ pub(crate) struct ChaosArgs {
     /// Run only this seed
     #[arg(long, value_name = "S", conflicts_with = "seeds")]
     pub(crate) seed: Option<u64>,
-    /// Number of parallel runs [default: the number of processors]
+    /// Number of parallel runs [default: the number of CPUs]
     #[arg(long, value_name = "J", value_parser = clap::value_parser!(u16).range(1..=1024))]
     pub(crate) jobs: Option<u16>,
     /// Use round-trip times from DIR/rtt.csv, written by `quorate measure rtt`
     #[arg(long, value_name = "DIR")]
     pub(crate) data: Option<PathBuf>,
-    /// Write a report of every run as JSON; `-` writes to the standard output
+    /// Write a report of every run as JSON; `-` writes to stdout
     #[arg(long, value_name = "FILE")]
     pub(crate) json: Option<PathBuf>,
-    /// Write a JUnit report; `-` writes to the standard output
+    /// Write a JUnit report; `-` writes to stdout
     #[arg(long, value_name = "FILE")]
     pub(crate) junit: Option<PathBuf>,
-    /// Write an HTML page with timelines of the worst runs; `-` writes to the standard output
+    /// Write an HTML page with timelines of the worst runs; `-` writes to stdout
     #[arg(long, value_name = "FILE")]
     pub(crate) html: Option<PathBuf>,
-    /// Write a Markdown summary for a pull request; `-` writes to the standard output
+    /// Write a Markdown summary for a pull request; `-` writes to stdout
     #[arg(long, value_name = "FILE")]
     pub(crate) md: Option<PathBuf>,
-    /// The manifest before the change, for the summary: compare what fails, the quorum and the price
+    /// The manifest before the change; the summary compares failures, quorum and price against it
     #[cfg(feature = "reports")]
     #[arg(
         long,
@@ -79,7 +80,7 @@ pub(crate) struct ChaosArgs {
         conflicts_with_all = ["write", "merge", "kubernetes", "shards"]
     )]
     pub(crate) base: Option<PathBuf>,
-    /// Write failed expectations as SARIF, with the lines that cause them; `-` writes to the standard output
+    /// Write failed expectations as SARIF, with the lines that cause them; `-` writes to stdout
     #[arg(long, value_name = "FILE")]
     pub(crate) sarif: Option<PathBuf>,
     /// Do not show progress
@@ -95,7 +96,7 @@ pub(crate) struct ChaosArgs {
 
 #[derive(Debug, Args)]
 pub(crate) struct ReplayArgs {
-    /// The scenario or manifest; `-` reads the standard input
+    /// The scenario or manifest; `-` reads from stdin
     #[arg(value_name = "FILE", required_unless_present = "journal")]
     pub(crate) file: Option<PathBuf>,
     /// The seed of the run
@@ -106,7 +107,7 @@ pub(crate) struct ReplayArgs {
         requires = "file"
     )]
     pub(crate) seed: Option<u64>,
-    /// The seed of a run of `quorate chaos --swarm`, as it printed it
+    /// The seed of a search run, as printed by `quorate chaos --swarm`
     #[arg(
         long,
         value_name = "SEED",
@@ -114,7 +115,7 @@ pub(crate) struct ReplayArgs {
         conflicts_with_all = ["seed", "failure", "world", "journal"]
     )]
     pub(crate) swarm: Option<SwarmSeed>,
-    /// The failure of the manifest's suite
+    /// The failure to replay from the manifest's standard suite
     #[arg(long, value_name = "NAME", requires = "file")]
     pub(crate) failure: Option<String>,
     /// Name of the cluster, if the manifest describes several
@@ -123,7 +124,7 @@ pub(crate) struct ReplayArgs {
     /// The value of `--world` in the `quorate chaos` run
     #[arg(long, visible_alias = "rung", value_enum, default_value = "model")]
     pub(crate) world: ScenarioWorld,
-    /// Repeat the decisions of the real runs in this state directory, and report any difference
+    /// Replay the decisions of the real runs in this state directory, and report any differences
     #[arg(long, value_name = "DIR", conflicts_with_all = ["file", "seed"])]
     pub(crate) journal: Option<PathBuf>,
     /// Use round-trip times from DIR/rtt.csv, written by `quorate measure rtt`

@@ -14,16 +14,16 @@ pub(crate) struct ApplyArgs {
     /// Do not ask for confirmation
     #[arg(long)]
     pub(crate) yes: bool,
-    /// Execute only this plan, saved with `quorate plan --json`; stop if the cluster has changed
-    /// since
+    /// Apply only this plan, saved with `quorate plan --json`; stop if the cluster has changed
+    /// since then
     #[arg(long, value_name = "FILE")]
     pub(crate) plan: Option<PathBuf>,
     #[command(flatten)]
     pub(crate) consent: ConsentArgs,
-    /// Allow etcd membership changes that break quorate's own rules; etcd's rules still apply
+    /// Allow etcd membership changes that the quorum guard rejects; etcd's own checks still apply
     #[arg(long)]
     pub(crate) force_quorum: bool,
-    /// Print the result as JSON; needs `--yes` or `--plan`
+    /// Print the result as JSON; requires `--yes` or `--plan`
     #[arg(long, requires = "agreed")]
     pub(crate) json: bool,
     /// Do not show progress
@@ -34,10 +34,11 @@ pub(crate) struct ApplyArgs {
 /// What a person says to pass a safeguard.
 #[derive(Debug, Clone, Default, Args)]
 pub(crate) struct ConsentArgs {
-    /// Confirm the one plan with this code, which removes what `protect` covers
+    /// Approve the plan with this code, which removes resources that `protect` covers
     #[arg(long, value_name = "CODE", value_parser = |code: &str| u64::from_str_radix(code, 16))]
     pub(crate) confirm: Option<u64>,
-    /// Everything at this provider is really gone: accept an empty list, another account or a refused login there
+    /// Confirm that all resources at this provider are gone: accept an empty resource list, a
+    /// different account or rejected credentials
     #[arg(long, value_name = "NAME")]
     pub(crate) lost_provider: Vec<String>,
 }
@@ -53,11 +54,12 @@ pub(crate) struct RunArgs {
     #[arg(long, value_name = "SECONDS", default_value_t = DEFAULT_INTERVAL_S,
           value_parser = clap::value_parser!(u64).range(1..=86_400))]
     pub(crate) interval: u64,
-    /// Replace a machine that was set up if it does not answer for this many seconds; it is restarted after half of them
+    /// Repair timeout: replace a provisioned machine that is unreachable for this many seconds; it
+    /// is restarted after half that time
     #[arg(long, value_name = "SECONDS", default_value_t = quorate_engine::manifest::DEFAULT_PATIENCE_S,
           value_parser = clap::value_parser!(u64).range(30..=604_800))]
     pub(crate) patience: u64,
-    /// Announce for this many seconds that a changed manifest removes machines or names, before its plan begins
+    /// Seconds of notice before applying a manifest change that removes machines or DNS records
     #[arg(long, value_name = "SECONDS", default_value_t = DEFAULT_NOTICE_S,
           value_parser = clap::value_parser!(u64).range(0..=604_800))]
     pub(crate) notice: u64,
@@ -76,20 +78,20 @@ pub(crate) struct KubeconfigArgs {
     /// Write the kubeconfig to this file, which only you can read
     #[arg(long, value_name = "FILE")]
     pub(crate) to: Option<PathBuf>,
-    /// Issue a certificate with this person's name instead of printing the administrator's
+    /// Issue a client certificate for this user instead of printing the admin kubeconfig
     #[arg(long, value_name = "NAME")]
     pub(crate) user: Option<String>,
-    /// A group in that certificate; repeat it for several. Roles are bound to names and groups
+    /// A group to include in the certificate, for use in RBAC bindings; can be repeated
     #[arg(long, value_name = "GROUP", requires = "user")]
     pub(crate) group: Vec<String>,
-    /// How long that certificate is valid, such as `8h` or `7d` [default: 8h]
+    /// How long the certificate is valid, such as `8h` or `7d` [default: 8h]
     #[arg(long = "for", value_name = "TIME", requires = "user")]
     pub(crate) valid_for: Option<Duration>,
 }
 
 #[derive(Debug, Args)]
 pub(crate) struct DestroyArgs {
-    /// The manifest [default: the manifest of the last run, which the state contains]
+    /// The manifest [default: the manifest of the last run, stored in the state]
     #[arg(value_name = "FILE")]
     pub(crate) file: Option<PathBuf>,
     #[command(flatten)]
@@ -102,7 +104,7 @@ pub(crate) struct DestroyArgs {
     pub(crate) yes: bool,
     #[command(flatten)]
     pub(crate) consent: ConsentArgs,
-    /// Print the result as JSON; needs `--yes`
+    /// Print the result as JSON; requires `--yes`
     #[arg(long, requires = "yes")]
     pub(crate) json: bool,
     /// Do not show progress
@@ -114,13 +116,13 @@ pub(crate) struct DestroyArgs {
 pub(crate) struct StatusArgs {
     #[command(flatten)]
     pub(crate) wanted: ClusterArgs,
-    /// Do not check the mesh, which needs one more request to each machine
+    /// Skip the mesh check, which takes one extra request per machine
     #[arg(long)]
     pub(crate) no_mesh: bool,
-    /// Show a line for each node, with what is wrong first [default in a terminal]
+    /// Show one line per node, with problems first [default in a terminal]
     #[arg(long, conflicts_with_all = ["resources", "json"])]
     pub(crate) nodes: bool,
-    /// Show a line for each resource, and the tests of the mesh [default in a pipe or a file]
+    /// Show one line per resource, and the mesh checks [default in a pipe or a file]
     #[arg(long, conflicts_with = "json")]
     pub(crate) resources: bool,
     /// Print the status as JSON
@@ -132,17 +134,18 @@ pub(crate) struct StatusArgs {
 pub(crate) struct AdoptArgs {
     #[command(flatten)]
     pub(crate) wanted: ClusterArgs,
-    /// The uid of the cluster (16 hexadecimal digits), if several clusters have had this name
+    /// The UID of the cluster (16 hexadecimal digits), if several clusters have had this name
     #[arg(long, value_name = "UID")]
     pub(crate) uid: Option<String>,
-    /// Adopt even if some machines do not answer; this is enough for `quorate destroy`
+    /// Adopt the cluster even if some machines are unreachable; the resulting state is sufficient
+    /// for `quorate destroy`
     #[arg(long)]
     pub(crate) force: bool,
 }
 
 #[derive(Debug, Args)]
 pub(crate) struct ForgetArgs {
-    /// The machine, as `quorate status` names it
+    /// The machine, as listed by `quorate status`
     #[arg(value_name = "MACHINE")]
     pub(crate) machine: String,
     #[command(flatten)]
@@ -155,7 +158,7 @@ pub(crate) struct ForgetArgs {
         hide_default_value = true
     )]
     pub(crate) reason: String,
-    /// Remove only the ssh host key of a reinstalled machine; its next key is trusted and stored
+    /// Remove only the SSH host key of a reinstalled machine; its next key is trusted and stored
     #[arg(long, conflicts_with_all = ["reason", "force"])]
     pub(crate) host_key: bool,
     /// Remove the machine without checking whether it still exists

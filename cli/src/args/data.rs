@@ -6,7 +6,7 @@ use std::path::PathBuf;
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum DataCommand {
-    /// Report mistakes in your own tables, and outdated rows
+    /// Check your own tables for errors and outdated rows
     Check {
         /// The directory with your tables [default: check only the built-in data]
         #[arg(value_name = "DIR")]
@@ -20,8 +20,8 @@ pub(crate) enum DataCommand {
     /// Copy rows from a file into your tables, after showing the changes and asking for
     /// confirmation
     UpdateFrom(DataUpdateArgs),
-    /// Ask the vendors for today's prices of a manifest's machines and disks, and copy them into
-    /// your tables
+    /// Fetch current prices for a manifest's machines and disks from the providers, and save them
+    /// in your tables
     #[cfg(feature = "live")]
     Refresh(DataRefreshArgs),
 }
@@ -51,7 +51,7 @@ pub(crate) struct DataShowArgs {
     /// Show only rows of this provider
     #[arg(long, value_name = "TYPE", requires = "table")]
     pub(crate) provider: Option<String>,
-    /// The directory with your tables; their rows replace built-in ones
+    /// The directory with your tables; their rows override the built-in ones
     #[arg(long, value_name = "DIR")]
     pub(crate) data: Option<PathBuf>,
     /// Print the result as JSON
@@ -65,7 +65,7 @@ pub(crate) struct DataShowArgs {
 #[derive(Debug, Args)]
 pub(crate) struct DataUpdateArgs {
     /// CSV file in the format of `quorate data show --csv`; with --provider, a price list generated
-    /// by the Karpenter provider for AWS, Azure or GCP; `-` reads the standard input
+    /// by the Karpenter provider for AWS, Azure or GCP; `-` reads from stdin
     #[arg(value_name = "FILE")]
     pub(crate) file: PathBuf,
     /// The table to update [default: the table with the name of the file]

@@ -32,16 +32,16 @@ pub(crate) struct DnsServeArgs {
     /// A name server of the zone; can be repeated
     #[arg(long, value_name = "NAME", requires = "zone")]
     pub(crate) ns: Vec<String>,
-    /// With --zone: maximum number of UDP answers per second to one network; 0 means no limit
+    /// With --zone: maximum number of UDP responses per second to one network; 0 means no limit
     #[arg(long, value_name = "N", conflicts_with = "config")]
     pub(crate) rate: Option<u32>,
     /// Address on which to serve the status of zones, health checks and metrics over HTTP
     #[arg(long, value_name = "ADDR:PORT")]
     pub(crate) status: Option<SocketAddr>,
-    /// Number of UDP workers for each address [default: the number of processors]
+    /// Number of UDP workers for each address [default: the number of CPUs]
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..=256))]
     pub(crate) workers: Option<u16>,
-    /// Print events as JSON, one on each line
+    /// Print events as JSON, one per line
     #[arg(long)]
     pub(crate) json: bool,
     /// Print a systemd unit for this command line and exit

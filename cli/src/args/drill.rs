@@ -9,7 +9,7 @@ use std::path::PathBuf;
 pub(crate) enum DrillPermission {
     /// Only libvirt machines on this host that were created with this state
     Lab,
-    /// The same machines, and those in the file of `--yes-i-mean`
+    /// The `lab` machines, plus those listed in the `--yes-i-mean` file
     Real,
 }
 
@@ -18,13 +18,14 @@ pub(crate) struct DrillArgs {
     /// The scenario
     #[arg(value_name = "FILE", required_unless_present = "undo")]
     pub(crate) file: Option<PathBuf>,
-    /// Which machines faults may hit; the drill does not start if the cluster has other machines
+    /// The machines that faults may target; the drill does not start if the cluster has any other
+    /// machines
     #[arg(long, value_enum, default_value = "lab")]
     pub(crate) on: DrillPermission,
-    /// File with the ids of further machines that faults may hit, one on each line
+    /// File with the IDs of additional machines that faults may target, one per line
     #[arg(long, value_name = "FILE")]
     pub(crate) yes_i_mean: Option<PathBuf>,
-    /// The administrator's kubeconfig, with a client certificate
+    /// The admin kubeconfig, with a client certificate
     #[arg(long, value_name = "FILE")]
     pub(crate) kubeconfig: Option<PathBuf>,
     /// The manifest of the cluster [default: the one that the scenario names]
@@ -32,12 +33,12 @@ pub(crate) struct DrillArgs {
     pub(crate) manifest: Option<PathBuf>,
     #[command(flatten)]
     pub(crate) live: LiveArgs,
-    /// Number of drills, one after the other
+    /// Number of drills to run in sequence
     #[arg(long, value_name = "N", default_value_t = 1,
           value_parser = clap::value_parser!(u64).range(1..=1_000))]
     pub(crate) repeat: u64,
-    /// The seed of the first drill, which picks the targets and times of requests; each further
-    /// drill takes the next seed
+    /// The seed of the first drill, which determines the targets and request times; each later
+    /// drill uses the next seed
     #[arg(long, value_name = "S", default_value_t = 1)]
     pub(crate) seed: u64,
     /// Number of simulated runs that predict the results; 0 makes no prediction
@@ -48,11 +49,11 @@ pub(crate) struct DrillArgs {
     #[arg(long, value_name = "SECONDS", default_value_t = 10,
           value_parser = clap::value_parser!(u64).range(1..=3_600))]
     pub(crate) settle: u64,
-    /// Process id of a quorate name server on this host, for the fault `dns.outage`; can be
+    /// Process ID of a Quorate name server on this host, for the `dns.outage` fault; can be
     /// repeated
     #[arg(long, value_name = "PID")]
     pub(crate) dns_pid: Vec<u32>,
-    /// Only undo the faults that a killed drill has left
+    /// Undo the faults that a killed drill left behind, and exit
     #[arg(long)]
     pub(crate) undo: bool,
     /// Write a report as JSON, with predicted and measured times

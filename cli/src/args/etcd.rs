@@ -15,7 +15,7 @@ pub(crate) enum EtcdCommand {
     Snapshots(EtcdSnapshotsArgs),
     /// Restore a cluster that has permanently lost quorum, from a snapshot or a surviving disk
     ///
-    /// If it is interrupted, run the same command again: it continues where it stopped.
+    /// If the command is interrupted, run it again to resume where it stopped.
     Restore(EtcdRestoreArgs),
 }
 
@@ -23,16 +23,16 @@ pub(crate) enum EtcdCommand {
 pub(crate) struct EtcdSnapshotArgs {
     #[command(flatten)]
     pub(crate) wanted: ClusterArgs,
-    /// The directory of snapshots [default: `snapshots` in the state directory]
+    /// The snapshot directory [default: `snapshots` in the state directory]
     #[arg(long, value_name = "DIR")]
     pub(crate) to: Option<PathBuf>,
     /// Number of snapshots of this cluster to keep there [default: the number in the manifest]
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..))]
     pub(crate) keep: Option<u16>,
-    /// Also store an encrypted copy in this bucket [default: the one in the manifest]
+    /// Also store an encrypted backup in this bucket [default: the bucket in the manifest]
     #[arg(long, value_name = "s3://BUCKET/PREFIX", requires = "recipient")]
     pub(crate) backup: Option<String>,
-    /// A public key, `age1...`, whose private key can decrypt the copy; can be repeated
+    /// An age public key (`age1...`) to encrypt the backup for; can be repeated
     #[arg(long, value_name = "KEY", requires = "backup")]
     pub(crate) recipient: Vec<String>,
 }
@@ -41,7 +41,7 @@ pub(crate) struct EtcdSnapshotArgs {
 pub(crate) struct EtcdSnapshotsArgs {
     #[command(flatten)]
     pub(crate) wanted: ClusterArgs,
-    /// The directory of snapshots [default: `snapshots` in the state directory]
+    /// The snapshot directory [default: `snapshots` in the state directory]
     #[arg(long, value_name = "DIR")]
     pub(crate) from: Option<PathBuf>,
     /// Print the list as JSON
@@ -56,25 +56,27 @@ pub(crate) struct EtcdRestoreArgs {
     /// The snapshot [default: the newest valid one, or a surviving disk if its data is newer]
     #[arg(long, value_name = "FILE")]
     pub(crate) snapshot: Option<PathBuf>,
-    /// Use the data on the disk of this surviving control plane instead of a snapshot
+    /// Use the data on the disk of this surviving control plane node instead of a snapshot
     #[arg(long, value_name = "MACHINE", conflicts_with = "snapshot")]
     pub(crate) survivor: Option<String>,
-    /// The control plane to restore first [default: the survivor, or the first that answers]
+    /// The control plane node to restore first [default: the surviving node, or the first reachable
+    /// one]
     #[arg(long, value_name = "MACHINE", conflicts_with = "survivor")]
     pub(crate) onto: Option<String>,
-    /// A control plane that does not answer and will never return with its old data; can be repeated
+    /// An unreachable control plane node that will never return with its old data; can be repeated
     #[arg(long, value_name = "MACHINE")]
     pub(crate) gone: Vec<String>,
-    /// Restore although the cluster has a quorum; everything written since the snapshot is lost
+    /// Restore even if the cluster has quorum; everything written since the snapshot is lost
     #[arg(long)]
     pub(crate) despite_quorum: bool,
-    /// `encryption.yaml` of an old control plane, if no other has the keys for Secrets in the snapshot
+    /// The `encryption.yaml` file from an old control plane node, if no other node has the keys for
+    /// the Secrets in the snapshot
     #[arg(long, value_name = "FILE")]
     pub(crate) encryption_keys: Option<PathBuf>,
     /// Do not ask for confirmation
     #[arg(long)]
     pub(crate) yes: bool,
-    /// Stop when the first control plane works; `quorate apply` adds the others later
+    /// Stop after the first control plane node is restored; `quorate apply` adds the others later
     #[arg(long)]
     pub(crate) no_join: bool,
 }
@@ -88,7 +90,7 @@ pub(crate) enum MeasureCommand {
 
 #[derive(Debug, Args)]
 pub(crate) struct MeasureRttArgs {
-    /// The manifest; `-` reads the standard input
+    /// The manifest; `-` reads from stdin
     #[arg(value_name = "FILE")]
     pub(crate) file: PathBuf,
     /// Name of the cluster, if the file describes several
@@ -97,7 +99,7 @@ pub(crate) struct MeasureRttArgs {
     /// The state directory, or `s3://BUCKET/PREFIX` [default: ./.quorate/CLUSTER]
     #[arg(long, value_name = "DIR")]
     pub(crate) state: Option<PathBuf>,
-    /// Write the results to DIR/rtt.csv; rows for other places stay in the file
+    /// Write the results to DIR/rtt.csv; rows for other locations are preserved
     #[arg(long, value_name = "DIR", default_value = DIRECTORY)]
     pub(crate) data: PathBuf,
     /// Number of samples for each pair of nodes, in each direction

@@ -7,11 +7,11 @@ use std::path::PathBuf;
 
 #[derive(Debug, Args)]
 pub(crate) struct ExistingArgs {
-    /// In place of a dump of kubectl: list the same from the cluster of this kubeconfig. Nothing is
-    /// changed, and no Secret is read
+    /// Read objects from the cluster in this kubeconfig instead of a kubectl dump; changes nothing
+    /// and reads no Secrets
     #[arg(long, value_name = "FILE", conflicts_with = "files")]
     pub(crate) kubeconfig: Option<PathBuf>,
-    /// The context of that kubeconfig [default: its current one]
+    /// The kubeconfig context to use [default: the current context]
     #[arg(
         long,
         value_name = "NAME",
@@ -19,14 +19,15 @@ pub(crate) struct ExistingArgs {
         conflicts_with = "files"
     )]
     pub(crate) context: Option<String>,
-    /// For a dump of kubectl: what the cluster has to survive, of node, zone, region and pool
-    /// [default: node, and zone if it has several]
+    /// For a kubectl dump: the failure domains whose loss the cluster must survive (node, zone,
+    /// region, pool) [default: node, and zone if there are several zones]
     #[arg(long, value_name = "KINDS", value_delimiter = ',', value_parser = domain_kind)]
     pub(crate) survive: Vec<DomainKind>,
-    /// For a dump of kubectl: how soon workloads have to be back [default: 10m]
+    /// For a kubectl dump: the time within which workloads must recover [default: 10m]
     #[arg(long, value_name = "TIME")]
     pub(crate) rto: Option<Duration>,
-    /// For a dump of kubectl: a namespace, or a workload as NAMESPACE/NAME, that may be down
+    /// For a kubectl dump: a namespace, or a workload as NAMESPACE/NAME, that is allowed to be
+    /// unavailable
     #[arg(long, value_name = "NAME")]
     pub(crate) ignore: Vec<String>,
 }

@@ -38,13 +38,13 @@ pub(crate) enum StarterSize {
 
 #[derive(Debug, Args)]
 pub(crate) struct InitArgs {
-    /// The file to write, which must not exist yet; `-` writes to the standard output
+    /// The file to write, which must not exist yet; `-` writes to stdout
     #[arg(value_name = "FILE", default_value = "cluster.yaml")]
     pub(crate) file: PathBuf,
-    /// Name of the cluster [default: that of the file]
+    /// Name of the cluster [default: derived from the file name]
     #[arg(long, value_name = "NAME")]
     pub(crate) name: Option<String>,
-    /// Where the machines are; name several with commas, or repeat it
+    /// The providers that host the machines; comma-separated or repeated
     #[arg(
         long = "provider",
         value_name = "TYPE",
@@ -53,40 +53,44 @@ pub(crate) struct InitArgs {
         ignore_case = true
     )]
     pub(crate) providers: Vec<StarterProvider>,
-    /// Regions of these clouds, one or several of each
+    /// The regions to use, one or more for each cloud provider
     #[arg(long = "region", value_name = "NAME", value_delimiter = ',')]
     pub(crate) regions: Vec<String>,
-    /// The address of a server that you have, for the provider `static`; name each one
+    /// The address of an existing host, for the `static` provider; repeat for each host
     #[arg(long = "host", value_name = "ADDRESS", value_delimiter = ',')]
     pub(crate) hosts: Vec<String>,
-    /// A DNS zone of yours, such as example.com: the load balancers get the name CLUSTER.ZONE
+    /// A DNS zone that you own, such as example.com; the load balancers get the hostname
+    /// CLUSTER.ZONE
     #[arg(long, value_name = "ZONE")]
     pub(crate) zone: Option<String>,
-    /// Who hosts that zone [default: cloudflare]
+    /// The DNS provider that hosts the zone [default: cloudflare]
     #[arg(long, value_name = "TYPE", value_enum, ignore_case = true)]
     pub(crate) dns_provider: Option<StarterDns>,
-    /// The cloud image for virtual machines at libvirt: a volume of the pool `default`, or a file
+    /// The cloud image for libvirt virtual machines: a volume in the `default` storage pool, or a
+    /// file
     #[arg(long, value_name = "IMAGE")]
     pub(crate) image: Option<String>,
-    /// Number of control planes
+    /// Number of control plane nodes
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..=7))]
     pub(crate) control_planes: Option<u32>,
-    /// Number of workers that are created
+    /// Number of worker nodes to create
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..=100))]
     pub(crate) workers: Option<u32>,
-    /// Number of load balancers that are created; with none, clients reach the control planes [default: 2 with a zone, else 0]
+    /// Number of load balancers to create; with 0, clients connect directly to the control plane
+    /// nodes [default: 2 with a zone, otherwise 0]
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(0..=7))]
     pub(crate) load_balancers: Option<u32>,
-    /// The release of Kubernetes [default: a current one]
+    /// The Kubernetes version [default: a current version]
     #[arg(long, value_name = "VERSION")]
     pub(crate) kubernetes: Option<String>,
-    /// Who logs in to machines that are created; another user than root gets sudo [default: root]
+    /// The SSH user on the machines that Quorate creates; a non-root user gets sudo [default: root]
     #[arg(long, value_name = "NAME")]
     pub(crate) ssh_user: Option<String>,
-    /// Where libvirt is [default: qemu:///system]
+    /// The libvirt connection URI [default: qemu:///system]
     #[arg(long, value_name = "URI")]
     pub(crate) libvirt: Option<String>,
-    /// Size of the machines: at least 2 processors and 4 GiB, 4 and 8, or 8 and 16
+    /// Minimum machine size: 2 CPUs and 4 GiB (small), 4 CPUs and 8 GiB (medium), or 8 CPUs and 16
+    /// GiB (large)
     #[arg(long, value_enum)]
     pub(crate) size: Option<StarterSize>,
 }

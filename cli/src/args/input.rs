@@ -5,7 +5,7 @@ use std::path::PathBuf;
 
 #[derive(Debug, Args)]
 pub(crate) struct CheckArgs {
-    /// Manifests, scenarios or Claudie InputManifests; `-` reads the standard input
+    /// Manifests, scenarios or Claudie InputManifests; `-` reads from stdin
     #[arg(required = true, value_name = "FILE")]
     pub(crate) files: Vec<PathBuf>,
     /// Name of the cluster, if a file describes several
@@ -21,7 +21,7 @@ pub(crate) struct CheckArgs {
 
 #[derive(Debug, Args)]
 pub(crate) struct RenderArgs {
-    /// The manifest; `-` reads the standard input
+    /// The manifest; `-` reads from stdin
     #[arg(value_name = "FILE")]
     pub(crate) file: PathBuf,
     /// Name of the cluster, if the file describes several
@@ -42,7 +42,7 @@ pub(crate) enum SchemaSubject {
     Manifest,
     /// A chaos scenario
     Scenario,
-    /// The configuration of the name server
+    /// The configuration file for `quorate dns serve`
     #[cfg(feature = "live")]
     Dns,
     /// The output of `quorate report --json`
@@ -52,10 +52,10 @@ pub(crate) enum SchemaSubject {
 
 #[derive(Debug, Args)]
 pub(crate) struct PlanArgs {
-    /// The manifest; `-` reads the standard input
+    /// The manifest; `-` reads from stdin
     #[arg(value_name = "FILE")]
     pub(crate) file: PathBuf,
-    /// Plan from an observation, saved with `quorate status --json`, not from the real cluster
+    /// Plan against the saved output of `quorate status --json` instead of the running cluster
     #[arg(long, value_name = "FILE")]
     pub(crate) observed: Option<PathBuf>,
     /// Plan as if nothing exists yet, without any network request
@@ -83,7 +83,8 @@ pub(crate) struct LiveArgs {
     /// The state directory, or `s3://BUCKET/PREFIX` [default: ./.quorate/CLUSTER]
     #[arg(long, value_name = "DIR")]
     pub(crate) state: Option<PathBuf>,
-    /// The quorate binary to copy to machines, for failover and where the kernel has no WireGuard [default: this one]
+    /// The quorate binary to install on machines, for failover and for kernels without WireGuard
+    /// [default: this binary]
     #[arg(long, value_name = "FILE")]
     pub(crate) agent: Option<PathBuf>,
     /// Use round-trip times from DIR/rtt.csv, written by `quorate measure rtt`
@@ -94,7 +95,7 @@ pub(crate) struct LiveArgs {
 /// Selects a real cluster by its manifest.
 #[derive(Debug, Clone, Args)]
 pub(crate) struct ClusterArgs {
-    /// The manifest; `-` reads the standard input
+    /// The manifest; `-` reads from stdin
     #[arg(value_name = "FILE")]
     pub(crate) file: PathBuf,
     #[command(flatten)]
@@ -107,7 +108,7 @@ pub(crate) struct ClusterArgs {
 #[cfg(feature = "live")]
 #[derive(Debug, Args)]
 pub(crate) struct ObjectsArgs {
-    /// The manifest; `-` reads the standard input
+    /// The manifest; `-` reads from stdin
     #[arg(value_name = "FILE")]
     pub(crate) file: PathBuf,
     /// Name of the cluster, if the file describes several
@@ -128,6 +129,6 @@ pub(crate) enum ObjectsSubject {
     Workloads,
     /// Storage classes and, with Rook, the Ceph cluster and its pools
     Storage,
-    /// Services that keep requests away from lost nodes; printed only if asked for
+    /// Services that route requests away from failed nodes; printed only if you select them
     Services,
 }

@@ -12,71 +12,72 @@ use std::path::PathBuf;
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum LiveCommand {
-    /// List the types of providers and what they need, or test those of a manifest
+    /// List the provider types and their requirements, or test a manifest's providers
     Providers(ProvidersArgs),
-    /// Create or change a cluster to match the manifest, after showing the plan and asking
+    /// Create or update a cluster to match the manifest, after you confirm the plan
     #[command(after_help = APPLY_CODES)]
     Apply(ApplyArgs),
-    /// Run as a service that keeps the cluster as the manifest describes it
+    /// Run as a service that continuously reconciles the cluster with the manifest
     Run(RunArgs),
-    /// Do the work of `run` while no other command has the state; `spec.standbys` installs this on machines
+    /// Take over from `run` while no other command holds the state lock; `spec.standbys` installs
+    /// this on machines
     Standby(StandbyArgs),
-    /// Move users' traffic away from a provider that is half broken, and back
+    /// Move user traffic away from a degraded provider, or move it back
     #[cfg(feature = "reports")]
     #[command(subcommand)]
     Traffic(TrafficCommand),
     /// Delete everything that belongs to a cluster, even if the cluster no longer works
     #[command(after_help = APPLY_CODES)]
     Destroy(DestroyArgs),
-    /// Compare the manifest with what exists
+    /// Compare the running cluster with the manifest
     #[command(after_help = STATUS_CODES)]
     Status(StatusArgs),
     /// Open a shell on a machine, or run a command there
     #[command(
         override_usage = "quorate ssh [OPTIONS] [FILE] <NODE> [-- <COMMAND>...]",
-        after_help = "Exit codes: that of the command; 255 if it did not run"
+        after_help = "Exit codes: the remote command's exit code, or 255 if it did not run"
     )]
     Ssh(SshArgs),
     /// Collect the status and the logs of all machines for a bug report, without secrets
     Bundle(BundleArgs),
-    /// Print the machines as an inventory for Ansible, with their pinned host keys
+    /// Print an Ansible inventory of the machines, with their pinned host keys
     Inventory(ClusterArgs),
     /// Show, export, import or unlock the stored state of a cluster
     #[command(subcommand)]
     State(StateCommand),
     /// Rebuild the lost state of a cluster from the labels on its machines
     Adopt(AdoptArgs),
-    /// Bring back a cluster of which all machines are lost, from a copy of etcd's snapshot in a bucket
+    /// Recover a cluster that has lost all of its machines from an etcd backup
     ///
-    /// If it is interrupted, run the same command again: it continues where it stopped.
+    /// If the command is interrupted, run it again to resume where it stopped.
     #[command(after_help = APPLY_CODES)]
     Recover(RecoverArgs),
-    /// Remove a permanently lost machine, or only its ssh host key, from the state
+    /// Remove a permanently lost machine, or only its SSH host key, from the state
     Forget(ForgetArgs),
-    /// Print the administrator's kubeconfig, or one for a person
+    /// Print the admin kubeconfig, or issue a kubeconfig for a user
     Kubeconfig(KubeconfigArgs),
     /// Print the Kubernetes objects for a manifest: pod placement, disruption budgets, storage
     /// classes
     ///
-    /// For a workload it prints only the fields that follow from the manifest, not the whole
+    /// For a workload, the output contains only the fields derived from the manifest, not the whole
     /// object. Deploy the workload first, then merge the fields into it: `quorate objects FILE
-    /// --only workloads | kubectl apply --server-side --namespace NS -f -`. A kubectl before 1.25
-    /// also needs `--validate=false`. `quorate apply` installs storage itself; its objects are
-    /// printed for review.
+    /// --only workloads | kubectl apply --server-side --namespace NS -f -`. With kubectl older than
+    /// 1.25, add `--validate=false`. Storage objects are printed for review only, because `quorate
+    /// apply` installs them.
     Objects(ObjectsArgs),
-    /// Take snapshots of etcd, and restore a cluster that has lost its quorum
+    /// Take etcd snapshots, or restore a cluster that has lost quorum
     #[command(subcommand)]
     Etcd(EtcdCommand),
     /// Measure round-trip times, which plans otherwise estimate
     #[command(subcommand)]
     Measure(MeasureCommand),
-    /// Run the userspace WireGuard agent, or replace the keys of the mesh
+    /// Run the userspace WireGuard agent, or rotate the mesh keys
     #[command(subcommand)]
     Mesh(MeshCommand),
-    /// The agent that `spec.failover` installs on machines
+    /// Run the failover agent, which `spec.failover` installs on machines
     #[command(subcommand)]
     Failover(FailoverCommand),
-    /// Run quorate's own authoritative name server
+    /// Run the built-in authoritative name server
     #[command(subcommand)]
     Dns(DnsCommand),
     /// Run a scenario on real machines, check its expectations, and undo every fault
@@ -89,23 +90,25 @@ pub(crate) enum LiveCommand {
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum FailoverCommand {
-    /// Move this machine's traffic away from lost nodes and broken paths, until the process is stopped
+    /// Route this machine's traffic away from failed nodes and broken network paths, until the
+    /// process is stopped
     Run,
-    /// Take back the detours and packet rules that a stopped agent has left on this machine
+    /// Remove the relay routes and packet rules that a stopped agent left on this machine
     Undo,
-    /// Keep the agent's ServiceAccount, role and token on a control plane node, and serve its webhook
+    /// Maintain the agent's ServiceAccount, role and token on a control plane node, and serve its
+    /// webhook
     Identity,
 }
 
 #[derive(Debug, Args)]
 pub(crate) struct StandbyArgs {
-    /// The state, as `s3://BUCKET/PREFIX`; it has the last accepted manifest
+    /// The state location, as `s3://BUCKET/PREFIX`; the state contains the last accepted manifest
     #[arg(long, value_name = "URL")]
     pub(crate) state: PathBuf,
     /// Address on which to serve /metrics, /healthz and /readyz; port 0 picks a free port
     #[arg(long, value_name = "ADDR", default_value = "127.0.0.1:9467")]
     pub(crate) listen: SocketAddr,
-    /// Test the access to the state, the providers and the machines, and exit
+    /// Test access to the state, the providers and the machines, and exit
     #[arg(long)]
     pub(crate) check: bool,
 }
@@ -113,10 +116,10 @@ pub(crate) struct StandbyArgs {
 #[cfg(feature = "reports")]
 #[derive(Debug, Subcommand)]
 pub(crate) enum TrafficCommand {
-    /// Write `avoid: true` at a provider of the manifest, and apply that
+    /// Set `avoid: true` on a provider in the manifest, and apply the change
     #[command(after_help = APPLY_CODES)]
     Avoid(TrafficArgs),
-    /// Remove `avoid` from a provider of the manifest, and apply that
+    /// Remove `avoid` from a provider in the manifest, and apply the change
     #[command(after_help = APPLY_CODES)]
     Restore(TrafficArgs),
 }
@@ -128,7 +131,7 @@ pub(crate) struct TrafficArgs {
     pub(crate) wanted: ClusterArgs,
     /// The provider's name in the manifest
     pub(crate) provider: String,
-    /// Execute the plan without asking
+    /// Do not ask for confirmation
     #[arg(long, short)]
     pub(crate) yes: bool,
 }

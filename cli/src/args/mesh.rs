@@ -7,7 +7,7 @@ use clap::{Args, Subcommand};
 pub(crate) enum MeshCommand {
     /// Run a WireGuard interface in this process until it is stopped
     Run(MeshRunArgs),
-    /// Replace the WireGuard keys of machines one by one, while the mesh stays in use
+    /// Rotate WireGuard keys one machine at a time, while the mesh stays in use
     Rotate(MeshRotateArgs),
 }
 
@@ -15,7 +15,7 @@ pub(crate) enum MeshCommand {
 pub(crate) struct MeshRotateArgs {
     #[command(flatten)]
     pub(crate) wanted: ClusterArgs,
-    /// Only these machines, as `quorate status` names them [default: all]
+    /// The machines whose keys to rotate, as listed by `quorate status` [default: all]
     #[arg(value_name = "MACHINE")]
     pub(crate) machines: Vec<String>,
 }
@@ -28,7 +28,7 @@ pub(crate) struct MeshRunArgs {
     /// The MTU of the interface
     #[arg(long, value_name = "BYTES", default_value_t = 1420)]
     pub(crate) mtu: u16,
-    /// Number of threads [default: the number of processors]
+    /// Number of threads [default: the number of CPUs]
     #[arg(long, value_name = "N",
           value_parser = clap::builder::RangedU64ValueParser::<usize>::new().range(..=1024))]
     pub(crate) threads: Option<usize>,

@@ -16,8 +16,8 @@ pub(crate) struct ProvidersArgs {
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum ProvidersCommand {
-    /// Check the providers of a manifest before anything is created there: credentials, permissions,
-    /// regions, machine types, images
+    /// Check the credentials, permissions, regions, machine types and images of a manifest's
+    /// providers before you create anything
     #[command(after_help = PROVIDERS_CODES)]
     Test(ProvidersTestArgs),
 }
@@ -26,7 +26,8 @@ pub(crate) enum ProvidersCommand {
 pub(crate) struct ProvidersTestArgs {
     #[command(flatten)]
     pub(crate) wanted: ClusterArgs,
-    /// Also create one machine at each provider, check it, and delete it; says what that costs, and asks
+    /// Also create, check and delete one machine at each provider; shows the cost and asks for
+    /// confirmation first
     #[arg(long)]
     pub(crate) create: bool,
     /// Do not ask for confirmation

@@ -8,19 +8,21 @@ use std::path::PathBuf;
 pub(crate) struct RecoverArgs {
     #[command(flatten)]
     pub(crate) wanted: ClusterArgs,
-    /// The bucket with the copies of etcd's snapshots [default: the one in the manifest]
+    /// The bucket that contains the etcd backups [default: the bucket in the manifest]
     #[arg(long, value_name = "s3://BUCKET/PREFIX")]
     pub(crate) from: Option<String>,
-    /// The file with the private key that decrypts them, written by `age-keygen`
+    /// The private key file that decrypts the backups, as written by `age-keygen`
     #[arg(long, value_name = "FILE")]
     pub(crate) identity: PathBuf,
-    /// The copy to use, by its name [default: the newest]
+    /// Name of the backup to restore [default: the newest]
     #[arg(long, value_name = "NAME")]
     pub(crate) snapshot: Option<String>,
-    /// The uid of the cluster (16 hexadecimal digits), if the bucket has copies of several with this name
+    /// The UID of the cluster (16 hexadecimal digits), if the bucket has backups of several
+    /// clusters with this name
     #[arg(long, value_name = "UID", value_parser = |text: &str| u64::from_str_radix(text, 16))]
     pub(crate) uid: Option<u64>,
-    /// `encryption.yaml` of an old control plane, if the copy lacks the keys for its Secrets
+    /// The `encryption.yaml` file from an old control plane node, if the backup lacks the keys for
+    /// its Secrets
     #[arg(long, value_name = "FILE")]
     pub(crate) encryption_keys: Option<PathBuf>,
     /// Do not ask for confirmation

@@ -6,7 +6,7 @@ use std::path::PathBuf;
 
 #[derive(Debug, Args)]
 pub(crate) struct ReportArgs {
-    /// The manifest, two to compare, or a dump of kubectl; `-` reads the standard input
+    /// One manifest, two manifests to compare, or a kubectl dump; `-` reads from stdin
     #[arg(required = true, num_args = 1..=2, value_name = "FILE")]
     pub(crate) files: Vec<PathBuf>,
     /// With two manifests: report the risk, duration and cost of changing the first into the second
@@ -16,13 +16,13 @@ pub(crate) struct ReportArgs {
     #[arg(long, value_name = "N", default_value_t = 5, requires = "change",
           value_parser = clap::value_parser!(u64).range(0..=10_000))]
     pub(crate) seeds: u64,
-    /// End with exit code 1 if the change has a step that cannot be undone, such as a machine's deletion
+    /// Exit with code 1 if the change has an irreversible step, such as deleting a machine
     #[arg(long, requires = "change")]
     pub(crate) fail_on_irreversible: bool,
-    /// Find the cheapest change of the manifest that meets its objectives
+    /// Find the cheapest change that makes the manifest meet its objectives
     #[arg(long)]
     pub(crate) advice: bool,
-    /// Write a copy of the manifest with the first proposal in it; its comments stay
+    /// Write a copy of the manifest with the first proposal applied; comments are preserved
     #[arg(long, value_name = "FILE", requires = "advice")]
     pub(crate) write_advice: Option<PathBuf>,
     /// Also simulate the loss of every failure domain, and compare it with the report
@@ -31,25 +31,25 @@ pub(crate) struct ReportArgs {
     /// Print this section in full: failures, availability, capacity, distance, price ...
     #[arg(long, value_name = "NAME")]
     pub(crate) section: Option<String>,
-    /// Write an HTML page in one file; `-` writes to the standard output
+    /// Write the report as a single HTML file; `-` writes to stdout
     #[arg(long, value_name = "FILE")]
     pub(crate) html: Option<PathBuf>,
-    /// Write Markdown
+    /// Write the report as Markdown
     #[arg(long, value_name = "FILE")]
     pub(crate) md: Option<PathBuf>,
     /// Write a short Markdown comment on the change, for a pull request
     #[arg(long, value_name = "FILE", requires = "change")]
     pub(crate) comment: Option<PathBuf>,
-    /// Write JSON (`quorate schema report`)
+    /// Write the report as JSON (see `quorate schema report`)
     #[arg(long, value_name = "FILE")]
     pub(crate) json: Option<PathBuf>,
     /// Write each table as a CSV file into this directory
     #[arg(long, value_name = "DIR")]
     pub(crate) csv: Option<PathBuf>,
-    /// The directory with your tables; their rows replace built-in ones
+    /// The directory with your tables; their rows override the built-in ones
     #[arg(long, value_name = "DIR")]
     pub(crate) data: Option<PathBuf>,
-    /// The seed of all random numbers
+    /// The seed for the random number generator
     #[arg(long, value_name = "S", default_value_t = 1)]
     pub(crate) seed: u64,
     /// Name of the cluster, if a file describes several

@@ -27,7 +27,7 @@ pub(crate) struct SearchArgs {
     /// Store the seeds that reach a new state in DIR, and start from those of earlier searches
     #[arg(long, value_name = "DIR", requires = "swarm", conflicts_with_all = NOT_IN_SEARCHES)]
     pub(crate) corpus: Option<PathBuf>,
-    /// Shrink failing runs to small scenarios, and write these to DIR; `--swarm` always does this
+    /// Shrink failing runs to small scenarios and write them to DIR; always enabled with `--swarm`
     /// [default: quorate-failures]
     #[arg(
         long,
@@ -56,10 +56,10 @@ pub(crate) struct ShardArgs {
         ]
     )]
     pub(crate) merge: bool,
-    /// Only print a Kubernetes Job that runs the shards with this container image
+    /// Print a Kubernetes Job that runs the shards with this container image, and exit
     #[arg(long, value_name = "IMAGE", conflicts_with_all = NOT_IN_JOBS)]
     pub(crate) kubernetes: Option<String>,
-    /// The number of shards of that job
+    /// Number of shards in the Kubernetes Job
     #[arg(
         long,
         value_name = "N",

@@ -6,34 +6,35 @@ use std::path::PathBuf;
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum SimCommand {
-    /// Serve a simulated cloud with the HTTP API of its vendor, on loopback, until Ctrl-C
+    /// Serve a simulated cloud provider's HTTP API on loopback, until Ctrl-C
     Serve(SimServeArgs),
 }
 
 #[derive(Debug, Args)]
 pub(crate) struct SimServeArgs {
-    /// The vendor whose API is served
+    /// The cloud provider whose API to simulate
     #[arg(long, value_enum)]
     pub(crate) provider: FakeCloudVendor,
     /// Address to listen on; port 0 picks a free port
     #[arg(long, value_name = "ADDR", default_value = "127.0.0.1:0")]
     pub(crate) listen: SocketAddr,
-    /// The only token that is accepted [default: any]
+    /// Accept only this API token [default: any token]
     #[arg(long, value_name = "T")]
     pub(crate) token: Option<String>,
-    /// How many times faster than real time the cloud works
+    /// Speed of the simulated cloud, as a multiple of real time
     #[arg(long, value_name = "X", default_value = "1", value_parser = speed)]
     pub(crate) speed: f64,
-    /// The seed of all random numbers
+    /// The seed for the random number generator
     #[arg(long, value_name = "S", default_value_t = 1)]
     pub(crate) seed: u64,
     /// File with faults to inject, in YAML or JSON; `/_quorate/faults` changes them while it runs
     #[arg(long, value_name = "FILE")]
     pub(crate) faults: Option<PathBuf>,
-    /// Run a container for each simulated server, with this libvirt: `lxc:///`. Needs root
+    /// Run a container for each simulated machine through this libvirt URI, such as `lxc:///`;
+    /// requires root
     #[arg(long, value_name = "URI", requires = "image")]
     pub(crate) machines: Option<String>,
-    /// Folder with the root file system that these containers get
+    /// The directory with the root file system for the containers
     #[arg(long, value_name = "DIR", requires = "machines")]
     pub(crate) image: Option<PathBuf>,
 }

@@ -16,7 +16,7 @@ pub(crate) enum StateCommand {
     Show {
         #[command(flatten)]
         dir: StateDirArgs,
-        /// Print them as JSON
+        /// Print the result as JSON
         #[arg(long)]
         json: bool,
     },
@@ -29,23 +29,23 @@ pub(crate) enum StateCommand {
     Import {
         #[command(flatten)]
         dir: StateDirArgs,
-        /// The document; `-` reads the standard input
+        /// The document; `-` reads from stdin
         #[arg(value_name = "FILE")]
         file: PathBuf,
-        /// Import it even if it is older, or comes from another state
+        /// Import the document even if it is older or comes from a different state
         #[arg(long)]
         force: bool,
     },
-    /// Accept the certificate authorities that the cluster shows next, after you have replaced them
+    /// Trust the CAs that the cluster presents next, after you have replaced them
     ForgetCa {
         #[command(flatten)]
         dir: StateDirArgs,
     },
-    /// Show which process holds the lock; a process that has ended holds none
+    /// Show which process holds the state lock; a process that has exited holds no lock
     Unlock {
         #[command(flatten)]
         dir: StateDirArgs,
-        /// Remove the lock even if its process is alive
+        /// Remove the lock even if its process is still running
         #[arg(long)]
         force: bool,
     },

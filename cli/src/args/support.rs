@@ -6,13 +6,14 @@ use std::path::PathBuf;
 
 #[derive(Debug, Args)]
 pub(crate) struct SshArgs {
-    /// The node, as `status` or kubectl names it; before it the manifest [default: the one applied last]
+    /// The node, as listed by `status` or kubectl, optionally preceded by the manifest [default:
+    /// the last applied manifest]
     #[arg(required = true, num_args = 1..=2, value_name = "NODE")]
     pub(crate) target: Vec<String>,
-    /// The command, which the machine's shell reads [default: an interactive shell]
+    /// The command to run in the machine's shell [default: an interactive shell]
     #[arg(last = true)]
     pub(crate) command: Vec<String>,
-    /// Give the command a terminal, as `ssh -t` does
+    /// Allocate a terminal for the command, like `ssh -t`
     #[arg(short, long)]
     pub(crate) tty: bool,
     /// The state directory, or `s3://BUCKET/PREFIX` [default: ./.quorate/CLUSTER]

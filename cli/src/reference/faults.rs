@@ -69,10 +69,10 @@ fn example(verb: &str) -> String {
 fn page_of_faults_is_current() {
     let mut faults = take(&mut format_of("scenario"));
     let mut text = format!(
-        "# Reference: faults\n\n\
-         Faults are listed under `faults` in a phase of a [scenario](../guides/scenarios.md). The examples are for\n\
-         [`maintained.yaml`](../../{MANIFEST}).\n{}",
-        table_head(&["fault", "what happens, and an example"])
+        "# Fault reference\n\nThis page lists the [faults](glossary.md) that you can add under `faults` in a \
+        phase of a [scenario](../guides/scenarios.md).\nThe examples use the manifest \
+        [`maintained.yaml`](../../{MANIFEST}).\n{}",
+        table_head(&["Fault", "Description and example"])
     );
     for verb in std::mem::take(&mut below(&mut faults, "do").values) {
         let meaning = format!("{}\n`{}`", verb.description, example(&verb.word));

@@ -23,16 +23,16 @@ pub(super) fn sections(path: &str, top: &Field) -> String {
         }
         text += &format!("\n## `{path}`\n\n{}\n", field.description);
         if field.is_choice {
-            text += "Give exactly one of these fields.\n";
+            text += "Set exactly one of these fields.\n";
         }
         if !field.values.is_empty() {
-            text += &table_head(&["value", "meaning"]);
+            text += &table_head(&["Value", "Description"]);
         }
         for value in &field.values {
             text += &row(&[&format!("`{}`", value.word), &value.description]);
         }
         if !field.fields.is_empty() {
-            text += &table_head(&["field", "type", "default", "meaning"]);
+            text += &table_head(&["Field", "Type", "Default", "Description"]);
         }
         for below in &field.fields {
             text += &field_row(below, section_of(below));

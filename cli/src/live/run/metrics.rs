@@ -32,12 +32,12 @@ use withheld::WithheldMetric;
 /// A little longer than the longest call may take (a drain).
 const CALL_TIMEOUT_MAX: Duration = Duration::from_secs(1000);
 
-const CALLS: &str = "Calls that ended, by adapter (`lane`: a provider, `hosts` or `cluster`), `verb` and \
-                     `outcome` (`ok`, or the class of the error)";
+const CALLS: &str = "Completed API calls, by adapter (`lane`: a provider, `hosts` or `cluster`), `verb` and \
+                    `outcome` (`ok` or the error class)";
 const CERTIFICATES_END: &str =
-    "When the first certificate of a control plane ends; 0 if that is not known yet";
+    "Unix time when the first control plane certificate expires; 0 if not known yet";
 const BACKUP_AT: &str =
-    "When the last snapshot of etcd that the bucket got was taken; 0 if it got none";
+    "Unix time when the latest etcd snapshot in the backup bucket was taken; 0 if none";
 
 #[derive(Debug, Clone, PartialEq, Eq, Hash, EncodeLabelSet)]
 struct CallLabels {
@@ -90,16 +90,16 @@ impl ServiceMetrics {
         let calls = Family::default();
         registry.register("calls", CALLS, calls.clone());
         let took = Histogram::new(exponential_buckets(0.01, 4.0, 9));
-        let help = "How long calls took";
+        let help = "Duration of API calls";
         registry.register_with_unit("call", help, Unit::Seconds, took.clone());
         let steps = Family::default();
-        let help = "Steps that ended, by `outcome`: `ok`, `failed`, or `refused` for a whole plan";
+        let help = "Completed steps, by `outcome`: `ok`, `failed`, or `refused` for a whole plan";
         registry.register("steps", help, steps.clone());
         let reloads = Family::default();
-        let help = "How often the manifest was read again, by `outcome`: `taken` or `refused`";
+        let help = "Manifest reloads, by `outcome`: `taken` (accepted) or `refused` (rejected)";
         registry.register("manifest_reloads", help, reloads.clone());
         let snapshots = Family::default();
-        let help = "Snapshots of etcd on schedule, by `outcome`: `ok` or `failed`";
+        let help = "Scheduled etcd snapshots, by `outcome`: `ok` or `failed`";
         registry.register("etcd_snapshots", help, snapshots.clone());
         let mut new = |name: &str, help: &str| {
             let gauge = Gauge::default();
@@ -107,38 +107,38 @@ impl ServiceMetrics {
             gauge
         };
         Self {
-            in_flight: new("calls_in_flight", "Running calls"),
-            planned: new("planned_steps", "Steps of the last plan"),
+            in_flight: new("calls_in_flight", "API calls in progress"),
+            planned: new("planned_steps", "Steps in the latest plan"),
             held: new(
                 "held_resources",
-                "Resources that the last plan leaves alone",
+                "Blocked resources, which the latest plan leaves unchanged",
             ),
             converged: new("converged", "1 if the cluster matches the manifest"),
             converged_at: new(
                 "converged_timestamp_seconds",
-                "When the cluster last matched the manifest",
+                "Unix time when the cluster last matched the manifest",
             ),
-            voters: new("etcd_voters", "Voting members of etcd"),
-            healthy: new("etcd_healthy_voters", "Healthy voting members of etcd"),
+            voters: new("etcd_voters", "Voting etcd members"),
+            healthy: new("etcd_healthy_voters", "Healthy voting etcd members"),
             slack: new(
                 "etcd_slack",
-                "Members that may fail before etcd loses its quorum",
+                "Additional etcd members that can fail without loss of quorum",
             ),
-            nodes: new("nodes", "Nodes of Kubernetes"),
-            ready: new("ready_nodes", "Nodes of Kubernetes that are ready"),
-            pending: new("pending_pods", "Pods that fit on no node"),
+            nodes: new("nodes", "Kubernetes nodes"),
+            ready: new("ready_nodes", "Kubernetes nodes that are Ready"),
+            pending: new("pending_pods", "Pods that do not fit on any node"),
             certificates_end: new("certificate_expiration_timestamp_seconds", CERTIFICATES_END),
             snapshot_at: new(
                 "etcd_snapshot_timestamp_seconds",
-                "When the newest snapshot of etcd was taken; 0 if there is none",
+                "Unix time of the latest etcd snapshot; 0 if there is none",
             ),
             snapshot_age: new(
                 "etcd_snapshot_age_seconds",
-                "Time since the newest snapshot of etcd was taken; -1 if there is none",
+                "Age of the latest etcd snapshot; -1 if there is none",
             ),
             snapshot_bytes: new(
                 "etcd_snapshot_bytes",
-                "Size of the last snapshot that was taken on schedule",
+                "Size of the latest scheduled etcd snapshot",
             ),
             backup_at: new("etcd_backup_timestamp_seconds", BACKUP_AT),
             data: DataMetrics::new(&mut registry),

@@ -22,9 +22,9 @@ pub(super) struct AccessMetrics {
 impl AccessMetrics {
     pub(super) fn new(registry: &mut Registry) -> Self {
         let (standby, away) = (Gauge::default(), Gauge::default());
-        let help = "1 while the service waits for its state";
+        let help = "1 while the service is waiting to acquire the state lock";
         registry.register("standby", help, standby.clone());
-        let help = "1 while the bucket with the state cannot be used";
+        let help = "1 while the state bucket is unavailable";
         registry.register("state_unreachable", help, away.clone());
         Self { standby, away }
     }

@@ -26,8 +26,8 @@ pub(super) struct DataMetrics {
 impl DataMetrics {
     pub(super) fn new(registry: &mut Registry) -> Self {
         let metrics = Self::default();
-        let help = "Machines that may fail `before` the weakest replicated volume takes no writes \
-                    (`unwritable`), or is `lost`";
+        let help = "Machines that can fail `before` the least redundant replicated volume stops accepting \
+                    writes (`unwritable`) or loses its data (`lost`)";
         registry.register("data_slack", help, metrics.slack.clone());
         for (name, help, gauge) in [
             (
@@ -37,17 +37,17 @@ impl DataMetrics {
             ),
             (
                 "storage_pending_bytes",
-                "What the storage still has to copy",
+                "Bytes that the storage system still has to replicate",
                 &metrics.bytes_to_copy,
             ),
             (
                 "storage_unread",
-                "1 if the replicated storage cannot be read",
+                "1 if the status of the replicated storage cannot be read",
                 &metrics.unread,
             ),
             (
                 "storage_unusable",
-                "1 if the replicated storage cannot make a volume",
+                "1 if the replicated storage cannot provision a volume",
                 &metrics.unusable,
             ),
         ] {

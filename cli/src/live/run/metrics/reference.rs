@@ -100,7 +100,7 @@ fn label_names(text: &str) -> Vec<String> {
 
 fn table(mut metrics: Vec<ServedMetric>) -> String {
     metrics.sort_by(|a, b| a.name.cmp(&b.name));
-    let mut text = table_head(&["metric", "type", "meaning"]);
+    let mut text = table_head(&["Metric", "Type", "Description"]);
     for metric in metrics {
         let labels = format!("{{{}}}", metric.labels.join(", "));
         let name = format!("`{}{}`", metric.name, labels.replace("{}", ""));
@@ -112,10 +112,10 @@ fn table(mut metrics: Vec<ServedMetric>) -> String {
 #[test]
 fn page_of_metrics_is_current() {
     let text = format!(
-        "# Reference: metrics\n\n\
-         [Monitoring](../guides/monitoring.md) says where they are served, and has alert rules. A metric with \
-         labels is absent until\nit has a value.\n\n\
-         ## `quorate run` and standbys\n{}\n## `quorate dns serve`\n{}",
+        "# Metrics reference\n\nThis page lists the Prometheus metrics that Quorate exposes. A metric with \
+        labels appears only after it has a value.\nFor endpoints and alert rules, see \
+        [Monitoring](../guides/monitoring.md).\n\n## `quorate run` and standbys\n{}\n## `quorate dns \
+        serve`\n{}",
         table(of_service()),
         table(of_name_server())
     );

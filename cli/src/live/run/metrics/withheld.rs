@@ -22,8 +22,8 @@ pub(super) struct WithheldMetric {
 impl WithheldMetric {
     pub(super) fn new(registry: &mut Registry) -> Self {
         let metric = Self::default();
-        let help = "1 while a plan is not carried out, by `cause`: `notice`, `confirmation`, \
-                    `pause` or `other-state`";
+        let help = "1 while a plan is waiting to be applied, by `cause`: `notice`, `confirmation`, `pause` \
+                    or `other-state`";
         registry.register("withheld", help, metric.gauges.clone());
         metric.set(None);
         metric
