@@ -38,7 +38,7 @@ pub(crate) enum LiveCommand {
         after_help = "Exit codes: the remote command's exit code, or 255 if it did not run"
     )]
     Ssh(SshArgs),
-    /// Collect the status and the logs of all machines for a bug report, without secrets
+    /// Collect the status and the logs of all machines for a bug report
     Bundle(BundleArgs),
     /// Print an Ansible inventory of the machines, with their pinned host keys
     Inventory(ClusterArgs),

@@ -46,7 +46,9 @@ fn is_command(line: &str, mut command: &clap::Command) -> bool {
             if command.get_arguments().all(|it| it.get_long() != name) {
                 return false;
             }
-        } else if command.has_subcommands() && word.bytes().all(|it| it.is_ascii_lowercase()) {
+        } else if command.has_subcommands()
+            && word.bytes().all(|it| it.is_ascii_lowercase() || it == b'-')
+        {
             match command.find_subcommand(word) {
                 Some(sub) => command = sub,
                 None if command.get_positionals().next().is_some() => {}

@@ -40,9 +40,11 @@ refused 'log in to the account' apply
 end_faults
 again
 fault 'api-error, status: 400, code: Unavailable'
+refused 'can be reached from here' plan
 refused 'can be reached from here' quorate adopt shop.yaml --state adopted
 end_faults
 again
+plan
 
 start Ctrl-C quorate sim serve --provider aws
 elsewhere=$(sed -n 's/^  export //p' server.log)

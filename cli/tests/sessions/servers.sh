@@ -86,7 +86,7 @@ apply
 
 forget() { quorate forget --state $state "$@"; }
 refused 'lists the machines' forget shop/own/9
-quorate state show --state $state | grep shop/own/2
+advised 'quorate state show' DIR $state | grep shop/own/2
 refused 'forgets it anyway' forget shop/own/2
 says 'to remove it from the mesh' forget shop/own/2 --force
 edit ', { address: 203.0.113.2 }' ''
@@ -102,3 +102,10 @@ apply
 [ ! -e machines/shop_own_1/host ]
 mv renamed.yaml shop.yaml
 apply
+
+server shop_metal_2
+edit '203.0.113.1 }' '203.0.113.1 }, { address: 203.0.113.1, sshPort: 2222 }'
+apply
+refused 'write one of shop/metal/1, shop/metal/2' quorate ssh shop.yaml 203.0.113.1 -- uptime
+# The stand-in for ssh ends a session with 7.
+quorate ssh shop.yaml shop/metal/2 -- uptime || [ $? = 7 ]
