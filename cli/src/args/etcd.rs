@@ -66,7 +66,7 @@ pub(crate) struct EtcdRestoreArgs {
     /// An unreachable control plane node that will never return with its old data; can be repeated
     #[arg(long, value_name = "MACHINE")]
     pub(crate) gone: Vec<String>,
-    /// Restore even if the cluster has quorum; everything written since the snapshot is lost
+    /// Restore even if the cluster has quorum; with --snapshot, everything written since that snapshot is lost
     #[arg(long)]
     pub(crate) despite_quorum: bool,
     /// The `encryption.yaml` file from an old control plane node, if no other node has the keys for

@@ -105,7 +105,6 @@ apply
 
 server shop_metal_2
 edit '203.0.113.1 }' '203.0.113.1 }, { address: 203.0.113.1, sshPort: 2222 }'
-apply
 refused 'write one of shop/metal/1, shop/metal/2' quorate ssh shop.yaml 203.0.113.1 -- uptime
 # The stand-in for ssh ends a session with 7.
 quorate ssh shop.yaml shop/metal/2 -- uptime || [ $? = 7 ]

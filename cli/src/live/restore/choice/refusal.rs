@@ -9,7 +9,7 @@ pub(crate) enum RestoreRefusal {
     #[error(
         "the cluster has a quorum: the member on {0} knows a leader. To replace dead members, \
          run `quorate apply`. To return to older data and lose everything newer, add \
-         --despite-quorum"
+         --despite-quorum --snapshot FILE"
     )]
     HasQuorum(ResourceId),
     #[error("--gone {0}: no control plane has this name")]

@@ -52,7 +52,7 @@ fn restore_refuses_while_a_quorum_is_alive() {
     let old = snapshot(5);
     let why = chosen(&alive, Some(&old), &RestoreRequest::default()).unwrap_err();
     assert!(why.contains("shop/cp/2 knows a leader"), "{why}");
-    assert!(why.contains("add --despite-quorum"), "{why}");
+    assert!(why.contains("add --despite-quorum --snapshot"), "{why}");
     let wish = RestoreRequest {
         despite_quorum: true,
         snapshot: true,
