@@ -270,7 +270,7 @@ impl PlanCheck<'_> {
             let title = step.title();
             self.report(
                 at,
-                format!("{title} needs {name}, which did not answer ({error})"),
+                format!("{title} needs {name}, which did not respond ({error})"),
             );
         }
         let host = step.resource.machine();
@@ -279,7 +279,7 @@ impl PlanCheck<'_> {
         if changes && self.held.contains(&host) {
             self.report(
                 at,
-                format!("{} changes {host}, which is left alone", step.title()),
+                format!("{} changes {host}, which is blocked", step.title()),
             );
         }
     }

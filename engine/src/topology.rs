@@ -131,12 +131,14 @@ impl TopologyInputs {
 
 /// The mesh's CIDR has no address left for another node.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[error("the mesh {cidr} has no address left for {node}: give `spec.mesh.cidr` a shorter prefix")]
+#[error("the mesh {cidr} has no address left for {node}: {fix}")]
 pub struct MeshFull {
     /// The mesh's CIDR.
     pub cidr: String,
     /// The node that needs an address.
     pub node: ResourceId,
+    /// What the user can do.
+    pub fix: String,
 }
 
 impl Topology {

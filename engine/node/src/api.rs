@@ -240,7 +240,7 @@ pub(crate) async fn await_answer(node: &mut Node<'_>, seconds: u64, when: &str) 
     if answers_within(node, seconds).await? {
         return Ok(());
     }
-    let why = format!("the API server on this machine does not answer{when}");
+    let why = format!("the API server on this machine does not respond{when}");
     node.fail(ErrorClass::Retryable, why)
 }
 
@@ -250,7 +250,7 @@ pub(crate) async fn await_answer_under_guard(node: &mut Node<'_>, seconds: u64) 
     let guard_expires = node.deadline(GUARD_VALID_S);
     await_answer(node, seconds, "").await?;
     if node.now() > guard_expires {
-        let why = "the API server on this machine has only just returned";
+        let why = "the API server on this machine has only just become available again";
         return node.fail(ErrorClass::Retryable, why);
     }
     Ok(())
@@ -311,7 +311,7 @@ pub(crate) async fn change_cluster_info(
                 return Ok(());
             }
         }
-        let why = "cannot update the ConfigMap cluster-info, which joins need";
+        let why = "cannot update the ConfigMap cluster-info, which nodes need to join";
         node.wait(deadline, why).await?;
     }
 }

@@ -48,7 +48,7 @@ pub async fn put_authorities(
 /// # Errors
 /// kubeadm has failed.
 pub async fn make_authorities(mut node: Node<'_>) -> NodeResult<Finished> {
-    node.begin_on_control_plane("make certificate authorities", Turn::Alone)
+    node.begin_on_control_plane("generate certificate authorities", Turn::Alone)
         .await?;
     let certificate = format!("{NEXT}/ca.crt");
     node.read_texts(vec![certificate.clone()]).await?;

@@ -109,7 +109,10 @@ pub(crate) async fn restart_pods(
     }
     proxy::take_back(node).await?;
     if !api::answers_within(node, 30).await? {
-        node.note("an API server answers again once most control planes have new certificates");
+        node.note(
+            "an API server will respond again once a majority of the control plane nodes have \
+             new certificates",
+        );
         return Ok(());
     }
     // It may have been starting, and answers for the last time. The next control plane must not restart with it.

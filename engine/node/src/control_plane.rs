@@ -115,7 +115,7 @@ pub async fn change_etcd_timing(
 async fn set_timing(node: &mut Node<'_>, timing: (u32, u32), fingerprint: u64) -> NodeResult {
     kubeadm::check_programs(node).await?;
     if !node.has_pod(Component::Etcd) {
-        return node.fail(ErrorClass::Retryable, "this machine has no member of etcd");
+        return node.fail(ErrorClass::Retryable, "this machine has no etcd member");
     }
     let flags = [
         ("heartbeat-interval", timing.0),

@@ -48,14 +48,14 @@ pub fn sha256(text: &str) -> String {
 }
 
 pub(crate) async fn random_bytes(node: &mut Node<'_>) -> NodeResult<[u8; 32]> {
-    let text = node.require(NodeStep::Random, "make a key").await?;
+    let text = node.require(NodeStep::Random, "generate a key").await?;
     match STANDARD
         .decode(text.trim())
         .ok()
         .and_then(|it| it.try_into().ok())
     {
         Some(bytes) => Ok(bytes),
-        None => node.fail(ErrorClass::Retryable, "the machine has made no key"),
+        None => node.fail(ErrorClass::Retryable, "the machine did not generate a key"),
     }
 }
 
@@ -130,7 +130,7 @@ pub async fn write_keys(mut node: Node<'_>, file: &str) -> NodeResult<Finished> 
 pub async fn rewrite_secrets(mut node: Node<'_>, first: &str) -> NodeResult<Finished> {
     node.begin_without_facts(TITLE);
     let rewrite = NodeStep::Api(ApiRoute::Local, ApiRequest::RewriteSecrets);
-    node.require(rewrite, "write all Secrets again").await?;
+    node.require(rewrite, "rewrite all Secrets").await?;
     mark_keys(node, first).await
 }
 

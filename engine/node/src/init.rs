@@ -32,7 +32,7 @@ pub async fn init(
     files: &[ServerFile],
     fingerprint: u64,
 ) -> NodeResult<Finished<InitialAuthorities>> {
-    node.begin("initialise the cluster", Turn::Alone).await?;
+    node.begin("initialize the cluster", Turn::Alone).await?;
     kubeadm::check_programs(&mut node).await?;
     kubeadm::check_unused(&node)?;
     let begun = node.files().mark(paths::BEGUN).to_owned();
@@ -54,7 +54,7 @@ pub async fn init(
     api::await_answer(
         &mut node,
         120,
-        ", although the cluster was initialised here",
+        ", although the cluster was initialized here",
     )
     .await?;
     kubelet::lead_through_proxy(&mut node).await?;

@@ -57,7 +57,7 @@ pub(crate) async fn require_running(node: &mut Node<'_>) -> NodeResult {
     }
     let deadline = node.deadline(20);
     while node.step(NodeStep::ProbeKubelet).await?.has_failed {
-        let why = "the kubelet does not answer, and has to restart etcd";
+        let why = "the kubelet does not respond, but is needed to restart etcd";
         node.wait(deadline, why).await?;
     }
     Ok(())
@@ -93,7 +93,7 @@ pub(crate) async fn await_ready(node: &mut Node<'_>) -> NodeResult {
                 Some(ready) => ready.message.clone(),
                 None => "it reports no reason".to_owned(),
             },
-            Lookup::Missing => "the cluster does not know it".to_owned(),
+            Lookup::Missing => "it is not registered in the cluster".to_owned(),
             Lookup::Unknown(why) => why,
         };
         if node.now() >= deadline {
@@ -219,7 +219,7 @@ pub(crate) async fn upgrade(node: &mut Node<'_>) -> NodeResult {
         if found == node.release() {
             return Ok(());
         }
-        let why = format!("after its restart the kubelet still has release {found}");
+        let why = format!("after its restart the kubelet still has version {found}");
         node.wait(deadline, &why).await?;
     }
 }
@@ -277,8 +277,8 @@ pub(crate) async fn update_settings(node: &mut Node<'_>) -> NodeResult {
     revert(node).await?;
     fetched?;
     let why = format!(
-        "the kubelet does not start with the settings in spec.kubernetes.kubelet, and has its old ones \
-         again: {}",
+        "the kubelet does not start with the settings in spec.kubernetes.kubelet, so its \
+         previous settings were restored: {}",
         last_error(&log, &["err", "fail", "invalid"])
     );
     node.fail(ErrorClass::Invalid, why)

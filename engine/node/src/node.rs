@@ -164,7 +164,10 @@ impl<'a> Node<'a> {
     ) -> NodeResult {
         self.begin(title, turn).await?;
         if !self.has_pod(Component::ApiServer) {
-            return self.fail(ErrorClass::Retryable, "this machine is not a control plane");
+            return self.fail(
+                ErrorClass::Retryable,
+                "this machine is not a control plane node",
+            );
         }
         Ok(())
     }

@@ -103,7 +103,7 @@ pub(crate) async fn await_restart(
         return Ok(());
     }
     let name = component.name();
-    let why = format!("{name} does not get ready with {with}: see its container's log");
+    let why = format!("{name} does not become ready with {with}: see its container's log");
     node.fail(ErrorClass::Retryable, why)
 }
 
@@ -146,7 +146,8 @@ pub(crate) async fn replace(
     let log = node.step(NodeStep::Log(Some(component))).await?.output;
     revert(node, component).await?;
     let why = format!(
-        "{} does not start with the settings in spec.kubernetes, and has its old ones again: {}",
+        "{} does not start with the settings in spec.kubernetes, so its previous settings were \
+         restored: {}",
         component.name(),
         last_error(&log, &["error", "invalid", "unknown", "unable", "panic"])
     );

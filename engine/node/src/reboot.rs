@@ -38,7 +38,7 @@ async fn look(node: &mut Node<'_>) -> NodeResult<SystemFacts> {
     let look = NodeStep::System(SystemStep::Look);
     let line = node.require(look, "read the state of the system").await?;
     let [boot, packages, asks, updates] = line.split_whitespace().collect::<Vec<_>>()[..] else {
-        let why = "the machine has printed no state of its system";
+        let why = "the machine did not report the state of its operating system";
         return node.fail(ErrorClass::Retryable, why);
     };
     Ok(SystemFacts {
@@ -100,7 +100,7 @@ pub async fn begin_maintenance(
             let install = node.step(NodeStep::System(SystemStep::InstallUpdates));
             if install.await?.has_failed {
                 let note =
-                    "security updates are not installed; the machine tries again in some hours";
+                    "security updates are not installed; the machine tries again in a few hours";
                 node.note(note);
             }
             facts = look(&mut node).await?;

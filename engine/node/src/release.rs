@@ -40,10 +40,12 @@ impl KubernetesRelease {
             .map_while(|part| part.parse().ok())
             .collect();
         let &[1, minor, _] = numbers.as_slice() else {
-            return Err(invalid("is not one of Kubernetes: write 1.MINOR.PATCH"));
+            return Err(invalid("is not a Kubernetes version: write 1.MINOR.PATCH"));
         };
         if minor < OLDEST {
-            return Err(invalid("is too old: 1.15 is the first that can be set up"));
+            return Err(invalid(
+                "is too old: 1.15 is the oldest version that can be installed",
+            ));
         }
         Ok(Self {
             minor,

@@ -96,13 +96,13 @@ pub async fn restore(
     peer: &str,
 ) -> NodeResult<Finished> {
     let title = match action {
-        RestoreAction::Upload(_) => "upload the snapshot of etcd",
-        RestoreAction::CopyDisk => "copy the data of etcd",
-        RestoreAction::Prepare => "prepare the data of etcd",
+        RestoreAction::Upload(_) => "upload the etcd snapshot",
+        RestoreAction::CopyDisk => "copy the etcd data",
+        RestoreAction::Prepare => "prepare the etcd data",
         RestoreAction::Stop => "stop etcd",
         RestoreAction::Replace => "restore etcd",
         RestoreAction::Start => "start etcd",
-        RestoreAction::MoveAside => "move the data of etcd aside",
+        RestoreAction::MoveAside => "move the etcd data aside",
     };
     let mut here = Restoration::begin(node, paths, title).await?;
     match action {
@@ -132,7 +132,7 @@ pub async fn survey(
     node: Node<'_>,
     paths: &EtcdPaths,
 ) -> NodeResult<Finished<Option<StoppedMember>>> {
-    let mut here = Restoration::begin(node, paths, "read the data of etcd").await?;
+    let mut here = Restoration::begin(node, paths, "read the etcd data").await?;
     let mut member = Some(StoppedMember::default());
     if !here.is_stopped().await? {
         member = None;
@@ -227,7 +227,7 @@ impl<'a, 'b> Restoration<'a, 'b> {
         if !self.node.files().exists(&database) {
             return self
                 .node
-                .fail(ErrorClass::Invalid, "this machine has no data of etcd");
+                .fail(ErrorClass::Invalid, "this machine has no etcd data");
         }
         self.node
             .change(FileChange::Copy(database, self.paths.kept(SNAPSHOT)));
@@ -315,9 +315,10 @@ impl<'a, 'b> Restoration<'a, 'b> {
     async fn replace(&mut self) -> NodeResult {
         if !self.has(RESTORED) {
             if !self.has(PREPARED) {
-                return self
-                    .node
-                    .fail(ErrorClass::Retryable, "the new data were not prepared yet");
+                return self.node.fail(
+                    ErrorClass::Retryable,
+                    "the new data has not been prepared yet",
+                );
             }
             if self.has(NEW_MEMBER) {
                 if !self.has(CLEARED) {
@@ -346,7 +347,7 @@ impl<'a, 'b> Restoration<'a, 'b> {
         if !self.has(RESTORED) {
             return self
                 .node
-                .fail(ErrorClass::Retryable, "the data were not restored yet");
+                .fail(ErrorClass::Retryable, "the data has not been restored yet");
         }
         let [server, etcd] = PODS.map(|it| it.path_in(&self.paths.keep));
         if self.node.files().exists(&etcd) {

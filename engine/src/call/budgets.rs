@@ -29,11 +29,13 @@ pub enum BudgetCause {
 impl fmt::Display for BlockingBudget {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let why = match self.cause {
-            BudgetCause::Never => "never lets a pod go",
-            BudgetCause::Unhealthy => "lets no pod go until more of them are healthy",
-            BudgetCause::Overlap => "shares a pod with another one, so that pod cannot be evicted",
-            BudgetCause::Primary => "lets its pod go only after a switchover",
+            BudgetCause::Never => "never allows an eviction",
+            BudgetCause::Unhealthy => "allows no eviction until more of its pods are healthy",
+            BudgetCause::Overlap => {
+                "shares a pod with another PodDisruptionBudget, so that pod cannot be evicted"
+            }
+            BudgetCause::Primary => "allows the eviction of its pod only after a switchover",
         };
-        write!(f, "disruption budget {} {why}", self.name)
+        write!(f, "PodDisruptionBudget {} {why}", self.name)
     }
 }

@@ -83,8 +83,9 @@ pub fn read_distances(text: &str) -> Result<Vec<Distance>, Vec<BadRow>> {
                 None => rows.push(row),
                 Some(before) => bad.push(BadRow {
                     line,
-                    what: format!("the same two places as in line {before}"),
-                    fix: "keep one of the two: a pair of places has one round trip".to_owned(),
+                    what: format!("the same two locations are already in line {before}"),
+                    fix: "keep one of the two lines: a pair of locations has one round-trip time"
+                        .to_owned(),
                 }),
             },
             Err(found) => {

@@ -30,7 +30,7 @@ impl PlanCheck<'_> {
         }
         let restart = MemberChange::Restart(step.resource.machine());
         if part != AuthorityStep::Use && step.change != Some(restart) {
-            self.report(at, format!("{title} does not ask the quorum guard"));
+            self.report(at, format!("{title} bypasses the quorum guard"));
         }
         let is_same =
             |other: &Step| other.kind == Kind::ControlPlane && authority_step(other) == Some(part);

@@ -39,7 +39,7 @@ impl PlanCheck<'_> {
             {
                 let (title, other) = (step.title(), self.plan.steps[before].title());
                 let text =
-                    format!("{title} concerns copies of data, and does not wait for {other}");
+                    format!("{title} affects volume replicas, but does not wait for {other}");
                 self.report(at, text);
             }
             // Copies have moved only when the plan has waited for that.
@@ -83,7 +83,7 @@ impl PlanCheck<'_> {
         let asks_for_more =
             (disruption, asked) == (Disruption::Interrupt, Some(Disruption::Destroy));
         if asked != Some(disruption) && !asks_for_more {
-            self.report(at, format!("{title} does not ask the guard for copies"));
+            self.report(at, format!("{title} bypasses the data guard"));
         }
         // The executor waits for the end of a rebuild.
         let refusal = copies.allow(&machine, disruption, &self.plan.consent).err();
@@ -113,7 +113,9 @@ impl PlanCheck<'_> {
                     || own.any(|other| is_worker(&self.plan.steps[*other])))
             {
                 let title = step.title();
-                let text = format!("{title} may destroy a last copy: the cluster does not answer");
+                let text = format!(
+                    "{title} may destroy the last replica of a volume: the cluster is unreachable"
+                );
                 self.report(at, text);
             }
         }

@@ -36,7 +36,7 @@ impl PlanCheck<'_> {
             }
             if initialises {
                 if !view.is_empty() || self.observed.history.initialised {
-                    self.report(at, "the cluster is initialised a second time");
+                    self.report(at, "the cluster is initialized a second time");
                 }
                 view.push(member(step.resource.machine(), true));
             }

@@ -27,7 +27,7 @@ impl PlanCheck<'_> {
             .map_or(&[][..], |view| &view.members);
         let member = members.iter().any(|member| member.machine == machine);
         if member && step.change != Some(MemberChange::Restart(machine.clone())) {
-            self.report(at, format!("{title} does not ask the quorum guard"));
+            self.report(at, format!("{title} bypasses the quorum guard"));
         }
         let report = self.observed.machines.get(&machine);
         let report = report.and_then(|report| report.as_ref().ok()?.maintenance);

@@ -17,7 +17,7 @@ impl PlanCheck<'_> {
         let ended = certificates.is_some_and(|report| report.age == CertificateAge::Expired);
         if self.observed.cluster().is_none() && !ended {
             let text = format!(
-                "{title} replaces certificates that still work, and the cluster does not answer"
+                "{title} replaces certificates that still work while the cluster is unreachable"
             );
             self.report(at, text);
         }

@@ -41,7 +41,7 @@ impl PlanCheck<'_> {
                 || self.requires_creation(at, &machine.child("control-plane"))
         };
         let has_api = self.api_servers_at(0).next().is_some();
-        (has_api && !machines.any(works)).then(|| "leads to no API server that works".to_owned())
+        (has_api && !machines.any(works)).then(|| "points to no working API server".to_owned())
     }
 
     /// After the last of today's API servers, nodes depend on the lists that this plan gives them.
@@ -103,7 +103,7 @@ impl PlanCheck<'_> {
         let is_dead = !machines.iter().any(installed)
             && balancers().next().is_some()
             && !balancers().any(|balancer| self.requires(at, balancer));
-        is_dead.then(|| "may leave the name without a load balancer that works".to_owned())
+        is_dead.then(|| "may leave the DNS record without a load balancer that works".to_owned())
     }
 
     /// While no machine answers, each open port may be the only one at which they would.
@@ -111,7 +111,7 @@ impl PlanCheck<'_> {
         let mut listed = self.observed.listed();
         let (provider, firewall) = listed.find(|(_, it)| it.id == step.resource)?;
         let port = closed_ports(spec, firewall).into_iter().next()?;
-        let harm = format!("closes {port}, and no machine at {provider} answers at another port");
+        let harm = format!("closes {port}, and no machine at {provider} responds on another port");
         self.observed.is_silent_at(provider).then_some(harm)
     }
 

@@ -35,10 +35,7 @@ impl PlanCheck<'_> {
         if !is_proven {
             self.report(
                 at,
-                format!(
-                    "{} has no proof that the writers there have stopped",
-                    step.title()
-                ),
+                format!("{} does not wait until the node is fenced", step.title()),
             );
         }
     }

@@ -56,9 +56,10 @@ pub enum DatabaseRefusal {
 impl DatabaseRefusal {
     fn describe(&self, database: &str) -> String {
         match self {
-            Self::Together => format!("it has all replicas of the database {database}"),
+            Self::Together => format!("the node has all replicas of the database {database}"),
             Self::Several(count) => format!(
-                "it has {count} replicas of the database {database}, and only one may be down at a time"
+                "the node has {count} replicas of the database {database}, and only one may be \
+                 down at a time"
             ),
             Self::Down(machine) => {
                 format!("the database {database} has a replica on {machine}, which is not ready")
@@ -67,16 +68,16 @@ impl DatabaseRefusal {
             Self::Behind(Some(ReplicaView { name, state, .. })) => {
                 let state = match state {
                     ReplicaState::CatchingUp => "is catching up",
-                    ReplicaState::Retiring => "is being given up",
-                    _ => "is not known to be current",
+                    ReplicaState::Retiring => "is being removed",
+                    _ => "is not known to be up to date",
                 };
                 format!("the replica {name} of the database {database} {state}")
             }
-            Self::Unsettled(why) => format!("the database {database} is not settled: {why}"),
+            Self::Unsettled(why) => format!("the database {database} is not stable: {why}"),
             Self::NoSuccessor(why) => {
                 format!("no node can take a new replica of the database {database}: {why}")
             }
-            Self::Primary => format!("it has the primary of the database {database}"),
+            Self::Primary => format!("the node has the primary of the database {database}"),
         }
     }
 }
@@ -112,22 +113,25 @@ impl CopyRefusal {
         match self {
             // It is unknown which claims have copies there, so naming them allows nothing.
             Self::Unread(_) => {
-                format!("{self}; to give these data up, name {name} in spec.volumes.mayLose")
+                format!("{self}; to discard the data, add {name} to spec.volumes.mayLose")
             }
             Self::LastCopy(_) | Self::Unmoved(_) => format!(
-                "{self}; to give these data up, name {name} or the claims in spec.volumes.mayLose"
+                "{self}; to discard the data, add {name} or the PersistentVolumeClaims to \
+                 spec.volumes.mayLose"
             ),
             Self::OnlyCopy(_) => format!(
-                "{self}; if its StatefulSet replicates the data, give it the annotation \
-                 quorate.dev/replicas-needed, and Quorate moves one replica at a time; to give these \
-                 data up, name {name} or the claims in spec.volumes.mayLose"
+                "{self}; if the StatefulSet replicates the data, give it the annotation \
+                 quorate.dev/replicas-needed, and Quorate moves one replica at a time; to \
+                 discard the data, add {name} or the PersistentVolumeClaims to \
+                 spec.volumes.mayLose"
             ),
             Self::Unwritable { .. } => format!(
-                "{self}; to accept that, name {name} or the claims in spec.volumes.mayInterrupt"
+                "{self}; to accept that, add {name} or the PersistentVolumeClaims to \
+                 spec.volumes.mayInterrupt"
             ),
             Self::Database(..) => format!(
-                "{self}; to accept the risk, name {name} in spec.volumes.mayInterrupt for a drain, \
-                 or in mayLose for its removal"
+                "{self}; to accept the risk, add {name} to spec.volumes.mayInterrupt for a \
+                 drain, or to mayLose for its removal"
             ),
             Self::Rebuilding(_) => self.to_string(),
         }
@@ -139,16 +143,17 @@ impl fmt::Display for CopyRefusal {
         match self {
             Self::Unread(cause) => write!(
                 f,
-                "it may have the last copy of a volume: the storage cannot be read ({cause})"
+                "the node may have the last replica of a volume: the storage cannot be read \
+                 ({cause})"
             ),
             Self::Unmoved(volumes) => {
                 let volumes = list_names(volumes);
-                write!(f, "it has a replica of a database in {volumes}")
+                write!(f, "the node has a database replica in {volumes}")
             }
             Self::Database(name, refusal) => f.write_str(&refusal.describe(name)),
             Self::LastCopy(volumes) | Self::OnlyCopy(volumes) => {
                 let volumes = list_names(volumes);
-                write!(f, "it has the last copy of {volumes}")
+                write!(f, "the node has the last replica of {volumes}")
             }
             Self::Unwritable {
                 volumes,
@@ -156,12 +161,13 @@ impl fmt::Display for CopyRefusal {
                 needed,
             } => write!(
                 f,
-                "without it {} would take no writes (good copies elsewhere: {left}, needed: {needed})",
+                "without this node, {} would not be writable (healthy replicas elsewhere: \
+                 {left}, needed: {needed})",
                 list_names(volumes)
             ),
             Self::Rebuilding(volumes) => {
                 let volumes = list_names(volumes);
-                write!(f, "another copy of {volumes} is being rebuilt")
+                write!(f, "another replica of {volumes} is being rebuilt")
             }
         }
     }

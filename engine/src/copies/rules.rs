@@ -82,7 +82,7 @@ impl Copies<'_> {
                 return Err(CopyRefusal::Unread(cause.clone()));
             }
             if !interrupts {
-                let unknown = "whatever the storage has only there".to_owned();
+                let unknown = "any volume that is stored only on this node".to_owned();
                 accepted.lost.insert(unknown);
             }
         }
@@ -187,7 +187,7 @@ impl Copies<'_> {
             .flat_map(|(_, volume)| describe_volume(volume))
             .collect();
         let copies =
-            (!left.is_empty()).then(|| format!("copies of {} have to move", list_names(&left)));
+            (!left.is_empty()).then(|| format!("replicas of {} have to move", list_names(&left)));
         let in_use = self.data.node(machine).and_then(|node| node.in_use.clone());
         // The storage never lets go of what it cannot move, such as an empty pool on a dead machine. The guard
         // decides about that.

@@ -26,12 +26,12 @@ impl DataTolerance {
     #[must_use]
     pub fn in_words(&self) -> String {
         let survives = match self.durable {
-            ..0 => "a volume has no good copy".to_owned(),
-            0 => "data can be lost with one machine".to_owned(),
-            1 => "no data are lost with 1 machine".to_owned(),
-            machines => format!("no data are lost with {machines} machines"),
+            ..0 => "a volume has no healthy replica".to_owned(),
+            0 => "losing one machine can lose data".to_owned(),
+            1 => "the data survives the loss of 1 machine".to_owned(),
+            machines => format!("the data survives the loss of {machines} machines"),
         };
-        format!("{self} (the copies of {}; {survives})", self.weakest)
+        format!("{self} (the replicas of {}; {survives})", self.weakest)
     }
 }
 

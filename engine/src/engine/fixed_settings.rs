@@ -56,7 +56,7 @@ impl fmt::Display for FixedSetting {
         } = self;
         write!(
             f,
-            "{field} is {living} in the living cluster and cannot become {wanted}"
+            "{field} is {living} in the running cluster and cannot be changed to {wanted}"
         )
     }
 }

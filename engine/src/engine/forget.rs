@@ -18,13 +18,13 @@ pub enum ForgetRefusal {
         machine: ResourceId,
     },
     /// The machine answers.
-    #[error("{machine} answers: remove it from the manifest, and the next apply resets it")]
+    #[error("{machine} is reachable: remove it from the manifest, and the next apply resets it")]
     Answers {
         /// The machine.
         machine: ResourceId,
     },
     /// The machine answers with an error.
-    #[error("{machine} may still be running, it answers with an error: {error}")]
+    #[error("{machine} may still be running, because it responds with an error: {error}")]
     Failing {
         /// The machine.
         machine: ResourceId,
@@ -42,7 +42,7 @@ pub enum ForgetRefusal {
         provider: String,
     },
     /// A provider that may have the machine does not answer.
-    #[error("provider {provider} does not say whether it has {machine}: {error}")]
+    #[error("cannot find out whether provider {provider} still has {machine}: {error}")]
     ProviderUnreachable {
         /// The machine.
         machine: ResourceId,

@@ -104,7 +104,9 @@ impl Engine {
             }
         }
         if !has_handshakes && self.journal.peers.values().nth(1).is_some() {
-            let cause = failure.as_deref().unwrap_or("ssh reaches none of them");
+            let cause = failure
+                .as_deref()
+                .unwrap_or("none of them is reachable over SSH");
             let why = format!("no peer has reported its WireGuard handshakes ({cause})");
             let suspects = self.suspects(observed).into_iter();
             for machine in suspects.filter(|id| self.journal.peers.get(id).is_some()) {

@@ -19,9 +19,9 @@ use std::sync::Arc;
 pub enum StateMismatch {
     /// A provider lists nothing, although we have created networks or firewalls there.
     #[error(
-        "provider {provider} lists none of the resources that the state knows there{}: its \
-         credentials are {}those of another account or project",
-        .living.as_ref().map(|id| format!(", yet {id} answers")).unwrap_or_default(),
+        "provider {provider} lists none of the resources that the state records for it{}: its \
+         credentials {}belong to another account or project",
+        .living.as_ref().map(|id| format!(", although {id} is reachable")).unwrap_or_default(),
         if .living.is_some() { "" } else { "probably " }
     )]
     EmptyProvider {
@@ -31,7 +31,7 @@ pub enum StateMismatch {
         living: Option<ResourceId>,
     },
     /// A machine was changed in a run that this state has not reached.
-    #[error("this state is old: it ends with run {own}, and run {run} has changed {machine}")]
+    #[error("this state is outdated: it ends with run {own}, but run {run} has changed {machine}")]
     OldState {
         /// The machine.
         machine: ResourceId,
@@ -52,8 +52,8 @@ pub enum StateMismatch {
     },
     /// A machine has a mesh address that this state has not given it.
     #[error(
-        "this state is old, or was adopted while {machine} did not answer: it does not know that the \
-         machine has the mesh address {address}"
+        "this state is outdated, or was adopted while {machine} was unreachable: it does not \
+         record that the machine has the mesh address {address}"
     )]
     OtherAddress {
         /// The machine.
@@ -62,7 +62,10 @@ pub enum StateMismatch {
         address: Ipv4Addr,
     },
     /// A provider has a machine of the cluster that this state has never ordered, and it cannot be asked.
-    #[error("this state is probably old: it has never created {machine}, which does not answer")]
+    #[error(
+        "this state is probably outdated: it has no record of creating {machine}, which is \
+         unreachable"
+    )]
     UnknownMachine {
         /// The machine.
         machine: ResourceId,
@@ -79,14 +82,14 @@ impl StateMismatch {
     /// What the user can do.
     #[must_use]
     pub fn fix(&self) -> String {
-        let right = "give the credentials with which the cluster was made";
+        let right = "use the credentials that the cluster was created with";
         match self {
             Self::EmptyProvider {
                 provider,
                 living: None,
             } => format!(
-                "{right}; if everything there is really gone, say so with `--lost-provider {provider}` \
-                 to `quorate apply` or `quorate destroy`"
+                "{right}; if all resources at this provider are really gone, pass \
+                 `--lost-provider {provider}` to `quorate apply` or `quorate destroy`"
             ),
             Self::EmptyProvider { .. } => right.to_owned(),
             Self::OldState { .. } | Self::OtherCopy { .. } | Self::OtherAddress { .. } | Self::UnknownMachine { .. } => {

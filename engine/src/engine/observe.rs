@@ -236,7 +236,9 @@ impl Engine {
         for (index, step) in run.plan.steps.iter().enumerate() {
             let answer = answers.remove(&(index as u32)).ok_or_else(|| {
                 let error = failed.get(step.title().as_str()).copied().cloned();
-                error.unwrap_or_else(|| ApiError::new(ErrorClass::Retryable, "it was not asked"))
+                error.unwrap_or_else(|| {
+                    ApiError::new(ErrorClass::Retryable, "the request was not sent")
+                })
             });
             match (&step.adapter, answer) {
                 (AdapterId::Provider(name), Ok(Reply::List(list))) => {

@@ -50,7 +50,7 @@ impl Removals {
     #[must_use]
     pub fn fix_in_manifest(&self) -> String {
         let code = self.code;
-        format!("take the change back, or confirm it with `confirm: \"{code:016x}\"` in `spec`")
+        format!("revert the change, or confirm it with `confirm: \"{code:016x}\"` in `spec`")
     }
 }
 

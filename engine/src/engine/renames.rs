@@ -103,8 +103,8 @@ pub(super) fn renamed_name_providers(
         field: "the name of a DNS provider",
         living: previous.to_owned(),
         way_out: Some(format!(
-            "if it is the same one, give {name} `previousName: {previous}`; else keep {previous} under \
-             `providers` until its records are deleted"
+            "if it is the same provider, give {name} `previousName: {previous}`; otherwise keep \
+             {previous} under `providers` until its records are deleted"
         )),
         wanted: name,
     };

@@ -118,7 +118,7 @@ impl Scaling {
     /// Does without a machine that was ordered, and avoids its place for a while.
     pub(super) fn give_up(&mut self, now: Time, machine: ResourceId, why: &str) -> Option<Notice> {
         self.orders.cancel(now, &machine, why);
-        let reason = format!("{machine} is given up: {why}");
+        let reason = format!("the scale-up with {machine} is canceled: {why}");
         self.retire(now, machine, reason)
     }
 

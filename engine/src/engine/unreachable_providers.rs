@@ -43,6 +43,8 @@ pub(super) fn hold_silent_providers(plan: &mut Plan, observed: &Observation) {
     let silent = observed.silent_providers();
     plan.held.extend(silent.map(|(name, error)| HeldResource {
         resource: ResourceId::new(format!("provider.{name}")),
-        reason: format!("its API does not answer ({error}): what is there is unknown"),
+        reason: format!(
+            "the provider's API is unreachable ({error}), so the state of its resources is unknown"
+        ),
     }));
 }

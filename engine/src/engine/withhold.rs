@@ -104,7 +104,7 @@ impl Engine {
         let has_work = !plan.is_empty() || !removals.new.is_empty();
         (self.is_service() && self.task.manifest.spec.paused && has_work).then(|| {
             let steps = plan.steps.len();
-            let why = format!("a plan of {steps} steps waits, because `spec.paused` is set");
+            let why = format!("a plan of {steps} steps is waiting, because `spec.paused` is set");
             (WithheldFor::Pause, why)
         })
     }
@@ -135,8 +135,8 @@ impl Engine {
         }
         self.announced = Some((removals.new.clone(), since));
         let why = format!(
-            "the plan removes {}: if that is a mistake, take the change back; `confirm: \"{:016x}\"` \
-             in `spec` begins it at once",
+            "the plan removes {}: if that is a mistake, revert the change; to start immediately, \
+             set `confirm: \"{:016x}\"` in `spec`",
             names(&removals.new),
             removals.code
         );

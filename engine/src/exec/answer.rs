@@ -240,9 +240,10 @@ fn wait_progress(step: &Step, reply: &Reply, should_run: bool) -> WaitProgress {
         }
         (Some(WaitCondition::Off), Reply::Exists(machine)) => match machine.powered_off {
             true => WaitProgress::Reached,
-            false => {
-                WaitProgress::Failed(ApiError::new(ErrorClass::Refused, "it is no longer off"))
-            }
+            false => WaitProgress::Failed(ApiError::new(
+                ErrorClass::Refused,
+                "the machine is no longer powered off",
+            )),
         },
         (Some(WaitCondition::Absent), Reply::Exists(_))
         | (Some(WaitCondition::Running), Reply::Absent) => WaitProgress::Pending,
@@ -263,7 +264,7 @@ fn start_progress(step: &Step, resource: &ProviderResource, should_run: bool) ->
             WaitProgress::Reached
         }
         MachineState::Stopped if should_run => {
-            let detail = format!("{id} is off: it was made or started, and does not run");
+            let detail = format!("{id} is powered off, although it was created or started");
             WaitProgress::Failed(ApiError::new(ErrorClass::Retryable, detail))
         }
         MachineState::Running | MachineState::Building | MachineState::Stopped => {

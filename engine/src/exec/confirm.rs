@@ -81,7 +81,10 @@ impl Executor {
             self.addresses.learn(found);
             self.confirm_done(step, context);
         } else {
-            let detail = format!("{} has the name and is not ours", found.provider_id);
+            let detail = format!(
+                "{} has the same name, but does not belong to this cluster",
+                found.provider_id
+            );
             self.fail_as_foreign(step, doubt, &detail, context);
         }
     }
@@ -96,7 +99,8 @@ impl Executor {
         match doubt {
             CreationDoubt::AnswerLost => self.queue(step, StepRequest::Act, context),
             CreationDoubt::NameTaken => {
-                let detail = "something has the name and does not carry our labels";
+                let detail =
+                    "a resource with this name exists, but does not have this cluster's labels";
                 self.fail_as_foreign(step, doubt, detail, context);
             }
         }

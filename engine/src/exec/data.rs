@@ -101,7 +101,10 @@ impl Executor {
                 if !harmed.is_empty() && self.steps[step as usize].attempts == 0 {
                     context.notify(Notice::Forced {
                         step: planned.title(),
-                        refusal: format!("spec.volumes allows harm to {}", list_names(&harmed)),
+                        refusal: format!(
+                            "spec.volumes allows the loss or interruption of {}",
+                            list_names(&harmed)
+                        ),
                     });
                 }
                 // The time of the wait is not taken from the step's own work.
@@ -151,7 +154,7 @@ impl Executor {
                 .data
                 .unusable
                 .as_ref()
-                .map(|cause| format!("it cannot make a volume: {cause}")),
+                .map(|cause| format!("the storage cannot provision a volume: {cause}")),
         };
         match left {
             None => self.succeed(step, context),

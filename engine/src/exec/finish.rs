@@ -11,8 +11,8 @@ use crate::seam::Notice;
 use std::sync::Arc;
 
 /// The ways out of an evacuation that makes no progress.
-const NO_ROOM: &str = "; no data have moved: make room for the copies on other workers, lower the \
-    volumes' replicas, or name the machine in spec.volumes.mayLose";
+const NO_ROOM: &str = "; no data has moved: make room for the replicas on other worker nodes, lower the volumes' \
+     replica count, or add the machine to spec.volumes.mayLose";
 
 impl Executor {
     pub(super) fn succeed(&mut self, step: u32, context: &mut EventContext<'_>) {
@@ -72,9 +72,9 @@ impl Executor {
         let mut error = match self.steps[step as usize].last_error.take() {
             Some(last) => ApiError::new(
                 last.class,
-                format!("not done within {limit}: {}", last.detail),
+                format!("timed out after {limit}: {}", last.detail),
             ),
-            None => ApiError::new(ErrorClass::Busy, format!("not done within {limit}")),
+            None => ApiError::new(ErrorClass::Busy, format!("timed out after {limit}")),
         };
         if self.planned(step).until == Some(WaitCondition::Evacuated) {
             error.detail.push_str(NO_ROOM);

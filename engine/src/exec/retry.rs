@@ -53,7 +53,7 @@ impl Executor {
             return Some(error);
         }
         let failures = state.failures;
-        let detail = format!("given up after {failures} attempts: {}", error.detail);
+        let detail = format!("gave up after {failures} attempts: {}", error.detail);
         self.fail(step, ApiError::new(error.class, detail), context);
         None
     }
@@ -78,7 +78,7 @@ impl Executor {
         context: &mut EventContext<'_>,
     ) {
         if self.waits_in_vain(step, context.now) {
-            let detail = format!("left to the next plan: {}", error.detail);
+            let detail = format!("postponed to the next plan: {}", error.detail);
             return self.fail(step, ApiError::new(error.class, detail), context);
         }
         let span = span.max(error.retry_after.unwrap_or_default());
@@ -162,9 +162,9 @@ impl Executor {
         let lost = match outcome {
             Ok(Reply::Exists(resource)) => match resource.state {
                 MachineState::Building | MachineState::Running => None,
-                MachineState::Stopped | MachineState::Error => Some("is off"),
+                MachineState::Stopped | MachineState::Error => Some("stopped"),
             },
-            Ok(Reply::Absent) => Some("is gone"),
+            Ok(Reply::Absent) => Some("disappeared"),
             Ok(_) | Err(_) => None,
         };
         let Some(how) = lost else {
@@ -172,7 +172,7 @@ impl Executor {
         };
         let last = self.steps[step as usize].last_error.take();
         let last = last.map_or_else(String::new, |last| format!(": {}", last.detail));
-        let detail = format!("the machine {how} before it had started{last}");
+        let detail = format!("the machine {how} before it finished booting{last}");
         self.fail(step, ApiError::new(ErrorClass::Retryable, detail), context);
     }
 

@@ -39,7 +39,7 @@ impl fmt::Display for PlanSummary {
             write!(f, ", {} skipped", self.skipped)?;
         }
         if self.cancelled {
-            f.write_str(", cancelled")?;
+            f.write_str(", canceled")?;
         }
         for (title, error) in &self.failed {
             write!(f, "\n  {title}: {error}")?;

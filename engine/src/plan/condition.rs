@@ -84,7 +84,9 @@ fn reason_to_keep_member(observed: &Observation, machine: &ResourceId) -> Option
     let members = &observed.cluster()?.members;
     let member = members.iter().find(|member| member.machine == *machine)?;
     if member.leader {
-        return Some("its member of etcd led, and the others have not elected a leader yet");
+        return Some(
+            "its etcd member was the leader, and the others have not elected a leader yet",
+        );
     }
     let has_quorum = FailureTolerance::of(members).spare_voters() >= 0;
     (!has_quorum).then_some("etcd has no quorum to remove its member")
@@ -102,7 +104,7 @@ fn reason_to_keep_data(
         && observed.history.prepared.contains(&node.id)
         && index.is_listed(&node.id);
     (is_silent && may_have_data)
-        .then_some("the cluster does not answer, and may need the data of etcd on it")
+        .then_some("the cluster is unreachable, and may need the etcd data on this machine")
 }
 
 fn condition(
@@ -112,7 +114,7 @@ fn condition(
 ) -> MachineCondition {
     let existing = node.existing.as_deref();
     if let Some(other) = existing.and_then(|address| index.hosts.other_at(&node.id, address)) {
-        return MachineCondition::Held(address_of_another(&node.id, other));
+        return MachineCondition::Held(address_of_another(desired, observed, node, other));
     }
     if observed.answers(&node.id) {
         return MachineCondition::Fine;
@@ -120,7 +122,7 @@ fn condition(
     let prepared = observed.history.prepared.contains(&node.id);
     if node.existing.is_some() {
         return match prepared || observed.machines.contains_key(&node.id) {
-            true => MachineCondition::Held("a host of one's own that does not answer".to_owned()),
+            true => MachineCondition::Held("the existing host is unreachable".to_owned()),
             false => MachineCondition::Unprepared,
         };
     }
@@ -129,7 +131,7 @@ fn condition(
             MachineCondition::Held(unreachable_provider(&node.provider, error))
         }
         ProviderView::Absent if index.works(&node.id) => MachineCondition::Held(format!(
-            "{} does not list it, yet the cluster says it works",
+            "{} does not list the machine, but the cluster reports it as healthy",
             node.provider
         )),
         ProviderView::Absent if prepared => {
@@ -154,7 +156,9 @@ fn condition(
                     if index.works(&node.id) || observed.login_error(&node.id).is_some() =>
                 {
                     let provider = &node.provider;
-                    MachineCondition::Held(format!("{provider} shows it as failed, yet it runs"))
+                    MachineCondition::Held(format!(
+                        "{provider} reports the machine as failed, but it is running"
+                    ))
                 }
                 (MachineState::Error, _) => {
                     MachineCondition::Lost("it has failed, or is being deleted".to_owned())
@@ -162,9 +166,10 @@ fn condition(
                 (MachineState::Building | MachineState::Running, _) if !prepared => {
                     MachineCondition::Unprepared
                 }
-                (MachineState::Building, _) => {
-                    MachineCondition::Held(format!("{} is starting or changing it", node.provider))
-                }
+                (MachineState::Building, _) => MachineCondition::Held(format!(
+                    "{} is starting or changing the machine",
+                    node.provider
+                )),
                 (MachineState::Running, outage) => match (observed.login_error(&node.id), outage) {
                     (Some(error), _) => MachineCondition::Held(format!(
                         "Quorate cannot log in, so the machine is neither restarted nor replaced: {}",
@@ -179,16 +184,33 @@ fn condition(
 }
 
 /// What to do about a static host that the state knows under another id.
-fn address_of_another(host: &ResourceId, other: &ResourceId) -> String {
+fn address_of_another(
+    desired: &Desired,
+    observed: &Observation,
+    host: &Node,
+    other: &ResourceId,
+) -> String {
+    // Two hosts with one address, in the manifest or in the state, are no renumbered host. They cannot
+    // work: the address is also their endpoint in the mesh.
+    let listed = desired.topology.node(other);
+    let recorded = |id: &ResourceId| observed.history.peers.get(id).and_then(|peer| peer.public);
+    if listed.is_some_and(|it| it.existing == host.existing)
+        || recorded(&host.id) == recorded(other)
+    {
+        return format!(
+            "the host shares its IP address with {other}, and a different `sshPort` does not \
+             separate them in the mesh: list both hosts, each with its own `address`"
+        );
+    }
     let (pool, number) = other.as_str().rsplit_once('/').unwrap_or_default();
-    match host.as_str().starts_with(&format!("{pool}/")) {
+    match host.id.as_str().starts_with(&format!("{pool}/")) {
         true => format!(
-            "its address is that of {other}: hosts go by their order in the list, or by their \
-             numbers, so give this one `number: {number}`"
+            "its address belongs to {other}: hosts are identified by their position in the list \
+             unless they have a number, so give this host `number: {number}`"
         ),
         false => format!(
-            "its address is that of {other}: to move a server to another pool, first apply the \
-             manifest without it"
+            "its address belongs to {other}: to move a host to another node pool, first apply \
+             the manifest without it"
         ),
     }
 }
@@ -201,17 +223,19 @@ fn unreachable_machine(
 ) -> MachineCondition {
     let held = |why: &str| MachineCondition::Held(why.to_owned());
     if index.works(&node.id) {
-        return held("it does not answer here, yet the cluster says it works");
+        return held("Quorate cannot reach the machine, but the cluster reports it as healthy");
     }
     if let Some(sign) = observed.life_signs.get(&node.id) {
         return match sign {
-            LifeSign::HealthCheck => held("ssh does not reach it, yet it passes its health check"),
+            LifeSign::HealthCheck => {
+                held("the machine is unreachable over SSH, but passes its health check")
+            }
             LifeSign::Handshake(_) => held(
-                "ssh does not reach it, yet a peer has had a WireGuard handshake with it in the last \
-                 three minutes",
+                "the machine is unreachable over SSH, but a peer has had a WireGuard handshake \
+                 with it in the last three minutes",
             ),
             LifeSign::Unknown(why) => MachineCondition::Held(format!(
-                "ssh does not reach the machine, and its repair is blocked because {why}"
+                "the machine is unreachable over SSH, and its repair is blocked because {why}"
             )),
         };
     }
@@ -223,19 +247,21 @@ fn unreachable_machine(
         .get(&node.id)
         .or(is_lost.then_some(&Revival::Due))
     {
-        Some(Revival::Booting) => held("it was started, and does not answer yet"),
+        Some(Revival::Booting) => held("the machine was started, but is not reachable yet"),
         Some(revival) if is_lost && (is_spot || *revival == Revival::Failed) => {
-            MachineCondition::Lost("it has not answered for longer than the patience".to_owned())
+            MachineCondition::Lost(
+                "it was unreachable for longer than the repair timeout".to_owned(),
+            )
         }
         // Only its ssh may be broken, and a restart would stop what it serves.
         Some(Revival::Due) if is_node && history.initialised && observed.cluster().is_none() => {
             held(
-                "it does not answer, and neither does the cluster, which would know whether it works",
+                "both the machine and the cluster are unreachable, so the node's health is unknown",
             )
         }
         Some(Revival::Due) if !is_spot => MachineCondition::Silent,
         Some(Revival::Due | Revival::Failed) | None => {
-            held("it does not answer; `quorate run` replaces it if that lasts")
+            held("the machine is unreachable; `quorate run` replaces it if it stays unreachable")
         }
     }
 }

@@ -23,7 +23,9 @@ pub fn destroy(observed: &Observation, hosts: &BTreeSet<ResourceId>) -> Plan {
             Ok(_) => remove_at_provider(&mut draft, observed, provider, &mut before),
             Err(error) => {
                 let id = ResourceId::new(format!("provider.{provider}"));
-                let why = format!("its API does not answer ({error}): what is there stays");
+                let why = format!(
+                    "the provider's API is unreachable ({error}), so its resources are not deleted"
+                );
                 draft.hold(&id, why);
             }
         }
@@ -98,7 +100,7 @@ fn reset_host(draft: &mut PlanDraft, observed: &Observation, machine: &ResourceI
         Some(Err(error)) if observed.history.prepared.contains(machine) => {
             draft.hold(
                 machine,
-                format!("it does not answer ({error}): what is on it stays"),
+                format!("the host is unreachable ({error}), so it is not reset"),
             );
         }
         Some(Err(_)) | None => {}

@@ -171,7 +171,7 @@ impl PlanDraft {
     pub(super) fn confirm_off(&mut self, machine: &ResourceId, provider: &str) -> StepRef {
         let (target, why) = (
             (machine, Kind::Machine, provider),
-            "the provider confirms that it is off",
+            "fencing: the provider confirms that the machine is powered off",
         );
         // Added as a read, so that no step takes it for the creation of the machine.
         let index = self.step_without_spec(Verb::Read, target, why);

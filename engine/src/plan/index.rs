@@ -22,7 +22,7 @@ pub(super) struct ObservationIndex<'a> {
 /// Why the resources of an unreachable provider are left alone.
 pub(super) fn unreachable_provider(provider: &str, error: &ApiError) -> String {
     format!(
-        "the API of {provider} does not answer ({}), so nothing is made or replaced there",
+        "the API of {provider} is unreachable ({}), so nothing is created or replaced there",
         error.detail
     )
 }

@@ -117,27 +117,31 @@ impl PlanOverview {
         let sentences = [
             machines("Creates", &self.created),
             machines("Deletes", &self.deleted),
-            (!has_machines).then(|| "Creates and deletes no machine.".to_owned()),
-            about(&self.reset, "Removes the cluster from your servers ", ""),
+            (!has_machines).then(|| "No machines are created or deleted.".to_owned()),
+            about(
+                &self.reset,
+                "Removes the cluster from the existing hosts ",
+                "",
+            ),
             about(
                 &self.tainted,
                 "Drains ",
                 " of the pods that do not tolerate a new NoExecute taint",
             ),
-            about(&self.lost, "The data of ", " are lost"),
+            about(&self.lost, "The data of ", " will be lost"),
             about(
                 &self.interrupted,
-                "For a while nothing can be written to ",
+                "Writes are temporarily interrupted for ",
                 "",
             ),
-            about(&self.evacuated, "Copies of data move away from ", ""),
+            about(&self.evacuated, "Volume replicas move away from ", ""),
             about(
                 &self.retired,
                 "The database replicas on ",
                 " are replaced one at a time, and meanwhile each database has one replica fewer",
             ),
             (!has_data && !self.deleted.is_empty())
-                .then(|| "All that is on their disks is deleted with them.".to_owned()),
+                .then(|| "All data on their disks is deleted with them.".to_owned()),
             about(&self.irreversible, &irreversible, ""),
             self.irreversible
                 .is_empty()

@@ -8,8 +8,8 @@ use crate::resource::ResourceId;
 pub enum MembershipRefusal {
     /// Quorum is lost, so no change is possible.
     #[error(
-        "{healthy} of {voters} voters are healthy and a quorum is {needed}: no change can be \
-         decided; bring members back, or restore from a snapshot"
+        "{healthy} of {voters} voters are healthy and a quorum is {needed}, so etcd cannot \
+         commit any change: bring members back, or restore from a snapshot"
     )]
     NoQuorum {
         /// All voters.
@@ -27,7 +27,8 @@ pub enum MembershipRefusal {
     },
     /// etcd accepts only one learner at a time (`DefaultMaxLearners` = 1).
     #[error(
-        "{learner} is still a learner and etcd {version} holds one: promote or remove it first"
+        "{learner} is still a learner, and etcd {version} allows only one: promote or remove it \
+         first"
     )]
     LearnerInFlight {
         /// The existing learner.
@@ -38,7 +39,7 @@ pub enum MembershipRefusal {
     /// This version of etcd adds a member only while every voter is connected.
     #[error(
         "etcd {version} adds a member only while every voter is connected, and {healthy} of \
-         {voters} are: remove a dead one first, or wait for it"
+         {voters} are: wait for the others, or remove a failed member first"
     )]
     VoterAway {
         /// Voters.
@@ -50,8 +51,9 @@ pub enum MembershipRefusal {
     },
     /// A new voter that has not joined yet would use up the failure tolerance.
     #[error(
-        "with the joiner there are {voters_after} voters and a quorum is {needed}, but only \
-         {healthy} are healthy until it has joined: remove a dead one first, or wait for it"
+        "with the new member there are {voters_after} voters and a quorum is {needed}, but only \
+         {healthy} are healthy until it has joined: wait for the others, or remove a failed \
+         member first"
     )]
     JoinerUncovered {
         /// Voters with the new member.
@@ -76,7 +78,7 @@ pub enum MembershipRefusal {
     },
     /// Too few healthy voters would remain.
     #[error(
-        "without {machine} {healthy_after} of {voters_after} voters would be healthy and a \
+        "without {machine}, {healthy_after} of {voters_after} voters would be healthy and a \
          quorum is {needed}: bring another member back first"
     )]
     QuorumWouldBreak {
@@ -97,8 +99,8 @@ pub enum MembershipRefusal {
     },
     /// An unhealthy learner would become an unhealthy voter.
     #[error(
-        "{machine} is not healthy: as a voter it would make {healthy} of {voters_after}, quorum \
-         {needed}; wait until it has caught up, or remove it"
+        "{machine} is not healthy: after its promotion, {healthy} of {voters_after} voters would \
+         be healthy and a quorum is {needed}; wait until it has caught up, or remove it"
     )]
     LearnerAway {
         /// The machine.
@@ -111,13 +113,19 @@ pub enum MembershipRefusal {
         needed: u32,
     },
     /// Removing the leader causes an election.
-    #[error("{machine} leads: move leadership to another voter first, or writes stop for a while")]
+    #[error(
+        "{machine} is the etcd leader: move leadership to another voter first, or writes stop \
+         for a while"
+    )]
     Leads {
         /// The machine.
         machine: ResourceId,
     },
     /// No other voter can take over leadership.
-    #[error("no healthy voter besides {machine} can lead ({healthy} of {voters} healthy): add one")]
+    #[error(
+        "no healthy voter besides {machine} can become the leader ({healthy} of {voters} \
+         healthy): add one"
+    )]
     NoSuccessor {
         /// The machine of the leader.
         machine: ResourceId,

@@ -39,6 +39,7 @@ impl<'a> AddressAllocator<'a> {
             return Err(MeshFull {
                 cidr,
                 node: id.clone(),
+                fix: self.manifest.spec.full_mesh_advice(),
             });
         };
         self.fresh.push((id.clone(), address));

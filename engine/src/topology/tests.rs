@@ -99,7 +99,10 @@ fn resolve_reports_a_full_mesh() {
     let error =
         Topology::resolve(&Arc::new(manifest.clone()), &TopologyInputs::default()).unwrap_err();
     assert!(error.to_string().contains("10.0.0.0/30"), "{error}");
-    assert!(error.to_string().ends_with("a shorter prefix"), "{error}");
+    assert!(
+        error.to_string().contains("set `spec.mesh.cidr` to `"),
+        "{error}"
+    );
     let mut wider = manifest.clone();
     wider.spec.mesh.cidr = "10.0.0.0/29".parse().unwrap();
     assert_eq!(crate::engine::changed_fixed_settings(&manifest, &wider), []);

@@ -19,71 +19,74 @@ pub struct Fault {
     /// The kind of the fault.
     #[serde(rename = "do")]
     pub verb: FaultVerb,
-    /// The machines that it hits.
+    /// The machines that the fault affects.
     #[serde(default, rename = "where", skip_serializing_if = "Option::is_none")]
     pub target: Option<FaultTarget>,
-    /// For faults of the network: the two sides.
+    /// For network faults: the two sides.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub between: Vec<FaultTarget>,
-    /// For partitions: in both directions. If false, packets of the second side do not reach the first.
+    /// For network partitions: whether packets are dropped in both directions. If false, packets
+    /// from the second side do not reach the first.
     #[serde(default = "default_true")]
     pub symmetric: bool,
-    /// Its beginning, from the start of the phase.
+    /// When the fault starts, measured from the start of the phase.
     #[serde(default)]
     pub at: Duration,
-    /// It repeats at this interval, from `at` to the end of the phase.
+    /// Repeats the fault at this interval, from `at` to the end of the phase.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub every: Option<Duration>,
-    /// The intervals are random, with the mean of `every`.
+    /// Makes the intervals random, with `every` as their mean.
     #[serde(default)]
     pub poisson: bool,
-    /// It waits until this holds; `at` counts from then.
+    /// Delays the fault until this condition is true. `at` is measured from that moment.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub when: Option<FaultCondition>,
-    /// Its duration; by default until the end of the phase.
+    /// How long the fault lasts. Defaults to the rest of the phase.
     #[serde(default, rename = "for", skip_serializing_if = "Option::is_none")]
     pub duration: Option<Duration>,
-    /// For outages of providers and of their DNS: the parts that fail, by default both.
+    /// For provider and DNS outages: the parts that fail. Defaults to both.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub planes: Vec<ProviderPlane>,
-    /// For errors, lost replies and packet loss: the share that fails.
+    /// For API errors, lost responses and packet loss: the percentage that fails.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub share: Option<Percent>,
-    /// For delays: the added time in each direction; for slow APIs: the added time of an answer.
+    /// For network delays: the added latency in each direction. For slow APIs: the added response
+    /// time.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub add: Option<Duration>,
-    /// For delays: a random time up to this is added, too.
+    /// For network delays: the maximum random latency that is added on top of `add`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub jitter: Option<Duration>,
-    /// For slow disks and processors: how many times as long everything takes there, from 2 to
-    /// 10000.
+    /// For slow disks and CPUs: the slowdown factor, from 2 to 10000.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub factor: Option<u32>,
-    /// For throttles: the allowed rate of requests.
+    /// For API throttling: the allowed request rate.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub rate: Option<Rate>,
     /// For quotas: the allowed number of machines.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub limit: Option<u32>,
-    /// For faults of processes and certificates: the process.
+    /// For process and certificate faults: the affected process.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub process: Option<FaultProcess>,
-    /// For crashes of the orchestrator: the entry of its journal at which it crashes. By default each seed
-    /// crashes at another one.
+    /// For orchestrator crashes: the journal entry at which the orchestrator crashes. By default,
+    /// each seed uses a different entry.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub entry: Option<u32>,
-    /// For faults of procedures: the change before which it comes, counted from 1 on all nodes from the beginning of
-    /// the fault. By default the number of the seed, so that each seed tries another one.
+    /// For `procedure.crash` and `procedure.reboot`: the change before which the fault occurs.
+    /// Changes are counted from 1 across all nodes, from the start of the fault. Defaults to the
+    /// seed, so that each seed tests a different change.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub step: Option<NonZeroU32>,
-    /// It outlasts its phase, and ends when this later phase begins.
+    /// The name of a later phase. The fault continues until that phase begins.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub lasts_until: Option<String>,
-    /// The run counts even if this fault finds no target, or what it waits for never holds.
+    /// Keeps the run valid even if the fault finds no target, or what it waits for never happens.
     #[serde(default, skip_serializing_if = "is_false")]
     pub optional: bool,
-    /// It draws its random targets and times like the fault at this place: `0/2` is the third one of
-    /// the first phase. By default its own place. So it keeps them if faults before it are removed.
+    /// Chooses random targets and times as if the fault were at this position: `0/2` is the third
+    /// fault of the first phase. This keeps the choices the same when earlier faults are removed.
+    /// Defaults to the fault's own position.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub drawn_as: Option<String>,
 }
@@ -183,42 +186,43 @@ pub enum FaultVerb {
     /// A provider's API accepts fewer requests.
     #[serde(rename = "provider.api-throttle")]
     ApiThrottle,
-    /// A provider's API answers a share of requests with 5xx.
+    /// A provider's API responds to a percentage of requests with a 5xx error.
     #[serde(rename = "provider.api-error")]
     ApiError,
-    /// A share of replies of a provider's API is lost; the request may have been carried out.
+    /// A percentage of the responses from a provider's API is lost. The request may still have
+    /// taken effect.
     #[serde(rename = "provider.lost-reply")]
     LostReply,
     /// A provider allows a limited number of machines.
     #[serde(rename = "provider.quota")]
     Quota,
-    /// A provider has no machines left.
+    /// A provider has no capacity for new machines.
     #[serde(rename = "provider.stock-out")]
     StockOut,
-    /// A provider's API answers later, by `add`. It has carried the request out by then, so a call
-    /// past its deadline may have had its effect.
+    /// Responses from a provider's API are delayed by `add`. The request is processed before the
+    /// delay, so a call that times out may still have taken effect.
     #[serde(rename = "provider.api-slow")]
     ApiSlow,
-    /// The machine's power is cut; it starts again at the end of the fault. Its provider shows it as
-    /// running, and no restart helps.
+    /// The machine loses power, and boots again when the fault ends. Its provider reports it as
+    /// running, and a restart does not help.
     #[serde(rename = "node.kill")]
     NodeKill,
     /// The machine is shut down, and its provider shows it as stopped. It starts again at the end of the
     /// fault, unless the orchestrator has started it.
     #[serde(rename = "node.stop")]
     NodeStop,
-    /// The machine is paused, as if it hung, and resumed at the end of the fault. A restart by the
-    /// orchestrator ends that earlier.
+    /// The machine hangs, and resumes when the fault ends. A restart by the orchestrator ends the
+    /// fault early.
     #[serde(rename = "node.pause")]
     NodePause,
     /// The machine restarts.
     #[serde(rename = "node.reboot")]
     NodeReboot,
-    /// The machine asks for a reboot, as after a security update of its kernel. The orchestrator reboots it
-    /// in the maintenance window of the manifest.
+    /// The machine requires a reboot, as it does after a kernel security update. The orchestrator
+    /// reboots it in the manifest's maintenance window.
     #[serde(rename = "node.reboot-required")]
     RebootRequired,
-    /// The machine and its disk are lost for good.
+    /// The machine and its disk are permanently lost.
     #[serde(rename = "node.destroy")]
     NodeDestroy,
     /// A process is killed by SIGKILL; its supervisor restarts it.
@@ -227,73 +231,77 @@ pub enum FaultVerb {
     /// A process is paused and keeps its connections; it is resumed at the end of the fault.
     #[serde(rename = "process.pause")]
     ProcessPause,
-    /// Synced writes to the machine's disk take `factor` times as long. Members of etcd wait for
-    /// them.
+    /// Synced writes to the machine's disk take `factor` times as long, which slows down its etcd
+    /// member.
     #[serde(rename = "disk.slow")]
     DiskSlow,
-    /// Everything that the machine computes takes `factor` times as long: the answers of its API
-    /// server and pods, the messages of its etcd member, the start of containers, kubelet's lease.
+    /// All CPU work on the machine takes `factor` times as long: responses from its API server and
+    /// pods, messages from its etcd member, container starts, and the kubelet's lease renewals.
     #[serde(rename = "cpu.slow")]
     CpuSlow,
-    /// The certificate of a process expires, and is renewed at the end of the fault. The orchestrator
-    /// renews those of `etcd` and `kube-apiserver` earlier. Connections that exist last, new ones are
-    /// refused: those to `kube-apiserver`, and those between members of `etcd`. API servers refuse
-    /// every request of a `kubelet`.
+    /// The certificate of a process expires, and is renewed when the fault ends. The orchestrator
+    /// renews the certificates of `etcd` and `kube-apiserver` earlier. Existing connections stay
+    /// open, but new connections to `kube-apiserver` or between `etcd` members are refused. If the
+    /// certificate of a `kubelet` expires, API servers reject all its requests.
     #[serde(rename = "certificate.expire")]
     CertificateExpire,
-    /// The pods' network (CNI) of a machine fails: its pods and those of other machines do not
-    /// reach each other. The node stays Ready.
+    /// The pod network (CNI) of a node fails, so its pods and the pods of other nodes cannot reach
+    /// each other. The node stays Ready.
     #[serde(rename = "pods.partition")]
     PodsPartition,
     /// Pods of the `workload` in `where` are deleted without a grace period; `pick` chooses among them.
     #[serde(rename = "pod.kill")]
     PodKill,
-    /// All packets are lost.
+    /// A network partition drops all packets between the two sides.
     #[serde(rename = "net.partition")]
     Partition,
     /// Packets are delayed.
     #[serde(rename = "net.delay")]
     Delay,
-    /// A share of packets is lost.
+    /// A percentage of packets is lost.
     #[serde(rename = "net.loss")]
     Loss,
-    /// A DNS provider answers no queries and accepts no changes.
+    /// A DNS provider stops responding to queries and accepts no changes.
     #[serde(rename = "dns.outage")]
     DnsOutage,
     /// The orchestrator crashes, and continues from its journal.
     #[serde(rename = "orchestrator.crash")]
     OrchestratorCrash,
-    /// The same in the middle of its work on a node, such as a join or an upgrade: before its change number `step` of
-    /// a file, a process or an object.
+    /// The orchestrator crashes during a procedure on a node, such as a join or an upgrade. The
+    /// crash occurs before a change to a file, process or object; `step` selects the change.
     #[serde(rename = "procedure.crash")]
     ProcedureCrash,
-    /// The node loses its power before such a change, and boots again. The phases of kubeadm count, too.
+    /// A node loses power during a procedure, before the change that `step` selects, and boots
+    /// again. Each kubeadm phase also counts as a change.
     #[serde(rename = "procedure.reboot")]
     ProcedureReboot,
     /// A provider's API refuses every request, as it does when credentials have expired.
     #[serde(rename = "provider.login-refused")]
     ApiLoginRefused,
-    /// The machine runs, and its sshd refuses Quorate's key.
+    /// The machine keeps running, but its SSH server rejects Quorate's key.
     #[serde(rename = "node.login-refused")]
     LoginRefused,
-    /// The machine runs, and its sshd does not answer. A restart does not help.
+    /// The machine keeps running, but its SSH server does not respond. A restart does not help.
     #[serde(rename = "node.ssh-down")]
     SshDown,
-    /// The file of `quorate run` has `count: 0` for the `pool` in `where`, and is corrected at the end of the fault.
-    /// Like all faults of the operator, it needs `orchestrator.safeguards`.
+    /// The operator sets `count: 0` for the `pool` in `where` in the manifest that `quorate run`
+    /// watches, and corrects it when the fault ends. All operator faults require
+    /// `orchestrator.safeguards`.
     #[serde(rename = "operator.drop-pool")]
     DropPool,
     /// `quorate run` is restarted with the credentials of an empty account at the `provider` in `where`.
     #[serde(rename = "operator.wrong-account")]
     WrongAccount,
-    /// The operator stops `quorate run` or `quorate apply` with Ctrl-C, and starts `quorate run` again at the end of
-    /// the fault. A standby works meanwhile, if the manifest has one.
+    /// The operator stops `quorate run` or `quorate apply` with Ctrl-C, and starts `quorate run`
+    /// again when the fault ends. If the manifest has a standby, it takes over in the meantime.
     #[serde(rename = "operator.interrupt")]
     Interrupt,
-    /// The operator runs `quorate apply`. The process that has the state gets 20 s to give it away.
+    /// The operator runs `quorate apply`. The process that has locked the state gets 20 s to
+    /// release it.
     #[serde(rename = "operator.apply")]
     Apply,
-    /// The same with a copy of the state from before an earlier plan.
+    /// The operator runs `quorate apply` with an outdated copy of the state, taken before an
+    /// earlier plan.
     #[serde(rename = "operator.old-state")]
     OldState,
 }
@@ -317,12 +325,14 @@ impl FaultVerb {
 #[serde(rename_all = "kebab-case")]
 #[schemars(rename = "Process")]
 pub enum FaultProcess {
-    /// The member on a control plane. kubelet restarts it at once; if it crashes again within ten
-    /// minutes, after 10 s, 20 s, 40 s and so on up to 5 minutes.
+    /// The etcd member on a control plane node. The kubelet restarts it immediately. If it crashes
+    /// again within ten minutes, the kubelet backs off for 10 s, 20 s, 40 s and so on, up to 5
+    /// minutes.
     Etcd,
-    /// The API server on a control plane; kubelet restarts it likewise.
+    /// The API server on a control plane node. The kubelet restarts it with the same backoff as
+    /// etcd.
     KubeApiserver,
-    /// The agent of a node; systemd restarts it after 2 s. Pods keep running.
+    /// The kubelet of a node; systemd restarts it after 2 s. Pods keep running.
     Kubelet,
     /// HAProxy on a load balancer; systemd restarts it after 100 ms.
     Haproxy,
@@ -373,9 +383,9 @@ impl FaultProcess {
 #[serde(rename_all = "kebab-case")]
 #[schemars(rename = "Plane")]
 pub enum ProviderPlane {
-    /// Its API.
+    /// The provider's API.
     Control,
-    /// Its machines and their network, and its name servers.
+    /// The provider's machines, network and name servers.
     Data,
 }
 
@@ -384,9 +394,9 @@ pub enum ProviderPlane {
 #[serde(rename_all = "kebab-case")]
 #[schemars(rename = "Condition")]
 pub enum FaultCondition {
-    /// The cluster is as desired.
+    /// The cluster matches its manifest.
     Converged,
-    /// The orchestrator is carrying out a plan.
+    /// The orchestrator is applying a plan.
     Changing,
     /// etcd has no leader.
     Leaderless,

@@ -66,8 +66,8 @@ impl NodeCall<'_> {
         let votes = |it: &MemberView| it.machine == *machine && it.started && !it.learner;
         if self.cluster.members().await?.iter().any(votes) {
             let message = format!(
-                "{machine}: its etcd member is a voter, but its API server does not answer: wait until \
-                 it recovers, or replace the machine"
+                "{machine}: its etcd member is a voter, but its API server does not respond: \
+                 wait until it recovers, or replace the machine"
             );
             return Err(ApiError::new(ErrorClass::Retryable, message));
         }

@@ -40,7 +40,7 @@ pub(super) fn first_key(config: &KubeadmConfig<'_>) -> Vec<ServerFile> {
 /// It cannot be read.
 pub fn key_file(machine: &ResourceId, found: &NodeKeys) -> NodeResult<Option<KeyFile>> {
     let unreadable = || {
-        let message = format!("{machine}: cannot read its keys for encryption");
+        let message = format!("{machine}: cannot read its encryption keys");
         ApiError::new(ErrorClass::Retryable, message)
     };
     let file = found.file.as_deref();
@@ -93,7 +93,7 @@ impl NodeCall<'_> {
                 }
             }
         }
-        let message = "an API server does not use its new keys for encryption yet";
+        let message = "an API server does not use its new encryption keys yet";
         Err(ApiError::new(ErrorClass::Busy, message))
     }
 

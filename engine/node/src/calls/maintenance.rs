@@ -33,7 +33,7 @@ impl NodeCall<'_> {
         }
         match &state.value {
             MaintenanceStage::Begun => {
-                let message = format!("{} reboots", self.machine);
+                let message = format!("{} is rebooting", self.machine);
                 return Err(ApiError::new(ErrorClass::Busy, message));
             }
             MaintenanceStage::Rebooted(boot_id) => self.has_returned(boot_id).await?,
@@ -57,9 +57,9 @@ impl NodeCall<'_> {
             if own.all(|member| member.healthy) {
                 return Ok(());
             }
-            "its member of etcd is not healthy yet"
+            "its etcd member is not healthy yet"
         };
-        let message = format!("{machine} has rebooted, and {missing}");
+        let message = format!("{machine} has rebooted, but {missing}");
         Err(ApiError::new(ErrorClass::Busy, message))
     }
 }

@@ -54,7 +54,10 @@ impl fmt::Display for RestoreStep {
             }
             RestoreAction::CopyDisk => write!(f, "copy the data on the disk of {machine}"),
             RestoreAction::Prepare => {
-                write!(f, "prepare data of a cluster with one member on {machine}")
+                write!(
+                    f,
+                    "prepare the data of a single-member etcd cluster on {machine}"
+                )
             }
             RestoreAction::Stop => write!(f, "stop etcd and the API server on {machine}"),
             RestoreAction::Replace => {
@@ -96,7 +99,7 @@ pub fn restore_plan(
 ) -> Vec<RestoreStep> {
     assert!(
         control_planes.contains(onto),
-        "{onto} is not a control plane"
+        "{onto} is not a control plane node"
     );
     let step = |machine: &ResourceId, message| RestoreStep {
         machine: machine.clone(),

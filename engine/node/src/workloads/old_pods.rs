@@ -47,8 +47,7 @@ impl OldPods {
     /// Why it makes sense to wait.
     pub(super) fn awaited(&self) -> Option<String> {
         let left = self.of_workloads.len() + self.of_operators.len();
-        let mut why =
-            format!("pods restart, to trust the new certificate authorities: {left} are left");
+        let mut why = format!("pods are restarting to trust the new CAs: {left} are left");
         if !self.of_operators.is_empty() {
             let pods = names(&self.of_operators);
             why = format!("{why}. Operators own these, so restart them yourself now: {pods}");
@@ -66,7 +65,10 @@ impl OldPods {
         let lists = lists.into_iter().filter(|(_, pods)| !pods.is_empty());
         lists.map(|(what, pods)| {
             let pods = names(pods);
-            format!("these {what} have not restarted, and lose the API until they do: {pods}")
+            format!(
+                "these {what} have not restarted, and cannot reach the Kubernetes API until they \
+                 do: {pods}"
+            )
         })
     }
 }

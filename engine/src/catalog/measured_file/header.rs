@@ -22,7 +22,7 @@ impl Header {
         let (line, text) = header.unwrap_or((1, ""));
         let bad = |what: String, fix: String| Err(vec![BadRow { line, what, fix }]);
         if text.contains('\r') {
-            let what = "lines end as on old Macintosh computers";
+            let what = "the file has classic Mac OS line endings (CR)";
             return bad(what.to_owned(), "save it as `CSV UTF-8`".to_owned());
         }
         // Spreadsheets write semicolons where the comma is the decimal mark.
@@ -71,5 +71,5 @@ fn mistake(names: &[String]) -> Option<String> {
         return Some(format!("the column `{name}` is unknown"));
     }
     let twice = names.len() > COLUMNS.split(',').count();
-    twice.then(|| "a column is there twice".to_owned())
+    twice.then(|| "a column appears twice".to_owned())
 }

@@ -26,7 +26,7 @@ pub(super) fn row(fields: &[String], separator: char) -> Result<Distance, Vec<Ro
         evidence,
     ] = fields[..]
     else {
-        let what = format!("{} fields, and a row has 10", fields.len());
+        let what = format!("the row has {} fields, but needs 10", fields.len());
         let fix = format!(
             "write a field for each column, and put quotes around a field that contains {separator:?}"
         );
@@ -50,7 +50,7 @@ pub(super) fn row(fields: &[String], separator: char) -> Result<Distance, Vec<Ro
     let jitter = (!jitter.is_empty()).then(|| number("jitter_ms", jitter));
     if rtt == Some(Span::ZERO) {
         bad.push((
-            "a round trip of 0 ms".to_owned(),
+            "the round-trip time is 0 ms".to_owned(),
             "write what was measured, like 0.080".to_owned(),
         ));
     }
@@ -86,7 +86,7 @@ fn place(kind: &str, region: &str, bad: &mut Vec<RowMistake>) -> Option<Place> {
     let found = rows::kind(kind);
     if found.is_none() {
         let what = format!("`{kind}` is not a provider");
-        bad.push((what, "write a `type` of a manifest's providers".to_owned()));
+        bad.push((what, "write a provider `type`, as in a manifest".to_owned()));
     }
     if region.is_empty() {
         bad.push((

@@ -31,7 +31,11 @@ pub struct WaitingPods {
 impl fmt::Display for WaitingPods {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let (pods, workload) = (count_text(self.pods as usize, "pod"), &self.workload);
-        write!(f, "no pool grows for {pods} of {workload}: {}", self.why)
+        write!(
+            f,
+            "no node pool can scale up for {pods} of {workload}: {}",
+            self.why
+        )
     }
 }
 
@@ -53,12 +57,14 @@ pub(super) struct Purchase {
 impl Purchase {
     pub(super) fn reason(&self) -> String {
         let count = self.pods.values().sum::<u32>() as usize;
-        let finds = if count == 1 { "finds" } else { "find" };
         let whose = match Vec::from_iter(self.pods.keys()).as_slice() {
             [workload] => String::clone(workload),
             several => format!("{} workloads", several.len()),
         };
-        format!("{} of {whose} {finds} no room", count_text(count, "pod"))
+        format!(
+            "{} of {whose} cannot be scheduled",
+            count_text(count, "pod")
+        )
     }
 }
 
@@ -268,19 +274,19 @@ impl Market<'_, '_> {
             return Some(format!("{name} is at its maximum of {}", bounds.max));
         }
         if is_lost(self.observed, &pool.provider) {
-            return Some(format!("the provider of {name} does not answer"));
+            return Some(format!("the provider of {name} is unreachable"));
         }
         let failure = self.scaling.orders.failure(&offer.site);
         let failure = failure.filter(|it| it.is_avoided(self.now));
-        failure.map(|it| format!("{name} is tried again later ({})", it.why))
+        failure.map(|it| format!("{name} will be retried later ({})", it.why))
     }
 
     fn why_not(&mut self, group: &PodGroup, pod: Pod) -> String {
         if let Some(rule) = &group.unknown_rule {
-            return format!("it is not judged, because {rule}");
+            return format!("it is unknown where the pod fits, because {rule}");
         }
         if self.forecast.cluster.template(pod.template).priority < LOWEST_PRIORITY_TO_GROW {
-            return format!("its priority is below {LOWEST_PRIORITY_TO_GROW}");
+            return format!("the pod's priority is below {LOWEST_PRIORITY_TO_GROW}");
         }
         let mut whys = BTreeSet::new();
         for at in 0..self.offers.len() {

@@ -129,11 +129,11 @@ impl Order {
             None => observed.history.created.contains(machine),
         };
         if !exists && is_lost(observed, &self.provider) {
-            return Some(format!("{} does not answer", self.provider));
+            return Some(format!("{} is unreachable", self.provider));
         }
         // No machine joins a cluster that does not answer.
         let is_late = now.since(self.since) >= TIME_TO_JOIN && observed.cluster().is_some();
         let failure = self.failure.clone().filter(|_| !exists);
-        failure.or_else(|| is_late.then(|| format!("it is no ready node after {TIME_TO_JOIN}")))
+        failure.or_else(|| is_late.then(|| format!("the node is not Ready after {TIME_TO_JOIN}")))
     }
 }

@@ -117,7 +117,10 @@ fn why_pods_stay(forecast: &mut Forecast<'_>, machine: &ResourceId) -> Option<St
     let pods: Vec<_> = pods.collect();
     for group in pods.iter().filter_map(|pod| forecast.group_of(*pod)) {
         if let Some(why) = group.stays.as_ref().or(group.unknown_rule.as_ref()) {
-            return Some(format!("a pod of {} stays, because {why}", group.workload));
+            return Some(format!(
+                "a pod of {} cannot be evicted, because {why}",
+                group.workload
+            ));
         }
     }
     let cluster = &mut forecast.cluster;

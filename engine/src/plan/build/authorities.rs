@@ -16,8 +16,8 @@ use std::cmp::Ordering;
 use std::sync::Arc;
 
 /// Why nothing can be done any more.
-const ENDED: &str = "they have ended, and with them all certificates of the cluster: recover it from a \
-                     copy of its etcd, or create a new one";
+const ENDED: &str = "the CAs have expired, and with them all certificates of the cluster: recover the cluster \
+     from an etcd backup, or create a new one";
 
 impl PlanBuilder<'_> {
     /// Takes the next step towards new certificate authorities, when nothing else is to be done.
@@ -84,10 +84,10 @@ impl PlanBuilder<'_> {
         let kubernetes = self.desired.topology.manifest.spec.kubernetes.as_ref();
         let wanted = kubernetes.and_then(|kubernetes| kubernetes.ca_issued_after);
         let why = match wanted.filter(|date| date.0 > known.issued_s) {
-            Some(date) => format!("the manifest wants authorities issued after {date}"),
-            None => "less than a third of the authorities' life is left".to_owned(),
+            Some(date) => format!("the manifest requires CAs issued after {date}"),
+            None => "less than a third of the CAs' lifetime is left".to_owned(),
         };
-        format!("{why}; kubeconfigs that people have got end with the old ones")
+        format!("{why}; existing kubeconfigs stop working when the old CAs are removed")
     }
 
     /// Why no node can take a step now: all of them have to, or some would no longer trust each other.
@@ -99,7 +99,7 @@ impl PlanBuilder<'_> {
                 && self.authorities(id).is_some()
         };
         if let Some(broken) = nodes.iter().find(|node| !works(&node.id)) {
-            return Some(format!("{} has to work first", broken.id));
+            return Some(format!("{} must be healthy first", broken.id));
         }
         let is_other = |machine: &ResourceId| nodes.iter().all(|node| node.id != *machine);
         let mut others = self.cluster()?.nodes.iter();
@@ -107,7 +107,7 @@ impl PlanBuilder<'_> {
             return Some(format!("{} has to leave the cluster first", other.machine));
         }
         let healthy = self.all_members_healthy();
-        (!healthy).then(|| "every member of etcd has to be healthy first".to_owned())
+        (!healthy).then(|| "every etcd member must be healthy first".to_owned())
     }
 
     /// Lets all nodes take a step that have not: control planes one after the other, then workers. A
@@ -193,10 +193,10 @@ fn is_control_plane(node: &Node) -> bool {
 fn reason(step: AuthorityStep) -> &'static str {
     match step {
         AuthorityStep::Make | AuthorityStep::Trust => {
-            "it trusts the new certificate authorities beside the old ones"
+            "CA rotation: trust the new CAs in addition to the old ones"
         }
-        AuthorityStep::Use => "it gets its certificates from the new authorities",
-        AuthorityStep::Forget => "it no longer trusts the old certificate authorities",
+        AuthorityStep::Use => "CA rotation: get certificates from the new CAs",
+        AuthorityStep::Forget => "CA rotation: stop trusting the old CAs",
     }
 }
 

@@ -83,7 +83,7 @@ impl PlanBuilder<'_> {
             let installed = self.observed.installed(&machine, Kind::ApiProxy);
             if is_blind && installed.is_some_and(|installed| installed != fingerprint) {
                 let why =
-                    "it is changed once the cluster answers, and says which API servers it has";
+                    "will be updated once the cluster is reachable and reports its API servers";
                 self.draft.hold(&proxy.id, why);
                 continue;
             }
@@ -138,7 +138,10 @@ impl PlanBuilder<'_> {
             for forward in first.iter().filter(|it| self.has_only_new_backends(it)) {
                 let joins = self.joins_of(forward);
                 if joins.is_empty() {
-                    let why = format!("it is changed once a backend of {} works", forward.role);
+                    let why = format!(
+                        "will be updated once a backend of {} is healthy",
+                        forward.role
+                    );
                     return self.draft.hold(&desired.id, why);
                 }
                 needed.extend(joins);
@@ -204,7 +207,7 @@ impl PlanBuilder<'_> {
     /// which those join.
     pub(super) fn second_lists(&mut self, rerouting: &mut Rerouting, control_planes: &[StepRef]) {
         for list in std::mem::take(&mut rerouting.second_lists) {
-            let why = "the new backends work, so the old ones leave its list";
+            let why = "the new backends are healthy, so the old ones are removed";
             let step = self.draft.step(Verb::Update, &list.resource, why);
             let api_servers = control_planes.iter().filter(|_| list.drops_api_servers);
             for earlier in list.first.iter().chain(&list.joins).chain(api_servers) {

@@ -27,12 +27,13 @@ impl PlanBuilder<'_> {
             let why = match age {
                 CertificateAge::Fresh => continue,
                 CertificateAge::Due if self.cluster().is_none() => {
-                    let why = "they are renewed once the cluster answers, or when they have ended";
+                    let why = "the certificates will be renewed once the cluster is reachable, or when \
+                         they have expired";
                     self.draft.hold(&node.id.certificates(), why);
                     continue;
                 }
-                CertificateAge::Due => "less than a third of their life is left",
-                CertificateAge::Expired => "they have ended",
+                CertificateAge::Due => "less than a third of the certificates' lifetime is left",
+                CertificateAge::Expired => "the certificates have expired",
             };
             let renewal = self.renewal(&node.id, why);
             if let Some(last) = last.replace(renewal) {

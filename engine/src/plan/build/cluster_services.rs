@@ -29,7 +29,7 @@ impl PlanBuilder<'_> {
         let change = match self.cluster().and_then(|cluster| cluster.storage) {
             Some(storage) if storage == resource.spec.fingerprint() => None,
             Some(_) => Some((Verb::Update, DIFFERS)),
-            None => Some((Verb::Create, "absent")),
+            None => Some((Verb::Create, "does not exist")),
         };
         let install = change.map(|(verb, why)| self.draft.step(verb, resource, why));
         let mut joins = self.draft.joins();
@@ -48,12 +48,17 @@ impl PlanBuilder<'_> {
             }
         } else if joins.is_empty() {
             if let Some(cause) = unusable {
-                self.draft
-                    .hold(&id, format!("it cannot make a volume: {cause}"));
+                self.draft.hold(
+                    &id,
+                    format!("the storage cannot provision a volume: {cause}"),
+                );
             }
             return;
         }
-        let (target, why) = ((&id, Kind::StoragePool, ""), "until it can make a volume");
+        let (target, why) = (
+            (&id, Kind::StoragePool, ""),
+            "until the storage can provision a volume",
+        );
         let wait = self.draft.step_without_spec(Verb::Read, target, why);
         let usual = expected_duration(Verb::Await, Kind::StoragePool);
         self.draft
@@ -79,7 +84,7 @@ impl PlanBuilder<'_> {
         }
         let id = self.desired.topology.id("cluster-dns");
         let target = (&id, Kind::ClusterDns, "");
-        let why = "not every node has a pod of CoreDNS that it asks first";
+        let why = "not every node has a local CoreDNS pod that it queries first";
         self.draft.step_without_spec(Verb::Update, target, why);
     }
 }

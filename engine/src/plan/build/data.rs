@@ -97,7 +97,7 @@ impl PlanBuilder<'_> {
             match unmovable.or_else(|| Some(refusal?.with_way_out(&machine))) {
                 None => copies = after,
                 Some(why) => {
-                    let why = format!("it is not removed: {why}");
+                    let why = format!("cannot be removed: {why}");
                     self.data.kept.insert(machine, why);
                 }
             }
@@ -135,9 +135,9 @@ impl PlanBuilder<'_> {
         let movable = volumes.filter(|volume| volume.system != VolumeSystem::Local);
         let takes = copy_duration(movable.map(|volume| volume.bytes).sum());
         let target = (&machine.child("storage"), Kind::StorageNode, "");
-        let why = "its copies of data move away first";
+        let why = "its volume replicas must move to other nodes first";
         let begin = self.draft.step_without_spec(Verb::Evacuate, target, why);
-        let why = "until every volume has all its copies elsewhere";
+        let why = "until every volume has all its replicas on other nodes";
         let wait = self.draft.step_without_spec(Verb::Read, target, why);
         self.draft
             .wait_for_data(wait, WaitCondition::Evacuated, takes);
@@ -157,7 +157,7 @@ impl PlanBuilder<'_> {
         let data = self.data.copies.as_ref()?.data();
         data.node(machine).filter(|_| data.unread.is_none())?;
         let target = (&machine.child("storage"), Kind::StorageNode, "");
-        let why = "the storage forgets a machine that no longer exists";
+        let why = "the storage still lists a machine that no longer exists";
         let forget = self.draft.step_without_spec(Verb::Delete, target, why);
         for step in before {
             self.draft.after(forget, *step);
@@ -176,7 +176,10 @@ impl PlanBuilder<'_> {
         for node in &copies.data().nodes {
             let (machine, id) = (&node.machine, node.machine.child("storage"));
             if node.evacuating && self.conditions.get(machine) == Some(&MachineCondition::Fine) {
-                let (target, why) = ((&id, Kind::StorageNode, ""), "it stays after all");
+                let (target, why) = (
+                    (&id, Kind::StorageNode, ""),
+                    "the node is no longer being removed",
+                );
                 self.draft.step_without_spec(Verb::Update, target, why);
             } else if copies.data().unread.is_none() && self.has_left(machine) {
                 if let Err(refusal) = copies.allow(machine, Disruption::Forget, consent) {

@@ -126,11 +126,11 @@ impl PlanBuilder<'_> {
             let refusal = copies.allow(machine, Disruption::Retire, consent).err();
             match refusal.filter(|refusal| !refusal.passes()) {
                 Some(refusal) => {
-                    let why = format!("its replica is half given up: {refusal}");
+                    let why = format!("its database replica is partly removed: {refusal}");
                     self.draft.hold(&machine.child("replicas"), why);
                 }
                 None => {
-                    let why = "an earlier plan has begun to give up its replica";
+                    let why = "an earlier plan started to remove its database replica";
                     let (first, retire) = self.retire(&copies, machine, why);
                     self.take_turn((machine, Disruption::Retire), first, retire);
                 }
@@ -170,7 +170,7 @@ impl PlanBuilder<'_> {
     }
 
     fn switch_over(&mut self, machine: &ResourceId) -> StepRef {
-        let why = "no primary of a database may be there";
+        let why = "database primaries must move off the node first";
         self.replica_step(Verb::SwitchOver, machine, why)
     }
 
@@ -186,5 +186,5 @@ fn database_names(copies: &Copies<'_>, machine: &ResourceId) -> String {
 }
 
 fn waits_for(other: &ResourceId) -> String {
-    format!("its database has a replica on {other}, which is drained and comes first")
+    format!("its database has a replica on {other}, which is already drained and must finish first")
 }

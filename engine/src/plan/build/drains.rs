@@ -52,7 +52,7 @@ impl PlanBuilder<'_> {
         let is_desired = self.desired.get(&machine.child("worker")).is_some();
         let has_others = self.turns.desired > usize::from(is_desired);
         let is_needed = has_others && self.turns.joining.is_empty() && self.has_pods_alone(machine);
-        is_needed.then_some("it is drained once another worker can take its pods")
+        is_needed.then_some("will be drained once another worker node can take its pods")
     }
 
     /// Whether a worker has pods, and no other desired one could take them now.

@@ -20,9 +20,11 @@ impl PlanBuilder<'_> {
                 let open = open_ports(access).join(", ");
                 let pods = match access.metadata {
                     true => "",
-                    false => "; its pods cannot ask the cloud for metadata",
+                    false => "; its pods cannot reach the cloud's metadata service",
                 };
-                Some(format!("from outside it will let in only {open}{pods}"))
+                Some(format!(
+                    "the host firewall will allow inbound traffic only for {open}{pods}"
+                ))
             }
             PacketFilter::Only(ports) if unfiltered && !ports.is_empty() => {
                 let names = ports
@@ -33,7 +35,7 @@ impl PlanBuilder<'_> {
                 names.dedup();
                 let names = names.join(", ");
                 Some(format!(
-                    "its first packet filter closes {names} to the outside"
+                    "the new host firewall closes {names} to the outside"
                 ))
             }
             PacketFilter::Closed
@@ -45,7 +47,7 @@ impl PlanBuilder<'_> {
 }
 
 fn open_ports(access: &MachineAccess) -> Vec<String> {
-    let fixed = ["ssh", "the mesh"].map(str::to_owned);
+    let fixed = ["SSH", "the mesh"].map(str::to_owned);
     let ports = access
         .ports
         .iter()

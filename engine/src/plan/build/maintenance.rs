@@ -37,7 +37,7 @@ impl PlanBuilder<'_> {
         let mut first: Option<&ResourceId> = None;
         for (machine, pending) in begun.into_iter().chain(due) {
             let obstacle = match first {
-                Some(first) => Some(format!("its turn comes after {first}")),
+                Some(first) => Some(format!("waiting for the maintenance of {first}")),
                 None => self.obstacle(machine, pending, &maintenance.window),
             };
             match obstacle {
@@ -86,19 +86,19 @@ impl PlanBuilder<'_> {
             }
         };
         if busy {
-            return Some("the other changes come first".to_owned());
+            return Some("the other changes must finish first".to_owned());
         }
         if self.cluster().is_none() || !self.has_quorum() {
-            return Some("the cluster has to answer first".to_owned());
+            return Some("the cluster must be reachable first".to_owned());
         }
         if let (Pending::Due(_), Some(other)) = (pending, self.broken_machine(machine)) {
-            return Some(format!("{other} has to work first"));
+            return Some(format!("{other} must be healthy first"));
         }
         if let Some(why) = self.reason_not_to_reboot(machine) {
             return Some(why);
         }
         let waits = self.has_member(machine) && !self.may_restart(machine);
-        waits.then(|| "etcd has to do without this member for a while".to_owned())
+        waits.then(|| "etcd cannot tolerate a restart of this member now".to_owned())
     }
 
     /// Another machine that does not work. If a reboot has broken it, the next one could do the same.
@@ -130,7 +130,7 @@ impl PlanBuilder<'_> {
         };
         let drain = self.drain_for_reboot(machine);
         let why = match report.updates {
-            0 => "it asks for a reboot".to_owned(),
+            0 => "the machine requires a reboot".to_owned(),
             1 => "1 security update, and a reboot".to_owned(),
             updates => format!("{updates} security updates, and a reboot"),
         };
@@ -165,7 +165,7 @@ impl PlanBuilder<'_> {
         let moved = Milestone::LeaderMoved(machine.clone());
         if members > 1 && self.draft.step_reaching(&moved).is_none() {
             let target = (&machine.child("etcd"), Kind::EtcdMember, "");
-            let why = "its member of etcd restarts";
+            let why = "its etcd member will restart";
             let move_leader = self.draft.step_without_spec(Verb::MoveLeader, target, why);
             if let Some(earlier) = earlier {
                 self.draft.after_end(move_leader, earlier);
@@ -187,7 +187,7 @@ impl PlanBuilder<'_> {
             false => (Kind::Worker, "worker"),
         };
         let target = (&machine.child(name), kind, "");
-        let why = "its pods move away before the reboot";
+        let why = "its pods are evicted before the reboot";
         Some(self.draft.step_without_spec(Verb::Drain, target, why))
     }
 }

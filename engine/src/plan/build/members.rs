@@ -47,7 +47,7 @@ impl<'a> PlanBuilder<'a> {
                 {
                     "its machine was replaced".to_owned()
                 }
-                None if member.learner => "not in the manifest, and has no vote".to_owned(),
+                None if member.learner => "not in the manifest, and not a voting member".to_owned(),
                 // One that led is removed like a healthy one, after the next election.
                 None if !member.healthy && !member.leader && !self.may_save_quorum(member) => {
                     NOT_HEALTHY.to_owned()
@@ -100,7 +100,7 @@ impl<'a> PlanBuilder<'a> {
         if self.observed.cluster.is_some() || self.observed.history.initialised {
             if self.cluster().is_none() {
                 let id = self.desired.topology.id("etcd");
-                let mut why = "the cluster was founded and does not answer".to_owned();
+                let mut why = "the cluster was initialized, but is unreachable".to_owned();
                 // Waiting does not help: a person has to know the cause.
                 if let Some(Err(error)) = &self.observed.cluster
                     && error.class == ErrorClass::Auth
@@ -176,7 +176,7 @@ impl<'a> PlanBuilder<'a> {
                 continue;
             }
             if let (Some(stuck), None) = (stuck, member) {
-                let why = format!("{} is a learner and does not answer", stuck.machine);
+                let why = format!("{} is an etcd learner and is unreachable", stuck.machine);
                 self.draft.hold(&node.id.child("etcd"), why);
                 continue;
             }
@@ -220,7 +220,7 @@ impl<'a> PlanBuilder<'a> {
             // With an API server it would look like a control plane whose member may return.
             return self.draft.hold(
                 &id,
-                "its machine was replaced, and its old member cannot be removed yet",
+                "its machine was replaced, and its old etcd member cannot be removed yet",
             );
         }
         if voter && started {
@@ -235,7 +235,9 @@ impl<'a> PlanBuilder<'a> {
                 return self.draft.hold(&id, refusal);
             }
             self.make_way_for(&id);
-            let add = self.draft.step(Verb::AddLearner, resource, "absent");
+            let add = self
+                .draft
+                .step(Verb::AddLearner, resource, "does not exist");
             self.after_needs(add, &id);
             for earlier in [init, steps.last_update, removed].into_iter().flatten() {
                 self.draft.after(add, earlier);
@@ -245,7 +247,7 @@ impl<'a> PlanBuilder<'a> {
         }
         let mut last = join;
         if !voter {
-            let why = "a learner becomes a voter";
+            let why = "the learner becomes a voting member";
             let promote = self.draft.step(Verb::Promote, resource, why);
             if let Some(add) = last {
                 self.draft.after(promote, add);

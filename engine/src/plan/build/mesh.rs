@@ -75,8 +75,10 @@ impl PlanBuilder<'_> {
         let machine = resource.id.machine();
         let wanted = links_fingerprint(spec, mesh.peers, &machine);
         let (verb, why) = match installed {
-            None => (Verb::Create, "absent"),
-            Some(links) if links != wanted => (Verb::Update, "they differ from the current mesh"),
+            None => (Verb::Create, "does not exist"),
+            Some(links) if links != wanted => {
+                (Verb::Update, "the tunnels differ from the current mesh")
+            }
             Some(_) if mesh.changes => (Verb::Update, "the mesh will change"),
             Some(_) => return,
         };

@@ -28,7 +28,7 @@ impl PlanBuilder<'_> {
                 self.draft.hold(&resource.id, reason);
             }
             ProviderView::Absent => {
-                self.draft.step(Verb::Create, resource, "absent");
+                self.draft.step(Verb::Create, resource, "does not exist");
             }
             ProviderView::Listed(listed) => self.existing_network(resource, listed),
         }
@@ -73,7 +73,7 @@ impl PlanBuilder<'_> {
             .collect();
         for (provider, resource) in &unused {
             if let Some(machine) = self.machine_that_stays(provider) {
-                let why = format!("it stays while {machine} may use it");
+                let why = format!("is kept while {machine} may use it");
                 self.draft.hold(&resource.id, why);
                 continue;
             }
@@ -108,8 +108,9 @@ impl PlanBuilder<'_> {
         let (provider, ssh) = (&resource.provider, &self.desired.topology.manifest.spec.ssh);
         self.observed.is_silent_at(provider).then(|| {
             format!(
-                "it would close {port}, and no machine at {provider} answers at port {}: Quorate does not move \
-                 sshd, so set spec.ssh.port back, or keep both ports open with spec.firewall.ports",
+                "the change would close {port}, and no machine at {provider} responds on port \
+                 {}: Quorate does not change the port of sshd, so set spec.ssh.port back, or \
+                 keep both ports open with spec.firewall.ports",
                 ssh.port
             )
         })
@@ -125,14 +126,14 @@ impl PlanBuilder<'_> {
         let whole = provider_network(&self.desired.topology.manifest, &resource.provider);
         if !whole.contains(&range) {
             return Some(format!(
-                "it has the addresses {range}, and no network changes to others ({cidr}): give the \
-                 provider its old `networkCidr`, or name a second provider with the new one and \
-                 move the pools there"
+                "the network has the range {range}, which cannot be changed to {cidr}: give the \
+                 provider its old `networkCidr`, or add a second provider with the new range and \
+                 move the node pools there"
             ));
         }
         Some(format!(
-            "its addresses {range} are enough for {} machines, and no network gets more: move \
-             pools of {region} to another region or to a second provider",
+            "the network's range {range} is enough for {} machines and cannot be extended: move \
+             node pools of {region} to another region or to a second provider",
             machines_in(range)
         ))
     }

@@ -21,22 +21,23 @@ impl PlanBuilder<'_> {
             let ready = match self.condition(&node.id).clone() {
                 MachineCondition::Held(_) => continue,
                 MachineCondition::Stopped => {
-                    self.start_machine((&node.id, &node.provider), "it is switched off");
+                    self.start_machine((&node.id, &node.provider), "the machine is powered off");
                     continue;
                 }
                 MachineCondition::Silent => {
-                    let why = "it does not answer; it is replaced if a restart does not help";
+                    let why = "the machine is unreachable; it will be replaced if a restart does not \
+                         help";
                     self.draft.step(Verb::Restart, self.desired(&node.id), why);
                     continue;
                 }
                 MachineCondition::Fine => None,
                 MachineCondition::Unprepared if node.existing.is_some() => None,
                 MachineCondition::Unprepared => {
-                    Some(self.await_machine(&node.id, "it exists, and is not up yet"))
+                    Some(self.await_machine(&node.id, "the machine exists, but is not up yet"))
                 }
                 MachineCondition::Missing => {
                     let forgotten = self.forget_storage_node(&node.id, &[]);
-                    Some(self.create_machine(node, "absent", forgotten.as_slice()))
+                    Some(self.create_machine(node, "does not exist", forgotten.as_slice()))
                 }
                 MachineCondition::Lost(reason) => Some(self.replace_machine(node, &reason)),
             };
@@ -186,7 +187,7 @@ impl PlanBuilder<'_> {
                 "its Node was deleted, so it joins again".to_owned(),
             ),
             Some(fingerprint) if fingerprint == wanted => {
-                let why = "it was left drained, and takes pods again";
+                let why = "the node was left drained, and will be uncordoned";
                 self.is_left_drained(id)
                     .then(|| (Verb::Update, why.to_owned()))?
             }
@@ -291,8 +292,8 @@ impl PlanBuilder<'_> {
         }
         let why = match self.installed(condition, machine, Kind::Worker) {
             Some(installed) if installed == self.with_fingerprint(&id).1 => return,
-            Some(_) => "it has joined, and is changed once the cluster answers",
-            None => "the cluster does not answer, so it cannot join",
+            Some(_) => "the node has joined, and will be updated once the cluster is reachable",
+            None => "the cluster is unreachable, so the node cannot join",
         };
         self.draft.hold(&id, why);
     }

@@ -36,7 +36,7 @@ impl PlanBuilder<'_> {
                 continue;
             };
             let why = match verb {
-                Verb::Create => "absent",
+                Verb::Create => "does not exist",
                 _ => DIFFERS,
             };
             let step = self.draft.step(verb, resource, why);
@@ -121,7 +121,7 @@ impl PlanBuilder<'_> {
         let created: Vec<StepRef> = created.collect();
         for (provider, old) in self.old_records() {
             if uncertain {
-                let why = "it stays until the providers of all names answer";
+                let why = "is kept until all DNS providers are reachable";
                 self.draft.hold(&old.id, why);
                 continue;
             }
@@ -131,7 +131,7 @@ impl PlanBuilder<'_> {
             }
             let mut before = None;
             if !names.is_empty() {
-                let why = "clients use the old name or name servers for one TTL more";
+                let why = "clients use the old hostname or name servers for one more TTL";
                 let ttl = self.ttl_of(&old);
                 let wait = self.await_forgotten(&old.id, &provider, ttl, why);
                 for step in &created {
@@ -163,8 +163,8 @@ impl PlanBuilder<'_> {
         });
         (delegated && moved).then(|| {
             format!(
-                "it stays until {zone} is known to be delegated to other name servers than those of \
-                 {provider}: delegate it to those of its new provider"
+                "is kept until {zone} is known to be delegated away from the name servers of \
+                 {provider}: delegate the zone to the name servers of its new DNS provider"
             )
         })
     }
@@ -176,7 +176,7 @@ impl PlanBuilder<'_> {
         let mut asked = old
             .iter()
             .map(|(provider, old)| self.still_asked(provider, old));
-        let why = "it stays while clients are led to it by old name servers";
+        let why = "is kept while the old name servers still send clients to it";
         asked.any(|asked| asked.is_some()).then_some(why)
     }
 
@@ -204,7 +204,7 @@ impl PlanBuilder<'_> {
         }
         let mut waits = Vec::new();
         for (id, provider, ttl, change) in changes {
-            let why = "resolvers keep the old answer for one TTL, and some for ten minutes";
+            let why = "resolvers cache the old response for one TTL, and some for ten minutes";
             let wait = self.await_forgotten(&id, &provider, ttl.max(EXTENDED_TTL), why);
             self.draft.after(wait, change);
             waits.push(wait);
@@ -260,9 +260,9 @@ fn other_zone(spec: &ResourceSpec, listed: &ProviderResource) -> Option<String> 
     let current = listed.fields.get("zone")?;
     (!current.eq_ignore_ascii_case(zone)).then(|| {
         format!(
-            "it is in the zone {current}, and no name moves to another one ({zone}) while clients \
-             use it: name its provider a second time under `providers`, and give the name to that \
-             one"
+            "the DNS record is in the zone {current}, and cannot move to {zone} while clients \
+             use it: add its DNS provider a second time under `providers`, and assign the record \
+             to that entry"
         )
     })
 }

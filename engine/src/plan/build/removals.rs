@@ -85,7 +85,7 @@ impl PlanBuilder<'_> {
         {
             self.start_machine(
                 (machine, provider),
-                "it is switched off, and its data are needed",
+                "the machine is powered off, and its data is needed",
             );
         }
     }
@@ -118,15 +118,18 @@ impl PlanBuilder<'_> {
     fn reason_to_keep(&self, how: &RemovalMethod, machine: &ResourceId) -> Option<&'static str> {
         let reset = *how == RemovalMethod::Reset;
         if reset && self.renumbered.contains(machine) {
-            Some("its address is that of another host in the list, which is not reset")
+            Some("cannot be reset, because another host in the manifest has its address")
         } else if reset && !self.observed.answers(machine) {
-            Some("to be reset once it answers; if it never will, `quorate forget` lets it go")
+            Some(
+                "will be reset once it is reachable; if the host is permanently lost, run \
+                 `quorate forget`",
+            )
         } else {
             let needed = self.needed_members.get(machine).copied();
             let kept = self.cluster_keeps(machine).or(needed);
             let kept = kept.or_else(|| self.names_keep(machine));
             let kept = kept.or_else(|| {
-                let waits = "it stays until the machine that takes its place can be prepared";
+                let waits = "is kept until its replacement machine can be prepared";
                 self.lacks_successor(machine).then_some(waits)
             });
             kept.or_else(|| self.lacks_room(machine))
@@ -137,12 +140,12 @@ impl PlanBuilder<'_> {
     pub(super) fn cluster_keeps(&self, machine: &ResourceId) -> Option<&'static str> {
         match self.cluster() {
             None if self.observed.cluster.is_some() => {
-                Some("to be removed once the cluster answers")
+                Some("will be removed once the cluster is reachable")
             }
             Some(view) if !self.has_quorum() => {
                 let mut members = view.members.iter();
                 let is_member = members.any(|member| member.machine == *machine);
-                is_member.then_some("to be removed once etcd has a quorum")
+                is_member.then_some("will be removed once etcd has a quorum")
             }
             None | Some(_) => None,
         }
@@ -154,7 +157,7 @@ impl PlanBuilder<'_> {
         machine: &ResourceId,
         earlier: &mut EarlierSteps,
     ) {
-        let why = "no traffic is led to old machines any more";
+        let why = "traffic is no longer sent to the old machines";
         self.draft
             .gather(&mut earlier.rerouted, StepEdge::Settled, why);
         let removed = Milestone::MemberRemoved(machine.clone());
@@ -231,7 +234,7 @@ impl PlanBuilder<'_> {
         let installed = self.observed.installed(machine, Kind::LoadBalancer);
         installed.filter(|_| *how != RemovalMethod::Reset)?;
         let target = (&machine.child("balancer"), Kind::LoadBalancer, "");
-        let why = "its last clients learn that it goes";
+        let why = "its remaining clients need time to notice the removal";
         let stop = self.draft.step_without_spec(Verb::Delete, target, why);
         for step in before {
             self.draft.after(stop, *step);
@@ -277,7 +280,7 @@ impl PlanBuilder<'_> {
         if !is_ready && !self.observed.answers(machine) {
             return delete.zip(delete);
         }
-        let drain = self.node_step(Verb::Drain, machine, "its pods move away first")?;
+        let drain = self.node_step(Verb::Drain, machine, "its pods are evicted first")?;
         self.after_arrivals(drain, before, earlier);
         if self.index.node(machine).is_some_and(|node| node.pods > 0) {
             self.after_room(drain);

@@ -9,8 +9,8 @@ use crate::resource::{Kind, ResourceId, ResourceSpec};
 const ENCRYPTION: &str = "apiServer.encryption.provider";
 
 /// Why a control plane keeps its encryption although the manifest has no such field.
-const STILL_ENCRYPTED: &str = "Secrets in etcd are encrypted: apply `apiServer.encryption: {provider: \
-                               identity}` first, which writes them in clear, and remove the field then";
+const STILL_ENCRYPTED: &str = "Secrets in etcd are encrypted: apply `apiServer.encryption: {provider: identity}` first, \
+     which decrypts them, and then remove the field";
 
 impl PlanBuilder<'_> {
     /// Why something on a machine is updated, with the settings that change and the ports that close.

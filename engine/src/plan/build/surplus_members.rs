@@ -64,13 +64,13 @@ impl<'a> PlanBuilder<'a> {
                 unhealthy -= 1;
                 None
             } else if at >= replaced {
-                Some("to be removed once the member in its place can join etcd")
+                Some("will be removed once its replacement can join etcd")
             } else if let Some(why) = self.needs_old_api_server().filter(|_| at == last) {
                 Some(why)
             } else {
                 let breaks = unhealthy > 0 && left - 1 - unhealthy < quorum(left - 1);
                 breaks.then_some(
-                    "to be removed once the other members of etcd have a quorum without it",
+                    "will be removed once the other etcd members have a quorum without it",
                 )
             };
             match why {
@@ -101,7 +101,7 @@ impl<'a> PlanBuilder<'a> {
         };
         let mut desired = self.desired.topology.with_role(Role::ControlPlane);
         if !desired.any(|node| will_serve(&node.id)) {
-            return Some("to be removed once another control plane has an API server");
+            return Some("will be removed once another control plane node has an API server");
         }
         let mut workers = self
             .cluster()?
@@ -109,8 +109,8 @@ impl<'a> PlanBuilder<'a> {
             .iter()
             .filter(|it| it.ready && !it.control_plane);
         let is_silent = |id| !self.observed.answers(id) && !self.observed.is_off(id);
-        let why =
-            "to be removed once every ready worker answers, and its proxy gets the new API servers";
+        let why = "will be removed once every Ready worker node is reachable, so that its API proxy \
+             gets the new API servers";
         workers.any(|node| is_silent(&node.machine)).then_some(why)
     }
 
@@ -141,7 +141,7 @@ impl<'a> PlanBuilder<'a> {
                 continue;
             }
             let target = (&id, Kind::EtcdMember, "");
-            let why = "its member will be removed";
+            let why = "its etcd member will be removed";
             let move_leader = self.draft.step_without_spec(Verb::MoveLeader, target, why);
             for step in joined {
                 self.draft.after(move_leader, *step);

@@ -78,7 +78,7 @@ impl PlanBuilder<'_> {
             Some(why) => format!("the taint {taints} is blocked: {why}"),
             // It would stay cordoned, and the others may be waiting for just this node.
             None if self.index.node(machine).is_some_and(|node| node.drained) => return None,
-            None => format!("the taint {taints} waits until {first} can get its own"),
+            None => format!("the taint {taints} is blocked until {first} can be tainted"),
         })
     }
 
@@ -86,7 +86,7 @@ impl PlanBuilder<'_> {
     /// not tolerate the taints there.
     pub(super) fn drain_for_taint(&mut self, id: &ResourceId) -> Option<StepRef> {
         let taints = named(self.taints.due.get(&id.machine())?);
-        let why = format!("pods that do not tolerate {taints} move away");
+        let why = format!("pods that do not tolerate {taints} are evicted");
         Some(self.draft.step(Verb::Drain, self.desired(id), &why))
     }
 }
@@ -124,9 +124,9 @@ impl TaintedPods<'_> {
         let volumes = volumes.filter(|volume| volume.system != VolumeSystem::Local);
         let volumes: BTreeSet<_> = volumes.flat_map(describe_volume).collect();
         let harm = if !volumes.is_empty() {
-            format!("the node has copies of {}", list_names(&volumes))
+            format!("the node has replicas of {}", list_names(&volumes))
         } else if let Some(cause) = &data.unread {
-            format!("the node may have copies of any volume ({cause})")
+            format!("the node may have replicas of any volume ({cause})")
         } else {
             let mut staying = self
                 .groups()

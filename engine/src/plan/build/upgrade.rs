@@ -29,7 +29,8 @@ fn version_skew(running: &[&str], wanted: &str) -> Option<String> {
     let text = |(major, minor): (u32, u32)| format!("{major}.{minor}");
     if wanted < highest {
         return Some(format!(
-            "control planes run {}, and Kubernetes never goes back: ask for {} or newer",
+            "the control plane runs {}, and Kubernetes cannot be downgraded: set the version to \
+             {} or newer",
             text(highest),
             text(highest)
         ));
@@ -37,7 +38,8 @@ fn version_skew(running: &[&str], wanted: &str) -> Option<String> {
     let next = (lowest.0, lowest.1 + 1);
     (wanted > next).then(|| {
         format!(
-            "control planes run {}, and they go one minor version at a time: ask for {} first",
+            "the control plane runs {}, and upgrades cannot skip a minor version: upgrade to {} \
+             first",
             text(lowest),
             text(next)
         )
@@ -76,7 +78,7 @@ impl PlanBuilder<'_> {
     /// so leadership moves away first, and the quorum guard decides when it may happen.
     fn update_component(&mut self, id: &ResourceId, steps: &mut ControlPlaneSteps) {
         if !self.all_members_healthy() {
-            let why = "it is changed once every member of etcd is there and healthy";
+            let why = "will be updated once every etcd member has joined and is healthy";
             self.draft.hold(id, why);
             return;
         }
@@ -100,7 +102,7 @@ impl PlanBuilder<'_> {
         let moved = Milestone::LeaderMoved(machine.clone());
         if members > 1 && self.draft.step_reaching(&moved).is_none() {
             let target = (&machine.child("etcd"), Kind::EtcdMember, "");
-            let why = "its member may restart";
+            let why = "its etcd member may restart";
             let move_leader = self.draft.step_without_spec(Verb::MoveLeader, target, why);
             // Leadership moves after the drain, which may take minutes.
             for earlier in [steps.last_update, drain].into_iter().flatten() {
@@ -209,7 +211,7 @@ impl PlanBuilder<'_> {
         let is_due =
             *self.condition(&machine) == MachineCondition::Fine && self.changes_version(id);
         match is_due.then(|| self.reason_not_to_drain(&machine))? {
-            Some(why) => Some(format!("it is not drained for the upgrade: {why}")),
+            Some(why) => Some(format!("cannot be drained for the upgrade: {why}")),
             None => (self.would_pass_api_servers(&machine))
                 .or_else(|| self.lacks_room(&machine))
                 .map(str::to_owned),
@@ -234,8 +236,10 @@ impl PlanBuilder<'_> {
         };
         let mut control_planes = topology.with_role(Role::ControlPlane);
         let waits = is_older(machine) && control_planes.any(|it| is_older(&it.id) && stays(&it.id));
-        waits
-            .then_some("it is upgraded after all control planes: no kubelet may be newer than they")
+        waits.then_some(
+            "will be upgraded after all control plane nodes, because a kubelet must not be \
+                 newer than the control plane",
+        )
     }
 
     /// Holds a worker that is upgraded, while its node shows the old version: the surge nodes go only after that.
@@ -244,8 +248,10 @@ impl PlanBuilder<'_> {
         let has_surge = settings.is_some_and(|it| it.upgrade.max_surge > 0);
         let is_upgraded = self.version_refusal.is_none() && !self.is_held(&id.machine());
         if has_surge && is_upgraded && self.changes_version(id) {
-            self.draft
-                .hold(id, "it is upgraded, and its node does not show that yet");
+            self.draft.hold(
+                id,
+                "the node was upgraded, but does not report the new version yet",
+            );
         }
     }
 
@@ -268,7 +274,7 @@ impl PlanBuilder<'_> {
     }
 
     fn drain_for_upgrade(&mut self, id: &ResourceId, kind: Kind) -> StepRef {
-        let why = "its pods move away during the upgrade";
+        let why = "its pods are evicted for the upgrade";
         self.draft
             .step_without_spec(Verb::Drain, (id, kind, ""), why)
     }

@@ -58,15 +58,17 @@ impl PlanBuilder<'_> {
         self.draft.step_without_spec(
             Verb::Evict,
             target,
-            "its pods with volumes will not start there again",
+            "its pods with volumes must not start on this node again",
         )
     }
 
     fn detach(&mut self, machine: &ResourceId, before: StepRef) {
         let target = (&machine.child("volumes"), Kind::StorageNode, "");
-        let detach =
-            self.draft
-                .step_without_spec(Verb::Detach, target, "nothing writes there any more");
+        let detach = self.draft.step_without_spec(
+            Verb::Detach,
+            target,
+            "the node is fenced and no longer writes to its volumes",
+        );
         self.draft.after(detach, before);
         self.draft
             .register(Milestone::Detached(machine.clone()), detach);
@@ -95,7 +97,7 @@ impl PlanBuilder<'_> {
             self.draft.after(evict, gone);
             self.detach(machine, evict);
         }
-        let delete = self.delete_node(machine, "its machine has stopped for good");
+        let delete = self.delete_node(machine, "its machine has stopped permanently");
         let delete = delete.unwrap_or(gone);
         self.draft.after(delete, gone);
         delete

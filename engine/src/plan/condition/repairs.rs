@@ -50,8 +50,9 @@ impl<'a> Outages<'a> {
             let (silent, machines) = (count.silent, count.machines);
             limits.is_outage(silent, machines).then(|| {
                 format!(
-                    "{silent} of the {machines} machines {place} do not answer: an outage, so none \
-                     is restarted or replaced; spec.repair.maxUnhealthy sets the limit"
+                    "{silent} of the {machines} machines {place} are unreachable: this counts as \
+                     an outage, so none is restarted or replaced; spec.repair.maxUnhealthy sets \
+                     the limit"
                 )
             })
         };
@@ -62,8 +63,8 @@ impl<'a> Outages<'a> {
             let machines = count.machines;
             let outage = match count.answering {
                 0 if machines > 1 => Some(format!(
-                    "none of the {machines} machines at {provider} answers: an outage or a \
-                     partition, which heals; {machines} machines did not break at once"
+                    "all {machines} machines at {provider} are unreachable: this counts as an \
+                     outage or a network partition, so Quorate waits for it to end"
                 )),
                 _ => too_many(count, &format!("at {provider}")),
             };
@@ -120,12 +121,13 @@ pub(super) fn reason_to_keep_copies(
         }
         if !exists {
             // It could not join now, and the storage would take it for an earlier machine of its name.
-            let why = "it is made once the cluster answers, and says what its storage knows";
+            let why = "will be created once the cluster is reachable and reports the state of its \
+                 storage";
             return spec.storage.is_some().then(|| why.to_owned());
         }
         let may_have_data =
             history.prepared.contains(&node.id) && !Copies::is_given_up(&node.id, consent);
-        let why = "the cluster does not answer, so it may have the last copy of a volume";
+        let why = "the cluster is unreachable, and the node may have the last replica of a volume";
         return may_have_data.then(|| why.to_owned());
     };
     let disruption = match exists {
@@ -142,8 +144,8 @@ pub(super) fn reason_to_keep_copies(
         }
         Err(refusal) => {
             let what = match exists {
-                true => "it is not replaced",
-                false => "it is gone, and not made again",
+                true => "cannot be replaced",
+                false => "the machine is gone, and cannot be recreated",
             };
             Some(format!("{what}: {}", refusal.with_way_out(&node.id)))
         }
@@ -178,10 +180,11 @@ pub(super) fn limit_repairs(
         let counts = observed.history.prepared.contains(&node.id) && !is_spot(desired, node);
         let why = match with_data {
             Some(first) if has_data => {
-                format!("it has copies of data, so it is replaced after {first}")
+                format!("the node has volume replicas, so it will be replaced after {first}")
             }
             _ if counts && repairs >= most => format!(
-                "it does not answer, and waits for its repair: spec.repair.maxConcurrent is {most}"
+                "the machine is unreachable, and waits for its repair: spec.repair.maxConcurrent \
+                 is {most}"
             ),
             _ => {
                 repairs += usize::from(counts);

@@ -79,7 +79,7 @@ impl SimCloud {
             | Kind::StorageNode => false,
         };
         if !can {
-            return bad(format!("{} has no {kind} to give", call.adapter));
+            return bad(format!("{} cannot create a {kind}", call.adapter));
         }
         if wanted.id != call.target {
             return bad(format!("{} is not {}", wanted.id, call.target));
@@ -176,7 +176,7 @@ impl SimCloud {
         match network.map(|serial| &self.resources.all[serial]) {
             None if needs => Some(ApiError::new(ErrorClass::NotFound, "there is no network")),
             Some(network) if needs && !network.shown(env.now()) => {
-                let detail = "the network is not to be seen yet";
+                let detail = "the network is not visible yet";
                 Some(ApiError::new(ErrorClass::Busy, detail))
             }
             None | Some(_) => None,

@@ -154,7 +154,7 @@ impl fmt::Display for CloudNote {
                 let how = if *done { "" } else { " not" };
                 write!(
                     f,
-                    "{}: {} {} was{how} carried out and its answer is lost",
+                    "{}: {} {} was{how} carried out and its response is lost",
                     call.adapter, call.verb, call.target
                 )
             }

@@ -183,18 +183,18 @@ impl fmt::Display for CloudFault {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::ControlDown(ApiOutage::Silent) => f.write_str("API unreachable"),
-            Self::ControlDown(ApiOutage::Unavailable) => f.write_str("API answers 503"),
+            Self::ControlDown(ApiOutage::Unavailable) => f.write_str("API responds with 503"),
             Self::DataDown => f.write_str("machines do not come up"),
             Self::Throttle { divisor } => write!(f, "request limits divided by {divisor}"),
             Self::Rate { burst, interval } => {
                 write!(f, "{burst} requests, then one each {interval}")
             }
             Self::Errors { rate } => write!(f, "{:.1}% of requests fail", rate * 100.0),
-            Self::LostReplies { rate } => write!(f, "{:.1}% of answers lost", rate * 100.0),
-            Self::LateReplies { by } => write!(f, "answers come {by} later"),
+            Self::LostReplies { rate } => write!(f, "{:.1}% of responses lost", rate * 100.0),
+            Self::LateReplies { by } => write!(f, "responses delayed by {by}"),
             Self::Quota { machines } => write!(f, "quota of {machines} machines"),
             Self::LoginRefused => f.write_str("the login is refused"),
-            Self::StockOut => f.write_str("no machines left"),
+            Self::StockOut => f.write_str("out of capacity"),
             Self::Slow { factor } => write!(f, "machines take {factor:.1} times as long"),
             Self::FailedBuilds { rate } => write!(f, "{:.1}% of machines fail", rate * 100.0),
         }

@@ -97,10 +97,12 @@ impl SimCloud {
         let up = self.machine_with_ssh(&call);
         let path = env.reachable(&call.target.machine());
         let (Some((serial, boot)), Some(delay)) = (up, path) else {
-            return self.fail(env, number, CONNECT_TIMEOUT, "no ssh");
+            return self.fail(env, number, CONNECT_TIMEOUT, "no SSH connection");
         };
         match env.ssh_fault(&call.target.machine()) {
-            Some(SshFault::Down) => return self.fail(env, number, CONNECT_TIMEOUT, "no ssh"),
+            Some(SshFault::Down) => {
+                return self.fail(env, number, CONNECT_TIMEOUT, "no SSH connection");
+            }
             Some(SshFault::RefusesKey) => {
                 let error = ApiError::new(ErrorClass::Auth, "the login is refused");
                 return self.reply(env, number, delay.times(LOGIN_TRIPS), Err(error));
@@ -171,7 +173,12 @@ impl SimCloud {
         let (serial, boot) = request.machine.expect("it was connected");
         let (call, one_way) = (Arc::clone(&request.call), request.one_way);
         if self.power_since_boot(serial, boot) != Some(MachinePower::Up) {
-            return self.fail(env, number, CONNECT_TIMEOUT, "the line broke at login");
+            return self.fail(
+                env,
+                number,
+                CONNECT_TIMEOUT,
+                "the connection broke at login",
+            );
         }
         let duration = match work_time(self.runtime(serial), &call) {
             Ok(duration) => duration,

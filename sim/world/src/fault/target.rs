@@ -8,7 +8,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
-/// Machines that a fault hits. Every field that is given must match.
+/// The machines that a fault affects. A machine must match every field that is set.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields, default)]
 #[schemars(rename = "Target")]
@@ -22,40 +22,40 @@ pub struct FaultTarget {
     /// A zone.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub zone: Option<String>,
-    /// A pool's name.
+    /// A node pool's name.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub pool: Option<String>,
     /// A machine: `pool/number`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub name: Option<String>,
-    /// A role of its nodes.
+    /// A node role.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub role: Option<Role>,
-    /// A label of its nodes: `key=value`.
+    /// A node label: `key=value`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub label: Option<String>,
-    /// A workload that has a running pod there. Only the simulated world knows that.
+    /// Selects the nodes that run a pod of this workload. Supported only in simulations.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub workload: Option<String>,
-    /// How many of the matching machines.
+    /// Which of the matching machines are affected.
     pub pick: TargetPick,
 }
 
-/// How many of the matching machines a fault hits.
+/// Which of the matching machines a fault affects.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 #[schemars(rename = "Pick")]
 pub enum TargetPick {
-    /// Every one.
+    /// All matching machines.
     #[default]
     All,
-    /// One, at random.
+    /// One machine, chosen at random.
     One,
-    /// Fewer than half, at random.
+    /// Fewer than half of the machines, chosen at random.
     Minority,
-    /// More than half, at random.
+    /// More than half of the machines, chosen at random.
     Majority,
-    /// The machine whose etcd member leads. With `workload`, the same as `primary`.
+    /// The machine that runs the etcd leader. With `workload`, the same as `primary`.
     Leader,
     /// The machine with the primary of the database in `workload`.
     Primary,

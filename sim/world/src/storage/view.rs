@@ -189,7 +189,7 @@ impl SimStorage {
     fn keeps(&self, node: usize) -> Option<String> {
         let mut sets = all_sets(&self.volumes, &self.ceph);
         let why = match sets.any(|set| set.lacks_a_node && set.nodes().any(|at| at == node)) {
-            true => Some("no other node can take a copy"),
+            true => Some("no other node can take a replica"),
             false => self.ceph.monitors.can_leave(&self.nodes, node).err(),
         };
         why.map(str::to_owned)
@@ -206,7 +206,8 @@ impl SimStorage {
         let disks = nodes.filter(|it| it.is_listed && it.works() && it.spec.room != Some(0));
         let domains: BTreeSet<u64> = disks.map(|node| node.domain).collect();
         let found = domains.len();
-        (found < needed as usize)
-            .then(|| format!("disks work in {found} failure domains, and a volume needs {needed}"))
+        (found < needed as usize).then(|| {
+            format!("{found} failure domains have working disks, but a volume needs {needed}")
+        })
     }
 }

@@ -97,7 +97,7 @@ impl WorldView<'_> {
             counts.is_some_and(|counts| counts.ready < counts.desired)
         };
         if members.is_some_and(|(_, voters, healthy)| healthy < voters) {
-            Some("a member of etcd is not healthy")
+            Some("an etcd member is not healthy")
         } else if leader.is_some_and(|(_, leader)| leader.is_none()) {
             Some("etcd has no leader")
         } else if !self.kube.all_ready() {
@@ -105,11 +105,11 @@ impl WorldView<'_> {
         } else if workloads.any(|workload| lacks_pods(&workload.name)) {
             Some("a workload lacks pods")
         } else if !self.databases.are_whole() {
-            Some("a database repairs its copies")
+            Some("a database is repairing its replicas")
         } else if self.storage.bytes_to_copy() > 0 {
-            Some("the storage copies data")
+            Some("the storage is copying data")
         } else if self.shared.maintains() {
-            Some("a machine waits for its reboot, and the window is open")
+            Some("a machine is waiting for its reboot, and the maintenance window is open")
         } else {
             None
         }

@@ -149,7 +149,7 @@ impl SimCluster {
 
     fn begin_call(&mut self, env: &mut impl ClusterEnv, number: u64, call: &Arc<Call>) {
         let Some(via) = env.world().reachable_control_plane(None) else {
-            return self.refuse(env, number, ErrorClass::Retryable, "no API server answers");
+            return self.refuse(env, number, ErrorClass::Retryable, "no API server responds");
         };
         let machine = call.target.machine();
         match call.verb {
@@ -236,7 +236,7 @@ impl SimCluster {
             DrainOutcome::Done => self.reply(env, number, Ok(Reply::Done)),
             DrainOutcome::Stuck => {
                 let why = env.world().why_drain_waits(endpoint);
-                let why = why.as_deref().unwrap_or("the drain was given up");
+                let why = why.as_deref().unwrap_or("the drain was canceled");
                 self.refuse(env, number, ErrorClass::Busy, why);
             }
         }

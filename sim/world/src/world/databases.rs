@@ -88,7 +88,10 @@ impl WorldDatabase {
                 None => "the last writes".to_owned(),
             };
             let label = shared.label(pod.machine);
-            let text = format!("{} on {label} takes over, without {lost}", self.name);
+            let text = format!(
+                "{} on {label} takes over as primary, and loses {lost}",
+                self.name
+            );
             shared.note(TimelineTrack::Kube, text);
         }
     }

@@ -271,7 +271,10 @@ impl SimDriver {
         let Some(point) = crash else { return true };
         self.crash = None;
         let when = if point.durable { "after" } else { "before" };
-        let text = format!("orchestrator dies {when} entry {} is durable", point.entry);
+        let text = format!(
+            "orchestrator crashes {when} journal entry {} is durable",
+            point.entry
+        );
         shared.note(TimelineTrack::Fault, text);
         false
     }

@@ -63,7 +63,7 @@ impl WorldView<'_> {
             .filter(|it| is_given || !is_about_a_name(it));
         facts.extend(current.map(|it| obstacle_fact(it)));
         for (_, claim) in monitor.lost_volumes() {
-            let text = format!("{claim} has lost its last copy");
+            let text = format!("{claim} has lost its last replica");
             facts.push(ClusterFact::Obstacle(text, true));
         }
         facts

@@ -135,7 +135,7 @@ impl WorldView<'_> {
             | FaultVerb::OldState => self.plan_mistake(fault, rng),
             FaultVerb::OrchestratorCrash => {
                 let steps = vec![FaultStep::CrashOrchestrator];
-                Some(FaultPlan::new(steps, "orchestrator dies".to_owned()))
+                Some(FaultPlan::new(steps, "orchestrator crashes".to_owned()))
             }
         }
     }

@@ -68,7 +68,7 @@ impl WorldView<'_> {
         let mut all = vec![
             (
                 "network paths".to_owned(),
-                format!("{percent}% of the catalogue's"),
+                format!("{percent}% of the catalog's round-trip times"),
             ),
             ("median fsync of etcd's disks".to_owned(), fsync.to_string()),
             ("etcd".to_owned(), etcd),

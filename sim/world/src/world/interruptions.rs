@@ -36,9 +36,9 @@ impl Interruption {
     pub(super) fn text(self) -> String {
         let what = match self.reboots {
             true => "a node will reboot",
-            false => "the orchestrator will die",
+            false => "the orchestrator will crash",
         };
-        format!("{what} before change {} of procedures", self.step)
+        format!("{what} before change {} of the node procedures", self.step)
     }
 }
 
@@ -80,7 +80,10 @@ impl Interruptions {
         let missed = missed.filter(|it| it.state != InterruptionState::HasCome && !it.is_optional);
         let text = |it: &Interruption| {
             let (step, passed) = (it.step, it.passed);
-            format!("a fault has waited for change {step} of procedures, and they made {passed}")
+            format!(
+                "a fault waited for change {step} of the node procedures, but they made only \
+                 {passed}"
+            )
         };
         missed.map(text).collect()
     }

@@ -51,7 +51,7 @@ impl WorldView<'_> {
         let size = |pool: &&String| pools.iter().filter(|other| other == pool).count();
         if left as u32 >= quorum(all as u32) {
             let text = match all {
-                1 => "etcd has no leader: its only member does not answer".to_owned(),
+                1 => "etcd has no leader: its only member is unreachable".to_owned(),
                 _ => "etcd has no leader".to_owned(),
             };
             let place = match all {
@@ -121,12 +121,15 @@ impl WorldView<'_> {
             .filter(|hub| lost.contains(hub));
         let [a, b] = [a, b].map(|endpoint| self.shared.label(endpoint));
         let (why, place) = match hub.map(|hub| self.shared.label(hub)) {
-            Some(hub) => (format!(" without their hub {hub}"), self.pool_path(a)),
+            Some(hub) => (
+                format!(" without their relay node {hub}"),
+                self.pool_path(a),
+            ),
             None => (String::new(), spec_path("providers")),
         };
         let text = format!(
-            "{a} and {b} do not reach each other{why}, and both are Ready, so requests still go from \
-             one to the pods of the other"
+            "{a} and {b} cannot reach each other{why}, but both are Ready, so requests still go \
+             from one to the pods of the other"
         );
         Some(Obstacle::new(ObstacleKind::Network, text, place))
     }
@@ -174,7 +177,7 @@ impl WorldView<'_> {
                     .position(|it| it.name == name)?;
                 let mut pods = self.kube.pod_statuses(self.kube.workload(name)?);
                 let why = match pods.any(|pod| pod.progress == PodProgress::Unschedulable) {
-                    true => format!("{budget}, and no node can take the one that has left"),
+                    true => format!("{budget}, and no node can take the evicted pod"),
                     false => budget.to_string(),
                 };
                 Some((at, why))

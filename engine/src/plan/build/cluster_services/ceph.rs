@@ -44,7 +44,7 @@ impl PlanBuilder<'_> {
             ResourceId::rook_operator(topology.name()),
             topology.id("storage"),
         );
-        let why = "Rook's operator restarts, so that it makes OSDs on the new workers";
+        let why = "the Rook operator restarts to create OSDs on the new worker nodes";
         let target = (&id, Kind::StorageNode, "");
         let restart = self.draft.step_without_spec(Verb::Update, target, why);
         for earlier in joins.iter().chain(&install) {

@@ -105,6 +105,35 @@ fn advice_on_versions_hosts_networks_and_zones_helps() {
     }
 }
 
+/// Adds a third host that differs from the first only in its port.
+fn add_host_at_same_address(manifest: &mut Manifest) {
+    let hosts = &mut manifest.spec.node_pools[3].hosts;
+    let mut host = hosts[0].clone();
+    host.ssh_port = 2222;
+    hosts.push(host);
+}
+
+#[test]
+fn advice_on_a_shared_address_helps() {
+    let old = three_clouds();
+    let case: (&str, Edit, Edit) = ("its own `address`", add_host_at_same_address, |it| {
+        it.spec.node_pools[3].hosts[2].address = "203.0.113.99".to_owned();
+    });
+    assert_helps(&old, &built(&old), case);
+}
+
+#[test]
+fn hosts_that_were_prepared_at_one_address_are_not_told_to_swap_numbers() {
+    let mut old = three_clouds();
+    add_host_at_same_address(&mut old);
+    let observed = built(&old);
+    for new in [old, three_clouds()] {
+        let held = planned(&new, &observed).held;
+        let says = |words: &str| held.iter().any(|it| it.reason.contains(words));
+        assert!(says("its own `address`") && !says("`number:"), "{held:#?}");
+    }
+}
+
 #[test]
 fn advice_on_data_helps() {
     let old = with_data(None, &[("w", 3)]);

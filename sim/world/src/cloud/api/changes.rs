@@ -62,7 +62,7 @@ impl SimCloud {
         for &serial in &found {
             let resource = &self.resources.all[serial];
             if !resource.is_created() {
-                return invalid(format!("{} was there before and stays", call.target));
+                return invalid(format!("{} existed before and is kept", call.target));
             }
             if self.resources.in_use(resource) {
                 return Err(ApiError::new(ErrorClass::Busy, "409 machines still use it"));

@@ -49,7 +49,7 @@ impl SimCluster {
     ) {
         let Some(member) = env.world().member_of(machine) else {
             let class = ErrorClass::NotFound;
-            return self.refuse(env, number, class, "it is no member");
+            return self.refuse(env, number, class, "it is not an etcd member");
         };
         let endpoint = env.shared().machine_of(member);
         let etcd = env.world().etcd.expect("it has members");
@@ -81,7 +81,12 @@ impl SimCluster {
                 let mut able = near.filter(|other| *other != member);
                 match able.next() {
                     Some(to) => self.request(env, number, MembershipRequest::MoveLeader(to), None),
-                    None => self.refuse(env, number, ErrorClass::Refused, "nobody can take over"),
+                    None => self.refuse(
+                        env,
+                        number,
+                        ErrorClass::Refused,
+                        "no other etcd member can become the leader",
+                    ),
                 }
             }
             _ => panic!("{verb} is no change of membership"),
@@ -106,7 +111,12 @@ impl SimCluster {
                 .and_then(|endpoint| env.shared().machine(endpoint)?.member),
         };
         let Some(at) = at else {
-            return self.refuse(env, number, ErrorClass::Retryable, "no member answers");
+            return self.refuse(
+                env,
+                number,
+                ErrorClass::Retryable,
+                "no etcd member responds",
+            );
         };
         if let MembershipRequest::Change(change) = request {
             env.observer().check_member_change(change);

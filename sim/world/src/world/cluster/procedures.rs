@@ -239,7 +239,7 @@ impl SimCluster {
             }
             (_, None) => Err(ApiError::new(
                 ErrorClass::Retryable,
-                "no API server answers",
+                "no API server responds",
             )),
             (Request::Members, Some(via)) => Ok(Response::Members(env.world().member_views(via))),
             (Request::OtherControlPlane, Some(via)) => {
@@ -262,7 +262,7 @@ impl SimCluster {
             }
             (Request::Step(step), _) => match (step, node) {
                 (ClusterStep::AwaitTakesPods, Some((_, false)) | None) => {
-                    busy("the node takes no pods yet")
+                    busy("the node is not schedulable yet")
                 }
                 (ClusterStep::Label(_), None) => busy("there is no node yet"),
                 (ClusterStep::Label(metadata), Some((at, _))) => {
@@ -283,7 +283,7 @@ impl SimCluster {
 fn no_ssh(machine: &ResourceId) -> ApiError {
     ApiError::new(
         ErrorClass::Retryable,
-        format!("no ssh to {}", label(machine)),
+        format!("no SSH connection to {}", label(machine)),
     )
 }
 
@@ -301,13 +301,13 @@ fn newest_authorities(env: &impl ClusterEnv, call: &Call) -> NodeResult<Response
             .get(endpoint)
             .and_then(|it| it.newest_authorities());
         let Some((known, files)) = known.zip(files) else {
-            let why = format!("{} is not a control plane", label(machine));
+            let why = format!("{} is not a control plane node", label(machine));
             return Err(ApiError::new(ErrorClass::Busy, why));
         };
         found.push((known.newest(), files));
     }
     let newest = found.into_iter().max_by_key(|(date, _)| *date);
-    let why = "no address of any control plane is known yet";
+    let why = "no address of any control plane node is known yet";
     let newest = newest.ok_or_else(|| ApiError::new(ErrorClass::Retryable, why))?;
     Ok(Response::Files(newest.1))
 }

@@ -34,7 +34,7 @@ const POLL: Span = Span::from_secs(2);
 pub enum EtcdRestore {
     /// The newest snapshot. Writes since then are lost.
     Snapshot,
-    /// The disk with the newest data among the control planes that are left.
+    /// The disk with the newest data among the remaining control plane nodes.
     Disk,
 }
 
@@ -101,7 +101,7 @@ impl SimCluster {
         let unfinished = self
             .restores
             .running
-            .map(|_| "the run ended before".to_owned());
+            .map(|_| "the run ended before the restore finished".to_owned());
         let refusals = self.restores.refusals.iter().cloned();
         let reasons = refusals.chain(unfinished);
         reasons
@@ -135,7 +135,7 @@ impl SimCluster {
         if let Some((machine, _)) = silent.find(|(_, static_host)| *static_host) {
             let machine = label(&machine);
             return Err(format!(
-                "{machine} does not answer, and may return with its old data"
+                "{machine} is unreachable, and may return with its old data"
             ));
         }
         let members = env.shared().by_machine.values();
@@ -150,7 +150,7 @@ impl SimCluster {
                 members.min_by_key(|(_, member)| etcd.acknowledged_writes_missing_at(*member))
             }
         };
-        found.ok_or_else(|| "no control plane is left that could start it".to_owned())
+        found.ok_or_else(|| "no control plane node is left that could start it".to_owned())
     }
 
     fn begin_restore(&mut self, env: &mut impl ClusterEnv, restore: RunningRestore) {
@@ -202,7 +202,7 @@ impl SimCluster {
             env.shared_mut().note(TimelineTrack::Fault, text);
             env.resume_orchestrator(restore.then);
         } else if env.shared().now() >= restore.gives_up_at {
-            self.refuse_restore(env, format!("{onto} no longer answers"));
+            self.refuse_restore(env, format!("{onto} is no longer reachable"));
         } else {
             self.restores.running = Some(restore);
             let timer = WorldEvent::Control(DriverTimer::Restore);

@@ -127,7 +127,7 @@ impl SimDriver {
     pub(in crate::world) fn lose_place(&mut self, shared: &mut SharedState) {
         self.awaits_place = self.engine.is_some() || shared.is_orchestrator_down;
         shared.is_orchestrator_down = true;
-        shared.note(TimelineTrack::Engine, "quorate run is lost");
+        shared.note(TimelineTrack::Engine, "quorate run is down");
     }
 
     /// Its place is back: it starts if it ran before.

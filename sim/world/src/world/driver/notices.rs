@@ -76,7 +76,7 @@ impl SimDriver {
             Notice::Scaled { pool, size, reason } => {
                 shared.note(
                     TimelineTrack::Engine,
-                    format!("{pool} to {size} nodes: {reason}"),
+                    format!("scaling {pool} to {size} nodes: {reason}"),
                 );
             }
             Notice::NotScaled { why } => shared.note(TimelineTrack::Engine, why.clone()),
@@ -157,14 +157,14 @@ fn note_plan(shared: &mut SharedState, steps: u32, held: &[String]) -> Vec<Strin
             [one] => one.clone(),
             many => format!("{} and {} more", many[0], many.len() - 1),
         };
-        shared.note_once(TimelineTrack::Engine, format!("holds {who}: {reason}"));
+        shared.note_once(TimelineTrack::Engine, format!("BLOCKED {who}: {reason}"));
         let is_shared = who.starts_with("network.") || who.starts_with("firewall.");
         let sentences = if is_shared {
             &mut consequences
         } else {
             &mut causes
         };
-        sentences.push(format!("Quorate holds {who}: {reason}"));
+        sentences.push(format!("Quorate blocks changes to {who}: {reason}"));
     }
     if causes.is_empty() {
         consequences

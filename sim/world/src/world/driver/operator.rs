@@ -194,7 +194,7 @@ impl SimOperator {
                 (&meant, Acceptance::Accepted, "quorate apply starts")
             }
             Process::Command(Command::ApplyOldState(_)) => {
-                let text = "quorate apply starts with an old state";
+                let text = "quorate apply starts with an outdated state";
                 (&meant, Acceptance::Never, text)
             }
         };

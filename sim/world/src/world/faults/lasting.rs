@@ -24,7 +24,7 @@ impl WorldView<'_> {
             FaultVerb::CpuSlow => (
                 MachineFault::SlowProcessor(factor),
                 None,
-                format!("the processor takes {factor} times as long"),
+                format!("the CPU is {factor} times slower"),
             ),
             FaultVerb::CertificateExpire => {
                 let process = fault.process?;
@@ -37,7 +37,7 @@ impl WorldView<'_> {
             FaultVerb::PodsPartition => (
                 MachineFault::PodsCutOff,
                 Some(FaultProcess::Kubelet),
-                "pods are cut off".to_owned(),
+                "the pod network is partitioned".to_owned(),
             ),
             FaultVerb::LoginRefused => (
                 MachineFault::LoginRefused,

@@ -38,7 +38,7 @@ impl WorldView<'_> {
             true => FaultStep::KillProcess(self.endpoint_of(machine), process),
             false => FaultStep::Freeze(self.endpoint_of(machine), process),
         };
-        let what = if kills { "killed" } else { "stands still" };
+        let what = if kills { "killed" } else { "paused" };
         Some(FaultPlan::on_each(
             &machines,
             step,

@@ -26,7 +26,7 @@ impl WorldView<'_> {
         if hit >= all {
             return None;
         }
-        let text = format!("{name}: {hit} of {all} name servers away");
+        let text = format!("{name}: {hit} of {all} name servers down");
         let stop = StoppedNameServers {
             provider: number,
             some: Some((hit, all)),
@@ -43,7 +43,7 @@ impl WorldView<'_> {
             return Some(some);
         }
         let killed = fault.verb == FaultVerb::ProcessKill;
-        let what = if killed { "killed" } else { "stand still" };
+        let what = if killed { "killed" } else { "paused" };
         let text = format!("{provider}: name servers {what}");
         let stop = StoppedNameServers {
             provider: number,

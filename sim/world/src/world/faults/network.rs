@@ -55,12 +55,16 @@ impl WorldView<'_> {
         let sides = FaultSides::Between(sides.next()?, fault.between.get(1).cloned());
 
         let names = |side: &BTreeSet<String>| side_label(side, &self.shared.net);
-        let arrow = if symmetric { "and" } else { "does not hear" };
+        let arrow = if symmetric {
+            "and"
+        } else {
+            "receives nothing from"
+        };
         let what = match fault.verb {
             FaultVerb::Partition if symmetric => "partition between",
             FaultVerb::Partition => "one-way partition:",
             FaultVerb::Delay => "delay between",
-            _ => "loss between",
+            _ => "packet loss between",
         };
         let label = format!("{what} {} {arrow} {}", names(&from), names(&to));
         let links = LinkFault {
@@ -88,7 +92,7 @@ fn side_label(side: &BTreeSet<String>, net: &crate::net::SimNet) -> String {
             .to_owned()
     };
     if count * 2 > total {
-        "everybody else".to_owned()
+        "all other machines".to_owned()
     } else if count <= 3 {
         side.iter().map(short).collect::<Vec<_>>().join(", ")
     } else {

@@ -14,17 +14,17 @@ impl WorldView<'_> {
         let (step, text) = match fault.verb {
             FaultVerb::DropPool => {
                 let pool = target.pool.filter(|pool| self.can_drop(pool))?;
-                let text = format!("the manifest asks for no machine in {pool}");
+                let text = format!("the manifest scales {pool} to 0 machines");
                 (FaultStep::Mistake(Mistake::DroppedPool(pool)), text)
             }
             FaultVerb::WrongAccount => {
                 let provider = target.provider?;
-                let text = format!("the credentials for {provider} are those of another account");
+                let text = format!("the credentials for {provider} belong to another account");
                 (FaultStep::Mistake(Mistake::WrongAccount(provider)), text)
             }
             FaultVerb::Interrupt => (FaultStep::Mistake(Mistake::Interrupt), "Ctrl-C".to_owned()),
             FaultVerb::Apply => {
-                let text = "quorate apply asks for the state";
+                let text = "quorate apply requests the state lock";
                 (FaultStep::Command(Command::Apply), text.to_owned())
             }
             FaultVerb::OldState => {

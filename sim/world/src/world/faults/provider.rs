@@ -103,11 +103,11 @@ impl WorldView<'_> {
 /// What an outage of these planes means at a provider, with machines or only with names.
 pub(super) fn outage_text(machines: bool, control: bool, data: bool) -> &'static str {
     match (machines, control, data) {
-        (_, true, true) => "is gone",
-        (true, true, false) => "API is down, its machines run",
-        (true, false, _) => "machines are cut off, its API works",
-        (false, true, false) => "takes no changes, and its names resolve",
-        (false, false, _) => "answers no queries, and takes changes",
+        (_, true, true) => "is down",
+        (true, true, false) => "API is down, but its machines keep running",
+        (true, false, _) => "machines are unreachable, but its API works",
+        (false, true, false) => "accepts no changes, but its DNS records still resolve",
+        (false, false, _) => "does not respond to queries, but accepts changes",
     }
 }
 

@@ -162,16 +162,16 @@ impl EntryPoint<'_> {
         let spec = &self.world.manifest.spec;
         let path = spec_path("dns").index(*at);
         let (why, place) = if dns.health_check.is_none() || !spec.checks_addresses(&dns.provider) {
-            ("nothing checks the addresses".to_owned(), path)
+            ("the DNS record has no health check".to_owned(), path)
         } else if self.world.shared.is_orchestrator_down && spec.is_checked_by_orchestrator(dns) {
-            let why = "only quorate run checks the addresses, and it does not run";
+            let why = "the DNS health checks depend on quorate run, which is down";
             (why.to_owned(), path.field("healthCheck"))
         } else {
-            let why = format!("resolvers keep an answer for {} or longer", dns.ttl);
+            let why = format!("resolvers cache a response for {} or longer", dns.ttl);
             (why, path.field("ttl"))
         };
         let text = format!(
-            "{} leads to {machine}, which is lost: {why}",
+            "{} resolves to {machine}, which is lost: {why}",
             dns.full_name()
         );
         let kind = ObstacleKind::LostAddress(self.name.to_owned());

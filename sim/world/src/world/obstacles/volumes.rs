@@ -25,9 +25,9 @@ impl WorldView<'_> {
         let (good, needed) = (good(volume), volume.needed);
         Some(match volume.system {
             VolumeSystem::CephMonitors => "Ceph's monitors have no quorum".to_owned(),
-            _ if volume.copies.is_empty() => "no disk has a copy of it".to_owned(),
-            _ if good == 0 => "no copy of it is on a node that works".to_owned(),
-            _ => format!("Ceph has {good} of the {needed} copies that it needs to write"),
+            _ if volume.copies.is_empty() => "no disk has a replica of it".to_owned(),
+            _ if good == 0 => "none of its replicas is on a healthy node".to_owned(),
+            _ => format!("Ceph has {good} of the {needed} replicas that it needs to write"),
         })
     }
 }

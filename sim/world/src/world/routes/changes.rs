@@ -31,7 +31,10 @@ impl SimWorld {
             CloudEffect::MachinePaused { machine } => self.pause(&machine, true),
             CloudEffect::MachineResumed { machine } => self.pause(&machine, false),
             CloudEffect::Reclaimed { machine, notice } => {
-                let text = format!("{} is taken back in {notice}", label(&machine));
+                let text = format!(
+                    "{} will be reclaimed by its provider in {notice}",
+                    label(&machine)
+                );
                 self.shared.note(TimelineTrack::Cloud, text);
             }
             CloudEffect::Installed {

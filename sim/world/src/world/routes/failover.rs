@@ -99,7 +99,7 @@ impl SimWorld {
             // Each is the only pod of the Service for writes.
             let primaries = self.databases.primary_pods();
             let pods = self.with_kube(|kube, env| kube.withdraw(env, witness, &nodes, &primaries));
-            self.note_pods(witness, "withdraws", pods);
+            self.note_pods(witness, "stops traffic to", pods);
             if self
                 .shared
                 .machine(witness)
@@ -116,7 +116,7 @@ impl SimWorld {
     fn note_pods(&mut self, witness: EndpointId, verb: &str, pods: usize) {
         if pods > 0 {
             let (witness, pods) = (self.shared.label(witness), count_text(pods, "pod"));
-            let text = format!("{witness} {verb} {pods} of lost nodes");
+            let text = format!("{witness} {verb} {pods} on lost nodes");
             self.shared.note(TimelineTrack::Kube, text);
         }
     }
@@ -126,8 +126,8 @@ impl SimWorld {
         self.shared.net.set_detours(machine, detours);
         if self.shared.net.has_detours() != had_some {
             let text = match had_some {
-                true => "the mesh has no detours any more",
-                false => "the mesh takes detours",
+                true => "the mesh no longer relays traffic",
+                false => "the mesh relays traffic around failed links",
             };
             self.shared.note(TimelineTrack::Entry, text);
         }

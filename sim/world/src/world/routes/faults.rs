@@ -35,7 +35,7 @@ pub struct AppliedFault {
 
 /// A fault could not begin, because nothing matches its target.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[error("nothing fits the target of {verb:?}")]
+#[error("nothing matches the target of {verb:?}")]
 pub struct FaultError {
     /// The kind of fault.
     pub verb: FaultVerb,
@@ -88,7 +88,7 @@ impl SimWorld {
             return;
         }
         self.shared
-            .note(TimelineTrack::Fault, format!("over: {}", applied.label));
+            .note(TimelineTrack::Fault, format!("ended: {}", applied.label));
         if let Some(mistake) = &applied.mistake {
             self.operate(|operator| operator.correct(mistake));
         }
@@ -218,7 +218,7 @@ impl SimWorld {
                 self.stop_orchestrator();
             }
             Some(OrchestratorLoss::HandsOver) => {
-                let text = "quorate run is lost, and another process takes over";
+                let text = "quorate run is down, and another process takes over";
                 self.shared.note(TimelineTrack::Engine, text);
                 self.crash_orchestrator();
             }

@@ -88,7 +88,7 @@ impl SimWorld {
         let (id, label) = (machine.id.clone(), &machine.label);
         let text = match reboots {
             true => format!("{label} reboots in the middle of a procedure"),
-            false => format!("orchestrator dies in the middle of a procedure on {label}"),
+            false => format!("orchestrator crashes in the middle of a procedure on {label}"),
         };
         self.shared.note(TimelineTrack::Fault, text);
         self.monitor.reach(Sometimes::ProcedureInterrupted);

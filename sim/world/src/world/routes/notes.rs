@@ -40,8 +40,10 @@ impl SimWorld {
             }
             EtcdNote::Leads { member, term } => {
                 let label = self.shared.label(self.shared.machine_of(member)).to_owned();
-                self.shared
-                    .note(TimelineTrack::Etcd, format!("{label} leads in term {term}"));
+                self.shared.note(
+                    TimelineTrack::Etcd,
+                    format!("{label} becomes leader in term {term}"),
+                );
                 self.monitor.note_election(self.shared.now());
                 self.leader_changed();
             }
@@ -93,15 +95,18 @@ impl SimWorld {
         let (track, text) = match note {
             TrafficNote::AddressLeft { record: r, machine } => (
                 TimelineTrack::Entry,
-                format!("DNS drops {} from {}", label(machine), record(r)),
+                format!("DNS removes {} from {}", label(machine), record(r)),
             ),
             TrafficNote::AddressEntered { record: r, machine } => (
                 TimelineTrack::Entry,
-                format!("DNS gives {} for {}", label(machine), record(r)),
+                format!("DNS adds {} to {}", label(machine), record(r)),
             ),
             TrafficNote::AllAddressesUnhealthy { record: r } => (
                 TimelineTrack::Entry,
-                format!("all addresses of {} are sick: all are given", record(r)),
+                format!(
+                    "all addresses of {} are unhealthy, so DNS returns all of them",
+                    record(r)
+                ),
             ),
             TrafficNote::BackendDown {
                 load_balancer,
@@ -148,7 +153,7 @@ impl SimWorld {
                 let ago = self.shared.now().since(since);
                 (
                     TimelineTrack::Client,
-                    format!("{name}: clean again, last failure {ago} ago"),
+                    format!("{name}: requests succeed again, last failure {ago} ago"),
                 )
             }
         };

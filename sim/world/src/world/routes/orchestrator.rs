@@ -115,7 +115,7 @@ impl SimWorld {
         let drain = Some(made).filter(|made| made.verb == Verb::Drain);
         let drained = drain.and_then(|drain| self.shared.find(&drain.target.machine()));
         let why = drained.and_then(|node| self.view().why_drain_waits(node));
-        let why = why.unwrap_or_else(|| "no answer in time".to_owned());
+        let why = why.unwrap_or_else(|| "no response in time".to_owned());
         self.on_answer(call, Err(ApiError::new(ErrorClass::Unknown, why)));
     }
 

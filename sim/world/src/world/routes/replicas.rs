@@ -81,13 +81,16 @@ impl SimWorld {
         }
         self.databases.empty_copy(workload, id.slot);
         if !self.with_kube(|kube, env| kube.delete_claim(env, workload, id.slot)) {
-            return Err(busy(format!("the pod {} has not ended yet", replica.name)));
+            return Err(busy(format!(
+                "the pod {} has not terminated yet",
+                replica.name
+            )));
         }
         self.storage.delete_local(id);
         let state = self.databases.get_mut(workload);
         state.retiring.remove(&id.slot);
         state.retired.insert((node, id.slot));
-        let text = format!("{} is given up", self.storage.claim(id));
+        let text = format!("the replica {} is removed", self.storage.claim(id));
         self.shared.note(TimelineTrack::Kube, text);
         Ok(())
     }

@@ -68,10 +68,10 @@ impl SimWorld {
     fn on_storage(&mut self, note: StorageNote) {
         let claim = |id| self.storage.claim(id);
         let text = match note {
-            StorageNote::Writable(id, true) => format!("{} takes writes again", claim(id)),
+            StorageNote::Writable(id, true) => format!("{} is writable again", claim(id)),
             StorageNote::Writable(id, false) => {
                 self.monitor.reach(Sometimes::VolumeUnwritable);
-                format!("{} takes no writes", claim(id))
+                format!("{} is not writable", claim(id))
             }
             StorageNote::Rebuilt(id, machine) => {
                 format!("{} is rebuilt on {}", claim(id), self.shared.label(machine))
@@ -82,7 +82,7 @@ impl SimWorld {
             }
             StorageNote::Recovered => "Ceph has recovered".to_owned(),
             StorageNote::MonitorMoved(machine) => {
-                format!("a monitor of Ceph moves to {}", self.shared.label(machine))
+                format!("a Ceph monitor moves to {}", self.shared.label(machine))
             }
             StorageNote::MonitorQuorum(true) => "Ceph's monitors have a quorum again".to_owned(),
             StorageNote::MonitorQuorum(false) => "Ceph's monitors have no quorum".to_owned(),
@@ -134,7 +134,7 @@ impl SimWorld {
             }
             for id in &data.volumes {
                 let claim = self.storage.claim(*id);
-                let text = format!("{claim} has lost its last copy");
+                let text = format!("{claim} has lost its last replica");
                 self.shared.note(TimelineTrack::Kube, text);
                 if !self.storage.is_replicated_elsewhere(*id) {
                     self.monitor.note_lost_volume(self.shared.now(), claim);

@@ -16,16 +16,16 @@ pub enum MembershipRequest {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum MembershipError {
     /// The member is stopped or paused.
-    #[error("the member does not answer")]
+    #[error("the member does not respond")]
     NoAnswer,
     /// `ErrIDExists`.
     #[error("it is a member already")]
     Exists,
     /// `ErrIDNotFound`.
-    #[error("it is no member")]
+    #[error("it is not a member")]
     NotFound,
     /// `ErrMemberNotLearner`.
-    #[error("it is no learner")]
+    #[error("it is not a learner")]
     NotLearner,
     /// `ErrLearnerNotReady`: its log holds less than 90 % of the leader's.
     #[error("the learner has not caught up with the leader")]

@@ -90,7 +90,7 @@ impl Observer<'_> {
         let claims: Vec<String> = claims.filter(|claim| !is_given_up(claim)).collect();
         if !claims.is_empty() {
             let text = format!(
-                "{} had the last copy of {}",
+                "{} had the last replica of {}",
                 label(machine),
                 claims.join(", ")
             );
