@@ -3,19 +3,19 @@
 # `ci/gate-check` runs its steps on any machine. Values reach a script by its environment only, so that no
 # name of a file becomes code.
 name: Quorate
-description: Simulates the failures of a cluster from its manifest, and says in the pull request what holds
+description: Simulates the failures of a cluster from its manifest, and reports in the pull request which ones it survives
 inputs:
   manifest:
     description: The manifest, as a path in the repository
     required: true
   arguments:
-    description: More arguments for `quorate chaos`, such as `--seeds 20`, or scenarios
+    description: Additional arguments for `quorate chaos`, such as `--seeds 20`, or scenarios
     default: ""
   comment:
     description: Whether to comment on the pull request; needs the permission `pull-requests` `write`
     default: "true"
   code-scanning:
-    description: Whether to show what fails at its line; needs the permission `security-events` `write`
+    description: Whether to annotate the lines that cause failures; needs the permission `security-events` `write`
     default: "false"
   fail-on-irreversible:
     description: Whether to fail if the change cannot be compared or undone, is refused, does not finish, or misses an objective
@@ -108,7 +108,9 @@ runs:
         MARK: "<!-- quorate: ${{ inputs.manifest }} -->"
       run: |
         cd "$REPORTS"
-        { echo "$MARK"; cat summary.md; [ ! -s change.md ] || { echo; cat change.md; }; } >comment.md
+        { cat summary.md; [ ! -s change.md ] || { echo; cat change.md; }; } >body.md
+        # If nothing changed, each report has one line, and they share it.
+        { echo "$MARK"; if [ "$(grep -c . body.md)" -le 2 ]; then grep . body.md | paste -sd ' ' -; else cat body.md; fi; } >comment.md
         # Anybody can write the mark. The token of a workflow or an app is no user, and writes as a bot.
         AUTHOR=$(gh api user --jq .login 2>/dev/null) || AUTHOR=''
         export AUTHOR
@@ -120,7 +122,7 @@ runs:
         gh api --method "$method" "$COMMENTS/$ours" --field body=@comment.md --silent \
           || echo "::warning::No comment: this needs the permission pull-requests: write"
 
-    - name: Show what fails at its line
+    - name: Upload results to code scanning
       if: inputs.code-scanning == 'true'
       uses: github/codeql-action/upload-sarif@v3
       with:

@@ -12,7 +12,7 @@ spec:
     manifest:
       description: The manifest, as a path in the repository
     arguments:
-      description: More arguments for `quorate chaos`, such as `--seeds 20`, or scenarios
+      description: Additional arguments for `quorate chaos`, such as `--seeds 20`, or scenarios
       default: ""
     fail-on-irreversible:
       description: Whether to fail if the change cannot be compared or undone, is refused, does not finish, or misses an objective
@@ -23,7 +23,7 @@ spec:
       description: An image with git, curl and tar
       default: buildpack-deps:stable-scm
     release:
-      description: Where the archives of the release are; without a network, your own copy of them
+      description: The URL of the release archives; in an air-gapped network, the URL of your mirror
       default: https://github.com/quorate/quorate/releases/download/v0.1.0
     archive:
       default: quorate-0.1.0-linux
@@ -90,8 +90,11 @@ quorate:
       if [ -n "$QUORATE_TOKEN" ] && [ -n "$CI_MERGE_REQUEST_IID" ] && [ -s "$REPORTS/summary.md" ]; then
         notes=$CI_API_V4_URL/projects/$CI_PROJECT_ID/merge_requests/$CI_MERGE_REQUEST_IID/notes
         mark="quorate: $MANIFEST "
-        { echo "<!-- $mark-->"; cat "$REPORTS/summary.md"; } >"$REPORTS/note.md"
-        [ ! -s "$REPORTS/change.md" ] || { echo; cat "$REPORTS/change.md"; } >>"$REPORTS/note.md"
+        body=$REPORTS/body.md
+        { cat "$REPORTS/summary.md"; [ ! -s "$REPORTS/change.md" ] || { echo; cat "$REPORTS/change.md"; }; } >"$body"
+        echo "<!-- $mark-->" >"$REPORTS/note.md"
+        # If nothing changed, each report has one line, and they share it.
+        if [ "$(grep -c . "$body")" -le 2 ]; then grep . "$body" | paste -sd ' ' -; else cat "$body"; fi >>"$REPORTS/note.md"
         gitlab() { curl --fail --silent --show-error --header "PRIVATE-TOKEN: $QUORATE_TOKEN" "$@"; }
         # Anybody can write the mark, so the author counts, too.
         me=$(gitlab "$CI_API_V4_URL/user" | sed -n 's/^{"id":\([0-9]*\),.*/\1/p' || true)

@@ -1,11 +1,11 @@
-# The shop needs more than its own rack has, so a pool at AWS grows and shrinks again.
+# The shop needs more than its own rack has, so a node pool at AWS scales up and down again.
 #
-# Forty pods of half a core do not fit, so the pool grows until no pod waits. When the load is over, idle
+# Forty pods of half a core do not fit, so the pool grows until no pod is pending. When the load is over, idle
 # nodes are drained and deleted one by one, down to the pool's minimum.
 apiVersion: quorate.dev/v1
 kind: Scenario
 name: burst
-title: A pool at a cloud grows for a peak of load and shrinks again, without an interruption
+title: A cloud node pool scales up for a load peak and down again without an interruption
 manifest: manifests/three-clouds.yaml
 seeds: 50
 

@@ -1,7 +1,7 @@
 # A provider's API is down for eight hours while its machines run well (AWS, 2025-10-20).
 #
-# A provider that does not answer has not lost its machines. So no healthy machine is replaced, clients notice
-# nothing, and the orchestrator says which resources it leaves alone and why.
+# A provider whose API does not respond has not lost its machines. So no healthy machine is replaced, clients notice
+# nothing, and the orchestrator reports which resources are blocked and why.
 apiVersion: quorate.dev/v1
 kind: Scenario
 name: control-plane-only
@@ -34,4 +34,4 @@ expect:
   - { measure: availability, of: shoppers, atLeast: 99.99% }
   - { measure: availability, of: kubectl, atLeast: 99.99% }
   - { measure: leaderless, atMost: 0s }
-  - { measure: failed-calls, of: aws, atLeast: 10 } # it was asked, again and again
+  - { measure: failed-calls, of: aws, atLeast: 10 } # the orchestrator kept retrying

@@ -1,11 +1,11 @@
 # The DNS provider is down for half an hour: it answers no queries and accepts no changes.
 #
-# Resolvers answer from their caches for one TTL, and a few for longer. After that, names do not
+# Resolvers answer from their caches for one TTL, and a few for longer. After that, hostnames do not
 # resolve, although every load balancer works. The cluster itself needs no DNS.
 apiVersion: quorate.dev/v1
 kind: Scenario
 name: dns-outage
-title: Without its DNS provider the cluster keeps working, but clients cannot resolve its name
+title: Without its DNS provider the cluster keeps working, but clients cannot resolve its hostname
 manifest: manifests/three-clouds.yaml
 seeds: 50
 

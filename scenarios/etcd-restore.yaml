@@ -1,7 +1,7 @@
-# Two of three control planes are destroyed with their disks, so etcd loses its quorum.
+# Two of three control plane nodes are destroyed with their disks, so etcd loses its quorum.
 #
-# The orchestrator cannot repair that: it creates the machines again, but they cannot join. A person
-# restores the newest snapshot on the control plane that is left. All writes since that snapshot are
+# The orchestrator cannot repair that: it creates the machines again, but they cannot join. An administrator
+# restores the newest snapshot on the remaining control plane node. All writes since that snapshot are
 # lost, so `etcd.snapshots.every` in the manifest decides how much data you can lose.
 apiVersion: quorate.dev/v1
 kind: Scenario

@@ -1,7 +1,7 @@
 # A cluster's certificates expire, because they were not renewed for a year.
 #
 # An API server refuses a kubelet at its next request: the node is NotReady after a minute, and its
-# pods move five minutes later. Members of etcd notice nothing, because their connections stay open. A
+# pods move five minutes later. The etcd members notice nothing, because their connections stay open. A
 # member that restarts cannot connect to the others, and after the restart of a second one the quorum is
 # lost. Renewed certificates restore it.
 apiVersion: quorate.dev/v1

@@ -1,13 +1,13 @@
 # One of three load balancers is destroyed, while clients with four operating systems use them.
 #
-# Clients without a connect time-out of their own wait as long as their system does before they
+# Clients without a connect timeout of their own wait as long as their system does before they
 # try the next address: iOS 11 s, Windows 21 s, Android a minute, Linux more than two. DNS withdraws the
 # dead address after three failed checks; resolvers forget it one TTL later, and a few keep it
 # longer. The orchestrator replaces the machine as soon as its provider says that it is gone.
 apiVersion: quorate.dev/v1
 kind: Scenario
 name: ingress-loss
-title: A dead load balancer delays clients until DNS and its caches forget the address
+title: A failed load balancer delays clients until its address leaves DNS and the caches
 manifest: manifests/three-clouds.yaml
 seeds: 50
 

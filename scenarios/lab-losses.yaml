@@ -3,7 +3,7 @@
 # `quorate drill` runs this file on the lab's cluster, and shows the measured times beside the predicted ones.
 # Each fault is injected five times, so that there is a median. The cluster recovers between two faults that
 # affect each other.
-# Clients have the time-outs of those in the lab: half a second for an address, a second and a half for
+# Clients have the timeouts of those in the lab: half a second for an address, a second and a half for
 # a request. They ask the name servers directly, without a resolver.
 apiVersion: quorate.dev/v1
 kind: Scenario

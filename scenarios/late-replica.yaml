@@ -1,4 +1,4 @@
-# The coast with the database's primary is cut off for 43 seconds, as at GitHub in October 2018.
+# The coast with the database's primary is partitioned from the rest for 43 seconds, as at GitHub in October 2018.
 #
 # After 20 seconds the replica on the other coast takes over, without the writes of the last half second.
 # The old primary has these writes and lacks all later ones, so it has to copy its four terabytes again, over
@@ -28,4 +28,4 @@ expect:
   - { measure: repair, of: mysql, atMost: 36h }
   - { measure: availability, of: users, atLeast: 90% }
   - { measure: recovery, of: users, atMost: 90s }
-  - { measure: lost-writes, atMost: 0 } # those of etcd
+  - { measure: lost-writes, atMost: 0 } # writes to etcd

@@ -1,7 +1,7 @@
-# The machine with etcd's leader loses power every minute, and starts again at once.
+# The machine with the etcd leader loses power every minute, and starts again at once.
 #
 # Each time the other two members elect a new leader within seconds, and the API's load balancers detect the
-# dead backend. No machine is replaced, because each returns before the orchestrator's `patience` is over.
+# dead backend. No machine is replaced, because each returns within the repair timeout (`patience`).
 apiVersion: quorate.dev/v1
 kind: Scenario
 name: leader-churn

@@ -1,4 +1,4 @@
-# A control plane moves from Google to Azure while clients send requests.
+# A control plane node moves from Google to Azure while clients send requests.
 #
 # The new member joins as a learner and is promoted, and its API server starts. Then the load balancers stop
 # using the old one. It hands over leadership if it is the leader, and leaves etcd. Its machine is deleted
@@ -6,7 +6,7 @@
 apiVersion: quorate.dev/v1
 kind: Scenario
 name: migrate-control-plane
-title: A control plane moves to another provider, and writes fail only during elections
+title: A control plane node moves to another provider, and writes fail only during elections
 manifest: manifests/three-clouds.yaml
 seeds: 100
 

@@ -1,13 +1,13 @@
-# etcd's leader can send packets but receives none (Cloudflare, 2020-11-02: a switch that failed in part).
+# The etcd leader can send packets but receives none (Cloudflare, 2020-11-02: a switch that failed in part).
 #
-# Nothing commits, because no answer comes back. Its heartbeats stop soon: a TCP connection without
+# Nothing commits, because no response arrives. Its heartbeats stop soon: a TCP connection without
 # acknowledgements repeats its oldest segment after 0.2 s and sends nothing new. So its followers elect
-# another leader. CheckQuorum makes the old one step down within two election time-outs, and PreVote keeps
+# another leader. CheckQuorum makes the old one step down within two election timeouts, and PreVote keeps
 # it from starting elections that it cannot win.
 apiVersion: quorate.dev/v1
 kind: Scenario
 name: one-way-partition
-title: A leader that sends and does not hear gives way in seconds
+title: An etcd leader that can send but not receive is replaced within seconds
 manifest: manifests/three-clouds.yaml
 seeds: 100
 

@@ -1,13 +1,13 @@
-# The pods' network fails while every node stays Ready (Reddit, 2023-03-14: an upgrade removed the
+# The pod network fails while every node stays Ready (Reddit, 2023-03-14: an upgrade removed the
 # routes between pods).
 #
 # Kubernetes sees no missing pod: kubelets probe their own pods and reach the API. But kube-proxy
 # sends each new connection to any of the pods, also to those that it cannot reach. Load balancers try up to
-# four times. When the fault hits all workers, a node port only reaches the pods on its own node.
+# four times. When the fault hits all workers, a NodePort only reaches the pods on its own node.
 apiVersion: quorate.dev/v1
 kind: Scenario
 name: pods-cut-off
-title: Without the pods' network clients are not served, although every node is Ready
+title: Without the pod network, clients are not served, although every node is Ready
 manifest: manifests/three-clouds.yaml
 seeds: 50
 

@@ -2,7 +2,7 @@
 #
 # Their queues grow until clients give up before they are served, so nearly all requests fail. When all
 # pods are back, those without a queue serve the readers, who do not retry. Shoppers try three times:
-# that is more than all pods can answer, so the overload continues although its cause is gone.
+# that is more than all pods can serve, so the overload continues although its cause is gone.
 apiVersion: quorate.dev/v1
 kind: Scenario
 name: retry-storm

@@ -1,11 +1,11 @@
-# A cable across the Atlantic is cut, and packets take a longer way.
+# A cable across the Atlantic is cut, and packets take a longer route.
 #
 # The cluster is in Europe and notices nothing. Clients in Virginia wait for three longer round trips: for
 # the connection, for TLS and for the request. Those in Frankfurt are served as fast as before.
 apiVersion: quorate.dev/v1
 kind: Scenario
 name: sea-cable
-title: A longer way across the Atlantic slows down the clients behind it, and no others
+title: A longer route across the Atlantic slows down the clients behind it, and no others
 manifest: manifests/three-clouds.yaml
 seeds: 50
 

@@ -1,4 +1,4 @@
-# The leader's disk becomes slow and then almost stops; later all control planes compute slowly
+# The leader's disk becomes slow and then almost stops; later all control plane nodes are starved of CPU
 # (Roblox, 2021-10-28: leaders of a raft cluster that were slow to write).
 #
 # A synced write that takes twenty times as long delays every write to the API, and nothing else. If it

@@ -1,4 +1,4 @@
-# A cluster is built while one provider's API carries out every request and answers six minutes
+# A cluster is built while one provider's API carries out every request and responds six minutes
 # later (AWS, 2021-12-07: running machines were fine, and changes took hours).
 #
 # The orchestrator gives up a call after five minutes. It does not know then whether the machine
@@ -7,7 +7,7 @@
 apiVersion: quorate.dev/v1
 kind: Scenario
 name: slow-provider-api
-title: An answer that comes too late creates no machine twice
+title: A late response from a provider's API never creates a duplicate machine
 manifest: manifests/three-clouds.yaml
 seeds: 50
 start: empty

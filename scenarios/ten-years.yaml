@@ -5,9 +5,9 @@
 # - Every four weeks all machines need a reboot for security updates, and get it on Saturday night.
 # - Each year one cloud is down for two hours, and four machines are lost with their disks.
 # - After a change of prices, the machines at one cloud are replaced by cheaper types.
-# - Two volumes have a copy on each worker. They are rebuilt after each loss, and move before each replacement.
+# - Two volumes have a replica on each worker node. They are rebuilt after each loss, and move before each replacement.
 # - The orchestrator crashes during upgrades and reboots, and another one takes over its state.
-# - Certificates expire after a year and their authorities after ten, so both are replaced in time.
+# - Certificates expire after a year and their CAs after ten, so both are rotated in time.
 #
 # Quiet time is skipped, and does not count for availability.
 apiVersion: quorate.dev/v1

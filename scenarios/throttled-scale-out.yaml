@@ -6,7 +6,7 @@
 apiVersion: quorate.dev/v1
 kind: Scenario
 name: throttled-scale-out
-title: Throttles, lost replies and a quota delay a build, but cause no duplicate and no orphan
+title: Rate limits, lost responses and a quota delay a build, but cause no duplicate and no orphan
 manifest: manifests/three-clouds.yaml
 seeds: 100
 start: empty

@@ -1,7 +1,7 @@
 # Three etcd members at two providers look redundant, but are no safer than at one provider.
 #
 # `quorate check` reports this before anything is built (two-providers-give-one), and the run confirms it:
-# when the provider with two members is lost, the one member that is left is no quorum.
+# when the provider with two members is lost, the one member that is left has no quorum.
 apiVersion: quorate.dev/v1
 kind: Scenario
 name: two-provider-trap

@@ -1,4 +1,4 @@
-# Two of three providers are lost together: one etcd member of three remains, and that is no quorum.
+# Two of three providers are lost together: one etcd member of three remains, and that is not a quorum.
 #
 # No write succeeds during the outage, as expected for this design. The scenario tests the recovery: when
 # the providers return, etcd has a leader within seconds, and no write is lost.

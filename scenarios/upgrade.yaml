@@ -1,12 +1,12 @@
 # Kubernetes is upgraded from 1.35 to 1.36 across three clouds while clients send requests.
 #
-# Control planes are upgraded one by one: pods move away, the member hands over leadership, and member and API
+# Control plane nodes are upgraded one by one: pods move away, the member hands over leadership, and member and API
 # server restart. The next one waits until all members are healthy again. Then the workers follow, each
 # drained first. The orchestrator crashes during the upgrade, and continues.
 apiVersion: quorate.dev/v1
 kind: Scenario
 name: upgrade
-title: Kubernetes gets its next version without downtime
+title: Kubernetes is upgraded to the next minor version without downtime
 manifest: manifests/three-clouds.yaml
 seeds: 100
 

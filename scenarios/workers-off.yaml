@@ -1,11 +1,11 @@
-# All workers with Ceph are off, and keep their disks.
+# All Ceph worker nodes are off, and keep their disks.
 #
 # First somebody stops them at the provider, and Quorate starts them. Then they have no power for 20 minutes, which the
-# provider does not show. That is longer than Quorate's patience, but they have the only copies of the data.
+# provider does not show. That is longer than the repair timeout, but they have the only replicas of the data.
 apiVersion: quorate.dev/v1
 kind: Scenario
 name: workers-off
-title: Workers that are stopped or without power are not replaced
+title: Worker nodes that are stopped or without power are not replaced
 manifest: manifests/ceph-zones.yaml
 seeds: 20
 

@@ -1,10 +1,10 @@
-# All workers with Ceph are replaced, and their data move first.
+# All Ceph worker nodes are replaced, and their data moves first.
 #
 # New workers join. Then one old worker after the other is emptied, drained and deleted, while clients use the data.
 apiVersion: quorate.dev/v1
 kind: Scenario
 name: workers-replaced
-title: All workers with Ceph get a newer image, and no volume is lost
+title: All Ceph worker nodes get a newer image, and no volume is lost
 manifest: manifests/ceph-zones.yaml
 seeds: 20
 

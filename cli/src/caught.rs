@@ -42,7 +42,7 @@ pub(crate) fn catch<T>(work: impl FnOnce() -> T) -> Result<T, CaughtPanic> {
 /// A run, or the failure that it ended with a panic.
 pub(crate) fn run(scenario: &str, seed: u64, run: impl FnOnce() -> RunOutcome) -> RunOutcome {
     catch(run).unwrap_or_else(|CaughtPanic { report }| {
-        let name = "safety: the program does not panic";
+        let name = "safety: Quorate does not panic";
         RunOutcome {
             scenario: scenario.to_owned(),
             seed,

@@ -94,7 +94,7 @@ fn try_run(args: &ChaosArgs) -> Result<Exit, Exit> {
     if campaign.shard.is_none() {
         shrink::write_files(args, &mut campaign);
     }
-    reports.write(&campaign)?;
+    reports.write(args, &campaign)?;
     #[cfg(feature = "reports")]
     if let (true, CampaignSource::Scenarios(scenarios)) = (args.advice, &source) {
         reports.print(&suite::advice(args, (scenarios, &files), &campaign)?);

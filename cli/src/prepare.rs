@@ -79,7 +79,7 @@ fn prepare_one(
             let message = "`--failure` selects failures of a manifest, and this is a scenario";
             let finding = Finding::error("no-such-failure", &Place::root(), message);
             let own = input.checked.remove(0);
-            Err(vec![own.with_error(finding.fix("leave `--failure` out"))])
+            Err(vec![own.with_error(finding.fix("omit `--failure`"))])
         }
         (ChaosInput::Scenario(input), ScenarioWorld::Model) => {
             Ok((vec![scenario_world::prepare(&input)], input.checked))
@@ -96,9 +96,9 @@ fn prepare_one(
         }
         #[cfg(feature = "live")]
         (ChaosInput::Manifest(input), ScenarioWorld::Wire) => {
-            let message = "the standard suite needs etcd, and the wire has none";
+            let message = "the standard suite needs etcd, which `--world wire` does not have";
             let finding = Finding::error("not-on-the-wire", &Place::root(), message);
-            let fix = "leave out `--world wire`, or give a scenario";
+            let fix = "omit `--world wire`, or pass a scenario";
             Err(vec![input.checked.with_error(finding.fix(fix))])
         }
     }

@@ -14,10 +14,13 @@ use crate::input::CheckedInput;
 use crate::{prepare, terminal};
 #[cfg(feature = "reports")]
 use designs::ReviewedDesigns;
-use quorate_report::{Page, PageBlock, PageSection, markdown};
-use quorate_sim::report::{ChaosCampaign, review_page};
+use quorate_report::{PageBlock, markdown_comment};
+use quorate_sim::report::{ChaosCampaign, headline, review_blocks};
 use std::collections::BTreeMap;
 use std::path::Path;
+
+/// Errors that a summary shows outside its details.
+const SHOWN_ERRORS: usize = 5;
 
 /// What is known of the files before the first run.
 pub(crate) struct Review<'a> {
@@ -52,11 +55,12 @@ impl<'a> Review<'a> {
     pub(crate) fn markdown(&self, campaign: &ChaosCampaign) -> String {
         #[cfg(feature = "reports")]
         if let Some(designs) = &self.designs {
-            let mut page = review_page(campaign, &designs.before(campaign, self.args));
-            page.sections.extend(designs.sections());
-            return markdown(&page);
+            return designs.markdown(campaign, self.args);
         }
-        markdown(&review_page(campaign, &BTreeMap::new()))
+        markdown_comment(
+            &headline(campaign),
+            &review_blocks(campaign, &BTreeMap::new()),
+        )
     }
 
     /// What does not hold, as SARIF.
@@ -69,7 +73,7 @@ impl<'a> Review<'a> {
 /// Reports files that cannot run, also where a reviewer expects results.
 pub(crate) fn refuse(args: &ChaosArgs, checked: &[CheckedInput]) -> Exit {
     let exit = prepare::refuse(checked);
-    let summary = || markdown(&refusal(checked));
+    let summary = || refusal(checked);
     let findings = || sarif::sarif(&findings::errors(checked));
     let reports: [(_, &dyn Fn() -> String); 2] = [(&args.md, &summary), (&args.sarif, &findings)];
     for (path, report) in reports {
@@ -81,18 +85,19 @@ pub(crate) fn refuse(args: &ChaosArgs, checked: &[CheckedInput]) -> Exit {
     exit
 }
 
-fn refusal(checked: &[CheckedInput]) -> Page {
+fn refusal(checked: &[CheckedInput]) -> String {
     let text = diagnostics::rendered(checked, false);
-    let blocks = vec![PageBlock::Code(text)];
-    let counts = SeverityCounts::of(checked).to_string();
-    Page {
-        kind: "Chaos campaign".to_owned(),
-        title: "Nothing was run".to_owned(),
-        subtitle: String::new(),
-        version: env!("CARGO_PKG_VERSION").to_owned(),
-        made_of: Vec::new(),
-        sections: vec![PageSection::new("errors", "Errors", counts, blocks)],
-    }
+    let errors = findings::errors(checked).into_iter().take(SHOWN_ERRORS);
+    let errors = errors.map(|it| {
+        let (line, message) = (it.diagnostic.span.line, &it.diagnostic.finding.message);
+        format!("{}:{line}: {message}", it.file)
+    });
+    let blocks = [
+        PageBlock::Code(errors.collect::<Vec<_>>().join("\n")),
+        PageBlock::Details("All findings".to_owned(), vec![PageBlock::Code(text)]),
+    ];
+    let counts = SeverityCounts::of(checked);
+    markdown_comment(&format!("Nothing was run: {counts}."), &blocks)
 }
 
 /// Writes a report; `-` is the standard output.

@@ -34,7 +34,7 @@ pub(crate) fn shrink_all(
             continue;
         };
         let bar = bar(args, MOST_RUNS);
-        bar.set_message(format!("cutting down: {}", plain(&kind.expectation)));
+        bar.set_message(format!("shrinking: {}", plain(&kind.expectation)));
         let left = shrink_one(failing, &kind, jobs(args), &bar);
         bar.finish_and_clear();
         shrunk.push(ShrunkFailure::new(&left, &kind, seed));
@@ -87,7 +87,7 @@ pub(crate) fn write_files(args: &ChaosArgs, campaign: &mut ChaosCampaign) {
             Ok(()) => failure.folder = Some(folder.to_string_lossy().into_owned()),
             Err(error) => {
                 let folder = folder.display();
-                let text = format!("{folder}: a failure cannot be written: {error}");
+                let text = format!("{folder}: cannot write the shrunk scenario: {error}");
                 return terminal::error(&text);
             }
         }

@@ -38,12 +38,10 @@ pub(crate) fn failures(
         input.checked.clone().with_error(finding)
     };
     let manifest = Arc::new(input.manifest.clone());
-    let mut failures = suite(&manifest, path).map_err(|full| {
-        let fix = "give `spec.mesh.cidr` a shorter prefix";
-        refused(full.to_string(), fix.to_owned())
-    })?;
+    let mut failures =
+        suite(&manifest, path).map_err(|full| refused(full.to_string(), full.fix))?;
     if failures.is_empty() {
-        let message = "the manifest has no Kubernetes, so no failure can hit its users";
+        let message = "the manifest has no Kubernetes cluster, so the standard suite is empty";
         let fix = "add `spec.kubernetes`, or write a scenario";
         return Err(refused(message.to_owned(), fix.to_owned()));
     }

@@ -60,8 +60,9 @@ pub(crate) fn read_manifest(
     let input = match input::chaos(file, cluster, data)? {
         ChaosInput::Manifest(input) => *input,
         ChaosInput::Scenario(mut input) => {
-            let message = "a search draws its own scenarios, and this is one already";
-            let fix = "give its manifest";
+            let message =
+                "`--swarm` generates scenarios from a manifest, but this file is a scenario";
+            let fix = "pass the scenario's manifest instead";
             return Err(refused(input.checked.remove(0), message, fix));
         }
     };
@@ -72,10 +73,7 @@ pub(crate) fn read_manifest(
     };
     match SwarmWorld::new(&searched.manifest, &searched.file, 1) {
         Ok(_) => Ok((searched, input.checked)),
-        Err(full) => {
-            let fix = "give `spec.mesh.cidr` a shorter prefix";
-            Err(refused(input.checked, &full.to_string(), fix))
-        }
+        Err(full) => Err(refused(input.checked, &full.to_string(), &full.fix)),
     }
 }
 

@@ -45,9 +45,20 @@ fn failure_is_shown_at_its_line_and_compared_with_the_earlier_manifest() {
     assert_eq!(line, "count: 2", "the pool with two of three members");
 
     let text = std::fs::read_to_string(summary).unwrap();
-    for part in ["provider htz lost", "| held |", "| a month |"] {
+    for part in ["provider htz lost", "| survived |", "| a month |"] {
         assert!(text.contains(part), "{part}: {text}");
     }
+}
+
+#[test]
+fn summary_of_an_unchanged_manifest_is_one_line_that_keeps_the_verdict() {
+    let failure = ["chaos", POOR, "--failure", "provider-htz", "--seeds", "1"];
+    let output = quorate(&[&failure[..], &["--md", "-", "--base", POOR]].concat());
+    assert_eq!(output.status.code(), Some(1), "{output:?}");
+    assert_eq!(
+        String::from_utf8_lossy(&output.stdout),
+        "**The cluster does not survive 1 of 1 required failure. The manifest is unchanged.**\n"
+    );
 }
 
 #[test]
@@ -60,7 +71,7 @@ fn files_that_cannot_run_are_reported_to_the_reviewer() {
     let output = quorate(&["chaos", broken.to_str().unwrap(), "--md", "-"]);
     assert_eq!(output.status.code(), Some(3), "{output:?}");
     let text = String::from_utf8_lossy(&output.stdout);
-    assert!(text.starts_with("# Nothing was run\n"), "{text}");
+    assert!(text.starts_with("**Nothing was run: "), "{text}");
     assert!(text.contains("there is no provider `hzt`"), "{text}");
 }
 
@@ -70,14 +81,11 @@ fn comment_on_a_change_is_short() {
     let change = ["report", "--change", GOOD, moved, "--seeds", "0"];
     let output = quorate(&[&change[..], &["--comment", "-"]].concat());
     let text = String::from_utf8_lossy(&output.stdout);
-    let headings = text.lines().filter(|line| line.starts_with("## "));
-    let headings: Vec<&str> = headings.collect();
-    let all = [
-        "## The change",
-        "## What differs",
-        "## What this was made of",
-    ];
-    assert_eq!(headings, all, "{text}");
+    assert!(text.contains("<details>"), "{text}");
+    let parts = text.split("</details>");
+    let visible = parts.filter_map(|part| part.split("<details>").next());
+    let lines = visible.flat_map(str::lines).filter(|line| !line.is_empty());
+    assert!(lines.count() <= 20, "{text}");
     // A comment on GitHub has at most 65,536 characters.
     assert!(text.len() < 30_000, "{} bytes", text.len());
 }

@@ -99,6 +99,12 @@ fn merged_shards_equal_one_machine() {
     let shards = ["--merge", "2.json", "1.json"];
     let merged = run(&[&shards[..], &reports].concat());
     assert_eq!(out(&merged), out(&whole));
+    let full = run(&[&shards[..], &["--full"]].concat());
+    for (text, has_table) in [(out(&merged), false), (out(&full), true)] {
+        let verdict = "Scenario crashes failed in 5 of 5 runs.\n";
+        assert!(text.starts_with(verdict), "{text}");
+        assert_eq!(text.contains("worst seed"), has_table, "{text}");
+    }
     let read = |name: &str| fs::read_to_string(folder.path().join(name)).unwrap();
     assert_eq!(read("merged.json"), read("whole.json"));
     assert_eq!(read("merged.sarif"), read("whole.sarif"));
@@ -112,7 +118,7 @@ fn merged_shards_equal_one_machine() {
     fs::write(folder.path().join("machines.yaml"), other).unwrap();
     let with_sarif = [&["chaos"], &shards[..], &reports].concat();
     let said = crate::simulated_cluster::text(&quorate(folder.path(), &with_sarif));
-    assert!(said.contains("or leave `--sarif` out"), "{said}");
+    assert!(said.contains("or omit `--sarif`"), "{said}");
     assert_eq!(out(&run(&shards)), out(&whole));
 }
 

@@ -32,6 +32,7 @@ fn chaos_lists_the_failures_of_a_manifest_in_one_table() {
         "names-cf",
         "--seeds",
         "2",
+        "--full",
         "--json",
         "-",
     ]);
@@ -42,9 +43,11 @@ fn chaos_lists_the_failures_of_a_manifest_in_one_table() {
         row.unwrap_or_else(|| panic!("{title}: {table}"))
     };
     // No objective is about the loss of all names, and it hurts most.
-    assert!(row("names at cf lost") < row("load balancer lb-gcp lost"));
+    assert!(row("DNS provider cf down") < row("load balancer lb-gcp lost"));
     assert!(table.contains("! no, not required"), "{table}");
-    assert!(table.ends_with("2 failures: 1 holds, 1 does not hold but is not required to.\n"));
+    assert!(
+        table.starts_with("The cluster survives the required failure, but not 1 other failure.\n")
+    );
     let report: Value = serde_json::from_slice(&output.stdout).unwrap();
     for (at, holds) in [(0, false), (1, true)] {
         let failure = &report["summary"]["scenarios"][at]["failure"];
@@ -121,7 +124,7 @@ fn names_at_two_providers_survive_the_loss_of_each() {
         .concat(),
     );
     assert!(
-        out(&output).ends_with("2 failures: 2 hold.\n"),
+        out(&output).starts_with("The cluster survives 2 of 2 failures (none is required).\n"),
         "{output:?}"
     );
 }
@@ -157,5 +160,5 @@ fn an_only_member_of_etcd_is_lost_with_its_provider() {
     let output = quorate(&[&["chaos", file][..], &failure].concat());
     let printed = out(&output) + &err(&output);
     assert!(printed.contains("etcd has no quorum"), "{printed}");
-    assert!(!printed.contains("Errors of Quorate"), "{printed}");
+    assert!(!printed.contains("Errors in Quorate"), "{printed}");
 }

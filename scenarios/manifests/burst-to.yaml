@@ -1,7 +1,7 @@
 # three-clouds.yaml on the evening of a sale: three times the traffic.
 #
 # The rack cannot grow, so the pool workers-aws starts with four nodes in place of one. Going
-# back to three-clouds.yaml is the other half: drain, then give the machines back.
+# back to three-clouds.yaml is the other half: drain, then delete the machines.
 apiVersion: quorate.dev/v1
 kind: Cluster
 metadata:
@@ -13,7 +13,7 @@ spec:
     podCidr: 10.244.0.0/16
     serviceCidr: 10.96.0.0/12
 
-  # Credentials are named here, never written.
+  # The manifest refers to credentials and never contains them.
   providers:
     - name: htz
       type: hetzner
@@ -27,10 +27,10 @@ spec:
       type: gcp
       credentials: { file: ~/.config/gcloud/quorate.json }
       networkCidr: 10.30.0.0/16
-    - name: cf # names only; it shares no fate with the machines
+    - name: cf # DNS only; it fails independently of the machines
       type: cloudflare
       credentials: { env: CLOUDFLARE_API_TOKEN }
-    - name: rack # the servers we already own
+    - name: rack # existing bare-metal hosts
       type: static
       credentials: { file: ~/.ssh/id_ed25519 }
 
@@ -65,7 +65,7 @@ spec:
         - { address: 203.0.113.11, sshUser: ops }
         - { address: 203.0.113.12, sshUser: ops }
       roles: [worker]
-      capacity: { cpu: 16, memory: 64Gi } # unknown to any catalogue, so it is said here
+      capacity: { cpu: 16, memory: 64Gi } # the catalog does not know existing hosts
       labels: { tier: base }
     - name: workers-htz
       provider: htz
@@ -120,8 +120,8 @@ spec:
       roles:
         - { name: https, kind: ingress, port: 443, targetPort: 30443 }
 
-  # Round robin over three addresses; a dead one is gone from the answer after 30 s, and from
-  # the last resolver's memory 60 s later.
+  # Round robin over three addresses; a failed one is removed from the DNS record after 30 s, and from
+  # the last resolver's cache 60 s later.
   dns:
     - provider: cf
       zone: example.com
@@ -137,7 +137,7 @@ spec:
       ttl: 60s
       healthCheck: { interval: 10s, threshold: 3, timeout: 2s }
 
-  # Three copies in three places: htz, aws and the rack.
+  # Three replicas in three locations: htz, aws and the rack.
   storage: { engine: longhorn, replicas: 3, spread: provider }
 
   workloads:

@@ -1,4 +1,4 @@
-# Two workloads whose pods have a limit: each has twenty pods that answer three requests a second.
+# Two workloads whose pods have a limit: each has twenty pods that serve three requests a second.
 #
 # Fourteen of them prefer Hetzner and six are at AWS. With forty requests a second fourteen are needed, so
 # the loss of Hetzner leaves too few.

@@ -1,7 +1,7 @@
 # A database on Ceph, in three zones of one region.
 #
-# Each zone has one control plane, one worker and one load balancer. Each worker has an empty disk for Ceph, so every
-# zone has a copy of all data, and one of the three monitors.
+# Each zone has one control plane node, one worker node and one load balancer. Each worker has an empty disk for Ceph, so every
+# zone has a replica of all data, and one of the three monitors.
 apiVersion: quorate.dev/v1
 kind: Cluster
 metadata:
@@ -11,7 +11,7 @@ spec:
     version: 1.35.2
     cni: { name: flannel, mtu: auto }
 
-  # Credentials are named here, never written.
+  # The manifest refers to credentials and never contains them.
   providers:
     - name: aws
       type: aws

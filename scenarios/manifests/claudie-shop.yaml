@@ -1,4 +1,4 @@
-# The cluster of three-clouds.yaml as a Claudie InputManifest. What Claudie cannot say is absent:
+# The cluster of three-clouds.yaml as a Claudie InputManifest. It omits what Claudie cannot express:
 # DNS health checks and TTLs, storage, workloads, resilience objectives.
 apiVersion: claudie.io/v1beta1
 kind: InputManifest

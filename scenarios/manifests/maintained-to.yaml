@@ -15,7 +15,7 @@ spec:
   maintenance:
     window: { days: [sat], start: "02:00", duration: 4h }
 
-  # Credentials are named here, never written.
+  # The manifest refers to credentials and never contains them.
   providers:
     - name: htz
       type: hetzner

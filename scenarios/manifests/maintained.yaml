@@ -1,6 +1,6 @@
-# A small shop on three clouds, with a window for reboots on Saturdays.
+# A small shop on three clouds, with a maintenance window for reboots on Saturdays.
 #
-# Each cloud has one control plane, one worker with a copy of each volume, and one load balancer. So any machine can
+# Each cloud has one control plane node, one worker node with a replica of each volume, and one load balancer. So any machine can
 # be down for a while, and any cloud can be lost.
 apiVersion: quorate.dev/v1
 kind: Cluster
@@ -16,7 +16,7 @@ spec:
   maintenance:
     window: { days: [sat], start: "02:00", duration: 4h }
 
-  # Credentials are named here, never written.
+  # The manifest refers to credentials and never contains them.
   providers:
     - name: htz
       type: hetzner

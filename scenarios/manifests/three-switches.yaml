@@ -1,5 +1,5 @@
 # Three providers that are three networks of one libvirt daemon: the lab's cluster, as ci/lab-cluster
-# builds it. A control plane and a load balancer at each, workers at two, names by our own servers.
+# builds it. Each has a control plane node and a load balancer, and two have worker nodes. DNS is built in.
 apiVersion: quorate.dev/v1
 kind: Cluster
 metadata:
@@ -9,7 +9,7 @@ spec:
     version: v1.35.12
     cni: { name: bridge }
     serviceCidr: 10.96.0.0/16
-    # Round trips are below a millisecond. The lab itself has shorter times, and drills there predict with those.
+    # Round-trip times are below a millisecond. The lab itself has shorter times, and drills there predict with those.
     etcd: { heartbeat: 80ms, election: 800ms }
   providers:
     - { name: a, type: libvirt, endpoint: "lxc:///?roots=/var/lib/qlab/a&forward=open", networkCidr: 10.211.0.0/24 }

@@ -1,7 +1,7 @@
 # A shop with a database on both coasts of the United States.
 #
 # The database does not wait for its replica 60 ms away, so the replica lacks what the primary wrote in
-# the last half second. A third place has a member of etcd, which decides when a coast is cut off.
+# the last half second. An etcd member in a third location breaks the tie in a network partition.
 apiVersion: quorate.dev/v1
 kind: Cluster
 metadata:

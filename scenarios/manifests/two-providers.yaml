@@ -1,6 +1,6 @@
 # A design with two providers: it looks redundant, but the loss of htz stops every write.
 #
-# With two providers, one of them always holds at least half of the members, so the others are no
+# With two providers, one of them always holds at least half of the members, so the others have no
 # quorum. `quorate check` reports this before anything is created.
 apiVersion: quorate.dev/v1
 kind: Cluster
@@ -13,7 +13,7 @@ spec:
     podCidr: 10.244.0.0/16
     serviceCidr: 10.96.0.0/12
 
-  # Credentials are named here, never written.
+  # The manifest refers to credentials and never contains them.
   providers:
     - name: htz
       type: hetzner
@@ -23,10 +23,10 @@ spec:
       type: aws
       credentials: { file: ~/.aws/credentials }
       networkCidr: 10.20.0.0/16
-    - name: cf # names only; it shares no fate with the machines
+    - name: cf # DNS only; it fails independently of the machines
       type: cloudflare
       credentials: { env: CLOUDFLARE_API_TOKEN }
-    - name: rack # the servers we already own
+    - name: rack # existing bare-metal hosts
       type: static
       credentials: { file: ~/.ssh/id_ed25519 }
 
@@ -53,7 +53,7 @@ spec:
         - { address: 203.0.113.11, sshUser: ops }
         - { address: 203.0.113.12, sshUser: ops }
       roles: [worker]
-      capacity: { cpu: 16, memory: 64Gi } # unknown to any catalogue, so it is said here
+      capacity: { cpu: 16, memory: 64Gi } # the catalog does not know existing hosts
       labels: { tier: base }
     - name: workers-htz
       provider: htz
@@ -101,8 +101,8 @@ spec:
       roles:
         - { name: https, kind: ingress, port: 443, targetPort: 30443 }
 
-  # Round robin over two addresses; a dead one is gone from the answer after 30 s, and from
-  # the last resolver's memory 60 s later.
+  # Round robin over two addresses; a failed one is removed from the DNS record after 30 s, and from
+  # the last resolver's cache 60 s later.
   dns:
     - provider: cf
       zone: example.com
@@ -118,7 +118,7 @@ spec:
       ttl: 60s
       healthCheck: { interval: 10s, threshold: 3, timeout: 2s }
 
-  # Three copies in three places: htz, aws and the rack.
+  # Three replicas in three locations: htz, aws and the rack.
   storage: { engine: longhorn, replicas: 3, spread: provider }
 
   workloads:
@@ -134,6 +134,6 @@ spec:
 
   resilience:
     survive: provider
-    rto: 90s # 30 s until DNS notices, 60 s until the last resolver forgets
+    rto: 90s # 30 s until DNS notices, 60 s until the last cache expires
     rpo: 0s
     availability: 99.9%

@@ -1,6 +1,6 @@
 # A cluster whose workloads are the Deployments and StatefulSets that its users apply.
 #
-# The manifest adds only what these do not say: requests of clients, and who calls whom.
+# The manifest adds only what these do not describe: client traffic, and dependencies between workloads.
 apiVersion: quorate.dev/v1
 kind: Cluster
 metadata: { name: shop }

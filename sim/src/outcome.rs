@@ -162,7 +162,7 @@ pub struct ExpectationOutcome {
 }
 
 /// How the detail of an expectation begins that is missed and not required.
-const EXCUSED: &str = "missed, which fails no run";
+const EXCUSED: &str = "missed, but not required";
 
 impl ExpectationOutcome {
     /// The same miss, if the expectation is not required.

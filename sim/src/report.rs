@@ -4,15 +4,18 @@
 
 mod failure_impact;
 mod failures;
+mod headline;
 pub mod json;
 pub mod junit;
 mod merge;
 mod page;
 pub mod predicted_times;
+mod problems;
 mod review;
 mod run_timeline;
 mod search;
 mod shard;
+mod short_summary;
 mod statistics;
 mod summary;
 mod tables;
@@ -22,12 +25,14 @@ mod timeline;
 mod sample;
 
 pub use failure_impact::{FailureImpact, HitClients};
+pub use headline::headline;
 pub use merge::{InvalidReport, UnfitShards, merge, read_report};
 pub use page::page;
 pub use quorate_report::plain;
-pub use review::review_page;
+pub use review::{EarlierResult, review_blocks};
 pub use search::never_reached;
 pub use shard::{CampaignShard, InvalidShard};
+pub use short_summary::short_summary;
 pub use statistics::{
     ExpectationStatistics, RecoveryStatistics, ScenarioStatistics, ValueDistribution,
 };

@@ -36,7 +36,7 @@ pub(crate) fn conclude(
         trace_hash: log.chain.hash(),
         events: log.chain.links(),
         simulated,
-        checks: validity("the run is valid", &invalid).into_iter().collect(),
+        checks: validity("preconditions of the run", &invalid).into_iter().collect(),
         notes: log.notes,
         parameters: parameters(hosts),
     };
@@ -105,18 +105,18 @@ fn not_measured(measure: ScenarioMeasure) -> Option<String> {
         | ScenarioMeasure::LostWrites
         | ScenarioMeasure::FailedOutsideElections
         | ScenarioMeasure::Voters
-        | ScenarioMeasure::Elections => "there is no etcd on the wire",
+        | ScenarioMeasure::Elections => "`--world wire` has no etcd",
         ScenarioMeasure::Converged
         | ScenarioMeasure::Replaced
         | ScenarioMeasure::Machines
         | ScenarioMeasure::Crashes
-        | ScenarioMeasure::FailedCalls => "there is no orchestrator on the wire",
-        ScenarioMeasure::Diagnosed => "`quorate check` says it",
+        | ScenarioMeasure::FailedCalls => "`--world wire` has no orchestrator",
+        ScenarioMeasure::Diagnosed => "use `quorate check` to see findings",
         ScenarioMeasure::PodsMissing
         | ScenarioMeasure::WorkloadDown
         | ScenarioMeasure::WorkersApart
         | ScenarioMeasure::LostVolumes
-        | ScenarioMeasure::Repair => "there are no workloads on the wire",
+        | ScenarioMeasure::Repair => "`--world wire` has no workloads",
     };
     Some(reason.to_owned())
 }

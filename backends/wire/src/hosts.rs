@@ -99,14 +99,14 @@ impl WireHosts {
             let through = clients.through.split_once('/').unwrap_or_default();
             let (balancer, role) = find_role(&manifest, through).ok_or_else(|| {
                 refused(
-                    "there is no such role of a load balancer",
+                    "there is no such load balancer listener",
                     "name a `balancer/role`",
                 )
             })?;
             if role.protocol != manifest::Protocol::Tcp {
                 return Err(refused(
-                    "clients on the wire use TCP only",
-                    "choose a role with protocol TCP",
+                    "`--world wire` supports only TCP clients",
+                    "choose a listener with protocol TCP",
                 ));
             }
             let dns = manifest
@@ -136,8 +136,9 @@ impl WireHosts {
         if count > HOSTS_MAX {
             let at = Path::root().field("clients");
             let message =
-                format!("the scenario needs {count} hosts, and the wire has at most {HOSTS_MAX}");
-            return Err(Box::new(unsupported(&at, message, "use fewer populations")));
+                format!("the scenario needs {count} hosts, but `--world wire` supports at most \
+                     {HOSTS_MAX}");
+            return Err(Box::new(unsupported(&at, message, "use fewer client groups")));
         }
         Ok(hosts)
     }

@@ -50,13 +50,13 @@ fn note_text(
             Some(format!("{name} drops {}", machine(target)))
         }
         DnsServerEvent::Health(HealthChange::Well { target }) => {
-            Some(format!("{name} gives {}", machine(target)))
+            Some(format!("{name} returns {}", machine(target)))
         }
         DnsServerEvent::Health(HealthChange::AllSick { records }) => {
-            Some(format!("{name} gives all of {records}: none is well"))
+            Some(format!("{name} returns all addresses of {records}: none is healthy"))
         }
         DnsServerEvent::Health(HealthChange::SomeWell { records }) => {
-            Some(format!("{name} gives those of {records} that are well"))
+            Some(format!("{name} returns the healthy addresses of {records}"))
         }
         DnsServerEvent::Loaded(_) => Some(format!("{name} serves")),
         DnsServerEvent::Refused(refused) => {

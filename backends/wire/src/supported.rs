@@ -17,7 +17,7 @@ pub fn find_unsupported(scenario: &Scenario, manifest: &Manifest) -> Vec<Finding
     let root = Path::root();
     let mut found = Vec::new();
     if scenario.start == ScenarioStart::Empty {
-        let message = "the wire has no orchestrator that builds a cluster";
+        let message = "`--world wire` has no orchestrator to build a cluster";
         found.push(unsupported(
             &root.field("start"),
             message,
@@ -25,7 +25,7 @@ pub fn find_unsupported(scenario: &Scenario, manifest: &Manifest) -> Vec<Finding
         ));
     }
     if scenario.clients.is_empty() {
-        let message = "the wire measures requests of clients, and the scenario has none";
+        let message = "`--world wire` measures client requests, but the scenario has no clients";
         found.push(unsupported(&root.field("clients"), message, "add clients"));
     }
     for (index, clients) in scenario.clients.iter().enumerate() {
@@ -49,13 +49,13 @@ pub(crate) fn unsupported(at: &Path, message: impl Into<String>, fix: &str) -> F
 
 fn unsupported_clients(clients: &Clients, at: &Path) -> Option<Finding> {
     let (field, message, fix) = if clients.happy_eyeballs {
-        ("happyEyeballs", "the wire has IPv4 only", "leave it out")
+        ("happyEyeballs", "`--world wire` supports only IPv4", "remove the field")
     } else if clients.near.is_some() {
-        let message = "on the wire clients are equally far from all load balancers";
-        ("near", message, "give that distance in `rtt`")
+        let message = "with `--world wire`, clients have the same round-trip time to all load balancers";
+        ("near", message, "set that time in `rtt`")
     } else if clients.retries.is_some() {
-        let message = "clients on the wire send each request once";
-        ("retries", message, "leave it out")
+        let message = "`--world wire` does not support retries";
+        ("retries", message, "remove the field")
     } else {
         return None;
     };
@@ -64,18 +64,18 @@ fn unsupported_clients(clients: &Clients, at: &Path) -> Option<Finding> {
 
 fn unsupported_in_phase(phase: &ScenarioPhase, at: &Path, found: &mut Vec<Finding>) {
     if !phase.changes.is_empty() {
-        let message = "the wire has no orchestrator that makes changes";
-        found.push(unsupported(&at.field("changes"), message, "leave them out"));
+        let message = "`--world wire` has no orchestrator to make changes";
+        found.push(unsupported(&at.field("changes"), message, "remove the changes"));
     }
     if phase.unavailable_by_design {
-        let message = "it is about writes, which need etcd, and the wire has no etcd";
+        let message = "this field is about writes, but `--world wire` has no etcd";
         let at = at.field("unavailableByDesign");
-        found.push(unsupported(&at, message, "leave it out"));
+        found.push(unsupported(&at, message, "remove the field"));
     }
     if phase.skip_quiet_time {
         let at = at.field("skipQuietTime");
-        let message = "the wire plays every second";
-        found.push(unsupported(&at, message, "leave it out"));
+        let message = "`--world wire` cannot skip time";
+        found.push(unsupported(&at, message, "remove the field"));
     }
     for (number, fault) in phase.faults.iter().enumerate() {
         if let Some((message, fix)) = unsupported_fault(fault) {
@@ -91,15 +91,15 @@ fn unsupported_fault(fault: &Fault) -> Option<(&'static str, &'static str)> {
         FaultVerb::ProviderOutage | FaultVerb::DnsOutage
             if fault.planes == [ProviderPlane::Control] =>
         {
-            "the wire has no provider APIs"
+            "`--world wire` has no provider APIs"
         }
         FaultVerb::Partition if !fault.symmetric => {
-            "partitions on the wire always work in both directions"
+            "`--world wire` does not support one-way partitions"
         }
         FaultVerb::Partition if !fault.between.is_empty() => {
             return Some((
-                "the wire has no link between load balancers and their backends",
-                "name one side in `where`: it is cut off from all other machines",
+                "`--world wire` has no link between load balancers and their backends",
+                "name one side in `where` to partition it from all other machines",
             ));
         }
         FaultVerb::ProviderOutage
@@ -110,21 +110,22 @@ fn unsupported_fault(fault: &Fault) -> Option<(&'static str, &'static str)> {
         | FaultVerb::DnsOutage => return unsupported_options(fault),
         FaultVerb::NodeReboot => {
             return Some((
-                "the wire does not know how long a machine takes to boot",
-                "use `node.kill`, and give its duration in `for`",
+                "`--world wire` does not simulate boot times",
+                "use `node.kill`, and set its duration in `for`",
             ));
         }
         FaultVerb::ProcessKill | FaultVerb::ProcessPause => {
-            "a machine on the wire has a single process"
+            "with `--world wire`, each machine has a single process"
         }
         FaultVerb::Delay | FaultVerb::Loss => {
-            "TCP on the wire does not retransmit: late or lost packets would break connections"
+            "`--world wire` has no TCP retransmission, so late or lost packets would break \
+             connections"
         }
         FaultVerb::DiskSlow
         | FaultVerb::CpuSlow
         | FaultVerb::CertificateExpire
         | FaultVerb::PodKill
-        | FaultVerb::PodsPartition => "the wire has no etcd, no API servers and no pods",
+        | FaultVerb::PodsPartition => "`--world wire` has no etcd, no API servers and no pods",
         FaultVerb::ApiThrottle
         | FaultVerb::ApiError
         | FaultVerb::ApiSlow
@@ -143,29 +144,29 @@ fn unsupported_fault(fault: &Fault) -> Option<(&'static str, &'static str)> {
         | FaultVerb::Interrupt
         | FaultVerb::Apply
         | FaultVerb::OldState
-        | FaultVerb::OrchestratorCrash => "the wire has no orchestrator",
+        | FaultVerb::OrchestratorCrash => "`--world wire` has no orchestrator",
     };
-    Some((reason, "leave it out, or run the scenario on the model"))
+    Some((reason, "remove the fault, or use `--world model`"))
 }
 
 fn unsupported_options(fault: &Fault) -> Option<(&'static str, &'static str)> {
     if fault.every.is_some() {
         return Some((
-            "faults on the wire do not repeat",
-            "add the fault once for each time",
+            "`--world wire` does not support repeating faults",
+            "add a separate fault for each repetition",
         ));
     }
     if fault.when.is_some() {
         return Some((
-            "the wire has no orchestrator and no etcd to wait for",
-            "give the time in `at`",
+            "`--world wire` has no orchestrator and no etcd to wait for",
+            "set the time in `at`",
         ));
     }
     let mut targets = fault.between.iter().chain(&fault.target);
     if targets.any(|target| target.workload.is_some()) {
-        return Some(("there are no workloads on the wire", "leave `workload` out"));
+        return Some(("`--world wire` has no workloads", "remove `workload`"));
     }
     let target = fault.target.as_ref();
     let leader = target.is_some_and(|target| target.pick == TargetPick::Leader);
-    leader.then_some(("the wire has no etcd, so no leader", "use another `pick`"))
+    leader.then_some(("`--world wire` has no etcd, so there is no leader", "use another `pick`"))
 }

@@ -83,6 +83,9 @@ pub(crate) struct ChaosArgs {
     /// Write failed expectations as SARIF, with the lines that cause them; `-` writes to stdout
     #[arg(long, value_name = "FILE")]
     pub(crate) sarif: Option<PathBuf>,
+    /// Show all results, not only the verdict and the problems
+    #[arg(long)]
+    pub(crate) full: bool,
     /// Do not show progress
     #[arg(long)]
     pub(crate) no_progress: bool,

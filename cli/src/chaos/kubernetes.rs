@@ -27,14 +27,14 @@ const VERDICT_CODES: [Exit; 3] = [Exit::Failed, Exit::Invalid, Exit::Nondetermin
 /// Why a job cannot have the files of the runs.
 #[derive(Debug, thiserror::Error)]
 enum JobError {
-    #[error("a job needs its files by name, and not on the standard input")]
+    #[error("a Kubernetes Job needs file names and cannot read from stdin")]
     StandardInput,
     #[error(
-        "{0} is not a relative path in this folder: run the command in one that has all files, and name them \
-         by relative paths"
+        "{0} is not a relative path inside the current directory: run the command in a directory \
+         that contains all files, and use relative paths"
     )]
     OutsideFolder(String),
-    #[error("the files are larger than a ConfigMap can be")]
+    #[error("the files exceed the size limit of a ConfigMap")]
     TooLarge,
 }
 
@@ -145,10 +145,9 @@ fn job(args: &ChaosArgs, image: &str, files: &[(String, Vec<u8>)]) -> Result<Str
 
 fn usage() -> String {
     format!(
-        "# When the job has ended, its result is that of one machine:\n\
-         #   for pod in $(kubectl get pods -l job-name={NAME} -o name); do\n\
-         #     kubectl logs \"$pod\" >\"shard-${{pod##*/}}.json\"; done\n\
-         #   quorate chaos --merge shard-*.json\n"
+        "# When the Job has finished, collect and merge the reports:\n#   for pod in $(kubectl \
+         get pods -l job-name={NAME} -o name); do\n#     kubectl logs \"$pod\" \
+         >\"shard-${{pod##*/}}.json\"; done\n#   quorate chaos --merge shard-*.json\n"
     )
 }
 

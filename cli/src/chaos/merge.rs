@@ -58,7 +58,8 @@ pub(super) fn files(
         if manifest != suite.manifest {
             let message = "the shards were run with another manifest";
             let finding = Finding::error("changed-manifest", &Place::root(), message);
-            let fix = "run them again, or leave `--sarif` out, which points at its lines";
+            let fix =
+                "run the shards again, or omit `--sarif`, which refers to lines of the manifest";
             return Err(vec![checked.with_error(finding.fix(fix))]);
         }
         files.push(checked);

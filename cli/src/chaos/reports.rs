@@ -6,7 +6,7 @@ use crate::args::ChaosArgs;
 use crate::exit::Exit;
 use crate::review::Review;
 use crate::terminal;
-use quorate_sim::report::{ChaosCampaign, json, junit, page, summary};
+use quorate_sim::report::{ChaosCampaign, json, junit, page, short_summary, summary};
 use std::fs::File;
 use std::io::Write as _;
 use std::path::{Path, PathBuf};
@@ -65,9 +65,12 @@ impl<'a> CampaignReports<'a> {
     }
 
     /// Prints the summary, and writes all reports. The log of a shard is its report, so it has nothing else.
-    pub(super) fn write(&mut self, campaign: &ChaosCampaign) -> Result<(), Exit> {
+    pub(super) fn write(&mut self, args: &ChaosArgs, campaign: &ChaosCampaign) -> Result<(), Exit> {
         if campaign.shard.is_none() {
-            self.print(&summary(campaign, terminal::width()));
+            self.print(&match args.full {
+                true => summary(campaign, terminal::width()),
+                false => short_summary(campaign, hint(args, campaign), terminal::width()),
+            });
         }
         for report in &mut self.0 {
             let text = (report.format)(campaign);
@@ -79,6 +82,19 @@ impl<'a> CampaignReports<'a> {
             }
         }
         Ok(())
+    }
+}
+
+/// The last line of the short summary.
+fn hint(args: &ChaosArgs, campaign: &ChaosCampaign) -> &'static str {
+    #[cfg(feature = "reports")]
+    let offers_advice = !args.advice;
+    #[cfg(not(feature = "reports"))]
+    let offers_advice = false;
+    let mut failures = campaign.suites.iter().filter(|it| it.demand.is_some());
+    match offers_advice && !args.shards.merge && failures.any(|it| it.missed_run().is_some()) {
+        true => "Use --full to see all results, and --advice to look for the cheapest fix.",
+        false => "Use --full to see all results.",
     }
 }
 

@@ -10,8 +10,10 @@ use crate::{data, diagnostics, prepare, suite, terminal};
 use quorate_engine::manifest::Manifest;
 use quorate_planning::data::PlanningData;
 use quorate_planning::review;
-use quorate_report::PageSection;
-use quorate_sim::report::{ChaosCampaign, ScenarioRuns, plain};
+use quorate_report::{PageBlock, markdown_comment};
+use quorate_sim::report::{
+    ChaosCampaign, EarlierResult, ScenarioRuns, headline, plain, review_blocks,
+};
 use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::Arc;
@@ -37,7 +39,7 @@ impl ReviewedDesigns {
         let before = match &args.base {
             None => None,
             Some(_) if now.len() != 1 => {
-                terminal::error("`--base` is compared with one manifest: give one");
+                terminal::error("`--base` needs exactly one manifest to compare with");
                 return Err(Exit::Usage);
             }
             Some(file) => manifest_before(file, args)?,
@@ -46,22 +48,40 @@ impl ReviewedDesigns {
         Ok(Self { now, before, data })
     }
 
+    /// The summary. It has only its first line if the manifest is unchanged and no scenario or search fails.
+    pub(super) fn markdown(&self, campaign: &ChaosCampaign, args: &ChaosArgs) -> String {
+        let mut first = headline(campaign);
+        let now = self.now.first().map(|(_, manifest)| manifest);
+        let is_unchanged = self.before.is_some() && self.before.as_ref() == now;
+        // Scenarios are not compared with earlier ones, so the change may have broken them.
+        let mut scenarios = campaign.suites.iter().filter(|it| it.demand.is_none());
+        if is_unchanged && scenarios.all(|it| it.failed_run().is_none()) {
+            return markdown_comment(&format!("{first} The manifest is unchanged."), &[]);
+        }
+        if args.base.is_some() && self.before.is_none() {
+            first.push_str(" The base manifest has errors, so it was not compared.");
+        }
+        let mut blocks = review_blocks(campaign, &self.before(campaign, args));
+        blocks.extend(self.quorum_and_price());
+        markdown_comment(&first, &blocks)
+    }
+
     /// What became of each failing failure with the manifest before the change, by the name of its scenario. Runs
     /// of a search are not repeated: their faults fit their own manifest.
-    pub(super) fn before(
+    fn before(
         &self,
         campaign: &ChaosCampaign,
         args: &ChaosArgs,
-    ) -> BTreeMap<String, String> {
+    ) -> BTreeMap<String, EarlierResult> {
         let Some(before) = &self.before else {
             return BTreeMap::new();
         };
         let failed = campaign.suites.iter();
         let failed = failed.filter(|suite| suite.demand.is_some() && suite.failed_run().is_some());
-        let word = |held| match held {
-            Some(true) => "held",
-            Some(false) => "did not hold",
-            None => "could not happen",
+        let result = |held| match held {
+            Some(true) => EarlierResult::Survived,
+            Some(false) => EarlierResult::NotSurvived,
+            None => EarlierResult::Absent,
         };
         let failed: Vec<&ScenarioRuns> = failed.collect();
         let bar = bar(args, failed.len());
@@ -69,7 +89,7 @@ impl ReviewedDesigns {
         for runs in failed {
             bar.set_message(format!("{} before the change", plain(&runs.title)));
             let held = suite::holds_with(before, runs, jobs(args));
-            found.insert(runs.scenario.clone(), word(held).to_owned());
+            found.insert(runs.scenario.clone(), result(held));
             bar.inc(1);
         }
         bar.finish_and_clear();
@@ -77,16 +97,19 @@ impl ReviewedDesigns {
     }
 
     /// Quorum and price of each manifest.
-    pub(super) fn sections(&self) -> Vec<PageSection> {
+    fn quorum_and_price(&self) -> Vec<PageBlock> {
         let before = self.before.as_ref();
         let designs = self.now.iter().enumerate();
         // The mesh of every manifest has room: its suite was made.
         let sections = designs.filter_map(|(at, (file, now))| {
-            let mut section = review::section(at, before, now, &self.data).ok()?;
-            section.title = format!("{} of {file}", section.title);
-            Some(section)
+            let section = review::section(at, before, now, &self.data).ok()?;
+            let title = format!("{} of {file}", section.title);
+            Some([
+                PageBlock::Text(section.lead),
+                PageBlock::Details(title, section.blocks),
+            ])
         });
-        sections.collect()
+        sections.flatten().collect()
     }
 }
 

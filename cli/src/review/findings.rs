@@ -130,7 +130,8 @@ fn expectation(suite: &ScenarioRuns, run: &RunOutcome, file: &CheckedInput) -> D
 
 fn finding(code: &'static str, place: &Path, suite: &ScenarioRuns, run: &RunOutcome) -> Finding {
     let message = format!("{}: {}", suite.heading(), failure_cause(run));
-    Finding::error(code, place, message).fix(format!("to see it: {}", suite.replay(run.seed)))
+    Finding::error(code, place, message)
+        .fix(format!("to replay the run: {}", suite.replay(run.seed)))
 }
 
 #[cfg(test)]

@@ -154,7 +154,10 @@ impl AdvisedManifest {
             let none = format!("none of {} is enough", count_text(tried, "change"));
             return match harmful {
                 Some((change, broken)) => {
-                    format!("{none}; with \"{change}\" it holds, but \"{broken}\" does not")
+                    format!(
+                        "{none}; with \"{change}\" the cluster survives this failure, but not \
+                         \"{broken}\""
+                    )
                 }
                 None => none,
             };

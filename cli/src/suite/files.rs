@@ -21,7 +21,9 @@ pub(crate) fn write(args: &ChaosArgs, folder: &Path) -> Exit {
         return refuse("`--write` takes one manifest");
     };
     if file.as_os_str() == "-" {
-        return refuse("scenarios name their manifest, so `--write` needs it as a file");
+        return refuse(
+            "`--write` needs the manifest as a file, because scenarios refer to it by its path",
+        );
     }
     let input = match input::chaos(file, None, &MeasuredData::default()) {
         Ok(ChaosInput::Manifest(input)) => input,
@@ -71,7 +73,7 @@ fn invalid(checked: &[CheckedInput]) -> Exit {
 enum ManifestPathError {
     #[error(transparent)]
     Io(#[from] io::Error),
-    #[error("the path of the manifest is no UTF-8 text")]
+    #[error("the path of the manifest is not valid UTF-8")]
     NotUtf8,
 }
 

@@ -1,11 +1,12 @@
 //! The table of a standard suite: a row for each failure, the worst first.
 
 use super::failure_impact::{FailureImpact, HitClients};
+use super::headline::of_failures;
 use super::tables::cause_lines;
 use super::{ChaosCampaign, ScenarioRuns, plain, value_text};
 use crate::outcome::{MeasureUnit, RunOutcome, Verdict};
 use quorate_engine::time::Span;
-use quorate_report::terminal::{Width, table};
+use quorate_report::terminal::{Width, table, wrapped};
 use quorate_report::{PageBlock, PageSection, PageTable, TableCell, TableColumn, Tone, count_text};
 use std::fmt::Write as _;
 
@@ -14,10 +15,14 @@ pub(super) struct SuiteResult<'a> {
     rows: Vec<(&'a ScenarioRuns, FailureImpact)>,
 }
 
-const REQUIRED: &str = "Does not hold";
-const NOT_REQUIRED: &str = "Does not hold, and is not required to";
-const OUR_ERRORS: &str =
-    "Errors of Quorate: the simulation and the failure table differ. Please report them";
+pub(super) const REQUIRED: &str = "Not survived";
+pub(super) const NOT_REQUIRED: &str = "Not survived, but not required";
+pub(super) const OUR_ERRORS: &str =
+    "Errors in Quorate (the simulation contradicts the failure table; please report them)";
+
+const CAPTION: &str = "Failures, worst first. Clients: those that are affected most. Recovery: the time \
+                       until their last failed request. Failed requests: the share of their requests \
+                       in the whole run, which lasts until the cluster has recovered.";
 
 /// What a run says about a failure that does not hold.
 struct FailureReason<'a> {
@@ -42,48 +47,23 @@ pub(super) fn suite_results(campaign: &ChaosCampaign) -> Vec<SuiteResult<'_>> {
 }
 
 impl SuiteResult<'_> {
-    /// `29 failures: 26 hold, 2 do not, 1 does not hold but is not required to`.
-    pub(super) fn text(&self) -> String {
-        let hold = self.rows.iter().filter(|(_, impact)| impact.holds).count();
-        let failed = self.rows.iter();
-        let failed = failed.filter(|(_, impact)| !impact.verdict.is_acceptable());
-        let failed = failed.count();
-        let unasked = self.rows.len() - hold - failed;
-        let counts = [
-            (hold, "holds", "hold"),
-            (failed, "does not", "do not"),
-            (
-                unasked,
-                "does not hold but is not required to",
-                "do not hold but are not required to",
-            ),
-        ];
-        let counts = counts.into_iter().filter(|(count, ..)| *count > 0);
-        let texts = counts.map(|(count, one, many)| match count {
-            1 => format!("1 {one}"),
-            count => format!("{count} {many}"),
-        });
-        let failures = count_text(self.rows.len(), "failure");
-        let rest = match self.not_judged().count() {
-            0 => String::new(),
-            count => format!("; {} not judged", count_text(count, "workload")),
-        };
-        format!("{failures}: {}{rest}", texts.collect::<Vec<_>>().join(", "))
+    /// Its verdict.
+    fn text(&self) -> String {
+        let failures: Vec<&ScenarioRuns> = self.rows.iter().map(|(suite, _)| *suite).collect();
+        of_failures(&failures).unwrap_or_default()
     }
 
     /// Its table. `at` numbers the suites of a campaign.
     fn table(&self, at: usize) -> PageTable {
         let columns = vec![
             TableColumn::words("failure"),
-            TableColumn::words("holds"),
-            TableColumn::words("hits most"),
-            TableColumn::figures("served again p50"),
+            TableColumn::words("survived"),
+            TableColumn::words("clients"),
+            TableColumn::figures("recovery p50"),
             TableColumn::figures("p99"),
             TableColumn::figures("failed requests"),
         ];
-        let caption = "Failures, the worst first. Served again: from the failure to the end of the last \
-                       request that failed for it.";
-        let mut table = PageTable::new(format!("suite-{at}"), caption, columns);
+        let mut table = PageTable::new(format!("suite-{at}"), CAPTION, columns);
         for (suite, impact) in &self.rows {
             let mut row = vec![TableCell::text(&suite.title), holds_cell(impact)];
             let within = suite.demand.map_or(Span::ZERO, |demand| demand.within);
@@ -99,8 +79,8 @@ impl SuiteResult<'_> {
         let runs = count_text(first.runs.len(), "run");
         let _ = writeln!(out, "{}, {runs} of each failure\n", plain(&first.file));
         out.push_str(&table(&self.table(0), width));
-        for line in self.not_judged() {
-            let _ = writeln!(out, "! {}", plain(line));
+        for line in wrapped(CAPTION, width.columns().unwrap_or(usize::MAX)) {
+            let _ = writeln!(out, "{line}");
         }
         for (heading, reasons) in self.reasons() {
             let _ = writeln!(out, "\n{heading}");
@@ -162,7 +142,7 @@ impl SuiteResult<'_> {
             .into_iter()
             .enumerate()
             .map(move |(number, (heading, reasons))| {
-                let columns = ["failure", "why", "to see it"].map(TableColumn::words);
+                let columns = ["failure", "cause", "command"].map(TableColumn::words);
                 let mut table =
                     PageTable::new(format!("why-{at}-{number}"), heading, columns.to_vec());
                 for FailureReason {
@@ -211,7 +191,7 @@ impl SuiteResult<'_> {
         }
         let mut table = self.table(at);
         let caption =
-            " Failure tolerance: how many more members of etcd could fail at the worst moment.";
+            " Failure tolerance: how many more etcd members could fail at the worst moment.";
         table.caption.push_str(caption);
         let column = TableColumn::figures("failure tolerance of etcd");
         table.columns.push(column);

@@ -53,16 +53,18 @@ struct DemandEntry {
 #[derive(Debug, thiserror::Error)]
 pub enum InvalidReport {
     /// It has another form.
-    #[error("it is no JSON report of `quorate chaos`, or one of an older release: {0}")]
+    #[error(
+        "the file is not a JSON report of `quorate chaos`, or it is from an older release: {0}"
+    )]
     Form(serde_json::Error),
     /// The fingerprint of a manifest.
-    #[error("a fingerprint has 16 hexadecimal digits")]
+    #[error("a fingerprint must have 16 hexadecimal digits")]
     Fingerprint,
     /// It has a run of this scenario, which its summary does not know.
-    #[error("{0} is not in its summary")]
+    #[error("{0} is missing from the report's summary")]
     UnknownScenario(String),
     /// A scenario, its runs, and those that the summary counts.
-    #[error("it has {1} runs of {0}, and its summary counts {2}")]
+    #[error("the report has {1} runs of {0}, but its summary counts {2}")]
     RunCount(String, usize, usize),
 }
 
@@ -79,7 +81,7 @@ pub enum UnfitShards {
     #[error("seed {0} of {1} is in two reports")]
     Twice(u64, String),
     /// The campaigns were split in other ways.
-    #[error("the reports are not of one campaign: they have other numbers of shards")]
+    #[error("the reports do not belong together: their numbers of shards differ")]
     Counts,
     /// These are missing.
     #[error("these shards are missing: {}", .0.join(", "))]

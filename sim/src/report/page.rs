@@ -1,9 +1,10 @@
 //! The page of a campaign: a section for each scenario, with the runs worth seeing.
 
 use super::failures::{holds_cell, suite_results};
+use super::headline::headline;
 use super::run_timeline::run_timeline;
 use super::statistics::ScenarioStatistics;
-use super::summary::{result, verdicts};
+use super::summary::verdicts;
 use super::tables::{self, verdict_tone};
 use super::{ChaosCampaign, FailureImpact, ScenarioRuns, json, search, timeline};
 use crate::outcome::RunOutcome;
@@ -28,7 +29,7 @@ pub fn page(campaign: &ChaosCampaign, kind: &str) -> Page {
     let scenarios = scenarios.filter(|(_, runs)| FailureImpact::of(runs).is_none());
     Page {
         kind: kind.to_owned(),
-        title: result(campaign),
+        title: headline(campaign),
         subtitle: String::new(),
         version: campaign.version.clone(),
         made_of: made_of(campaign),
@@ -46,15 +47,14 @@ fn runs_of_failures(campaign: &ChaosCampaign) -> Option<PageSection> {
     all.sort_by_key(|(_, runs, impact)| (runs.file.clone(), impact.rank()));
     let is_one_file = all.first()?.1.file == all.last()?.1.file;
     let folded = all.iter().map(|(at, runs, impact)| {
-        let name = format!("{} · holds: {}", runs.heading(), holds_cell(impact).text);
+        let name = format!("{} · survived: {}", runs.heading(), holds_cell(impact).text);
         let name = match is_one_file {
             true => name,
             false => format!("{}: {name}", runs.file),
         };
         PageBlock::Details(name, section((*at, *runs)).blocks)
     });
-    let lead =
-        "Expectations and timelines of each failure, and the commands that show a run again.";
+    let lead = "Expectations and timelines of each failure, and the commands to replay a run.";
     Some(PageSection::new("runs", "Runs", lead, folded.collect()))
 }
 
@@ -108,7 +108,7 @@ fn run_blocks(suite: &ScenarioRuns, run: &RunOutcome, id: &str) -> Vec<PageBlock
     let mut blocks = vec![
         PageBlock::Heading(format!("Seed {}: {}", run.seed, run.verdict)),
         PageBlock::Text(format!(
-            "{} simulated, {} events, trace {}. To see it again:",
+            "{} simulated, {} events, trace {}. To replay the run:",
             long_span(run.simulated),
             run.events,
             run.trace_hash

@@ -1,58 +1,109 @@
-//! The page of a campaign for the reviewer of a change: what does not hold comes first, and no run is shown
-//! in full.
+//! A campaign for the reviewer of a change: the worst problems on one screen, and
+//! everything else as details. No run is shown in full.
 
 use super::failures::suite_results;
 use super::page::made_of;
+use super::problems::{CampaignProblem, problems};
 use super::search::never_happened;
-use super::summary::{own_scenarios, result, verdicts};
+use super::summary::{own_scenarios, verdicts};
 use super::tables::{failure_cause, verdict_cell};
 use super::{ChaosCampaign, ScenarioStatistics};
-use quorate_report::{Page, PageBlock, PageSection, PageTable, TableCell, TableColumn, Tone};
+use quorate_report::{PageBlock, PageSection, PageTable, TableCell, TableColumn, Tone};
 use std::collections::BTreeMap;
 
-/// The page for a reviewer. `before` has what became of a failure with an earlier manifest, by the name of
-/// its scenario.
-#[must_use]
-pub fn review_page(campaign: &ChaosCampaign, before: &BTreeMap<String, String>) -> Page {
-    let mut sections = vec![failed(campaign, before)];
-    let suites = suite_results(campaign).into_iter().enumerate();
-    sections.extend(suites.map(|(at, suite)| suite.section_for_review(at)));
-    sections.extend(scenarios(campaign));
-    Page {
-        kind: "Chaos campaign".to_owned(),
-        title: result(campaign),
-        subtitle: String::new(),
-        version: campaign.version.clone(),
-        made_of: made_of(campaign),
-        sections,
+/// Problems that are shown outside the details.
+const SHOWN: usize = 5;
+
+/// What became of a failure with the manifest before a change. Regressions sort first.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum EarlierResult {
+    /// The cluster survived it.
+    Survived,
+    /// The suite of that manifest does not have it.
+    Absent,
+    /// The cluster did not survive it.
+    NotSurvived,
+}
+
+impl EarlierResult {
+    fn text(self) -> &'static str {
+        match self {
+            Self::Survived => "survived",
+            Self::Absent => "not applicable",
+            Self::NotSurvived => "not survived",
+        }
     }
 }
 
-/// Everything that fails the campaign, with its cause and the command that shows it.
-fn failed(campaign: &ChaosCampaign, before: &BTreeMap<String, String>) -> PageSection {
-    let mut columns = vec![TableColumn::words("what"), TableColumn::words("cause")];
+/// What a comment shows below the verdict. `before` has earlier results by the names of their scenarios.
+#[must_use]
+pub fn review_blocks(
+    campaign: &ChaosCampaign,
+    before: &BTreeMap<String, EarlierResult>,
+) -> Vec<PageBlock> {
+    let mut failed = problems(campaign);
+    failed.retain(CampaignProblem::is_required);
+    failed.sort_by_key(|it| {
+        let earlier = before.get(&it.suite.scenario);
+        earlier.copied().unwrap_or(EarlierResult::Absent)
+    });
+    let (mut blocks, mut details) = (Vec::new(), Vec::new());
+    if !failed.is_empty() {
+        let first = &failed[..failed.len().min(SHOWN)];
+        blocks.push(PageBlock::Table(problem_table(first, before, false)));
+        details.push(PageBlock::Table(problem_table(&failed, before, true)));
+    }
+    if let more @ 1.. = failed.len().saturating_sub(SHOWN) {
+        blocks.push(PageBlock::Text(format!(
+            "And {more} more; see all results."
+        )));
+    }
+    let suites = suite_results(campaign).into_iter().enumerate();
+    let suites = suites.map(|(at, suite)| suite.section_for_review(at));
+    for section in suites.chain(scenarios(campaign)) {
+        details.push(PageBlock::Heading(section.title));
+        details.extend(section.blocks);
+    }
+    let inputs = made_of(campaign).into_iter();
+    let inputs: Vec<String> = inputs
+        .map(|(file, what)| format!("{file} ({what})"))
+        .collect();
+    let (version, inputs) = (&campaign.version, inputs.join(", "));
+    details.push(PageBlock::Text(format!(
+        "Simulated by quorate {version} from {inputs}."
+    )));
+    blocks.push(PageBlock::Details("All results".to_owned(), details));
+    blocks
+}
+
+/// Problems with their causes. The full table adds the missed expectations and the replay commands.
+fn problem_table(
+    all: &[CampaignProblem<'_>],
+    before: &BTreeMap<String, EarlierResult>,
+    is_full: bool,
+) -> PageTable {
+    let mut columns = vec![TableColumn::words("test"), TableColumn::words("cause")];
     if !before.is_empty() {
         columns.push(TableColumn::words("before the change"));
     }
-    columns.push(TableColumn::words("to see it"));
-    let mut table = PageTable::new("failed", "Each with its worst run", columns);
-    for suite in &campaign.suites {
-        for run in suite.failed_runs() {
-            let cause = TableCell::text(failure_cause(run)).toned(Tone::Bad);
-            let mut row = vec![TableCell::text(suite.heading()), cause];
-            if !before.is_empty() {
-                let before = before.get(&suite.scenario);
-                row.push(TableCell::text(before.map_or("", String::as_str)));
-            }
-            row.push(TableCell::text(suite.replay(run.seed)));
-            table.push(row);
+    columns.extend(is_full.then(|| TableColumn::words("command")));
+    let mut table = PageTable::new(if is_full { "failed" } else { "worst" }, "", columns);
+    for problem in all {
+        let CampaignProblem { suite, run } = problem;
+        let cause = match is_full {
+            true => failure_cause(run),
+            false => problem.reasons().join("; "),
+        };
+        let title = TableCell::text(problem.title()).toned(Tone::Bad);
+        let mut row = vec![title, TableCell::text(cause)];
+        if !before.is_empty() {
+            let earlier = before.get(&suite.scenario).copied();
+            row.push(TableCell::text(earlier.map_or("", EarlierResult::text)));
         }
+        row.extend(is_full.then(|| TableCell::text(suite.replay(run.seed))));
+        table.push(row);
     }
-    let (lead, blocks) = match table.rows.is_empty() {
-        true => ("Nothing: every expectation held.", Vec::new()),
-        false => ("", vec![PageBlock::Table(table)]),
-    };
-    PageSection::new("failed", "What does not hold", lead, blocks)
+    table
 }
 
 /// A row for each search and each scenario with a file of its own.
@@ -81,14 +132,29 @@ fn scenarios(campaign: &ChaosCampaign) -> Option<PageSection> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::outcome::Verdict;
     use crate::report::sample;
     use crate::suite::FailureDemand;
     use quorate_engine::time::Span;
-    use quorate_report::markdown;
+    use quorate_report::markdown_comment;
 
     #[test]
-    fn page_for_a_reviewer_begins_with_what_does_not_hold() {
-        let text = markdown(&review_page(&sample::campaign(), &BTreeMap::new()));
+    fn comment_shows_regressions_first_and_folds_the_rest() {
+        let campaign = sample::suite(&[Verdict::FailSlo; 12]);
+        let names = campaign.suites.iter().map(|it| it.scenario.clone());
+        let mut before: BTreeMap<_, _> = names.map(|it| (it, EarlierResult::NotSurvived)).collect();
+        before.insert("node-11".to_owned(), EarlierResult::Survived);
+        let text = markdown_comment("", &review_blocks(&campaign, &before));
+        let (visible, folded) = text.split_once("<details>").unwrap();
+        assert!(visible.lines().count() <= 15, "{text}");
+        assert!(visible.contains("node 11 lost"), "{text}");
+        assert!(visible.contains("And 7 more"), "{text}");
+        assert_eq!(folded.matches("quorate replay").count(), 12, "{text}");
+    }
+
+    #[test]
+    fn comment_begins_with_what_does_not_hold() {
+        let text = markdown_comment("", &review_blocks(&sample::campaign(), &BTreeMap::new()));
         let place = |part: &str| text.find(part).unwrap_or_else(|| panic!("{part}: {text}"));
         let replay = "quorate replay scenarios/provider-outage.yaml --seed 3";
         assert!(place(replay) < place("## Scenarios"));
@@ -97,28 +163,28 @@ mod tests {
     }
 
     #[test]
-    fn page_for_a_reviewer_says_what_a_search_never_reached() {
+    fn comment_says_what_a_search_never_reached() {
         let mut campaign = sample::campaign();
         campaign.suites.truncate(1);
         campaign.suites[0].is_search = true;
-        let text = markdown(&review_page(&campaign, &BTreeMap::new()));
+        let text = markdown_comment("", &review_blocks(&campaign, &BTreeMap::new()));
         let never = "Never happened in 3 runs of scenarios/provider-outage.yaml: ";
         assert!(text.contains(never), "{text}");
     }
 
     #[test]
-    fn page_for_a_reviewer_compares_with_the_earlier_manifest() {
+    fn comment_compares_with_the_earlier_manifest() {
         let mut campaign = sample::campaign();
         campaign.suites.truncate(1);
         campaign.suites[0].demand = Some(FailureDemand {
             asked: true,
             within: Span::from_secs(10),
         });
-        let before = BTreeMap::from([("provider-outage".to_owned(), "held".to_owned())]);
-        let text = markdown(&review_page(&campaign, &before));
+        let before = BTreeMap::from([("provider-outage".to_owned(), EarlierResult::Survived)]);
+        let text = markdown_comment("", &review_blocks(&campaign, &before));
         let mut lines = text.lines();
         let row = lines.find(|line| line.contains("liveness")).unwrap();
-        assert!(row.contains(" | held | "), "{row}");
+        assert!(row.contains(" | survived |"), "{row}");
         // One of three voters was left at the worst moment, and two are a quorum.
         let mut lines = lines.skip_while(|line| !line.contains("failure tolerance of etcd"));
         let row = lines.nth(2).unwrap();

@@ -9,9 +9,10 @@ use quorate_report::{ChartBar, ChartColour, ChartLevel, ChartRow, ChartTimeline,
 /// Faults with a row of their own; the others share one.
 const FAULT_ROWS: usize = 10;
 
-const LEGEND: &str = "Time as minutes:seconds since the begin of the run. Leader: striped while there is \
-                      none. Voters: healthy ones as an area, all of them dotted, what a quorum needs \
-                      dashed. Clients: the share of requests that succeeded; failures hang from the top.";
+const LEGEND: &str = "Time is in minutes:seconds since the start of the run. Leader: striped while there is no \
+     leader. Voters: the area shows healthy voters, the dotted line all voters, and the dashed \
+     line the quorum. Clients: the share of requests that succeeded; failed requests are drawn \
+     from the top.";
 
 /// The rows of a run. Empty series have none.
 pub(super) fn run_timeline(series: &RunSeries) -> ChartTimeline {

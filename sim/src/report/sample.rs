@@ -112,6 +112,25 @@ pub(super) fn outage(seed: u64, verdict: Verdict) -> RunOutcome {
     }
 }
 
+/// A standard suite with one run of a required failure for each verdict.
+pub(super) fn suite(verdicts: &[Verdict]) -> ChaosCampaign {
+    let failure = |(at, verdict): (usize, &Verdict)| ScenarioRuns {
+        file: "shop.yaml".to_owned(),
+        scenario: format!("node-{at}"),
+        title: format!("node {at} lost"),
+        demand: Some(crate::suite::FailureDemand {
+            asked: true,
+            within: Span::from_secs(10),
+        }),
+        runs: vec![outage(1, *verdict)],
+        ..ScenarioRuns::default()
+    };
+    ChaosCampaign {
+        suites: verdicts.iter().enumerate().map(failure).collect(),
+        ..ChaosCampaign::default()
+    }
+}
+
 fn notes(ms: u64) -> Vec<TimelineNote> {
     vec![
         note(0, TimelineTrack::Phase, "steady begins, for 1m"),

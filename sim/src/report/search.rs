@@ -8,6 +8,9 @@ use quorate_report::{PageBlock, count_text};
 use std::collections::BTreeSet;
 use std::fmt::Write as _;
 
+pub(super) const SHRUNK: &str = "Shrunk to minimal scenarios";
+pub(super) const UNTESTED: &str = "Not tested, because no run reached these situations";
+
 /// States that no run reached.
 #[must_use]
 pub fn never_reached(runs: &[RunOutcome]) -> Vec<Sometimes> {
@@ -35,8 +38,7 @@ pub(super) fn write(out: &mut String, suite: &ScenarioRuns) {
     }
     for (at, state) in never_reached(&suite.runs).into_iter().enumerate() {
         if at == 0 {
-            let runs = count_text(suite.runs.len(), "run");
-            let _ = writeln!(out, "\nNever happened in {runs}");
+            let _ = writeln!(out, "\n{UNTESTED}");
         }
         let _ = writeln!(out, "  {}", state.text());
     }
@@ -52,14 +54,13 @@ pub(super) fn write_shrunk(out: &mut String, campaign: &ChaosCampaign) {
     if failures.peek().is_none() {
         return;
     }
-    out.push_str("Cut down to what they need\n");
+    let _ = writeln!(out, "\n{SHRUNK}");
     for failure in failures {
         let _ = writeln!(out, "  {}", description(failure));
         if let Some(command) = command(failure) {
             let _ = writeln!(out, "    {command}");
         }
     }
-    out.push('\n');
 }
 
 /// What a page shows of both.
@@ -71,7 +72,7 @@ pub(super) fn blocks(suite: &ScenarioRuns) -> Vec<PageBlock> {
             let name = PageBlock::Text(format!("{}:", file.name));
             [name, PageBlock::Code(file.text.clone())]
         });
-        let what = format!("Cut down: {}", description(failure));
+        let what = format!("Minimal scenario: {}", description(failure));
         blocks.push(PageBlock::Details(what, files.collect()));
     }
     blocks.extend(never_happened(suite));
@@ -93,7 +94,7 @@ pub(super) fn never_happened(suite: &ScenarioRuns) -> Option<PageBlock> {
     Some(PageBlock::Caution(text))
 }
 
-fn description(failure: &ShrunkFailure) -> String {
+pub(super) fn description(failure: &ShrunkFailure) -> String {
     let needs = match failure.faults {
         0 => "no fault".to_owned(),
         1 => "1 fault or change".to_owned(),
@@ -102,7 +103,7 @@ fn description(failure: &ShrunkFailure) -> String {
     format!("{}: needs {needs}", plain(&failure.kind.expectation))
 }
 
-fn command(failure: &ShrunkFailure) -> Option<String> {
+pub(super) fn command(failure: &ShrunkFailure) -> Option<String> {
     let scenario = failure.files.first()?;
     let path = format!("{}/{}", failure.folder.as_ref()?, scenario.name);
     Some(format!("quorate chaos {} --seeds 1", shell_word(&path)))
@@ -148,6 +149,8 @@ mod tests {
             ..ChaosCampaign::default()
         };
         insta::assert_snapshot!(summary(&campaign, Width::Columns(100)), @r"
+        The search found a failure in 2 of 4 runs.
+
         swarm: random faults
         4 runs: 2 pass, 2 fail (liveness)
 
@@ -155,14 +158,12 @@ mod tests {
           fail (liveness): leaderless at most 10s: 2 runs
             quorate replay shop.yaml --swarm 1.2
 
-        Never happened in 4 runs
+        Not tested, because no run reached these situations
           etcd loses its leader in the middle of a membership change
 
-        Cut down to what they need
+        Shrunk to minimal scenarios
           leaderless at most 10s: needs 3 faults or changes
             quorate chaos 'found here/leaderless-1.yaml' --seeds 1
-
-        1 scenario, 4 runs: 2 held, 2 did not.
         ");
     }
 }

@@ -49,7 +49,9 @@ impl fmt::Display for CampaignShard {
 
 /// A text that names no shard.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[error("write the number of the shard and how many there are, like `1/10`; at most {SHARDS_MAX}")]
+#[error(
+    "expected the shard's number and the number of shards, such as `1/10`; at most {SHARDS_MAX}"
+)]
 pub struct InvalidShard;
 
 impl FromStr for CampaignShard {

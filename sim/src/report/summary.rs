@@ -1,10 +1,10 @@
-//! The text at the end of a campaign: what held, the values, and how to see a failure again.
+//! The full result of a campaign for a terminal: the verdict, all values, and how to replay a failure.
 
-use super::failures::{SuiteResult, suite_results};
+use super::failures::suite_results;
+use super::headline::{headline, unknown_workloads};
 use super::statistics::ScenarioStatistics;
-use super::tables::{self, cause_lines};
+use super::tables::{self, cause_lines, failure_cause};
 use super::{ChaosCampaign, ScenarioRuns, plain, search};
-use crate::outcome::RunOutcome;
 use quorate_report::terminal::{Width, table};
 use quorate_report::{PageTable, count_text};
 use std::fmt::Write as _;
@@ -15,17 +15,19 @@ const LISTED: usize = 5;
 /// The result of a campaign for a terminal of this width. Ends with a line break.
 #[must_use]
 pub fn summary(campaign: &ChaosCampaign, width: Width) -> String {
-    let mut out = String::new();
+    let mut out = format!("{}\n", headline(campaign));
+    for line in unknown_workloads(campaign) {
+        let _ = writeln!(out, "? {}", plain(line));
+    }
     for suite in suite_results(campaign) {
-        suite.write(&mut out, width);
         out.push('\n');
+        suite.write(&mut out, width);
     }
     for suite in own_scenarios(campaign) {
-        scenario(&mut out, suite, width);
         out.push('\n');
+        scenario(&mut out, suite, width);
     }
     search::write_shrunk(&mut out, campaign);
-    let _ = writeln!(out, "{}.", result(campaign));
     out
 }
 
@@ -33,32 +35,6 @@ pub fn summary(campaign: &ChaosCampaign, width: Width) -> String {
 pub(super) fn own_scenarios(campaign: &ChaosCampaign) -> impl Iterator<Item = &ScenarioRuns> {
     let all = campaign.suites.iter();
     all.filter(|suite| suite.demand.is_none())
-}
-
-/// `2 scenarios, 4 runs: 3 held, 1 did not`, and the results of standard suites before it.
-pub(super) fn result(campaign: &ChaosCampaign) -> String {
-    let suites = suite_results(campaign);
-    let mut texts: Vec<String> = suites.iter().map(SuiteResult::text).collect();
-    if texts.is_empty() || own_scenarios(campaign).next().is_some() {
-        texts.push(scenarios_result(campaign));
-    }
-    texts.join("; ")
-}
-
-fn scenarios_result(campaign: &ChaosCampaign) -> String {
-    let runs = own_scenarios(campaign).flat_map(|suite| &suite.runs);
-    let runs: Vec<&RunOutcome> = runs.collect();
-    let held = runs.iter().filter(|run| run.verdict.is_acceptable());
-    let held = held.count();
-    let scenarios = count_text(own_scenarios(campaign).count(), "scenario");
-    let text = format!(
-        "{scenarios}, {}: {held} held",
-        count_text(runs.len(), "run")
-    );
-    match runs.len() - held {
-        0 => text,
-        failed => format!("{text}, {failed} did not"),
-    }
 }
 
 /// `3 runs: 2 pass, 1 fail (liveness)`.
@@ -96,6 +72,10 @@ fn scenario(out: &mut String, suite: &ScenarioRuns, width: Width) {
 
 fn failures(out: &mut String, suite: &ScenarioRuns, statistics: &ScenarioStatistics) {
     if statistics.failing.is_empty() {
+        if let Some(run) = suite.missed_run() {
+            let (cause, replay) = (plain(&failure_cause(run)), suite.replay(run.seed));
+            let _ = writeln!(out, "\nMissed, but not required\n  {replay}\n    {cause}");
+        }
         return;
     }
     let _ = writeln!(out, "\nFailing seeds");
@@ -174,6 +154,7 @@ mod tests {
     fn summary_lists_five_failing_seeds() {
         let suite = ScenarioRuns {
             file: "all.yaml".to_owned(),
+            scenario: "all".to_owned(),
             runs: (1..=8)
                 .map(|seed| sample::bare(seed, Verdict::Invalid))
                 .collect(),
@@ -190,7 +171,7 @@ mod tests {
         );
         assert!(text.contains("  and 3 more\n"), "{text}");
         assert!(
-            text.ends_with("1 scenario, 8 runs: 0 held, 8 did not.\n"),
+            text.starts_with("Scenario all failed in 8 of 8 runs.\n"),
             "{text}"
         );
     }

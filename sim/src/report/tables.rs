@@ -57,9 +57,12 @@ pub(super) fn expectations(at: usize, all: &[ExpectationStatistics]) -> PageTabl
 
 /// How long each fault hurt each population of clients.
 pub(super) fn recoveries(at: usize, all: &[RecoveryStatistics]) -> PageTable {
-    let mut columns = ["recovery after", "of"].map(TableColumn::words).to_vec();
+    let mut columns = ["recovery after", "clients"]
+        .map(TableColumn::words)
+        .to_vec();
     columns.extend(value_columns());
-    let caption = "Recovery: from a fault to the end of the last request that failed for it.";
+    let caption = "Recovery: the time from a fault until the end of the last request that failed because \
+         of it.";
     let mut table = PageTable::new(format!("recoveries-{at}"), caption, columns);
     for one in all {
         let of = match one.unnoticed {
@@ -84,11 +87,12 @@ pub(super) fn predicted_times(at: usize, all: &[PredictedTime]) -> PageTable {
         TableColumn::figures("ratio"),
         TableColumn::words("prediction"),
     ];
-    let caption = "Predicted and measured, in seconds from the fault. Predicted: median (10 to 90 % of \
-                   simulated runs). Measured: least / median / most. Close: the medians differ by \
-                   less than a fifth, or by less than 0.1 s. Downtime is the failed requests over their \
-                   rate, and close within a factor of two. If about half of the faults cost no request, \
-                   the ratio is that of the means of the others, which have to be half to twice as frequent.";
+    let caption = "Predicted and measured times, in seconds after the fault. Predicted: median (p10 to p90 \
+         of simulated runs). Measured: minimum / median / maximum. Close: the medians differ by \
+         less than 20%, or by less than 0.1 s. Clean: requests have stopped failing. Downtime is \
+         the number of failed requests divided by the request rate, and is close within a factor \
+         of two. If about half of the faults cause no failed request, the ratio compares the \
+         means of the other faults, which must be half to twice as frequent as predicted.";
     let mut table = PageTable::new(format!("times-{at}"), caption, columns);
     for one in all {
         let tone = match one.verdict {
@@ -152,7 +156,10 @@ pub(super) fn cause_lines(run: &RunOutcome) -> Vec<String> {
         Some(outcome) if outcome.detail.is_empty() => format!("{}: {}", run.verdict, outcome.name),
         Some(outcome) => format!("{}: {}: {}", run.verdict, outcome.name, outcome.detail),
         None if run.verdict == Verdict::Nondeterministic => {
-            format!("{}: a second run had another trace", run.verdict)
+            format!(
+                "{}: a second run of the same seed had a different trace hash",
+                run.verdict
+            )
         }
         None => run.verdict.to_string(),
     };

@@ -136,12 +136,17 @@ impl PlayedRun<'_> {
         if let Some(drain) = likeliest(drains.filter(|it| it.length().times(4) >= to.since(from))) {
             return Some(self.sentence(drain, None));
         }
-        let mut waits = self.evidence.waits.iter();
-        let wait = waits.rfind(|it| it.from <= to && it.to.is_none_or(|end| end >= to))?;
-        Some(RunCause {
-            text: wait.text.clone(),
-            place: None,
-        })
+        let waits = self.evidence.waits.iter();
+        let open = waits.filter(|it| it.from <= to && it.to.is_none_or(|end| end >= to));
+        // Steps wait briefly when all is well, too, and the time may run out just then.
+        let (long, short): (Vec<_>, Vec<_>) =
+            open.partition(|it| to.since(it.from).times(4) >= to.since(from));
+        let (wait, others) = long.split_last().or(short.split_last())?;
+        let text = match others.len() {
+            0 => wait.text.clone(),
+            more => format!("{} (and {more} more; see the replay)", wait.text),
+        };
+        Some(RunCause { text, place: None })
     }
 
     fn cause_of_lost_volume(&self, from: Time, to: Time) -> Option<RunCause> {
@@ -151,8 +156,8 @@ impl PlayedRun<'_> {
         let owner = claim.rsplit_once('-').map_or("", |(owner, _)| owner);
         let owner = workloads.position(|it| owner.ends_with(&format!("/data-{}", it.name)))?;
         let (copies, place) = match self.cluster.storage.as_ref().map(|it| it.replicas) {
-            Some(1) => ("its only copy", spec_path("storage").field("replicas")),
-            Some(_) => ("all its copies", spec_path("storage").field("spread")),
+            Some(1) => ("its only replica", spec_path("storage").field("replicas")),
+            Some(_) => ("all its replicas", spec_path("storage").field("spread")),
             None => (
                 "the disk of its node",
                 spec_path("workloads").index(owner).field("data"),

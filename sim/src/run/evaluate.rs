@@ -93,7 +93,7 @@ fn judge(expected: &Expectation, measured: &MeasuredValue) -> (Verdict, Option<S
         Some((others, needed))
             if judged != Verdict::Pass && verdict(Some(others)) == Verdict::Pass =>
         {
-            let remark = format!("too few requests to judge this percentile: it needs {needed}");
+            let remark = format!("too few requests to evaluate this percentile: it needs {needed}");
             (Verdict::Invalid, Some(remark))
         }
         Some(_) | None => (judged, None),
@@ -114,7 +114,8 @@ fn judge_availability(
             ShareResult::Holds => {}
             ShareResult::Missed => return (Verdict::FailSlo, None),
             ShareResult::TooFew { needed } => {
-                let remark = format!("too few requests to judge this share: it needs {needed}");
+                let remark =
+                    format!("too few requests to evaluate this percentage: it needs {needed}");
                 judged = (Verdict::Invalid, Some(remark));
             }
         }
@@ -160,10 +161,10 @@ pub(crate) fn name(expected: &Expectation) -> String {
         ScenarioMeasure::Voters => "voters",
         ScenarioMeasure::Elections => "elections",
         ScenarioMeasure::Crashes => "crashes of the orchestrator",
-        ScenarioMeasure::Diagnosed => "the checker warns:",
+        ScenarioMeasure::Diagnosed => "quorate check reports:",
         ScenarioMeasure::PodsMissing => "longest time with pods missing",
         ScenarioMeasure::WorkloadDown => "longest time without the needed pods",
-        ScenarioMeasure::WorkersApart => "longest time with workers apart",
+        ScenarioMeasure::WorkersApart => "longest partition between worker nodes",
         ScenarioMeasure::FailedCalls => "failed calls",
     }
     .to_owned();

@@ -252,8 +252,8 @@ pub fn unsteady(clients: &str, ok: u64, ended: u64) -> Option<String> {
     let too_many = judge_share(ended - ok, ended, STEADY_FAILURES) == ShareResult::Missed;
     (ok == 0 || too_many).then(|| {
         format!(
-            "steady state: {ok} of {ended} requests of {clients} succeeded before the first phase, \
-             and 99% are needed"
+            "no steady state: {ok} of {ended} requests of {clients} succeeded before the first \
+             phase, and 99% are needed"
         )
     })
 }

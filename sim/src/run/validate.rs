@@ -110,7 +110,7 @@ impl ScenarioValidator<'_> {
                     "empty-phase",
                     &at.field("for"),
                     "the phase has no duration",
-                    "give it more than zero in `for`",
+                    "set `for` to a duration greater than zero",
                 );
             }
             if phase.skip_quiet_time {
@@ -157,7 +157,7 @@ impl ScenarioValidator<'_> {
         }
         for (index, clients) in scenario.clients.iter().enumerate() {
             let at = path.index(index).field("through");
-            self.require_known_name(&at, "role of a load balancer", &clients.through, &roles);
+            self.require_known_name(&at, "load balancer listener", &clients.through, &roles);
             self.distance(clients, &path.index(index));
             self.asked_workload(clients, &path.index(index));
         }
@@ -171,7 +171,7 @@ impl ScenarioValidator<'_> {
         }
         if expected.at_most.is_none() && expected.at_least.is_none() {
             let message = "the expectation has no bound";
-            self.error("no-bound", path, message, "give `atMost` or `atLeast`");
+            self.error("no-bound", path, message, "set `atMost` or `atLeast`");
         }
         for (name, amount) in [
             ("atMost", &expected.at_most),
@@ -208,9 +208,7 @@ impl ScenarioValidator<'_> {
             ScenarioMeasure::Availability
             | ScenarioMeasure::Latency
             | ScenarioMeasure::Recovery
-            | ScenarioMeasure::FailedOutsideElections => {
-                ("population of clients", clients.collect())
-            }
+            | ScenarioMeasure::FailedOutsideElections => ("client group", clients.collect()),
             ScenarioMeasure::Machines => return, // a pool of this manifest, or of one that is applied later
             ScenarioMeasure::Voters | ScenarioMeasure::FailedCalls => return, // a provider, likewise
             ScenarioMeasure::WorkloadDown if expected.of.is_none() => return,
@@ -235,7 +233,7 @@ impl ScenarioValidator<'_> {
             Some(of) => self.require_known_name(&path.field("of"), what, of, &known),
             None => {
                 let message = format!("this measure needs the name of a {what}");
-                self.error("no-subject", path, message, "give it in `of`");
+                self.error("no-subject", path, message, "set `of` to the name");
             }
         }
     }

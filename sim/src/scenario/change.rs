@@ -7,38 +7,38 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::num::NonZeroU32;
 
-/// A change on purpose.
+/// A planned change.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 #[schemars(rename = "Change")]
 pub struct ScenarioChange {
-    /// Its time, from the start of the phase.
+    /// The time of the change, from the start of the phase.
     #[serde(default)]
     pub at: Duration,
-    /// The orchestrator applies this manifest: a path relative to this file.
+    /// Applies this manifest. The path is relative to the scenario file.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub apply: Option<String>,
-    /// A workload gets another number of pods.
+    /// Scales a workload.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub scale: Option<WorkloadScale>,
-    /// The manifest asks for this version of Kubernetes: `1.35.3`.
+    /// Upgrades Kubernetes to this version, such as `1.35.3`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub upgrade: Option<String>,
-    /// The manifest asks for another number of nodes in a pool.
+    /// Changes the number of nodes in a node pool.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub resize: Option<PoolSize>,
-    /// The manifest asks for a newer image in these pools, so all their machines are replaced.
+    /// Sets a newer image for these node pools, which replaces all their machines.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub replace: Vec<String>,
-    /// The manifest moves all pools of this provider to a new one: a second account at the same vendor.
+    /// Moves all node pools of this provider to a second account at the same vendor.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub leave: Option<String>,
-    /// A person restores from backups the volumes that have lost their last copy, if there are any.
+    /// Restores from backups any volumes that have lost their last replica.
     #[serde(default, skip_serializing_if = "is_false")]
     pub restore_volumes: bool,
-    /// After a quorum is lost for good, a person runs `quorate etcd restore`: one control plane starts
-    /// a new cluster with this data, and the others join it. Control planes that do not answer are
-    /// destroyed before. If etcd still has a quorum, the run is invalid.
+    /// Runs `quorate etcd restore` after a permanent loss of the quorum: one control plane node starts a
+    /// new etcd cluster from this data, and the others join it. Unreachable control plane nodes are
+    /// destroyed first. If etcd still has a quorum, the run is invalid.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub restore: Option<EtcdRestore>,
 }
@@ -67,23 +67,23 @@ impl ScenarioChange {
     }
 }
 
-/// Another number of nodes.
+/// The new size of a node pool.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct PoolSize {
-    /// The pool's name.
+    /// The name of the node pool.
     pub pool: String,
-    /// Nodes; of a pool with `autoscale` the least.
+    /// The number of nodes. For a node pool with `autoscale`, this is the minimum.
     pub nodes: NonZeroU32,
 }
 
-/// Another number of pods.
+/// The new size of a workload.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 #[schemars(rename = "Scale")]
 pub struct WorkloadScale {
     /// The workload's name.
     pub workload: String,
-    /// Pods.
+    /// The number of pods.
     pub replicas: u32,
 }

@@ -8,54 +8,54 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
-/// A population of clients.
+/// A group of clients that behave alike.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct Clients {
-    /// Its name.
+    /// The name of the client group.
     pub name: String,
-    /// The role of the load balancer that they use: `balancer/role`.
+    /// The load balancer listener that the clients use, as `balancer/role`.
     pub through: String,
-    /// The workload that they ask for, if several are behind this role; by default the last of them.
+    /// The workload that the clients call, if several are behind the listener. Defaults to the last one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub workload: Option<String>,
-    /// The region that they are near: `{ type: aws, region: us-east-1 }`. Their round trips to load
-    /// balancers are those of a machine there. Faults of the network that hit the whole region or its
-    /// whole provider hit them, too; an outage of the provider does not.
+    /// The region that the clients are near, such as `{ type: aws, region: us-east-1 }`. They have the same
+    /// round-trip times to load balancers as a machine there. Network faults that affect the whole region
+    /// or its whole provider also affect the clients, but a provider outage does not.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub near: Option<Place>,
-    /// New requests; they arrive at random times.
+    /// The rate of new requests, which arrive at random times.
     pub rate: Rate,
-    /// For clients of the API: `read` or `write`.
+    /// The type of request for clients of the Kubernetes API: `read` or `write`.
     #[serde(default)]
     pub asks: ClientRequest,
-    /// Shares of operating systems; by default Linux only.
+    /// The percentage of clients with each operating system. Defaults to Linux only.
     #[serde(default)]
     pub systems: BTreeMap<OperatingSystem, Percent>,
-    /// They try IPv6 first, and IPv4 after 250 ms (RFC 8305). Every entry point has addresses of both
-    /// families; clients without this use IPv4 only.
+    /// Whether the clients try IPv6 first, and IPv4 after 250 ms (RFC 8305). Every entry point has
+    /// addresses of both families. If false, the clients use only IPv4.
     #[serde(default)]
     pub happy_eyeballs: bool,
-    /// Their resolvers cache answers for the TTL of the record, and some of them longer. Without caches
-    /// each request sends a query to the name servers.
+    /// Whether the clients' resolvers cache DNS responses for the record's TTL (some cache them longer). If
+    /// false, each request queries the name servers.
     #[serde(default = "default_true", skip_serializing_if = "is_true")]
     pub caches: bool,
-    /// How long a connection attempt to one address may take; by default that of the operating system.
+    /// The timeout of a connection attempt to one address. Defaults to the operating system's timeout.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub connect_timeout: Option<Duration>,
-    /// How long a whole request may take; with `retries`, each attempt.
+    /// The timeout of a whole request. With `retries`, it applies to each attempt.
     #[serde(default = "default_timeout")]
     pub timeout: Duration,
-    /// They send failed requests again. Each attempt is load for the cluster, and measures count the
-    /// user's request once. By default they do not.
+    /// How the clients retry failed requests. Each attempt adds load to the cluster, but measures count the
+    /// request once. By default, clients do not retry.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub retries: Option<ClientRetries>,
-    /// Time that a request needs beside the network and etcd: for cryptography, and waiting for a busy
-    /// processor.
+    /// The time that a request takes in addition to the network and etcd, for cryptography and for waiting
+    /// for a busy CPU.
     #[serde(default, skip_serializing_if = "is_zero")]
     pub work: Duration,
-    /// The round trip from the clients to each load balancer; by default 20 ms. Clients with `near`
-    /// have none.
+    /// The round-trip time from the clients to each load balancer. Defaults to 20 ms. Cannot be combined
+    /// with `near`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub rtt: Option<Duration>,
 }
@@ -93,11 +93,11 @@ fn default_timeout() -> Duration {
 #[serde(rename_all = "kebab-case")]
 #[schemars(rename = "Asks")]
 pub enum ClientRequest {
-    /// Answered by an API server once a quorum of etcd has confirmed that its data is current, or by
-    /// a workload.
+    /// A workload responds, or an API server responds once an etcd quorum has confirmed that its data is
+    /// current.
     #[default]
     Read,
-    /// Answered when a quorum of etcd has it on disk.
+    /// The API server responds once an etcd quorum has written the data to disk.
     Write,
 }
 

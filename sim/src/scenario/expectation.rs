@@ -5,29 +5,28 @@ use quorate_engine::units::Percent;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-/// What must hold.
+/// A condition that a run must meet to pass.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct Expectation {
     /// What is measured.
     pub measure: ScenarioMeasure,
-    /// The subject: a population of clients, a pool, a provider or the code of a finding.
+    /// What the measure applies to: a client group, a workload, a node pool, a provider or a finding code.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub of: Option<String>,
-    /// In which phase; by default over the whole run.
+    /// The phase to measure. Defaults to the whole run.
     #[serde(default, rename = "in", skip_serializing_if = "Option::is_none")]
     pub phase: Option<String>,
-    /// For latency: the share of requests that take at most this long; by default 99%, as most service
-    /// levels say it. `50%` is the median.
+    /// The percentile of the `latency` measure. Defaults to `99%`; `50%` is the median.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub percentile: Option<Percent>,
-    /// No more than this.
+    /// The upper bound.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub at_most: Option<ExpectedAmount>,
-    /// No less than this.
+    /// The lower bound.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub at_least: Option<ExpectedAmount>,
-    /// If false, a miss is reported with its cause, and does not fail the run.
+    /// If false, a missed expectation is reported with its cause but does not fail the run.
     #[serde(default = "default_true", skip_serializing_if = "is_true")]
     pub required: bool,
 }
@@ -60,35 +59,37 @@ pub enum ExpectedAmount {
 pub enum ScenarioMeasure {
     /// The longest time without an etcd leader that a quorum follows. Duration.
     Leaderless,
-    /// From the end of the last fault of a phase until the orchestrator finds nothing to do. Duration.
+    /// The time from the end of a phase's last fault until the orchestrator has nothing left to do.
+    /// Duration.
     Converged,
-    /// Share of a population's requests that succeeded. Percentage. With so few requests that a single
-    /// one breaks the bound, one failure proves nothing: `atLeast: 99%` needs 100 of them.
+    /// The share of a client group's requests that succeeded. Percentage. If there are so few requests that
+    /// a single one breaks the bound, one failed request is inconclusive: `atLeast: 99%` needs 100
+    /// requests.
     Availability,
-    /// The time that a population's successful requests take, at a `percentile`. Duration. Failed ones
-    /// are not in it: expect `availability`, too.
+    /// The latency of a client group's successful requests at a `percentile`. Duration. Failed requests are
+    /// excluded, so also add an expectation for `availability`.
     Latency,
     /// The longest time from a fault until the end of the last request that it made fail. Duration. The
     /// phase needs a fault.
     Recovery,
-    /// Requests that failed although etcd had a leader, and no election shortly before. Count.
+    /// Requests that failed although etcd had a leader and there was no recent election. Count.
     FailedOutsideElections,
-    /// Acknowledged writes that were lost: those of etcd, what a restore gives up included, or of the
-    /// workload in `of`, which has `data.replication`. Count.
+    /// Acknowledged writes that etcd lost, including those that a restore discards. With `of`, the lost
+    /// writes of that workload, which must have `data.replication`. Count.
     LostWrites,
-    /// Volumes that have lost their last copy, by a fault or as `spec.volumes.mayLose` allows. Of a
-    /// workload with `data.replication` only the last one counts. Count.
+    /// Volumes that have lost their last replica, because of a fault or as `spec.volumes.mayLose` allows.
+    /// For a workload with `data.replication`, only the loss of its last volume counts. Count.
     LostVolumes,
-    /// The longest time until all copies of a workload with `data.replication` are whole again. It may end
-    /// after the run: the size of the data set tells when. Duration.
+    /// The longest time until all replicas of a workload with `data.replication` are rebuilt. If that is
+    /// after the end of the run, the time is calculated from the size of the data. Duration.
     Repair,
     /// Machines that were deleted or created again. Count.
     Replaced,
-    /// Machines of a pool at the end. Count.
+    /// Machines in a node pool at the end. Count.
     Machines,
-    /// Voters of etcd at a provider at the end. Count.
+    /// Voting etcd members at a provider at the end. Count.
     Voters,
-    /// Leaders elected. Count.
+    /// Elections of an etcd leader. Count.
     Elections,
     /// Crashes of the orchestrator. Count.
     Crashes,
@@ -99,8 +100,9 @@ pub enum ScenarioMeasure {
     /// The longest time in which a workload has fewer working pods than it needs, or a database has no
     /// primary. Without `of`: any workload. Duration.
     WorkloadDown,
-    /// The longest time in which Ready workers do not reach each other, so that calls between pods fail. Duration.
+    /// The longest time in which Ready worker nodes cannot reach each other, so that calls between pods
+    /// fail. Duration.
     WorkersApart,
-    /// Calls that a provider's API refused, answered with an error or left unanswered. Count.
+    /// Calls to a provider's API that were refused, returned an error or got no response. Count.
     FailedCalls,
 }

@@ -5,15 +5,15 @@ use quorate_engine::units::Duration;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-/// Retries after a failure, as most client libraries make them.
+/// Retries with exponential backoff and jitter, as in most client libraries.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 #[schemars(rename = "Retries")]
 pub struct ClientRetries {
-    /// Attempts after the first.
+    /// The number of attempts after the first one.
     pub times: u8,
-    /// The longest pause before the first retry; it doubles with each further one, up to 20 s. The pause
-    /// is a random part of it.
+    /// The maximum delay before the first retry. It doubles with each retry, up to 20 s. The actual delay
+    /// is a random fraction of it.
     #[serde(default = "default_backoff")]
     pub backoff: Duration,
 }

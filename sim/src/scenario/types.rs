@@ -10,7 +10,8 @@ use quorate_world::fault::Fault;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-/// A chaos scenario: faults of a cluster over time, and what must hold.
+/// A chaos scenario: the faults to inject into a cluster over time, and the expectations that it must
+/// meet.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct Scenario {
@@ -20,15 +21,15 @@ pub struct Scenario {
     pub kind: ScenarioKind,
     /// A short name, like the name of the file.
     pub name: String,
-    /// What it shows, in one sentence.
+    /// What the scenario shows, in one sentence.
     #[serde(default)]
     pub title: String,
     /// The cluster's manifest, as a path relative to this file.
     pub manifest: String,
-    /// Seeds 1 to this number are run, unless the command line says otherwise.
+    /// The number of runs, each with its own seed. The command line can override it.
     #[serde(default = "default_seeds")]
     pub seeds: u32,
-    /// The first seed, if it is not 1: so many seeds are run from this one on.
+    /// The seed of the first run. Later runs use consecutive seeds.
     #[serde(default = "default_first_seed", skip_serializing_if = "is_first")]
     pub first_seed: u64,
     /// The state at the start of the first phase.
@@ -37,19 +38,20 @@ pub struct Scenario {
     /// Clients of the cluster.
     #[serde(default)]
     pub clients: Vec<Clients>,
-    /// Measured round trips between providers. They replace those of the catalogue.
+    /// Measured round-trip times between providers. They override the built-in values.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub round_trips: Vec<RoundTrip>,
-    /// The mean time that a pod works on a request; by default 10 ms. It decides how many requests a lost node
-    /// takes with it. Workloads with `perPod` or `needs` keep their own times.
+    /// The mean time that a pod spends on a request. Defaults to 10 ms. It determines how many requests are
+    /// in flight when a node is lost. Workloads with `perPod` or `needs` keep their own times.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub pod_work: Option<Duration>,
     /// How the orchestrator behaves.
     #[serde(default)]
     pub orchestrator: Orchestrator,
-    /// Parts of the run, in order.
+    /// The phases of the run, in order.
     pub phases: Vec<ScenarioPhase>,
-    /// What must hold. Safety invariants are always on and need not be listed.
+    /// The expectations that each run must meet. Safety rules are always checked, so you do not need to
+    /// list them.
     pub expect: Vec<Expectation>,
 }
 
@@ -84,13 +86,13 @@ pub enum ScenarioStart {
     Empty,
 }
 
-/// A measured round trip between the machines of two providers.
+/// A measured round-trip time between the machines of two providers.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct RoundTrip {
     /// The two providers; for machines of one provider, name it twice.
     pub between: [String; 2],
-    /// The median round trip.
+    /// The median round-trip time.
     pub rtt: Duration,
 }
 
@@ -98,17 +100,18 @@ pub struct RoundTrip {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields, default)]
 pub struct Orchestrator {
-    /// It observes and repairs the cluster during the phases.
+    /// Whether the orchestrator observes and repairs the cluster during the phases.
     pub heals: bool,
     /// The time between two observations.
     pub interval: Duration,
-    /// How long a machine may be unreachable before it is replaced. By default 5m; `quorate run` and the
-    /// standard suite wait 10m.
+    /// The repair timeout: how long a machine can be unreachable before it is replaced. Defaults to 5m;
+    /// `quorate run` and the standard suite wait 10m.
+    #[schemars(extend("x-alias" = "repairTimeout"))]
     pub patience: Duration,
-    /// How long it is down after a crash.
+    /// How long the orchestrator is down after a crash.
     pub restart: Duration,
-    /// It has the safeguards of a real `quorate run`, and the `operator` faults are possible. `protect` and `paused`
-    /// then apply, and nobody confirms a protected removal.
+    /// Enables the safeguards of a real `quorate run`, and the `operator` faults. `protect` and `paused`
+    /// then apply, and protected removals are never approved.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub safeguards: Option<ScenarioSafeguards>,
 }
@@ -118,7 +121,7 @@ pub struct Orchestrator {
 #[serde(rename_all = "camelCase", deny_unknown_fields, default)]
 #[schemars(rename = "Safeguards")]
 pub struct ScenarioSafeguards {
-    /// How long it announces removals before it begins them.
+    /// The notice period between the announcement of a removal and its start.
     pub notice: Duration,
 }
 
@@ -143,53 +146,68 @@ impl Default for Orchestrator {
     }
 }
 
-/// A part of the run.
+/// A phase of the run.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 #[schemars(rename = "Phase")]
 pub struct ScenarioPhase {
-    /// Its name.
+    /// The name of the phase.
     pub name: String,
-    /// How long it lasts.
+    /// The duration of the phase.
     #[serde(rename = "for")]
     pub duration: Duration,
-    /// It ends as soon as this holds. `for` is then the longest that it may take: a run that needs all
-    /// of it fails. A drill and the wire play every phase to its end.
+    /// Ends the phase as soon as this condition is met. `for` is then a timeout, and a run that reaches it
+    /// fails. In a drill and with `--world wire`, every phase runs for its full duration.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub until: Option<PhaseGoal>,
     /// Faults that are injected.
     #[serde(default)]
     pub faults: Vec<Fault>,
-    /// Changes on purpose.
+    /// Planned changes.
     #[serde(default)]
     pub changes: Vec<ScenarioChange>,
-    /// No client can write in this phase, by design: etcd has no quorum, no load balancer runs, or no
-    /// name resolves. The phase passes exactly if no write succeeds for more than half of it, without a
-    /// break; the rest is for faults that begin later, and for repairs.
+    /// Declares that, by design, no client can write in this phase: etcd has no quorum, no load balancer
+    /// runs, or no hostname resolves. The phase passes if and only if no write succeeds during an unbroken
+    /// period of more than half of the phase. The remaining time allows for faults that start later, and
+    /// for repairs.
     #[serde(default)]
     pub unavailable_by_design: bool,
-    /// Time in which nothing changes is skipped, so that years take seconds. Of each day half a minute is
-    /// played, and of what happens all, with a quarter of an hour after it. Shares of requests and the times
-    /// of a report count what is played. Certificates and the maintenance window follow the calendar. Only
-    /// the simulated world can do that.
+    /// Skips time in which nothing changes, so that years take seconds. Quorate simulates 30 s of each day,
+    /// and every event with the 15 minutes after it. Request percentages and reported times exclude skipped
+    /// time. Certificates and the maintenance window follow the calendar. Only `--world model` supports
+    /// this field.
     #[serde(default, skip_serializing_if = "is_false")]
     pub skip_quiet_time: bool,
 }
 
-/// What a phase may wait for.
+/// A condition that ends a phase.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 #[schemars(rename = "Goal")]
 pub enum PhaseGoal {
-    /// Clients are served whatever still fails: two minutes after the last fault or change, no request
-    /// has failed for 30 s.
+    /// Clients are served, even if faults continue: at least two minutes have passed since the last fault
+    /// or change, and no request has failed for 30 s.
     Served,
-    /// The same, and each workload with `data` has the pods that it needs, with volumes that take writes.
+    /// Clients are served, and each workload with `data` has the pods that it needs, with writable volumes.
     Available,
-    /// Clients are served, every workload has the pods that it needs, every database a primary, and etcd
-    /// a leader.
+    /// Clients are served, every workload has the pods that it needs, every database has a primary, and
+    /// etcd has a leader.
     Working,
     /// All faults of the phase are over, the orchestrator finds nothing to do, and no request has failed
     /// for 30 s.
     Converged,
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn repair_timeout_is_another_name_for_patience() {
+        let text = "{apiVersion: quorate.dev/v1, kind: Scenario, name: s, manifest: m, phases: [], \
+                    expect: [], orchestrator: {repairTimeout: 7m}}";
+        let read = quorate_engine::document::read::<Scenario>(text.as_bytes(), &[]);
+        let timeout = read.ok().map(|it| it.value.orchestrator.patience);
+        assert_eq!(timeout, Some(Duration(Span::from_secs(420))));
+    }
 }

@@ -51,9 +51,11 @@ pub(super) fn failures(
         let (name, title) = match (domain.kind, &domain.name) {
             (DomainKind::Group, name) => (
                 format!("group-{}", short_name(name)),
-                format!("shared group {name} lost"),
+                format!("failure group {name} lost"),
             ),
-            (DomainKind::Dns, name) => (format!("names-{name}"), format!("names at {name} lost")),
+            (DomainKind::Dns, name) => {
+                (format!("names-{name}"), format!("DNS provider {name} down"))
+            }
             _ => return None,
         };
         let faults = outage_faults(topology, domain);

@@ -34,28 +34,28 @@ fn leader_failures() -> [LeaderFailure; 4] {
     [
         LeaderFailure {
             name: "leader-killed",
-            title: "etcd's leader killed",
+            title: "etcd leader killed",
             course: FailureCourse::Repaired,
             needs_others: false,
             fault: json!({"do": "process.kill", "process": "etcd", "where": leader}),
         },
         LeaderFailure {
             name: "leader-frozen",
-            title: "etcd's leader frozen",
+            title: "etcd leader frozen",
             course: FailureCourse::Survived,
             needs_others: false,
             fault: json!({"do": "process.pause", "process": "etcd", "where": leader}),
         },
         LeaderFailure {
             name: "leader-disk-slow",
-            title: "etcd's leader on a slow disk",
+            title: "etcd leader on a slow disk",
             course: FailureCourse::Survived,
             needs_others: true,
             fault: json!({"do": "disk.slow", "factor": 1_000, "where": leader}),
         },
         LeaderFailure {
             name: "leader-deaf",
-            title: "etcd's leader sends and does not hear",
+            title: "etcd leader can send but not receive",
             course: FailureCourse::Survived,
             needs_others: true,
             fault: json!({

@@ -29,10 +29,10 @@ fn upgrades(manifest: &Manifest) -> Vec<Failure> {
         changes: vec![upgrade.clone()],
     };
     vec![
-        failure("upgrade", "upgrade of Kubernetes", Vec::new()),
+        failure("upgrade", "Kubernetes upgrade", Vec::new()),
         failure(
             "orchestrator-killed",
-            "Quorate killed in the middle of an upgrade",
+            "Quorate killed during an upgrade",
             vec![crash],
         ),
     ]
@@ -58,7 +58,7 @@ fn replaced_control_plane(manifest: &Manifest) -> Option<Failure> {
     };
     Some(Failure {
         name: "control-plane-replaced".to_owned(),
-        title: "control plane lost with its disk, and replaced".to_owned(),
+        title: "control plane node lost with its disk, and replaced".to_owned(),
         course: FailureCourse::Repaired,
         faults: vec![json!({"do": "node.destroy", "where": target})],
         changes: Vec::new(),

@@ -50,8 +50,8 @@ fn two_places(topology: &Topology, domains: &[FailureDomain], kind: DomainKind) 
 /// those of equal roles differ little.
 fn two_machines(topology: &Topology) -> Vec<Failure> {
     let roles = [
-        (Role::ControlPlane, "control-plane", "control plane"),
-        (Role::Worker, "worker", "worker"),
+        (Role::ControlPlane, "control-plane", "control plane node"),
+        (Role::Worker, "worker", "worker node"),
         (Role::LoadBalancer, "load-balancer", "load balancer"),
     ];
     let kill = |role: &str| json!({"do": "node.kill", "where": {"role": role, "pick": "one"}});

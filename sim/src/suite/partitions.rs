@@ -14,7 +14,7 @@ pub(super) fn failures(domains: &[FailureDomain]) -> Vec<Failure> {
     for (at, one) in providers.iter().enumerate() {
         failures.extend(providers[at + 1..].iter().map(|other| Failure {
             name: format!("partition-{one}-and-{other}"),
-            title: format!("{one} and {other} cut from each other"),
+            title: format!("network partition between {one} and {other}"),
             course: FailureCourse::Shown,
             faults: vec![
                 json!({"do": "net.partition", "between": [{"provider": one}, {"provider": other}]}),

@@ -31,7 +31,7 @@ pub(super) fn failures(manifest: &Manifest) -> Vec<Failure> {
             ),
             (
                 "no-stock",
-                format!("{name} has no machines left"),
+                format!("{name} out of capacity"),
                 json!({"do": "provider.stock-out", "where": {"provider": name}}),
             ),
         ];
@@ -42,7 +42,7 @@ pub(super) fn failures(manifest: &Manifest) -> Vec<Failure> {
             failures.push(Failure {
                 name: format!("{short}-{name}"),
                 title: match growth {
-                    Some(_) => format!("{title}, and a pool grows"),
+                    Some(_) => format!("{title} during a scale-up"),
                     None => title,
                 },
                 course: FailureCourse::Unnoticed,

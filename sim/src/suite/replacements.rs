@@ -26,13 +26,16 @@ pub(super) fn failures(cluster: &Cluster) -> Vec<Failure> {
             (cluster, &control_planes),
             (
                 "control-planes-replaced",
-                "all control planes replaced".to_owned(),
+                "all control plane nodes replaced".to_owned(),
             ),
             replace(&control_planes),
         ),
         failure(
             (cluster, &workers),
-            ("workers-replaced", format!("all workers replaced{moves}")),
+            (
+                "workers-replaced",
+                format!("all worker nodes replaced{moves}"),
+            ),
             replace(&workers),
         ),
     ];

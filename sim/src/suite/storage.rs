@@ -37,13 +37,13 @@ pub(super) fn failures(topology: &Topology) -> Vec<Failure> {
         .filter(|it| has_spare_member || it.roles == [Role::Worker]);
     let mut failures: Vec<Failure> = losable.map(|pool| lost_disk(pool)).collect();
     failures.extend(all_at_once(
-        ("workers-stopped", "all workers stopped at their providers"),
+        ("workers-stopped", "all on-demand worker VMs stopped"),
         FailureCourse::Survived,
         "node.stop",
         &steady,
     ));
     failures.extend(all_at_once(
-        ("spot-workers", "all spot workers taken back"),
+        ("spot-workers", "all spot worker nodes reclaimed"),
         FailureCourse::Kept,
         "node.destroy",
         &spot,

@@ -54,7 +54,10 @@ fn suite_has_each_failure_of_a_cluster_on_three_clouds() {
     let shown = titles(&failures, false);
     assert_eq!(
         shown[..2],
-        ["names at cf lost", "aws and gcp cut from each other"]
+        [
+            "DNS provider cf down",
+            "network partition between aws and gcp"
+        ]
     );
     assert_eq!(shown.len(), 1 + 6, "each two of four providers: {shown:#?}");
     let asked = titles(&failures, true);

@@ -35,7 +35,7 @@ impl fmt::Display for SwarmSeed {
 
 /// A text that is not the seed of a search's run.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[error("write it as the search printed it, like `5.77` or `5.77.79`")]
+#[error("expected a seed as the search printed it, such as `5.77` or `5.77.79`")]
 pub struct InvalidSwarmSeed;
 
 impl FromStr for SwarmSeed {

@@ -88,7 +88,7 @@ fn restore_that_cannot_be_proves_nothing() {
     for (faults, why) in [(one, "it has a quorum"), (all, "no control plane is left")] {
         let run = run(faults, "snapshot", Span::from_secs(3_600), false);
         assert_eq!(run.verdict, Verdict::Invalid, "{why}");
-        let valid = outcome(&run, "the run is valid");
+        let valid = outcome(&run, "preconditions of the run");
         assert!(valid.detail.contains(why), "{}", valid.detail);
     }
 }

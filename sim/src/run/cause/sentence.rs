@@ -35,7 +35,7 @@ impl PlayedRun<'_> {
             ObstacleKind::LostPods(name) => {
                 let who = self
                     .way_to(name, used)
-                    .unwrap_or(format!("{name} fails in part:"));
+                    .unwrap_or(format!("{name} is degraded:"));
                 match episode.is_over {
                     true => format!("{who} {text}, after {length}"),
                     false => format!("{who} {text}"),

@@ -69,7 +69,9 @@ fn longest_without_writes(
         return longest_failure(&writers, *from, *to).ok_or(nothing);
     }
     if evidence.writable.is_empty() {
-        return Err("no client writes, and nobody observed whether one could");
+        return Err(
+            "no client sends writes, and it was not observed whether a write could succeed",
+        );
     }
     let spans = evidence.unwritable(*from, *to).into_iter();
     let longest = spans.map(|(begin, end)| end.since(begin)).max();

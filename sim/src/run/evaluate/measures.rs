@@ -118,7 +118,7 @@ fn lost_writes(evidence: &RunEvidence) -> MeasuredValue {
     let (lost, given_up) = (evidence.lost_writes, evidence.given_up_writes);
     let detail = match given_up {
         0 => String::new(),
-        _ => format!("{lost}, of which restores of etcd gave up {given_up}"),
+        _ => format!("{lost}, of which etcd restores discarded {given_up}"),
     };
     MeasuredValue::count(lost, detail)
 }
@@ -143,7 +143,7 @@ fn converged(evidence: &RunEvidence, from: Time, to: Time) -> MeasuredValue {
     let last = ends.chain(changes).max().unwrap_or(from);
     match evidence.converged.iter().find(|at| **at >= last) {
         Some(at) => MeasuredValue::ms(at.since(last), ""),
-        None => MeasuredValue::never("the orchestrator still found something to do at the end"),
+        None => MeasuredValue::never("the orchestrator still had work to do at the end"),
     }
 }
 

@@ -19,17 +19,17 @@ fn outcome(phase: &ScenarioPhase, goal: PhaseGoal, played: &PlayedPhase) -> Expe
         PhaseGoal::Served => "clients served",
         PhaseGoal::Available => "clients served and data available",
         PhaseGoal::Working => "clients served and everything working",
-        PhaseGoal::Converged => "as desired",
+        PhaseGoal::Converged => "desired state reached",
     };
     let name = format!("{what} in \"{}\" <= {}", phase.name, phase.duration);
     if !played.may_end_early {
-        let reason = "this world plays every phase to its end";
+        let reason = "phases cannot end early in a drill or with `--world wire`";
         return without_value(name, Verdict::Skipped, reason);
     }
     let took = played.to.since(played.from);
     let (verdict, detail) = match took < phase.duration.0 {
         true => (Verdict::Pass, took.to_string()),
-        false => (Verdict::FailLiveness, "not in this time".to_owned()),
+        false => (Verdict::FailLiveness, "timed out".to_owned()),
     };
     ExpectationOutcome {
         name,

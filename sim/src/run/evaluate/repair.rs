@@ -8,7 +8,7 @@ use quorate_engine::time::{Span, Time};
 
 fn history<'a>(evidence: &'a RunEvidence, of: &str) -> Result<&'a DatabaseHistory, String> {
     let found = evidence.databases.get(of);
-    found.ok_or_else(|| format!("{of} is no database that replicates"))
+    found.ok_or_else(|| format!("{of} is not a replicated database"))
 }
 
 pub(super) fn lost_writes(
@@ -45,13 +45,13 @@ pub(super) fn repair(
             continue;
         }
         let Some(end) = next.or(history.whole_by) else {
-            return Ok(MeasuredValue::never("a copy was still lost at the end"));
+            return Ok(MeasuredValue::never("a replica was still lost at the end"));
         };
         let span = end.since(from.max(*since));
         if longest.value.is_some_and(|known| known < span.as_ms()) {
             let detail = match next {
                 Some(_) => "",
-                None => "it ends after the run",
+                None => "the repair ends after the run",
             };
             longest = MeasuredValue::ms(span, detail);
         }

@@ -94,7 +94,7 @@ impl StartedWorld {
                 Some(number) => self.world.start_population(number),
                 None => self
                     .invalid
-                    .push(format!("nothing leads to {}", clients.through)),
+                    .push(format!("clients have no address for {}", clients.through)),
             }
         }
     }

@@ -27,7 +27,10 @@ impl ModelRun<'_> {
         }
         if let Some(provider) = &change.leave {
             let manifest = Arc::new(without_machines_at(&self.manifest, provider));
-            self.apply(format!("leave {provider}"), manifest);
+            self.apply(
+                format!("move from {provider} to a second account"),
+                manifest,
+            );
         }
         if change.restore_volumes {
             self.world.restore_volumes();

@@ -18,18 +18,21 @@ const INVARIANTS: [(Invariant, &str); 6] = [
         "one leader per term, no acknowledged write lost",
     ),
     (Invariant::Guard, "the quorum guard is never violated"),
-    (Invariant::Copies, "Quorate destroyed no last copy"),
+    (
+        Invariant::Copies,
+        "Quorate never destroys the last replica of a volume",
+    ),
     (
         Invariant::Owned,
         "no orphan and no duplicate at any provider",
     ),
     (
         Invariant::Mesh,
-        "every two machines have a tunnel once converged",
+        "the mesh connects all machines after convergence",
     ),
     (
         Invariant::Plan,
-        "every plan is sound, and a converged world plans empty",
+        "every plan is valid, and the plan is empty after convergence",
     ),
 ];
 
@@ -48,12 +51,15 @@ impl ModelRun<'_> {
         self.invalid.extend(self.world.failed_restores());
         self.invalid.extend(self.world.missed_interruptions());
         let mut checks: Vec<ExpectationOutcome> = Vec::new();
-        checks.extend(validity("the run is valid", &self.invalid));
+        checks.extend(validity("preconditions of the run", &self.invalid));
         checks.extend(INVARIANTS.map(|(invariant, name)| self.safety(invariant, name)));
         let writers = self.safety(Invariant::OneWriter, "no volume ever has two writers");
         let is_promised = self.prepared.manifest.spec.moves_volumes_with_proof();
         checks.extend(Some(writers).filter(|row| is_promised || row.verdict != Verdict::Pass));
-        let deletions = self.safety(Invariant::Deletion, "Quorate deleted no machine on a guess");
+        let deletions = self.safety(
+            Invariant::Deletion,
+            "Quorate never deletes a machine without evidence",
+        );
         let has_operator = scenario.orchestrator.safeguards.is_some();
         checks.extend(Some(deletions).filter(|row| has_operator || row.verdict != Verdict::Pass));
         // Only a broken engine has this row: reports of all others stay as they are.

@@ -48,7 +48,7 @@ impl QuietTime {
     /// The failure of a run that was given up.
     pub(super) fn given_up(&self) -> Option<ExpectationOutcome> {
         let why = self.given_up.clone()?;
-        let name = "the cluster comes to rest within a day";
+        let name = "the cluster becomes idle within a day";
         Some(check(name, Verdict::FailLiveness, why))
     }
 }
@@ -115,11 +115,11 @@ impl ModelRun<'_> {
         if let Some(why) = self.world.unrest() {
             Some(why)
         } else if is_kept && !self.has_converged(skipped_at + OBSERVATION_LIMIT) {
-            Some("the orchestrator has something to do")
+            Some("the orchestrator still has work to do")
         } else if !self.are_clients_served() {
-            Some("requests of clients fail")
+            Some("client requests are failing")
         } else if now < changed_at + SETTLED_AFTER || now < skipped_at + CALM {
-            Some("something happens again and again")
+            Some("an event keeps recurring")
         } else {
             None
         }

@@ -10,8 +10,8 @@ impl ScenarioValidator<'_> {
         if change.given().count() != 1 {
             let message = "a change does one thing: it applies a manifest, scales a workload, upgrades \
                            Kubernetes, resizes or replaces pools, leaves a provider, or restores etcd or volumes";
-            let fix = "give exactly one of `apply`, `scale`, `upgrade`, `resize`, `replace`, `leave`, \
-                       `restore` and `restoreVolumes`";
+            let fix = "set exactly one of `apply`, `scale`, `upgrade`, `resize`, `replace`, `leave`, \
+                 `restore` and `restoreVolumes`";
             self.error("bad-change", path, message, fix);
         }
         if let Some(scale) = &change.scale {
@@ -43,14 +43,14 @@ impl ScenarioValidator<'_> {
             names.dedup();
             self.require_known_name(
                 &path.field("leave"),
-                "provider that makes machines",
+                "provider that creates machines",
                 provider,
                 &names,
             );
         }
         if change.restore.is_some() && self.manifest.spec.kubernetes.is_none() {
             let message = "the manifest has no Kubernetes, so there is no etcd to restore";
-            let fix = "leave the change out, or name another manifest";
+            let fix = "remove the change, or use another manifest";
             self.error("no-etcd", &path.field("restore"), message, fix);
         }
     }
@@ -58,10 +58,10 @@ impl ScenarioValidator<'_> {
     fn upgrade(&mut self, version: &str, path: &Path) {
         if self.manifest.spec.kubernetes.is_none() {
             let message = "the manifest has no Kubernetes that could be upgraded";
-            let fix = "leave the change out, or name another manifest";
+            let fix = "remove the change, or use another manifest";
             self.error("bad-change", path, message, fix);
         } else if major_minor(version).is_none() {
-            let message = "this is no version of Kubernetes";
+            let message = "this is not a Kubernetes version";
             self.error("bad-change", path, message, "write it like `1.35.3`");
         }
     }
@@ -73,7 +73,7 @@ impl ScenarioValidator<'_> {
         self.require_known_name(path, "pool", name, &names);
         let mut pools = pools.iter().filter(|pool| pool.name == name);
         if pools.any(|pool| !pool.hosts.is_empty()) {
-            let message = format!("the machines of this pool exist already, so {otherwise}");
+            let message = format!("this node pool consists of existing hosts, so {otherwise}");
             let fix = "name a pool with `count` or `autoscale`";
             self.error("bad-change", path, message, fix);
         }

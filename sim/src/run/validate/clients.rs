@@ -12,8 +12,8 @@ impl ScenarioValidator<'_> {
             return;
         };
         if clients.rtt.is_some() {
-            let message = "`near` and `rtt` both say how far the clients are";
-            let fix = "leave one of them out: with `near`, round trips follow from the region";
+            let message = "`near` and `rtt` both set the clients' round-trip time";
+            let fix = "remove one of them: with `near`, the region determines the round-trip time";
             self.error("two-distances", &path.field("rtt"), message, fix);
         }
         let regions = self.regions(place.kind);
@@ -21,7 +21,8 @@ impl ScenarioValidator<'_> {
         if !regions.contains(&name) {
             let fix = match nearest(&name, regions.iter().map(String::as_str)) {
                 Some(near) => format!("did you mean `{near}`?"),
-                None => "name a region of this type, or give a distance in `rtt`".to_owned(),
+                None => "name a region of this provider type, or set the round-trip time in `rtt`"
+                    .to_owned(),
             };
             let path = path.field("near").field("region");
             let message = format!("no region `{}` of this type is known", place.region);

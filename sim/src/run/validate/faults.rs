@@ -18,7 +18,7 @@ impl ScenarioValidator<'_> {
                 "fault-too-late",
                 &path.field("at"),
                 message,
-                "let it begin earlier",
+                "start the fault earlier",
             );
         }
         if fault.every.is_some_and(|every| every.0.0 == 0) {
@@ -26,7 +26,7 @@ impl ScenarioValidator<'_> {
                 "bad-every",
                 &path.field("every"),
                 "the fault repeats without an interval",
-                "give an interval above zero",
+                "set an interval greater than zero",
             );
         }
         if fault.verb.is_of_operator() && self.scenario.orchestrator.safeguards.is_none() {
@@ -56,7 +56,7 @@ impl ScenarioValidator<'_> {
         let mut later = self.scenario.phases.iter().skip(phase + 1);
         if !later.any(|phase| phase.name == *until) {
             let message = format!("there is no later phase `{until}`");
-            let fix = "name a phase after this one, or leave the field out";
+            let fix = "name a later phase, or remove the field";
             self.error("unknown-name", &path.field("lastsUntil"), message, fix);
         }
     }
@@ -69,7 +69,7 @@ impl ScenarioValidator<'_> {
         }
         let (ok, message) = required_fields(fault);
         if !ok {
-            self.error("fault-incomplete", path, message, "add what is missing");
+            self.error("fault-incomplete", path, message, "add the missing fields");
         }
     }
 
@@ -79,7 +79,7 @@ impl ScenarioValidator<'_> {
             return;
         };
         let message = format!("a factor of {factor} is not between {least} and {most}");
-        let fix = "give how many times as long everything takes, like `20`";
+        let fix = "set the slowdown as a factor, such as `20`";
         self.error("bad-factor", &path.field("factor"), message, fix);
     }
 
@@ -101,12 +101,12 @@ impl ScenarioValidator<'_> {
         let target = fault.target.clone().unwrap_or_default();
         if fault.target.is_none() {
             let message = "this fault needs a target in `where`";
-            self.error("fault-incomplete", path, message, "add what is missing");
+            self.error("fault-incomplete", path, message, "add the missing fields");
         }
         if fault.verb == FaultVerb::ProcessKill && fault.duration.is_some() {
             let message =
                 "a killed process is restarted by its supervisor, so the fault has no duration";
-            let fix = "leave out `for`, or pause the process: `do: process.pause`";
+            let fix = "remove `for`, or pause the process: `do: process.pause`";
             self.error("fault-without-end", &path.field("for"), message, fix);
         }
         let at = path.field("where");
@@ -120,7 +120,7 @@ impl ScenarioValidator<'_> {
             if found.is_none_or(|provider| provider.kind != ProviderKind::Builtin) {
                 let message =
                     "only name servers of a provider of type `builtin` can be killed or paused";
-                let fix = "give such a provider in `where`";
+                let fix = "name such a provider in `where`";
                 self.error("no-such-process", &at, message, fix);
             }
         } else if let Some(role) = target.role
@@ -129,7 +129,8 @@ impl ScenarioValidator<'_> {
             let role = serde_json::to_string(&role).expect("a role is plain data");
             let (name, role) = (process.name(), role.trim_matches('"'));
             let message = format!("no {name} runs on machines of role {role}");
-            let fix = "give another role, or leave it out to match all machines that run it";
+            let fix = "choose another role, or remove the role to match all machines that run the \
+                 process";
             self.error("no-such-process", &at.field("role"), message, fix);
         }
     }

@@ -15,10 +15,10 @@ impl ScenarioValidator<'_> {
         match expected.percentile {
             Some(_) if expected.measure != ScenarioMeasure::Latency => {
                 let message = "only latency has a percentile";
-                self.error("bad-percentile", &path, message, "leave it out");
+                self.error("bad-percentile", &path, message, "remove the field");
             }
             Some(Percent(0)) => {
-                let message = "no request takes at most the time of 0% of them";
+                let message = "the percentile must be greater than 0%";
                 self.error("bad-percentile", &path, message, "write it like `99%`");
             }
             Some(_) | None => {}
@@ -72,11 +72,12 @@ impl ScenarioValidator<'_> {
         };
         let allowed = allowed.into_iter().flatten();
         let needed = allowed.filter_map(requests_needed).max()?;
-        let message = format!("{requests} requests are too few to judge this {what}");
+        let message = format!("{requests} requests are too few to evaluate this {what}");
         (1..needed).contains(&requests).then(|| {
             Finding::warning("too-few-requests", path, message)
                 .why(format!(
-                    "a single slow request would break it; from {needed} requests on it does not"
+                    "a single slow request would fail the expectation; at least {needed} \
+                     requests are needed"
                 ))
                 .fix("raise the clients' `rate`, or let the phase last longer")
         })
@@ -97,7 +98,7 @@ fn nothing_to_recover_from(phases: &[&ScenarioPhase], path: &Path) -> Option<Fin
     (!phases.is_empty() && !has_fault).then(|| {
         let message = "no fault begins in this time, so there is nothing to recover from";
         Finding::warning("nothing-to-recover-from", path, message)
-            .fix("give a phase with a fault in `in`")
+            .fix("set `in` to a phase that has a fault")
     })
 }
 

@@ -7,15 +7,16 @@ use quorate_engine::diagnostic::Path;
 impl ScenarioValidator<'_> {
     pub(super) fn quiet_time(&mut self, phase: &ScenarioPhase, path: &Path) {
         if phase.until.is_some() {
-            let message = "a phase that ends as soon as something holds has no quiet time to skip";
-            let fix = "leave out `until` or `skipQuietTime`";
+            let message = "a phase with `until` has no quiet time to skip";
+            let fix = "remove `until` or `skipQuietTime`";
             self.error("no-quiet-time", &path.field("until"), message, fix);
         }
         let endless = |fault: &Fault| fault.lasts() && fault.duration.is_none();
         let faults = phase.faults.iter().enumerate();
         for (number, _) in faults.filter(|(_, fault)| endless(fault)) {
-            let message = "this fault lasts to the end of its phase, so no time is quiet after it";
-            let fix = "give its duration in `for`";
+            let message =
+                "this fault lasts until the end of its phase, so there is no quiet time after it";
+            let fix = "set its duration in `for`";
             let path = path.field("faults").index(number);
             self.error("no-quiet-time", &path, message, fix);
         }

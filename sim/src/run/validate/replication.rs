@@ -12,7 +12,7 @@ impl ScenarioValidator<'_> {
         let workloads = &manifest.spec.workloads;
         let Some(of) = &expected.of else {
             let message = "this measure needs the name of a workload";
-            return self.error("no-subject", &path, message, "give it in `of`");
+            return self.error("no-subject", &path, message, "set `of` to the name");
         };
         let Some(workload) = workloads.iter().find(|workload| workload.name == *of) else {
             let names: Vec<&str> = workloads.iter().map(|w| w.name.as_str()).collect();

@@ -37,7 +37,8 @@ impl ScenarioValidator<'_> {
             FaultVerb::ProcessKill | FaultVerb::ProcessPause
                 if fault.process == Some(FaultProcess::NameServer) => {}
             FaultVerb::RebootRequired if self.manifest.spec.maintenance.is_none() => {
-                let message = "the manifest has no maintenance window, so it is never rebooted";
+                let message =
+                    "the manifest has no maintenance window, so the machine is never rebooted";
                 let fix = "add `spec.maintenance` to the manifest, or use `do: node.reboot`";
                 self.error(CODE, path, message, fix);
             }
@@ -58,8 +59,8 @@ impl ScenarioValidator<'_> {
             | FaultVerb::DropPool
             | FaultVerb::Loss => self.targets_have_machines(fault, path),
             FaultVerb::DiskSlow => {
-                let message = "no machine with a member of etcd matches this target, and nothing else \
-                               waits for synced writes";
+                let message = "no machine with an etcd member matches this target, and only etcd waits for \
+                     synced writes";
                 self.targets_run(fault, FaultProcess::Etcd, path, message);
             }
             FaultVerb::PodsPartition => {
@@ -107,12 +108,12 @@ impl ScenarioValidator<'_> {
                 .is_empty();
         let path = path.field("where");
         if kind == ProviderKind::Static && only_api {
-            let message = format!("`{name}` has no API: its machines exist already");
-            let fix = "name another provider, or hit the machines: `do: node.kill`";
+            let message = format!("`{name}` has no API, because it consists of existing hosts");
+            let fix = "name another provider, or target the machines: `do: node.kill`";
             self.error(CODE, &path, message, fix);
         } else if !has_machines && !has_names && !has_services {
             let what = if makes_machines { "machines" } else { "part" };
-            let message = format!("no {what} of the cluster is at this place of `{name}`");
+            let message = format!("this location of `{name}` has no {what} of the cluster");
             let fix = "name a provider, region and zone that the manifest uses";
             self.error(CODE, &path, message, fix);
         }
@@ -125,10 +126,10 @@ impl ScenarioValidator<'_> {
         };
         if !self.serves_names(&name) {
             let fix = match self.manifest.spec.dns.first() {
-                None => "leave the fault out: the manifest has no names".to_owned(),
+                None => "remove the fault: the manifest has no DNS records".to_owned(),
                 Some(dns) => format!("name the provider that serves them: `{}`", dns.provider),
             };
-            let message = format!("`{name}` serves none of the cluster's names");
+            let message = format!("`{name}` serves none of the cluster's DNS records");
             self.error(CODE, &path.field("where"), message, fix);
         }
     }
@@ -148,8 +149,8 @@ impl ScenarioValidator<'_> {
             let names = target.provider.as_deref();
             let names = names.filter(|provider| self.serves_names(provider));
             let fix = match names {
-                Some(_) => "a DNS service has no machines: use `do: dns.outage`",
-                None => "give fields that a machine of the manifest has, or leave some out",
+                Some(_) => "a DNS provider has no machines: use `do: dns.outage`",
+                None => "use values that match a machine in the manifest, or remove some fields",
             };
             let message = "no machine of the cluster matches this target";
             self.error(CODE, &path, message, fix);
@@ -185,7 +186,7 @@ impl ScenarioValidator<'_> {
         if any == 0 {
             self.targets_have_machines(fault, path);
         } else if !able {
-            let fix = "name other machines, or leave fields out to match more";
+            let fix = "name other machines, or remove fields to match more machines";
             self.error(CODE, &path.field("where"), message, fix);
         }
     }

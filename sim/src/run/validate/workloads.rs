@@ -24,7 +24,7 @@ impl<'a> ScenarioValidator<'a> {
             .any(|it| it.through == clients.through)
         {
             let message = format!("`{}` is not behind `{}`", workload.name, clients.through);
-            let fix = "name the role in the workload's `traffic.through`";
+            let fix = "name the listener in the workload's `traffic.through`";
             self.error("unknown-name", &path.field("workload"), message, fix);
         }
     }
@@ -32,11 +32,11 @@ impl<'a> ScenarioValidator<'a> {
     pub(super) fn target_workload(&mut self, fault: &Fault, target: &FaultTarget, path: &Path) {
         let Some(name) = &target.workload else {
             if target.pick == TargetPick::Primary {
-                let fix = "name its database in `workload`; for etcd, use `pick: leader`";
+                let fix = "name the database in `workload`; for etcd, use `pick: leader`";
                 self.error(
                     "no-target",
                     &path.field("pick"),
-                    "the primary of what?",
+                    "`pick: primary` needs a workload",
                     fix,
                 );
             }
@@ -60,12 +60,12 @@ impl<'a> ScenarioValidator<'a> {
         );
         let picks_primary = matches!(target.pick, TargetPick::Leader | TargetPick::Primary);
         if hits_provider || fault.process == Some(FaultProcess::NameServer) {
-            let message = "this fault hits a provider, wherever pods are";
+            let message = "this fault targets a provider, regardless of where pods run";
             self.error(
                 "no-target",
                 &path.field("workload"),
                 message,
-                "leave it out",
+                "remove the field",
             );
         } else if picks_primary && !workload.is_database() {
             let message = format!("`{name}` has no primary");

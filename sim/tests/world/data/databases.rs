@@ -86,18 +86,29 @@ fn suite_replaces_the_workers_and_leaves_the_provider() {
 }
 
 #[test]
-fn cause_of_an_unfinished_move_is_the_held_worker_and_not_a_wait_that_has_ended() {
-    let scenario = serde_json::json!({
-        "apiVersion": "quorate.dev/v1", "kind": "Scenario", "name": "s", "manifest": "m",
-        "phases": [{"name": "p", "for": "1h", "until": "converged", "changes": [{"leave": "aws"}]}],
-        "expect": [{"measure": "lost-volumes", "atMost": 0}],
-    });
-    let scenario = serde_json::from_value(scenario).expect("a valid scenario");
-    let manifests = BTreeMap::from([("m".to_owned(), cluster(&LOCAL[..1]))]);
-    let run = PreparedScenario::new(scenario, &manifests).run(1);
-    assert!(count(&run, " waits ") > 0, "etcd has made a step wait");
-    let cause = run.diagnosis.cause.expect("it does not end").text;
-    assert!(cause.starts_with("Quorate holds workers/"), "{cause}");
+fn cause_of_an_unfinished_move_is_the_blocked_workers_and_not_a_short_wait() {
+    let leave_within = |limit: &str| {
+        let scenario = serde_json::json!({
+            "apiVersion": "quorate.dev/v1", "kind": "Scenario", "name": "s", "manifest": "m",
+            "phases": [{"name": "p", "for": limit, "until": "converged", "changes": [{"leave": "aws"}]}],
+            "expect": [{"measure": "lost-volumes", "atMost": 0}],
+        });
+        let scenario = serde_json::from_value(scenario).expect("a scenario");
+        let manifests = BTreeMap::from([("m".to_owned(), cluster(&LOCAL[..1]))]);
+        PreparedScenario::new(scenario, &manifests).run(1)
+    };
+    let after_wait = leave_within("1h");
+    let wait = after_wait
+        .notes
+        .iter()
+        .rfind(|it| it.text.contains(" waits "));
+    let wait = wait.expect("etcd has made a step wait");
+    let during_wait = leave_within(&format!("{}ms", wait.at.0 / 1_000_000 + 100));
+    for run in [after_wait, during_wait] {
+        let cause = run.diagnosis.cause.expect("it does not end").text;
+        assert!(cause.starts_with("Quorate blocks changes to workers/"), "{cause}");
+        assert!(cause.ends_with(" more; see the replay)"), "{cause}");
+    }
 }
 
 /// With failover agents, and an operator that has so many replicas.

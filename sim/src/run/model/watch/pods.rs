@@ -212,7 +212,7 @@ impl PodWatch {
         };
         let unnoticed = (!self.unnoticed.is_empty()).then(|| {
             let text = format!(
-                "its pods on {} are lost, and get requests until Kubernetes notices that",
+                "its pods on {} are lost, and receive requests until Kubernetes notices the loss",
                 labels(world, &self.unnoticed)
             );
             Obstacle::new(
@@ -242,11 +242,11 @@ impl PodWatch {
             (1, _, true) => "its only pod has not started".to_owned(),
             (1, _, false) => format!("its only pod was on {left}"),
             (_, _, true) => {
-                format!("it needs {needed} of its {desired} pods, too few have started")
+                format!("it needs {needed} of its {desired} pods, but too few have started")
             }
             (_, 1, false) => format!("all its {desired} pods were on {left}"),
             (_, _, false) => {
-                format!("it needs {needed} of its {desired} pods, those on {left} are gone")
+                format!("it needs {needed} of its {desired} pods, but those on {left} are gone")
             }
         };
         let count = |progress| {
@@ -267,7 +267,10 @@ impl PodWatch {
         } else if any_living(PodProgress::Starting) {
             ("a new pod is not ready yet", "replicas")
         } else if self.is_stateful && count(PodProgress::Terminating) > 0 {
-            ("its volume still holds a pod on the lost node", "data")
+            (
+                "a pod is still bound to the lost node by its volume",
+                "data",
+            )
         } else if self.stays_without_data && count(PodProgress::Terminating) > 0 {
             (
                 "a StatefulSet replaces no pod until its node is back or deleted",

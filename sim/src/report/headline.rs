@@ -1,0 +1,122 @@
+//! The verdict of a campaign in one line, with which every report for people begins.
+
+use super::summary::own_scenarios;
+use super::{ChaosCampaign, FailureImpact, ScenarioRuns, plain};
+use crate::outcome::Verdict;
+use quorate_report::count_text;
+use std::collections::BTreeSet;
+
+/// The verdict in whole sentences. Those about what failed come first.
+#[must_use]
+pub fn headline(campaign: &ChaosCampaign) -> String {
+    let failures = campaign.suites.iter().filter(|it| it.demand.is_some());
+    let failures: Vec<&ScenarioRuns> = failures.collect();
+    let scenarios: Vec<&ScenarioRuns> = own_scenarios(campaign).collect();
+    let mut texts = [of_failures(&failures), of_scenarios(&scenarios)];
+    if failed_count(&failures) == 0 && failed_count(&scenarios) > 0 {
+        texts.reverse();
+    }
+    let mut texts: Vec<String> = texts.into_iter().flatten().collect();
+    if let count @ 1.. = unknown_workloads(campaign).len() {
+        let workloads = count_text(count, "workload");
+        texts.push(format!("The result is unknown for {workloads}."));
+    }
+    match texts.is_empty() {
+        true => "Nothing was run.".to_owned(),
+        false => texts.join(" "),
+    }
+}
+
+/// A sentence for each workload that no verdict is about.
+pub(super) fn unknown_workloads(campaign: &ChaosCampaign) -> BTreeSet<&String> {
+    let runs = campaign.suites.iter().filter_map(|it| it.runs.first());
+    runs.flat_map(|run| &run.diagnosis.not_judged).collect()
+}
+
+fn failed_count(all: &[&ScenarioRuns]) -> usize {
+    all.iter().filter_map(|it| it.failed_run()).count()
+}
+
+/// The verdict of failures of standard suites; none without a run.
+pub(super) fn of_failures(all: &[&ScenarioRuns]) -> Option<String> {
+    let impacts = all.iter().filter_map(|it| FailureImpact::of(it));
+    // A cluster has to recover from every failure, even from one that it need not survive.
+    let (required, others): (Vec<FailureImpact>, Vec<FailureImpact>) =
+        impacts.partition(|it| it.asked || !it.verdict.is_acceptable());
+    let missed = |impacts: &[FailureImpact]| impacts.iter().filter(|it| !it.holds).count();
+    let unknown = required.iter().filter(|it| it.verdict >= Verdict::Invalid);
+    let unknown = unknown.count();
+    let files: BTreeSet<&String> = all.iter().map(|it| &it.file).collect();
+    let (survives, fails) = match files.len() {
+        1 => ("The cluster survives", "The cluster does not survive"),
+        _ => ("The clusters survive", "The clusters do not survive"),
+    };
+    if required.is_empty() {
+        let survived = others.len() - missed(&others);
+        let failures = count_text(others.len(), "failure");
+        let text = format!("{survives} {survived} of {failures} (none is required).");
+        return (!others.is_empty()).then_some(text);
+    }
+    let failures = count_text(required.len(), "required failure");
+    let but = match missed(&others) {
+        0 => String::new(),
+        count => format!(", but not {}", count_text(count, "other failure")),
+    };
+    Some(match (missed(&required) - unknown, unknown) {
+        (0, 0) if required.len() == 1 => format!("{survives} the required failure{but}."),
+        (0, 0) => format!("{survives} all {failures}{but}."),
+        (0, _) => format!("The result is unknown for {unknown} of {failures}."),
+        (failed, 0) => format!("{fails} {failed} of {failures}."),
+        (failed, _) => {
+            format!("{fails} {failed} of {failures}. The result is unknown for {unknown} more.")
+        }
+    })
+}
+
+fn of_scenarios(all: &[&ScenarioRuns]) -> Option<String> {
+    let runs = || all.iter().flat_map(|it| &it.runs);
+    runs().next()?;
+    let failed = runs().filter(|run| !run.verdict.is_acceptable()).count();
+    let runs = count_text(runs().count(), "run");
+    let is_search = all.iter().all(|it| it.is_search);
+    let (name, count) = (plain(&all[0].scenario), all.len());
+    Some(match (count, failed) {
+        (_, 0) if is_search => format!("The search found no failure in {runs}."),
+        _ if is_search => format!("The search found a failure in {failed} of {runs}."),
+        (1, 0) => format!("Scenario {name} passed ({runs})."),
+        (1, _) => format!("Scenario {name} failed in {failed} of {runs}."),
+        (_, 0) => format!("All {count} scenarios passed ({runs})."),
+        _ => {
+            let scenarios = failed_count(all);
+            format!("{scenarios} of {count} scenarios failed ({failed} of {runs}).")
+        }
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::outcome::Verdict::{FailSlo, Invalid, Pass};
+    use crate::report::sample;
+
+    #[test]
+    fn invalid_run_is_neither_survived_nor_failed() {
+        let texts = [[Pass, Pass], [Pass, Invalid], [FailSlo, Invalid]];
+        let expected = [
+            "The cluster survives all 2 required failures.",
+            "The result is unknown for 1 of 2 required failures.",
+            "The cluster does not survive 1 of 2 required failures. The result is unknown for 1 more.",
+        ];
+        assert_eq!(texts.map(|it| headline(&sample::suite(&it))), expected);
+    }
+
+    #[test]
+    fn failed_scenario_comes_before_a_suite_that_passed() {
+        let mut campaign = sample::suite(&[Pass]);
+        campaign.suites.extend(sample::campaign().suites);
+        assert_eq!(
+            headline(&campaign),
+            "1 of 2 scenarios failed (1 of 4 runs). The cluster survives the required failure."
+        );
+    }
+}

@@ -1,0 +1,69 @@
+//! What went wrong in a campaign, for reports that have room for only a few lines.
+
+use super::tables::cause_lines;
+use super::{ChaosCampaign, FailureImpact, ScenarioRuns};
+use crate::outcome::{RunOutcome, Verdict};
+use crate::shrink::FailureKind;
+use quorate_report::count_text;
+use std::cmp::Reverse;
+
+/// A failure, a scenario or a search, with a run that shows what went wrong.
+pub(super) struct CampaignProblem<'a> {
+    pub(super) suite: &'a ScenarioRuns,
+    pub(super) run: &'a RunOutcome,
+}
+
+/// Everything that missed an expectation, required or not. The worst comes first.
+pub(super) fn problems(campaign: &ChaosCampaign) -> Vec<CampaignProblem<'_>> {
+    let mut all = Vec::new();
+    for suite in &campaign.suites {
+        let runs: Vec<&RunOutcome> = match suite.is_search {
+            true => suite.failed_runs(),
+            false => suite.missed_run().into_iter().collect(),
+        };
+        all.extend(runs.into_iter().map(|run| CampaignProblem { suite, run }));
+    }
+    all.sort_by_cached_key(|it| {
+        let rank = FailureImpact::of(it.suite).map(|impact| impact.rank());
+        (Reverse(it.run.verdict), rank)
+    });
+    all
+}
+
+impl CampaignProblem<'_> {
+    /// Whether it fails the campaign.
+    pub(super) fn is_required(&self) -> bool {
+        !self.run.verdict.is_acceptable()
+    }
+
+    /// What failed, and in how many runs unless it failed in all.
+    pub(super) fn title(&self) -> String {
+        let Self { suite, run } = self;
+        let kind = FailureKind::of(run).filter(|_| suite.is_search);
+        let alike = suite.runs.iter().filter(|other| match &kind {
+            Some(kind) => kind.is_in(other),
+            None if suite.is_search => other.verdict == run.verdict,
+            None if self.is_required() => !other.verdict.is_acceptable(),
+            None => other.missed().is_some(),
+        });
+        let name = match suite.demand {
+            Some(_) => suite.heading(),
+            None if suite.is_search => suite.file.as_str(),
+            None => suite.scenario.as_str(),
+        };
+        match (alike.count(), suite.runs.len()) {
+            (count, all) if count == all => name.to_owned(),
+            (count, all) => format!("{name} ({count} of {})", count_text(all, "run")),
+        }
+    }
+
+    /// The cause if it is known, and the missed expectation. Users did not write the expectations of a
+    /// standard suite, so there the cause of an outage is enough.
+    pub(super) fn reasons(&self) -> Vec<String> {
+        let mut lines = cause_lines(self.run);
+        if self.suite.demand.is_some() && self.run.verdict < Verdict::FailSafety {
+            lines.truncate(1);
+        }
+        lines
+    }
+}

@@ -1,0 +1,158 @@
+//! The result of a campaign on one screen: the verdict, the problems, and a line about what is fine.
+
+mod passed;
+mod screen;
+
+use super::failures::{NOT_REQUIRED, OUR_ERRORS, REQUIRED};
+use super::headline::{headline, unknown_workloads};
+use super::problems::{CampaignProblem, problems};
+use super::{ChaosCampaign, ScenarioRuns, search};
+use crate::outcome::Verdict;
+use quorate_report::terminal::Width;
+use screen::{ListEntry, SummaryList, SummaryScreen};
+use std::collections::BTreeSet;
+
+/// At most 30 lines of a terminal with 100 columns. What does not fit is counted. `hint` is the last
+/// line, which says how to learn more. Ends with a line break.
+#[must_use]
+pub fn short_summary(campaign: &ChaosCampaign, hint: &str, width: Width) -> String {
+    let all = problems(campaign);
+    let entries = |is_required: bool| {
+        let meant = all.iter().filter(move |it| it.is_required() == is_required);
+        meant.map(problem_entry)
+    };
+    let (failed, missed) = match campaign.suites.iter().all(|it| it.demand.is_some()) {
+        true if campaign.verdict() >= Verdict::Invalid => {
+            ("Not survived, or unknown", NOT_REQUIRED)
+        }
+        true => (REQUIRED, NOT_REQUIRED),
+        false => ("Failed", "Missed, but not required"),
+    };
+    let suites = || campaign.suites.iter();
+    let shrunk = suites().flat_map(|it| &it.shrunk).map(|it| ListEntry {
+        texts: vec![search::description(it)],
+        command: search::command(it),
+    });
+    let unknown = unknown_workloads(campaign).into_iter().cloned();
+    let searches = suites().filter(|it| it.is_search);
+    let never: BTreeSet<_> = searches
+        .flat_map(|it| search::never_reached(&it.runs))
+        .collect();
+    let never = never.into_iter().map(|it| it.text().to_owned());
+    let lists = vec![
+        SummaryList::new(failed, '✗', entries(true)),
+        SummaryList::new(OUR_ERRORS, '!', suites().filter_map(disagreement)),
+        SummaryList::new(search::SHRUNK, '-', shrunk),
+        SummaryList::new("Unknown", '?', unknown.map(ListEntry::text)),
+        SummaryList::new(missed, '!', entries(false)),
+        SummaryList::new("Skipped", '?', suites().flat_map(skipped)),
+        SummaryList::new(search::UNTESTED, '-', never.map(ListEntry::text)),
+    ];
+    let mut closing = passed::lines(campaign);
+    closing.push(hint.to_owned());
+    let screen = SummaryScreen {
+        headline: headline(campaign),
+        lists,
+        closing,
+    };
+    screen.fitted().text(width)
+}
+
+fn problem_entry(problem: &CampaignProblem<'_>) -> ListEntry {
+    let mut texts = problem.reasons();
+    texts[0] = format!("{}: {}", problem.title(), texts[0]);
+    let command = Some(problem.suite.replay(problem.run.seed));
+    ListEntry { texts, command }
+}
+
+/// The first run that contradicts the failure table.
+fn disagreement(suite: &ScenarioRuns) -> Option<ListEntry> {
+    let mut runs = suite.runs.iter();
+    let run = runs.find(|run| !run.diagnosis.differences.is_empty())?;
+    let differences = run.diagnosis.differences.join("; ");
+    Some(ListEntry {
+        texts: vec![format!("{}: {differences}", suite.heading())],
+        command: Some(suite.replay(run.seed)),
+    })
+}
+
+/// Expectations that were not measured, with the reason.
+fn skipped(suite: &ScenarioRuns) -> Vec<ListEntry> {
+    let all = suite.runs.iter().flat_map(|run| &run.expectations);
+    let skipped = all.filter(|it| it.verdict == Verdict::Skipped);
+    let texts = skipped.map(|it| format!("{}: {}: {}", suite.scenario, it.name, it.detail));
+    let texts: BTreeSet<String> = texts.collect();
+    texts.into_iter().map(ListEntry::text).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::report::sample;
+
+    fn text_of(campaign: &ChaosCampaign) -> String {
+        short_summary(campaign, "Use --full.", Width::Columns(100))
+    }
+
+    #[test]
+    fn verdict_comes_first_and_what_passed_takes_one_line() {
+        insta::assert_snapshot!(text_of(&sample::campaign()), @r"
+        1 of 2 scenarios failed (1 of 4 runs).
+
+        Failed:
+        ✗ provider-outage (1 of 3 runs): fail (liveness): leaderless at most 10s: 18.2s
+            quorate replay scenarios/provider-outage.yaml --seed 3
+
+        ✓ 1 scenario passed.
+        Use --full.
+        ");
+    }
+
+    #[test]
+    fn recovery_time_names_its_percentile() {
+        let mut campaign = sample::campaign();
+        campaign.suites.truncate(1);
+        campaign.suites[0].runs.truncate(2);
+        let text = text_of(&campaign);
+        let line =
+            "Slowest recovery (p99 of 2 runs): 4.2s for shoppers after \"outage of hetzner\".";
+        assert!(text.contains(line), "{text}");
+    }
+
+    #[test]
+    fn long_lists_are_cut_and_counted_and_no_kind_of_problem_is_hidden() {
+        let mut campaign = sample::suite(&[Verdict::FailSlo; 40]);
+        let run = &mut campaign.suites[39].runs[0];
+        run.diagnosis.not_judged = (0..20).map(|at| format!("workload {at}")).collect();
+        run.diagnosis.differences.push("etcd works".to_owned());
+        run.expectations[0].verdict = Verdict::Skipped;
+        let text = text_of(&campaign);
+        assert!(text.lines().count() <= 30, "{text}");
+        for (start, all) in [("✗ ", 40), ("? workload", 20)] {
+            let shown = text.lines().filter(|it| it.starts_with(start)).count();
+            let rest = format!("and {} more; use --full", all - shown);
+            assert!(shown > 0 && text.contains(&rest), "{text}");
+        }
+        assert!(text.contains("etcd works"), "{text}");
+        assert!(text.contains("Skipped:"), "{text}");
+    }
+
+    #[test]
+    fn search_lists_what_it_did_not_test() {
+        let mut campaign = sample::campaign();
+        campaign.suites.truncate(1);
+        campaign.suites[0].is_search = true;
+        let text = text_of(&campaign);
+        let first = "The search found a failure in 1 of 3 runs.\n";
+        assert!(text.starts_with(first), "{text}");
+        assert!(text.contains(search::UNTESTED), "{text}");
+        assert!(text.lines().count() <= 30, "{text}");
+    }
+
+    #[test]
+    fn control_characters_are_removed() {
+        let text = text_of(&sample::hostile());
+        let is_plain = |c: char| c == '\n' || !c.is_control();
+        assert!(text.chars().all(is_plain), "{text:?}");
+    }
+}

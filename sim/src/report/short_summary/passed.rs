@@ -1,0 +1,71 @@
+//! What is fine in a campaign, and the longest time for which clients noticed it.
+
+use crate::outcome::{MeasureUnit, Verdict};
+use crate::report::{ChaosCampaign, FailureImpact, ScenarioRuns, ScenarioStatistics, value_text};
+use quorate_report::count_text;
+
+/// A line for standard suites and one for scenarios, each followed by its slowest recovery.
+pub(super) fn lines(campaign: &ChaosCampaign) -> Vec<String> {
+    let all = campaign.suites.iter();
+    let scenarios = all.filter(|it| it.demand.is_none() && !it.is_search);
+    let scenarios: Vec<&ScenarioRuns> = scenarios.collect();
+    let mut lines = survived(campaign);
+    let passed = scenarios.iter().filter(|it| it.failed_run().is_none());
+    match (scenarios.as_slice(), passed.count()) {
+        ([only], _) => lines.extend(expectations(only)),
+        // If all passed, the verdict has said so.
+        (all, count) if count == 0 || count == all.len() => {}
+        (_, count) => lines.push(format!("✓ {} passed.", count_text(count, "scenario"))),
+    }
+    lines
+}
+
+fn survived(campaign: &ChaosCampaign) -> Vec<String> {
+    let all = campaign.suites.iter();
+    let all = all.filter_map(|suite| Some((suite, FailureImpact::of(suite)?)));
+    let mut all: Vec<(&ScenarioRuns, FailureImpact)> = all.collect();
+    let failures = count_text(all.len(), "simulated failure");
+    all.retain(|(_, impact)| impact.holds);
+    let Some((slowest, impact)) = all.iter().min_by_key(|(_, impact)| impact.rank()) else {
+        return Vec::new();
+    };
+    let condition = match all.iter().filter(|(_, it)| it.needs_orchestrator).count() {
+        0 => String::new(),
+        count => format!(", {count} of them only with `quorate run`"),
+    };
+    let line = format!("✓ Survived: {} of {failures}{condition}.", all.len());
+    let hit = impact.hardest_hit.as_ref();
+    let time = hit.and_then(|it| recovery(slowest, it.recovery?.p99, &it.of, slowest.heading()));
+    let time = time.map(|text| format!("Slowest recovery among these {text}"));
+    [line].into_iter().chain(time).collect()
+}
+
+fn expectations(suite: &ScenarioRuns) -> Vec<String> {
+    let statistics = ScenarioStatistics::of(&suite.runs);
+    let is_excused = |name: &str| {
+        let mut all = suite.runs.iter().flat_map(|run| &run.expectations);
+        all.any(|it| it.name == name && it.is_excused())
+    };
+    let all = statistics.expectations.iter();
+    let passed = all.filter(|it| it.verdict < Verdict::Skipped && !is_excused(&it.name));
+    let (passed, all) = (passed.count(), statistics.expectations.len());
+    let line = format!("✓ {passed} of {all} expectations and safety rules passed in every run.");
+    let slowest = statistics
+        .recoveries
+        .iter()
+        .max_by_key(|it| it.recovery.p99);
+    let time = slowest.and_then(|it| recovery(suite, it.recovery.p99, &it.of, &it.fault));
+    let time = time.map(|text| format!("Slowest recovery {text}"));
+    (passed > 0)
+        .then_some(line)
+        .into_iter()
+        .chain(time)
+        .collect()
+}
+
+/// None if the clients noticed nothing.
+fn recovery(suite: &ScenarioRuns, p99: u64, clients: &str, fault: &str) -> Option<String> {
+    let runs = count_text(suite.runs.len(), "run");
+    let time = value_text(p99, MeasureUnit::Ms);
+    (p99 > 0).then(|| format!("(p99 of {runs}): {time} for {clients} after \"{fault}\"."))
+}

@@ -1,0 +1,108 @@
+//! Shortens lists until they fit one screen. Does not know what they list.
+
+use quorate_report::plain;
+use quorate_report::terminal::{Width, wrapped};
+
+/// The size of a screen. Terminals of other sizes show the same entries.
+const LINES: usize = 30;
+const COLUMNS: usize = 100;
+
+/// One entry of a list.
+pub(super) struct ListEntry {
+    /// Paragraphs, which are wrapped.
+    pub(super) texts: Vec<String>,
+    /// It is never wrapped, so that it can be copied.
+    pub(super) command: Option<String>,
+}
+
+impl ListEntry {
+    pub(super) fn text(text: String) -> Self {
+        Self {
+            texts: vec![text],
+            command: None,
+        }
+    }
+}
+
+/// A list of which only the first entries may be shown.
+pub(super) struct SummaryList {
+    heading: &'static str,
+    sign: char,
+    entries: Vec<ListEntry>,
+    shown: usize,
+}
+
+impl SummaryList {
+    pub(super) fn new(
+        heading: &'static str,
+        sign: char,
+        entries: impl Iterator<Item = ListEntry>,
+    ) -> Self {
+        let entries: Vec<ListEntry> = entries.collect();
+        Self {
+            heading,
+            sign,
+            shown: entries.len().min(LINES),
+            entries,
+        }
+    }
+
+    fn lines(&self, columns: usize) -> Vec<String> {
+        let mut lines = vec![String::new(), format!("{}:", self.heading)];
+        for entry in &self.entries[..self.shown] {
+            let texts = entry.texts.iter();
+            let texts = texts.flat_map(|text| wrapped(&plain(text), columns.saturating_sub(2)));
+            for (at, line) in texts.enumerate() {
+                let sign = if at == 0 { self.sign } else { ' ' };
+                lines.push(format!("{sign} {line}"));
+            }
+            lines.extend(entry.command.iter().map(|it| format!("    {it}")));
+        }
+        match self.entries.len() - self.shown {
+            0 => {}
+            all if self.shown == 0 => lines.push(format!("  {all} not shown; use --full")),
+            more => lines.push(format!("  and {more} more; use --full")),
+        }
+        lines
+    }
+}
+
+/// All that a summary says.
+pub(super) struct SummaryScreen {
+    /// It stays on one line, for scripts.
+    pub(super) headline: String,
+    /// The most important first.
+    pub(super) lists: Vec<SummaryList>,
+    pub(super) closing: Vec<String>,
+}
+
+impl SummaryScreen {
+    /// Shortens the last lists first. Each keeps one entry for as long as possible, and the first always does.
+    pub(super) fn fitted(mut self) -> Self {
+        self.lists.retain(|list| !list.entries.is_empty());
+        for (first, least) in [(0, 1), (1, 0)] {
+            for at in (first..self.lists.len()).rev() {
+                while self.lists[at].shown > least && self.height() > LINES {
+                    self.lists[at].shown -= 1;
+                }
+            }
+        }
+        self
+    }
+
+    fn height(&self) -> usize {
+        let rows = |line: &str| line.chars().count().div_ceil(COLUMNS).max(1);
+        self.text(Width::Columns(COLUMNS)).lines().map(rows).sum()
+    }
+
+    pub(super) fn text(&self, width: Width) -> String {
+        let columns = width.columns().unwrap_or(usize::MAX);
+        let mut lines = vec![self.headline.clone()];
+        lines.extend(self.lists.iter().flat_map(|list| list.lines(columns)));
+        lines.push(String::new());
+        for text in &self.closing {
+            lines.extend(wrapped(&plain(text), columns));
+        }
+        lines.join("\n") + "\n"
+    }
+}
