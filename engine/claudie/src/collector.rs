@@ -79,7 +79,8 @@ impl<'n> FindingCollector<'n> {
                 "{} is not a DNS label, so Quorate uses `{label}`",
                 quote(name)
             );
-            let fix = "use lower-case letters, digits and `-`: the names of machines contain it";
+            let fix = "use lower-case letters, digits and `-`, because this name becomes part of \
+                 machine names";
             self.warning("claudie-name", path, message, fix);
         }
     }

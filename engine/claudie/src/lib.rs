@@ -142,7 +142,9 @@ fn ambiguous_booleans(node: &YamlNode, out: &mut Vec<Diagnostic>) {
             let word = text.to_ascii_lowercase();
             let old = matches!(word.as_str(), "y" | "n" | "yes" | "no" | "on" | "off");
             if *style == YamlStyle::Plain && old && out.len() < document::MAX_DIAGNOSTICS {
-                let message = format!("`{text}` is text for Quorate, and a boolean for kubectl");
+                let message = format!(
+                    "Quorate reads `{text}` as a string, but kubectl reads it as a boolean"
+                );
                 let finding = Finding::warning("claudie-old-boolean", &Path::root(), message);
                 out.push(Diagnostic {
                     finding: finding.fix(format!("put it in quotes: \"{text}\"")),

@@ -113,7 +113,7 @@ fn translate_role(
             Some(instance) => target_pools.push(instance.name.clone()),
             None => {
                 let message = format!("{} runs no workloads, so it is not a target", quote(name));
-                let fix = "name pools of workers; if none is left, all of them are targets";
+                let fix = "list worker pools; if no target remains, all worker pools are targets";
                 let place = path.field("targetPools").index(number);
                 report.warning("claudie-ignored-target", &place, message, fix);
             }

@@ -66,6 +66,7 @@ pub(super) fn node_pool(
         spot: false,
         disks: Vec::new(),
         capacity: None,
+        monthly_price: None,
         extended_resources: BTreeMap::new(),
     };
     match &instance.pool {

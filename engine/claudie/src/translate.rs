@@ -154,15 +154,15 @@ fn storage(
     let nodes: u32 = workers.map(PoolUse::nodes).sum();
     if nodes < STORAGE_REPLICAS && !target.cluster.pools.compute.is_empty() {
         let message = format!(
-            "Claudie's Longhorn keeps {STORAGE_REPLICAS} copies of each volume, and there are \
-             {nodes} workers at the start"
+            "Claudie's Longhorn keeps {STORAGE_REPLICAS} replicas of each volume, but the \
+             cluster starts with {nodes} worker nodes"
         );
         let then = if nodes == 0 {
             "there is no storage".to_owned()
         } else {
-            format!("volumes have {nodes} copies")
+            format!("volumes have {nodes} replicas")
         };
-        let fix = format!("use at least {STORAGE_REPLICAS} workers; until then {then}");
+        let fix = format!("use at least {STORAGE_REPLICAS} worker nodes; until then {then}");
         let place = path.field("pools").field("compute");
         report.warning("claudie-storage-copies", &place, message, fix);
     }

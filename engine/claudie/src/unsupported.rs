@@ -171,7 +171,7 @@ fn providers(index: &ClaudieIndex<'_>, report: &mut FindingCollector<'_>) {
 
 fn dynamic(pool: &DynamicPool, path: &Path, worker: bool, report: &mut FindingCollector<'_>) {
     if !worker && pool.storage_disk_size.is_some_and(|gb| gb > 0) {
-        let message = "only workers have an additional disk: the size has no effect";
+        let message = "the size has no effect, because only worker nodes get an additional disk";
         let fix = "remove `storageDiskSize`";
         report.warning(
             "claudie-ignored-disk",

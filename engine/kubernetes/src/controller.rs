@@ -82,7 +82,7 @@ impl Controller {
             return Err(ReadError::Object {
                 line: raw.line,
                 object: format!("{} {}", raw.kind, name.name),
-                what: "it has no template of pods".to_owned(),
+                what: "it has no pod template".to_owned(),
             });
         };
         let pod = template.spec;

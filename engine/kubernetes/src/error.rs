@@ -4,7 +4,7 @@
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum ReadError {
     /// The input ends in the middle of a list or an object.
-    #[error("it is cut off: it ends at line {line}, in the middle of its objects")]
+    #[error("the input is cut off: it ends at line {line}, in the middle of its objects")]
     CutOff {
         /// The last line.
         line: usize,

@@ -56,7 +56,7 @@ pub fn import(manifest: &mut Manifest, files: &[ObjectFile<'_>]) -> Vec<Finding>
         if let Err(error) = objects.read(&mut { file.bytes }) {
             let fix = match file.bytes.windows(2).any(|pair| pair == b"{{") {
                 true => "give the output of `helm template` instead of its templates",
-                false => "mend the file, or name only files with objects of Kubernetes",
+                false => "fix the file, or list only files that contain Kubernetes objects",
             };
             let message = format!("{}: {error}", file.name);
             return vec![Finding::error("objects-unreadable", &sources_path(), message).fix(fix)];
@@ -89,8 +89,14 @@ pub fn import(manifest: &mut Manifest, files: &[ObjectFile<'_>]) -> Vec<Finding>
     for (at, workload) in manifest.spec.workloads.iter().enumerate() {
         found.extend(workload.not_judged().map(|why| {
             let finding = Finding::warning("workload-not-judged", &entry_path(at), why)
-                .why("its pods take room, but no verdict says whether it survives")
-                .fix("add what is missing to the files, or remove the rule from a copy of them");
+                .why(
+                    "its pods count toward the used capacity, but Quorate cannot tell whether it \
+                     survives a failure",
+                )
+                .fix(
+                    "add the missing objects to the files, or remove the unsupported setting \
+                     from a copy of the files",
+                );
             at_object(manifest, entries, finding)
         }));
     }
@@ -132,8 +138,11 @@ fn add_workloads(
         }
     }
     if !unnamed_jobs.is_empty() {
-        let message = format!("Jobs take no room here: {}", unnamed_jobs.join(", "));
-        let fix = "name a Job in `workloads` if it always has to find a node";
+        let message = format!(
+            "these Jobs do not count toward the used capacity: {}",
+            unnamed_jobs.join(", ")
+        );
+        let fix = "list a Job in `workloads` if it must always be schedulable";
         found.push(Finding::note("jobs-left-out", &sources_path(), message).fix(fix));
     }
     for (at, entry) in manifest.spec.workloads[..entries].iter().enumerate() {
@@ -141,7 +150,7 @@ fn add_workloads(
             let message = format!("no object is called `{}`", entry.name);
             let fix = match nearest(&entry.name, sources.iter().map(|it| &*it.workload)) {
                 Some(near) => format!("did you mean `{near}`?"),
-                None => "use the name of an object, or give this workload its requests".to_owned(),
+                None => "use the name of an object, or set `requests` for this workload".to_owned(),
             };
             let path = entry_path(at).field("name");
             found.push(Finding::error("workload-without-object", &path, message).fix(fix));
@@ -202,9 +211,9 @@ fn resolve_services(
         let selected: Vec<_> = selected.map(|it| it.workload.clone()).collect();
         let mut workloads = manifest.spec.workloads.iter();
         if selected.is_empty() && !workloads.any(|it| it.object.is_none() && it.name == name.name) {
-            let message = format!("the Service {name} selects the pods of no workload");
-            let fix = "compare its selector with the labels of the pods; if an operator makes them, describe \
-                       them in `workloads`, under the name of the Service";
+            let message = format!("the Service {name} does not select the pods of any workload");
+            let fix = "compare its selector with the labels of the pods; if an operator creates the \
+                 pods, describe them in `workloads`, under the name of the Service";
             found.push(Finding::warning("service-without-pods", &sources_path(), message).fix(fix));
         }
         backends.entry(&name.name).or_default().extend(selected);

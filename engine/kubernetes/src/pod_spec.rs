@@ -100,11 +100,11 @@ impl RawPodSpec {
     fn unknown_rules(&self) -> Vec<String> {
         let mut rules = Vec::new();
         if !matches!(self.scheduler_name.as_str(), "" | "default-scheduler") {
-            rules.push(format!("it has the scheduler {}", self.scheduler_name));
+            rules.push(format!("it uses the scheduler {}", self.scheduler_name));
         }
         // Admission, which also sets the priority, adds the overhead and the nodes of the class.
         if let (Some(class), None) = (&self.runtime_class_name, self.priority) {
-            rules.push(format!("it has the runtime class {class}"));
+            rules.push(format!("it uses the RuntimeClass {class}"));
         }
         let is_in_group = self.workload_ref.is_some() || self.scheduling_group.is_some();
         let compares = self.tolerations.iter().any(|one| one.known().is_none());

@@ -43,7 +43,8 @@ impl<'de> Deserialize<'de> for Quantity {
             Value::String(text) => text,
             other => other.to_string(),
         };
-        Self::parse(&text).ok_or_else(|| de::Error::custom(format!("`{text}` is no quantity")))
+        Self::parse(&text)
+            .ok_or_else(|| de::Error::custom(format!("`{text}` is not a valid quantity")))
     }
 }
 

@@ -57,7 +57,7 @@ impl Objects {
             (None, Some("system-cluster-critical")) => 2_000_000_000,
             (None, Some("system-node-critical")) => 2_000_001_000,
             (None, Some(name)) => {
-                let rule = format!("its priority class {name} is missing");
+                let rule = format!("its PriorityClass {name} is missing");
                 spec.unknown_rules.push(rule);
                 0
             }
@@ -77,7 +77,7 @@ impl Objects {
             if !self.kinds.contains(&Kind::Namespace) {
                 // As anti-affinity, the term then keeps away all pods that it might.
                 *namespaces = Namespaces::All;
-                let rule = "its affinity selects namespaces, which are missing";
+                let rule = "its affinity selects namespaces, but the Namespace objects are missing";
                 spec.unknown_rules.push(rule.to_owned());
             } else if let Namespaces::Named(names) = namespaces {
                 let selects =
@@ -103,7 +103,9 @@ impl Objects {
                     new_volumes.push(claim.class.as_ref())
                 }
                 (None, _) => {
-                    let rule = format!("its claim {name} or the volume of that is missing");
+                    let rule = format!(
+                        "its PersistentVolumeClaim {name} or the bound PersistentVolume is missing"
+                    );
                     spec.unknown_rules.push(rule);
                 }
             }
@@ -116,7 +118,7 @@ impl Objects {
             match class.filter(|class| class.follows_pod) {
                 Some(class) => spec.template.volume_affinity.extend(class.topology.clone()),
                 None => {
-                    let rule = "it needs a new volume, whose place is not known";
+                    let rule = "it needs a new volume, whose location is unknown";
                     spec.unknown_rules.push(rule.to_owned());
                 }
             }

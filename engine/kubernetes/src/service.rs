@@ -134,6 +134,6 @@ impl<'de> Deserialize<'de> for PodAmount {
         let amount = count
             .map(Self::Count)
             .or_else(|| percent().map(Self::Percent));
-        amount.ok_or_else(|| de::Error::custom(format!("{value} is no number or percentage")))
+        amount.ok_or_else(|| de::Error::custom(format!("{value} is not a number or a percentage")))
     }
 }

@@ -95,7 +95,7 @@ impl TypeMeta {
     fn of(line: usize, json: &[u8]) -> Result<Self, ReadError> {
         // The message of serde would quote the value, which may be a part of a Secret.
         if !json.starts_with(b"{") {
-            return Err(ReadError::syntax(line, "this is no object of Kubernetes"));
+            return Err(ReadError::syntax(line, "this is not a Kubernetes object"));
         }
         serde_json::from_slice(json).map_err(|error| ReadError::syntax(line, message(&error)))
     }

@@ -3,16 +3,18 @@
 //! The type's JSON Schema (derived by schemars) says what the text may contain, and serde decodes
 //! it. Knows nothing of what the documents mean.
 
+mod aliases;
 mod alternatives;
 mod schema;
 mod shortest;
 mod validate;
 
+pub use aliases::{ALIAS, resolve_aliases, with_aliases};
 pub use schema::schema;
 pub use shortest::shortest;
 
 use crate::diagnostic::{Diagnostic, Finding, Path, Severity, in_order};
-use crate::units::{Bytes, Cidr, Cpu, Duration, Percent, PortRange, Rate};
+use crate::units::{Bytes, Cidr, Cpu, Duration, Money, Percent, PortRange, Rate};
 use crate::yaml::{self, YamlNode, YamlValue};
 use schemars::JsonSchema;
 use serde::de::DeserializeOwned;
@@ -32,7 +34,8 @@ fn parses<T: FromStr<Err: ToString>>(text: &str) -> Result<(), String> {
 }
 
 /// The formats of [`crate::units`].
-const UNITS: [Format; 7] = [
+const UNITS: [Format; 8] = [
+    ("Money", parses::<Money>),
     ("Duration", parses::<Duration>),
     ("Cpu", parses::<Cpu>),
     ("Bytes", parses::<Bytes>),
@@ -90,6 +93,7 @@ where
         return Err(in_order(parsed.diagnostics));
     };
     drop_extensions(&mut root);
+    parsed.diagnostics.extend(resolve_aliases::<T>(&mut root));
     match read_node(&root, formats) {
         Ok((value, warnings)) if parsed.diagnostics.is_empty() => Ok(Document {
             value,

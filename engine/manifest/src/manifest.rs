@@ -5,6 +5,7 @@
 mod compose;
 mod disks;
 mod load;
+mod mesh_growth;
 mod previous_names;
 mod types;
 
@@ -13,7 +14,7 @@ pub use disks::{DiskRoom, copies_fit};
 pub use load::{ForeignFormat, Loaded, TranslatedCluster, load, load_from, load_with};
 pub use types::*;
 
-/// The JSON Schema of a manifest, for editors.
+/// The JSON Schema of a manifest. Editors get it through [`crate::document::with_aliases`].
 #[must_use]
 pub fn schema_of_manifest() -> serde_json::Value {
     let id = "https://quorate.dev/schema/v1/cluster.json";
@@ -21,15 +22,16 @@ pub fn schema_of_manifest() -> serde_json::Value {
     // These are gone when the files are merged, so they are no fields of the type.
     schema["patternProperties"] = serde_json::json!({
         "^extends$": {
-            "description": "The files that this one builds on, relative to it. Later ones count more.",
+            "description": "The base files that this manifest extends, relative to it. Later files override \
+                 earlier ones.",
             "type": ["string", "array"],
             "items": {"type": "string"},
         },
         "^variables$": {
-            "description": "Values for `${NAME}`. One without a value is taken from `QUORATE_VAR_NAME`.",
+            "description": "Values for `${NAME}`. A variable without a value is read from `QUORATE_VAR_NAME`.",
             "type": "object",
         },
-        "^x-": {"description": "Has no effect, and can hold anchors."},
+        "^x-": {"description": "Quorate ignores this field. Use it to define YAML anchors."},
     });
     schema
 }

@@ -4,12 +4,14 @@
 
 mod cidr;
 mod clock;
+mod money;
 mod port_range;
 #[cfg(test)]
 mod tests;
 
 pub use cidr::Cidr;
 pub use clock::{ClockTime, Date, UtcOffset};
+pub use money::{Money, MoneyCurrency};
 pub use port_range::PortRange;
 
 use crate::decimal::comma_fix;
@@ -277,3 +279,4 @@ unit!(
 );
 unit!(Rate, "Rate", "50/s", r"^[0-9.]+/[smh]$", "string");
 unit!(Percent, "Percent", "99.95%", r"^[0-9.]+%$", "string");
+unit!(Money, "Money", "50 EUR", r"^[0-9.]+ ?(EUR|USD)$", "string");

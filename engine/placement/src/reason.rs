@@ -49,13 +49,13 @@ impl Reason {
             Self::NodeAffinity => format!("{is} excluded by its node selector or affinity"),
             Self::HostPort => format!("{has} its host port in use"),
             Self::Insufficient(name) if name == ResourceList::PODS => {
-                format!("{is} at the limit of pods")
+                format!("{is} at the pod limit")
             }
             Self::Insufficient(name) if name == ResourceList::CPU => format!("{lacks} CPU"),
             Self::Insufficient(name) => format!("{lacks} {name}"),
             Self::VolumeAffinity => "cannot reach its volume".to_owned(),
             Self::MissingTopologyKey(key) => format!("{lacks} the label {key}"),
-            Self::Spread(key) => format!("would break its spread over {key}"),
+            Self::Spread(key) => format!("would violate its topology spread over {key}"),
             Self::PodAffinity => format!("{is} excluded by its pod affinity"),
             Self::PodAntiAffinity => format!("{is} excluded by its pod anti-affinity"),
             Self::AntiAffinityOfOthers => {

@@ -99,7 +99,7 @@ fn network_address(range: &AddressRange, found: &mut Vec<Finding>) {
         let message = format!("{net} for {} is not private", range.what);
         found.push(
             Finding::warning("cidr-not-private", path, message)
-                .why("nodes could not reach the owners of these addresses on the Internet")
+                .why("nodes could not reach the Internet hosts that use these addresses")
                 .fix("choose a range inside 10.0.0.0/8 (RFC 1918) or 100.64.0.0/10 (RFC 6598)"),
         );
     }

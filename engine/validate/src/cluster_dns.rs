@@ -11,12 +11,12 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
         return;
     }
     let path = view.spec_path("kubernetes").field("version");
-    let message = "names inside the cluster depend on one machine";
+    let message = "cluster DNS depends on a single node";
     found.push(
         Finding::warning("cluster-dns-on-one-node", &path, message)
             .why(
-                "kubeadm starts both pods of CoreDNS on the first control plane, and until 1.35 \
-                 nodes cannot prefer a pod of their own",
+                "kubeadm starts both CoreDNS pods on the first control plane node, and before \
+                 Kubernetes 1.35 nodes cannot prefer a local pod",
             )
             .fix("use Kubernetes 1.35 or later"),
     );

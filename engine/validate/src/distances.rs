@@ -19,7 +19,10 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
             );
             found.push(
                 Finding::error("distance-twice", &path, message)
-                    .why("a pair of places has one round trip, the same in both directions")
+                    .why(
+                        "a pair of locations has one round-trip time, which applies in both \
+                         directions",
+                    )
                     .fix("keep one of the two"),
             );
         }
@@ -28,7 +31,7 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
                 Finding::error(
                     "distance-of-nothing",
                     &path.field("rtt"),
-                    "a round trip cannot take 0 s",
+                    "a round-trip time cannot be 0 s",
                 )
                 .fix("write what was measured, like `80us`"),
             );

@@ -27,7 +27,7 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
             .any(|dns| dns.load_balancer == balancer.name)
         {
             let message = format!(
-                "no DNS name points to the load balancer `{}`",
+                "no DNS record points to the load balancer `{}`",
                 balancer.name
             );
             found.push(
@@ -58,7 +58,8 @@ fn ttl(view: ManifestView<'_>, path: &Path, dns: &Dns, found: &mut Vec<Finding>)
         && ttl < Span::from_secs(shortest)
     {
         let message = format!("{vendor} refuses a TTL of {}", dns.ttl);
-        let fix = format!("write `{shortest}s`, or use a provider of type `builtin` for this name");
+        let fix =
+            format!("write `{shortest}s`, or use a provider of type `builtin` for this DNS record");
         found.push(
             Finding::warning("ttl-below-minimum", path, message)
                 .why(why)
@@ -87,14 +88,14 @@ fn health_check(view: ManifestView<'_>, path: &Path, dns: &Dns, found: &mut Vec<
     let checks = view.spec.checks_addresses(&dns.provider);
     let Some(check) = dns.health_check else {
         let message = format!(
-            "`{}` has no health check, so clients keep getting dead addresses",
+            "`{}` has no health check, so clients keep getting the addresses of failed nodes",
             dns.full_name()
         );
         found.push(
             Finding::warning("dns-without-health-check", path, message)
                 .why(
-                    "when one of n load balancer nodes fails, one connection in n waits for its \
-                     time-out, up to 131 s on Linux",
+                    "when one of n load balancer nodes fails, one in n connections waits for its \
+                     timeout, up to 131 s on Linux",
                 )
                 .fix(if checks {
                     "add `healthCheck: { interval: 10s, threshold: 3 }`"
@@ -125,8 +126,8 @@ fn health_check(view: ManifestView<'_>, path: &Path, dns: &Dns, found: &mut Vec<
         found.push(
             Finding::warning("dns-check-ignored", &path.field("healthCheck"), message)
                 .why(
-                    "a name server that takes updates (RFC 2136) returns what was written to it: a \
-                     dead address stays until its machine is replaced",
+                    "an RFC 2136 name server only returns the stored records, so a failed \
+                     address stays until its machine is replaced",
                 )
                 .fix("host the zone at a provider of type `builtin`"),
         );
@@ -138,8 +139,8 @@ fn health_check(view: ManifestView<'_>, path: &Path, dns: &Dns, found: &mut Vec<
         && exposure > rto.0
     {
         let message = format!(
-            "clients may get a dead address for {exposure}, and the RTO is {rto}: the health check \
-             needs {notice}, and the TTL is {}",
+            "clients may get a failed address for {exposure}, but the RTO is {rto}: the health \
+             check needs {notice}, and the TTL is {}",
             dns.ttl
         );
         found.push(
@@ -189,7 +190,7 @@ fn shared_failure(view: ManifestView<'_>, path: &Path, dns: &Dns, found: &mut Ve
         };
         found.push(
             Finding::warning("dns-shares-fate", path, message)
-                .why("when both fail together, the dead addresses cannot be removed from DNS")
+                .why("when both fail together, the failed addresses cannot be removed from DNS")
                 .fix("host the zone at a provider without load balancers"),
         );
     }

@@ -25,7 +25,10 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
                         &path,
                         format!("{full} is given twice"),
                     )
-                    .why("one name has one set of addresses: the last writer would win")
+                    .why(
+                        "a DNS record has one set of addresses, so the entries would overwrite \
+                         each other",
+                    )
                     .fix("choose another name for one of the two"),
                 );
             }
@@ -36,16 +39,18 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
 /// What our own name server and our updates of others have no records for.
 fn wildcard(path: &Path, full: &str, kind: ProviderKind, found: &mut Vec<Finding>) {
     let why = match kind {
-        ProviderKind::Builtin => "`quorate dns serve` answers only for names that are listed",
-        ProviderKind::Rfc2136 => "Quorate's updates (RFC 2136) only create names that are listed",
+        ProviderKind::Builtin => "`quorate dns serve` responds only for hostnames that are listed",
+        ProviderKind::Rfc2136 => {
+            "Quorate's RFC 2136 updates only create records for hostnames that are listed"
+        }
         _ => return, // these services have wildcards
     };
     if full.starts_with("*.") {
-        let message = format!("`{full}` is a wildcard, and this provider cannot have one");
+        let message = format!("`{full}` is a wildcard, which this provider does not support");
         found.push(
             Finding::error("dns-wildcard", path, message)
                 .why(why)
-                .fix("list each name that clients use in `alternativeNames`"),
+                .fix("list each hostname that clients use in `alternativeNames`"),
         );
     }
 }
@@ -57,7 +62,10 @@ pub(super) fn dns_name(path: &Path, full: &str, found: &mut Vec<Finding>) {
     if full.len() > 253 || !body.split('.').all(good) {
         found.push(
             Finding::error("bad-dns-name", path, format!("`{full}` is not a DNS name"))
-                .why("each part is a DNS label of at most 63 characters, the whole has at most 253")
+                .why(
+                    "each part must be a DNS label of at most 63 characters, and the whole name \
+                     can have at most 253",
+                )
                 .fix("use lower-case letters, digits and hyphens, as in `api.shop`"),
         );
     }

@@ -9,26 +9,33 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
         let path = path.field("proxy");
         if proxy.contains('@') {
             found.push(
-                Finding::error("proxy-malformed", &path, "the proxy's address has a login")
-                    .why("a manifest never contains credentials")
-                    .fix("remove the login, and let the proxy accept the machines' addresses"),
+                Finding::error(
+                    "proxy-malformed",
+                    &path,
+                    "the proxy URL contains credentials",
+                )
+                .why("a manifest must not contain credentials")
+                .fix(
+                    "remove the credentials, and configure the proxy to accept the machines' \
+                         addresses",
+                ),
             );
         } else if !is_proxy_address(proxy) {
             let message = format!("`{proxy}` is not the address of an HTTP proxy");
             found.push(
                 Finding::error("proxy-malformed", &path, message)
-                    .why("machines could download nothing")
+                    .why("machines could not download anything")
                     .fix("write scheme, host and port, like `http://proxy.example.com:3128`"),
             );
         }
     }
     for (path, name) in with_paths(path.field("noProxy"), &egress.no_proxy) {
         if !is_made_of(name, ".-_:/") {
-            let message = format!("`{name}` is not one name or address");
+            let message = format!("`{name}` is not a single hostname or address");
             found.push(
                 Finding::error("proxy-malformed", &path, message)
-                    .why("apt, curl and containerd do not agree on patterns and lists")
-                    .fix("write one name in each entry, and `.example.com` for a whole domain"),
+                    .why("apt, curl and containerd interpret patterns and lists differently")
+                    .fix("write one hostname in each entry, or `.example.com` for a whole domain"),
             );
         }
     }

@@ -55,7 +55,7 @@ fn limits(timing: &EtcdTiming, path: &Path, found: &mut Vec<Finding>) {
     let (heartbeat, election) = (timing.heartbeat, timing.election);
     if election < heartbeat.times(HEARTBEATS_PER_ELECTION) {
         let message = format!(
-            "an election time-out of {election} is less than five heartbeats of {heartbeat}"
+            "an election timeout of {election} is less than five heartbeats of {heartbeat}"
         );
         let fix = if heartbeat.times(ROUND_TRIPS_PER_ELECTION) <= ELECTION_MAX {
             format!(
@@ -63,20 +63,23 @@ fn limits(timing: &EtcdTiming, path: &Path, found: &mut Vec<Finding>) {
                 quoted_duration(heartbeat.times(ROUND_TRIPS_PER_ELECTION))
             )
         } else {
-            "remove both: Quorate calculates them from the round trips".to_owned()
+            "remove both: Quorate calculates them from the round-trip times".to_owned()
         };
         found.push(
             Finding::error("etcd-election-ratio", path, message)
-                .why("etcd does not start with it")
+                .why("etcd does not start with these values")
                 .fix(fix),
         );
     }
     if election > ELECTION_MAX {
-        let message = format!("an election time-out of {election} is more than etcd allows");
+        let message = format!("an election timeout of {election} is more than etcd allows");
         found.push(
             Finding::error("etcd-election-too-long", &path.field("election"), message)
                 .why("etcd does not start with more than 50 s")
-                .fix("remove it: Quorate calculates it from the round trips between members"),
+                .fix(
+                    "remove it: Quorate calculates it from the round-trip times between etcd \
+                     members",
+                ),
         );
     }
 }
@@ -94,21 +97,25 @@ fn distance(view: ManifestView<'_>, timing: &EtcdTiming, path: &Path, found: &mu
         found.push(
             Finding::note("etcd-timing-solved", path, timing.reason())
                 .why(
-                    "etcd advises heartbeats of 0.5 to 1.5 round trips, and elections of at least \
-                     ten round trips and ten heartbeats; its defaults of 100 ms and 1 s are less",
+                    "etcd recommends a heartbeat of 0.5 to 1.5 times the round-trip time, and an \
+                     election timeout of at least ten round trips and ten heartbeats; its \
+                     defaults of 100 ms and 1 s are too short here",
                 )
                 .fix(
-                    "no change is needed; set heartbeat and election only if they must not follow \
-                     measurements",
+                    "no change is needed; set heartbeat and election only if you need fixed values",
                 ),
         );
     }
     if heartbeat.times(2) < rtt {
-        let message =
-            format!("a heartbeat of {heartbeat} is too short for a round trip of {rtt} {between}");
+        let message = format!(
+            "a heartbeat of {heartbeat} is too short for a round-trip time of {rtt} {between}"
+        );
         found.push(
             Finding::warning("etcd-heartbeat-below-rtt", path, message)
-                .why("etcd advises 0.5 to 1.5 round trips: shorter heartbeats queue up")
+                .why(
+                    "etcd recommends 0.5 to 1.5 times the round-trip time, because more frequent \
+                     heartbeats queue up",
+                )
                 .fix(format!(
                     "set heartbeat to {}, or remove it",
                     quoted_duration(advised_heartbeat)
@@ -117,7 +124,8 @@ fn distance(view: ManifestView<'_>, timing: &EtcdTiming, path: &Path, found: &mu
     }
     if election < rtt.times(ROUND_TRIPS_PER_ELECTION) {
         let message = format!(
-            "an election time-out of {election} is too short for a round trip of {rtt} {between}"
+            "an election timeout of {election} is too short for a round-trip time of {rtt} \
+             {between}"
         );
         found.push(
             Finding::warning("etcd-election-below-rtt", path, message)
@@ -130,7 +138,7 @@ fn distance(view: ManifestView<'_>, timing: &EtcdTiming, path: &Path, found: &mu
         );
     }
     if rtt > ADVISED_RTT_MAX {
-        let message = format!("the round trip {between} is {rtt}");
+        let message = format!("the round-trip time {between} is {rtt}");
         found.push(
             Finding::note(
                 "etcd-members-far-apart",
@@ -138,7 +146,7 @@ fn distance(view: ManifestView<'_>, timing: &EtcdTiming, path: &Path, found: &mu
                 message,
             )
             .why("each write waits for a majority, so every API call becomes that much slower")
-            .fix("choose regions of one continent, within about 50 ms"),
+            .fix("choose regions on one continent, within about 50 ms of each other"),
         );
     }
 }
@@ -154,10 +162,10 @@ fn version(view: ManifestView<'_>, kubernetes: &Kubernetes, path: &Path, found: 
     let path = path.field("version");
     let Ok(known) = version.parse::<EtcdVersion>() else {
         let message = format!("`{version}` is not a released version of etcd");
-        found.push(
-            Finding::error("etcd-version-form", &path, message)
-                .fix("write three numbers, like `3.6.11`, or remove it: kubeadm brings a version"),
-        );
+        found.push(Finding::error("etcd-version-form", &path, message).fix(
+            "write three numbers, like `3.6.11`, or remove it to use kubeadm's default \
+                     version",
+        ));
         return;
     };
     let oldest = kubernetes.minor().and_then(EtcdVersion::oldest_under);
@@ -170,7 +178,7 @@ fn version(view: ManifestView<'_>, kubernetes: &Kubernetes, path: &Path, found: 
             Finding::error("etcd-version-too-old", &path, message)
                 .why("kubeadm starts and checks etcd with options that only later versions have")
                 .fix(format!(
-                    "use {oldest} or later, or remove it: kubeadm brings a version"
+                    "use {oldest} or later, or remove it to use kubeadm's default version"
                 )),
         );
     } else if (known.major, known.minor) > NEWEST_KNOWN || (known.major, known.minor) < (3, 4) {
@@ -178,22 +186,23 @@ fn version(view: ManifestView<'_>, kubernetes: &Kubernetes, path: &Path, found: 
         found.push(
             Finding::warning("etcd-version-unsupported", &path, message)
                 .why(
-                    "Quorate does not know its rules for changes of members, and cannot check them",
+                    "Quorate does not know this version's rules for membership changes, so it \
+                     cannot check them",
                 )
-                .fix("use 3.5, 3.6 or 3.7, or remove it: kubeadm brings a version"),
+                .fix("use 3.5, 3.6 or 3.7, or remove it to use kubeadm's default version"),
         );
     } else if (known.major, known.minor) < (3, 5) {
         let message = format!("etcd {version} no longer gets fixes");
         found.push(
             Finding::warning("etcd-version-unsupported", &path, message)
                 .why("the etcd project maintains 3.5 and later")
-                .fix("use 3.5 or later, or remove it: kubeadm brings a version"),
+                .fix("use 3.5 or later, or remove it to use kubeadm's default version"),
         );
     } else if known.strict_add_rule() == AddRule::EveryVoter && view.must_survive(Domain::Node) {
         let message = format!("etcd {version} adds a member only while all others are healthy");
         found.push(
             Finding::note("etcd-adds-only-when-whole", &path, message)
-                .why("a dead member must be removed before a new one can join")
+                .why("a failed etcd member must be removed before a new one can join")
                 .fix("use 3.6.11 or later"),
         );
     }

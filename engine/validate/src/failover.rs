@@ -15,9 +15,9 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
         .is_some_and(|it| it.pods && !it.endpoints)
     {
         let path = view.spec_path("failover").field("pods");
-        let message = "without `endpoints` no witness finds a node lost";
+        let message = "`pods` requires `endpoints`, which detects lost nodes";
         let finding = Finding::error("failover-without-witnesses", &path, message);
-        found.push(finding.fix("remove `pods`, or `endpoints: false`"));
+        found.push(finding.fix("remove `pods`, or remove `endpoints: false`"));
     }
     let Some(failover) = view.spec.failover.filter(|it| it.endpoints || it.detours) else {
         return;
@@ -26,21 +26,28 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
     let control_planes = view.pools_with_role(Role::ControlPlane);
     let witnesses: u64 = control_planes.map(|pool| pool.node_range().0).sum();
     if failover.endpoints && witnesses < 2 {
-        let message = "failover of endpoints needs more than one control plane";
+        let message = "endpoint failover needs more than one control plane node";
         found.push(
             Finding::error("failover-without-witnesses", &path, message)
-                .why("a single witness cannot tell a lost node from a broken path of its own")
-                .fix("use three control planes, or set `endpoints: false`"),
+                .why(
+                    "a single control plane node cannot distinguish a lost node from a failure \
+                     of its own network path",
+                )
+                .fix("use three control plane nodes, or set `endpoints: false`"),
         );
     }
     let machines: u64 = view.pools().map(|(_, pool)| pool.node_range().1).sum();
     if machines > MOST_FAILOVER_MACHINES {
         let message = format!(
-            "failover is for {MOST_FAILOVER_MACHINES} machines at most, and the pools can have {machines}"
+            "failover supports at most {MOST_FAILOVER_MACHINES} machines, but the pools can have \
+             {machines}"
         );
         found.push(
             Finding::error("failover-too-many-machines", &path, message)
-                .why("during a loss, all agents ask the control planes several times a second")
+                .why(
+                    "during a failure, all agents query the control plane nodes several times \
+                     per second",
+                )
                 .fix("remove `failover`, or make the pools smaller"),
         );
     }
@@ -50,14 +57,18 @@ fn avoided_providers(view: ManifestView<'_>, found: &mut Vec<Finding>) {
     let providers = with_paths(view.spec_path("providers"), &view.spec.providers);
     for (path, provider) in providers.filter(|(_, it)| it.avoid) {
         let why = match view.spec.failover.is_some_and(|it| it.endpoints) {
-            true => "its load balancers are in no name, also if all others fail",
+            true => {
+                "its load balancers are removed from all DNS records, even if all other load \
+                 balancers fail"
+            }
             false => {
-                "its load balancers are in no name; its pods stay in their Services, because that needs `spec.failover`"
+                "its load balancers are removed from all DNS records; its pods stay in their \
+                 Services, because removing them requires `spec.failover`"
             }
         };
         let message = format!("traffic avoids `{}`", provider.name);
         let finding = Finding::warning("provider-avoided", &path.field("avoid"), message).why(why);
-        found.push(finding.fix("when it works again: `quorate traffic restore`"));
+        found.push(finding.fix("when the provider works again, run `quorate traffic restore`"));
     }
 }
 
@@ -69,8 +80,8 @@ pub fn failover_hint(manifest: &Manifest) -> Option<&'static str> {
     let control_planes = pools.filter(|pool| pool.roles.contains(&Role::ControlPlane));
     let witnesses: u64 = control_planes.map(|pool| pool.node_range().0).sum();
     (spec.failover.is_none() && witnesses >= 3 && machines <= MOST_FAILOVER_MACHINES).then_some(
-        "with `failover: { pods: true }` in `spec`, requests avoid a lost node after seconds instead of a \
-         minute, and its stateless pods move without their five minutes of waiting",
+        "with `failover: { pods: true }` in `spec`, requests avoid a lost node in seconds \
+         instead of a minute, and its stateless pods move five minutes sooner",
     )
 }
 
@@ -78,8 +89,8 @@ pub fn failover_hint(manifest: &Manifest) -> Option<&'static str> {
 #[must_use]
 pub fn volumes_hint(manifest: &Manifest) -> Option<&'static str> {
     (manifest.spec.storage.is_some() && !manifest.spec.moves_volumes_with_proof()).then_some(
-        "with `volumes: true` in `spec.failover`, a volume leaves a machine that is off within two minutes, and waits \
-         while its old pod may still write",
+        "with `volumes: true` in `spec.failover`, a volume moves off a powered-off machine \
+         within two minutes, but never while its old pod may still write",
     )
 }
 

@@ -55,7 +55,7 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
         let message = format!("kube-proxy has no mode `{mode}`");
         found.push(
             Finding::error("setting-refused", &proxy.path.field("mode"), message)
-                .why("it would not start, and no service would answer")
+                .why("kube-proxy would not start, so no Service would be reachable")
                 .fix("write `iptables`, `nftables` or `ipvs`"),
         );
     }
@@ -73,7 +73,7 @@ impl Settings<'_> {
 
     fn refused(&self, field: &str, message: String, fix: impl Into<String>) -> Finding {
         Finding::error("setting-refused", &self.path.field(field), message)
-            .why("no kubelet starts with it")
+            .why("the kubelet does not start with this setting")
             .fix(fix.into())
     }
 }
@@ -81,7 +81,9 @@ impl Settings<'_> {
 /// No field has a dash in its name, and flags of the same meaning do.
 fn flags_as_fields(settings: &Settings<'_>, found: &mut Vec<Finding>) {
     for name in settings.fields.keys().filter(|name| name.contains('-')) {
-        let message = format!("`{name}` is written like a flag, and is no field");
+        let message = format!(
+            "`{name}` is written like a command-line flag, and is not a configuration field"
+        );
         found.push(
             Finding::warning("setting-ignored", &settings.path.field(name), message)
                 .why("it has no effect")
@@ -102,7 +104,7 @@ fn forms(kubelet: &Settings<'_>, found: &mut Vec<Finding>) {
     }
     for field in MAPS_OF_TEXT {
         for (key, value) in kubelet.entries(field).filter(|(_, it)| it.is_number()) {
-            let message = format!("`{key}` of `{field}` is a number, and has to be text");
+            let message = format!("`{key}` of `{field}` is a number, but must be a string");
             found.push(kubelet.refused(field, message, format!("write `\"{value}\"`")));
         }
     }
@@ -115,8 +117,9 @@ fn pairs(kubelet: &Settings<'_>, found: &mut Vec<Finding>) {
     let given = if most.is_some() { high } else { low };
     let (most, least) = (most.unwrap_or(85), least.unwrap_or(80));
     if least >= most {
-        let message =
-            format!("images would be removed from {most} % of the disk down to {least} %");
+        let message = format!(
+            "image garbage collection would start at {most} % disk usage and stop at {least} %"
+        );
         let fix = format!("set `{low}` below `{high}`");
         found.push(kubelet.refused(given, message, fix));
     }
@@ -134,7 +137,7 @@ fn pairs(kubelet: &Settings<'_>, found: &mut Vec<Finding>) {
     ] {
         let is_enforced = parts.is_some_and(|parts| parts.contains(&part.into()));
         if is_enforced && !kubelet.fields.contains_key(group) {
-            let message = format!("`{part}` is enforced on no control group");
+            let message = format!("`{part}` is enforced, but has no cgroup");
             found.push(kubelet.refused(enforced, message, format!("add `{group}`")));
         }
     }
@@ -154,7 +157,7 @@ fn evictions(kubelet: &Settings<'_>, found: &mut Vec<Finding>) {
     let (hard, merge) = ("evictionHard", "mergeDefaultEvictionSettings");
     let is_merged = kubelet.fields.get(merge) == Some(&Value::Bool(true));
     if kubelet.entries(hard).count() > 0 && !has(hard, "nodefs.available") && !is_merged {
-        let message = "this turns the default thresholds for disks off";
+        let message = "this turns off the default eviction thresholds for disks";
         found.push(
             Finding::warning("eviction-defaults-lost", &kubelet.path.field(hard), message)
                 .why("pods could fill the disk of their node")

@@ -51,7 +51,7 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
                 &path,
                 format!("Kubernetes {version} is not supported"),
             )
-            .why("Quorate does not know which etcd version it brings")
+            .why("Quorate does not know which etcd version it uses")
             .fix(format!(
                 "use 1.{} to 1.{}",
                 SUPPORTED_MINORS.start(),
@@ -115,10 +115,10 @@ fn archive_checksum(view: ManifestView<'_>, found: &mut Vec<Finding>) {
             Finding::error(
                 "checksum-malformed",
                 &path.field("archive").field("sha256"),
-                format!("`{sum}` is not a SHA-256"),
+                format!("`{sum}` is not a SHA-256 checksum"),
             )
-            .why("no archive could have it, so no machine would accept the packages")
-            .fix("write the 64 digits that `sha256sum` prints, in small letters"),
+            .why("no archive can match it, so every machine would reject the packages")
+            .fix("write the 64 digits that `sha256sum` prints, in lower case"),
         );
     }
 }
@@ -139,7 +139,7 @@ fn repository_fingerprint(view: ManifestView<'_>, found: &mut Vec<Finding>) {
                 &path.field("repository").field("fingerprint"),
                 format!("`{fingerprint}` is not the fingerprint of an OpenPGP key"),
             )
-            .why("no key could have it, so no machine would accept the packages")
+            .why("no key can match it, so every machine would reject the packages")
             .fix("write the 40 digits that `gpg --show-keys` prints, without spaces"),
         );
     }
@@ -179,12 +179,16 @@ fn without_kubernetes(view: ManifestView<'_>, found: &mut Vec<Finding>) {
             "load balancers",
             !spec.load_balancers.is_empty(),
         ),
-        ("dns", "DNS names of load balancers", !spec.dns.is_empty()),
+        (
+            "dns",
+            "DNS records for load balancers",
+            !spec.dns.is_empty(),
+        ),
         ("storage", "replicated storage", spec.storage.is_some()),
         ("workloads", "workloads", !spec.workloads.is_empty()),
         (
             "maintenance",
-            "maintenance of nodes",
+            "node maintenance",
             spec.maintenance.is_some(),
         ),
     ];
@@ -196,10 +200,10 @@ fn without_kubernetes(view: ManifestView<'_>, found: &mut Vec<Finding>) {
         (path.field("autoscale"), what)
     });
     for (path, what) in parts.chain(growing) {
-        let message = format!("there can be no {what} without Kubernetes");
+        let message = format!("Kubernetes is required for {what}");
         found.push(
             Finding::error("needs-kubernetes", &path, message)
-                .why("without `spec.kubernetes` Quorate only joins machines by a mesh")
+                .why("without `spec.kubernetes`, Quorate only connects machines with a mesh")
                 .fix("add `spec.kubernetes`, or remove this"),
         );
     }

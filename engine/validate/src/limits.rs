@@ -42,7 +42,7 @@ impl LimitCheck<'_> {
         most: T,
     ) {
         if let Some(value) = value.into().filter(|value| *value > most) {
-            let message = format!("{value} is far beyond real use");
+            let message = format!("{value} is unrealistically large");
             let finding = Finding::error(TOO_LARGE, &path.field(field), message);
             self.0.push(finding.fix(format!("write at most {most}")));
         }

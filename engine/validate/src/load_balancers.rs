@@ -12,10 +12,10 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
     for (path, balancer) in with_paths(view.spec_path("loadBalancers"), balancers) {
         pools(view, &path, balancer, found);
         if balancer.roles.is_empty() {
-            let message = format!("`{}` forwards nothing", balancer.name);
+            let message = format!("`{}` has no listeners", balancer.name);
             found.push(
                 Finding::error("load-balancer-without-roles", &path, message)
-                    .fix("add a role, or remove the load balancer"),
+                    .fix("add a listener, or remove the load balancer"),
             );
         }
         for (path, role) in with_paths(path.field("roles"), &balancer.roles) {
@@ -46,7 +46,7 @@ fn pools(view: ManifestView<'_>, path: &Path, balancer: &LoadBalancer, found: &m
     }
     if let Some(empty) = pools.iter().find(|pool| pool.node_range().0 == 0) {
         let message = format!(
-            "`{}` may have no node in the pool `{}`",
+            "`{}` uses the pool `{}`, which can be empty",
             balancer.name, empty.name
         );
         found.push(
@@ -138,7 +138,7 @@ fn backend_check(path: &Path, balancer: &LoadBalancer, found: &mut Vec<Finding>)
                 "no value of a health check may be zero",
             )
             .why("the check would mark every backend down, or none")
-            .fix("remove `healthCheck`: the defaults find a dead backend within 1.5 s"),
+            .fix("remove `healthCheck`: the defaults detect a failed backend within 1.5 s"),
         );
     }
 }
@@ -165,21 +165,21 @@ fn api(view: ManifestView<'_>, found: &mut Vec<Finding>) {
                 message,
             )
             .why(
-                "nodes can reach all of them, but clients from outside use the address of one, and \
-                 have no access when it fails",
+                "nodes can reach all API servers, but external clients use the address of one, \
+                 and lose access when it fails",
             )
-            .fix("add a load balancer with a role of `kind: api` on port 6443"),
+            .fix("add a load balancer with a listener of `kind: api` on port 6443"),
         );
     }
     if let [_, (path, second), ..] = for_api.as_slice() {
         let message = format!(
-            "`{}` is a second load balancer of the API servers",
+            "`{}` is a second load balancer for the API servers",
             second.name
         );
         found.push(
             Finding::warning("api-twice", path, message)
                 .why("a cluster has one control-plane endpoint, and nodes do not use the others")
-                .fix("keep the api role on one load balancer, on pools of several providers"),
+                .fix("keep the api listener on one load balancer, with pools at several providers"),
         );
     }
 }

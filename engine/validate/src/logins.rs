@@ -25,7 +25,7 @@ fn require_key(path: &Path, line: &str, found: &mut Vec<Finding>) {
     if is_public_key(line) {
         return;
     }
-    let message = "this is not a public key of OpenSSH";
+    let message = "this is not an OpenSSH public key";
     found.push(
         Finding::error("ssh-key-malformed", path, message)
             .why("sshd ignores such lines, so nobody could log in with it")

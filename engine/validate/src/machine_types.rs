@@ -28,7 +28,7 @@ fn named(path: &Path, pool: &NodePool, kind: ProviderKind, name: &str, found: &m
         let message = format!("`{}` no longer sells `{name}`", pool.provider);
         found.push(
             Finding::warning("machine-type-retired", path, message)
-                .why("machines that exist stay, and no other one can be created")
+                .why("existing machines are kept, but new ones cannot be created")
                 .fix(format!("write `{successor}`, its successor")),
         );
         return;
@@ -63,7 +63,7 @@ fn named(path: &Path, pool: &NodePool, kind: ProviderKind, name: &str, found: &m
             .fix(suggest_name(
                 name,
                 names,
-                "keep it if it is newer than this catalogue",
+                "keep it if it is newer than Quorate's catalog",
             )),
     );
 }

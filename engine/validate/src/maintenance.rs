@@ -24,7 +24,10 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
                 &path.field("duration"),
                 message,
             )
-            .why("it opens once on each of its days, and machines begin their turn inside of it")
+            .why(
+                "the window opens once on each of its days, and the maintenance of a machine \
+                 must begin while it is open",
+            )
             .fix("write a time between `1m` and `7d`, like `4h`"),
         );
     }
@@ -35,7 +38,7 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
                 Finding::error(
                     "maintenance-day-twice",
                     &path,
-                    format!("{day} is named twice"),
+                    format!("{day} is listed twice"),
                 )
                 .why("the window opens once on each of its days")
                 .fix("remove one of the two"),

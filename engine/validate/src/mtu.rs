@@ -26,19 +26,19 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
     };
     if mesh > safe {
         let message = format!(
-            "an MTU of {mesh} is too large: networks carry {path_mtu}, and WireGuard takes \
-             {MESH_OVERHEAD} of it"
+            "an MTU of {mesh} is too large: the path MTU is {path_mtu}, and WireGuard uses \
+             {MESH_OVERHEAD} bytes of it"
         );
         let finding = if mesh > public_mtu(kinds) - MESH_OVERHEAD {
             Finding::error("mesh-mtu-too-large", &mesh_path, message)
-                .why("large packets get lost and small ones do not: connections open and then hang")
+                .why("only large packets are dropped, so connections open and then hang")
         } else {
             Finding::warning("mesh-mtu-too-large", &mesh_path, message)
-                .why("private networks split every large packet in two")
+                .why("private networks fragment every large packet")
         };
         found.push(finding.fix(format!("write `mtu: auto`, or at most {safe}")));
     } else if mesh < MTU_MIN {
-        let message = format!("an MTU of {mesh} is smaller than every network allows");
+        let message = format!("an MTU of {mesh} is smaller than any network requires");
         found.push(
             Finding::error("mesh-mtu-too-small", &mesh_path, message)
                 .why("IPv6 does not work below 1280, and each packet wastes more on headers")
@@ -59,16 +59,20 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
     if cni > most {
         let taken = match overhead {
             0 => String::new(),
-            _ => format!(", and VXLAN takes {overhead} of it"),
+            _ => format!(", and VXLAN uses {overhead} bytes of it"),
         };
-        let message = format!("an MTU of {cni} is too large: the mesh carries {mesh}{taken}");
+        let message = format!("an MTU of {cni} is too large: the mesh MTU is {mesh}{taken}");
         found.push(
             Finding::error("cni-mtu-too-large", &path, message)
-                .why("large packets between pods of different nodes get lost: connections hang")
+                .why(
+                    "large packets between pods on different nodes are dropped, so connections \
+                     hang",
+                )
                 .fix(format!("write `mtu: auto`, or at most {most}")),
         );
     } else if cni < MTU_MIN - overhead && view.pools_with_role(Role::Worker).next().is_some() {
-        let message = format!("an MTU of {cni} is smaller than even the smallest mesh allows");
+        let message =
+            format!("an MTU of {cni} is smaller than even the smallest mesh MTU requires");
         found.push(
             Finding::error("cni-mtu-too-small", &path, message)
                 .why("each packet wastes more on headers")

@@ -67,7 +67,7 @@ fn missing_addresses(
                         "its name is in a zone that it serves itself, so resolvers cannot look it \
                          up",
                     )
-                    .fix("add the address at which it answers: `address: 192.0.2.1`"),
+                    .fix("add the address at which it receives queries: `address: 192.0.2.1`"),
             );
         }
     }

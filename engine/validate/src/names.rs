@@ -73,7 +73,7 @@ fn load_balancers(view: ManifestView<'_>, found: &mut Vec<Finding>) {
         valid_names(
             path.field("roles"),
             &balancer.roles,
-            "role",
+            "listener",
             LABEL_MAX,
             |r| &r.name,
             found,
@@ -139,7 +139,7 @@ fn label(path: &Path, what: &str, name: &str, max: usize, found: &mut Vec<Findin
             format!("the {what} name `{name}` has {length} characters, {max} are allowed");
         found.push(
             Finding::error("name-too-long", path, message)
-                .why("the names of nodes contain it, and have at most 63 characters")
+                .why("it becomes part of node names, which can have at most 63 characters")
                 .fix(format!("shorten it by {}", length - max)),
         );
     }
@@ -210,12 +210,16 @@ fn hosts(view: ManifestView<'_>, found: &mut Vec<Finding>) {
                         .fix("write one host, like `203.0.113.11` or `rack-1.example.com`"),
                 );
             }
-            if !seen.insert((host.address.as_str(), host.ssh_port)) {
+            let is_hostname = host.address.parse::<Ipv4Addr>().is_err();
+            if !seen.insert((host.address.as_str(), is_hostname.then_some(host.ssh_port))) {
                 let message = format!("the host {} is in the cluster twice", host.address);
                 found.push(
                     Finding::error("duplicate-host", &path.field("address"), message)
-                        .why("one machine is one node")
-                        .fix("remove one of the two, or correct its address or sshPort"),
+                        .why(
+                            "Quorate and the mesh identify a host by its address; for an IP \
+                             address, a different sshPort is not enough",
+                        )
+                        .fix("remove one of the two, or correct its address"),
                 );
             }
             if !numbers.insert(number) {
@@ -259,6 +263,8 @@ pub(crate) mod tests {
                 json!("lb-htz"),
             ),
             case("duplicate-host", address, json!("203.0.113.11")),
+            case("duplicate-host", address, json!("203.0.113.11"))
+                .and_set("/spec/nodePools/3/hosts/1/sshPort", json!(2222)),
             case(
                 "duplicate-host-number",
                 "/spec/nodePools/3/hosts/0/number",

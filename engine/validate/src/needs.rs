@@ -31,7 +31,8 @@ fn known_name(path: &Path, name: &str, all: &[Workload], found: &mut Vec<Finding
         }
         (WorkloadNeed::Api | WorkloadNeed::Etcd, false) => {}
         (WorkloadNeed::Api | WorkloadNeed::Etcd, true) => {
-            let message = format!("`{name}` is a workload, and a part of the cluster");
+            let message =
+                format!("`{name}` is the name of both a workload and a cluster component");
             found.push(
                 Finding::error("need-ambiguous", path, message)
                     .why("`api` means the Kubernetes API, and `etcd` the cluster's etcd")
@@ -51,11 +52,15 @@ fn circle(path: &Path, at: usize, all: &[Workload], found: &mut Vec<Finding>) {
     }
     let ends = way.iter().chain([&at]);
     let names: Vec<&str> = ends.map(|at| all[*at].name.as_str()).collect();
-    let message = format!("`{}` needs itself: {}", names[0], names.join(" → "));
+    let message = format!(
+        "`{}` has a circular dependency: {}",
+        names[0],
+        names.join(" → ")
+    );
     found.push(
         Finding::error("needs-in-a-circle", path, message)
-            .why("an answer would wait for itself")
-            .fix("remove one of these needs"),
+            .why("a request would never complete")
+            .fix("remove one of these entries from `needs`"),
     );
 }
 

@@ -16,18 +16,22 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
     }
     if view.spec.orchestrator.iter().any(|it| it.at.is_empty()) {
         let path = view.spec_path("orchestrator").field("at");
-        let finding = Finding::error("orchestrator-nowhere", &path, "`quorate run` has no place");
-        found.push(finding.fix("name one: `at: [{ provider: NAME }]`"));
+        let finding = Finding::error(
+            "orchestrator-nowhere",
+            &path,
+            "no location is given for `quorate run`",
+        );
+        found.push(finding.fix("add a location: `at: [{ provider: NAME }]`"));
     }
     let mut control_planes = view.pools_with_role(Role::ControlPlane).peekable();
     if let Some(keeper) = view.spec.backup_provider()
         && control_planes.peek().is_some()
         && control_planes.all(|pool| pool.provider == keeper)
     {
-        let message = format!("`{keeper}` has all members of etcd, and their backups");
+        let message = format!("`{keeper}` hosts all etcd members and also their backups");
         found.push(
             Finding::warning("backup-shares-fate", &backup_path(view), message)
-                .why("the backups are out of reach when they are needed")
+                .why("if that provider fails, the backups are unreachable too")
                 .fix("use a bucket at another provider"),
         );
     }
@@ -40,8 +44,8 @@ fn standbys(view: ManifestView<'_>, found: &mut Vec<Finding>) {
     let list = view.spec_path("standbys").field("pools");
     for (at, name) in names.iter().enumerate() {
         let why = match view.pool(name) {
-            _ if names[..at].contains(name) => "is named twice",
-            Some(pool) if pool.node_range().0 == 0 => "may have no machine",
+            _ if names[..at].contains(name) => "is listed twice",
+            Some(pool) if pool.node_range().0 == 0 => "can be empty",
             Some(pool) if pool.roles.contains(&Role::Worker) => {
                 found.push(standby_on_worker(&list.index(at), name));
                 continue;
@@ -53,7 +57,7 @@ fn standbys(view: ManifestView<'_>, found: &mut Vec<Finding>) {
             &list.index(at),
             format!("`{name}` {why}"),
         );
-        found.push(finding.fix("name another pool, such as one of control planes"));
+        found.push(finding.fix("name another pool, such as a control plane pool"));
     }
     let pools: Option<Vec<_>> = names.iter().map(|name| view.pool(name)).collect();
     if pools.is_some_and(|it| view.place_count(it.into_iter(), Domain::Provider) < 2) {
@@ -67,10 +71,11 @@ fn standby_on_worker(path: &Path, pool: &str) -> Finding {
     let message = format!("the standby in `{pool}` runs on a worker node");
     Finding::warning("standby-on-worker", path, message)
         .why(
-            "a pod that is privileged or mounts a hostPath volume there can read the credentials of \
-             all providers, the access key of the state's bucket, and the ssh key of all machines",
+            "a pod that is privileged or mounts a hostPath volume there can read the credentials \
+             of all providers, the access key of the state bucket, and the SSH key of all \
+             machines",
         )
-        .fix("name a pool without the role worker, such as one of control planes")
+        .fix("name a pool without the role worker, such as a control plane pool")
 }
 
 fn backup_path(view: ManifestView<'_>) -> Path {

@@ -46,7 +46,7 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
     if view.pools_with_role(Role::Worker).next().is_none() {
         found.push(
             Finding::warning("no-worker", &whole, "no node has the role worker")
-                .why("control planes are tainted, so no workload could run")
+                .why("control plane nodes are tainted, so no workload could run")
                 .fix("add a pool with the role worker"),
         );
     }
@@ -61,7 +61,7 @@ fn roles(path: &Path, pool: &NodePool, kubernetes: bool, found: &mut Vec<Finding
         );
         found.push(
             Finding::error("roles-without-kubernetes", &path, message)
-                .why("without `spec.kubernetes` Quorate only joins machines by a mesh")
+                .why("without `spec.kubernetes`, Quorate only connects machines with a mesh")
                 .fix("remove the roles, or add `spec.kubernetes`"),
         );
     } else if kubernetes && pool.roles.is_empty() {
@@ -91,8 +91,8 @@ fn roles(path: &Path, pool: &NodePool, kubernetes: bool, found: &mut Vec<Finding
                 "etcd members must not run on spot machines",
             )
             .why(
-                "the provider may take back all spot machines within a minute, and then there is \
-                 no quorum",
+                "the provider may reclaim all spot machines within a minute, and etcd would lose \
+                 its quorum",
             )
             .fix("remove `spot` here, and use it for workers only"),
         );
@@ -103,7 +103,7 @@ fn roles(path: &Path, pool: &NodePool, kubernetes: bool, found: &mut Vec<Finding
                 &path,
                 "load balancers should not run on spot machines",
             )
-            .why("after each loss, clients use a dead address until its TTL ends")
+            .why("each time a machine is reclaimed, clients use its address until the TTL expires")
             .fix("remove `spot` here, and use it for workers only"),
         );
     }
@@ -157,7 +157,7 @@ fn static_pool(path: &Path, pool: &NodePool, found: &mut Vec<Finding>) {
         found.push(
             Finding::error("hosts-missing", path, message)
                 .why("Quorate cannot create machines there")
-                .fix("write `hosts: [{ address: 203.0.113.11 }]` in place of the number"),
+                .fix("write `hosts: [{ address: 203.0.113.11 }]` instead of a node count"),
         );
     }
     let idle = [
@@ -169,7 +169,7 @@ fn static_pool(path: &Path, pool: &NodePool, found: &mut Vec<Finding>) {
     ];
     for (field, given) in idle {
         if given {
-            let message = format!("`{field}` has no effect on machines that exist already");
+            let message = format!("`{field}` has no effect on existing hosts");
             found.push(
                 Finding::warning("static-field-ignored", &path.field(field), message)
                     .fix("remove it"),
@@ -224,8 +224,6 @@ fn zero_amounts(path: &Path, pool: &NodePool, found: &mut Vec<Finding>) {
 /// Reports a quantity that must be more than 0 and is not.
 pub(super) fn require_positive(path: &Path, what: &str, amount: u64, found: &mut Vec<Finding>) {
     if amount == 0 {
-        found.push(
-            Finding::error("zero", path, what).fix("write a value above 0, or remove the field"),
-        );
+        found.push(Finding::error("zero", path, what).fix("write a value above 0"));
     }
 }

@@ -47,8 +47,8 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
             let message = format!("`{}` has no TCP port for a health check", dns.load_balancer);
             found.push(
                 Finding::warning("dns-check-without-tcp", &path.field("healthCheck"), message)
-                    .why("a lost address stays in the name, although simulations take it out")
-                    .fix("give the load balancer a TCP role"),
+                    .why("a failed address stays in the DNS record, although simulations remove it")
+                    .fix("give the load balancer a TCP listener"),
             );
         }
     }
@@ -78,7 +78,7 @@ fn protocol(path: &Path, role: &LbRole, found: &mut Vec<Finding>) {
         );
     }
     if role.service && (is_api || role.target_port.is_some()) {
-        let message = "the Service that takes this port decides where it leads";
+        let message = "the Service that uses this port determines its backends";
         let finding = Finding::error("service-port-with-target", &path.field("service"), message);
         found.push(finding.fix("use `kind: ingress` without `targetPort`, or remove `service`"));
     }
@@ -98,7 +98,7 @@ fn protocol(path: &Path, role: &LbRole, found: &mut Vec<Finding>) {
                 )),
                 true => (!role.service).then(|| {
                     (
-                        "no Service can take the port of this role".to_owned(),
+                        "no Service can use the port of this listener".to_owned(),
                         "add `service: true` and remove `targetPort`, or remove `reservedFor`",
                     )
                 }),
@@ -124,7 +124,7 @@ fn protocol(path: &Path, role: &LbRole, found: &mut Vec<Finding>) {
                 "API servers do not support the PROXY protocol",
             )
             .why("they would treat its first line as a broken TLS handshake")
-            .fix("remove proxyProtocol from this role"),
+            .fix("remove proxyProtocol from this listener"),
         );
     }
     let target = role.target_port.unwrap_or(role.port);
@@ -196,7 +196,7 @@ fn port_clashes(view: ManifestView<'_>, pool: &NodePool, found: &mut Vec<Finding
                 );
                 found.push(
                     Finding::error("port-clash", &path.field("port"), message)
-                        .why("two programs cannot listen on the same port of a machine")
+                        .why("two processes cannot listen on the same port of a machine")
                         .fix("change one of the ports, or put the load balancer on other pools"),
                 );
             }

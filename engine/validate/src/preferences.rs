@@ -20,12 +20,13 @@ pub(super) fn validate(
         found.push(
             Finding::warning("preference-without-others", &path.field("prefer"), message)
                 .why(
-                    "of several pods one is always kept away from the preferred provider, whose \
-                     loss would stop all of them otherwise, so it would stay pending",
+                    "one pod is always placed outside the preferred provider so that the \
+                     workload survives its loss, and that pod would stay pending",
                 )
                 .fix(
-                    "use a larger machine type at another provider, or allow all pods in one place \
-                     with spread: { across: provider, whenUnsatisfiable: ScheduleAnyway }",
+                    "use a larger machine type at another provider, or allow all pods at one \
+                     provider with spread: { across: provider, whenUnsatisfiable: ScheduleAnyway \
+                     }",
                 ),
         );
     }

@@ -16,7 +16,10 @@ pub(super) fn finding(view: ManifestView<'_>, path: &Path, dns: &Dns) -> Option<
     let check = dns.health_check.filter(|check| check.by_provider)?;
     let (message, fix) = if view.provider(&dns.provider)?.kind != ProviderKind::Aws {
         (
-            format!("Quorate can set no health checks at `{}`", dns.provider),
+            format!(
+                "Quorate cannot configure provider health checks at `{}`",
+                dns.provider
+            ),
             "remove `byProvider`, or host the zone at a provider of type `aws`",
         )
     } else if !INTERVALS.contains(&check.interval.0) || check.threshold > MOST_FAILURES {

@@ -14,15 +14,16 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
         let kind = provider.kind;
         let listed = kind == ProviderKind::Static || !catalog::regions(kind).is_empty();
         if used && kind.has_machines() && !listed {
-            let message = format!("the catalogue has no region of `{}`", provider.name);
+            let message = format!("Quorate's catalog has no regions for `{}`", provider.name);
             found.push(
                 Finding::note("provider-not-in-catalogue", &path, message)
                     .why(format!(
-                        "its round trip to every other provider is assumed to be {}",
+                        "its round-trip time to every other provider is assumed to be {}",
                         catalog::UNKNOWN_PLACE.rtt
                     ))
                     .fix(
-                        "no change is needed; measure round trips before you rely on a simulation",
+                        "no change is needed; measure the round-trip times before you rely on a \
+                         simulation",
                     ),
             );
         }
@@ -70,11 +71,11 @@ fn without_credentials(kind: ProviderKind) -> Option<&'static str> {
         | Kind::Openstack
         | Kind::Ovh
         | Kind::Cloudflare => Some(
-            "a simulation needs none; other commands use those of the vendor's own tools, which \
-             may belong to another account",
+            "simulations need no credentials; other commands use those of the vendor's own \
+             tools, which may belong to another account",
         ),
         Kind::Oci | Kind::Exoscale | Kind::Cloudrift | Kind::Verda => {
-            Some("a simulation needs none, but nothing can be created there")
+            Some("simulations need no credentials, but nothing can be created at this provider")
         }
         Kind::Rfc2136 => {
             Some("without a key, updates are not signed, and most servers refuse them")
@@ -87,7 +88,7 @@ fn credentials(path: &Path, provider: &Provider, found: &mut Vec<Finding>) {
     if let Some(why) = without_credentials(provider.kind)
         && provider.credentials.is_none()
     {
-        let message = format!("`{}` names no credentials", provider.name);
+        let message = format!("`{}` specifies no credentials", provider.name);
         let finding = match provider.kind {
             // Single sign-on there has nothing that a manifest could name.
             ProviderKind::Aws | ProviderKind::Azure | ProviderKind::Gcp => {
@@ -98,7 +99,7 @@ fn credentials(path: &Path, provider: &Provider, found: &mut Vec<Finding>) {
         found.push(
             finding
                 .why(why)
-                .fix("say where to find them: `credentials: { env: NAME }`, `file` or `secret`"),
+                .fix("add `credentials: { env: NAME }` or `credentials: { file: PATH }`"),
         );
     }
     let malformed = match &provider.credentials {
@@ -114,10 +115,7 @@ fn credentials(path: &Path, provider: &Provider, found: &mut Vec<Finding>) {
         let message = "the reference to the credentials is not valid";
         found.push(
             Finding::error("credentials-malformed", &path.field("credentials"), message)
-                .why(
-                    "it is the name of an environment variable, the path of a file, or \
-                     `namespace/name` of a Secret",
-                )
+                .why("it must be the name of an environment variable or the path of a file")
                 .fix("write for example `credentials: { env: HCLOUD_TOKEN }`"),
         );
     }
@@ -126,7 +124,7 @@ fn credentials(path: &Path, provider: &Provider, found: &mut Vec<Finding>) {
 fn endpoint(path: &Path, provider: &Provider, found: &mut Vec<Finding>) {
     if provider.kind == ProviderKind::Rfc2136 && provider.endpoint.is_none() {
         let message = format!(
-            "`{}` does not say which name server takes updates",
+            "`{}` does not specify which name server accepts updates",
             provider.name
         );
         found.push(

@@ -226,7 +226,7 @@ fn shared_causes(
             let message = format!("{providers} share the {word} {name}, which {holds}");
             found.push(
                 Finding::warning("accounts-share-a-place", &path, message)
-                    .why("accounts at one vendor use the same data centres, and fail with them")
+                    .why("accounts at one vendor use the same data centers, so they fail together")
                     .fix(format!("move members to other {word}s or vendors")),
             );
         }

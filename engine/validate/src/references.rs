@@ -82,16 +82,19 @@ fn workloads(view: ManifestView<'_>, found: &mut Vec<Finding>) {
             let fix = suggest_name(
                 &traffic.through,
                 known,
-                "add an ingress role to a load balancer",
+                "add an ingress listener to a load balancer",
             );
-            let message = format!("no ingress role is called `{}`", traffic.through);
+            let message = format!("there is no ingress listener `{}`", traffic.through);
             found.push(
                 Finding::error(
                     "unknown-traffic-way",
                     &path.field("traffic").field("through"),
                     message,
                 )
-                .why("clients reach a workload through a role of a load balancer: `balancer/role`")
+                .why(
+                    "clients reach a workload through a listener of a load balancer: \
+                     `balancer/listener`",
+                )
                 .fix(fix),
             );
         }
@@ -101,14 +104,14 @@ fn workloads(view: ManifestView<'_>, found: &mut Vec<Finding>) {
             if view.provider(&prefer.provider).is_some()
                 && !homes.contains(prefer.provider.as_str())
             {
-                let message = format!("there are no workers at `{}`", prefer.provider);
+                let message = format!("there are no worker nodes at `{}`", prefer.provider);
                 found.push(
                     Finding::warning("preference-without-workers", &path, message)
                         .why("the preference can have no effect")
                         .fix(suggest_name(
                             &prefer.provider,
                             homes.iter().copied(),
-                            "add workers there",
+                            "add worker nodes there",
                         )),
                 );
             }
@@ -124,10 +127,12 @@ fn unused(view: ManifestView<'_>, found: &mut Vec<Finding>) {
         let mut named = super::orchestrator::named_providers(view).into_iter();
         if !for_pools && !for_dns && !named.any(|(_, name)| name == provider.name) {
             let message = format!("nothing uses the provider `{}`", provider.name);
-            found.push(
-                Finding::note("unused-provider", &path, message)
-                    .fix("remove it, or give it a pool or a DNS zone"),
-            );
+            let fix = match (provider.kind.has_machines(), provider.kind.has_dns()) {
+                (true, true) => "remove it, or give it a pool or a DNS zone",
+                (true, false) => "remove it, or give it a pool",
+                (false, _) => "remove it, or give it a DNS zone",
+            };
+            found.push(Finding::note("unused-provider", &path, message).fix(fix));
         }
     }
     for (path, pool) in view.pools() {
@@ -202,6 +207,11 @@ pub(crate) mod tests {
                 "unused-provider",
                 "/spec/providers/-",
                 json!({"name": "home", "type": "libvirt"}),
+            ),
+            case(
+                "unused-provider",
+                "/spec/providers/-",
+                json!({"name": "home", "type": "cloudflare", "credentials": {"env": "T"}}),
             ),
             case("unused-load-balancer-pool", "/spec/nodePools/-", lb_pool),
         ]

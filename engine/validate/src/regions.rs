@@ -63,10 +63,12 @@ fn one_spelling(provider: &str, normal: &str, spellings: &Spellings<'_>, found: 
         let message = format!("{names} count as different regions of `{provider}`");
         found.push(
             Finding::warning("region-spelled-twice", path, message)
-                .why("if they are one region, its loss takes more than Quorate expects")
+                .why(
+                    "if they are the same region, its loss affects more nodes than Quorate expects",
+                )
                 .fix(format!(
                     "write `{normal}` everywhere if you mean one region; otherwise choose names \
-                     that differ in more than capitals and spaces"
+                     that differ in more than case and spaces"
                 )),
         );
     }
@@ -81,11 +83,14 @@ fn known(path: &Path, pool: &NodePool, kind: ProviderKind, name: &str, found: &m
             let names = known.iter().map(|r| r.name);
             found.push(
                 Finding::warning("unknown-region", &path.field("region"), message)
-                    .why("its distance to the others is unknown, and creating machines may fail")
+                    .why(
+                        "its round-trip time to other regions is unknown, and creating machines \
+                         may fail",
+                    )
                     .fix(suggest_name(
                         name,
                         names,
-                        "keep it if it is newer than this catalogue",
+                        "keep it if it is newer than Quorate's catalog",
                     )),
             );
         }
@@ -104,7 +109,7 @@ fn known(path: &Path, pool: &NodePool, kind: ProviderKind, name: &str, found: &m
                         .fix(suggest_name(
                             zone,
                             zones,
-                            "keep it if it is newer than this catalogue",
+                            "keep it if it is newer than Quorate's catalog",
                         )),
                 );
             }

@@ -14,19 +14,27 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
     let machines = usize::try_from(machines).unwrap_or(usize::MAX);
     let path = view.spec_path("repair");
     if machines > 0 && repair.is_outage(1, machines) {
-        let message = format!("one silent machine of {machines} already counts as an outage");
+        let message =
+            format!("one unreachable machine out of {machines} already counts as an outage");
         found.push(
             Finding::warning("repair-never-begins", &path, message)
-                .why("in an outage no machine is restarted or replaced, so none ever is")
+                .why(
+                    "repairs are suspended during an outage, so no machine would ever be \
+                     restarted or replaced",
+                )
                 .fix("set maxUnhealthy to at least 1, or `maxConcurrent: 0` to switch repair off"),
         );
     } else if Repair::default().is_outage(machines, machines)
         && !repair.is_outage(machines, machines)
     {
-        let message = format!("it is no outage even if all {machines} machines are silent");
+        let message =
+            format!("no outage is detected even if all {machines} machines are unreachable");
         found.push(
             Finding::warning("repair-knows-no-outage", &path, message)
-                .why("in a power cut or a partition, machines that would come back are replaced")
+                .why(
+                    "during a power failure or a network partition, Quorate would replace \
+                     machines that would have recovered",
+                )
                 .fix(format!(
                     "set maxUnhealthy below {machines}, and maxUnhealthyShare below 100%"
                 )),

@@ -44,7 +44,7 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
             let message = format!("replicas of `{name}` are {lag} behind, and the RPO is {rpo}");
             found.push(
                 Finding::error("replication-exceeds-rpo", &path.field("lag"), message)
-                    .why("acknowledged writes of this time are lost with the primary")
+                    .why("acknowledged writes from this period are lost if the primary fails")
                     .fix(format!("set resilience.rpo to `{lag}`, or lower lag")),
             );
         }
@@ -52,14 +52,16 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
             && replication.failover > rto
         {
             let failover = replication.failover;
-            let message = format!("`{name}` is without a primary for {failover}, the RTO is {rto}");
+            let message = format!(
+                "`{name}` has no primary for {failover} during a failover, but the RTO is {rto}"
+            );
             found.push(
                 Finding::warning(
                     "replication-slower-than-rto",
                     &path.field("failover"),
                     message,
                 )
-                .why("nobody can write to it until a replica takes over")
+                .why("the database accepts no writes until a replica takes over")
                 .fix(format!(
                     "set resilience.rto to `{failover}`, or lower failover"
                 )),

@@ -51,7 +51,7 @@ fn budget(path: &Path, workload: &Workload, found: &mut Vec<Finding>) {
         let message = format!("`{name}` has {pods}, and `minAvailable` is {kept}");
         found.push(
             Finding::error("budget-exceeds-replicas", &path, message)
-                .why("such a disruption budget is never met, so no node could be drained")
+                .why("this PodDisruptionBudget can never be met, so no node could be drained")
                 .fix(format!(
                     "set minAvailable to less than {replicas}, or raise replicas"
                 )),
@@ -105,13 +105,13 @@ fn topology_spread(
     let places: BTreeSet<_> = places.collect();
     if places.len() == 1 && workload.replicas > 1 {
         let message = format!(
-            "the pods of `{}` cannot be spread: all workers are in one {what}",
+            "the pods of `{}` cannot be spread: all worker nodes are in one {what}",
             workload.name
         );
         found.push(
             Finding::warning("spread-over-one-place", &path.field("across"), message)
                 .why(format!("the loss of that {what} stops all of its pods"))
-                .fix(format!("add a pool of workers in another {what}")),
+                .fix(format!("add a worker pool in another {what}")),
         );
     }
     if spread.when_unsatisfiable != WhenUnsatisfiable::DoNotSchedule {
@@ -131,12 +131,12 @@ fn topology_spread(
         found.push(
             Finding::warning("spread-never-met", path, message)
                 .why(format!(
-                    "the rest stays pending: {}",
+                    "the other pods stay pending: {}",
                     largest.cluster.explain(template)
                 ))
                 .fix(format!(
-                    "set whenUnsatisfiable: ScheduleAnyway, raise maxSkew, or add workers in the \
-                     smallest {what}"
+                    "set whenUnsatisfiable: ScheduleAnyway, raise maxSkew, or add worker nodes \
+                     in the smallest {what}"
                 )),
         );
     }

@@ -48,7 +48,7 @@ fn places(view: ManifestView<'_>, storage: &Storage, found: &mut Vec<Finding>) {
     let path = view.spec_path("storage");
     super::pools::require_positive(
         &path.field("replicas"),
-        "the storage keeps 0 copies",
+        "the storage keeps 0 replicas",
         storage.replicas.into(),
         found,
     );
@@ -57,7 +57,8 @@ fn places(view: ManifestView<'_>, storage: &Storage, found: &mut Vec<Finding>) {
     if u64::from(storage.replicas) > domains {
         let what = domain_name(storage.spread);
         let message = format!(
-            "{} copies need as many {what}s with workers, and there are {domains}",
+            "{} replicas need the same number of {what}s with worker nodes, but the cluster has \
+             {domains}",
             storage.replicas
         );
         found.push(
@@ -66,9 +67,9 @@ fn places(view: ManifestView<'_>, storage: &Storage, found: &mut Vec<Finding>) {
                 &path.field("replicas"),
                 message,
             )
-            .why("copies without a place leave every volume degraded")
+            .why("some replicas cannot be scheduled, so every volume stays degraded")
             .fix(format!(
-                "add workers in another {what}, or set replicas to {}",
+                "add worker nodes in another {what}, or set replicas to {}",
                 domains.max(1)
             )),
         );
@@ -78,11 +79,11 @@ fn places(view: ManifestView<'_>, storage: &Storage, found: &mut Vec<Finding>) {
     {
         let (spread, wanted) = (domain_name(storage.spread), domain_name(survive));
         let message = format!(
-            "copies are spread by {spread}, and the cluster must survive the loss of a {wanted}"
+            "replicas are spread by {spread}, but the cluster must survive the loss of a {wanted}"
         );
         found.push(
             Finding::error("storage-spread-too-narrow", &path.field("spread"), message)
-                .why(format!("all copies of a volume may be in one {wanted}"))
+                .why(format!("all replicas of a volume may be in one {wanted}"))
                 .fix(format!("set `spread: {wanted}`")),
         );
     }
@@ -108,7 +109,8 @@ fn tested_release(view: ManifestView<'_>, storage: &Storage, found: &mut Vec<Fin
                 message,
             )
             .why(format!(
-                "{nearest} is the nearest, and its project does not test it with this version"
+                "{nearest} is the closest release, but it is not tested upstream with this \
+                 Kubernetes version"
             ))
             .fix("set `storage.manifest` to the manifest of a release that supports it"),
         );
@@ -120,11 +122,14 @@ fn distance(view: ManifestView<'_>, found: &mut Vec<Finding>) {
         && far.rtt > RTT_MAX
     {
         let (rtt, [a, b]) = (far.rtt, &far.between);
-        let message = format!("the round trip between workers of {a} and {b} is {rtt}");
+        let message =
+            format!("the round-trip time between the worker nodes of {a} and {b} is {rtt}");
         found.push(
             Finding::warning("storage-far-apart", &view.spec_path("storage"), message)
-                .why("each write waits for all copies, and above 100 ms volumes may fail to mount")
-                .fix("keep workers with data in regions of one continent"),
+                .why(
+                    "each write waits for all replicas, and above 100 ms volumes may fail to mount",
+                )
+                .fix("keep the worker nodes that store data on one continent"),
         );
     }
 }

@@ -29,10 +29,13 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
     if storage.is_some_and(|storage| storage.engine == StorageEngine::RookCeph) {
         found.extend(rook_conflict(&nodes).map(|(path, message)| {
             Finding::warning("label-refused-by-rook", &path.field("labels"), message)
-                .why("while the labels of any node contradict, Rook gives a new cluster no OSD")
+                .why(
+                    "Rook creates no OSDs in a new cluster while the topology labels of any node \
+                     are inconsistent",
+                )
                 .fix(
-                    "give each place a name of its own, and a pool with such labels one `zone`; \
-                     or remove the label",
+                    "give each failure domain a unique name, and set a single `zone` for each \
+                     pool with such labels; or remove the label",
                 )
         }));
     }
@@ -124,12 +127,16 @@ fn stopped_evictions(all: &[ZoneNodes<'_>]) -> Option<Finding> {
         let (zone, lost) = zones.into_iter().max_by_key(|(_, nodes)| *nodes)?;
         if lost < joined && joined <= 50 && lost >= 3 && lost * 100 >= joined * 55 {
             let message = format!(
-                "the label `{OLD_ZONE}` joins {joined} nodes, and {lost} of them are lost with {zone}"
+                "the label `{OLD_ZONE}` groups {joined} nodes into one zone, and {lost} of them \
+                 are lost with {zone}"
             );
             let path = first.path.field("labels");
             let finding = Finding::warning("label-stops-evictions", &path, message)
-                .why("if most nodes of a small zone are silent, but not all, Kubernetes moves no pod")
-                .fix("remove the label: every node has its real zone in another one");
+                .why(
+                    "if most but not all nodes of a small zone are unreachable, Kubernetes \
+                     evicts no pods",
+                )
+                .fix("remove the label: every node already has its real zone in another label");
             return Some(finding);
         }
     }

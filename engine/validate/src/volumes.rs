@@ -5,8 +5,8 @@
 use super::view::{ManifestView, with_paths};
 use quorate_engine::diagnostic::{Finding, Path, nearest};
 
-const FORMS: &str = "write a machine like `workers/2`, a claim like `shop/data-db-0`, claims like \
-                     `shop/cache-*`, or the name of a PersistentVolume or of a pool of Ceph";
+const FORMS: &str = "write a machine like `workers/2`, a PersistentVolumeClaim like `shop/data-db-0`, a prefix \
+     like `shop/cache-*`, or the name of a PersistentVolume or a Ceph pool";
 
 /// What an entry names.
 enum Entry<'a> {
@@ -28,7 +28,10 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
         for (path, name) in with_paths(view.spec_path("volumes").field(field), names) {
             found.extend(match parse(name, &view.manifest.metadata.name) {
                 Err(why) => {
-                    let message = format!("`{name}` names no machine, claim or volume");
+                    let message = format!(
+                        "`{name}` is not a valid name of a machine, PersistentVolumeClaim or \
+                         volume"
+                    );
                     let finding = Finding::error("volume-name-malformed", &path, message);
                     Some(finding.why(why).fix(FORMS))
                 }
@@ -48,12 +51,16 @@ fn parse<'a>(name: &'a str, cluster: &str) -> Result<Entry<'a>, String> {
         _ if name.is_empty() => "it is empty",
         _ if parts.contains(&"") => "a name before or after `/` is missing",
         _ if name.contains(char::is_whitespace) => "each entry is one name, without spaces",
-        [_] if name.contains('*') => "a `*` stands for claims of one namespace, never for all data",
+        [_] if name.contains('*') => {
+            "a `*` matches PersistentVolumeClaims in one namespace, never all data"
+        }
         _ if name.strip_suffix('*').unwrap_or(name).contains('*') => {
-            "a `*` stands only for the end of a claim's name"
+            "a `*` is only allowed at the end of a PersistentVolumeClaim name"
         }
         [_] => return Ok(Entry::Volume),
-        _ if name.contains(char::is_uppercase) => "machines and claims have names in lower case",
+        _ if name.contains(char::is_uppercase) => {
+            "the names of machines and PersistentVolumeClaims are in lower case"
+        }
         [pool, number] if is_number(number) => return Ok(Entry::Machine(pool, number)),
         [_, _] => return Ok(Entry::Claims),
         [first, pool, number] if is_number(number) && first == cluster => {
@@ -72,7 +79,7 @@ fn misspelt_pool(view: ManifestView<'_>, path: &Path, pool: &str, number: &str) 
     let near = nearest(pool, pools).filter(|near| *near != pool)?;
     let message = format!("the manifest has no pool `{pool}`");
     let finding = Finding::warning("volume-of-unknown-pool", path, message)
-        .why("the entry counts only for a machine that is left of a removed pool")
+        .why("the entry only applies to a machine that remains from a removed pool")
         .fix(format!(
             "write `{near}/{number}` if you mean that one; otherwise remove the entry when the \
              machine is gone"
@@ -83,8 +90,11 @@ fn misspelt_pool(view: ManifestView<'_>, path: &Path, pool: &str, number: &str) 
 fn given_up_machine(path: &Path, name: &str) -> Finding {
     let message = format!("Quorate may destroy all data on any machine called `{name}`");
     Finding::warning("volumes-of-machine-given-up", path, message)
-        .why("a later machine may get the same name, and then its data are not guarded either")
-        .fix("remove the entry as soon as the machine is gone, or name its claims instead")
+        .why("a future machine may get the same name, and its data would not be protected either")
+        .fix(
+            "remove the entry as soon as the machine is gone, or list its PersistentVolumeClaims \
+             instead",
+        )
 }
 
 /// `workers` and `workers/*` look like all machines of a pool. A namespace may have that name, too.
@@ -92,7 +102,10 @@ fn whole_pool(view: ManifestView<'_>, path: &Path, name: &str) -> Option<Finding
     let pool = &view.pool(name.strip_suffix("/*").unwrap_or(name))?.name;
     let message = format!("`{name}` does not name the machines of the pool `{pool}`");
     let finding = Finding::note("volume-name-is-a-pool", path, message)
-        .why("machines are named one by one; this is read as the name of a volume or of claims")
+        .why(
+            "machines must be listed individually; this entry is read as the name of a volume or \
+             of PersistentVolumeClaims",
+        )
         .fix(format!("if you mean machines, write each like `{pool}/1`"));
     Some(finding)
 }

@@ -53,7 +53,7 @@ fn tolerations(path: &Path, workload: &Workload, found: &mut Vec<Finding>) {
             )
         } else if has_value && toleration.operator == TolerationOperator::Exists {
             (
-                "a toleration with `Exists` has no value",
+                "a toleration with `Exists` must not have a value",
                 "remove the value or the operator",
             )
         } else {
@@ -99,7 +99,9 @@ fn volumes(view: ManifestView<'_>, path: &Path, workload: &Workload, found: &mut
             &path.field("tolerations"),
             message,
         )
-        .why("Quorate has volumes only on workers without a NoSchedule or NoExecute taint")
+        .why(
+            "Quorate supports volumes only on worker nodes without a NoSchedule or NoExecute taint",
+        )
         .fix("give the pool a label and a PreferNoSchedule taint, and select it with nodeSelector")
     }));
 }

@@ -33,7 +33,7 @@ pub(super) fn validate(
     });
     let path = view.spec_path("workloads");
     if let Some(why) = first_misfit(largest.clone(), &workloads) {
-        let message = "workloads request more than all workers have";
+        let message = "the workloads request more than the total capacity of the worker nodes";
         found.push(
             Finding::warning("workloads-exceed-capacity", &path, message)
                 .why(format!("even with every pool at its maximum, {why}"))
@@ -53,10 +53,10 @@ pub(super) fn validate(
         });
         found.extend(short.next().map(|(provider, why)| {
             let message =
-                format!("without {provider} the remaining workers cannot run all workloads");
+                format!("without {provider} the remaining worker nodes cannot run all workloads");
             Finding::warning("capacity-short-after-loss", &path, message)
                 .why(format!("the cluster keeps its quorum, but {why}"))
-                .fix("raise count or autoscale.max of workers in the other providers")
+                .fix("raise count or autoscale.max of worker pools at the other providers")
         }));
     }
 }
@@ -93,7 +93,7 @@ fn fits_nowhere(
         ),
         false => (
             path.clone(),
-            format!("no node takes a pod of `{name}`"),
+            format!("the pods of `{name}` cannot be scheduled on any node"),
             "compare its requests, nodeSelector and tolerations with the pools",
         ),
     };

@@ -39,12 +39,17 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
         } else if workload.replicas == 1 && view.must_survive(Domain::Node) {
             let message = format!("`{}` has a single pod", workload.name);
             let timers = NodeTimers::of(kubernetes);
-            let (grace, toleration) = (Duration(timers.grace), Duration(timers.toleration));
+            let grace = Duration(timers.grace);
+            let toleration = Duration(workload.own_toleration().unwrap_or(timers.toleration));
+            let more = match view.spec.evicts_early() && workload.is_evicted_early() {
+                true => String::new(),
+                false => format!(" and {toleration} more"),
+            };
             found.push(
                 Finding::warning("workload-single-pod", &path, message)
                     .why(format!(
-                        "when its node is lost, Kubernetes waits {grace} for the node and \
-                         {toleration} more before it starts the pod elsewhere"
+                        "when its node is lost, Kubernetes waits {grace} for the node{more} \
+                         before it starts the pod elsewhere"
                     ))
                     .fix("set replicas to 2 or more"),
             );
@@ -71,20 +76,23 @@ fn traffic_capacity(path: &Path, workload: &Workload, all: &[Workload], found: &
     };
     let path = path.field("traffic").field("perPod");
     let each = traffic.per_pod.map_or(1, |each| each.0);
-    super::pools::require_positive(&path, "a pod answers no requests", each, found);
+    super::pools::require_positive(&path, "the request rate per pod is 0", each, found);
     let Some(most) = traffic.capacity(workload.replicas) else {
         return;
     };
     if each > 0 && workload.replicas > 0 && most < traffic.rate {
         let message = format!(
-            "`{}` gets {} requests, and with {} it answers {most}",
+            "`{}` receives requests at {}, but with {} it can serve only {most}",
             workload.name,
             traffic.rate,
             count_text(workload.replicas as usize, "pod")
         );
         found.push(
             Finding::warning("traffic-exceeds-pods", &path, message)
-                .why("requests wait until their clients give up, and cost the pods their time")
+                .why(
+                    "requests are queued until their clients time out, and still use the pods' \
+                     time",
+                )
                 .fix(format!("set replicas to {}", traffic.needed_pods())),
         );
     }
@@ -96,7 +104,7 @@ fn worker_places(view: ManifestView<'_>, found: &mut Vec<Finding>) {
     if view.place_count(view.pools_with_role(Role::Worker), domain) == 1 {
         let what = domain_name(domain);
         let hard = view.spec.resilience.survive.is_some();
-        let message = format!("all workers are in one {what}");
+        let message = format!("all worker nodes are in one {what}");
         found.push(
             error_or_warning(
                 hard,
@@ -107,14 +115,14 @@ fn worker_places(view: ManifestView<'_>, found: &mut Vec<Finding>) {
             .why(format!(
                 "the loss of that {what} stops every workload, although the control plane survives"
             ))
-            .fix(format!("add a pool of workers in another {what}")),
+            .fix(format!("add a worker pool in another {what}")),
         );
     }
 }
 
 #[cfg(test)]
 pub(crate) mod tests {
-    use crate::rule_cases::{RuleCase, assert_codes, case};
+    use crate::rule_cases::{RuleCase, assert_codes, case, shipped_manifest};
     use serde_json::{Value, json};
 
     pub(crate) fn cases() -> Vec<RuleCase> {
@@ -172,6 +180,19 @@ pub(crate) mod tests {
             RuleCase::clean(&web_replicas(), json!(122))
                 .and_set("/spec/resilience/survive", Value::Null),
         ]);
+    }
+
+    #[test]
+    fn single_pod_without_volumes_does_not_wait_five_minutes_with_failover() {
+        let mut manifest = shipped_manifest("three-clouds.yaml");
+        manifest.spec.failover = serde_json::from_value(json!({"pods": true})).unwrap();
+        for workload in &mut manifest.spec.workloads {
+            workload.replicas = 1;
+        }
+        let found = crate::validate(&manifest);
+        let single = found.iter().filter(|it| it.code == "workload-single-pod");
+        let waits: Vec<_> = single.map(|it| it.why.contains("5m more")).collect();
+        assert_eq!(waits, [false, true]);
     }
 
     fn web_replicas() -> String {

@@ -65,7 +65,7 @@ fn validate_cluster(
         report.error(
             "claudie-pools",
             &pools.field("control"),
-            "there is no control plane",
+            "the cluster has no control plane nodes",
             fix,
         );
     }
@@ -151,7 +151,7 @@ pub(super) fn shared_static_pools(index: &ClaudieIndex<'_>, report: &mut Finding
             (Some((other, _)), _) => {
                 let (name, line) = (quote(name), report.line_of(other));
                 let message = format!("the machines of {name} are already in use at line {line}");
-                let fix = "use a static pool once: make two pools of it";
+                let fix = "a static pool can be used only once: split it into two pools";
                 report.error("claudie-static-shared", &path, message, fix);
             }
         }

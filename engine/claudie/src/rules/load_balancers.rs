@@ -135,7 +135,8 @@ fn validate_load_balancer<'i>(
                     "Claudie builds the cluster as `{lower}` and drops this load balancer, which \
                      names {name}"
                 );
-                let fix = "write the name of the cluster in lower case, here and there";
+                let fix = "write the cluster name in lower case, both here and in the cluster's \
+                     definition";
                 report.warning("claudie-name-case", &at, message, fix);
             }
             for role in &roles {
@@ -249,7 +250,8 @@ fn machines(
             && let Some(scale) = pool.autoscaler
         {
             let message = format!(
-                "the pool {} grows with the demand for pods, so it stays at {} machines",
+                "the pool {} scales with the demand for pods, so as a load balancer it stays at \
+                 {} machines",
                 quote(name),
                 scale.min
             );

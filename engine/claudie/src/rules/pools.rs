@@ -110,7 +110,7 @@ fn dynamic_pool(
         .storage_disk_size
         .is_some_and(|gb| gb != 0 && gb < DISK_GB_MIN)
     {
-        let message = format!("a disk has at least {DISK_GB_MIN} GB");
+        let message = format!("a disk must have at least {DISK_GB_MIN} GB");
         let fix = format!("write 0 for no disk, or at least {DISK_GB_MIN}");
         report.error("claudie-disk", &path.field("storageDiskSize"), message, fix);
     }
@@ -148,7 +148,7 @@ fn provider_fits(
         report.error("claudie-spot", &path.field("spot"), message, fix);
     }
     if index.control_pools.contains(pool.name.as_str()) {
-        let message = "a pool of the control plane cannot be `spot`";
+        let message = "a control plane pool cannot use `spot`";
         let fix = "remove `spot`, or use the pool for workers only";
         report.error("claudie-spot", &path.field("spot"), message, fix);
     }
@@ -253,7 +253,7 @@ fn static_pool<'i>(
         let endpoint = path.field("endpoint");
         if !matches!(node.endpoint.parse(), Ok(IpAddr::V4(_))) {
             let message = format!("{} is not an IPv4 address", quote(&node.endpoint));
-            let fix = "write the address at which ssh reaches the machine";
+            let fix = "write the address at which the machine accepts SSH connections";
             report.error("claudie-address", &endpoint, message, fix);
         }
         if let Some(first) = addresses.get(node.endpoint.as_str()) {
@@ -284,7 +284,7 @@ fn static_pool<'i>(
             "claudie-port",
             &path.field("sshPort"),
             message,
-            "write 22, or where sshd is",
+            "write 22, or the port that sshd listens on",
         );
     }
     labels_and_taints(&pool.labels, &pool.taints, path, report);

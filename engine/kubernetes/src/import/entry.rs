@@ -23,7 +23,7 @@ pub(super) fn add_to(entry: &mut Workload, read: Workload, at: usize, found: &mu
     ];
     for (field, _) in said.into_iter().filter(|(_, is_said)| *is_said) {
         let message = format!(
-            "`{field}` of `{}` follows from its object ({object})",
+            "`{field}` of `{}` is already defined by its object ({object})",
             entry.name
         );
         let finding = Finding::error("said-by-object", &entry_path(at).field(field), message);

@@ -25,9 +25,14 @@ pub(super) fn data(
             it.name.namespace == source.name.namespace && it.controller.pod.claims.contains(name)
         };
         let claim = objects.claims.get(&source.name.sibling(name));
-        claims.push((name, claim.ok_or(format!("its claim {name} is missing"))?));
+        claims.push((
+            name,
+            claim.ok_or(format!("its PersistentVolumeClaim {name} is missing"))?,
+        ));
         if replicas > 1 || all.iter().filter(mounts).count() > 1 {
-            return Err(format!("several pods share its claim {name}"));
+            return Err(format!(
+                "several pods share its PersistentVolumeClaim {name}"
+            ));
         }
     }
     let own_class = manifest.spec.storage.as_ref().map(|it| it.engine.class());
@@ -39,11 +44,12 @@ pub(super) fn data(
             .filter(|it| it.0 != it.1)
         {
             return Err(format!(
-                "its claim {name} has the storage class `{class}`, and not `{own}`"
+                "its PersistentVolumeClaim {name} has the StorageClass `{class}` instead of \
+                 `{own}`"
             ));
         }
         if claim.size() == 0 {
-            return Err(format!("its claim {name} has no size"));
+            return Err(format!("its PersistentVolumeClaim {name} has no size"));
         }
     }
     let size = claims.iter().map(|(_, claim)| claim.size());

@@ -42,9 +42,9 @@ pub(super) fn of(
     let rules = [
         spec.unknown_rules.into_iter().next(),
         spec.pinned_node
-            .map(|node| format!("it names the node {node}")),
+            .map(|node| format!("it is pinned to the node {node}")),
         spec.inline_disk
-            .map(|name| format!("its volume {name} is a disk of a cloud")),
+            .map(|name| format!("its volume {name} is a cloud disk")),
         data.clone().err(),
         toleration
             .clone()
@@ -93,7 +93,7 @@ fn toleration(pod: &PodTemplate) -> Result<Option<Duration>, String> {
     };
     // A day is longer than any simulated loss.
     let seconds = first.seconds.filter(|seconds| *seconds <= 86_400);
-    let seconds = seconds.ok_or("it never leaves an unreachable node")?;
+    let seconds = seconds.ok_or("it is never evicted from an unreachable node")?;
     Ok(Some(Duration(Span::from_secs(seconds))))
 }
 

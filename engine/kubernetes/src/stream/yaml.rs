@@ -154,7 +154,8 @@ impl<'a> YamlEvents<'_, 'a> {
             Event::Scalar(key, ..) => self.grow(key.len()).map(|()| Some(key.into_owned())),
             _ => Err(ReadError::syntax(
                 self.line,
-                "a key is no text; if this is a template of Helm, give the output of `helm template`",
+                "a key is not a string; if this is a Helm template, give the output of `helm \
+                 template`",
             )),
         }
     }

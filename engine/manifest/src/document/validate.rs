@@ -53,7 +53,7 @@ impl<'s> SchemaValidator<'s> {
         if self.out.len() < MAX_DIAGNOSTICS {
             self.out.push(Diagnostic { finding, span });
         } else if self.out.len() == MAX_DIAGNOSTICS {
-            let message = format!("there are more mistakes than the {MAX_DIAGNOSTICS} listed");
+            let message = format!("there are more errors than the {MAX_DIAGNOSTICS} listed");
             let more = Finding::error("too-many-mistakes", &Path::root(), message);
             let finding = more.fix("correct these first");
             self.out.push(Diagnostic { finding, span });
@@ -126,7 +126,7 @@ impl<'s> SchemaValidator<'s> {
             if AMOUNTS.contains(&name)
                 && let Some(fix) = thousands_fix(text)
             {
-                let message = format!("the point in {} begins a fraction", quote(text));
+                let message = format!("the point in {} is read as a decimal point", quote(text));
                 let finding = Finding::warning("decimal-mark", &place.path, message).fix(fix);
                 self.report(Severity::Warning, finding, place.head);
             }

@@ -10,8 +10,9 @@ mod variables;
 
 pub use bases::BaseFile;
 
+use super::Manifest;
 use crate::diagnostic::{Diagnostic, Finding, Path, Severity, TextSpan};
-use crate::document::{MAX_DIAGNOSTICS, drop_extensions};
+use crate::document::{MAX_DIAGNOSTICS, drop_extensions, resolve_aliases};
 use crate::yaml::{YamlNode, YamlValue};
 use variables::Variables;
 
@@ -98,7 +99,7 @@ fn merged(
     let is_composed = layers.len() > 1;
     let own = &layers.last()?.root;
     if is_composed && own.get("metadata").is_none() {
-        let message = "`metadata` is missing, and it is not taken from another file";
+        let message = "`metadata` is missing, and it is never inherited from a base file";
         let finding = Finding::error("missing-field", &Path::root(), message)
             .why("two manifests with one name would change the same cluster")
             .fix("add `metadata: { name: NAME }`");
@@ -111,6 +112,11 @@ fn merged(
         return None;
     }
     Variables::put_into(&mut layers, sources, found);
+    for layer in &mut layers {
+        for Diagnostic { finding, span } in resolve_aliases::<Manifest>(&mut layer.root) {
+            found.add(finding, span);
+        }
+    }
     if found.has_errors() {
         return None;
     }

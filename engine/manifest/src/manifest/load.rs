@@ -367,7 +367,7 @@ fn not_a_manifest(root: &YamlNode, formats: &[&dyn ForeignFormat]) -> Diagnostic
             )
         }
         (Some(version), Some(kind)) => format!(
-            "this document is a {} of {}, which is no manifest",
+            "this document is a {} of {}, which is not a Quorate manifest",
             quote(kind),
             quote(version)
         ),

@@ -60,9 +60,9 @@ pub struct Manifest {
     pub api_version: ApiVersion,
     /// Always `Cluster`.
     pub kind: ManifestKind,
-    /// What the cluster is called.
+    /// The identity of the cluster.
     pub metadata: Metadata,
-    /// What it consists of.
+    /// The desired state of the cluster.
     pub spec: Cluster,
 }
 
@@ -82,100 +82,110 @@ pub enum ManifestKind {
     Cluster,
 }
 
-/// What the cluster is called.
+/// The identity of the cluster.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct Metadata {
-    /// A DNS label of at most 28 characters: it begins the name of every machine.
+    /// The name of the cluster, a DNS label of at most 28 characters. It is the prefix of every
+    /// machine name.
     pub name: String,
-    /// The name with which the cluster was created, if it was renamed. Its machines and its state keep that one.
+    /// The original name of the cluster, if it was renamed. Its machines and its state keep the
+    /// original name.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub previous_name: Option<String>,
 }
 
-/// The cluster itself.
+/// The desired state of the cluster.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct Cluster {
-    /// `true`: no machine or DNS name is removed until a person confirms the plan; repairs and autoscaling
-    /// need no confirmation. The state remembers it: only `false` lifts it, and leaving it out does not.
+    /// If `true`, no machine or DNS record is deleted until a person confirms the plan. Repairs and
+    /// autoscaling need no confirmation. The setting is stored in the state, so removing the field
+    /// does not turn it off; only `false` does.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub protect: Option<bool>,
-    /// Confirms one plan with removals, by the code that Quorate prints for it.
+    /// The confirmation code that Quorate prints for a plan with deletions. It approves only that
+    /// plan.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub confirm: Option<String>,
-    /// `quorate run` changes and repairs nothing. Snapshots, health checks and metrics go on.
+    /// If `true`, `quorate run` makes no changes and no repairs. Snapshots, health checks and
+    /// metrics continue.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub paused: bool,
-    /// Kubernetes, its network plugin and its etcd. Without it: machines joined by a mesh, and
-    /// nothing on them.
+    /// The settings of Kubernetes, its network plugin and etcd. If omitted, Quorate only provisions
+    /// machines and connects them with a mesh.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub kubernetes: Option<Kubernetes>,
-    /// Where machines and DNS records come from.
+    /// The providers of machines and DNS records.
     pub providers: Vec<Provider>,
-    /// Groups of equal nodes.
+    /// Groups of nodes with the same configuration.
     pub node_pools: Vec<NodePool>,
-    /// How machines are logged into.
+    /// The settings for SSH access to machines.
     #[serde(default)]
     pub ssh: Ssh,
-    /// What may be reached from outside of the mesh, and from where. Without it, your own servers
-    /// (`static`) close only what the cluster itself opens there; with it, also `{}`, they close
-    /// everything else like all machines.
+    /// The ports that are reachable from outside the mesh, and the allowed source addresses. If
+    /// omitted, existing hosts (`static`) block only the ports that the cluster itself opens. If
+    /// set, even to `{}`, they also block all other ports, as other machines do.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub firewall: Option<Firewall>,
-    /// How machines reach package sources and registries: a proxy, name servers.
+    /// The proxy and DNS resolvers that machines use to reach package sources and registries.
     #[serde(default, skip_serializing_if = "Egress::is_default")]
     pub egress: Egress,
-    /// The WireGuard network that joins all nodes.
+    /// The WireGuard network that connects all nodes.
     #[serde(default)]
     pub mesh: Mesh,
-    /// With it, also `{}`, traffic leaves lost nodes and broken paths within seconds. Without it, Kubernetes
-    /// needs about a minute for a node, and never notices a path.
+    /// If set, even to `{}`, traffic moves away from failed nodes and network paths within seconds.
+    /// If omitted, Kubernetes takes about a minute to detect a failed node, and never detects a
+    /// failed path.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub failover: Option<Failover>,
-    /// Entry points in front of the API servers and of the workers.
+    /// The load balancers for the API servers and the worker nodes.
     #[serde(default)]
     pub load_balancers: Vec<LoadBalancer>,
-    /// Names under which the load balancers are found.
+    /// The DNS records that point to the load balancers.
     #[serde(default)]
     pub dns: Vec<Dns>,
     /// Replicated storage.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub storage: Option<Storage>,
-    /// Data that Quorate may destroy or interrupt. Without it: none.
+    /// The data that Quorate may destroy or make temporarily unavailable. By default, all data is
+    /// protected.
     #[serde(default, skip_serializing_if = "VolumeConsent::is_empty")]
     pub volumes: VolumeConsent,
-    /// How many broken machines are repaired at a time, and how many are an outage.
+    /// Limits for automatic repair: how many machines are repaired at a time, and how many
+    /// unreachable machines count as an outage.
     #[serde(default, skip_serializing_if = "Repair::is_default")]
     pub repair: Repair,
-    /// Reboots and security updates of machines. Without it, Quorate never reboots one.
+    /// Reboots and security updates of machines. If omitted, Quorate never reboots a machine for
+    /// maintenance.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub maintenance: Option<Maintenance>,
-    /// Where `quorate run` runs, for simulation and planning. Without it: at a place that no failure hits.
+    /// The location of `quorate run`, for simulation and planning. If omitted, no failure affects
+    /// it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub orchestrator: Option<OrchestratorPlaces>,
-    /// Machines of the cluster that do the work of `quorate run` while no other command has the state. The state
-    /// has to be in a bucket.
+    /// Machines of the cluster that do the work of `quorate run` while no other command holds the
+    /// state lock. The state must be stored in a bucket.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub standbys: Option<Standbys>,
-    /// What will run here, for simulation and planning.
+    /// The workloads that will run in the cluster, for simulation and planning.
     #[serde(default)]
     pub workloads: Vec<Workload>,
-    /// Files and folders with your own Deployments, StatefulSets, DaemonSets and Jobs, relative to the
-    /// manifest. An entry of `workloads` with the name of one of them adds what it does not say, such as
-    /// `traffic` and `needs`.
+    /// Files and directories that contain your Deployments, StatefulSets, DaemonSets and Jobs,
+    /// relative to the manifest. A `workloads` entry with the same name as an object adds
+    /// information to it, such as `traffic` and `needs`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub workloads_from: Vec<String>,
-    /// The pods of the DaemonSets in `workloadsFrom`. Only Quorate writes this, into the manifests of
-    /// shrunk failures.
+    /// The pod templates of the DaemonSets in `workloadsFrom`. Only Quorate sets this field, in the
+    /// manifest that it writes when it shrinks a failed run.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(with = "Vec<BTreeMap<String, serde_json::Value>>")]
     pub daemon_sets: Vec<Arc<PodTemplate>>,
-    /// What the cluster must survive, and how well.
+    /// The failures that the cluster must survive, and its recovery and availability objectives.
     #[serde(default)]
     pub resilience: Resilience,
-    /// Measured round trips between places, which count before those of the catalogue. `--data` of
-    /// the commands puts a file's rows here.
+    /// Measured round-trip times between locations. They override the built-in catalog. The
+    /// `--data` flag adds the rows of a file to this list.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub distances: Vec<Distance>,
 }

@@ -22,7 +22,7 @@ impl FromStr for Cidr {
             }
             let first = net.trunc();
             return Err(UnitError(format!(
-                "`{text}` begins inside its block: write `{first}`"
+                "`{text}` has host bits set: write `{first}`"
             )));
         }
         if text.parse::<Ipv4Addr>().is_ok() {

@@ -15,7 +15,7 @@ impl FromStr for ClockTime {
     type Err = UnitError;
     fn from_str(text: &str) -> Result<Self, UnitError> {
         let minutes = minutes(text).map(Self);
-        minutes.ok_or_else(|| unit_error(text, "a time of the day", "`02:30`"))
+        minutes.ok_or_else(|| unit_error(text, "a time of day", "`02:30`"))
     }
 }
 
@@ -42,7 +42,7 @@ impl FromStr for UtcOffset {
         let offset = offset.filter(|offset| sign != 0 && (-720..=840).contains(offset));
         offset
             .map(Self)
-            .ok_or_else(|| unit_error(text, "a difference to UTC", "`+02:00`"))
+            .ok_or_else(|| unit_error(text, "a UTC offset", "`+02:00`"))
     }
 }
 

@@ -44,7 +44,7 @@ pub(super) fn odd_spaces(
     let after_colon = value.split_once(':').map(|(_, after)| after);
     let odd = value.starts_with(is_odd_space)
         || after_colon.is_some_and(|after| after.starts_with(is_odd_space));
-    let message = "this line has a no-break space, which YAML takes for a letter";
+    let message = "this line has a no-break space, which YAML does not treat as whitespace";
     let fix = "replace all no-break spaces by ordinary ones";
     (odd && text.begins_line(span)).then(|| mistake("yaml-space", span, message, fix))
 }

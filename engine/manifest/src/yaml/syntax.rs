@@ -19,7 +19,7 @@ pub(super) fn explain(
         return mistake("yaml-tab", place, message, "indent with spaces");
     }
     if bracket.is_some() && has_bare_variable(text, span) {
-        let message = "within brackets, YAML takes the `{` of a variable for its own";
+        let message = "inside brackets, YAML reads the `{` of a variable as the start of a mapping";
         let fix = "put the value in quotes: \"${NAME}\"; a number stays a number";
         return mistake("yaml-syntax", span, message, fix);
     }

@@ -41,7 +41,7 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
         let (least, most) = possible.into_inner();
         return found.push(
             Finding::error("node-range-impossible", &arguments, message)
-                .why("the controller manager does not start with it")
+                .why("the controller manager does not start with this value")
                 .fix(format!(
                     "write a number from {least} to {most}; 24 is usual"
                 )),
@@ -58,10 +58,10 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
     if pods > room {
         let path = given.map_or(arguments, |_| path.field("kubelet").field("maxPods"));
         let message =
-            format!("a node takes {pods} pods, and its /{prefix} has addresses for {room}");
+            format!("a node accepts {pods} pods, but its /{prefix} has addresses for only {room}");
         found.push(
             Finding::warning("max-pods-exceed-range", &path, message)
-                .why("further pods are scheduled there, and never start")
+                .why("additional pods are scheduled on the node, but never start")
                 .fix(format!("set `kubelet.maxPods` to {room} or less")),
         );
     }

@@ -40,11 +40,8 @@ pub(super) fn mesh(view: ManifestView<'_>, found: &mut Vec<Finding>) {
                 &view.spec_path("mesh").field("cidr"),
                 message,
             )
-            .why("each node keeps its mesh address for life; the range cannot be changed later")
-            .fix(format!(
-                "use a prefix of /{} or shorter; /16 is usual",
-                prefix_for(most)
-            )),
+            .why("every node needs its own mesh address, and keeps it for its whole lifetime")
+            .fix(view.spec.larger_mesh_advice(prefix_for(most))),
         );
     }
 }
@@ -62,8 +59,10 @@ pub(super) fn pods(view: ManifestView<'_>, found: &mut Vec<Finding>) {
         None => 0,
     };
     if room < most {
-        let message =
-            format!("{net} has room for {room} nodes with a /{each} each, and there may be {most}");
+        let message = format!(
+            "{net} has room for {room} nodes with a /{each} each, but the cluster can have \
+                 {most}"
+        );
         let prefix = u32::from(each).saturating_sub(most.next_power_of_two().trailing_zeros());
         found.push(
             Finding::error(
@@ -93,7 +92,7 @@ pub(super) fn bridge(view: ManifestView<'_>, found: &mut Vec<Finding>) {
         return;
     }
     let message = format!(
-        "the mesh {} has more addresses than the pod range {} has networks of a /24",
+        "the mesh {} has more addresses than the pod range {} has /24 networks",
         view.spec.mesh.cidr, kubernetes.pod_cidr
     );
     found.push(
@@ -102,10 +101,7 @@ pub(super) fn bridge(view: ManifestView<'_>, found: &mut Vec<Finding>) {
             &view.spec_path("mesh").field("cidr"),
             message,
         )
-        .why(
-            "with the plugin `bridge`, each address of the mesh has a pod network with the same \
-             number",
-        )
+        .why("the `bridge` plugin reserves one pod network for each mesh address")
         .fix(format!(
             "use a prefix of /{} or longer for the mesh",
             32 - room

@@ -3,9 +3,11 @@
 use super::AddressRange;
 use super::overlaps::free_range;
 use super::sizes::{prefix_for, usable_addresses};
-use crate::rule_cases::{RuleCase, assert_codes, case};
+use crate::rule_cases::{RuleCase, assert_codes, case, shipped_manifest};
 use ipnet::Ipv4Net;
 use quorate_engine::diagnostic::Path;
+use quorate_engine::engine::changed_fixed_settings;
+use quorate_engine::manifest::CniName;
 use serde_json::{Value, json};
 use std::net::Ipv4Addr;
 
@@ -41,6 +43,8 @@ pub(crate) fn cases() -> Vec<RuleCase> {
         ),
         // 16 nodes at most: three members, two of the rack, two and six workers, three LBs.
         case("mesh-too-small", mesh, json!("10.88.0.0/28")),
+        bridged("10.88.0.16/28"),
+        bridged("10.88.0.0/28").and_set(pods, json!("10.244.0.0/20")),
         case("pods-too-small", pods, json!("10.244.0.0/21")),
         case("pods-too-small", pods, json!("10.244.0.0/25")),
         case(
@@ -76,6 +80,12 @@ pub(crate) fn cases() -> Vec<RuleCase> {
     ]
 }
 
+/// A mesh that is too small, with the plugin that numbers pod networks by mesh addresses.
+fn bridged(mesh: &str) -> RuleCase {
+    case("mesh-too-small", "/spec/mesh/cidr", json!(mesh))
+        .and_set("/spec/kubernetes/cni/name", json!("bridge"))
+}
+
 /// A worker at DigitalOcean in Frankfurt, with this range for its networks.
 fn digitalocean(range: &str) -> RuleCase {
     case(
@@ -94,6 +104,28 @@ fn digitalocean(range: &str) -> RuleCase {
 #[test]
 fn address_rules_report_their_codes() {
     assert_codes(cases());
+}
+
+#[test]
+fn larger_mesh_is_advised_for_an_existing_cluster_only_if_it_is_accepted() {
+    for (plugin, mesh, pods, is_possible) in [
+        (CniName::Flannel, "10.88.0.16/28", "10.244.0.0/20", true),
+        (CniName::Bridge, "10.88.0.0/28", "10.244.0.0/19", true),
+        (CniName::Bridge, "10.88.0.16/28", "10.244.0.0/19", false),
+        (CniName::Bridge, "10.88.0.0/28", "10.244.0.0/20", false),
+    ] {
+        let mut old = shipped_manifest("three-clouds.yaml");
+        old.spec.mesh.cidr = mesh.parse().unwrap();
+        let kubernetes = old.spec.kubernetes.as_mut().unwrap();
+        kubernetes.cni.name = plugin;
+        kubernetes.pod_cidr = pods.parse().unwrap();
+        let advice = old.spec.full_mesh_advice();
+        let mut new = old.clone();
+        new.spec.mesh.cidr = advice.split('`').nth(3).unwrap().parse().unwrap();
+        let is_kept = changed_fixed_settings(&old, &new).is_empty();
+        assert_eq!(is_kept && crate::validate(&new).is_empty(), is_possible);
+        assert_eq!(advice.contains("for a new cluster"), !is_possible);
+    }
 }
 
 #[test]

@@ -39,13 +39,14 @@ fn machine_limit(
     for (region, (least, most)) in regions {
         let finding = if *least > limit {
             let message = format!(
-                "`{}` has {least} machines in {region}, and its networks take {limit}",
+                "`{}` has {least} machines in {region}, but the limit for one network is {limit}",
                 provider.name
             );
             Finding::error("provider-network-full", path, message)
         } else if *most > limit {
             let message = format!(
-                "`{}` may have {most} machines in {region}, and its networks take {limit}",
+                "`{}` can scale to {most} machines in {region}, but the limit for one network is \
+                 {limit}",
                 provider.name
             );
             Finding::warning("provider-network-full", path, message)

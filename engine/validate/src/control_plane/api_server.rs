@@ -14,13 +14,13 @@ pub(super) fn validate(kubernetes: &Kubernetes, path: &Path, found: &mut Vec<Fin
     let old = kubernetes.minor().is_some_and(|minor| minor < 34);
     if old && server.encryption.is_some() {
         let message = format!(
-            "Kubernetes {} cannot change its keys safely",
+            "Kubernetes {} cannot rotate encryption keys safely",
             kubernetes.version
         );
         found.push(
             Finding::error("encryption-too-old", &path.field("encryption"), message)
-                .why("only since 1.34 does an API server say which keys it uses")
-                .fix("upgrade Kubernetes first, and add `encryption` then"),
+                .why("API servers report which keys they use only in 1.34 and later")
+                .fix("upgrade Kubernetes first, and then add `encryption`"),
         );
     }
 }
@@ -51,15 +51,15 @@ fn arguments(server: &ApiServer, path: &Path, found: &mut Vec<Finding>) {
                 Finding::error(
                     "anonymous-auth-off",
                     &argument,
-                    "nobody could ask the API server whether it is ready",
+                    "health checks of the API server would fail without anonymous authentication",
                 )
                 .why(
-                    "kubelets and load balancers ask for `/livez` and `/readyz` without credentials, \
-                     and so do joining nodes for `cluster-info`",
+                    "kubelets and load balancers request `/livez` and `/readyz` without \
+                     credentials, and joining nodes read `cluster-info` in the same way",
                 )
                 .fix(
-                    "remove it: without credentials little more than this is allowed; \
-                     `authentication-config` can limit it to these paths",
+                    "remove it: anonymous users can access little else, and \
+                     `authentication-config` can limit them to these paths",
                 ),
             );
         }
@@ -86,7 +86,7 @@ fn oidc_provider(oidc: &Oidc, path: &Path, found: &mut Vec<Finding>) {
         found.push(
             Finding::error("oidc-without-https", &path.field("issuerUrl"), message)
                 .why("the API server would not start")
-                .fix("write the provider's address as it stands in its tokens"),
+                .fix("write the issuer URL as it appears in the provider's tokens"),
         );
     }
     let ca = oidc.ca.as_deref();
@@ -95,7 +95,7 @@ fn oidc_provider(oidc: &Oidc, path: &Path, found: &mut Vec<Finding>) {
             Finding::error(
                 "oidc-ca-form",
                 &path.field("ca"),
-                "this is not a certificate in PEM",
+                "this is not a certificate in PEM format",
             )
             .why("the API server would not start")
             .fix("write `ca: |`, and below it the text of the file with all its lines"),

@@ -9,17 +9,13 @@ const OWNED: [(&str, &str, &str); 9] = [
     (
         "apiServer",
         "advertise-address",
-        "its address is that of the mesh",
+        "the API server uses the mesh address of its node",
     ),
-    (
-        "apiServer",
-        "client-ca-file",
-        "kubeadm has made this authority",
-    ),
+    ("apiServer", "client-ca-file", "kubeadm manages this CA"),
     (
         "apiServer",
         "etcd-servers",
-        "it uses the member of etcd on its own machine",
+        "each API server uses the etcd member on its own node",
     ),
     (
         "apiServer",
@@ -49,7 +45,7 @@ const OWNED: [(&str, &str, &str); 9] = [
     (
         "scheduler",
         "kubeconfig",
-        "kubeadm has made these credentials",
+        "kubeadm manages these credentials",
     ),
 ];
 
@@ -61,10 +57,11 @@ pub(super) fn dns_domain(kubernetes: &Kubernetes, path: &Path, found: &mut Vec<F
     let domain = kubernetes.kubelet.get("clusterDomain");
     if domain.is_some_and(|domain| domain != DNS_DOMAIN) {
         let path = path.field("kubelet").field("clusterDomain");
-        let message = format!("the DNS domain of the cluster is `{DNS_DOMAIN}`, and stays so");
+        let message =
+            format!("the DNS domain of the cluster is `{DNS_DOMAIN}` and cannot be changed");
         found.push(
             Finding::error("argument-owned", &path, message)
-                .why("pods would look for services in a domain that CoreDNS does not answer")
+                .why("pods would look up Services in a domain that CoreDNS does not serve")
                 .fix("remove it"),
         );
     }
@@ -101,14 +98,14 @@ pub(super) fn validate(
             let message = format!("Kubernetes has removed the argument `{bare}`");
             found.push(
                 Finding::error("argument-removed", &path, message)
-                    .why("the component does not start with it")
+                    .why("the component does not start with this argument")
                     .fix(instead),
             );
         }
         let mut owned = OWNED.iter();
         let owner = owned.find(|(of, argument, _)| (*of, *argument) == (component, bare));
         if let Some((_, _, instead)) = owner {
-            let message = format!("`{bare}` is not free to choose");
+            let message = format!("`{bare}` is managed by Quorate and cannot be overridden");
             found.push(
                 Finding::error("argument-owned", &path, message)
                     .why("other parts of the cluster rely on its value")

@@ -20,7 +20,9 @@ pub(super) fn successor(
         (_, "address") => BIND,
         (_, "port") | ("apiServer", "insecure-port" | "insecure-bind-address") => NO_PLAIN_HTTP,
         (_, "logtostderr" | "alsologtostderr" | "log-dir" | "log-file") => LOGS,
-        ("apiServer", "basic-auth-file") => "use `apiServer.oidc`, or certificates for people",
+        ("apiServer", "basic-auth-file") => {
+            "use `apiServer.oidc`, or client certificates for users"
+        }
         ("apiServer", "service-account-api-audiences") => "write `api-audiences`",
         ("apiServer", "experimental-encryption-provider-config") => "use `apiServer.encryption`",
         ("apiServer", "cloud-provider" | "cloud-config") => {
@@ -42,7 +44,7 @@ pub(super) fn successor(
             "set `behavior` in each HorizontalPodAutoscaler"
         }
         ("scheduler", "policy-config-file" | "policy-configmap" | "algorithm-provider") => {
-            "name a KubeSchedulerConfiguration by `config`"
+            "pass a KubeSchedulerConfiguration file with `config`"
         }
         _ => return None,
     })

@@ -19,7 +19,7 @@ pub(super) fn validate(etcd: &EtcdSettings, path: &Path, found: &mut Vec<Finding
 fn backup(copies: &EtcdBackup, path: &Path, found: &mut Vec<Finding>) {
     let bucket = copies.to.strip_prefix("s3://").unwrap_or_default();
     if bucket.is_empty() || bucket.starts_with('/') {
-        let message = format!("`{}` is not a place in a bucket", copies.to);
+        let message = format!("`{}` is not a bucket URL", copies.to);
         found.push(
             Finding::error("etcd-backup-place", &path.field("to"), message)
                 .fix("write `s3://BUCKET/PREFIX`"),
@@ -34,9 +34,9 @@ fn backup(copies: &EtcdBackup, path: &Path, found: &mut Vec<Finding>) {
             Finding::error(
                 "etcd-backup-recipients",
                 &path.field("recipients"),
-                "the copies need public keys of age",
+                "backups need valid age public keys as recipients",
             )
-            .why("they contain all secrets of the cluster, and are encrypted")
+            .why("backups contain all secrets of the cluster, so they are always encrypted")
             .fix("run `age-keygen -o key.txt` and write the public key that it prints, `age1...`"),
         );
     }
@@ -45,9 +45,9 @@ fn backup(copies: &EtcdBackup, path: &Path, found: &mut Vec<Finding>) {
             Finding::error(
                 "etcd-backup-none-kept",
                 &path.field("keep"),
-                "no copy is kept",
+                "no backup is kept",
             )
-            .why("every copy would be deleted at once")
+            .why("every backup would be deleted immediately")
             .fix("write how many to keep, like `30`, or remove `backup`"),
         );
     }
@@ -70,8 +70,11 @@ fn snapshots(schedule: SnapshotSchedule, path: &Path, found: &mut Vec<Finding>) 
                 &path.field("keep"),
                 "no snapshot is kept",
             )
-            .why("every snapshot would be deleted at once")
-            .fix("write how many to keep, like `14`; to turn snapshots off, write `every: 0s` in its place"),
+            .why("every snapshot would be deleted immediately")
+            .fix(
+                "write how many to keep, like `14`; to turn snapshots off, write `every: 0s` \
+                 instead",
+            ),
         );
     }
 }

@@ -21,9 +21,9 @@ pub(super) fn size(path: &Path, pool: &NodePool, found: &mut Vec<Finding>) {
             Finding::error(
                 "pool-size-twice",
                 path,
-                format!("`{}` has two sizes", pool.name),
+                format!("the size of `{}` is set more than once", pool.name),
             )
-            .why("`count`, `autoscale` and `hosts` exclude each other")
+            .why("`count`, `autoscale` and `hosts` are mutually exclusive")
             .fix("keep one of them"),
         ),
     }
@@ -52,15 +52,15 @@ pub(super) fn size(path: &Path, pool: &NodePool, found: &mut Vec<Finding>) {
         let fixed = pool.roles.iter().find(|role| **role != Role::Worker);
         if let Some(role) = fixed {
             let what = match role {
-                Role::ControlPlane => "the number of etcd members must not follow the load",
-                Role::LoadBalancer => "the number of load balancer nodes must not follow the load",
+                Role::ControlPlane => "control plane pools cannot be autoscaled",
+                Role::LoadBalancer => "load balancer pools cannot be autoscaled",
                 Role::Worker => unreachable!("workers may be scaled"),
             };
             found.push(
                 Finding::error("autoscale-not-of-workers", &path, what)
                     .why(
-                        "a change of etcd members needs a quorum, and clients notice new addresses \
-                         only after a TTL",
+                        "an etcd membership change needs a quorum, and clients notice new \
+                         addresses only after the TTL expires",
                     )
                     .fix("write `count` for this pool"),
             );
@@ -68,7 +68,7 @@ pub(super) fn size(path: &Path, pool: &NodePool, found: &mut Vec<Finding>) {
     }
     let most = pool.node_range().1;
     if most > NODES_MAX {
-        let message = format!("{most} nodes are more than any cluster has");
+        let message = format!("{most} nodes are too many for one cluster");
         found.push(Finding::error("pool-too-large", path, message).fix(format!(
             "stay below {NODES_MAX} nodes in all pools together; Kubernetes itself supports 5000"
         )));

@@ -19,8 +19,8 @@ fn disks(view: ManifestView<'_>, storage: &Storage, found: &mut Vec<Finding>) {
     let with_pods = view.place_count(view.pools_taking_pods(), storage.spread);
     if places < with_pods.min(storage.replicas.into()) {
         let message = format!(
-            "{} copies need as many {}s with workers that have an empty disk, and there are \
-             {places}",
+            "{} replicas need the same number of {}s with worker nodes that have an empty disk, \
+             but the cluster has {places}",
             storage.replicas,
             domain_name(storage.spread)
         );
@@ -28,9 +28,9 @@ fn disks(view: ManifestView<'_>, storage: &Storage, found: &mut Vec<Finding>) {
             Finding::warning("ceph-without-disks", &view.spec_path("storage"), message)
                 .why("Ceph uses empty disks only, never the boot disk of a machine")
                 .fix(
-                    "give workers `disks` at AWS, Azure, Google Cloud or OpenStack, use hosts of \
-                     your own with an empty disk each (type static), or `engine: longhorn`, which \
-                     needs none",
+                    "give worker nodes `disks` at AWS, Azure, Google Cloud or OpenStack, use \
+                     existing hosts with an empty disk each (type static), or use `engine: \
+                     longhorn`, which needs no empty disk",
                 ),
         );
     }
@@ -45,14 +45,18 @@ fn has_workers_for_monitors(view: ManifestView<'_>, found: &mut Vec<Finding>) ->
         return true;
     }
     let message = format!(
-        "Ceph's {monitors} monitors need as many workers without a taint, and there are {least}"
+        "Ceph's {monitors} monitors need the same number of untainted worker nodes, but the \
+         cluster has {least}"
     );
     let path = view.spec_path("storage").field("engine");
     found.push(
         error_or_warning(most < monitors, "ceph-too-few-workers", &path, message)
-            .why("Rook puts each monitor on a node of its own, and makes no volume before all run")
+            .why(
+                "Rook puts each monitor on a separate node, and creates no volume until all \
+                 monitors are running",
+            )
             .fix(format!(
-                "use at least {monitors} such workers, or `engine: longhorn`"
+                "use at least {monitors} untainted worker nodes, or `engine: longhorn`"
             )),
     );
     false
@@ -77,10 +81,13 @@ fn monitor_quorum(view: ManifestView<'_>, storage: &Storage, found: &mut Vec<Fin
     let (hard, path) = (survive == Some(domain), view.spec_path("storage"));
     found.push(
         error_or_warning(hard, "ceph-monitors-in-two-places", &path, message)
-            .why("monitors run on workers, and without a majority of them every volume stops")
+            .why(
+                "monitors run on worker nodes, and without a majority of the monitors every \
+                 volume is unavailable",
+            )
             .fix(format!(
-                "add a worker in a third {what} (it needs no disk) and set `spread: {what}`, or \
-                 use `engine: longhorn`"
+                "add a worker node in a third {what} (it needs no disk) and set `spread: \
+                 {what}`, or use `engine: longhorn`"
             )),
     );
 }

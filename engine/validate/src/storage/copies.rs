@@ -26,11 +26,11 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
                 .why("its data would be on one node only, and lost with that node")
                 .fix(
                     "add `storage: { engine: longhorn, replicas: 3, spread: provider }`, or \
-                     `data.replication` if it is a database whose pods copy the data themselves",
+                     `data.replication` if it is a database that replicates its own data",
                 ),
         );
     } else if let Some(rpo) = view.spec.resilience.rpo {
-        let message = format!("one copy of the data cannot meet an RPO of {rpo}");
+        let message = format!("a single replica of the data cannot meet an RPO of {rpo}");
         found.push(
             Finding::error("rpo-needs-copies", &path.field("replicas"), message)
                 .why("only data that is written to several nodes at once survives the loss of one")
@@ -49,10 +49,10 @@ fn databases(view: ManifestView<'_>, found: &mut Vec<Finding>) {
         }
         let (name, what) = (&workload.name, domain_name(domain));
         let message =
-            format!("all pods of `{name}` may be in one {what}, with all copies of its data");
+            format!("all pods of `{name}` may be in one {what}, with all replicas of its data");
         found.push(
             Finding::warning("database-not-spread", &path, message)
-                .why("the only copy of a pod's volume is where the pod first ran")
+                .why("each pod's volume exists only where the pod first ran")
                 .fix(format!("give it `spread: {{ across: {what} }}`")),
         );
     }

@@ -9,8 +9,8 @@ use quorate_engine::manifest::{DiskRoom, Domain, NodePool, StorageEngine, Worklo
 use quorate_engine::units::Bytes;
 use std::collections::BTreeMap;
 
-const FIX: &str = "give workers larger `disks` (at AWS, Azure, Google Cloud and OpenStack), or a \
-                   machine type with a larger disk";
+const FIX: &str = "give worker nodes larger `disks` (at AWS, Azure, Google Cloud and OpenStack), or a machine \
+     type with a larger disk";
 
 pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
     let before = found.len();
@@ -48,8 +48,8 @@ fn one_volume(view: ManifestView<'_>, path: &Path, workload: &Workload) -> Optio
         let pods = u64::from(workload.replicas);
         let workers = view.place_count(view.pools_storing(), spread);
         let message = format!(
-            "each pod of `{name}` has a volume of {size}, and {fitting} of {workers} workers have \
-             a disk that large"
+            "each pod of `{name}` has a volume of {size}, but {fitting} of {workers} worker \
+             nodes have a disk that large"
         );
         let finding = Finding::warning("volume-exceeds-disks", &path, message)
             .why("without `storage` a volume is on one disk of its pod's node")
@@ -58,12 +58,12 @@ fn one_volume(view: ManifestView<'_>, path: &Path, workload: &Workload) -> Optio
     };
     let hard = is_too_few(view, storage, workload, places(DiskRoom::at_most));
     let message = format!(
-        "a volume of `{name}` has {size}, and only {fitting} of its {copies} copies find a {} with \
-         a disk that large",
+        "a volume of `{name}` needs {size}, but only {fitting} of its {copies} replicas can be \
+         placed in a {} with a disk that large",
         domain_name(spread)
     );
     let finding = error_or_warning(hard, "volume-exceeds-disks", &path, message)
-        .why("Longhorn puts each copy on one disk: the first of `disks`, or else the boot disk")
+        .why("Longhorn puts each replica on one disk: the first of `disks`, or else the boot disk")
         .fix(FIX);
     (fitting < copies).then_some(finding)
 }
@@ -92,20 +92,20 @@ fn all_volumes(view: ManifestView<'_>) -> Option<Finding> {
     }
     let message = match copies {
         1 => format!(
-            "all volumes have {}, more than the workers' disks",
+            "the volumes need {} in total, which exceeds the disk capacity of the worker nodes",
             Bytes(data)
         ),
         _ => format!(
-            "all volumes have {}, and the workers' disks cannot hold {copies} copies of that, spread \
-             by {}",
+            "the volumes need {} in total, and the disks of the worker nodes cannot store \
+             {copies} replicas of that, spread by {}",
             Bytes(data),
             domain_name(spread)
         ),
     };
     let path = view.spec_path("workloads");
     let finding = Finding::warning("volumes-exceed-capacity", &path, message)
-        .why("when disks are full, volumes lack copies or take no writes")
-        .fix(format!("add workers, or {FIX}"));
+        .why("when disks are full, volumes are degraded or reject writes")
+        .fix(format!("add worker nodes, or {FIX}"));
     Some(finding)
 }
 

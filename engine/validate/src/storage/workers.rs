@@ -18,16 +18,17 @@ pub(super) fn taints(view: ManifestView<'_>, storage: &Storage, found: &mut Vec<
     let tainted = pool_names(workers().filter(|pool| !pool.takes_pods()));
     let what = domain_name(storage.spread);
     let message = format!(
-        "the workers of {tainted} have a taint, which leaves {} for {} copies",
+        "the worker nodes of {tainted} have a taint, which leaves {} for {} replicas",
         count_text(places as usize, what),
         storage.replicas
     );
     let path = view.spec_path("storage").field("replicas");
     found.push(
         error_or_warning(hard, "storage-on-tainted-workers", &path, message)
-            .why("the storage's pods tolerate no taint, so such a worker keeps no copy")
+            .why("the storage pods do not tolerate taints, so a tainted node stores no replicas")
             .fix(
-                "remove the taint, give it the effect PreferNoSchedule, or add workers without one",
+                "remove the taint, give it the effect PreferNoSchedule, or add untainted worker \
+                 nodes",
             ),
     );
 }
@@ -52,7 +53,7 @@ pub(super) fn spot(view: ManifestView<'_>, found: &mut Vec<Finding>) {
     let only_spot = view.pools_storing().all(|it| it.spot || most(it) == 0);
     let has_rpo = view.spec.resilience.rpo.is_some() && workloads().any(Workload::is_stateful);
     let message = format!(
-        "all copies of a volume {} on spot machines, those of {}",
+        "all replicas of a volume {} on the spot machines of {}",
         if only_spot { "are" } else { "may be" },
         pool_names(spot())
     );
@@ -61,10 +62,10 @@ pub(super) fn spot(view: ManifestView<'_>, found: &mut Vec<Finding>) {
     let path = first.expect("a spot pool has a place").0.field("spot");
     found.push(
         error_or_warning(only_spot && has_rpo, "storage-on-spot", &path, message)
-            .why("a provider may take all of them back at once, and their disks go with them")
+            .why("a provider may reclaim all spot machines at once, including their disks")
             .fix(
-                "keep the data on workers that are not `spot`: add such a pool if there is none, \
-                 and give spot pools a taint with the effect NoSchedule",
+                "keep the data on worker nodes that are not `spot`: add such a pool if there is \
+                 none, and give spot pools a taint with the effect NoSchedule",
             ),
     );
 }

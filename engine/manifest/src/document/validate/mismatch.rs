@@ -77,7 +77,7 @@ impl<'s> SchemaValidator<'s> {
         let expected = self.definitions.expected(all);
         let here = match &node.value {
             YamlValue::Scalar { text, .. } => match node.scalar() {
-                None | Some(YamlScalar::Null) => "there is nothing".to_owned(),
+                None | Some(YamlScalar::Null) => "the value is empty".to_owned(),
                 Some(YamlScalar::Text(_)) => format!("{} is text", quote(text)),
                 Some(YamlScalar::Bool(_)) => format!("{} is a boolean", quote(text)),
                 Some(YamlScalar::Integer(_) | YamlScalar::Float(_)) => {
@@ -85,7 +85,7 @@ impl<'s> SchemaValidator<'s> {
                 }
             },
             YamlValue::Sequence(_) => "this is a list".to_owned(),
-            YamlValue::Mapping(_) => "these are fields".to_owned(),
+            YamlValue::Mapping(_) => "this is a mapping".to_owned(),
         };
         let words: Vec<&str> = all.iter().flat_map(|plain| plain.schema.words()).collect();
         let text = node.text().unwrap_or_default();

@@ -3,6 +3,7 @@
 use super::{NodeLocation, SchemaValidator};
 use crate::decimal::comma_fix;
 use crate::diagnostic::{Finding, Severity, nearest};
+use crate::document::ALIAS;
 use crate::document::alternatives::json_type;
 use crate::document::schema::SchemaKeywords;
 use crate::yaml::{YamlEntry, YamlNode, quote};
@@ -72,7 +73,8 @@ impl<'s> SchemaValidator<'s> {
             return;
         }
         let free = shape.fields.iter().map(|(name, _)| *name);
-        let near = nearest(&entry.key, free.clone());
+        let aliases = shape.fields.iter().filter_map(|(_, it)| it.word(ALIAS));
+        let near = nearest(&entry.key, free.clone().chain(aliases));
         let fix = near.map_or_else(
             || {
                 format!(

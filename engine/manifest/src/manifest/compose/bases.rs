@@ -95,7 +95,7 @@ impl BaseReader<'_> {
         // Such a file is not kept, so that no diagnostic quotes it: it could be one with secrets.
         if !is_part_of_a_manifest(&bytes, parsed.documents.first()) {
             let message = format!(
-                "{} is neither a manifest of Quorate nor a part of one",
+                "{} is not a Quorate manifest or a part of one",
                 quote(&path)
             );
             let fix =

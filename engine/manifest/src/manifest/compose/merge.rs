@@ -19,7 +19,8 @@ pub(super) fn merged(base: Option<YamlNode>, mut node: YamlNode, found: &mut Fin
             Some("delete") => found.error(
                 "merge-nothing-to-delete",
                 patch.head(),
-                "this is no entry with a `name` in a list of the files before",
+                "`$patch: delete` only applies to a list entry with a `name` that a base file \
+                 defines",
                 "to remove a field, write `null` as its value",
             ),
             _ => found.error(
@@ -60,7 +61,7 @@ fn fields(base: Vec<YamlEntry>, own: Vec<YamlEntry>, found: &mut Findings) -> Ya
             entry.value = merged(before, entry.value, found);
             all[at] = Some(entry);
         } else if entry.value.text() == Some("") || entry.value.span.start == entry.value.span.end {
-            let message = format!("{} is empty, and a file before has it", quote(&entry.key));
+            let message = format!("{} is empty, but a base file sets it", quote(&entry.key));
             let fix = "remove this line to keep that value, or write `null` to remove it";
             found.error("merge-empty", entry.key_span, &message, fix);
         }
@@ -118,13 +119,16 @@ fn by_name(base: Vec<YamlNode>, own: Vec<YamlNode>, found: &mut Findings) -> Vec
             (Some(&at), false) => all[at] = Some(merged(all[at].take(), item, found)),
             (Some(&at), true) if has_only(&item, 2, "delete") => all[at] = None,
             (Some(_), true) => {
-                let message = format!("{} is deleted, and gets fields, too", quote(&name));
+                let message = format!(
+                    "{} has both `$patch: delete` and other fields",
+                    quote(&name)
+                );
                 let fix =
                     "keep only `name` and `$patch`, or remove `$patch` and check the indentation";
                 found.error("merge-ambiguous", item.head(), &message, fix);
             }
             (None, true) => {
-                let message = format!("the files before have no {} to delete", quote(&name));
+                let message = format!("the base files have no entry {} to delete", quote(&name));
                 let near = nearest(&name, places.keys().map(String::as_str));
                 let fix = near.map_or("remove this entry".to_owned(), |near| {
                     format!("write {} if you mean that one", quote(near))

@@ -1,6 +1,6 @@
 //! Manifests of several files: what they say together, and where their mistakes are.
 
-use crate::diagnostic::Severity;
+use crate::diagnostic::{Finding, Path, Severity};
 use crate::manifest::{Loaded, ManifestSources, load, load_from};
 use crate::yaml::decode;
 use serde_json::{Value, json};
@@ -251,4 +251,46 @@ fn variables_cannot_exhaust_the_memory() {
     let (value, uses) = ("a".repeat(10_000), "${A}".repeat(10_000));
     let lines = format!("variables: {{ A: {value} }}\nspec: {uses}");
     assert_eq!(places(&loaded(&lines, &[], &[])), [":5 yaml-too-large"]);
+}
+
+const FIRST_NAMES: [&str; 3] = ["detours", "detourHub", "roles"];
+const ALIASES: [&str; 3] = ["relays", "relayNode", "listeners"];
+
+/// Five lines with the fields that have two names, and a label that looks like one of them.
+fn spelled([relays, node, listeners]: [&str; 3], on: bool, listener: &str) -> String {
+    format!(
+        "spec:
+  failover: {{ {relays}: {on} }}
+  nodePools: [{{ name: web, {node}: {on}, labels: {{ relayNode: a }} }}]
+  loadBalancers: [{{ name: lb, pools: [web],
+    {listeners}: [{{ name: http, {listener} }}] }}]\n"
+    )
+}
+
+#[test]
+fn either_name_of_a_field_overrides_the_other_and_the_first_is_serialized() {
+    for (below, above) in [(FIRST_NAMES, ALIASES), (ALIASES, FIRST_NAMES)] {
+        let middle = spelled(below, true, "kind: ingress, port: 80");
+        let own = spelled(above, false, "port: 81") + "extends: [base.yaml, lb.yaml]";
+        let loaded = loaded(&own, &[("base.yaml", BASE), ("lb.yaml", &middle)], &[]);
+        assert_eq!(loaded.diagnostics, []);
+        let spec = &json!(loaded.manifest)["spec"];
+        assert_eq!(spec["failover"]["detours"], false);
+        assert_eq!(spec["nodePools"][0]["detourHub"], false);
+        assert_eq!(spec["nodePools"][0]["labels"]["relayNode"], "a");
+        assert_eq!(spec["loadBalancers"][0]["roles"][0]["port"], 81);
+        let findings = ["port", "kind"].map(|field| {
+            let listener = Path::root().field("spec.loadBalancers[0].roles[0]");
+            Finding::note(field, &listener.field(field), "it is so")
+        });
+        let located = loaded.with_findings(findings.into());
+        assert_eq!(places(&located), [":8 port", "lb.yaml:5 kind"]);
+    }
+}
+
+#[test]
+fn both_names_of_a_field_in_one_file_are_an_error() {
+    let both = over_base("failover: { detours: true, relays: true }");
+    assert_eq!(places(&both), [":6 yaml-duplicate-key"]);
+    assert_eq!(both.manifest, None);
 }

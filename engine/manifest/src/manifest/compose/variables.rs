@@ -67,7 +67,7 @@ impl Variables<'_> {
         };
         for mut entry in entries {
             if !is_name(&entry.key) {
-                let message = format!("{} is no name of a variable", quote(&entry.key));
+                let message = format!("{} is not a valid variable name", quote(&entry.key));
                 let fix = "use letters, digits and `_`, and do not begin with a digit";
                 (self.found).error("variable-form", entry.key_span, &message, fix);
                 continue;
@@ -100,10 +100,10 @@ impl Variables<'_> {
                     .fix(format!("unset `{outer}`, or remove the value here"))
             } else {
                 variable.value = Some(scalar_of(text.trim(), variable.span));
-                let message = format!("`{name}` has its value from `{outer}`");
+                let message = format!("`{name}` gets its value from `{outer}`");
                 Finding::note("variable-from-environment", &Path::root(), message)
                     .why("the value is stored in the state, and plans and reports show it")
-                    .fix("put no secret into it; `credentials` names where those are")
+                    .fix("do not put a secret in a variable; refer to secrets with `credentials`")
             };
             self.found.add(finding, variable.span);
         }
@@ -126,8 +126,9 @@ impl Variables<'_> {
                 TextPart::Variable(name) => match self.value(name, span).map(|it| it.value) {
                     Some(YamlValue::Scalar { text, .. }) => joined.push_str(&text),
                     Some(_) => {
-                        let message =
-                            format!("`{name}` has several values, so it is no part of a text");
+                        let message = format!(
+                            "`{name}` is a list or a mapping, so it cannot be part of a string"
+                        );
                         let fix = format!("write `${{{name}}}` alone");
                         self.found.error("variable-form", span, &message, &fix);
                     }
@@ -171,7 +172,7 @@ impl Variables<'_> {
         };
         self.room = room.checked_sub(size(value));
         if self.room.is_none() {
-            let message = format!("variables bring more than {} MiB", MAX_BYTES >> 20);
+            let message = format!("the variables expand to more than {} MiB", MAX_BYTES >> 20);
             let fix = "write less; variables count each time they are used";
             self.found.error("yaml-too-large", span, &message, fix);
         }
@@ -187,7 +188,8 @@ impl Variables<'_> {
             _ => None,
         });
         let Some(name) = name else { return };
-        let message = format!("`${{{name}}}` stays as it is, because this file has no `variables`");
+        let message =
+            format!("`${{{name}}}` is not substituted, because this file has no `variables`");
         let mut finding = Finding::error("variable-not-declared", &Path::root(), message).fix(format!(
             "add `variables: {{ {name}: null }}` beside `spec`; if this is text, add `variables: {{}}` \
              and write `$${{{name}}}`"

@@ -282,6 +282,15 @@ fn schema_of_manifest_has_id_and_descriptions() {
     assert!(schema["$defs"]["NodePool"]["properties"]["region"]["description"].is_string());
 }
 
+#[test]
+fn schema_does_not_offer_secrets_as_credentials() {
+    let schema = crate::manifest::schema_of_manifest();
+    let secret = &schema["$defs"]["Credentials"]["oneOf"][2];
+    assert_eq!(secret["required"][0], "secret");
+    let description = secret["description"].as_str().unwrap();
+    assert!(description.starts_with("Not supported by `apply`"));
+}
+
 fn assert_manifest_or_error(bytes: &[u8]) -> Result<(), TestCaseError> {
     let loaded = load(bytes, None);
     prop_assert!(loaded.manifest.is_some() || loaded.has_errors());

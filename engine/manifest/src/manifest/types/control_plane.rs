@@ -8,22 +8,23 @@ use std::collections::BTreeMap;
 #[derive(Debug, Clone, PartialEq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields, default)]
 pub struct ApiServer {
-    /// The log of who changed what. New clusters have one without this field, too.
+    /// The audit log, which records who changed what. New clusters have an audit log even if this
+    /// field is omitted.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub audit: Option<Audit>,
     /// Encryption of Secrets in etcd and in its snapshots.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub encryption: Option<Encryption>,
-    /// Logins of people through an OpenID Connect provider.
+    /// User authentication through an OpenID Connect provider.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub oidc: Option<Oidc>,
-    /// The Pod Security Standard of namespaces that have no label for it.
+    /// The default Pod Security Standard for namespaces that do not set one with a label.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub pod_security: Option<PodSecurity>,
-    /// Further arguments of `kube-apiserver`, without their leading `--`.
+    /// Additional arguments for `kube-apiserver`, without the leading `--`.
     #[serde(skip_serializing_if = "ExtraArgs::is_empty")]
     pub extra_args: ExtraArgs,
-    /// Further paths of the machines for its pod.
+    /// Additional host paths to mount in the pod of the component.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub extra_volumes: Vec<ExtraVolume>,
 }
@@ -71,15 +72,15 @@ impl ApiServer {
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields, default)]
 pub struct ControlPlaneComponent {
-    /// Further arguments, without their leading `--`.
+    /// Additional arguments for the component, without the leading `--`.
     #[serde(skip_serializing_if = "ExtraArgs::is_empty")]
     pub extra_args: ExtraArgs,
-    /// Further paths of the machines for its pod.
+    /// Additional host paths to mount in the pod of the component.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub extra_volumes: Vec<ExtraVolume>,
 }
 
-/// Arguments as kubeadm takes them: fields, or a list in which a name may be there more than once.
+/// Arguments in kubeadm's format: a map, or a list in which a name may appear more than once.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(untagged)]
 pub enum ExtraArgs {
@@ -93,9 +94,9 @@ pub enum ExtraArgs {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct ExtraArg {
-    /// Its name, without the leading `--`.
+    /// The name of the argument, without the leading `--`.
     pub name: String,
-    /// Its value.
+    /// The value, as a string.
     pub value: String,
 }
 
@@ -125,32 +126,32 @@ impl ExtraArgs {
     }
 }
 
-/// A path of the machine in the pod of a component, as kubeadm takes it.
+/// A host path to mount in the pod of a component, in kubeadm's format.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct ExtraVolume {
     /// The name of the volume.
     pub name: String,
-    /// The path on each control plane.
+    /// The path on each control plane node.
     pub host_path: String,
     /// The path in the pod.
     pub mount_path: String,
-    /// The component cannot write there.
+    /// If `true`, the volume is mounted read-only.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub read_only: bool,
-    /// What the path has to be, or is made as.
+    /// The type of the host path, which is checked or created before it is mounted.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub path_type: Option<HostPathType>,
 }
 
-/// What a path on a machine is, in the words of Kubernetes.
+/// The type of a Kubernetes `hostPath` volume.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub enum HostPathType {
-    /// A directory, which is made if it is missing.
+    /// A directory, which is created if it does not exist.
     DirectoryOrCreate,
     /// A directory.
     Directory,
-    /// A file, which is made if it is missing.
+    /// A file, which is created if it does not exist.
     FileOrCreate,
     /// A file.
     File,
@@ -162,22 +163,23 @@ pub enum HostPathType {
     BlockDevice,
 }
 
-/// The audit log. It is in `/var/log/kubernetes/audit` of each control plane, with the requests that
-/// this one has answered.
+/// The audit log. Each control plane node logs the requests that it has served in
+/// `/var/log/kubernetes/audit`.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields, default)]
 pub struct Audit {
-    /// What is logged of a change; `None` turns the log off. Of Secrets and tokens it is never more
-    /// than `Metadata`.
+    /// The audit level for changes. `None` turns the log off. Secrets and tokens are never logged
+    /// above the `Metadata` level.
     pub level: AuditLevel,
-    /// Rules in the words of a `Policy` of `audit.k8s.io/v1`. They go before Quorate's own.
+    /// Rules in the format of an `audit.k8s.io/v1` `Policy`. They are evaluated before Quorate's
+    /// own rules.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub rules: Vec<serde_json::Value>,
-    /// Days that a file is kept.
+    /// The number of days to keep a log file.
     pub max_age: u32,
-    /// So many full files are kept.
+    /// The number of rotated log files to keep.
     pub max_backups: u32,
-    /// The size at which a file is full, in megabytes.
+    /// The size in megabytes at which a log file is rotated.
     pub max_size: u32,
 }
 
@@ -202,59 +204,63 @@ impl Audit {
     }
 }
 
-/// What is logged of a request, in the words of Kubernetes.
+/// A Kubernetes audit level.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub enum AuditLevel {
-    /// Nothing.
+    /// Logs nothing.
     None,
-    /// Who asked for what, and when.
+    /// Logs who requested what, and when.
     Metadata,
-    /// Also the body of the request.
+    /// Logs the metadata and the request body.
     Request,
-    /// Also the body of the answer.
+    /// Logs the metadata, the request body and the response body.
     RequestResponse,
 }
 
-/// Encryption at rest. The keys are made on the control planes and replaced with their certificates.
+/// Encryption at rest. The keys are generated on the control plane nodes and rotated together with
+/// their certificates.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields, default)]
 pub struct Encryption {
-    /// How Secrets are written.
+    /// The encryption provider that is used to write Secrets.
     pub provider: EncryptionProvider,
 }
 
-/// How the API server writes Secrets to etcd, in the words of Kubernetes.
+/// The Kubernetes encryption provider with which the API server writes Secrets to etcd.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum EncryptionProvider {
     /// Encrypted with XSalsa20 and Poly1305.
     #[default]
     Secretbox,
-    /// In clear. A cluster that has encrypted needs this before the field can be removed.
+    /// No encryption. If the cluster has used encryption, apply this value before you remove the
+    /// field.
     Identity,
 }
 
-/// An OpenID Connect provider. What is left out has the default of `kube-apiserver`.
+/// An OpenID Connect provider. Omitted fields use the defaults of `kube-apiserver`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct Oidc {
-    /// Its address, which begins with `https://`.
+    /// The URL of the issuer, which must begin with `https://`.
     pub issuer_url: String,
-    /// The client that tokens have to be issued for.
+    /// The client ID that tokens must be issued for.
     pub client_id: String,
-    /// The claim with the user's name.
+    /// The token claim that contains the username.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub username_claim: Option<String>,
-    /// What is put before it, so that it is nobody else's name; `-` for nothing.
+    /// The prefix that is added to usernames to prevent clashes with other users. Use `-` for no
+    /// prefix.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub username_prefix: Option<String>,
-    /// The claim with the user's groups.
+    /// The token claim that contains the user's groups.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub groups_claim: Option<String>,
-    /// What is put before each of them.
+    /// The prefix that is added to each group name.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub groups_prefix: Option<String>,
-    /// The certificate authority of the provider in PEM; by default those of the operating system.
+    /// The CA certificate of the provider, in PEM format. Defaults to the CAs of the operating
+    /// system.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ca: Option<String>,
 }
@@ -263,14 +269,14 @@ pub struct Oidc {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields, default)]
 pub struct PodSecurity {
-    /// Pods that break it are refused.
+    /// Pods that violate this level are rejected.
     pub enforce: PodSecurityLevel,
-    /// Pods that break it get a note in the audit log.
+    /// Pods that violate this level are annotated in the audit log.
     pub audit: PodSecurityLevel,
-    /// Who creates pods that break it is warned.
+    /// Users get a warning when they create pods that violate this level.
     pub warn: PodSecurityLevel,
-    /// Namespaces that it does not concern, besides those of Kubernetes, the network plugin and the
-    /// storage.
+    /// Namespaces that are exempt, in addition to those of Kubernetes, the network plugin and the
+    /// storage system.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub exempt_namespaces: Vec<String>,
 }
@@ -292,8 +298,8 @@ impl Default for PodSecurity {
 pub enum PodSecurityLevel {
     /// Everything is allowed.
     Privileged,
-    /// Known ways to more rights are closed.
+    /// Prevents known privilege escalations.
     Baseline,
-    /// The practices for hardened pods.
+    /// Enforces the best practices for pod hardening.
     Restricted,
 }

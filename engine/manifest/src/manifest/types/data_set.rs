@@ -4,20 +4,21 @@ use crate::units::{Bytes, Duration, Rate};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-/// A data set. Each pod has a volume with it: in the replicated storage, or else on the disk of its node.
+/// The persistent data of a workload. Each pod has its own volume, in replicated storage if the
+/// cluster has it, and otherwise on the disk of its node.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct DataSet {
-    /// Its size.
+    /// The size, such as `100Gi`.
     pub size: Bytes,
-    /// Writes to it.
+    /// The rate of writes to the data set.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub writes: Option<Rate>,
-    /// What a write weighs; by default 4 KiB, a page.
+    /// The size of one write. Defaults to 4 KiB (one page).
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub write_size: Option<Bytes>,
-    /// The workload is a database: one pod is the primary and acknowledges writes, and the others follow
-    /// it. Each pod has a copy of the data set.
+    /// Marks the workload as a replicated database. One pod is the primary and acknowledges writes,
+    /// and the other pods replicate from it. Each pod stores the whole data set.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub replication: Option<Replication>,
 }
@@ -34,15 +35,17 @@ impl DataSet {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct Replication {
-    /// How far replicas are behind the primary. If the primary is lost, so are its writes of this time.
+    /// The replication lag. If the primary is lost, the writes of this period are lost too.
     pub lag: Duration,
-    /// How long the primary must be lost until a replica takes over.
+    /// How long the primary must be down before a replica takes over.
     pub failover: Duration,
-    /// Its pods have the label `quorate.dev/fast-failover: "true"`, so with `spec.failover` its `operator` learns of a
-    /// lost primary within seconds. This field only describes that, and sets no label.
+    /// Declares that the pods have the label `quorate.dev/fast-failover: "true"`. With
+    /// `spec.failover`, the `operator` then detects a lost primary within seconds. This field does
+    /// not set the label.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub fast_failover: bool,
-    /// The duration of the Lease in the leader election of its `operator`. By default 15 s, as in controller-runtime.
+    /// The duration of the Lease that the `operator` uses for leader election. Defaults to 15 s, as
+    /// in controller-runtime.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub operator_lease: Option<Duration>,
 }

@@ -5,36 +5,36 @@ use crate::units::Duration;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-/// The round trip between two places, or between two machines in one.
+/// The round-trip time between two locations, or between two machines in one location.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct Distance {
-    /// The two places; the same one twice is two machines inside it.
+    /// The two locations. For two machines in one location, list that location twice.
     pub between: [Place; 2],
-    /// There and back.
+    /// The round-trip time.
     pub rtt: Duration,
-    /// Its mean deviation; by default what is usual over such a distance.
+    /// The mean deviation of the round-trip time. Defaults to a typical value for the distance.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub jitter: Option<Duration>,
-    /// What the figure is of all samples, like `p50`.
+    /// The statistic that `rtt` represents, such as `p50`.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub statistic: String,
-    /// The day it was measured, like `2026-11-22`.
+    /// The date of the measurement, such as `2026-11-22`.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub date: String,
-    /// Where it is from.
+    /// The source of the measurement.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub source: String,
 }
 
-/// A place, as the catalogue knows it.
+/// A location, as named in the built-in catalog.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct Place {
-    /// What the provider is.
+    /// The type of the provider.
     #[serde(rename = "type")]
     pub kind: ProviderKind,
-    /// The region by its name in the provider's API; at a provider without regions the name that
-    /// pools have there.
+    /// The name of the region in the provider's API. If the provider has no regions, use the region
+    /// name that its pools have.
     pub region: String,
 }

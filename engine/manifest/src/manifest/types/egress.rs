@@ -12,10 +12,11 @@ pub struct Egress {
     /// Kubernetes' own components do not use it.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub proxy: Option<String>,
-    /// Names, domains such as `.example.com`, and addresses that are reached without the proxy.
+    /// Hostnames, domains such as `.example.com`, and addresses that bypass the proxy.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub no_proxy: Vec<String>,
-    /// Name servers for all machines, where their network names none. CoreDNS asks them, too.
+    /// DNS resolvers for all machines, for networks that do not provide any. CoreDNS also forwards
+    /// queries to them.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     #[schemars(with = "Vec<String>")]
     pub resolvers: Vec<Ipv4Addr>,

@@ -9,36 +9,41 @@ use serde::{Deserialize, Serialize};
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields, default)]
 pub struct EtcdSettings {
-    /// `3.5.21`; by default what kubeadm of this Kubernetes version brings.
+    /// The etcd version, such as `3.5.21`. Defaults to the version that kubeadm installs with this
+    /// Kubernetes version.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub version: Option<String>,
-    /// Heartbeat interval; by default etcd's own 100 ms, or more where control planes are far apart.
+    /// The heartbeat interval. Defaults to etcd's 100 ms, or more if the control plane nodes are
+    /// far apart.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub heartbeat: Option<Duration>,
-    /// Election time-out; by default etcd's own 1 s, or ten heartbeats where those are longer; at
-    /// most 50 s.
+    /// The election timeout, at most 50 s. Defaults to etcd's 1 s or ten heartbeat intervals,
+    /// whichever is longer.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub election: Option<Duration>,
-    /// Snapshots that `quorate run` takes and keeps beside the state.
+    /// The etcd snapshots that `quorate run` takes and stores next to the state.
     pub snapshots: SnapshotSchedule,
-    /// Encrypted copies of the snapshots in an object store.
+    /// Encrypted backups of the snapshots in an object store.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub backup: Option<EtcdBackup>,
 }
 
-/// Copies of etcd's snapshots, each with the keys of certificate authorities and of encryption at rest:
-/// `quorate recover` makes the cluster anew from one of them.
+/// Backups of etcd snapshots. Each backup includes the CA keys and the keys for encryption at rest,
+/// so `quorate recover` can rebuild the cluster from it.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct EtcdBackup {
-    /// `s3://BUCKET/PREFIX`. Credentials are found as for a provider of type `aws`.
+    /// The destination, as `s3://BUCKET/PREFIX`. Credentials are looked up in the same way as for a
+    /// provider of type `aws`.
     pub to: String,
-    /// The provider that keeps the bucket, for planning: the copies are lost with it.
+    /// The provider that hosts the bucket. Planning assumes that the backups are lost together with
+    /// this provider.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub provider: Option<String>,
-    /// Public keys from `age-keygen`, `age1...`: the private key of any of them decrypts the copies.
+    /// Public keys from `age-keygen`. Each has the form `age1...`. Any one of the matching private
+    /// keys can decrypt the backups.
     pub recipients: Vec<String>,
-    /// So many copies stay.
+    /// The number of backups to keep.
     #[serde(default = "default_copies")]
     pub keep: u32,
 }
@@ -47,13 +52,14 @@ fn default_copies() -> u32 {
     30
 }
 
-/// When snapshots of etcd are taken, and how many stay.
+/// The schedule and retention of etcd snapshots.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields, default)]
 pub struct SnapshotSchedule {
-    /// Between two; `0s` for none.
+    /// The interval between snapshots. `0s` turns scheduled snapshots off.
     pub every: Duration,
-    /// So many stay, those before changes of membership included; never less than one that is good.
+    /// The number of snapshots to keep, including those taken before membership changes. At least
+    /// one valid snapshot is always kept.
     pub keep: u32,
 }
 

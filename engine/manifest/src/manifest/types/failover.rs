@@ -4,20 +4,23 @@ use super::{Cluster, LbRole, StorageEngine};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-/// An agent on every machine moves traffic away from what is lost, within seconds.
+/// An agent on every machine moves traffic away from failed nodes and network paths within seconds.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields, default)]
 pub struct Failover {
-    /// The pods of a node leave their Services when a majority of the control planes does not reach it.
+    /// Removes the pods of a node from their Services when a majority of the control plane nodes
+    /// cannot reach that node.
     pub endpoints: bool,
-    /// Two machines that lose each other send through a third one.
+    /// Relays traffic through a third machine when two machines cannot reach each other.
+    #[schemars(extend("x-alias" = "relays"))]
     pub detours: bool,
-    /// Pods of Deployments without volumes leave such a node as soon as it is NotReady, and not five minutes
-    /// later. Needs `endpoints`.
+    /// Evicts the pods of Deployments without volumes from a lost node as soon as it is NotReady,
+    /// instead of five minutes later. Requires `endpoints`.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub pods: bool,
-    /// Pods with volumes leave a machine as soon as its provider confirms that it is off, and never without proof
-    /// that their writers have stopped. Needs `quorate run`.
+    /// Moves pods with volumes off a machine as soon as its provider confirms that it is powered
+    /// off. They never move without fencing, which ensures that the old pods have stopped writing.
+    /// Requires `quorate run`.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub volumes: bool,
 }

@@ -5,28 +5,29 @@ use ipnet::Ipv4Net;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-/// What may be reached from outside of the mesh: ssh, the API, the ports of load balancers, and what
-/// is named here.
+/// The ports that are reachable from outside the mesh: SSH, the Kubernetes API, the ports of load
+/// balancers, and the ports listed here.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields, default)]
 pub struct Firewall {
-    /// From where machines can be logged into; by default from everywhere. Must contain the address
-    /// from which Quorate itself comes.
+    /// The source ranges that may connect with SSH. Defaults to all addresses. Must include the
+    /// address that Quorate itself connects from.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     #[schemars(with = "Vec<Cidr>")]
     pub ssh: Vec<Ipv4Net>,
-    /// From where the Kubernetes API can be reached; by default from everywhere.
+    /// The source ranges that may connect to the Kubernetes API. Defaults to all addresses.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     #[schemars(with = "Vec<Cidr>")]
     pub api: Vec<Ipv4Net>,
-    /// Further ports, TCP and UDP, that are open on every machine, to everybody: `9100`, or all node
-    /// ports with `30000-32767`.
+    /// Additional TCP and UDP ports to open on every machine for all source addresses, such as
+    /// `9100`, or `30000-32767` for all node ports.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub ports: Vec<PortRange>,
-    /// Whether each machine has a packet filter of its own. `false` leaves that to you, and only the
-    /// clouds' firewalls remain.
+    /// Whether Quorate configures a host firewall on each machine. If `false`, Quorate manages only
+    /// the cloud firewalls, and host firewalls are your responsibility.
     pub machines: bool,
-    /// Pods may ask the cloud's metadata service, which also knows secrets of their machine.
+    /// Allows pods to access the cloud's metadata service, which also exposes secrets of their
+    /// machine.
     pub allow_metadata: bool,
 }
 

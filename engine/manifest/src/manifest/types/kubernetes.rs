@@ -12,56 +12,61 @@ use std::net::Ipv4Addr;
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct Kubernetes {
-    /// `1.35.2`, with or without a leading `v`.
+    /// The Kubernetes version. Write it like `1.35.2`, with or without a leading `v`.
     #[schemars(extend("examples" = ["1.35.12"]))]
     pub version: String,
     /// The network plugin.
     #[serde(default)]
     pub cni: Cni,
-    /// Addresses of pods.
+    /// The address range for pods.
     #[serde(default = "default_pod_cidr")]
     #[schemars(with = "Cidr")]
     pub pod_cidr: Ipv4Net,
-    /// Addresses of services.
+    /// The address range for Services.
     #[serde(default = "default_service_cidr")]
     #[schemars(with = "Cidr")]
     pub service_cidr: Ipv4Net,
-    /// etcd: version and timing. By default the version that kubeadm brings, and etcd's own timing.
+    /// The etcd settings. Defaults to the version that kubeadm installs, and to etcd's own timing.
     #[serde(default)]
     pub etcd: EtcdSettings,
-    /// Where nodes get kubeadm, kubelet and images; by default from the Kubernetes project's own
-    /// package repository and registry. While the repository's key is expired, they use its release binaries.
+    /// The source of kubeadm, the kubelet and images. Defaults to the package repository and
+    /// registry of the Kubernetes project. If the repository's signing key has expired, nodes use
+    /// the project's release binaries.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub packages: Option<Packages>,
-    /// Another registry than `registry.k8s.io` for Kubernetes' own images.
+    /// The registry to use instead of `registry.k8s.io` for the images of Kubernetes components.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub image_repository: Option<String>,
-    /// Further names and addresses that API servers' certificates are valid for.
+    /// Additional hostnames and addresses (Subject Alternative Names) for the API server
+    /// certificates.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub cert_sans: Vec<String>,
-    /// Certificate authorities that were issued before this date are replaced, from the date on: `2027-03-14`
-    /// or `2027-03-14T09:30Z`. Without it, they are replaced when a third of their life is left.
+    /// Rotates the CAs that were issued before this date, once the date is reached. Write it like
+    /// `2027-03-14` or `2027-03-14T09:30Z`. If omitted, CAs are rotated when a third of their
+    /// lifetime remains.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ca_issued_after: Option<Date>,
-    /// The API servers: audit log, encryption, logins, pod security, arguments.
+    /// Settings of the API servers: audit log, encryption, authentication, pod security and
+    /// arguments.
     #[serde(default, skip_serializing_if = "is_default")]
     pub api_server: ApiServer,
-    /// The controller manager.
+    /// Settings of the controller manager.
     #[serde(default, skip_serializing_if = "is_default")]
     pub controller_manager: ControlPlaneComponent,
-    /// The scheduler.
+    /// Settings of the scheduler.
     #[serde(default, skip_serializing_if = "is_default")]
     pub scheduler: ControlPlaneComponent,
-    /// Further settings of every kubelet, in the words of `KubeletConfiguration`.
+    /// Additional settings for every kubelet, as fields of `KubeletConfiguration`.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub kubelet: BTreeMap<String, serde_json::Value>,
-    /// Further settings of kube-proxy, in the words of `KubeProxyConfiguration`.
+    /// Additional settings for kube-proxy, as fields of `KubeProxyConfiguration`.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub kube_proxy: BTreeMap<String, serde_json::Value>,
-    /// How nodes get another version.
+    /// The strategy for rolling upgrades of nodes.
     #[serde(default)]
     pub upgrade: Upgrade,
-    /// Checks of `kubeadm`'s preflight that only warn, by its own names; `all` for all of them.
+    /// The names of `kubeadm` preflight checks whose errors are treated as warnings. `all` matches
+    /// every check.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub ignore_preflight_errors: Vec<String>,
 }
@@ -82,14 +87,16 @@ pub fn major_minor(version: &str) -> Option<(u32, u32)> {
     Some((parts.next()?.parse().ok()?, parts.next()?.parse().ok()?))
 }
 
-/// How nodes get another version. Control planes always go one after the other.
+/// The strategy for rolling upgrades of nodes. Control plane nodes are always upgraded one at a
+/// time.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields, default)]
 pub struct Upgrade {
-    /// So many workers of the cluster are drained at a time, in upgrades and when they leave; never all.
+    /// The maximum number of worker nodes in the cluster that are drained at a time, for upgrades
+    /// or removal. Quorate never drains all of them at once.
     pub max_unavailable: u32,
-    /// So many nodes more than usual in a pool of workers while its nodes are upgraded: pods that
-    /// are led away have room. Existing hosts cannot be more than there are.
+    /// The number of extra nodes that a worker pool gets during an upgrade, to make room for
+    /// evicted pods. Pools of existing hosts get no extra nodes.
     #[serde(skip_serializing_if = "is_zero")]
     pub max_surge: u32,
 }
@@ -112,22 +119,22 @@ fn is_zero(number: &u32) -> bool {
     *number == 0
 }
 
-/// Where nodes get Kubernetes from. Exactly one of the fields.
+/// The source from which nodes install Kubernetes. Set exactly one of the fields.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub enum Packages {
-    /// The address of a tar archive (`.tar`, `.tar.gz`) with the content of such a directory; with
-    /// `url` and `sha256` in its place, the archive must have that checksum.
+    /// The URL of a tar archive (`.tar`, `.tar.gz`) with the layout that is described for
+    /// `directory`. To require a specific checksum, set `url` and `sha256` instead of a plain URL.
     Archive(PackageArchive),
     /// The release binaries of the Kubernetes project, which are verified by their checksums and need no signing key.
     Binaries(ReleaseBinaries),
-    /// A directory on the machine that Quorate runs on: `bin/` with executables, `images/` with
-    /// images as tar files, `cni/` with network plugins. With `debs/` or `rpms/` in it, packages of
-    /// their distribution (containerd, HAProxy and others: `docs/guides/packages.md`), machines need no way
-    /// to the outside.
+    /// A directory on the machine that runs Quorate, with binaries in `bin/`, images as tar files
+    /// in `images/`, and network plugins in `cni/`. If it also has distribution packages in `debs/`
+    /// or `rpms/` (containerd, HAProxy and others; see `docs/guides/packages.md`), machines need no
+    /// Internet access.
     Directory(String),
-    /// A directory with the same content on the machines themselves: their image brought it along. What
-    /// containerd has already need not be in it again.
+    /// A directory that is already part of the machine image, with the layout that is described for
+    /// `directory`. It can omit container images that containerd already has.
     Preinstalled(String),
     /// A mirror of the Kubernetes project's package repository, or that repository with another key.
     Repository(PackageRepository),
@@ -145,36 +152,37 @@ pub struct ReleaseBinaries {
     pub github_url: Option<String>,
 }
 
-/// A signed repository with packages of Kubernetes.
+/// A signed repository of Kubernetes packages.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct PackageRepository {
-    /// The address below which `v1.35/deb/` and `v1.35/rpm/` are; by default that of the project.
+    /// The base URL that contains `v1.35/deb/` and `v1.35/rpm/`. Defaults to the repository of the
+    /// Kubernetes project.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub url: Option<String>,
-    /// The fingerprint of its OpenPGP key, as `gpg --show-keys` prints it; by default that of the
-    /// project's key. Machines refuse any other key.
+    /// The fingerprint of the repository's OpenPGP key, as `gpg --show-keys` prints it. Defaults to
+    /// the key of the Kubernetes project. Machines reject any other key.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub fingerprint: Option<String>,
 }
 
-/// A tar archive with packages: its address alone, or with its checksum.
+/// A tar archive of packages, given as a URL or as a URL with a checksum.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(untagged)]
 pub enum PackageArchive {
-    /// The address. The checksum is that of the file beside it, with `.sha256` at its end.
+    /// The URL of the archive. The checksum is read from the same URL with `.sha256` appended.
     Address(String),
-    /// The address, and the checksum that counts.
+    /// The URL of the archive and its required checksum.
     Pinned(PinnedArchive),
 }
 
-/// The address of an archive, and its checksum.
+/// The URL of an archive and its checksum.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct PinnedArchive {
-    /// Where machines fetch it.
+    /// The URL from which machines download the archive.
     pub url: String,
-    /// Its SHA-256, as `sha256sum` prints it.
+    /// The SHA-256 checksum of the archive, as `sha256sum` prints it.
     pub sha256: String,
 }
 

@@ -4,50 +4,55 @@ use crate::units::Duration;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-/// An entry point on the nodes of one or several pools.
+/// A load balancer that runs on the nodes of one or more pools.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct LoadBalancer {
-    /// A DNS label.
+    /// The name, which must be a DNS label.
     pub name: String,
-    /// Pools with the role `load-balancer`, in as many providers as are to carry it.
+    /// The pools that run the load balancer. They must have the role `load-balancer`, and can be at
+    /// different providers.
     pub pools: Vec<String>,
-    /// What it forwards.
+    /// The listeners, one for each port that the load balancer forwards.
+    #[schemars(extend("x-alias" = "listeners"))]
     pub roles: Vec<LbRole>,
-    /// How it watches its backends.
+    /// The health check for the backends.
     #[serde(default)]
     pub health_check: BackendCheck,
 }
 
-/// One forwarded port.
+/// A listener, which forwards one port.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct LbRole {
-    /// Unique in the load balancer.
+    /// The name of the listener, unique within the load balancer.
     pub name: String,
-    /// In front of the API servers, or of workloads.
+    /// Whether the listener forwards to the API servers or to workloads.
     pub kind: LbKind,
-    /// Where clients connect.
+    /// The port that clients connect to.
     pub port: u16,
-    /// Where backends listen; by default the same.
+    /// The port that the backends listen on. Defaults to `port`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub target_port: Option<u16>,
-    /// Transport. Simulated clients use TCP at every role.
+    /// The transport protocol. Simulated clients use TCP for every listener.
     #[serde(default)]
     pub protocol: Protocol,
-    /// Pools whose nodes are the backends; by default all with the fitting role.
+    /// The pools whose nodes are the backends. Defaults to all pools with the role that matches
+    /// `kind`.
     #[serde(default)]
     pub target_pools: Vec<String>,
-    /// Tell backends the client's address by the PROXY protocol.
+    /// Sends the client's address to the backends with the PROXY protocol.
     #[serde(default)]
     pub proxy_protocol: bool,
-    /// One client, one backend.
+    /// Sends all connections of a client to the same backend.
     #[serde(default)]
     pub sticky_sessions: bool,
-    /// A Service of type LoadBalancer may take this port. It names the backends' port, in place of `targetPort`.
+    /// Allows a Service of type LoadBalancer to use this port. The Service then determines the
+    /// backend port, instead of `targetPort`.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub service: bool,
-    /// Only this Service may take the port: `namespace/name`. By default the first Service that asks for it gets it.
+    /// The only Service that may use this port, as `namespace/name`. By default, the first Service
+    /// that requests the port gets it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub reserved_for: Option<String>,
 }
@@ -60,7 +65,7 @@ impl LbRole {
     }
 }
 
-/// What a load balancer stands in front of.
+/// The kind of backends that a listener forwards to.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum LbKind {
@@ -100,19 +105,19 @@ impl Protocol {
     }
 }
 
-/// How a load balancer watches its backends (HAProxy's words).
+/// The health check for the backends of a load balancer. The fields follow HAProxy's terms.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields, default)]
 pub struct BackendCheck {
-    /// Between checks.
+    /// The interval between checks.
     pub interval: Duration,
     /// How long a check may take.
     pub timeout: Duration,
-    /// Failures until a backend is down.
+    /// The number of failed checks after which a backend is marked down.
     pub fall: u8,
-    /// Successes until it is up again.
+    /// The number of successful checks after which a backend is marked up again.
     pub rise: u8,
-    /// How long a connection to a backend may take.
+    /// The timeout for connecting to a backend.
     pub connect_timeout: Duration,
 }
 
@@ -129,29 +134,29 @@ impl Default for BackendCheck {
     }
 }
 
-/// A name that resolves to the addresses of a load balancer, in changing order.
+/// A DNS record that resolves to the addresses of a load balancer, in varying order.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct Dns {
-    /// The provider that keeps the zone.
+    /// The DNS provider that hosts the zone.
     pub provider: String,
-    /// The zone, `example.com`.
+    /// The DNS zone. Write it like `example.com`.
     pub zone: String,
-    /// Creates the zone if the provider does not have it: possible at `cloudflare`, `hetzner` and
-    /// `digitalocean`. It stays when the cluster is deleted.
+    /// Creates the zone if it does not exist. Supported for `cloudflare`, `hetzner` and
+    /// `digitalocean`. The zone is kept when the cluster is deleted.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub create_zone: bool,
-    /// The name in the zone; `@` is the zone itself.
+    /// The hostname within the zone. Use `@` for the zone apex.
     pub hostname: String,
-    /// The load balancer it leads to.
+    /// The name of the load balancer that the record points to.
     pub load_balancer: String,
-    /// Further names in the zone for the same addresses.
+    /// Additional hostnames in the zone that resolve to the same addresses.
     #[serde(default)]
     pub alternative_names: Vec<String>,
-    /// How long resolvers may keep an answer.
+    /// How long resolvers may cache the record.
     #[serde(default = "default_ttl")]
     pub ttl: Duration,
-    /// Takes dead addresses out of the answer.
+    /// The health check that removes failed addresses from the record.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub health_check: Option<DnsCheck>,
 }
@@ -185,17 +190,19 @@ fn default_ttl() -> Duration {
     Duration(crate::time::Span::from_secs(60))
 }
 
-/// How DNS watches the addresses it gives out.
+/// The health check for the addresses of a DNS record.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields, default)]
 pub struct DnsCheck {
-    /// Between checks.
+    /// The interval between checks.
     pub interval: Duration,
-    /// Failures in a row until an address leaves the answer, and successes until it returns.
+    /// The number of consecutive failed checks that remove an address from the record, and of
+    /// successful checks that restore it.
     pub threshold: u8,
     /// How long a check may take.
     pub timeout: Duration,
-    /// The provider checks, also while `quorate run` does not run, and bills each address: possible at `aws`.
+    /// Uses the DNS provider's own health checks, which also work while `quorate run` is not
+    /// running. The provider charges for each address. Supported for `aws`.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub by_provider: bool,
 }

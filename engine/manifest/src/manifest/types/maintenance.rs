@@ -11,41 +11,43 @@ use std::fmt;
 const DAY_S: u64 = 86_400;
 const WEEK_S: u64 = 7 * DAY_S;
 
-/// Reboots of machines that ask for one, one after the other. Pods move away before.
+/// Reboots the machines that require it, one at a time. Each node is drained first.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct Maintenance {
-    /// When a machine's turn may begin.
+    /// The window in which the maintenance of a machine may begin.
     pub window: MaintenanceWindow,
-    /// What machines install before they reboot.
+    /// The updates that machines install before they reboot.
     #[serde(default)]
     pub updates: SystemUpdates,
 }
 
-/// What machines install before they reboot.
+/// The updates that machines install before they reboot.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub enum SystemUpdates {
-    /// Nothing: they reboot when something else, such as `unattended-upgrades`, has installed updates
-    /// that need it.
+    /// No updates. Machines reboot when another tool, such as `unattended-upgrades`, has installed
+    /// updates that require a reboot.
     #[default]
     None,
-    /// The security updates of Debian and Ubuntu. A machine that lacks some gets its turn for them.
+    /// The security updates of Debian and Ubuntu. A machine with pending security updates is
+    /// scheduled for maintenance.
     Security,
 }
 
-/// A part of some days of the week.
+/// A maintenance window that repeats every week.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct MaintenanceWindow {
-    /// The days on which it opens, such as `[sat, sun]`; by default every day.
+    /// The days on which the window opens, such as `[sat, sun]`. Defaults to every day.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub days: Vec<Weekday>,
-    /// When it opens: `02:00`.
+    /// The time at which the window opens, such as `02:00`.
     pub start: ClockTime,
-    /// How long it stays open: `4h`. A machine whose turn has begun finishes it.
+    /// How long the window stays open, such as `4h`. Maintenance that has begun on a machine is
+    /// finished even if the window closes.
     pub duration: Duration,
-    /// How far the clock of `start` is ahead of UTC: `+02:00`. By default it is UTC.
+    /// The UTC offset of `start`, such as `+02:00`. Defaults to UTC.
     #[serde(default, skip_serializing_if = "is_utc")]
     pub utc_offset: UtcOffset,
 }

@@ -11,12 +11,12 @@ use std::net::Ipv4Addr;
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields, default)]
 pub struct Cni {
-    /// Which plugin.
+    /// The name of the network plugin.
     pub name: CniName,
-    /// `auto` solves it from the mesh.
+    /// The MTU of the pod network. `auto` calculates it from the MTU of the mesh.
     pub mtu: Mtu,
-    /// The file with the plugin's own manifest; by default that of a release which is known to
-    /// work, from its project. Cilium has none: `helm template` writes it.
+    /// The path of the plugin's installation manifest. Defaults to the upstream manifest of a
+    /// release that is known to work. Cilium publishes none, so generate it with `helm template`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub manifest: Option<String>,
 }
@@ -32,8 +32,8 @@ pub enum CniName {
     Calico,
     /// Flannel.
     Flannel,
-    /// A bridge on each node whose pods the mesh leads to: nothing to install, no encapsulation,
-    /// and no network policies.
+    /// A bridge on each node, with pod traffic routed through the mesh. It needs no installation
+    /// and no encapsulation, and does not support network policies.
     Bridge,
 }
 
@@ -44,11 +44,12 @@ impl fmt::Display for CniName {
     }
 }
 
-/// A maximum transmission unit: solved, or fixed in bytes.
+/// A maximum transmission unit (MTU), either calculated or given in bytes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum Mtu {
-    /// From the smallest underlay and the overheads above it.
+    /// Calculated from the smallest MTU of the underlying networks, minus the encapsulation
+    /// overhead.
     #[default]
     Auto,
     /// Fixed, in bytes.
@@ -56,18 +57,18 @@ pub enum Mtu {
     Fixed(u16),
 }
 
-/// The WireGuard network that joins all nodes.
+/// The WireGuard network that connects all nodes.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields, default)]
 pub struct Mesh {
-    /// Addresses of nodes; an address is given once and kept for the node's life.
+    /// The address range for nodes. A node keeps its address for its whole lifetime.
     #[schemars(with = "Cidr")]
     pub cidr: Ipv4Net,
-    /// UDP port.
+    /// The UDP port of WireGuard.
     pub port: u16,
-    /// `auto` solves it from the underlay.
+    /// The MTU of the mesh. `auto` calculates it from the underlying networks.
     pub mtu: Mtu,
-    /// Between keepalives to peers behind NAT.
+    /// The interval between keepalive packets to peers behind NAT.
     pub keepalive: Duration,
 }
 

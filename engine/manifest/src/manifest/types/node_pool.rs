@@ -1,59 +1,64 @@
 //! Node pools: groups of equal nodes, and what these nodes do and can hold.
 
 use super::StaticHost;
-use crate::units::{Bytes, Cpu};
+use crate::units::{Bytes, Cpu, Money};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::num::NonZeroU32;
 
-/// A group of equal nodes.
+/// A group of nodes with the same configuration.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct NodePool {
-    /// A DNS label of at most 20 characters.
+    /// The name of the pool, a DNS label of at most 20 characters.
     pub name: String,
-    /// The name with which the pool was created, if it was renamed. Its machines and nodes keep that one.
+    /// The original name of the pool, if it was renamed. Its machines and nodes keep the original
+    /// name.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub previous_name: Option<String>,
-    /// As `spec.protect`, for the machines of this pool. It counts before that of the cluster.
+    /// Overrides `spec.protect` for the machines of this pool.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub protect: Option<bool>,
-    /// With `false`, no detour of the failover agents leads through these machines. A hub can read what it passes on.
+    /// If `false`, the failover agents never use these machines as relay nodes. A relay node can
+    /// read the traffic that it forwards.
     #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(extend("x-alias" = "relayNode"))]
     pub detour_hub: Option<bool>,
     /// The provider's name.
     pub provider: String,
     /// The provider's region; required except for static hosts.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub region: Option<String>,
-    /// The zone in the region; by default nodes are spread over its zones in turn.
+    /// The zone within the region. By default, nodes are distributed round-robin across the zones
+    /// of the region.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub zone: Option<String>,
-    /// In place of `zone`: nodes take turns in these zones, and a new machine is made in the next one if
-    /// its own is sold out. Plans and reports do not know the zone of such a node.
+    /// The zones across which nodes are distributed round-robin, as an alternative to `zone`. If a
+    /// zone is out of capacity, a new machine is created in the next one. Plans and reports treat
+    /// the zone of these nodes as unknown.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub zones: Vec<String>,
     /// The provider's machine type; required except for static hosts.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub machine_type: Option<String>,
-    /// Further types, in their order, for a new machine if `machineType` is sold out. Plans, reports and
-    /// simulations count with `machineType`.
+    /// Fallback machine types, which are tried in order if `machineType` is out of capacity. Plans,
+    /// reports and simulations assume `machineType`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub machine_types: Vec<String>,
     /// The provider's image; required except for static hosts.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub image: Option<String>,
-    /// How many nodes; or `autoscale`; or `hosts`.
+    /// The number of nodes. Set exactly one of `count`, `autoscale` and `hosts`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub count: Option<u32>,
-    /// Between how many nodes the pool may grow and shrink.
+    /// The minimum and maximum number of nodes for autoscaling.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub autoscale: Option<Autoscale>,
-    /// Machines that exist already (providers of type `static`).
+    /// The existing hosts of the pool, for providers of type `static`.
     #[serde(default)]
     pub hosts: Vec<StaticHost>,
-    /// What the nodes do. Without Kubernetes they do nothing but be part of the mesh.
+    /// The roles of the nodes. Without Kubernetes, machines have no roles and only join the mesh.
     #[serde(default)]
     pub roles: Vec<Role>,
     /// Kubernetes labels.
@@ -65,18 +70,23 @@ pub struct NodePool {
     /// Kubernetes taints.
     #[serde(default)]
     pub taints: Vec<Taint>,
-    /// Machines that the provider may take back at any time.
+    /// Uses spot machines, which the provider may reclaim at any time.
     #[serde(default)]
     pub spot: bool,
-    /// Additional disks of new machines, at AWS, Azure, Google Cloud and OpenStack. Longhorn gets the first
-    /// one; the others stay empty.
+    /// Additional disks for new machines at AWS, Azure, Google Cloud and OpenStack. Longhorn uses
+    /// the first disk, and the others stay empty.
     #[serde(default)]
     pub disks: Vec<Disk>,
-    /// What a node can hold, where the machine type is not known to Quorate.
+    /// The CPU and memory of each node, if Quorate does not know the machine type.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub capacity: Option<Resources>,
-    /// What else a node offers to pods, as its device plugin reports it: `nvidia.com/gpu: 1`. Quorate
-    /// counts with it, and installs nothing.
+    /// The monthly price of one machine, such as `45.90 EUR`. Reports and plans use it instead of
+    /// the price tables. For `static` and `libvirt` providers, it includes traffic unless
+    /// `egress.csv` has a price for that traffic.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub monthly_price: Option<Money>,
+    /// The extended resources of each node, as its device plugin reports them, such as
+    /// `nvidia.com/gpu: 1`. Quorate uses them in its calculations, but does not install the plugin.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub extended_resources: BTreeMap<String, u64>,
 }
@@ -106,27 +116,27 @@ impl NodePool {
     }
 }
 
-/// Bounds of a pool that grows with demand.
+/// The size limits of an autoscaled pool.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct Autoscale {
-    /// At least so many nodes; also the size at the start.
+    /// The minimum number of nodes, which is also the initial size.
     pub min: u32,
-    /// At most so many nodes.
+    /// The maximum number of nodes.
     pub max: u32,
 }
 
-/// What a node does.
+/// The role of a node.
 #[derive(
     Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema,
 )]
 #[serde(rename_all = "kebab-case")]
 pub enum Role {
-    /// API server, controllers, scheduler and an etcd member.
+    /// Runs an API server, the controller manager, the scheduler and an etcd member.
     ControlPlane,
     /// Runs workloads.
     Worker,
-    /// Entry point.
+    /// Runs load balancers.
     LoadBalancer,
 }
 
@@ -141,23 +151,23 @@ impl std::fmt::Display for Role {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct Taint {
-    /// Its key.
+    /// The key of the taint.
     pub key: String,
-    /// Its value.
+    /// The value, as a string.
     #[serde(default)]
     pub value: String,
-    /// What it does to pods without a toleration.
+    /// The effect on pods that do not tolerate the taint.
     pub effect: TaintEffect,
 }
 
-/// What a taint does.
+/// The effect of a taint.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub enum TaintEffect {
-    /// Nothing new is put there.
+    /// New pods are not scheduled on the node.
     NoSchedule,
-    /// Only if there is no other place.
+    /// New pods are scheduled on the node only if no other node fits.
     PreferNoSchedule,
-    /// What is there must go.
+    /// New pods are not scheduled on the node, and running pods are evicted.
     NoExecute,
 }
 
@@ -165,7 +175,7 @@ pub enum TaintEffect {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct Disk {
-    /// Its size.
+    /// The size, such as `100Gi`.
     pub size: Bytes,
 }
 
@@ -173,8 +183,8 @@ pub struct Disk {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct Resources {
-    /// Cores.
+    /// The number of CPU cores.
     pub cpu: Cpu,
-    /// Memory.
+    /// The amount of memory.
     pub memory: Bytes,
 }

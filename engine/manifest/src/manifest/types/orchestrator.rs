@@ -7,27 +7,32 @@ use serde::{Deserialize, Serialize};
 /// How long `quorate run` lets a machine be silent before it replaces it, by default, in seconds.
 pub const DEFAULT_PATIENCE_S: u64 = 600;
 
-/// Where `quorate run` runs; for simulation and planning. Quorate does not start it there.
+/// The location of `quorate run`, for simulation and planning. Quorate does not start the process
+/// there.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct OrchestratorPlaces {
-    /// Its place, and those of processes that stand by. It works while one of them is left.
+    /// The locations of the active orchestrator and its standbys. Orchestration continues as long
+    /// as one of them is running.
     pub at: Vec<OrchestratorPlace>,
-    /// The provider that keeps the bucket with its state. Without that bucket it changes nothing.
+    /// The provider that hosts the state bucket. The orchestrator makes no changes while the bucket
+    /// is unavailable.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub bucket: Option<String>,
 }
 
-/// The place of one process.
+/// The location of one orchestrator process.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct OrchestratorPlace {
     /// The provider's name.
     pub provider: String,
-    /// Its region. Without it, the process counts as lost with any region of the provider.
+    /// The region of the process. If omitted, the process is assumed to fail when any region of the
+    /// provider fails.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub region: Option<String>,
-    /// Its zone. Without it, the process counts as lost with any zone of the region.
+    /// The zone of the process. If omitted, the process is assumed to fail when any zone of the
+    /// region fails.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub zone: Option<String>,
 }
@@ -36,10 +41,11 @@ pub struct OrchestratorPlace {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct Standbys {
-    /// The first machine of each of these pools gets one.
+    /// The pools that run standbys. A standby is installed on the first machine of each pool.
     pub pools: Vec<String>,
-    /// A folder with their credentials. It is copied to these machines, as their home and working directory.
-    /// Its file `environment` sets variables, as `NAME=value`.
+    /// A directory with the credentials for the standbys. It is copied to their machines and used
+    /// as their home and working directory. A file named `environment` in it sets environment
+    /// variables, as `NAME=value`.
     pub home: String,
 }
 

@@ -7,40 +7,46 @@ use serde::{Deserialize, Serialize};
 use std::fmt;
 use std::net::{Ipv4Addr, SocketAddr};
 
-/// A provider instance: an account at a cloud, a libvirt host, a set of machines, a DNS service.
+/// A cloud account, a libvirt host, a group of existing hosts, or a DNS provider.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct Provider {
-    /// How the rest of the manifest refers to it; a DNS label of at most 15 characters.
+    /// The name that the rest of the manifest uses for this provider. It must be a DNS label of at
+    /// most 15 characters.
     pub name: String,
-    /// The name with which it was first used, if it was renamed. Networks, labels and storage classes keep that one.
+    /// The original name of the provider, if it was renamed. Networks, labels and StorageClasses
+    /// keep the original name.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub previous_name: Option<String>,
-    /// What it is.
+    /// The type of the provider.
     #[serde(rename = "type")]
     pub kind: ProviderKind,
-    /// Where its credentials are to be found; they are never written here.
+    /// The environment variable (`env`) or file (`file`) that contains the credentials. The
+    /// manifest never contains the credentials themselves.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub credentials: Option<Credentials>,
-    /// Addresses of the private networks made there: a /24 for each region, and more for one that
-    /// may have over 251 nodes.
+    /// The address range for the private networks at this provider. Each region gets a /24, or a
+    /// larger network if it can have more than 251 nodes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(with = "Option<Cidr>")]
     pub network_cidr: Option<Ipv4Net>,
-    /// API or connection address, where it is not the vendor's own (`qemu:///system`, a private cloud).
+    /// The API endpoint or connection URI, if it is not the vendor's default. Examples are
+    /// `qemu:///system` and the URL of a private cloud.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub endpoint: Option<String>,
-    /// Of type `builtin`: the name servers that all keep the same zones, in place of `endpoint`.
+    /// For type `builtin`, the name servers that all serve the same zones. Use it instead of
+    /// `endpoint`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub name_servers: Vec<NameServer>,
     /// Nodes here have a private address behind 1:1 NAT instead of a public one on the interface.
     #[serde(default)]
     pub nat: bool,
-    /// Shared causes: groups (an account, a backbone, a building) that fail together.
+    /// The names of dependencies that this provider shares with others, such as an account, a
+    /// backbone or a building. Providers in the same group can fail together.
     #[serde(default)]
     pub failure_groups: Vec<String>,
-    /// Users' traffic stays away from its load balancers, nodes and pods, as far as others can take it. Nothing
-    /// there is stopped. `quorate traffic` writes this.
+    /// Keeps user traffic away from the load balancers, nodes and pods of this provider, as far as
+    /// other providers can serve it. Nothing is stopped. `quorate traffic` sets this field.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub avoid: bool,
 }
@@ -49,22 +55,25 @@ pub struct Provider {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct NameServer {
-    /// Its whole name, to which the parent zone delegates: `ns1.example.com`.
+    /// The fully qualified hostname to which the parent zone delegates. Write it like
+    /// `ns1.example.com`.
     pub name: String,
-    /// The directory of the file it serves: `/etc/quorate/dns`, or
+    /// The directory of the file that the name server serves. Write it like `/etc/quorate/dns` or
     /// `ssh://root@ns1.example.com/etc/quorate/dns`.
     pub endpoint: String,
-    /// Where it is asked. Needed where its own name is in a zone that is kept here.
+    /// The address at which the name server receives queries. Required if its hostname is in a zone
+    /// that this provider hosts.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(with = "Option<String>")]
     pub address: Option<Ipv4Addr>,
-    /// Its `--status`, as `ADDRESS:PORT`: there the others hear which addresses it finds alive.
+    /// The `--status` address of the name server, as `ADDRESS:PORT`. The other name servers read
+    /// its health check results there.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(with = "Option<String>")]
     pub status: Option<SocketAddr>,
 }
 
-/// What a provider is.
+/// The type of a provider.
 #[derive(
     Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema,
 )]
@@ -84,7 +93,7 @@ pub enum ProviderKind {
     Openstack,
     /// A libvirt host.
     Libvirt,
-    /// Machines that exist already, reached by ssh.
+    /// Bare metal or other existing hosts, reached over SSH.
     Static,
     /// Oracle Cloud Infrastructure.
     Oci,
@@ -98,7 +107,7 @@ pub enum ProviderKind {
     Verda,
     /// Cloudflare: DNS only.
     Cloudflare,
-    /// A name server that takes RFC 2136 updates: DNS only.
+    /// A name server that accepts RFC 2136 updates: DNS only.
     Rfc2136,
     /// Quorate's own authoritative name servers: DNS only.
     Builtin,
@@ -176,7 +185,7 @@ impl fmt::Display for ProviderKind {
     }
 }
 
-/// Where credentials are to be found. Exactly one of the fields.
+/// A reference to credentials. Set either `env` or `file`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub enum Credentials {
@@ -184,6 +193,8 @@ pub enum Credentials {
     Env(String),
     /// The path of a file.
     File(String),
-    /// A Kubernetes Secret, as `namespace/name`.
+    /// Not supported by `apply` or other commands that need the credentials; use `env` or `file`.
+    /// It holds the `namespace/name` of a Kubernetes Secret, so that Claudie manifests can be
+    /// checked and simulated.
     Secret(String),
 }

@@ -4,17 +4,19 @@ use crate::units::Percent;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-/// Limits for the repair of machines that run and do not answer. Spot machines do not count.
+/// Limits for the repair of machines that are running but unreachable. Spot machines are not
+/// counted.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields, default)]
 pub struct Repair {
-    /// So many machines are restarted or replaced at a time; 0: none. Machines with data are replaced
-    /// one after the other.
+    /// The maximum number of machines that are restarted or replaced at a time. 0 turns these
+    /// repairs off. Machines with data are replaced one at a time.
     pub max_concurrent: u32,
-    /// If more machines than this are silent, and also more than `maxUnhealthyShare`, that is an outage:
-    /// none of them is restarted or replaced.
+    /// If the number of unreachable machines exceeds both this value and `maxUnhealthyShare`,
+    /// Quorate assumes an outage and does not restart or replace any of them.
     pub max_unhealthy: u32,
-    /// The same as a share of the cluster's machines, or of those at one provider.
+    /// The outage threshold as a percentage of the machines in the cluster, or of the machines at
+    /// one provider. See `maxUnhealthy`.
     pub max_unhealthy_share: Percent,
 }
 
@@ -42,16 +44,16 @@ impl Repair {
     }
 }
 
-/// Exceptions to the guard for copies of data. Each names a machine (`workers/2`), a claim
-/// (`shop/data-db-0`, or `shop/cache-*` for all that begin so), a PersistentVolume or a pool of Ceph.
+/// Exceptions to the data guard. Each entry names a machine (`workers/2`), a PersistentVolumeClaim
+/// (`shop/data-db-0`, or `shop/cache-*` to match a prefix), a PersistentVolume or a Ceph pool.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields, default)]
 pub struct VolumeConsent {
-    /// Quorate may destroy the last copy of these data. A machine that is named goes without waiting
-    /// for its copies to move.
+    /// The data whose last replica Quorate may destroy. A machine in this list is removed without
+    /// waiting for its replicas to move.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub may_lose: Vec<String>,
-    /// A drain or reboot may stop the writes to these data for a while.
+    /// The data whose writes may be interrupted temporarily by a drain or a reboot.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub may_interrupt: Vec<String>,
 }

@@ -5,30 +5,31 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::num::NonZeroU32;
 
-/// A machine that exists already.
+/// An existing host.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct StaticHost {
-    /// Where ssh reaches it: an IPv4 address or a name.
+    /// The IPv4 address or hostname for SSH connections.
     pub address: String,
-    /// Its number in the pool, for life; by default its place in the list. Needed once a host before
-    /// it has left the list.
+    /// The permanent number of the host in its pool. Defaults to its position in the list, so you
+    /// must set it when you remove an earlier host from the list.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub number: Option<NonZeroU32>,
-    /// Who logs in.
+    /// The SSH user.
     #[serde(default = "default_ssh_user")]
     pub ssh_user: String,
-    /// Where sshd listens.
+    /// The SSH port.
     #[serde(default = "default_ssh_port")]
     pub ssh_port: u16,
-    /// It can dial out, but nobody can dial in.
+    /// If `true`, the host can open outbound connections but cannot accept inbound ones.
     #[serde(default)]
     pub behind_nat: bool,
-    /// Where its ssh key is to be found; by default with the provider's credentials.
+    /// A reference to the private SSH key for this host. Defaults to the credentials of the
+    /// provider.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub credentials: Option<Credentials>,
-    /// Its ssh host key, as in `/etc/ssh/ssh_host_ed25519_key.pub`. By default the one that your own
-    /// `known_hosts` has, else the one that it shows first.
+    /// The SSH host key, as in `/etc/ssh/ssh_host_ed25519_key.pub`. Defaults to the key in your
+    /// `known_hosts`, or else to the key that the host presents on first use.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub host_key: Option<String>,
 }
@@ -41,20 +42,21 @@ fn default_ssh_port() -> u16 {
     22
 }
 
-/// How machines are logged into.
+/// The settings for SSH access to machines.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields, default)]
 pub struct Ssh {
-    /// Who logs in to machines that are made; needs sudo without a password where it is not root.
+    /// The SSH user on machines that Quorate creates. A user other than root needs passwordless
+    /// sudo.
     pub user: String,
-    /// Where sshd listens there.
+    /// The SSH port on machines that Quorate creates.
     pub port: u16,
-    /// The private key. By default: the agent, or what your ssh configuration says.
+    /// A reference to the private SSH key. Defaults to the SSH agent or your SSH configuration.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub credentials: Option<Credentials>,
-    /// Public keys that may log in to every machine, as lines of `authorized_keys`. A key that leaves
-    /// the list is taken away; keys that others have put there stay. Without the field no machine's
-    /// keys are touched after its creation.
+    /// The public keys that may log in to every machine, as lines of `authorized_keys`. A key that
+    /// you remove from the list is removed from the machines; keys that were added in other ways
+    /// are kept. If omitted, Quorate does not change the keys of a machine after creating it.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub authorized_keys: Option<Vec<String>>,
 }

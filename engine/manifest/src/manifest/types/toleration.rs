@@ -4,13 +4,13 @@ use super::TaintEffect;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-/// Lets pods on nodes with a taint.
+/// Allows pods to run on nodes with a matching taint.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct Toleration {
     /// The key of the taint.
     pub key: String,
-    /// Whether the value of the taint counts.
+    /// How the value of the taint is matched.
     #[serde(default)]
     pub operator: TolerationOperator,
     /// The value of the taint, for `Equal`.
@@ -24,9 +24,9 @@ pub struct Toleration {
 /// How a toleration compares the value of a taint.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 pub enum TolerationOperator {
-    /// It has to be equal.
+    /// The value of the taint must equal `value`.
     #[default]
     Equal,
-    /// It may be any.
+    /// The taint may have any value.
     Exists,
 }

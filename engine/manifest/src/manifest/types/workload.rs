@@ -12,17 +12,18 @@ use std::sync::Arc;
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct Storage {
-    /// Which system.
+    /// The storage system.
     pub engine: StorageEngine,
-    /// Copies of each volume.
+    /// The number of replicas of each volume.
     #[serde(default = "default_replicas")]
     pub replicas: u32,
-    /// Copies are kept apart by this domain.
+    /// The kind of failure domain across which the replicas are spread.
     #[serde(default)]
     pub spread: Domain,
-    /// The file with the system's own manifest; by default that of a release which is known to work,
-    /// from its project. Rook's `crds.yaml`, `common.yaml`, `csi-operator.yaml` (since 1.18) and
-    /// `operator.yaml` go into one file. Another path is another release: it is applied again.
+    /// The path of the storage system's installation manifest. Defaults to the upstream manifest of
+    /// a release that is known to work. For Rook, combine `crds.yaml`, `common.yaml`,
+    /// `csi-operator.yaml` (since 1.18) and `operator.yaml` in one file. If the path changes,
+    /// Quorate treats the file as a new release and applies it again.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub manifest: Option<String>,
 }
@@ -52,7 +53,7 @@ fn default_replicas() -> u32 {
 pub enum StorageEngine {
     /// Longhorn.
     Longhorn,
-    /// Ceph by Rook.
+    /// Ceph, managed by Rook.
     RookCeph,
 }
 
@@ -67,7 +68,7 @@ impl StorageEngine {
     }
 }
 
-/// A failure domain: a provider contains regions, a region zones, a zone nodes.
+/// A failure domain. Providers contain regions, regions contain zones, and zones contain nodes.
 #[derive(
     Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default, Serialize, Deserialize, JsonSchema,
 )]
@@ -84,61 +85,65 @@ pub enum Domain {
     Provider,
 }
 
-/// What will run here.
+/// A workload that will run in the cluster.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct Workload {
-    /// A DNS label.
+    /// The name, which must be a DNS label.
     pub name: String,
-    /// Pods.
+    /// The number of pods.
     #[serde(default = "one")]
     pub replicas: u32,
-    /// What a pod asks for.
+    /// The resource requests of each pod.
     #[serde(default)]
     pub requests: Resources,
-    /// What else a pod asks for, of the `extendedResources` of pools: `nvidia.com/gpu: 1`.
+    /// The extended resources that each pod requests, such as `nvidia.com/gpu: 1`. Pools offer them
+    /// in `extendedResources`.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub extended_resources: BTreeMap<String, u64>,
-    /// Labels that the nodes of its pods must have: those of a pool, `quorate.dev/pool`,
-    /// `quorate.dev/provider`, `kubernetes.io/arch`.
+    /// The labels that a node must have to run the pods. You can use the labels of a pool,
+    /// `quorate.dev/pool`, `quorate.dev/provider` and `kubernetes.io/arch`.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub node_selector: BTreeMap<String, String>,
-    /// Taints of pools that do not keep its pods off.
+    /// The pool taints that the pods tolerate.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub tolerations: Vec<Toleration>,
-    /// The value of its priority class, by default 0. Where room is short, its pods take that of pods with
-    /// a lower one.
+    /// The value of the workload's PriorityClass. Defaults to 0. If capacity is short, its pods
+    /// preempt pods with a lower priority.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub priority: Option<i32>,
-    /// Its data set.
+    /// The persistent data of the workload.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub data: Option<DataSet>,
-    /// Where it is best placed. Of several pods at least one is elsewhere.
+    /// The preferred location of the pods. If there are several pods, at least one runs elsewhere.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub prefer: Option<Preference>,
-    /// What clients ask of it.
+    /// The client traffic that the workload receives.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub traffic: Option<Traffic>,
-    /// What it calls for each answer: names of other workloads, `api` for the Kubernetes API, `etcd` for
-    /// the cluster's etcd. It calls one after the other; if one fails or waits, so does the answer.
+    /// The dependencies that the workload calls for each request: names of other workloads, `api`
+    /// for the Kubernetes API, or `etcd` for the cluster's etcd. They are called in sequence. If a
+    /// call fails or is delayed, the response fails or is delayed too.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub needs: Vec<String>,
-    /// The workload of the operator that promotes a replica of this database. Then `data.replication.failover`
-    /// counts from the moment at which Kubernetes shows the primary as not ready, and a pod of the operator runs.
+    /// The name of the operator workload that promotes a replica of this database. If set,
+    /// `data.replication.failover` starts when Kubernetes reports the primary as not ready and an
+    /// operator pod is running.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub operator: Option<String>,
-    /// How its pods are kept apart; by default the scheduler only prefers to.
+    /// The topology spread constraint of the pods. By default, the scheduler spreads them on a
+    /// best-effort basis.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub spread: Option<Spread>,
-    /// Its PodDisruptionBudget: so many pods stay while nodes are drained; by default all but one.
-    /// With fewer it does not do its work.
+    /// The number of pods that the PodDisruptionBudget keeps available while nodes are drained.
+    /// Defaults to all but one. With fewer pods, the workload counts as unavailable.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub min_available: Option<u32>,
-    /// How much it grows in a month, in pods; for planning.
+    /// The monthly growth in the number of pods, for planning.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub growth: Option<Percent>,
-    /// What its object in `workloadsFrom` says. Only Quorate writes this, into the manifests of shrunk
-    /// failures.
+    /// The data that was read from the workload's object in `workloadsFrom`. Only Quorate sets this
+    /// field, in the manifest that it writes when it shrinks a failed run.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(with = "Option<BTreeMap<String, serde_json::Value>>")]
     pub object: Option<Arc<WorkloadObject>>,
@@ -168,11 +173,14 @@ impl Workload {
         }
     }
 
-    /// Why no verdict is about it: "`web` is not judged: it has resource claims".
+    /// Why it has no verdict: "the verdict for `web` is unknown: it has resource claims".
     #[must_use]
     pub fn not_judged(&self) -> Option<String> {
         let rule = self.object.as_ref()?.unknown_rule.as_ref()?;
-        Some(format!("`{}` is not judged: {rule}", self.name))
+        Some(format!(
+            "the verdict for `{}` is unknown: {rule}",
+            self.name
+        ))
     }
 
     /// Whether its object is of this kind.
@@ -268,27 +276,27 @@ pub fn disruption_budget(replicas: u32, min_available: Option<u32>) -> u32 {
     min_available.unwrap_or(usual).min(replicas)
 }
 
-/// How pods of a workload are kept apart: a topology spread constraint.
+/// A topology spread constraint for the pods of a workload.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct Spread {
-    /// By this domain.
+    /// The kind of failure domain across which the pods are spread.
     pub across: Domain,
-    /// At most so many pods more in one domain than in the one with the fewest.
+    /// The maximum difference in the number of pods between any two failure domains.
     #[serde(default = "one")]
     pub max_skew: u32,
-    /// What becomes of a pod that would break it.
+    /// How to handle a pod that would violate the constraint.
     #[serde(default)]
     pub when_unsatisfiable: WhenUnsatisfiable,
 }
 
-/// What becomes of a pod that would break a topology spread constraint, in Kubernetes' words.
+/// How Kubernetes handles a pod that would violate a topology spread constraint.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 pub enum WhenUnsatisfiable {
-    /// It waits.
+    /// The pod stays pending.
     #[default]
     DoNotSchedule,
-    /// It goes where it breaks it least.
+    /// The pod is scheduled where it causes the least skew.
     ScheduleAnyway,
 }
 
@@ -296,7 +304,7 @@ fn one() -> u32 {
     1
 }
 
-/// Where a workload is best placed.
+/// The preferred location of a workload.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct Preference {
@@ -304,19 +312,19 @@ pub struct Preference {
     pub provider: String,
 }
 
-/// What clients ask of a workload.
+/// The client traffic that a workload receives.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct Traffic {
-    /// Requests.
+    /// The request rate.
     pub rate: Rate,
-    /// The load balancer's ingress role it comes through, as `balancer/role`.
+    /// The ingress listener that receives the traffic, as `balancer/listener`.
     pub through: String,
-    /// How many requests one pod answers in a second. More than that wait for their turn, and cost the
-    /// pod its time even if their clients have given up. By default a pod answers any number.
+    /// The request rate that one pod can serve. Excess requests are queued, and use the pod's time
+    /// even if their clients have timed out. Unlimited by default.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub per_pod: Option<Rate>,
-    /// What an answer weighs; for planning: traffic that leaves a provider has a price.
+    /// The size of one response. Planning uses it to calculate the cost of egress traffic.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub response: Option<Bytes>,
 }
@@ -345,14 +353,15 @@ impl Traffic {
     }
 }
 
-/// What the cluster must survive, and how well.
+/// The failures that the cluster must survive, and its recovery and availability objectives.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields, default)]
 pub struct Resilience {
-    /// The largest failure domain of which any one may be lost.
+    /// The largest kind of failure domain whose loss the cluster must survive, one domain at a
+    /// time.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub survive: Option<Domain>,
-    /// Any two domains of this kind may be lost at once.
+    /// The cluster must survive the simultaneous loss of any two failure domains of this kind.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub survive_two: Option<Domain>,
     /// Recovery time objective.
@@ -361,7 +370,7 @@ pub struct Resilience {
     /// Recovery point objective.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub rpo: Option<Duration>,
-    /// Share of time, or of requests, that must succeed.
+    /// The availability objective, as a percentage of time or of requests.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub availability: Option<Percent>,
 }

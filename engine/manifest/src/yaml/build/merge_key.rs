@@ -14,8 +14,8 @@ pub(super) fn fields(value: YamlNode, key: TextSpan, out: &mut Vec<Diagnostic>) 
     let mut all = Vec::new();
     for source in sources {
         let YamlValue::Mapping(entries) = source.value else {
-            let message = "`<<` merges fields, and this value has none";
-            let fix = "write `<<: *name` or `<<: [*first, *second]`, with anchors of fields";
+            let message = "`<<` merges mappings, but this value is not a mapping";
+            let fix = "write `<<: *name` or `<<: [*first, *second]`, with anchors of mappings";
             report(out, mistake("yaml-merge-key", key, message, fix));
             break;
         };

@@ -1,0 +1,43 @@
+//! The advice for a mesh whose address range is too small.
+
+use super::{Cluster, CniName};
+use ipnet::Ipv4Net;
+
+/// With the `bridge` plugin, each mesh address has a pod network with this many host bits.
+const POD_BITS: u8 = 8;
+
+impl Cluster {
+    /// What to do if the mesh has no address left.
+    #[must_use]
+    pub fn full_mesh_advice(&self) -> String {
+        self.larger_mesh_advice(self.mesh.cidr.prefix_len().saturating_sub(1))
+    }
+
+    /// What to do if the mesh needs this shorter prefix. The `bridge` plugin numbers pod networks
+    /// from the first address of the mesh, and an existing cluster cannot change its pod networks.
+    #[must_use]
+    pub fn larger_mesh_advice(&self, prefix: u8) -> String {
+        let first = self.mesh.cidr.network();
+        let larger = Ipv4Net::new_assert(first, prefix.min(32)).trunc();
+        let set = format!("set `spec.mesh.cidr` to `{larger}`");
+        let kubernetes = self.kubernetes.as_ref();
+        let Some(bridged) = kubernetes.filter(|it| it.cni.name == CniName::Bridge) else {
+            return set;
+        };
+        let pods = prefix.saturating_sub(POD_BITS);
+        if bridged.pod_cidr.prefix_len() > pods {
+            format!(
+                "make the pools smaller, or for a new cluster {set} and give `podCidr` a prefix of \
+                 /{pods}; with the `bridge` plugin, a larger mesh needs a larger pod range, which \
+                 an existing cluster cannot change"
+            )
+        } else if larger.network() == first {
+            set
+        } else {
+            format!(
+                "make the pools smaller, or for a new cluster {set}; with the `bridge` plugin, the \
+                 mesh of an existing cluster must keep its first address"
+            )
+        }
+    }
+}
