@@ -1,12 +1,15 @@
 //! `quorate plan`: shows the steps that change what exists into what the manifest describes.
 
+mod by_node;
 mod consequences;
 mod dot;
 mod json;
+pub(crate) mod lists;
 #[cfg(test)]
 mod sample;
 mod source;
 mod table;
+mod text;
 
 pub(crate) use source::refuse_fixed_settings;
 
@@ -14,7 +17,7 @@ use crate::args::PlanArgs as Args;
 use crate::diagnostics;
 use crate::exit::Exit;
 use crate::input;
-use crate::read_manifest::read_manifest;
+use crate::read_manifest::read_manifest_and_warnings;
 use crate::terminal;
 use consequences::Consequences;
 #[cfg(feature = "live")]
@@ -76,14 +79,20 @@ impl PlanTotals {
 
 /// Makes a plan and prints it.
 pub(crate) fn run(args: &Args) -> Exit {
-    let planned = match planned(args) {
+    let (cluster, data) = (args.cluster.as_deref(), args.live.data.as_deref());
+    // Warnings are printed when they are dropped: after the plan, or after the error.
+    let (manifest, _warnings) = match read_manifest_and_warnings(&args.file, cluster, data) {
+        Ok(read) => read,
+        Err(exit) => return exit,
+    };
+    let planned = match planned(args, &manifest) {
         Ok(planned) => planned,
         Err(exit) => return exit,
     };
     terminal::print(&match (args.json, args.dot) {
         (true, _) => json::json(&planned),
         (false, true) => dot::dot(&planned),
-        (false, false) => table::table(&planned, args.full, terminal::list_width()),
+        (false, false) => text::text(&planned, args.full, terminal::list_width()),
     });
     if planned.plan.is_empty() {
         Exit::Fine
@@ -113,14 +122,15 @@ impl ShownPlan {
     }
 }
 
-/// The plan for the real world as a table, for other commands.
+/// The plan for the real world as text, for other commands.
 pub(crate) fn plan_text(
     manifests: (&Arc<Manifest>, &[Arc<Manifest>]),
     plan: Plan,
     observed: &Observation,
+    full: bool,
 ) -> String {
     let planned = ShownPlan::new(manifests, PlanSource::World, plan, observed);
-    table::table(&planned, false, terminal::list_width())
+    text::text(&planned, full, terminal::list_width())
 }
 
 fn timing(manifest: &Manifest) -> Option<EtcdTiming> {
@@ -129,12 +139,7 @@ fn timing(manifest: &Manifest) -> Option<EtcdTiming> {
 }
 
 /// Makes the plan. If that is impossible, prints the reason.
-fn planned(args: &Args) -> Result<ShownPlan, Exit> {
-    let manifest = read_manifest(
-        &args.file,
-        args.cluster.as_deref(),
-        args.live.data.as_deref(),
-    )?;
+fn planned(args: &Args, manifest: &Arc<Manifest>) -> Result<ShownPlan, Exit> {
     let input = match (&args.observed, args.offline) {
         (Some(file), _) => {
             let coloured = terminal::stderr_coloured();
@@ -142,10 +147,10 @@ fn planned(args: &Args) -> Result<ShownPlan, Exit> {
                 terminal::eprint(&diagnostics::rendered(&[checked], coloured));
                 Exit::Failed
             })?;
-            from(PlanSource::Saved, &manifest, &seen)?
+            from(PlanSource::Saved, manifest, &seen)?
         }
-        (None, true) => from(PlanSource::Nothing, &manifest, &Observation::default())?,
-        (None, false) => from_world(args, &manifest)?,
+        (None, true) => from(PlanSource::Nothing, manifest, &Observation::default())?,
+        (None, false) => from_world(args, manifest)?,
     };
     let PlanInput { shown, problems } = input;
     if !problems.is_empty() {

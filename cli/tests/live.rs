@@ -2,6 +2,7 @@
 //! cloud.
 
 mod forget;
+mod guide;
 mod state;
 
 use crate::simulated_cluster::{SimulatedCluster, TOKEN, manifest, text};

@@ -21,7 +21,7 @@ use crate::live::run::installed::waiting_note;
 use crate::live::runtime;
 use crate::live::unready_nodes;
 use crate::live::world::{self, LiveWorld};
-use crate::read_manifest::{read_manifest, read_manifest_of};
+use crate::read_manifest::{ManifestWarnings, read_manifest_and_warnings, read_manifest_of};
 use crate::terminal;
 pub(crate) use preflight::preflight;
 use progress::Progress;
@@ -44,6 +44,8 @@ struct ApplyRequest<'a> {
     command: &'static str,
     mode: Mode,
     manifest: Arc<Manifest>,
+    /// Printed after the plan, and before the question.
+    warnings: ManifestWarnings,
     /// None if the command line names only the state.
     given: Option<&'a args::ClusterArgs>,
     state: Option<&'a Path>,
@@ -58,6 +60,8 @@ struct ApplyRequest<'a> {
     needs_logins: bool,
     force: bool,
     json: bool,
+    /// Shows the table of all steps. Commands without `--full` always do, so that they hide nothing.
+    full: bool,
     progress: bool,
     /// Gets the steps that have failed, in place of a summary.
     undone: Option<&'a RefCell<Vec<String>>>,
@@ -78,14 +82,17 @@ fn apply_with(args: &ApplyArgs, needs_logins: bool) -> Exit {
         Ok(agreed) => agreed,
         Err(error) => return refuse(&error),
     };
-    let manifest = match read_manifest_of(&args.wanted) {
-        Ok(manifest) => manifest,
+    let wanted = &args.wanted;
+    let (cluster, data) = (wanted.cluster.as_deref(), wanted.live.data.as_deref());
+    let (manifest, warnings) = match read_manifest_and_warnings(&wanted.file, cluster, data) {
+        Ok(read) => read,
         Err(exit) => return exit,
     };
     execute(&ApplyRequest {
         command: "quorate apply",
         mode: Mode::Apply,
         manifest,
+        warnings,
         given: Some(&args.wanted),
         state: args.wanted.live.state.as_deref(),
         agent: args.wanted.live.agent.as_deref(),
@@ -96,6 +103,7 @@ fn apply_with(args: &ApplyArgs, needs_logins: bool) -> Exit {
         needs_logins,
         force: args.force_quorum,
         json: args.json,
+        full: args.full,
         progress: !args.no_progress,
         undone: None,
     })
@@ -115,6 +123,7 @@ pub(crate) fn apply_plainly(wanted: &args::ClusterArgs, yes: bool) -> Exit {
         consent: ConsentArgs::default(),
         force_quorum: false,
         json: false,
+        full: true,
         no_progress: false,
     };
     apply_with(&args, false)
@@ -135,6 +144,7 @@ pub(crate) fn apply_until_initialised(
         command: RECOVER_COMMAND,
         mode: Mode::Apply,
         manifest,
+        warnings: ManifestWarnings::default(),
         given: Some(wanted),
         state: wanted.live.state.as_deref(),
         agent: wanted.live.agent.as_deref(),
@@ -145,6 +155,7 @@ pub(crate) fn apply_until_initialised(
         needs_logins: false,
         force: false,
         json: false,
+        full: true,
         progress: true,
         undone: None,
     })
@@ -163,6 +174,7 @@ pub(crate) fn unasked(
         command,
         mode,
         manifest: Arc::clone(manifest),
+        warnings: ManifestWarnings::default(),
         given: None,
         state: Some(state),
         agent,
@@ -173,6 +185,7 @@ pub(crate) fn unasked(
         needs_logins: false,
         force: false,
         json: false,
+        full: true,
         progress: true,
         undone: Some(&undone),
     });
@@ -181,18 +194,23 @@ pub(crate) fn unasked(
 
 /// Runs `quorate destroy`.
 pub(crate) fn destroy(args: &DestroyArgs) -> Exit {
-    let manifest = match &args.file {
-        Some(file) => read_manifest(file, args.cluster.as_deref(), args.live.data.as_deref()),
-        None => last_applied(args.live.state.as_deref()),
+    let read = match &args.file {
+        Some(file) => {
+            read_manifest_and_warnings(file, args.cluster.as_deref(), args.live.data.as_deref())
+        }
+        None => {
+            last_applied(args.live.state.as_deref()).map(|it| (it, ManifestWarnings::default()))
+        }
     };
-    let manifest = match manifest {
-        Ok(manifest) => manifest,
+    let (manifest, warnings) = match read {
+        Ok(read) => read,
         Err(exit) => return exit,
     };
     execute(&ApplyRequest {
         command: "quorate destroy",
         mode: Mode::Destroy,
         manifest,
+        warnings,
         given: None,
         state: args.live.state.as_deref(),
         agent: args.live.agent.as_deref(),
@@ -203,6 +221,7 @@ pub(crate) fn destroy(args: &DestroyArgs) -> Exit {
         needs_logins: true,
         force: false,
         json: args.json,
+        full: args.full,
         progress: !args.no_progress,
         undone: None,
     })

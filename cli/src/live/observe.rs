@@ -74,7 +74,7 @@ pub(crate) fn require_logins(world: &LiveWorld, engine: &Engine) -> Result<(), E
         what: format!("provider {name}: {}", error.detail),
         fix: format!(
             "log in to the account that has the cluster. If that account is gone, `quorate apply --lost-provider \
-             {name}` continues without it. To give it up for good, run `quorate forget MACHINE --force --state DIR` \
+             {name}` continues without it. To remove it permanently, run `quorate forget MACHINE --force --state DIR` \
              for each of its machines, and remove the provider from the manifest"
         ),
     };

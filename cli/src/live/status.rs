@@ -5,18 +5,19 @@ mod cluster_dns;
 pub(crate) mod data;
 pub(crate) mod mesh;
 mod nodes;
+mod notes;
 mod resources;
 mod scaling;
 pub(crate) mod storage;
+mod text;
 
 use crate::args::{LiveArgs, StatusArgs as Args};
 use crate::exit::Exit;
 use crate::live::observe;
 use crate::live::run::installed::waiting_note;
 use crate::live::runtime;
-use crate::live::unready_nodes;
 use crate::live::world;
-use crate::read_manifest::read_manifest_of;
+use crate::read_manifest::read_manifest_and_warnings;
 use crate::terminal;
 use mesh::MeshStatus;
 use quorate_engine::engine::{Mode, ScalingStatus};
@@ -24,25 +25,34 @@ use quorate_engine::graph::Desired;
 use quorate_engine::manifest::Manifest;
 use quorate_engine::observation::Observation;
 use quorate_engine::plan::Plan;
-use quorate_report::plain;
 use resources::StatusRow;
 use serde_json::{Value, json};
-use std::fmt::Write as _;
 use std::sync::Arc;
 
 /// Observes the world, and prints how it differs from the manifest.
 pub(crate) fn run(args: &Args) -> Exit {
-    let observed = read_manifest_of(&args.wanted)
-        .and_then(|manifest| Status::observe(&manifest, &args.wanted.live, !args.no_mesh));
-    let status = match observed {
+    let wanted = &args.wanted;
+    let (cluster, data) = (wanted.cluster.as_deref(), wanted.live.data.as_deref());
+    // Warnings are printed when they are dropped: after the status, or after the error.
+    let (manifest, _warnings) = match read_manifest_and_warnings(&wanted.file, cluster, data) {
+        Ok(read) => read,
+        Err(exit) => return exit,
+    };
+    let status = match Status::observe(&manifest, &wanted.live, !args.no_mesh) {
         Ok(status) => status,
         Err(exit) => return exit,
     };
     if args.json {
         terminal::print(&format!("{:#}\n", status.json()));
     } else {
-        let by_node = args.nodes || (!args.resources && terminal::is_read_by_person());
-        terminal::print(&status.text(by_node, &args.wanted.command("plan")));
+        let view = text::View {
+            nodes: args.nodes || args.full,
+            resources: args.resources || args.full,
+            width: terminal::list_width(),
+            plan: args.wanted.command("plan"),
+            apply: args.wanted.command("apply"),
+        };
+        terminal::print(&text::text(&status, &view));
         terminal::print(&standbys_text(
             &status.desired.topology.manifest,
             &args.wanted.live,
@@ -109,36 +119,5 @@ impl Status {
             "data": self.plan.data_tolerance, "autoscaler": self.scaling,
             "certificates": certificates::views(&self.seen), "observation": self.seen,
         })
-    }
-
-    /// `plan` is the command that shows the steps.
-    fn text(&self, by_node: bool, plan: &str) -> String {
-        let seen = &self.seen;
-        let mut out = format!("cluster {}", plain(self.desired.topology.name()));
-        let _ = match by_node {
-            true => write!(out, ": {}", nodes::text(self)),
-            false => write!(out, "\n\n{}", resources::text(&self.rows)),
-        };
-        out.push_str(&certificates::text(&certificates::views(seen)));
-        out.push_str(&certificates::authorities(seen));
-        if !by_node && !self.mesh.is_empty() {
-            out.push_str(&mesh::text(&self.mesh));
-        }
-        out.push_str(&unready_nodes::text(seen));
-        out.push_str(&cluster_dns::text(seen));
-        out.push_str(&data::text(seen));
-        out.push_str(&storage::text(&self.desired.topology, seen));
-        out.push_str(&scaling::text(&self.scaling));
-        for held in &self.plan.held {
-            let reason = plain(&held.reason);
-            let _ = writeln!(out, "Left alone: {}: {reason}", held.resource);
-        }
-        let _ = match self.plan.steps.len() {
-            0 if self.plan.held.is_empty() => writeln!(out, "Nothing to do."),
-            0 => writeln!(out, "Nothing can be done now."),
-            1 => writeln!(out, "1 step to do: `{plan}` shows it."),
-            many => writeln!(out, "{many} steps to do: `{plan}` shows them."),
-        };
-        out
     }
 }

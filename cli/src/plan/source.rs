@@ -61,7 +61,7 @@ fn refuse_blind_plan(plan: &Plan, seen: &Observation) -> Result<(), Exit> {
     let mut verdict = Ok(());
     for (name, error) in seen.silent_providers().filter(|_| plan.is_empty()) {
         verdict = Err(refused(&format!(
-            "what provider {name} has is unknown, and so is the plan: {error}"
+            "cannot plan, because the resources at provider {name} are unknown: {error}"
         )));
         terminal::eprint("  fix: check its credentials, and that it can be reached from here\n");
     }
@@ -85,7 +85,7 @@ pub(super) fn from_world(args: &Args, manifest: &Arc<Manifest>) -> Result<PlanIn
     if let Some(what) = preview.removals.unconfirmed() {
         let (what, code) = (plain(&what), preview.removals.code);
         terminal::eprint(&format!(
-            "warning: {what}; the code that confirms it is {code:016x}\n"
+            "warning: {what}; the confirmation code is {code:016x}\n"
         ));
     }
     let manifests = (manifest, &world.former[..]);

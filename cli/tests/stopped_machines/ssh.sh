@@ -64,6 +64,12 @@ elif [ "${Q_DO:-}" = confirm ] && [ -e key.new ]; then
   mv key.new key
 elif [ -n "${Q_SAMPLES:-}" ]; then
   for peer in $Q_PEERS; do echo "$peer $(seq -s ' ' "$Q_SAMPLES")"; done
+elif [ -n "${Q_LARGE:-}" ]; then
+  # The network drops the UDP port in the file `closed-port`, and packets of the mesh above the size in `path-mtu`.
+  small=1 large=1
+  [ ! -e "$HOME/path-mtu" ] || large=$((Q_LARGE + 28 <= $(<"$HOME/path-mtu")))
+  if [ -e "$HOME/closed-port" ] && grep -qx "live-port $(<"$HOME/closed-port")" peer; then small=0 large=0; fi
+  for peer in $Q_PEERS; do echo "ping $peer $small $large 1.0"; done
 elif grep -qx 'rm -rf ".var"' <<<"$job"; then
   rm -f host serial peer links key
 elif [ -n "${Q_LINES:-}" ]; then

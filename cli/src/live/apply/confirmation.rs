@@ -89,9 +89,10 @@ async fn show_plan(
     if !wanted.json && wanted.undone.is_none() {
         let observed = engine.observation().expect("it has observed");
         let manifests = (&world.manifest, &world.former[..]);
-        let text = plan::plan_text(manifests, preview.plan.clone(), observed);
+        let text = plan::plan_text(manifests, preview.plan.clone(), observed, wanted.full);
         terminal::eprint(&text);
     }
+    wanted.warnings.print();
     if !preview.problems.is_empty() {
         let list: Vec<_> = preview.problems.iter().map(ToString::to_string).collect();
         return Err(refuse(&format!(

@@ -17,7 +17,7 @@ pub(super) async fn missing_files(world: &LiveWorld, plan: &Plan) -> Vec<Preflig
     let releases = quorate_cluster::objects::preflight(manifest, plan).await;
     let releases = releases.into_iter().map(|(field, fault)| PreflightProblem {
         what: format!("{field}: {}", fault.detail),
-        fix: "name a file with the objects of a release; relative paths start at the current \
+        fix: "specify a file with the Kubernetes objects of a release; relative paths start at the current \
               directory"
             .to_owned(),
     });
@@ -47,7 +47,7 @@ pub(super) async fn missing_files(world: &LiveWorld, plan: &Plan) -> Vec<Preflig
                     "spec.kubernetes.packages.directory: {path} has no {}",
                     lacking.join(", no ")
                 ),
-                fix: "put the release's programs there; relative paths start at the current \
+                fix: "put the release's binaries there; relative paths start at the current \
                       directory"
                     .to_owned(),
             });

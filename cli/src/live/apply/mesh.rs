@@ -39,7 +39,7 @@ pub(super) async fn check_mesh(
         views = mesh::views(world, peers, seen) => views,
         _ = signals.recv() => Vec::new(),
         () = tokio::time::sleep(CHECK_TIMEOUT) => {
-            terminal::eprint("warning: the test of the mesh took too long; `quorate status` runs \
+            terminal::eprint("warning: the mesh test timed out; `quorate status` runs \
                               it again\n");
             Vec::new()
         }
@@ -59,12 +59,8 @@ pub(super) fn warnings(views: &[MeshStatus], port: u16) -> String {
         let _ = writeln!(out, "warning: the mesh from {machine}: {first}{more}");
     }
     if !out.is_empty() {
-        let _ = writeln!(
-            out,
-            "  fix: allow UDP port {port} between all machines; if only large packets are lost, \
-             set a smaller `mesh.mtu` (1280 works nearly everywhere) and apply again; `quorate \
-             status` repeats the test"
-        );
+        let fix = mesh::fix(port);
+        let _ = writeln!(out, "  fix: {fix}; `quorate status` repeats the test");
     }
     out
 }

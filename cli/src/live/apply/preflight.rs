@@ -47,7 +47,7 @@ pub(crate) async fn preflight(
         let setup = world.hosts.standby_setup(has_step(Verb::Create));
         problems.extend(setup.err().map(|error| PreflightProblem {
             what: error.detail,
-            fix: "standbys need `--state s3://BUCKET/PREFIX`, and their folder; a relative path starts at the \
+            fix: "standbys need `--state s3://BUCKET/PREFIX`, and their credentials directory; a relative path starts at the \
                   current directory".to_owned(),
         }));
     }

@@ -3,13 +3,14 @@
 //! silence.
 
 use super::change_counts::ChangeCounts;
-use super::progress_text;
+use super::{progress_text, summary};
 use crate::terminal;
 use indicatif::{ProgressBar, ProgressStyle};
-use quorate_engine::seam::Notice;
+use quorate_engine::seam::{ApiError, ErrorClass, Notice};
 use quorate_engine::time::{Span, Time};
 use quorate_live::{PlanProgress, RunNews, RunObserver};
 use quorate_sim::report::plain;
+use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 use tokio::task::AbortHandle;
@@ -78,6 +79,8 @@ struct ProgressBoard {
     last_news: Option<(Time, Time, Instant)>,
     /// When the last line was printed.
     printed: Instant,
+    /// The advice that was printed.
+    advised: BTreeSet<&'static str>,
 }
 
 impl ProgressBoard {
@@ -93,6 +96,7 @@ impl ProgressBoard {
             board: PlanProgress::default(),
             last_news: None,
             printed: Instant::now(),
+            advised: BTreeSet::new(),
         }
     }
 
@@ -147,11 +151,19 @@ impl ProgressBoard {
         }
     }
 
+    /// Prints each piece of advice once, because the summary may be more than an hour away.
+    fn advise(&mut self, now: Time, error: &ApiError) {
+        let advice = summary::advice(error);
+        if self.advised.insert(advice) {
+            self.print_line(now, &format!("fix: {advice}"));
+        }
+    }
+
     fn notice(&mut self, now: Time, notice: &Notice) {
         match notice {
             Notice::Planned { held, .. } => {
                 for held in held {
-                    self.print_line(now, &format!("left alone: {held}"));
+                    self.print_line(now, &format!("blocked: {held}"));
                 }
             }
             Notice::Started { .. } | Notice::Converged => {}
@@ -164,21 +176,29 @@ impl ProgressBoard {
                 step, error, after, ..
             } => {
                 self.print_line(now, &format!("{step} is retried in {after}: {error}"));
+                // Other retries are routine.
+                if error.class == ErrorClass::Capacity {
+                    self.advise(now, error);
+                }
             }
             Notice::Waiting { step, reason, .. } => {
                 self.print_line(now, &format!("{step} waits: {reason}"));
             }
             Notice::Postponed { step, .. } => {
-                self.print_line(now, &format!("{step} goes on after a new observation"));
+                self.print_line(
+                    now,
+                    &format!("{step} continues after the cluster is observed again"),
+                );
             }
             Notice::Forced { step, refusal } => {
                 self.print_line(
                     now,
-                    &format!("{step} is FORCED although it was refused: {refusal}"),
+                    &format!("{step} is FORCED although a guard refused it: {refusal}"),
                 );
             }
             Notice::Failed { step, error, .. } => {
-                self.print_line(now, &format!("{step} FAILED: {error}"))
+                self.print_line(now, &format!("{step} FAILED: {error}"));
+                self.advise(now, error);
             }
             Notice::Scaled { pool, size, reason } => {
                 self.print_line(now, &format!("{pool} is scaled to {size} nodes: {reason}"));

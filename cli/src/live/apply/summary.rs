@@ -18,7 +18,7 @@ use std::time::Duration;
 /// Reports that something has changed since the plan was shown.
 pub(super) fn explain_stale_plan(shown: u64, found: u64) -> Exit {
     terminal::eprint(&format!(
-        "error: the plan is stale: the manifest or the world has changed since it was shown (plan \
+        "error: the plan is stale: the manifest or the cluster has changed since it was shown (plan \
          {shown:016x}, now {found:016x}); nothing was changed\n  fix: review the new plan and \
          confirm it\n"
     ));
@@ -88,7 +88,7 @@ fn text(
         ),
         EngineExit::Incomplete(undone) => {
             let mut out = format!(
-                "\nIncomplete after {took:.1} s: some steps are not done, all others are.\n{changes}"
+                "\nIncomplete after {took:.1} s: all steps are done except those listed below.\n{changes}"
             );
             let what = if wanted.mode == Mode::Destroy {
                 "not deleted"
@@ -140,7 +140,7 @@ fn next_commands(wanted: &ApplyRequest<'_>, state: &Path) -> String {
 }
 
 /// What the user can do about each class of errors.
-fn advice(fault: &ApiError) -> &'static str {
+pub(super) fn advice(fault: &ApiError) -> &'static str {
     match fault.class {
         ErrorClass::Retryable | ErrorClass::Unknown => {
             "check that the provider or machine is up and can be reached from here"
@@ -157,13 +157,13 @@ fn advice(fault: &ApiError) -> &'static str {
             "ask the provider for a higher limit, or delete what you no longer need"
         }
         ErrorClass::Auth => {
-            "give credentials that allow this; if a host key has changed, see `quorate forget \
+            "use credentials that allow this operation; if a host key has changed, see `quorate forget \
              --help`"
         }
         ErrorClass::Invalid => "change the manifest as the message says",
         ErrorClass::NotFound => "find out who or what deleted it",
         ErrorClass::Refused => {
-            "a guard refused it: bring back the members of etcd or the copies of data that the message names"
+            "a guard blocked the step: bring back the etcd members or the volume replicas that the message names"
         }
     }
 }

@@ -1,5 +1,6 @@
 //! When the certificates of each control plane end and the authorities behind them, and what happens about it.
 
+use super::notes::Notes;
 use crate::calendar;
 use crate::terminal;
 use quorate_engine::observation::Observation;
@@ -29,6 +30,38 @@ pub(super) fn views(seen: &Observation) -> Vec<CertificateStatus> {
     reports.collect()
 }
 
+/// Adds whether certificates and CAs are valid, judged by those that expire first.
+pub(super) fn note(notes: &mut Notes, seen: &Observation) {
+    let reports = || seen.machines.values().flatten();
+    let own = reports().filter_map(|it| it.certificates);
+    let own = own.map(|it| (it.expires_s, it.age)).min();
+    let cas = reports().filter_map(|it| it.authorities);
+    let cas = cas.map(|it| (it.expires_s, it.age)).min();
+    for (short, long, first) in [
+        ("certificates", "Control plane certificates", own),
+        ("CAs", "The cluster's CAs", cas),
+    ] {
+        let Some((expires_s, age)) = first else {
+            continue;
+        };
+        let end = calendar::minute(expires_s.saturating_mul(1_000));
+        match age {
+            CertificateAge::Fresh => notes.fine.push(short.to_owned()),
+            CertificateAge::Due => {
+                let warning = format!("{long} expire on {end}, and are due for renewal.");
+                notes.warnings.push(warning);
+            }
+            CertificateAge::Expired => notes.problems.push(format!("{long} expired on {end}.")),
+        }
+    }
+    let mut cas = reports().filter_map(|it| it.authorities);
+    if cas.any(|it| it.stage != AuthorityStage::Alone) {
+        notes
+            .warnings
+            .push("A CA rotation is in progress.".to_owned());
+    }
+}
+
 /// A row for each control plane; empty without any.
 pub(super) fn text(views: &[CertificateStatus]) -> String {
     if views.is_empty() {
@@ -39,7 +72,7 @@ pub(super) fn text(views: &[CertificateStatus]) -> String {
         let renewal = match age {
             CertificateAge::Fresh => "not needed yet",
             CertificateAge::Due => "due",
-            CertificateAge::Expired => "due: they have ended",
+            CertificateAge::Expired => "overdue: expired",
         };
         [
             view.machine.to_string(),
@@ -47,7 +80,7 @@ pub(super) fn text(views: &[CertificateStatus]) -> String {
             renewal.to_owned(),
         ]
     });
-    let table = PageTable::of_words(["certificates", "end", "renewal"], rows);
+    let table = PageTable::of_words(["certificates", "expire", "renewal"], rows);
     let text = quorate_report::terminal::table(&table, terminal::list_width());
     format!("{text}\n")
 }
@@ -62,10 +95,10 @@ pub(super) fn authorities(seen: &Observation) -> String {
     let end = calendar::minute(expires_s.saturating_mul(1_000));
     let mut stages = reports.map(|report| report.stage);
     let also = match stages.any(|stage| stage != AuthorityStage::Alone) {
-        true => ", and are being replaced",
+        true => ", and are being rotated",
         false => "",
     };
-    format!("The certificate authorities end on {end}{also}.\n\n")
+    format!("The certificate authorities expire on {end}{also}.\n\n")
 }
 
 #[cfg(test)]
@@ -83,7 +116,7 @@ mod tests {
                 "shop/cp/2",
                 1_961_920_000,
                 AuthorityStage::Used,
-                ", and are being replaced.",
+                ", and are being rotated.",
             ),
         ] {
             let report = MachineReport {
@@ -97,7 +130,7 @@ mod tests {
             };
             seen.machines.insert(ResourceId::new(machine), Ok(report));
             let text = authorities(&seen);
-            let end = format!("end on 2029-01-01 00:00 UTC{also}\n\n");
+            let end = format!("expire on 2029-01-01 00:00 UTC{also}\n\n");
             assert!(text.ends_with(&end), "{text}");
         }
     }

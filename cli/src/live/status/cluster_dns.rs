@@ -1,19 +1,23 @@
 //! Which nodes answer names inside the cluster.
 
+use super::notes::Notes;
 use quorate_engine::observation::Observation;
 
-/// A line about CoreDNS; empty if the cluster has none, or was not observed.
-pub(super) fn text(seen: &Observation) -> String {
+/// Adds the state of CoreDNS, unless the cluster has none, or was not observed.
+pub(super) fn note(notes: &mut Notes, seen: &Observation) {
     let cluster = seen.cluster.as_ref().and_then(|view| view.as_ref().ok());
     let Some((cluster, dns)) = cluster.and_then(|view| Some((view, view.dns.as_ref()?))) else {
-        return String::new();
+        return;
     };
     let nodes = cluster.nodes.iter().map(|node| &node.machine);
     let without = nodes.filter(|node| !dns.machines.contains(node));
     let without: Vec<&str> = without.map(|node| node.as_str()).collect();
     match without.as_slice() {
-        [] => "Cluster DNS is ready on every node.\n\n".to_owned(),
-        _ => format!("Cluster DNS is not ready on {}.\n\n", without.join(", ")),
+        [] => notes.fine.push("cluster DNS".to_owned()),
+        _ => notes.problems.push(format!(
+            "Cluster DNS is not ready on {}.",
+            without.join(", ")
+        )),
     }
 }
 
@@ -47,13 +51,16 @@ mod tests {
                 }),
                 ..ClusterView::default()
             };
-            text(&Observation {
+            let seen = Observation {
                 cluster: Some(Ok(view)),
                 ..Observation::default()
-            })
+            };
+            let mut notes = Notes::default();
+            note(&mut notes, &seen);
+            [notes.fine.concat(), notes.problems.concat()]
         };
-        assert_eq!(said(None), "");
-        assert_eq!(said(Some(2)), "Cluster DNS is ready on every node.\n\n");
-        assert_eq!(said(Some(1)), "Cluster DNS is not ready on shop/w/1.\n\n");
+        assert_eq!(said(None), ["", ""]);
+        assert_eq!(said(Some(2)), ["cluster DNS", ""]);
+        assert_eq!(said(Some(1)), ["", "Cluster DNS is not ready on shop/w/1."]);
     }
 }

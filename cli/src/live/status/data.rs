@@ -1,45 +1,65 @@
 //! The failure tolerance of etcd and of the data, and what the storage is doing.
 
+use super::notes::Notes;
 use quorate_engine::copies::{Copies, describe_volume, list_names};
 use quorate_engine::observation::Observation;
 use quorate_engine::quorum::FailureTolerance;
 use quorate_engine::resource::ResourceId;
-use quorate_engine::seam::VolumeSystem;
+use quorate_engine::seam::{DataView, VolumeSystem};
 use quorate_report::plain;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Some lines; empty if the cluster was not observed.
-pub(super) fn text(seen: &Observation) -> String {
+/// Adds nothing if the cluster was not observed.
+pub(super) fn note(notes: &mut Notes, seen: &Observation) {
     let Some((cluster, copies)) = seen.cluster().zip(Copies::observed(seen)) else {
-        return String::new();
+        return;
     };
     let data = copies.data();
-    let mut lines = vec![format!("etcd: {}", FailureTolerance::of(&cluster.members))];
+    let etcd = FailureTolerance::of(&cluster.members);
+    if etcd.healthy < etcd.voters || etcd.spare_voters() < 0 {
+        notes.problems.push(format!("etcd: {etcd}"));
+    } else {
+        notes.fine.push(format!("etcd {etcd}"));
+    }
     if let Some(tolerance) = copies.tolerance() {
-        lines.push(format!("Data: {}", tolerance.in_words()));
+        let line = format!("Data: {}", tolerance.in_words());
+        if tolerance.good < tolerance.wanted || tolerance.writable < 0 {
+            notes.problems.push(line);
+        } else if data.unread.is_none() {
+            notes.fine.push(format!("data {tolerance}"));
+            notes.details.push(line);
+        }
     }
     if let Some(cause) = &data.unread {
-        lines.push(format!(
+        notes.problems.push(format!(
             "Data: unknown, the storage cannot be read: {cause}"
         ));
     }
     if let Some(cause) = &data.unusable {
-        lines.push(format!("The storage cannot make a volume: {cause}"));
+        notes
+            .problems
+            .push(format!("The storage cannot provision volumes: {cause}"));
     }
     for node in data.nodes.iter().filter(|node| node.evacuating) {
         let left = copies.evacuation_left(&node.machine);
-        let left = left.unwrap_or_else(|| "all copies have moved".to_owned());
-        lines.push(format!("{} is being evacuated: {left}", node.machine));
+        let left = left.unwrap_or_else(|| "all replicas have moved".to_owned());
+        notes
+            .warnings
+            .push(format!("{} is being evacuated: {left}", node.machine));
     }
     for node in cluster.nodes.iter().filter(|it| !it.ready) {
         if let Some(claims) = data.writers.get(&node.machine) {
             let (machine, claims) = (&node.machine, list_names(claims));
-            lines.push(format!(
-                "Held on {machine}: {claims}. {}",
+            notes.problems.push(format!(
+                "Volumes blocked on {machine}: {claims}. {}",
                 awaited_proof(seen, machine)
             ));
         }
     }
+    note_local_volumes(notes, data);
+}
+
+fn note_local_volumes(notes: &mut Notes, data: &DataView) {
     let mut local: BTreeMap<_, BTreeSet<String>> = BTreeMap::new();
     for volume in data
         .volumes
@@ -54,29 +74,30 @@ pub(super) fn text(seen: &Observation) -> String {
         }
     }
     for (machine, volumes) in local {
-        lines.push(format!("Only on {machine}: {}", list_names(&volumes)));
+        notes.details.push(format!(
+            "Volumes stored only on {machine}: {}",
+            list_names(&volumes)
+        ));
     }
-    let lines: Vec<_> = lines.iter().map(|line| plain(line).to_string()).collect();
-    format!("{}\n\n", lines.join("\n"))
 }
 
 /// What the volumes on a node that is not ready wait for.
 fn awaited_proof(seen: &Observation, machine: &ResourceId) -> String {
-    let next = "the next plan of `quorate run` or `apply` moves them";
+    let next = "the next plan of `quorate run` or `apply` moves the volumes";
     let why = match seen.listed().find(|(_, it)| it.id == *machine) {
         _ if seen.answers(machine) => {
-            "it still runs. Repair its kubelet or network, or switch it off".to_owned()
+            "it is still running. Repair its kubelet or network, or power it off".to_owned()
         }
         Some((provider, it)) if it.powered_off => {
-            return format!("{provider} confirms that it is off: {next}.");
+            return format!("{provider} confirms that the machine is off: {next}.");
         }
-        Some((provider, _)) => format!("{provider} does not show it as off. Switch it off there"),
-        None if seen.is_off(machine) => return format!("It is gone: {next}."),
-        None => "no provider answers for it. If you know that it is off, taint its Node with \
+        Some((provider, _)) => format!("{provider} does not show it as off. Power it off there"),
+        None if seen.is_off(machine) => return format!("The machine is gone: {next}."),
+        None => "no provider reports its state. If you know that it is off, taint its Node with \
                  node.kubernetes.io/out-of-service=nodeshutdown:NoExecute until it is back"
             .to_owned(),
     };
-    format!("They wait for proof that their writers have stopped: {why}.")
+    format!("They cannot move until the node is fenced: {why}.")
 }
 
 /// A note for the end of `apply`, if a volume lacks copies.
@@ -85,7 +106,7 @@ pub(crate) fn degraded(seen: &Observation) -> String {
     let degraded = tolerance.filter(|tolerance| tolerance.good < tolerance.wanted);
     degraded.map_or_else(String::new, |tolerance| {
         let words = tolerance.in_words();
-        format!("Data: {}.\n  The storage makes the missing copies by itself; `quorate status` shows them.\n\n", plain(&words))
+        format!("Data: {}.\n  The storage rebuilds the missing replicas automatically; `quorate status` shows them.\n\n", plain(&words))
     })
 }
 
@@ -113,7 +134,7 @@ mod tests {
         }
         seen.machines
             .insert(machine.clone(), Ok(Default::default()));
-        assert!(awaited_proof(&seen, &machine).contains("it still runs"));
+        assert!(awaited_proof(&seen, &machine).contains("it is still running"));
     }
 
     #[test]
@@ -136,14 +157,21 @@ mod tests {
             cluster: Some(Ok(serde_json::from_value(view).unwrap())),
             ..Observation::default()
         };
+        let said = |seen: &Observation| {
+            let mut notes = Notes::default();
+            note(&mut notes, seen);
+            [notes.fine, notes.problems, notes.warnings, notes.details].map(|it| it.concat())
+        };
         assert_eq!(
-            text(&seen),
-            "etcd: 1/1, tolerates 0\n\
-             Data: 2/3, tolerates 0 (the copies of Ceph's pool replicated; no data are lost with 1 machine)\n\
-             shop/w/1 is being evacuated: copies of Ceph's pool replicated have to move\n\
-             Only on shop/w/2: db/data-0\n\n"
+            said(&seen),
+            [
+                "etcd 1/1, tolerates 0",
+                "Data: 2/3, tolerates 0 (the copies of Ceph's pool replicated; no data are lost with 1 machine)",
+                "shop/w/1 is being evacuated: copies of Ceph's pool replicated have to move",
+                "Volumes stored only on shop/w/2: db/data-0",
+            ]
         );
         assert!(degraded(&seen).starts_with("Data: 2/3, tolerates 0"));
-        assert_eq!(text(&Observation::default()), "");
+        assert_eq!(said(&Observation::default()), [""; 4]);
     }
 }

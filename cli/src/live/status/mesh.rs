@@ -1,5 +1,6 @@
 //! Tests the mesh from each machine: handshakes, small packets, and packets that fill the MTU.
 
+use super::notes::Notes;
 use crate::live::world::LiveWorld;
 use crate::terminal;
 use quorate_engine::graph::mesh_mtu;
@@ -85,6 +86,23 @@ pub(crate) fn trouble(link: &LinkHealth) -> Option<String> {
         _ => &format!("reached only through {}", link.detour.as_ref()?),
     };
     Some(format!("{}: {what}", link.machine))
+}
+
+/// What to do about problems with a mesh on this port.
+pub(crate) fn fix(port: u16) -> String {
+    format!(
+        "allow UDP port {port} between all machines; if only large packets are lost, set a smaller \
+         `mesh.mtu` (1280 works nearly everywhere) and apply again"
+    )
+}
+
+/// Adds that the mesh works, or what to do. Its problems are listed with the nodes.
+pub(super) fn note(notes: &mut Notes, views: &[MeshStatus], port: u16) {
+    if !is_fully_connected(views) {
+        notes.fixes.push(fix(port));
+    } else if !views.is_empty() {
+        notes.fine.push("mesh".to_owned());
+    }
 }
 
 /// A row for each machine.

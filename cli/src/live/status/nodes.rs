@@ -1,53 +1,89 @@
-//! The status with a line for each node, and what is wrong first.
+//! What is wrong with each node, and the table of nodes.
 //!
 //! A node is "ok" only if all that could be asked about it has answered.
 
 use super::Status;
-use super::resources::{self, StatusRow, UNOBSERVED};
+use super::notes::Notes;
+use super::resources::{StatusRow, UNOBSERVED};
+use crate::plan::lists::by_reason;
 use crate::terminal;
 use quorate_engine::manifest::Role;
 use quorate_engine::resource::{Kind, ResourceId};
 use quorate_engine::seam::{ClusterView, NodeView};
 use quorate_engine::topology::Node;
-use quorate_report::{PageTable, count_text, plain};
+use quorate_report::{PageTable, count_text};
 use std::collections::BTreeSet;
-use std::fmt::Write as _;
 
 /// What is wrong with a node: in a word or two for its line, and in full.
 type Problem = (&'static str, String);
 
-/// A summary, the problems, other resources that differ, and the table of nodes.
-pub(super) fn text(status: &Status) -> String {
+const UNREACHABLE: &str = "unreachable";
+
+/// The cause is said once, for the provider or for Kubernetes.
+fn unknown() -> Problem {
+    ("unknown", "state unknown".to_owned())
+}
+
+/// All machines, those with problems first.
+fn examined(status: &Status) -> Vec<(&StatusRow, Vec<Problem>)> {
     let is_machine = |row: &&StatusRow| row.kind == Kind::Machine;
     let machines = status.rows.iter().filter(is_machine);
     let mut nodes: Vec<_> = machines.map(|it| (it, problems(status, it))).collect();
     nodes.sort_by_key(|(_, problems)| problems.is_empty());
-    let wrong = nodes.iter().filter(|(_, it)| !it.is_empty()).count();
-    let all = count_text(nodes.len(), "node");
-    let mut out = match wrong {
-        0 => format!("{all}, none with a problem\n\n"),
-        _ => format!("{all}, {wrong} with a problem\n\n"),
-    };
+    nodes
+}
 
-    let mut lines = common_problems(status);
+/// `7 nodes, 2 with a problem`.
+pub(super) fn count(status: &Status) -> String {
+    let nodes = examined(status);
+    let all = count_text(nodes.len(), "node");
+    match nodes.iter().filter(|(_, it)| !it.is_empty()).count() {
+        0 => format!("{all}, none with a problem"),
+        wrong => format!("{all}, {wrong} with a problem"),
+    }
+}
+
+/// Adds the problems of nodes, and then those of other resources.
+pub(super) fn note(notes: &mut Notes, status: &Status, full: bool) {
+    let nodes = examined(status);
+    let mut found: Vec<(&str, String, String)> = Vec::new();
     for (machine, problems) in &nodes {
-        let said = problems.iter().filter(|(_, full)| !full.is_empty());
-        lines.extend(said.map(|(_, full)| format!("{}: {full}", short(&machine.resource))));
+        let name = short(&machine.resource);
+        let said = problems.iter().filter(|(_, text)| !text.is_empty());
+        found.extend(said.map(|(word, text)| (*word, text.clone(), name.to_owned())));
     }
-    for line in &lines {
-        let _ = writeln!(out, "{}", plain(line));
+    if found.iter().any(|it| it.0 == UNREACHABLE) {
+        let fix = "check that each unreachable machine is up and accepts your SSH login from here";
+        notes.fixes.push(fix.to_owned());
     }
-    out.push_str(if lines.is_empty() { "" } else { "\n" });
+    // One lost machine gives all others a problem with the mesh, which must not displace its cause.
+    found.sort_by_key(|it| matches!(it.0, "mesh" | "differs"));
+    let mut pairs: Vec<_> = found
+        .into_iter()
+        .map(|(_, text, name)| (text, name))
+        .collect();
 
     let ids: BTreeSet<_> = nodes.iter().map(|(it, _)| &it.resource).collect();
     let is_other = |row: &&StatusRow| {
         !row.fine && !row.seen.starts_with(UNOBSERVED) && !ids.contains(&row.resource.machine())
     };
-    let mut others = status.rows.iter().filter(is_other).peekable();
-    if others.peek().is_some() {
-        out.push_str(&resources::text(others));
+    for row in status.rows.iter().filter(is_other) {
+        let name = short(&row.resource);
+        if row.drift.is_empty() {
+            pairs.push((row.seen.clone(), name.to_owned()));
+        }
+        let drift = row.drift.iter();
+        pairs.extend(drift.map(|it| (format!("differs: {it}"), name.to_owned())));
     }
+    notes.problems.extend(by_reason(pairs, full));
+    if let fine @ 1.. = nodes.iter().filter(|(_, it)| it.is_empty()).count() {
+        notes.fine.insert(0, count_text(fine, "node"));
+    }
+}
 
+/// A row for each node.
+pub(super) fn table(status: &Status) -> String {
+    let nodes = examined(status);
     let rows = nodes.iter().map(|(machine, problems)| {
         let state = problems.first().map_or("ok", |(word, _)| word);
         line(status, &machine.resource, state)
@@ -55,7 +91,7 @@ pub(super) fn text(status: &Status) -> String {
     let titles = ["node", "state", "role", "provider", "address", "Kubernetes"];
     let table = PageTable::of_words(titles, rows);
     let table = quorate_report::terminal::table(&table, terminal::list_width());
-    format!("{out}{table}\n")
+    format!("{table}\n")
 }
 
 /// The id without the cluster's name, as `quorate ssh` takes it.
@@ -89,18 +125,6 @@ fn node_view<'a>(cluster: &'a ClusterView, machine: &ResourceId) -> Option<&'a N
     cluster.nodes.iter().find(|it| it.machine == *machine)
 }
 
-/// What many nodes would have to repeat.
-fn common_problems(status: &Status) -> Vec<String> {
-    let providers = status.seen.silent_providers();
-    let mut lines: Vec<_> = providers
-        .map(|(name, error)| format!("provider {name} could not be observed: {error}"))
-        .collect();
-    if let Some(Err(error)) = &status.seen.cluster {
-        lines.push(format!("Kubernetes could not be observed: {error}"));
-    }
-    lines
-}
-
 /// The worst first. What follows from a machine that is away is not said.
 fn problems(status: &Status, machine: &StatusRow) -> Vec<Problem> {
     let (id, seen) = (&machine.resource, &status.seen);
@@ -112,15 +136,15 @@ fn problems(status: &Status, machine: &StatusRow) -> Vec<Problem> {
     match seen.machines.get(id) {
         Some(Ok(_)) => {}
         _ if is_away => return vec![("not running", machine.seen.clone())],
-        Some(Err(error)) => return vec![("no answer", error.to_string())],
-        None => return vec![("unknown", String::new())],
+        Some(Err(error)) => return vec![(UNREACHABLE, format!("{UNREACHABLE}: {error}"))],
+        None => return vec![unknown()],
     }
     let mut found = Vec::from_iter(in_cluster(status, node));
     let tunnels = status.mesh.iter().filter(|it| it.machine == *id);
     let tunnels = tunnels.filter(|it| !it.trouble.is_empty());
     found.extend(tunnels.map(|it| ("mesh", format!("mesh to {}", it.trouble.join("; ")))));
     if is_unlisted {
-        found.push(("unknown", String::new()));
+        found.push(unknown());
     } else if is_away {
         found.push(("differs", machine.seen.clone()));
     }
@@ -129,14 +153,14 @@ fn problems(status: &Status, machine: &StatusRow) -> Vec<Problem> {
     let is_part = |row: &&StatusRow| row.resource != *id && row.resource.machine() == *id;
     let parts = status.rows.iter().filter(is_part).filter(|it| !it.fine);
     found.extend(parts.map(|it| ("differs", format!("{}: {}", it.kind, it.seen))));
-    // Its reason stands at the end of the status.
+    // Its reason is listed with the other blocked resources.
     if status
         .plan
         .held
         .iter()
         .any(|it| it.resource.machine() == *id)
     {
-        found.push(("held", String::new()));
+        found.push(("blocked", String::new()));
     }
     found
 }
@@ -150,22 +174,22 @@ fn in_cluster(status: &Status, node: &Node) -> Option<Problem> {
     let said = |word, full: &str| Some((word, full.to_owned()));
     let cluster = match &status.seen.cluster {
         Some(Ok(cluster)) => cluster,
-        Some(Err(_)) => return said("unknown", ""),
-        None => return said("not joined", "there is no Kubernetes yet"),
+        Some(Err(_)) => return Some(unknown()),
+        None => return said("not joined", "Kubernetes is not initialized yet"),
     };
     let member = cluster.members.iter().find(|it| it.machine == node.id);
     let votes = member.is_some_and(|it| it.healthy && !it.learner);
     match node_view(cluster, &node.id) {
-        None => said("not joined", "Kubernetes has no such node"),
-        Some(it) if !it.ready => said("not ready", "Kubernetes finds it not ready"),
+        None => said("not joined", "not registered as a Kubernetes node"),
+        // One note names all such nodes.
+        Some(it) if !it.ready => said("not ready", ""),
         _ if node.has_role(Role::ControlPlane) && !votes => {
-            said("etcd", "it is no healthy voter of etcd")
+            said("etcd", "not a healthy voting member of etcd")
         }
-        Some(it) if it.drained => said("drained", "Quorate has drained it"),
-        Some(it) if !it.schedulable => said("cordoned", "it takes no new pods"),
+        Some(it) if it.drained => said("drained", "drained by Quorate"),
+        Some(it) if !it.schedulable => {
+            said("cordoned", "cordoned, so no new pods are scheduled there")
+        }
         Some(_) => None,
     }
 }
-
-#[cfg(test)]
-mod tests;

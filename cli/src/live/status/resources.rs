@@ -145,8 +145,8 @@ fn on_machine(resource: &Resource, provider: &str, seen: &Observation) -> String
 }
 
 /// A table of these rows.
-pub(super) fn text<'a>(rows: impl IntoIterator<Item = &'a StatusRow>) -> String {
-    let lines = rows.into_iter().flat_map(|row| {
+pub(super) fn text(rows: &[StatusRow]) -> String {
+    let lines = rows.iter().flat_map(|row| {
         let first = [
             row.resource.to_string(),
             row.kind.to_string(),

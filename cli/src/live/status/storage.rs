@@ -1,41 +1,31 @@
 //! Risks of the replicated storage that the number of copies does not show.
 
+use super::notes::Notes;
 use quorate_engine::copies::list_names;
 use quorate_engine::manifest::{Domain, Role, StorageEngine};
-use quorate_engine::observation::Observation;
 use quorate_engine::seam::{CopyState, DataView, VolumeSystem};
 use quorate_engine::storage::MONITOR_REST;
 use quorate_engine::topology::Topology;
-use quorate_report::plain;
 use std::collections::BTreeSet;
 
-/// Some lines; empty without replicated storage.
-pub(super) fn text(topology: &Topology, seen: &Observation) -> String {
-    let lines = seen.cluster().map(|it| lines(topology, &it.data));
-    let lines = lines.iter().flatten().map(|line| plain(line).to_string());
-    match lines.collect::<Vec<_>>().join("\n") {
-        text if text.is_empty() => text,
-        text => format!("{text}\n\n"),
-    }
-}
-
-fn lines(topology: &Topology, data: &DataView) -> Vec<String> {
-    let mut lines = Vec::from_iter(crowded_monitors(topology, data));
+/// Adds nothing without replicated storage.
+pub(super) fn note(notes: &mut Notes, topology: &Topology, data: &DataView) {
+    notes.warnings.extend(crowded_monitors(topology, data));
     let (pools, claims) = (
         &data.details.single_replica_pools,
         &data.details.shared_claims,
     );
     if !pools.is_empty() {
-        lines.push(format!(
+        notes.warnings.push(format!(
             "Ceph pools with one replica: {}. Rook cannot update or upgrade their OSDs. Give each \
              pool more replicas, or delete its CephBlockPool and StorageClass if nothing uses them.",
             list_names(pools)
         ));
     }
     if !claims.is_empty() {
-        lines.push(format!(
-            "ReadWriteMany claims can lose writes when a node is cut off: {}. Longhorn starts a second \
-             share manager without proof that the first has stopped, even with `failover.volumes`.",
+        notes.warnings.push(format!(
+            "ReadWriteMany volumes can lose writes in a network partition: {}. Longhorn starts a second \
+             share manager without fencing the first one, even with `failover.volumes`.",
             list_names(claims)
         ));
     }
@@ -43,17 +33,20 @@ fn lines(topology: &Topology, data: &DataView) -> Vec<String> {
         .volumes
         .iter()
         .any(|it| it.system != VolumeSystem::Local);
-    lines.extend(data.engine.filter(|_| has_volumes).map(restore_limit));
-    lines
+    notes
+        .details
+        .extend(data.engine.filter(|_| has_volumes).map(restore_limit));
 }
 
 /// What a snapshot of etcd does not do for a storage system.
 pub(crate) fn restore_limit(engine: StorageEngine) -> String {
     let risk = match engine {
         StorageEngine::Longhorn => {
-            "Longhorn may take a replica that has failed since for a good one"
+            "Longhorn may treat a replica as healthy although it failed after the snapshot"
         }
-        StorageEngine::RookCeph => "Rook may look for monitors that have been replaced since",
+        StorageEngine::RookCeph => {
+            "Rook may look for monitors that were replaced after the snapshot"
+        }
     };
     format!(
         "etcd snapshots do not contain the data of volumes. After a snapshot is restored, {risk}."
@@ -88,8 +81,8 @@ fn crowded_monitors(topology: &Topology, data: &DataView) -> Option<String> {
     let remedy = match &data.details.monitor_to_move {
         Some(machine) => format!("`quorate run` or `apply` moves the monitor on {machine}"),
         None => format!(
-            "A monitor can move once all of them have run for {} minutes, and a worker is ready in a \
-             failure domain of `storage.spread` that has none",
+            "A monitor can move once all monitors have run for {} minutes, and a worker node is ready in a \
+             failure domain of `storage.spread` that has no monitor",
             MONITOR_REST.as_secs() / 60
         ),
     };
@@ -119,7 +112,13 @@ mod tests {
         let data = json!({"engine": "rook-ceph", "details": details, "volumes": [
             {"system": "ceph-monitors", "name": "monitors", "claims": [], "bytes": 0, "wanted": 3,
              "needed": 2, "copies": monitors.map(copy)}]});
-        lines(&topology, &serde_json::from_value(data).unwrap())
+        let mut notes = Notes::default();
+        note(
+            &mut notes,
+            &topology,
+            &serde_json::from_value(data).unwrap(),
+        );
+        [notes.warnings, notes.details].concat()
     }
 
     #[test]
@@ -143,6 +142,9 @@ mod tests {
             lines[0].contains("one replica: replicated-az."),
             "{lines:?}"
         );
-        assert!(lines[1].contains("is cut off: web/files."), "{lines:?}");
+        assert!(
+            lines[1].contains("network partition: web/files."),
+            "{lines:?}"
+        );
     }
 }

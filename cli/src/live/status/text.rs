@@ -1,0 +1,144 @@
+//! The status for people: the verdict, what is wrong and what to do, what is fine, and the tables that were asked for.
+
+use super::notes::Notes;
+use super::{Status, certificates, cluster_dns, data, mesh, nodes, resources, scaling, storage};
+use crate::live::unready_nodes;
+use crate::plan::lists::{item, unchanged};
+use quorate_engine::quorum::FailureTolerance;
+use quorate_report::terminal::Width;
+use quorate_report::{count_text, plain};
+use std::fmt::Write as _;
+
+/// What the command line asks for. With either table, nothing else is left out.
+pub(super) struct View {
+    pub(super) nodes: bool,
+    pub(super) resources: bool,
+    pub(super) width: Width,
+    /// The command that shows the steps.
+    pub(super) plan: String,
+    /// The command that runs them.
+    pub(super) apply: String,
+}
+
+pub(super) fn text(status: &Status, view: &View) -> String {
+    let full = view.nodes || view.resources;
+    let notes = notes(status, full);
+    let name = plain(status.desired.topology.name());
+    let mut out = format!("Cluster {name} {}.\n", verdict(status, &notes));
+    out.push_str(&notes.list(full, view.width));
+    out.push_str(&next_command(status, &notes, view));
+    if !notes.fine.is_empty() {
+        let fine = format!("OK: {}.", notes.fine.join("; "));
+        out.push_str(&item(&fine, 0, view.width));
+    }
+    if !full {
+        return out + "Use `--nodes` to list the nodes, or `--full` to show everything.\n";
+    }
+    out.push('\n');
+    if view.nodes {
+        out.push_str(&nodes::table(status));
+    }
+    if view.resources {
+        out.push_str(&resources::text(&status.rows));
+    }
+    if view.resources && !status.mesh.is_empty() {
+        out.push_str(&mesh::text(&status.mesh));
+    }
+    out.push_str(&certificates::text(&certificates::views(&status.seen)));
+    out.push_str(&certificates::authorities(&status.seen));
+    out.extend(notes.details.iter().map(|it| item(it, 0, view.width)));
+    format!("{}\n", out.trim_end())
+}
+
+fn notes(status: &Status, full: bool) -> Notes {
+    let (seen, topology) = (&status.seen, &status.desired.topology);
+    let mut notes = Notes::default();
+    for (name, error) in seen.silent_providers() {
+        let problem = format!("provider {name} could not be observed: {error}");
+        notes.problems.push(problem);
+    }
+    if !notes.problems.is_empty() {
+        let fix = "check the provider's credentials, and that its API can be reached from here";
+        notes.fixes.push(fix.to_owned());
+    }
+    if let Some(Err(error)) = &seen.cluster {
+        let problem = format!("Kubernetes could not be observed: {error}");
+        notes.problems.push(problem);
+    }
+    data::note(&mut notes, seen);
+    certificates::note(&mut notes, seen);
+    let unready = unready_nodes::text(seen);
+    if !unready.is_empty() {
+        notes.problems.push(unready.replace('\n', " "));
+    }
+    nodes::note(&mut notes, status, full);
+    mesh::note(&mut notes, &status.mesh, topology.manifest.spec.mesh.port);
+    cluster_dns::note(&mut notes, seen);
+    for line in unchanged(&status.plan.held, full) {
+        notes.problems.push(format!("blocked: {line}"));
+    }
+    if let Some(cluster) = seen.cluster() {
+        storage::note(&mut notes, topology, &cluster.data);
+    }
+    notes.warnings.extend(scaling::lines(&status.scaling));
+    notes
+}
+
+/// The first line, after the cluster's name.
+fn verdict(status: &Status, notes: &Notes) -> String {
+    let seen = &status.seen;
+    let is_blind = seen.silent_providers().next().is_some();
+    let has_begun = !seen.history.created.is_empty()
+        || !seen.history.prepared.is_empty()
+        || seen.listed().next().is_some();
+    let etcd = seen.cluster().map(|it| FailureTolerance::of(&it.members));
+    let state = if !has_begun && !is_blind && !status.plan.is_empty() {
+        return "has not been created yet".to_owned();
+    } else if has_begun && !was_set_up(status) {
+        "was never finished"
+    } else if etcd.is_some_and(|it| it.spare_voters() < 0) {
+        "has no etcd quorum"
+    } else if is_blind || matches!(seen.cluster, Some(Err(_))) {
+        "could not be fully observed"
+    } else if !notes.problems.is_empty() || !mesh::is_fully_connected(&status.mesh) {
+        "needs attention"
+    } else if !status.plan.is_empty() {
+        "has pending changes"
+    } else if !notes.warnings.is_empty() {
+        "is healthy, with warnings"
+    } else {
+        "is healthy"
+    };
+    format!("{state}: {}", nodes::count(status))
+}
+
+/// Whether Kubernetes was ever initialized. Without Kubernetes: whether a machine has joined the mesh.
+fn was_set_up(status: &Status) -> bool {
+    let (history, topology) = (&status.seen.history, &status.desired.topology);
+    if topology.manifest.spec.kubernetes.is_some() {
+        return history.initialised || status.seen.cluster().is_some();
+    }
+    let mut prepared = history.prepared.iter();
+    topology.nodes.is_empty() || prepared.any(|id| history.peers.get(id).is_some())
+}
+
+fn next_command(status: &Status, notes: &Notes, view: &View) -> String {
+    let (steps, blocked) = (status.plan.steps.len(), status.plan.held.len());
+    let mut line = match (steps, blocked) {
+        (0, 0) if notes.problems.is_empty() => "Nothing to do".to_owned(),
+        (0, 0) => "The plan has no steps".to_owned(),
+        (0, _) => "Nothing can be done now".to_owned(),
+        _ => format!("{} to do", count_text(steps, "step")),
+    };
+    if blocked > 0 {
+        let _ = write!(line, ", {} blocked", count_text(blocked, "resource"));
+    }
+    if steps > 0 {
+        let _ = write!(line, ": review `{}`, then run `{}`", view.plan, view.apply);
+    }
+    // Not wrapped, so that the commands can be copied.
+    format!("{}.\n", plain(&line))
+}
+
+#[cfg(test)]
+mod tests;

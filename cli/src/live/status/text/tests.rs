@@ -1,0 +1,188 @@
+mod advice;
+
+use super::*;
+use quorate_engine::engine::ScalingStatus;
+use quorate_engine::graph::Desired;
+use quorate_engine::manifest::Role;
+use quorate_engine::observation::Observation;
+use quorate_engine::plan::{Plan, plan};
+use quorate_engine::seam::{ApiError, CertificateAge, CertificateReport, ErrorClass, MachineState};
+use quorate_engine::topology::{Node, Topology, TopologyInputs};
+use std::sync::Arc;
+
+/// The status of a healthy cluster after a change of its observation. That gets a control plane and a worker.
+fn changed(change: impl FnOnce(&mut Observation, [&Node; 2])) -> Status {
+    let file = include_bytes!("../../../../../scenarios/manifests/three-clouds.yaml");
+    let manifest = quorate_engine::manifest::load(file, None).manifest.unwrap();
+    let topology = Topology::resolve(&Arc::new(manifest), &TopologyInputs::default());
+    let desired = Desired::of(Arc::new(topology.unwrap()));
+    let mut seen = Observation::as_desired(&desired);
+    let last = |role| desired.topology.with_role(role).last().unwrap();
+    change(&mut seen, [Role::ControlPlane, Role::Worker].map(last));
+    Status {
+        rows: resources::rows(&desired, &seen),
+        desired,
+        seen,
+        mesh: Vec::new(),
+        plan: Plan::default(),
+        scaling: ScalingStatus::default(),
+    }
+}
+
+fn printed(status: &Status, nodes: bool) -> String {
+    let view = View {
+        nodes,
+        resources: false,
+        width: Width::Columns(100),
+        plan: "quorate plan".to_owned(),
+        apply: "quorate apply".to_owned(),
+    };
+    text(status, &view)
+}
+
+/// Its text with `--nodes`.
+fn shown(change: impl FnOnce(&mut Observation, [&Node; 2])) -> String {
+    printed(&changed(change), true)
+}
+
+/// The column of states, in its order.
+fn states(text: &str) -> Vec<&str> {
+    let rows = text.lines().skip_while(|line| !line.starts_with("node "));
+    let rows = rows.take_while(|line| !line.is_empty());
+    let rows = rows.filter(|line| line.split(' ').next().is_some_and(|it| it.contains('/')));
+    let cells = rows.map(|row| row.split("  ").filter(|it| !it.is_empty()).nth(1));
+    cells.map(|state| state.unwrap().trim()).collect()
+}
+
+fn silence() -> ApiError {
+    ApiError::new(ErrorClass::Retryable, "timed out")
+}
+
+#[test]
+fn healthy_cluster_has_a_line_for_each_node_and_nothing_else() {
+    let text = shown(|_, _| {});
+    let states = states(&text);
+    assert!(
+        states.len() > 6 && states.iter().all(|it| *it == "ok"),
+        "{text}"
+    );
+    let begin = format!(
+        "Cluster shop is healthy: {} nodes, none with a problem.\nNothing to do.\nOK: ",
+        states.len()
+    );
+    assert!(text.starts_with(&begin), "{text}");
+}
+
+#[test]
+fn problems_come_first_and_are_said_once() {
+    let text = shown(|seen, [control_plane, worker]| {
+        seen.machines.insert(worker.id.clone(), Err(silence()));
+        let cluster = seen.cluster.as_mut().unwrap().as_mut().unwrap();
+        let mut members = cluster.members.iter_mut();
+        members
+            .find(|it| it.machine == control_plane.id)
+            .unwrap()
+            .healthy = false;
+    });
+    let mut first = states(&text)[..3].to_vec();
+    assert_eq!(first.pop(), Some("ok"), "{text}");
+    first.sort_unstable();
+    assert_eq!(first, ["etcd", "unreachable"], "{text}");
+    assert!(text.contains(" nodes, 2 with a problem.\n"), "{text}");
+    assert_eq!(text.matches("timed out").count(), 1, "{text}");
+}
+
+#[test]
+fn stopped_machine_is_named_by_its_provider_and_not_by_ssh() {
+    let text = shown(|seen, [_, worker]| {
+        seen.machines.insert(worker.id.clone(), Err(silence()));
+        let mut listed = seen.providers.values_mut().flatten().flatten();
+        listed.find(|it| it.id == worker.id).unwrap().state = MachineState::Stopped;
+    });
+    assert_eq!(states(&text)[..2], ["not running", "ok"], "{text}");
+    assert!(
+        text.contains(": stopped") && !text.contains("timed out"),
+        "{text}"
+    );
+}
+
+#[test]
+fn what_cannot_be_observed_is_not_ok() {
+    let text = shown(|seen, _| seen.cluster = Some(Err(silence())));
+    let mut nodes = text.lines().filter(|line| line.contains(" worker "));
+    assert!(
+        nodes.clone().count() > 0 && nodes.all(|it| it.contains(" unknown ")),
+        "{text}"
+    );
+    assert_eq!(text.matches("timed out").count(), 1, "{text}");
+
+    let text = shown(|seen, [_, worker]| {
+        seen.providers
+            .insert(worker.provider.clone(), Err(silence()));
+    });
+    assert_eq!(states(&text)[0], "unknown", "{text}");
+    assert_eq!(text.matches("timed out").count(), 1, "{text}");
+}
+
+#[test]
+fn summary_of_a_healthy_cluster_has_four_lines() {
+    let text = printed(&changed(|_, _| {}), false);
+    assert_eq!(text.lines().count(), 4, "{text}");
+    assert!(text.contains(" nodes; etcd 3/3, tolerates 1"), "{text}");
+}
+
+#[test]
+fn verdict_names_the_worst_state() {
+    let begins = |verdict: &str, change: fn(&mut Observation)| {
+        let mut status = changed(|seen, _| change(seen));
+        status.plan = plan(&status.desired, &status.seen);
+        let text = printed(&status, false);
+        assert!(
+            text.starts_with(&format!("Cluster shop {verdict}")),
+            "{text}"
+        );
+        assert!(text.lines().count() <= 25, "{text}");
+    };
+    begins("has not been created yet", |seen| {
+        *seen = Observation::default()
+    });
+    begins("was never finished", |seen| {
+        seen.history.initialised = false;
+        seen.cluster = None;
+    });
+    begins("could not be fully observed", |seen| {
+        seen.cluster = Some(Err(silence()))
+    });
+    begins("has no etcd quorum", |seen| {
+        let cluster = seen.cluster.as_mut().unwrap().as_mut().unwrap();
+        for member in &mut cluster.members {
+            member.healthy = false;
+        }
+    });
+    begins("needs attention", |seen| {
+        let report = seen.machines.values_mut().flatten().next().unwrap();
+        report.certificates = Some(CertificateReport {
+            expires_s: 0,
+            age: CertificateAge::Expired,
+        });
+    });
+}
+
+#[test]
+fn equal_problems_share_a_line_and_those_that_do_not_fit_are_counted() {
+    let all_fail = |detail: fn(&str) -> String| {
+        changed(|seen, _| {
+            for (id, report) in &mut seen.machines {
+                *report = Err(ApiError::new(ErrorClass::Retryable, detail(id.as_str())));
+            }
+        })
+    };
+    let equal = printed(&all_fail(|_| "refused".to_owned()), false);
+    assert_eq!(equal.matches("refused").count(), 1, "{equal}");
+    let status = all_fail(|id| format!("{id} {}refused", "very ".repeat(100)));
+    let short = printed(&status, false);
+    assert!(short.lines().count() <= 25, "{short}");
+    assert!(short.contains(" more; use --full\n  fix: check"), "{short}");
+    let full = printed(&status, true);
+    assert_eq!(full.matches("refused").count(), status.seen.machines.len());
+}

@@ -1,0 +1,95 @@
+//! Follows the advice about volumes: changes the observation as the user would, and asks the planner.
+
+use super::*;
+use quorate_engine::resource::ResourceId;
+use quorate_engine::seam::ClusterView;
+use serde_json::json;
+
+const WORKER: &str = "shop/workers/1";
+
+/// A healthy cluster with Ceph and fencing, whose workers 1 and 4 share a zone.
+fn with_ceph() -> Status {
+    let file = include_str!("../../../../../../scenarios/manifests/ceph-zones.yaml");
+    let file = file.replace("  storage:", "  failover: { volumes: true }\n  storage:");
+    let mut manifest = quorate_engine::manifest::load(file.as_bytes(), None)
+        .manifest
+        .unwrap();
+    manifest.spec.node_pools[1].count = Some(6);
+    let topology = Topology::resolve(&Arc::new(manifest), &TopologyInputs::default());
+    let desired = Desired::of(Arc::new(topology.unwrap()));
+    Status {
+        seen: Observation::as_desired(&desired),
+        desired,
+        rows: Vec::new(),
+        mesh: Vec::new(),
+        plan: Plan::default(),
+        scaling: ScalingStatus::default(),
+    }
+}
+
+fn cluster(status: &mut Status) -> &mut ClusterView {
+    status.seen.cluster.as_mut().unwrap().as_mut().unwrap()
+}
+
+fn says(status: &Status, words: &str) -> bool {
+    let notes = notes(status, true);
+    [notes.problems, notes.warnings]
+        .concat()
+        .join("\n")
+        .contains(words)
+}
+
+fn plans(status: &Status, title: &str) -> bool {
+    let steps = plan(&status.desired, &status.seen).steps;
+    steps.iter().any(|step| step.title() == title)
+}
+
+fn set_ready(status: &mut Status, ready: bool) {
+    let mut nodes = cluster(status).nodes.iter_mut();
+    nodes
+        .find(|it| it.machine.as_str() == WORKER)
+        .unwrap()
+        .ready = ready;
+}
+
+#[test]
+fn blocked_volumes_move_when_their_machine_is_powered_off_or_gone() {
+    let (mut status, worker) = (with_ceph(), ResourceId::new(WORKER));
+    let detach = "detach shop/workers/1/volumes";
+    let writers = &mut cluster(&mut status).data.writers;
+    writers.insert(worker.clone(), ["db/data-0".to_owned()].into());
+    set_ready(&mut status, false);
+    assert!(says(&status, "Repair its kubelet") && !plans(&status, detach));
+    set_ready(&mut status, true);
+    assert!(!says(&status, "Volumes blocked"));
+
+    set_ready(&mut status, false);
+    status.seen.machines.insert(worker.clone(), Err(silence()));
+    assert!(says(&status, "Power it off there") && !plans(&status, detach));
+    let mut listed = status.seen.providers.values_mut().flatten().flatten();
+    let machine = listed.find(|it| it.id == worker).unwrap();
+    (machine.state, machine.powered_off) = (MachineState::Stopped, true);
+    assert!(says(&status, "is off: the next plan") && plans(&status, detach));
+
+    for list in status.seen.providers.values_mut().flatten() {
+        list.retain(|it| it.id != worker);
+    }
+    assert!(says(&status, "is gone: the next plan") && plans(&status, detach));
+}
+
+#[test]
+fn apply_moves_the_monitor_that_the_status_names() {
+    let mut status = with_ceph();
+    let data = |monitors: [u32; 3], to_move: Option<&str>| {
+        let copy =
+            |number: u32| json!({"machine": format!("shop/workers/{number}"), "state": "good"});
+        json!({"engine": "rook-ceph", "details": {"monitor_to_move": to_move}, "volumes": [
+            {"system": "ceph-monitors", "name": "monitors", "claims": [], "bytes": 0, "wanted": 3,
+             "needed": 2, "copies": monitors.map(copy)}]})
+    };
+    cluster(&mut status).data = serde_json::from_value(data([1, 2, 4], Some(WORKER))).unwrap();
+    assert!(says(&status, "`apply` moves the monitor on shop/workers/1"));
+    assert!(plans(&status, "update shop/workers/1/monitor"));
+    cluster(&mut status).data = serde_json::from_value(data([2, 3, 4], None)).unwrap();
+    assert!(!says(&status, "Ceph does not survive"));
+}

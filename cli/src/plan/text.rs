@@ -1,0 +1,265 @@
+//! A plan for people: the verdict, what is blocked or harms data, the consequences, and then the steps.
+
+use super::lists::{item, unchanged};
+use super::{PlanSource, ShownPlan, by_node, table};
+use quorate_engine::plan::{HeldResource, Reversibility, Step, critical_path};
+use quorate_engine::seam::{CertificateReport, Verb};
+use quorate_report::terminal::Width;
+use quorate_report::{count_text, plain};
+use std::fmt::Write as _;
+
+/// Number of different reasons in one section that are shown without `--full`.
+const REASONS_SHOWN: usize = 5;
+
+/// With `full`, the steps are a table, and no list is shortened.
+pub(super) fn text(planned: &ShownPlan, full: bool, width: Width) -> String {
+    let plan = &planned.plan;
+    let mut out = verdict(planned);
+    out.push_str(&section("Blocked", &plan.held, full, width));
+    if !plan.held.is_empty() {
+        out.push_str(
+            "  fix: resolve each cause or wait until it ends, then run the command again\n",
+        );
+    }
+    harm_to_data(&mut out, &plan.steps);
+    for line in obstacles(planned).into_iter().chain(facts(planned)) {
+        out.push_str(&item(&line, 0, width));
+    }
+    for (title, resources) in [
+        (
+            "Ports that were closed outside Quorate and stay closed",
+            &plan.closed,
+        ),
+        ("Postponed maintenance", &plan.later),
+    ] {
+        out.push_str(&section(title, resources, full, width));
+    }
+    if !plan.is_empty() {
+        out.push('\n');
+        out.push_str(&match full {
+            true => table::table(plan, width),
+            false => by_node::text(&plan.steps, width),
+        });
+    }
+    out
+}
+
+/// The first line.
+fn verdict(planned: &ShownPlan) -> String {
+    let plan = &planned.plan;
+    let world = match planned.source {
+        PlanSource::Nothing => "nothing",
+        PlanSource::Saved => "the saved observation",
+        PlanSource::World => "what exists now",
+    };
+    let mut what = match plan.steps.len() {
+        0 if plan.held.is_empty() => "nothing to do".to_owned(),
+        0 => "nothing can be done now".to_owned(),
+        steps => format!(
+            "{} in about {}",
+            count_text(steps, "step"),
+            critical_path(&plan.steps)
+        ),
+    };
+    let steps = plan.steps.iter();
+    let irreversible = steps.filter(|step| step.reversible == Reversibility::Irreversible);
+    if let count @ 1.. = irreversible.count() {
+        let _ = write!(what, ", {count} irreversible");
+    }
+    if let count @ 1.. = plan.held.len() {
+        let _ = write!(what, ", {} blocked", count_text(count, "resource"));
+    }
+    let cluster = plain(&planned.cluster);
+    format!("Plan for cluster {cluster}, starting from {world}: {what}\n")
+}
+
+/// Resources that the plan does not change, with the reasons; empty without any.
+fn section(title: &str, resources: &[HeldResource], full: bool, width: Width) -> String {
+    if resources.is_empty() {
+        return String::new();
+    }
+    let mut lines = unchanged(resources, full);
+    if !full && lines.len() > REASONS_SHOWN {
+        let more = count_text(lines.len() - REASONS_SHOWN, "more reason");
+        lines.truncate(REASONS_SHOWN);
+        lines.push(format!("and {more}; use --full"));
+    }
+    let items: String = lines.iter().map(|line| item(line, 2, width)).collect();
+    format!("{title}:\n{items}")
+}
+
+/// What would make `apply` fail, or do less than the manifest says.
+fn obstacles(planned: &ShownPlan) -> Vec<String> {
+    let mut lines = Vec::new();
+    if !planned.without_adapter.is_empty() {
+        lines.push(format!(
+            "This version can only plan and simulate these providers, and `quorate apply` refuses \
+             them: {}",
+            planned.without_adapter.join(", ")
+        ));
+    }
+    if !planned.diskless.is_empty() {
+        lines.push(format!(
+            "This version cannot add `disks` at the providers of these node pools: {}. Longhorn \
+             stores volumes on the machine's system disk; Ceph needs worker nodes with an empty \
+             disk at AWS, Azure, Google Cloud or OpenStack, or existing hosts (type static).",
+            planned.diskless.join(", ")
+        ));
+    }
+    let mut steps = planned.plan.steps.iter();
+    if let Some(drain) = steps.find(|step| !step.budgets.is_empty()) {
+        lines.push(format!(
+            "PodDisruptionBudgets block a drain, which fails after {}. Before you apply the plan, \
+             make sure that each of them allows one pod to be evicted.",
+            drain.deadline
+        ));
+    }
+    lines
+}
+
+/// The consequences of the steps, and the state of the cluster before them.
+fn facts(planned: &ShownPlan) -> Vec<String> {
+    let plan = &planned.plan;
+    let mut lines: Vec<String> = Vec::new();
+    if !plan.is_empty() {
+        lines.extend(planned.consequences.sentences());
+        lines.extend(plan.tolerance.map(|it| format!("etcd now: {it}")));
+        let data = plan.data_tolerance.as_ref();
+        lines.extend(data.map(|it| format!("Data now: {}", it.in_words())));
+        let timing = planned.timing.as_ref().filter(|it| !it.is_default());
+        lines.extend(timing.map(|it| format!("etcd has {}", it.reason())));
+    }
+    if let Some(end) = planned.certificates.and_then(certificates_end) {
+        lines.push(format!(
+            "The first control plane certificate expires on {end}."
+        ));
+    }
+    lines
+}
+
+/// When the first certificate ends.
+#[cfg(any(feature = "live", feature = "reports"))]
+fn certificates_end(certificates: CertificateReport) -> Option<String> {
+    let ms = certificates.expires_s.saturating_mul(1_000);
+    Some(crate::calendar::minute(ms))
+}
+
+/// The same in a build without a calendar.
+#[cfg(not(any(feature = "live", feature = "reports")))]
+fn certificates_end(_: CertificateReport) -> Option<String> {
+    None
+}
+
+/// Names every claim that `spec.volumes` lets the plan harm, however long the plan is.
+fn harm_to_data(out: &mut String, steps: &[Step]) {
+    let effects = || {
+        steps
+            .iter()
+            .filter_map(|step| Some((step, step.data.as_ref()?)))
+    };
+    let lost = effects().map(|(step, data)| (step, &data.lost));
+    // The steps that remove a machine repeat what its drain says.
+    let drains = effects().filter(|(step, _)| step.verb == Verb::Drain);
+    let interrupted = drains.map(|(step, data)| (step, &data.interrupted));
+    for (title, mut harmed) in [
+        (
+            "These PersistentVolumeClaims LOSE THEIR DATA",
+            lost.collect::<Vec<_>>(),
+        ),
+        (
+            "These PersistentVolumeClaims are temporarily not writable",
+            interrupted.collect(),
+        ),
+    ] {
+        harmed.retain(|(_, claims)| !claims.is_empty());
+        if !harmed.is_empty() {
+            let _ = writeln!(out, "{title}, as spec.volumes allows:");
+        }
+        for (step, claims) in harmed {
+            let _ = writeln!(
+                out,
+                "  {}: {}",
+                plain(&step.title()),
+                plain(&claims.join(", "))
+            );
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::sample;
+    use super::*;
+    use quorate_engine::resource::ResourceId;
+
+    #[test]
+    fn verdict_comes_first_and_each_reason_is_printed_once() {
+        let mut planned = sample::with_data();
+        let held = |number: usize| HeldResource {
+            resource: ResourceId::new(format!("shop/a/{number}")),
+            reason: format!("cause {}", number.saturating_sub(6)),
+        };
+        planned.plan.held = (1..=12).map(held).collect();
+        let short = text(&planned, false, Width::Unlimited);
+        let lines: Vec<_> = short.lines().collect();
+        assert!(lines[0].contains(": 2 steps in about "), "{short}");
+        assert!(
+            lines[0].ends_with(", 1 irreversible, 12 resources blocked"),
+            "{short}"
+        );
+        assert_eq!(
+            lines[2],
+            "  shop/a/1, shop/a/2, shop/a/3, shop/a/4 and 2 more: cause 0"
+        );
+        assert_eq!(lines[7], "  and 2 more reasons; use --full");
+        assert!(short.contains("delete machine (irreversible)"), "{short}");
+        let full = text(&planned, true, Width::Unlimited);
+        assert_eq!(full.matches("shop/a/").count(), 12, "{full}");
+    }
+
+    #[test]
+    fn budgets_that_block_a_drain_are_named() {
+        let drained = sample::drained();
+        let named = format!("its pods move away; {}", drained.plan.steps[0].budgets[0]);
+        for full in [false, true] {
+            let with = text(&drained, full, Width::Unlimited);
+            assert!(
+                with.contains(&named) && with.contains("default/db"),
+                "{with}"
+            );
+            assert!(
+                with.contains("block a drain, which fails after 15"),
+                "{with}"
+            );
+            let without = text(&sample::planned(), full, Width::Unlimited);
+            assert!(!without.contains("PodDisruptionBudget"), "{without}");
+        }
+    }
+
+    #[test]
+    fn data_and_the_claims_that_lose_them_are_shown() {
+        let planned = sample::with_data();
+        let now = planned.plan.data_tolerance.as_ref().unwrap().in_words();
+        let now = format!("Data now: {now}");
+        for (full, after) in [(false, "data afterward"), (true, "data after it")] {
+            let text = text(&planned, full, Width::Unlimited);
+            for expected in [
+                now.as_str(),
+                after,
+                "2/3, tolerates 1",
+                "LOSE THEIR DATA, as spec.volumes allows:\n  delete shop/w/1: shop/cache\n",
+            ] {
+                assert!(text.contains(expected), "{text}");
+            }
+            assert!(!text.contains("not writable"), "{text}");
+        }
+    }
+
+    #[test]
+    fn empty_plan_is_reported() {
+        assert_eq!(
+            text(&sample::long(0), false, Width::Unlimited),
+            "Plan for cluster shop, starting from nothing: nothing to do\n"
+        );
+    }
+}
