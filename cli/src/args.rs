@@ -10,6 +10,7 @@ mod cluster;
 mod command_text;
 #[cfg(feature = "reports")]
 mod data;
+mod default_manifest;
 #[cfg(feature = "live")]
 mod dns;
 #[cfg(feature = "live")]
@@ -18,6 +19,7 @@ mod drill;
 mod etcd;
 mod existing;
 mod explain;
+mod help;
 mod init;
 mod input;
 mod installed;
@@ -51,6 +53,7 @@ pub(crate) use cluster::{
 pub(crate) use data::DataRefreshArgs;
 #[cfg(feature = "reports")]
 pub(crate) use data::{DataCommand, DataShowArgs, DataUpdateArgs};
+pub(crate) use default_manifest::{DEFAULT_MANIFEST, with_default_manifest};
 #[cfg(feature = "live")]
 pub(crate) use dns::{DnsCommand, DnsServeArgs};
 #[cfg(feature = "live")]
@@ -62,6 +65,7 @@ pub(crate) use etcd::{
 };
 pub(crate) use existing::ExistingArgs;
 pub(crate) use explain::ExplainArgs;
+pub(crate) use help::{documented, is_command};
 pub(crate) use init::{InitArgs, StarterDns, StarterProvider, StarterSize};
 pub(crate) use input::{
     CheckArgs, ClusterArgs, LiveArgs, PlanArgs, RenderArgs, SchemaArgs, SchemaSubject,
@@ -121,8 +125,8 @@ pub(crate) struct LogArgs {
 pub(crate) enum Command {
     /// Create a starter manifest
     Init(InitArgs),
-    /// Validate manifests, scenarios and DNS files, and report all errors at once
-    #[command(after_help = CHECK_CODES)]
+    /// Validate manifests, scenarios and DNS files
+    #[command(visible_alias = "validate", after_help = CHECK_CODES)]
     Check(CheckArgs),
     /// Describe a field of a manifest, scenario or DNS file, or a finding code
     Explain(ExplainArgs),
@@ -155,6 +159,8 @@ pub(crate) enum Command {
     Completions(CompletionsArgs),
     /// Write a man page for each command into a directory
     Man(ManArgs),
+    /// Print the version of Quorate
+    Version,
 }
 
 #[cfg(test)]

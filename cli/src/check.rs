@@ -1,18 +1,27 @@
 //! `quorate check`: validates files, and reports all mistakes of all files.
 
+mod directory;
+mod summary;
+
 use crate::args::CheckArgs;
 use crate::diagnostics::{self, SeverityCounts};
 use crate::exit::Exit;
 use crate::input::{self, CheckedInput};
 use crate::measured_data::MeasuredData;
 use crate::terminal;
-use quorate_engine::diagnostic::Diagnostic;
+use directory::DirectoryFiles;
+use quorate_engine::diagnostic::{Diagnostic, Finding, Path as Place};
 use quorate_engine::text::count_text;
+use quorate_report::plain;
 use serde::Serialize;
+use std::collections::BTreeSet;
+use std::path::{Path, PathBuf};
 
 #[derive(Serialize)]
 struct CheckReport<'a> {
     files: Vec<CheckedFile<'a>>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    skipped: Vec<String>,
     #[serde(flatten)]
     counts: SeverityCounts,
 }
@@ -25,55 +34,32 @@ struct CheckedFile<'a> {
 
 /// Validates files and prints the diagnostics.
 pub(crate) fn run(args: &CheckArgs) -> Exit {
-    let mut checked: Vec<CheckedInput> = Vec::new();
-    let data = MeasuredData::read(args.data.as_deref()).unwrap_or_else(|bad| {
-        checked.push(bad);
-        MeasuredData::default()
-    });
-    for file in &args.files {
-        for found in input::check(file, args.cluster.as_deref(), &data) {
-            #[cfg(feature = "live")]
-            let found = checked_as_dns_file(file, found);
-            // Several scenarios may share a manifest. Its diagnostics are shown once.
-            if !checked.iter().any(|known| known.name == found.name) {
-                checked.push(found);
-            }
-        }
-    }
+    let (checked, skipped) = check_all(args);
     let counts = SeverityCounts::of(&checked);
+    let by_file: Vec<_> = checked.iter().flat_map(CheckedInput::by_file).collect();
     if args.json {
-        let by_file: Vec<_> = checked.iter().flat_map(CheckedInput::by_file).collect();
         let files = by_file.iter().map(|one| CheckedFile {
             file: &one.name,
             diagnostics: &one.diagnostics,
         });
         let report = CheckReport {
             files: files.collect(),
+            skipped,
             counts,
         };
         let text = serde_json::to_string_pretty(&report).expect("a report is plain data");
         terminal::print(&format!("{text}\n"));
     } else {
-        let mut text = diagnostics::rendered(&checked, terminal::stdout_coloured());
-        // Not for a scenario's manifests, nor for Claudie's format, which has no place for the field.
-        let is_named =
-            |one: &CheckedInput| args.files.iter().any(|it| it.as_os_str() == &*one.name);
-        for one in checked.iter().filter(|it| is_named(it) && !it.has_errors()) {
-            let loaded = one.load(args.cluster.as_deref());
-            let hints = [
-                quorate_validate::failover_hint,
-                quorate_validate::volumes_hint,
-            ];
-            for hint in hints
-                .iter()
-                .filter_map(|hint| hint(loaded.manifest.as_ref()?))
-            {
-                text += &format!("hint: {}: {hint}\n", quorate_report::plain(&one.name));
-            }
-        }
-        let files = count_text(checked.len(), "file");
-        text.push_str(&format!("{files} checked: {counts}\n"));
-        terminal::print(&text);
+        let verdict = verdict(checked.len(), counts, skipped.len());
+        let (hints, coloured) = (hints(args, &checked), terminal::stdout_coloured());
+        terminal::print(&if args.full {
+            let mut text = verdict + "\n" + &diagnostics::rendered(&checked, coloured);
+            text.extend(hints);
+            text.extend(skipped.iter().map(|it| format!("skipped: {}\n", plain(it))));
+            format!("{}\n", text.trim_end())
+        } else {
+            summary::text(&verdict, &by_file, &hints, coloured)
+        });
     }
     if counts.errors > 0 {
         Exit::Failed
@@ -82,10 +68,120 @@ pub(crate) fn run(args: &CheckArgs) -> Exit {
     }
 }
 
+fn verdict(files: usize, counts: SeverityCounts, skipped: usize) -> String {
+    let result = if counts.errors > 0 {
+        "failed"
+    } else {
+        "passed"
+    };
+    let mut text = format!(
+        "Validation {result}. {} checked: {counts}.\n",
+        count_text(files, "file")
+    );
+    if skipped > 0 {
+        text += &format!(
+            "Skipped {} (hidden, or not a manifest, scenario or DNS file); --full lists them.\n",
+            count_text(skipped, "path")
+        );
+    }
+    text
+}
+
+/// The files with their diagnostics, and the entries of directories that nothing has read.
+fn check_all(args: &CheckArgs) -> (Vec<CheckedInput>, Vec<String>) {
+    let mut checked: Vec<CheckedInput> = Vec::new();
+    let data = MeasuredData::read(args.data.as_deref()).unwrap_or_else(|bad| {
+        checked.push(bad);
+        MeasuredData::default()
+    });
+    let check = |file: &Path| {
+        let found = input::check(file, args.cluster.as_deref(), &data).into_iter();
+        #[cfg(feature = "live")]
+        let found = found.map(|one| checked_as_dns_file(file, one));
+        Vec::from_iter(found)
+    };
+    let (mut referenced, mut other) = (Vec::new(), Vec::new());
+    for path in &args.files {
+        if path.as_os_str() == "-" || !path.is_dir() {
+            checked.extend(check(path));
+            continue;
+        }
+        let files = DirectoryFiles::below(path);
+        if files.own.is_empty() {
+            checked.push(nothing_to_check(path));
+        }
+        for file in &files.own {
+            // A scenario may miss the objectives of its manifest, so the manifest's own check comes first.
+            for one in check(file) {
+                match one.name == file.to_string_lossy() {
+                    true => checked.push(one),
+                    false => referenced.push(one),
+                }
+            }
+        }
+        other.extend(files.other);
+    }
+    checked.extend(referenced);
+    // Several scenarios may share a manifest. Its diagnostics are shown once, but no path hides the errors of another.
+    let (mut names, mut seen) = (BTreeSet::new(), BTreeSet::new());
+    checked.retain(|one| {
+        names.insert(one.name.clone()) && seen.insert((resolved(&one.name), one.has_errors()))
+    });
+    let parts = checked
+        .iter()
+        .flat_map(|one| one.bases.iter().chain(&one.included));
+    let read: BTreeSet<PathBuf> = parts
+        .map(|it| &it.path)
+        .chain(&names)
+        .map(resolved)
+        .collect();
+    other.retain(|path| !read.contains(&resolved(path)));
+    let skipped = other.iter().map(|path| path.display().to_string());
+    (checked, skipped.collect())
+}
+
+/// The same for all paths of one file.
+fn resolved(path: impl AsRef<Path>) -> PathBuf {
+    let path = path.as_ref();
+    path.canonicalize().unwrap_or_else(|_| path.to_owned())
+}
+
+fn nothing_to_check(directory: &Path) -> CheckedInput {
+    let name = directory.display().to_string();
+    let message = format!("the directory {name} contains no manifest, scenario or DNS file");
+    let finding = Finding::error("not-a-manifest", &Place::root(), message);
+    CheckedInput::failed(
+        name,
+        finding.fix("check the path, or create a manifest with `quorate init`"),
+    )
+}
+
+/// Lines about features that would help, for the manifests that the command line names.
+fn hints(args: &CheckArgs, checked: &[CheckedInput]) -> Vec<String> {
+    let is_named = |one: &CheckedInput| args.files.iter().any(|it| it.as_os_str() == &*one.name);
+    let mut lines = Vec::new();
+    for one in checked.iter().filter(|it| is_named(it) && !it.has_errors()) {
+        let loaded = one.load(args.cluster.as_deref());
+        // Claudie's format has no place for these fields.
+        if loaded.document().is_none() {
+            continue;
+        }
+        let hints = [
+            quorate_validate::failover_hint,
+            quorate_validate::volumes_hint,
+        ];
+        let hints = hints
+            .iter()
+            .filter_map(|hint| hint(loaded.manifest.as_ref()?));
+        lines.extend(hints.map(|hint| format!("hint: {}: {hint}\n", plain(&one.name))));
+    }
+    lines
+}
+
 /// Replaces the diagnostics of a name server's configuration, which was read as a manifest. A file that
 /// a scenario names has to be a manifest, and keeps its diagnostics.
 #[cfg(feature = "live")]
-fn checked_as_dns_file(named: &std::path::Path, mut found: CheckedInput) -> CheckedInput {
+fn checked_as_dns_file(named: &Path, mut found: CheckedInput) -> CheckedInput {
     let is_named = found.name == input::STDIN_NAME || found.name == named.display().to_string();
     if is_named && found.has_errors() && quorate_dns::config::is_config(&found.bytes) {
         let loaded = quorate_dns::config::load(&found.bytes);

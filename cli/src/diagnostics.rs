@@ -1,5 +1,9 @@
 //! Formats diagnostics as text: the place with its line, the reason and the fix.
 
+mod repeated;
+
+pub(crate) use repeated::RepeatedFinding;
+
 use crate::input::CheckedInput;
 use annotate_snippets::{AnnotationKind, Group, Level, Origin, Renderer, Snippet};
 use quorate_engine::diagnostic::{Diagnostic, Severity};
@@ -53,22 +57,35 @@ impl fmt::Display for SeverityCounts {
     }
 }
 
-/// All diagnostics of all files, each followed by an empty line.
+/// All diagnostics of all files, errors first, each followed by an empty line.
 pub(crate) fn rendered(checked: &[CheckedInput], coloured: bool) -> String {
-    let renderer = if coloured {
-        Renderer::styled()
-    } else {
-        Renderer::plain()
-    };
+    let files: Vec<_> = checked.iter().flat_map(CheckedInput::by_file).collect();
     let mut text = String::new();
-    for one in checked.iter().flat_map(CheckedInput::by_file) {
-        let source = std::str::from_utf8(&one.bytes).unwrap_or_default();
-        for diagnostic in &one.diagnostics {
-            text.push_str(&renderer.render(&[group(&one.name, source, diagnostic)]));
+    for some in by_severity(&files).chunk_by(|a, b| std::ptr::eq(a.0, b.0)) {
+        let source = std::str::from_utf8(&some[0].0.bytes).unwrap_or_default();
+        for (file, diagnostic) in some {
+            text.push_str(&renderer(coloured).render(&[group(&file.name, source, diagnostic)]));
             text.push_str("\n\n");
         }
     }
     text
+}
+
+fn by_severity(files: &[CheckedInput]) -> Vec<(&CheckedInput, &Diagnostic)> {
+    let mut all = Vec::new();
+    for file in files {
+        all.extend(file.diagnostics.iter().map(|one| (file, one)));
+    }
+    all.sort_by_key(|(_, one)| one.finding.severity);
+    all
+}
+
+fn renderer(coloured: bool) -> Renderer {
+    if coloured {
+        Renderer::styled()
+    } else {
+        Renderer::plain()
+    }
 }
 
 fn group<'a>(file: &str, source: &'a str, diagnostic: &Diagnostic) -> Group<'a> {

@@ -79,7 +79,7 @@ fn list() -> String {
     let rows = rows.map(|(path, text)| [(*path).to_owned(), first_sentence(text)]);
     let table = PageTable::of_words(["example", "what it shows"], rows);
     let table = quorate_report::terminal::table(&table, terminal::list_width());
-    format!("{table}\nTo get them: quorate examples DIR\n")
+    format!("{table}\nTo write them to a directory, run: quorate examples DIR\n")
 }
 
 /// The first sentence of the comment at the beginning of a file.
@@ -101,8 +101,8 @@ fn write(folder: &Path) -> Exit {
     }
     let path = |example: &str| shell_word(&folder.join(example).to_string_lossy());
     terminal::print(&format!(
-        "{} files written. For example:\n  quorate chaos {}   the failures of a cluster\n  \
-         quorate chaos {}   a scenario\n",
+        "{} files written. For example:\n  quorate chaos {}   # simulate the failures of a cluster\n  \
+         quorate chaos {}   # run a scenario\n",
         files.len(),
         path("manifests/three-clouds.yaml"),
         path("provider-outage.yaml"),

@@ -12,7 +12,7 @@ pub(crate) enum Exit {
     Failed,
     /// A plan has changes.
     Changes,
-    /// A scenario cannot run, a run proves nothing, or a report cannot be written.
+    /// A scenario cannot run, a run proves nothing, a verdict is unknown, or a report cannot be written.
     Invalid,
     /// Two runs of one seed differ.
     Nondeterministic,
@@ -33,11 +33,12 @@ Exit codes:
       apply, destroy: a step failed; any command that cannot start
   2   plan: there are changes; status: something differs from the manifest
   3   chaos, drill, replay: a scenario cannot run, a run is inconclusive (a fault was
-      never injected), the verdict for a dump is unknown, or a report cannot be written
+      never injected), or a report cannot be written;
+      chaos, report: the verdict for an existing cluster is unknown
   4   chaos, replay: two runs with the same seed differ, which is a bug in Quorate
   64  the command line is invalid
-  130  stopped by a signal, or not confirmed
-  74  the output cannot be written (141: broken pipe)";
+  74  the output cannot be written (141: broken pipe)
+  130  stopped by a signal, or not confirmed";
 
 /// Codes of `quorate check`.
 pub(crate) const CHECK_CODES: &str = "Exit codes: 0 no errors, 1 errors";
@@ -62,7 +63,7 @@ pub(crate) const PROVIDERS_CODES: &str = "Exit codes: 0 no problems, 1 problems"
 /// Codes of commands that run scenarios.
 pub(crate) const CHAOS_CODES: &str = "\
 Exit codes: 0 all expectations passed, 1 an expectation failed, 3 a scenario cannot run, a run is
-inconclusive, the verdict for a dump is unknown, or a report cannot be written,
+inconclusive, the verdict for an existing cluster is unknown, or a report cannot be written,
 4 two runs with the same seed differ (a bug in Quorate)";
 
 /// The output cannot be written: `EX_IOERR` of sysexits.h.
@@ -116,8 +117,8 @@ mod tests {
             Exit::Invalid.code(),
             Exit::Nondeterministic.code(),
             Exit::Usage.code(),
-            Exit::Stopped.code(),
             UNWRITABLE,
+            Exit::Stopped.code(),
         ];
         let listed: Vec<u8> = TABLE
             .lines()

@@ -114,13 +114,18 @@ fn unknown_beginning(formats: &[Field], wanted: &str) -> UnknownField {
     let values = all.iter().flat_map(|(_, field)| &field.values);
     let known = endings.iter().map(String::as_str);
     let known = known.chain(values.map(|value| value.word.as_str()));
+    let known = known.chain(all.iter().filter_map(|(_, field)| field.alias.as_deref()));
     let codes: Vec<&str> = findings::all().map(|finding| finding.code).collect();
     let near = nearest(wanted, known.chain(codes.iter().copied()));
     let mut meant: Vec<&str> = codes.into_iter().filter(|it| Some(*it) == near).collect();
     let is_field = endings.iter().any(|ending| near == Some(ending.as_str()));
     for ((path, field), ending) in all.iter().zip(&endings) {
         let mut words = field.values.iter().map(|value| value.word.as_str());
-        if near == Some(ending.as_str()) || (!is_field && words.any(|word| near == Some(word))) {
+        let is_alias = near.is_some() && near == field.alias.as_deref();
+        if is_alias
+            || near == Some(ending.as_str())
+            || (!is_field && words.any(|word| near == Some(word)))
+        {
             meant.push(path);
         }
     }

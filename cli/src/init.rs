@@ -2,20 +2,21 @@
 
 mod answers;
 mod design;
+mod next_steps;
 mod places;
 mod questions;
 mod starter;
 
-use crate::args::InitArgs;
+use crate::args::{DEFAULT_MANIFEST, InitArgs};
 use crate::diagnostics;
 use crate::exit::Exit;
 use crate::input;
 use crate::new_files::{NewFileError, write_new};
 use crate::terminal;
+use quorate_engine::document::with_aliases;
 use quorate_engine::manifest::schema_of_manifest;
 use quorate_report::plain;
 use quorate_report::terminal::Width;
-use quorate_sim::report::shell_word;
 use std::fmt::Display;
 use std::io::{self, BufRead as _, IsTerminal as _};
 use std::path::Path;
@@ -23,23 +24,31 @@ use std::path::Path;
 /// The schema for editors. As a file it fits this release, and needs no network.
 const SCHEMA_FILE: &str = "quorate.schema.json";
 
+/// What release 0.1.0 wrote by default. A second manifest beside it would have the same cluster name, and so the same state.
+const FORMER_DEFAULT: &str = "cluster.yaml";
+
 /// In place of the line for editors, where no file is written that it could name.
 const FOR_EDITORS: &str = "# For editors: run `quorate schema manifest > quorate.schema.json`, and begin this file with\n\
     # `# yaml-language-server: $schema=./quorate.schema.json`.\n";
 
 /// Writes a starter manifest. Never overwrites a file.
 pub(crate) fn run(args: &InitArgs) -> Exit {
-    let prints = args.file.as_os_str() == "-";
-    if !prints && args.file.exists() {
-        return refuse(&NewFileError::Exists(args.file.clone()));
+    let file = args.file.as_deref().unwrap_or(Path::new(DEFAULT_MANIFEST));
+    let prints = file.as_os_str() == "-";
+    if !prints && file.exists() {
+        return refuse(&NewFileError::Exists(file.to_owned()));
     }
-    let name = args.name.clone().unwrap_or_else(|| name_of(&args.file));
+    let name_source = args.file.as_deref().unwrap_or(Path::new(FORMER_DEFAULT));
+    if args.file.is_none() && name_source.exists() {
+        return refuse(&NewFileError::Exists(name_source.to_owned()));
+    }
+    let name = args.name.clone().unwrap_or_else(|| name_of(name_source));
     let cluster = match questions::cluster(args, name, &mut ask) {
         Ok(cluster) => cluster,
         Err(error) => return refuse(&error),
     };
     let text = cluster.text();
-    if let Err(checked) = input::manifest_text(&args.file, &text) {
+    if let Err(checked) = input::manifest_text(file, &text) {
         let coloured = terminal::stderr_coloured();
         terminal::eprint(&diagnostics::rendered(&[checked], coloured));
         return refuse("nothing was written: choose other values");
@@ -48,21 +57,10 @@ pub(crate) fn run(args: &InitArgs) -> Exit {
         terminal::print(&format!("{FOR_EDITORS}{text}"));
         return Exit::Fine;
     }
-    if let Err(error) = write(&args.file, &text) {
+    if let Err(error) = write(file, &text) {
         return refuse(&error);
     }
-    let file = shell_word(&args.file.to_string_lossy());
-    let mut lines = cluster.promise();
-    if cluster.load_balancers == 0 && args.load_balancers.is_none() && !cluster.places.is_empty() {
-        lines
-            .push("For load balancers with a DNS name, give `quorate init` a `--zone`.".to_owned());
-    }
-    terminal::print(&format!(
-        "{file} written, and {SCHEMA_FILE} for editors is beside it.\n{}\nNext:\n  \
-         quorate chaos {file}   what the cluster survives\n  \
-         quorate apply {file}   build it\n",
-        lines.join("\n")
-    ));
+    terminal::print(&next_steps::text(&cluster, file, args));
     Exit::Fine
 }
 
@@ -72,7 +70,10 @@ fn write(file: &Path, text: &str) -> Result<(), NewFileError> {
     let mut files = vec![(file.to_owned(), text)];
     let schema = file.with_file_name(SCHEMA_FILE);
     if !schema.exists() {
-        files.push((schema, format!("{:#}\n", schema_of_manifest())));
+        files.push((
+            schema,
+            format!("{:#}\n", with_aliases(schema_of_manifest())),
+        ));
     }
     write_new(&files)
 }

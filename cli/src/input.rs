@@ -69,7 +69,7 @@ impl CheckedInput {
         }
     }
 
-    fn failed(name: String, finding: Finding) -> Self {
+    pub(crate) fn failed(name: String, finding: Finding) -> Self {
         Self::new(name, Vec::new(), Vec::new()).with_error(finding)
     }
 

@@ -56,10 +56,12 @@ mod suite;
 mod swarm;
 mod terminal;
 
-use args::{Command, CommandLine};
-use clap::Parser as _;
+use args::{Command, CommandLine, DEFAULT_MANIFEST};
 use clap::error::{ContextKind, ContextValue, ErrorKind};
+use clap::{CommandFactory as _, Parser as _};
 use exit::Exit;
+use std::ffi::OsString;
+use std::path::Path;
 use std::process::ExitCode;
 use std::sync::atomic::Ordering::Relaxed;
 
@@ -70,11 +72,34 @@ use std::sync::atomic::Ordering::Relaxed;
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
 fn main() -> ExitCode {
-    let exit = match CommandLine::try_parse() {
+    let words: Vec<OsString> = std::env::args_os().collect();
+    let exit = match parse(&words) {
         Ok(line) => run(line),
-        Err(error) => print_usage_error(&error),
+        Err(exit) => exit,
     };
     exit.into()
+}
+
+/// Reads the command line, or prints the help or what is wrong with it.
+fn parse(words: &[OsString]) -> Result<CommandLine, Exit> {
+    CommandLine::try_parse_from(words).or_else(|error| match error.kind() {
+        ErrorKind::DisplayHelp | ErrorKind::DisplayHelpOnMissingArgumentOrSubcommand => {
+            let help = args::documented().try_get_matches_from(words).err();
+            Err(print_usage_error(&help.unwrap_or(error)))
+        }
+        ErrorKind::MissingRequiredArgument => match args::with_default_manifest(words) {
+            Some(line) if Path::new(DEFAULT_MANIFEST).exists() => Ok(line),
+            Some(_) => {
+                let exit = print_usage_error(&error);
+                terminal::eprint(&format!(
+                    "\nThis directory has no {DEFAULT_MANIFEST}. Specify a manifest, or create one with `quorate init`.\n"
+                ));
+                Err(exit)
+            }
+            None => Err(print_usage_error(&error)),
+        },
+        _ => Err(print_usage_error(&error)),
+    })
 }
 
 fn run(line: CommandLine) -> Exit {
@@ -101,6 +126,10 @@ fn run(line: CommandLine) -> Exit {
         Command::Examples(args) => examples::run(&args),
         Command::Completions(args) => shell_files::completions(&args),
         Command::Man(args) => shell_files::man(&args),
+        Command::Version => {
+            terminal::print(&CommandLine::command().render_version());
+            Exit::Fine
+        }
     }
 }
 
@@ -130,36 +159,10 @@ fn print_usage_error(error: &clap::Error) -> Exit {
 
 /// The command of the user, if it exists but is not part of this build.
 fn missing_command(error: &clap::Error) -> Option<&str> {
-    let live = [
-        "providers",
-        "apply",
-        "run",
-        "destroy",
-        "status",
-        "ssh",
-        "bundle",
-        "inventory",
-        "standby",
-        "traffic",
-        "failover",
-        "state",
-        "adopt",
-        "recover",
-        "forget",
-        "kubeconfig",
-        "objects",
-        "etcd",
-        "measure",
-        "mesh",
-        "dns",
-        "drill",
-        "sim",
-    ];
-    let reports = ["report", "data"];
     let Some(ContextValue::String(given)) = error.get(ContextKind::InvalidSubcommand) else {
         return None;
     };
-    let missing = (!cfg!(feature = "live") && live.contains(&given.as_str()))
-        || (!cfg!(feature = "reports") && reports.contains(&given.as_str()));
+    let missing =
+        args::is_command(given) && CommandLine::command().find_subcommand(given).is_none();
     (missing && error.kind() == ErrorKind::InvalidSubcommand).then_some(given)
 }

@@ -1,15 +1,39 @@
 //! Reads the manifest for a command, and prints its errors and warnings.
 
 use crate::args::ClusterArgs;
-use crate::diagnostics;
+use crate::diagnostics::{self, RepeatedFinding};
 use crate::exit::Exit;
 use crate::input::{self, CheckedInput, ManifestPurpose};
 use crate::measured_data::MeasuredData;
 use crate::terminal;
 use quorate_engine::diagnostic::Severity;
 use quorate_engine::manifest::Manifest;
+use quorate_sim::report::shell_word;
 use std::path::Path;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
+
+/// A manifest's warnings, one line for each code. They are printed on drop at the latest, so no early return loses them.
+#[derive(Debug, Default)]
+pub(crate) struct ManifestWarnings {
+    text: String,
+    is_printed: AtomicBool,
+}
+
+impl ManifestWarnings {
+    /// Prints them to the standard error, once.
+    pub(crate) fn print(&self) {
+        if !self.is_printed.swap(true, Relaxed) {
+            terminal::eprint(&self.text);
+        }
+    }
+}
+
+impl Drop for ManifestWarnings {
+    fn drop(&mut self) {
+        self.print();
+    }
+}
 
 /// Reads the manifest that the command line names.
 pub(crate) fn read_manifest_of(args: &ClusterArgs) -> Result<Arc<Manifest>, Exit> {
@@ -45,15 +69,46 @@ pub(crate) fn read_manifest_for(
     (cluster, data): (Option<&str>, Option<&Path>),
     purpose: ManifestPurpose,
 ) -> Result<Arc<Manifest>, Exit> {
+    let (manifest, warnings) = read(file, (cluster, data), purpose)?;
+    warnings.print();
+    Ok(manifest)
+}
+
+/// Reads a manifest for a command that prints its verdict before the warnings.
+pub(crate) fn read_manifest_and_warnings(
+    file: &Path,
+    cluster: Option<&str>,
+    data: Option<&Path>,
+) -> Result<(Arc<Manifest>, ManifestWarnings), Exit> {
+    read(file, (cluster, data), ManifestPurpose::Build)
+}
+
+fn read(
+    file: &Path,
+    (cluster, data): (Option<&str>, Option<&Path>),
+    purpose: ManifestPurpose,
+) -> Result<(Arc<Manifest>, ManifestWarnings), Exit> {
     let coloured = terminal::stderr_coloured();
     let failed = |checked: CheckedInput| {
         terminal::eprint(&diagnostics::rendered(&[checked], coloured));
         Exit::Failed
     };
     let data = MeasuredData::read(data).map_err(failed)?;
-    let mut input = input::manifest(file, cluster, &data, purpose).map_err(failed)?;
-    let diagnostics = &mut input.checked.diagnostics;
-    diagnostics.retain(|one| one.finding.severity != Severity::Note);
-    terminal::eprint(&diagnostics::rendered(&[input.checked], coloured));
-    Ok(Arc::new(input.manifest))
+    let input = input::manifest(file, cluster, &data, purpose).map_err(failed)?;
+    let files = input.checked.by_file();
+    let mut warnings = RepeatedFinding::all(&files);
+    warnings.retain(|one| one.severity() == Severity::Warning);
+    let mut text: String = warnings.iter().map(RepeatedFinding::line).collect();
+    if !text.is_empty() {
+        let mut words = shell_word(&file.to_string_lossy());
+        for (flag, value) in [("cluster", cluster), ("data", data.directory().as_deref())] {
+            words.extend(value.map(|it| format!(" --{flag} {}", shell_word(it))));
+        }
+        text += &format!("For details, run `quorate check {words}`.\n");
+    }
+    let is_printed = AtomicBool::new(false);
+    Ok((
+        Arc::new(input.manifest),
+        ManifestWarnings { text, is_printed },
+    ))
 }

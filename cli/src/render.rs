@@ -22,7 +22,7 @@ pub(crate) fn run(args: &RenderArgs) -> Exit {
     let coloured = terminal::stderr_coloured();
     terminal::eprint(&diagnostics::rendered(&[checked], coloured));
     if document.is_none() && !has_errors {
-        terminal::error("only manifests in Quorate's own format have bases and variables");
+        terminal::error("only manifests in Quorate's own format support `extends` and variables");
     }
     match has_errors || document.is_none() {
         true => Exit::Failed,

@@ -4,12 +4,14 @@ use crate::args::{SchemaArgs, SchemaSubject};
 use crate::exit::Exit;
 use crate::input;
 use crate::terminal;
+use quorate_engine::document::with_aliases;
+use quorate_engine::manifest::schema_of_manifest;
 
 /// Prints a schema.
 pub(crate) fn run(args: &SchemaArgs) -> Exit {
     let schema = match args.of {
-        SchemaSubject::Manifest => quorate_engine::manifest::schema_of_manifest(),
-        SchemaSubject::Scenario => input::schema_of_scenario(),
+        SchemaSubject::Manifest => with_aliases(schema_of_manifest()),
+        SchemaSubject::Scenario => with_aliases(input::schema_of_scenario()),
         #[cfg(feature = "reports")]
         SchemaSubject::Report => quorate_planning::report::schema(),
         #[cfg(feature = "live")]

@@ -1,7 +1,7 @@
 //! `quorate completions` and `man`: files for shells and readers, made from the command line. Packages
 //! contain them.
 
-use crate::args::{CommandLine, CompletionsArgs, ManArgs};
+use crate::args::{CommandLine, CompletionsArgs, ManArgs, documented};
 use crate::exit::Exit;
 use crate::terminal;
 use clap::CommandFactory as _;
@@ -23,8 +23,7 @@ fn completions_for(shell: Shell) -> String {
 /// Writes a man page for each command.
 pub(crate) fn man(args: &ManArgs) -> Exit {
     let made = fs::create_dir_all(&args.folder);
-    let written =
-        made.and_then(|()| clap_mangen::generate_to(CommandLine::command(), &args.folder));
+    let written = made.and_then(|()| clap_mangen::generate_to(documented(), &args.folder));
     if let Err(error) = written {
         terminal::unwritable(&args.folder, &error);
         return Exit::Failed;

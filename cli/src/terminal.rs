@@ -71,11 +71,6 @@ pub(crate) fn is_interactive() -> bool {
     io::stderr().is_terminal()
 }
 
-/// Whether the standard output is a terminal, which a person reads.
-pub(crate) fn is_read_by_person() -> bool {
-    io::stdout().is_terminal()
-}
-
 fn no_color() -> Option<std::ffi::OsString> {
     std::env::var_os("NO_COLOR")
 }

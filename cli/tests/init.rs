@@ -40,7 +40,7 @@ fn init_writes_nothing_that_check_would_refuse() {
     assert_eq!(output.status.code(), Some(1));
     let said = String::from_utf8_lossy(&output.stderr);
     assert!(said.contains("name-not-a-dns-label"), "{said}");
-    assert!(!folder.path().join("cluster.yaml").exists());
+    assert!(!folder.path().join("quorate.yaml").exists());
 }
 
 #[test]
@@ -69,6 +69,76 @@ fn line_for_editors_names_a_schema_that_accepts_the_manifest() {
     assert!(!schema.is_valid(&manifest));
 }
 
+/// The steps that need accounts are followed at simulated clouds, in `rehearse`.
+#[test]
+fn next_steps_work_for_two_clouds_and_bare_metal() {
+    let folder = tempfile::tempdir().unwrap();
+    let run = |line: &str| quorate(folder.path(), &Vec::from_iter(line.split_whitespace()));
+    let said = text(&run(
+        "init --provider hetzner,digitalocean,bare-metal --host 192.0.2.1 --zone example.org",
+    ));
+    for words in [
+        "survives the loss of any one provider",
+        "Failover is enabled",
+        "Assumption: each existing host",
+        "HCLOUD_TOKEN",
+    ] {
+        assert!(said.contains(words), "{said}");
+    }
+    let steps = said
+        .lines()
+        .filter_map(|it| it.strip_prefix("  quorate ")?.split("  ").next());
+    let steps: Vec<&str> = steps.collect();
+    assert_eq!(
+        steps,
+        [
+            "chaos",
+            "report",
+            "plan --offline",
+            "providers test",
+            "apply"
+        ]
+    );
+    for (step, (more, code)) in steps.iter().zip([("--seeds 1", 0), ("", 0), ("", 2)]) {
+        let output = run(&format!("{step} {more}"));
+        let said = text(&output);
+        assert_eq!(output.status.code(), Some(code), "{said}");
+        assert!(!said.contains("No price"), "{said}");
+    }
+    assert!(text(&run("validate")).contains("no errors, no warnings"));
+}
+
+#[test]
+fn everything_in_a_starter_has_a_price() {
+    let plan = |flags: &str| {
+        let folder = tempfile::tempdir().unwrap();
+        let init = format!("init --provider {flags}");
+        quorate(folder.path(), &Vec::from_iter(init.split(' ')));
+        text(&quorate(folder.path(), &["plan", "--offline"]))
+    };
+    for size in ["small", "medium", "large"] {
+        let said = plan(&format!(
+            "{},libvirt --image a --host 192.0.2.1 --zone a.org --load-balancers 6 --size {size}",
+            CLOUDS.join(",")
+        ));
+        assert!(
+            said.contains(" EUR") && !said.contains("No price"),
+            "{said}"
+        );
+    }
+    let said = plan("static --host 192.0.2.1,192.0.2.2,192.0.2.3 --host-price 45.90EUR");
+    assert!(said.contains("137.70 EUR"), "{said}");
+}
+
+#[test]
+fn init_writes_no_second_manifest_beside_the_former_default() {
+    let folder = tempfile::tempdir().unwrap();
+    std::fs::write(folder.path().join("cluster.yaml"), "").unwrap();
+    let output = quorate(folder.path(), &["init", "--provider", "aws"]);
+    assert_eq!(output.status.code(), Some(1));
+    assert!(!folder.path().join("quorate.yaml").exists());
+}
+
 const CLOUDS: [&str; 5] = ["hetzner", "digitalocean", "aws", "gcp", "azure"];
 
 /// Every combination of these providers, if the environment asks for it.
@@ -90,7 +160,7 @@ fn suite_of(flags: &str, more: &[&str]) -> (Output, String) {
         .collect();
     let written = quorate(folder.path(), &init);
     assert!(written.status.success(), "{flags}: {}", text(&written));
-    let chaos = [&["chaos", "cluster.yaml", "--seeds", "1"], more].concat();
+    let chaos = [&["chaos", "--seeds", "1"], more].concat();
     (quorate(folder.path(), &chaos), text(&written))
 }
 
@@ -118,7 +188,7 @@ fn starter_passes_its_own_suite() {
     }
     all.retain(|flags| {
         let (output, _) = suite_of(flags, &[]);
-        println!("{flags}: {}", text(&output).lines().last().unwrap());
+        println!("{flags}: {}", text(&output).lines().next().unwrap());
         !output.status.success()
     });
     assert_eq!(all, [""; 0]);
@@ -166,13 +236,14 @@ fn rehearse(providers: &[&'static str], flags: &[&str]) {
         flags,
     ]
     .concat());
-    let written = std::fs::read_to_string(dir.join("cluster.yaml")).unwrap();
+    let written = std::fs::read_to_string(dir.join("quorate.yaml")).unwrap();
     let counts = written
         .lines()
         .filter_map(|it| it.trim().strip_prefix("count: "));
     let machines = counts.map(|count| count.parse::<usize>().unwrap()).sum();
+    run(&["providers", "test"]);
     // No machine asks for the agent. The digest of the whole program would take long.
-    let apply = ["apply", "cluster.yaml", "--yes", "--agent", "cluster.yaml"];
+    let apply = ["apply", "--yes", "--agent", "quorate.yaml"];
     let printed = until_logins(clouds.command(&apply), machines);
     let printed = printed.unwrap_or_else(|printed| panic!("{named} {flags:?}: {printed}"));
     let mut failed = printed.lines().filter(|line| line.contains(" FAILED"));
@@ -180,7 +251,7 @@ fn rehearse(providers: &[&'static str], flags: &[&str]) {
         failed.all(|line| line.contains("/host FAILED")),
         "{printed}"
     );
-    let destroy = ["destroy", "cluster.yaml", "--yes"];
+    let destroy = ["destroy", "quorate.yaml", "--yes"];
     let protected = text(&clouds.command(&destroy).output().unwrap());
     let (_, code) = protected.split_once("`--confirm ").expect(&protected);
     run(&[

@@ -89,6 +89,16 @@ fn help_lists_commands_and_exit_codes() {
 }
 
 #[test]
+fn version_is_a_command_and_a_flag() {
+    assert_eq!(quorate(&["version"]), quorate(&["--version"]));
+}
+
+#[test]
+fn missing_default_manifest_is_named() {
+    assert!(err(&quorate(&["render"])).contains("has no quorate.yaml"));
+}
+
+#[test]
 fn wrong_command_line_exits_with_64() {
     let lines: [&[&str]; 7] = [
         &[],

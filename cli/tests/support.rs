@@ -28,7 +28,7 @@ fn a_person_can_look_into_the_machines() {
     let status = ["status", "shop.yaml", "--nodes", "--no-mesh"];
     let status = text(&clouds.command(&status).output().unwrap());
     assert!(
-        status.contains("cluster shop: 3 nodes, none with a problem"),
+        status.contains("Cluster shop is healthy: 3 nodes, none with a problem"),
         "{status}"
     );
     ssh_finds_a_machine_by_each_name(&clouds);

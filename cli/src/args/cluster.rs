@@ -23,6 +23,9 @@ pub(crate) struct ApplyArgs {
     /// Allow etcd membership changes that the quorum guard rejects; etcd's own checks still apply
     #[arg(long)]
     pub(crate) force_quorum: bool,
+    /// Show the plan as a table of all steps, with their order and duration
+    #[arg(long)]
+    pub(crate) full: bool,
     /// Print the result as JSON; requires `--yes` or `--plan`
     #[arg(long, requires = "agreed")]
     pub(crate) json: bool,
@@ -54,13 +57,14 @@ pub(crate) struct RunArgs {
     #[arg(long, value_name = "SECONDS", default_value_t = DEFAULT_INTERVAL_S,
           value_parser = clap::value_parser!(u64).range(1..=86_400))]
     pub(crate) interval: u64,
-    /// Repair timeout: replace a provisioned machine that is unreachable for this many seconds; it
+    /// Replace a provisioned machine that is unreachable for this many seconds; it
     /// is restarted after half that time
-    #[arg(long, value_name = "SECONDS", default_value_t = quorate_engine::manifest::DEFAULT_PATIENCE_S,
+    #[arg(long = "repair-timeout", visible_alias = "patience", value_name = "SECONDS",
+          default_value_t = quorate_engine::manifest::DEFAULT_PATIENCE_S,
           value_parser = clap::value_parser!(u64).range(30..=604_800))]
     pub(crate) patience: u64,
     /// Seconds of notice before applying a manifest change that removes machines or DNS records
-    #[arg(long, value_name = "SECONDS", default_value_t = DEFAULT_NOTICE_S,
+    #[arg(long = "removal-delay", visible_alias = "notice", value_name = "SECONDS", default_value_t = DEFAULT_NOTICE_S,
           value_parser = clap::value_parser!(u64).range(0..=604_800))]
     pub(crate) notice: u64,
     /// Address on which to serve /metrics, /healthz and /readyz; port 0 picks a free port
@@ -104,6 +108,9 @@ pub(crate) struct DestroyArgs {
     pub(crate) yes: bool,
     #[command(flatten)]
     pub(crate) consent: ConsentArgs,
+    /// Show the plan as a table of all steps, with their order and duration
+    #[arg(long)]
+    pub(crate) full: bool,
     /// Print the result as JSON; requires `--yes`
     #[arg(long, requires = "yes")]
     pub(crate) json: bool,
@@ -119,12 +126,15 @@ pub(crate) struct StatusArgs {
     /// Skip the mesh check, which takes one extra request per machine
     #[arg(long)]
     pub(crate) no_mesh: bool,
-    /// Show one line per node, with problems first [default in a terminal]
+    /// Show one line per node, with problems first
     #[arg(long, conflicts_with_all = ["resources", "json"])]
     pub(crate) nodes: bool,
-    /// Show one line per resource, and the mesh checks [default in a pipe or a file]
+    /// Show one line per resource, and the mesh checks
     #[arg(long, conflicts_with = "json")]
     pub(crate) resources: bool,
+    /// Show all problems, nodes, resources, mesh checks and certificates
+    #[arg(long, conflicts_with = "json")]
+    pub(crate) full: bool,
     /// Print the status as JSON
     #[arg(long)]
     pub(crate) json: bool,

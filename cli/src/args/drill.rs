@@ -9,7 +9,7 @@ use std::path::PathBuf;
 pub(crate) enum DrillPermission {
     /// Only libvirt machines on this host that were created with this state
     Lab,
-    /// The `lab` machines, plus those listed in the `--yes-i-mean` file
+    /// The `lab` machines, plus those listed in the `--allow-machines` file
     Real,
 }
 
@@ -23,7 +23,11 @@ pub(crate) struct DrillArgs {
     #[arg(long, value_enum, default_value = "lab")]
     pub(crate) on: DrillPermission,
     /// File with the IDs of additional machines that faults may target, one per line
-    #[arg(long, value_name = "FILE")]
+    #[arg(
+        long = "allow-machines",
+        visible_alias = "yes-i-mean",
+        value_name = "FILE"
+    )]
     pub(crate) yes_i_mean: Option<PathBuf>,
     /// The admin kubeconfig, with a client certificate
     #[arg(long, value_name = "FILE")]
@@ -46,7 +50,7 @@ pub(crate) struct DrillArgs {
           value_parser = clap::value_parser!(u64).range(0..=1_000_000))]
     pub(crate) predict: u64,
     /// Seconds to measure clients before the first fault
-    #[arg(long, value_name = "SECONDS", default_value_t = 10,
+    #[arg(long = "baseline", visible_alias = "settle", value_name = "SECONDS", default_value_t = 10,
           value_parser = clap::value_parser!(u64).range(1..=3_600))]
     pub(crate) settle: u64,
     /// Process ID of a Quorate name server on this host, for the `dns.outage` fault; can be

@@ -61,10 +61,15 @@ pub(crate) struct EtcdRestoreArgs {
     pub(crate) survivor: Option<String>,
     /// The control plane node to restore first [default: the surviving node, or the first reachable
     /// one]
-    #[arg(long, value_name = "MACHINE", conflicts_with = "survivor")]
+    #[arg(
+        long = "first-node",
+        visible_alias = "onto",
+        value_name = "MACHINE",
+        conflicts_with = "survivor"
+    )]
     pub(crate) onto: Option<String>,
     /// An unreachable control plane node that will never return with its old data; can be repeated
-    #[arg(long, value_name = "MACHINE")]
+    #[arg(long = "lost-node", visible_alias = "gone", value_name = "MACHINE")]
     pub(crate) gone: Vec<String>,
     /// Restore even if the cluster has quorum; with --snapshot, everything written since that snapshot is lost
     #[arg(long)]

@@ -1,6 +1,7 @@
 //! Arguments of `quorate init`.
 
 use clap::{Args, ValueEnum};
+use quorate_engine::units::Money;
 use std::path::PathBuf;
 
 // Where a starter manifest gets machines: the types that `quorate apply` can build on, except OpenStack,
@@ -11,6 +12,7 @@ pub(crate) enum StarterProvider {
     Hetzner,
     Digitalocean,
     Libvirt,
+    #[value(alias = "bare-metal")]
     Static,
     Aws,
     Gcp,
@@ -38,13 +40,14 @@ pub(crate) enum StarterSize {
 
 #[derive(Debug, Args)]
 pub(crate) struct InitArgs {
-    /// The file to write, which must not exist yet; `-` writes to stdout
-    #[arg(value_name = "FILE", default_value = "cluster.yaml")]
-    pub(crate) file: PathBuf,
-    /// Name of the cluster [default: derived from the file name]
+    /// The file to write, which must not exist yet; `-` writes to stdout [default: quorate.yaml]
+    #[arg(value_name = "FILE")]
+    pub(crate) file: Option<PathBuf>,
+    /// Name of the cluster [default: derived from FILE, or `cluster`]
     #[arg(long, value_name = "NAME")]
     pub(crate) name: Option<String>,
-    /// The providers that host the machines; comma-separated or repeated
+    /// The providers that host the machines; comma-separated or repeated. `static` (or `bare-metal`)
+    /// means existing hosts
     #[arg(
         long = "provider",
         value_name = "TYPE",
@@ -59,6 +62,10 @@ pub(crate) struct InitArgs {
     /// The address of an existing host, for the `static` provider; repeat for each host
     #[arg(long = "host", value_name = "ADDRESS", value_delimiter = ',')]
     pub(crate) hosts: Vec<String>,
+    /// The monthly price of one existing host or libvirt machine, including traffic, such as
+    /// `45.90EUR` [default: an assumption, which the manifest labels]
+    #[arg(long, value_name = "PRICE")]
+    pub(crate) host_price: Option<Money>,
     /// A DNS zone that you own, such as example.com; the load balancers get the hostname
     /// CLUSTER.ZONE
     #[arg(long, value_name = "ZONE")]
@@ -80,7 +87,7 @@ pub(crate) struct InitArgs {
     /// nodes [default: 2 with a zone, otherwise 0]
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(0..=7))]
     pub(crate) load_balancers: Option<u32>,
-    /// The Kubernetes version [default: a current version]
+    /// The Kubernetes version [default: the newest version that has passed the lab tests]
     #[arg(long, value_name = "VERSION")]
     pub(crate) kubernetes: Option<String>,
     /// The SSH user on the machines that Quorate creates; a non-root user gets sudo [default: root]

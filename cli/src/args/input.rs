@@ -5,7 +5,7 @@ use std::path::PathBuf;
 
 #[derive(Debug, Args)]
 pub(crate) struct CheckArgs {
-    /// Manifests, scenarios or Claudie InputManifests; `-` reads from stdin
+    /// Manifests, scenarios, DNS files, Claudie InputManifests, or directories that contain them; `-` reads from stdin
     #[arg(required = true, value_name = "FILE")]
     pub(crate) files: Vec<PathBuf>,
     /// Name of the cluster, if a file describes several
@@ -14,7 +14,10 @@ pub(crate) struct CheckArgs {
     /// Use round-trip times from DIR/rtt.csv, written by `quorate measure rtt`
     #[arg(long, value_name = "DIR")]
     pub(crate) data: Option<PathBuf>,
-    /// Print the diagnostics as JSON
+    /// Show each finding with its source line, reason and fix, and list skipped files
+    #[arg(long)]
+    pub(crate) full: bool,
+    /// Print the findings as JSON
     #[arg(long)]
     pub(crate) json: bool,
 }
@@ -72,7 +75,7 @@ pub(crate) struct PlanArgs {
     /// Print the plan as a graph for Graphviz
     #[arg(long)]
     pub(crate) dot: bool,
-    /// Show all steps and all dependencies
+    /// Show the plan as a table of all steps, with their order and duration
     #[arg(long)]
     pub(crate) full: bool,
 }

@@ -15,7 +15,8 @@ pub(crate) enum MeshCommand {
 pub(crate) struct MeshRotateArgs {
     #[command(flatten)]
     pub(crate) wanted: ClusterArgs,
-    /// The machines whose keys to rotate, as listed by `quorate status` [default: all]
+    /// The machines whose keys to rotate, as listed by `quorate status`; FILE must precede them
+    /// [default: all]
     #[arg(value_name = "MACHINE")]
     pub(crate) machines: Vec<String>,
 }

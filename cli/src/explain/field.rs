@@ -1,11 +1,14 @@
 //! The fields of a file format as a tree, read from its JSON Schema. Knows nothing of how they are shown.
 
+use quorate_engine::document::ALIAS;
 use serde_json::Value;
 
 /// A field of a file, or the whole file.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub(crate) struct Field {
     pub(crate) name: String,
+    /// A second name that files can use.
+    pub(crate) alias: Option<String>,
     /// In words: `list of objects`, `string or integer`.
     pub(crate) kind: String,
     /// A value of a type that has a syntax of its own, such as a duration.
@@ -42,7 +45,9 @@ impl Field {
 
     /// The field with this name directly below.
     pub(crate) fn field(&self, name: &str) -> Option<&Self> {
-        self.fields.iter().find(|field| field.name == name)
+        self.fields
+            .iter()
+            .find(|field| field.name == name || field.alias.as_deref() == Some(name))
     }
 
     /// This field, whose path is given, and all below it with their paths.
@@ -84,6 +89,10 @@ impl<'a> SchemaReader<'a> {
         };
         field.kind = self.read(schema, &mut field).join(" or ");
         field.set_default(&schema["default"]);
+        if let Some(alias) = schema[ALIAS].as_str() {
+            field.description += &format!(" Can also be written as `{alias}`.");
+            field.alias = Some(alias.to_owned());
+        }
         field
     }
 

@@ -3,6 +3,7 @@
 use clap::ValueEnum;
 use quorate_engine::catalog;
 use quorate_engine::manifest::ProviderKind;
+use quorate_engine::units::UnitError;
 use std::net::IpAddr;
 
 /// Shows a text, and returns the line that is typed then; none without a terminal, or at its end.
@@ -11,32 +12,34 @@ pub(super) type Ask<'a> = dyn FnMut(&str) -> Option<String> + 'a;
 /// Why an answer, or the flag in its place, is not accepted.
 #[derive(Debug, thiserror::Error)]
 pub(super) enum AnswerError {
-    #[error("`{answer}` is none of: {}", .known.join(", "))]
+    #[error("`{answer}` is not one of: {}", .known.join(", "))]
     UnknownValue { answer: String, known: Vec<String> },
-    #[error("there is no cloud for the region `{0}`: name one with `--provider`")]
+    #[error("the region `{0}` needs a cloud provider: name one with `--provider`")]
     RegionWithoutCloud(String),
     /// The answer was `?`.
     #[error("{}", .0.join(", "))]
     RegionsWanted(Vec<&'static str>),
-    #[error("the region `{answer}` is none of: {}", .known.join(", "))]
+    #[error("the region `{answer}` is not one of: {}", .known.join(", "))]
     UnknownRegion {
         answer: String,
         known: Vec<&'static str>,
     },
-    #[error("`{0}` is no DNS zone, such as example.com")]
+    #[error("`{0}` is not a DNS zone, such as example.com")]
     InvalidZone(String),
-    #[error("`{0}` is neither an IP address nor a DNS name")]
+    #[error("`{0}` is neither an IP address nor a hostname")]
     InvalidHost(String),
-    #[error("`{answer}` is no number from 1 to {most}")]
+    #[error("`{answer}` is not a number from 1 to {most}")]
     InvalidNumber { answer: String, most: u32 },
-    #[error("name a provider: `--provider hetzner`")]
+    #[error("specify a provider, such as `--provider hetzner`")]
     NoProvider,
-    #[error("name a cloud image for libvirt: `--image IMAGE`")]
+    #[error("specify a cloud image for libvirt with `--image IMAGE`")]
     NoImage,
-    #[error("name your servers: `--host ADDRESS` for each")]
+    #[error("specify each existing host with `--host ADDRESS`")]
     NoHosts,
-    #[error("name the zone: `--zone ZONE`")]
+    #[error("specify the DNS zone with `--zone ZONE`")]
     NoZone,
+    #[error(transparent)]
+    InvalidPrice(#[from] UnitError),
 }
 
 /// What `read` makes of the first answer that it accepts. If nobody answers, it gets the empty one.

@@ -1,9 +1,16 @@
 //! A starter cluster as a value: how its machines are spread, what it survives, and what it does not.
 
+use super::answers::each_once;
 use super::places::StarterPlace;
 use crate::args::StarterSize;
 use quorate_engine::manifest::ProviderKind;
 use quorate_engine::quorum::quorum;
+use quorate_engine::units::Money;
+use quorate_report::terminal::wrapped;
+
+/// Monthly prices of the user's own machines, if the user states none. They are placeholders, not a vendor's prices.
+pub(super) const ASSUMED_HOST_PRICE: &str = "50 EUR";
+pub(super) const ASSUMED_LIBVIRT_PRICE: &str = "10 EUR";
 
 /// What a starter manifest describes.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -13,7 +20,11 @@ pub(super) struct StarterCluster {
     pub(super) places: Vec<StarterPlace>,
     /// Addresses of servers that exist.
     pub(super) hosts: Vec<String>,
+    /// The monthly price of one of them, or of a libvirt machine, if the user has stated it.
+    pub(super) host_price: Option<Money>,
     pub(super) control_planes: u32,
+    /// How many of the control plane nodes are existing hosts.
+    pub(super) control_hosts: u32,
     pub(super) workers: u32,
     pub(super) size: StarterSize,
     pub(super) load_balancers: u32,
@@ -25,7 +36,21 @@ pub(super) struct StarterCluster {
     pub(super) libvirt: String,
 }
 
+/// Existing hosts get etcd members where they are the only provider, or the third one that a quorum needs.
+pub(super) fn control_hosts(places: &[StarterPlace], hosts: u32, control_planes: u32) -> u32 {
+    match each_once(places.iter().map(|place| place.kind)).len() {
+        0 => control_planes,
+        2 => hosts.min(control_planes / 3),
+        _ => 0,
+    }
+}
+
 impl StarterCluster {
+    /// The control plane nodes that providers create.
+    pub(super) fn created_control_planes(&self) -> u32 {
+        self.control_planes - self.control_hosts
+    }
+
     /// The places that get some of so many nodes, and how many. The first ones get the rest.
     pub(super) fn shares(&self, nodes: u32) -> impl Iterator<Item = (&StarterPlace, u32)> {
         let places = self.places.len() as u32;
@@ -35,8 +60,10 @@ impl StarterCluster {
 
     /// Whether it has witnesses enough.
     pub(super) fn has_failover(&self) -> bool {
-        let machines =
-            self.control_planes + self.workers + self.load_balancers + self.hosts.len() as u32;
+        let machines = self.created_control_planes()
+            + self.workers
+            + self.load_balancers
+            + self.hosts.len() as u32;
         self.control_planes >= 3 && u64::from(machines) <= quorate_validate::MOST_FAILOVER_MACHINES
     }
 
@@ -46,16 +73,16 @@ impl StarterCluster {
         let all = [
             (
                 self.control_planes < 3,
-                "a control plane: etcd needs three for that",
+                "a control plane node: etcd needs three members to tolerate a failure",
             ),
-            (workers < 2, "its only worker: add a second one"),
+            (workers < 2, "its only worker node: add a second one"),
             (
                 self.load_balancers == 1,
                 "its only load balancer: add a second one",
             ),
             (
                 self.load_balancers > 1 && self.zone.is_none(),
-                "a load balancer: clients need a DNS name that leads to all (`--zone`)",
+                "a load balancer: clients need a DNS record that points to all (`--zone`)",
             ),
         ];
         all.into_iter().filter(|it| it.0).map(|it| it.1).collect()
@@ -70,7 +97,7 @@ impl StarterCluster {
             |place: &StarterPlace| self.zone.as_ref().is_some_and(|it| it.1 == place.kind);
         let each = |same: fn(&StarterPlace, &StarterPlace) -> bool| {
             let mut places = self.places.iter();
-            self.load_balancers > 0 && places.all(|lost| self.works_without(&|it| same(it, lost)))
+            !self.places.is_empty() && places.all(|lost| self.works_without(&|it| same(it, lost)))
         };
         if each(|a, b| a.kind == b.kind) && !self.places.iter().any(hosts_zone) {
             Some("provider")
@@ -86,36 +113,37 @@ impl StarterCluster {
             let shares = self.shares(nodes).filter(|(place, _)| !is_lost(place));
             shares.map(|(_, count)| count).sum()
         };
-        left(self.control_planes) >= quorum(self.control_planes)
+        left(self.created_control_planes()) + self.control_hosts >= quorum(self.control_planes)
             && (left(self.workers) > 0 || !self.hosts.is_empty())
-            && left(self.load_balancers) > 0
+            && (self.load_balancers == 0 || left(self.load_balancers) > 0)
     }
 
     /// What it survives and what not, in lines of at most 80 columns.
     pub(super) fn promise(&self) -> Vec<String> {
-        let lines: &[&str] = match self.survives() {
-            Some("provider") => &["This cluster survives the loss of any one provider."],
-            Some("region") => &[
-                "This cluster survives the loss of any one region, but not of a provider:",
-                "that needs three providers with machines, and the DNS zone at none of them.",
-            ],
-            Some(_) if self.load_balancers == 0 => &[
-                "This cluster keeps running after the loss of any one machine. It has no load",
-                "balancers, so clients outside lose access if they use that machine's address.",
-            ],
-            Some(_) => &[
-                "This cluster survives the loss of any one machine, but not of a region or a",
-                "provider: that needs three of them.",
-            ],
-            None => {
-                &["This cluster does not survive the loss of these, and `quorate chaos` says so:"]
-            }
+        let Some(domain) = self.survives() else {
+            let first = "This cluster does not survive the loss of:".to_owned();
+            let weak = self.weak_points().into_iter().map(|it| format!("- {it}"));
+            return [first].into_iter().chain(weak).collect();
         };
-        let weak = self.weak_points().into_iter().map(|it| format!("- {it}"));
-        lines
-            .iter()
-            .map(|line| (*line).to_owned())
-            .chain(weak)
-            .collect()
+        let mut sentences = vec![format!(
+            "This cluster survives the loss of any one {domain}."
+        )];
+        sentences.extend(match (domain, &self.zone) {
+            ("provider", None) => None,
+            ("provider", Some((_, dns))) => Some(format!(
+                "The exception is the DNS provider: the cluster's hostname does not resolve while {dns} is down."
+            )),
+            _ => Some(
+                "To survive the loss of a provider, it needs three providers. None of them may host \
+                 half of the control plane nodes or more, or the DNS zone.".to_owned()
+            ),
+        });
+        if self.load_balancers == 0 {
+            sentences.push(
+                "It has no load balancers, so external clients lose access if they use the address \
+                 of a failed node.".to_owned()
+            );
+        }
+        sentences.iter().flat_map(|it| wrapped(it, 78)).collect()
     }
 }

@@ -27,7 +27,7 @@ impl StarterPlace {
         }
         let further = HETZNER_REGULAR[size as usize];
         format!(
-            "      machineTypes: [{further}]   # if that is sold out, as it often is; about four times the price\n"
+            "      machineTypes: [{further}]   # fallback if the type above is sold out, which is common; about four times the price\n"
         )
     }
 
@@ -60,18 +60,19 @@ pub(super) fn usual_at(kind: ProviderKind) -> Option<(&'static str, &'static str
         ProviderKind::Digitalocean => ("fra1", "ubuntu-24-04-x64"),
         ProviderKind::Aws => ("eu-central-1", AWS_IMAGE),
         ProviderKind::Gcp => ("europe-west3", "ubuntu-2404-lts-amd64"),
-        ProviderKind::Azure => ("germanywestcentral", AZURE_IMAGE),
+        // The price tables have no disks in Azure's German regions.
+        ProviderKind::Azure => ("westeurope", AZURE_IMAGE),
         _ => return None,
     })
 }
 
-/// The field with a provider's credentials. AWS, Azure and Google Cloud get those of the vendor's own tools, which work with
+/// The variable with a provider's credentials. AWS, Azure and Google Cloud get those of the vendor's own tools, which work with
 /// single sign-on and without keys of service accounts, too.
 pub(super) fn credentials(kind: ProviderKind) -> Option<&'static str> {
     Some(match kind {
-        ProviderKind::Hetzner => "credentials: { env: HCLOUD_TOKEN }",
-        ProviderKind::Digitalocean => "credentials: { env: DIGITALOCEAN_TOKEN }",
-        ProviderKind::Cloudflare => "credentials: { env: CLOUDFLARE_API_TOKEN }",
+        ProviderKind::Hetzner => "HCLOUD_TOKEN",
+        ProviderKind::Digitalocean => "DIGITALOCEAN_TOKEN",
+        ProviderKind::Cloudflare => "CLOUDFLARE_API_TOKEN",
         _ => return None,
     })
 }

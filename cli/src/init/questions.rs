@@ -1,11 +1,14 @@
 //! From flags and answers to a starter cluster: what the flags leave out is asked for, or has a default.
 
 use super::answers::{self, AnswerError, Ask, each_once, until_right, value, words};
-use super::design::StarterCluster;
+use super::design::{StarterCluster, control_hosts};
 use super::places::{StarterPlace, usual_at};
 use crate::args::{InitArgs, StarterDns, StarterProvider, StarterSize};
 use quorate_engine::manifest::ProviderKind;
-use quorate_validate::USUAL_KUBERNETES;
+use quorate_engine::units::Money;
+
+/// The newest release that the lab has passed with the current code: see `docs/test-results/lab-cluster.md`.
+const TESTED_KUBERNETES: &str = "1.36.8";
 
 /// One may fail.
 const LOAD_BALANCERS: u32 = 2;
@@ -16,18 +19,20 @@ const LIBVIRT: &str = "qemu:///system";
 pub(super) enum StarterError {
     #[error(transparent)]
     Answer(#[from] AnswerError),
-    #[error("name a server for each control plane: `--host ADDRESS`")]
+    #[error("specify a host for each control plane node with `--host ADDRESS`")]
     TooFewHosts,
     #[error("leave out `--image`: only libvirt needs it")]
     UnusedImage,
     #[error("leave out `--libvirt`, or add `--provider libvirt`")]
     UnusedLibvirt,
-    #[error("leave out `--load-balancers` and `--ssh-user`: they are for machines at a cloud")]
+    #[error("leave out `--load-balancers` and `--ssh-user`: they do not apply to existing hosts")]
     UnusedCloudAccess,
-    #[error("leave out `--workers` and `--size`: they are for machines at a cloud")]
+    #[error("leave out `--workers` and `--size`: they do not apply to existing hosts")]
     UnusedCloudMachines,
-    #[error("leave out `--zone` and `--dns-provider`: they are for load balancers at a cloud")]
+    #[error("leave out `--zone` and `--dns-provider`: this cluster has no load balancers")]
     UnusedNames,
+    #[error("leave out `--host-price`: it applies only to existing hosts and libvirt machines")]
+    UnusedPrice,
 }
 
 /// The cluster that the user wants.
@@ -45,21 +50,33 @@ pub(super) fn cluster(
     }
     let places = places(args, &providers, ask)?;
     let hosts = hosts(args, &providers, ask)?;
+    let has_hardware = !hosts.is_empty() || providers.contains(&ProviderKind::Libvirt);
+    let host_price = host_price(args.host_price, has_hardware, ask)?;
     let (usual, most) = match (places.is_empty(), hosts.len() as u32) {
         (true, hosts @ 0..=2) => (1, hosts),
         (true, hosts) => (3, hosts.min(7)),
         (false, _) => (3, 7),
     };
-    let control_planes = number(args.control_planes, "Control planes", (usual, most), ask)?;
+    let control_planes = number(
+        args.control_planes,
+        "Control plane nodes",
+        (usual, most),
+        ask,
+    )?;
     if control_planes > most {
         return Err(StarterError::TooFewHosts);
     }
+    let control_hosts = control_hosts(&places, hosts.len() as u32, control_planes);
     let (mut workers, mut size, mut zone) = (0, StarterSize::Small, None);
     if !places.is_empty() {
         // Each place gets a machine.
         let all = places.len() as u32;
-        let usual = if all > control_planes.max(2) { all } else { 2 };
-        workers = number(args.workers, "Workers", (usual, 100), ask)?;
+        let usual = if all > (control_planes - control_hosts).max(2) {
+            all
+        } else {
+            2
+        };
+        workers = number(args.workers, "Worker nodes", (usual, 100), ask)?;
         size = self::size(args.size, ask)?;
         zone = self::zone(args, &name, ask)?;
     }
@@ -69,7 +86,9 @@ pub(super) fn cluster(
         name,
         places,
         hosts,
+        host_price,
         control_planes,
+        control_hosts,
         workers,
         size,
         load_balancers: args.load_balancers.unwrap_or(usual),
@@ -77,7 +96,7 @@ pub(super) fn cluster(
         kubernetes: args
             .kubernetes
             .as_deref()
-            .unwrap_or(USUAL_KUBERNETES)
+            .unwrap_or(TESTED_KUBERNETES)
             .to_owned(),
         ssh_user: args.ssh_user.clone(),
         libvirt: args.libvirt.as_deref().unwrap_or(LIBVIRT).to_owned(),
@@ -115,8 +134,9 @@ fn unused_flag(args: &InitArgs, providers: &[ProviderKind]) -> Option<StarterErr
 }
 
 fn providers(args: &InitArgs, ask: &mut Ask<'_>) -> Result<Vec<ProviderKind>, AnswerError> {
-    let question = "Providers: hetzner, digitalocean, aws, gcp, azure, libvirt, static.\n\
-        A cluster at three survives the loss of one. Name one or several: ";
+    let question = "Providers: hetzner, digitalocean, aws, gcp, azure, libvirt, bare-metal.\n\
+        With three providers, the cluster survives the loss of any one.\n\
+        Enter one or more: ";
     let named = match (args.providers.is_empty(), args.hosts.is_empty()) {
         (false, _) => args.providers.clone(),
         (true, false) => vec![StarterProvider::Static],
@@ -156,7 +176,7 @@ fn places(
         };
         let mut own: Vec<_> = given.iter().copied().filter(|it| it.0 == kind).collect();
         if own.is_empty() {
-            let question = format!("Regions at {kind}, one or several; ? lists them [{usual}]: ");
+            let question = format!("Regions at {kind} (one or more; ? lists them) [{usual}]: ");
             own = until_right(ask, &question, |answer| match words(answer).is_empty() {
                 true => regions_in(&[kind], usual),
                 false => regions_in(&[kind], answer),
@@ -175,7 +195,7 @@ fn image(args: &InitArgs, ask: &mut Ask<'_>) -> Result<String, AnswerError> {
     };
     match &args.image {
         Some(image) => read(image),
-        None => until_right(ask, "Cloud image for libvirt, a volume or a file: ", read),
+        None => until_right(ask, "Cloud image for libvirt (a volume or a file): ", read),
     }
 }
 
@@ -193,8 +213,25 @@ fn hosts(
         providers.contains(&ProviderKind::Static),
     ) {
         (false, _) => read(&args.hosts.join(",")),
-        (true, true) => until_right(ask, "Addresses of your own servers: ", read),
+        (true, true) => until_right(ask, "Addresses of your existing hosts: ", read),
         (true, false) => Ok(Vec::new()),
+    }
+}
+
+/// No vendor has a list price for the user's own hardware.
+fn host_price(
+    given: Option<Money>,
+    has_hardware: bool,
+    ask: &mut Ask<'_>,
+) -> Result<Option<Money>, StarterError> {
+    let question = "Monthly price of one of your machines, such as 45 EUR [assume a price]: ";
+    match (given, has_hardware) {
+        (Some(_), false) => Err(StarterError::UnusedPrice),
+        (None, true) => Ok(until_right(ask, question, |answer| match answer {
+            "" => Ok(None),
+            answer => Ok(Some(answer.parse::<Money>()?)),
+        })?),
+        _ => Ok(given),
     }
 }
 
@@ -223,7 +260,7 @@ fn size(given: Option<StarterSize>, ask: &mut Ask<'_>) -> Result<StarterSize, An
     if let Some(given) = given {
         return Ok(given);
     }
-    let question = "Size of machines (small, medium, large) [small]: ";
+    let question = "Machine size (small, medium, large) [small]: ";
     until_right(ask, question, |answer| match answer {
         "" => Ok(StarterSize::Small),
         answer => value(answer),
@@ -236,7 +273,7 @@ fn zone(
     ask: &mut Ask<'_>,
 ) -> Result<Option<(String, ProviderKind)>, AnswerError> {
     let question = format!(
-        "With a DNS zone of yours, the cluster gets load balancers as {name}.ZONE.\n\
+        "If you own a DNS zone, the cluster gets load balancers at {name}.ZONE.\n\
          Zone, such as example.com [none]: "
     );
     let zone = match &args.zone {

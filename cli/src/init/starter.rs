@@ -1,6 +1,6 @@
 //! The text of a starter manifest: a small cluster that can be applied as it is.
 
-use super::design::StarterCluster;
+use super::design::{ASSUMED_HOST_PRICE, ASSUMED_LIBVIRT_PRICE, StarterCluster};
 use super::places::{StarterPlace, credentials};
 use crate::args::StarterSize;
 use quorate_engine::manifest::ProviderKind;
@@ -19,21 +19,21 @@ impl StarterCluster {
         }
         let _ = write!(
             out,
-            "# `quorate schema manifest` describes every field.
+            "# To look up a field, use `quorate explain`, for example `quorate explain spec.nodePools`.
 apiVersion: quorate.dev/v1
 kind: Cluster
 metadata:
   name: {}
 spec:
-  # No machine is removed until a person confirms the plan. Only `false` lifts this.
+  # No machine is removed until you confirm the plan. To turn this off, set it to `false`; deleting the line is not enough.
   protect: true
 
   kubernetes:
     version: {}
-    # Pods use the mesh, and nothing is installed for that. Network policies need `calico` or `cilium`.
+    # Pods communicate over the mesh, without an add-on. Network policies need `calico` or `cilium`.
     cni: {{ name: bridge }}
 
-  # Addresses for 254 machines. It cannot be changed later.
+  # Addresses for 254 machines. You can enlarge this range later if its first address stays the same.
   mesh: {{ cidr: 10.88.0.0/24 }}
 
 ",
@@ -42,8 +42,8 @@ spec:
         );
         if self.has_failover() {
             out.push_str(
-                "  # Requests and pods leave lost nodes sooner. For that `apply` copies this program to the machines; if they
-  # have another processor, give it theirs with `--agent`. Volumes move only from machines that are known to be off.
+                "  # Moves traffic and pods away from failed nodes sooner. `apply` copies this binary to the machines; for another
+  # CPU architecture, pass a binary with `--agent`. Volumes move only from machines that are confirmed to be off.
   failover: { pods: true, volumes: true }
 
 ",
@@ -65,7 +65,7 @@ spec:
         if let Some(domain) = self.survives().filter(|_| self.load_balancers > 0) {
             let _ = writeln!(
                 out,
-                "\n  # What has to be survived: `quorate check` and `quorate chaos` hold the cluster to it.
+                "\n  # The failure that the cluster must survive. `quorate check` and `quorate chaos` verify it.
   resilience: {{ survive: {domain} }}"
             );
         }
@@ -108,7 +108,9 @@ spec:
             ProviderKind::Libvirt => {
                 format!(", endpoint: {}", serde_json::Value::from(&*self.libvirt))
             }
-            _ => credentials(kind).map_or(String::new(), |field| format!(", {field}")),
+            _ => credentials(kind).map_or(String::new(), |name| {
+                format!(", credentials: {{ env: {name} }}")
+            }),
         };
         format!("name: {kind}, type: {kind}{access}")
     }
@@ -130,7 +132,12 @@ spec:
     /// Machines of each role, spread over the places.
     fn made_pools(&self, out: &mut String) {
         let roles = [
-            ("control", "control-plane", self.control_planes, self.size),
+            (
+                "control",
+                "control-plane",
+                self.created_control_planes(),
+                self.size,
+            ),
             ("workers", "worker", self.workers, self.size),
             (
                 "lb",
@@ -155,33 +162,59 @@ spec:
       roles: [{role}]
 "
                 );
+                if provider == ProviderKind::Libvirt {
+                    out.push_str(&self.price_line(ASSUMED_LIBVIRT_PRICE));
+                }
             }
         }
-        if !self.hosts.is_empty() {
-            pool_of_hosts(out, "workers-own", "worker", &self.hosts);
+        let (control, workers) = self.hosts.split_at(self.control_hosts as usize);
+        self.pool_of_hosts(out, "control-own", "control-plane, worker", control);
+        self.pool_of_hosts(out, "workers-own", "worker", workers);
+    }
+
+    fn pool_of_hosts(&self, out: &mut String, name: &str, roles: &str, hosts: &[String]) {
+        if hosts.is_empty() {
+            return;
         }
+        let price = self.price_line(ASSUMED_HOST_PRICE);
+        let _ = write!(
+            out,
+            "    - name: {name}
+      provider: own
+      roles: [{roles}]
+{price}      hosts:
+"
+        );
+        for host in hosts {
+            let _ = writeln!(out, "        - address: {}", scalar_text(host));
+        }
+    }
+
+    fn price_line(&self, assumed: &str) -> String {
+        let (price, remark) = match self.host_price {
+            Some(price) => (price.to_string(), ""),
+            None => (assumed.to_owned(), "an assumption: enter your cost "),
+        };
+        format!("      monthlyPrice: {price}   # {remark}per machine, including traffic\n")
     }
 
     /// Existing servers: the first ones are control planes, which also work unless two others do.
     fn own_pools(&self, out: &mut String) {
-        let control_planes = (self.control_planes as usize).min(self.hosts.len());
-        let (control, workers) = self.hosts.split_at(control_planes);
+        let (control, workers) = self.hosts.split_at(self.control_hosts as usize);
         let (name, roles) = match workers.len() {
             0 => ("own", "control-plane, worker"),
             1 => ("control", "control-plane, worker"),
             _ => ("control", "control-plane"),
         };
-        pool_of_hosts(out, name, roles, control);
-        if !workers.is_empty() {
-            pool_of_hosts(out, "workers", "worker", workers);
-        }
+        self.pool_of_hosts(out, name, roles, control);
+        self.pool_of_hosts(out, "workers", "worker", workers);
     }
 
     /// Load balancers and their name.
     fn entry_points(&self, out: &mut String) {
         if self.load_balancers == 0 {
             return out.push_str(
-                "\n  # No load balancers: clients outside use the address of one machine. `quorate init --zone ZONE` writes them.\n",
+                "\n  # No load balancers: external clients use the address of one machine. `quorate init --zone ZONE` adds load balancers.\n",
             );
         }
         let pools = self.shares(self.load_balancers);
@@ -205,14 +238,16 @@ spec:
         };
         let creation = match provider {
             ProviderKind::Cloudflare => {
-                "\n      createZone: true   # if it is missing; then delegate it to Cloudflare"
+                "\n      createZone: true   # creates the zone if it is missing; you then delegate it to Cloudflare"
             }
-            _ => "   # it has to exist; `quorate sim serve` has zones only for Cloudflare",
+            _ => {
+                "   # the zone must exist; `quorate sim serve` simulates zones only for Cloudflare"
+            }
         };
         let _ = write!(
             out,
             "
-  # The name of the load balancers. While `quorate run` runs, it takes dead addresses out of the answer.
+  # The DNS record of the load balancers. While `quorate run` is running, it removes failed ones from the record.
   dns:
     - provider: {provider}
       zone: {}{creation}
@@ -229,7 +264,7 @@ spec:
     fn workloads(&self, out: &mut String) {
         out.push_str(
             "
-  # What will run here, for `quorate chaos` and `quorate report`.
+  # An example workload for `quorate chaos` and `quorate report`. Replace it with your own.
   workloads:
     - name: web
       replicas: 4   # with two, half of the requests depend on one pod while a worker is replaced
@@ -237,21 +272,7 @@ spec:
 ",
         );
         if self.load_balancers > 0 {
-            out.push_str("      traffic: { rate: 20/s, through: edge/https }\n");
+            out.push_str("      traffic: { rate: 20/s, through: edge/https, response: 20Ki }   # assumptions, which determine the traffic cost\n");
         }
-    }
-}
-
-fn pool_of_hosts(out: &mut String, name: &str, roles: &str, hosts: &[String]) {
-    let _ = write!(
-        out,
-        "    - name: {name}
-      provider: own
-      roles: [{roles}]
-      hosts:
-"
-    );
-    for host in hosts {
-        let _ = writeln!(out, "        - address: {}", scalar_text(host));
     }
 }

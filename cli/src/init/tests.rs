@@ -68,6 +68,7 @@ fn each_question_is_asked_again_after_a_wrong_answer() {
         "oci",
         "fra1",
         "192.0.2.300",
+        "cheap",
         "9",
         "many",
         "huge",
@@ -78,6 +79,7 @@ fn each_question_is_asked_again_after_a_wrong_answer() {
         "hetzner static",
         "nbg1",
         "192.0.2.1",
+        "45 EUR",
         "5",
         "3",
         "large",
@@ -96,13 +98,18 @@ fn each_question_is_asked_again_after_a_wrong_answer() {
 fn missing_and_wrong_choices_are_reported() {
     for (flags, answers, expected) in [
         ("", &[][..], "--provider hetzner"),
-        ("", &["oci"], "`oci` is none of: hetzner"),
+        ("", &["oci"], "`oci` is not one of: hetzner"),
         ("--provider libvirt", &[], "--image IMAGE"),
         ("--provider static", &[], "--host ADDRESS"),
         ("--host 192.0.2.1 --region fsn1", &[], "`fsn1`"),
         ("--provider hetzner --region fra1", &[], "fsn1, hel1"),
         ("--provider hetzner --image mine", &[], "only libvirt"),
-        ("--provider hetzner --zone shop", &[], "no DNS zone"),
+        ("--provider hetzner --zone shop", &[], "not a DNS zone"),
+        (
+            "--provider aws --host-price 5EUR",
+            &[],
+            "leave out `--host-price`",
+        ),
         ("--provider hetzner --dns-provider aws", &[], "--zone ZONE"),
         (
             "--provider aws --zone a.org --load-balancers 0",
@@ -161,7 +168,8 @@ fn starter_passes_check_for_every_combination_of_providers() {
             let flags = format!("{providers} --zone a.org {more}");
             let mut warnings = checked(&flags).1;
             // That is true of any cluster at two providers.
-            warnings.retain(|it| (*it, u32::count_ones(chosen)) != ("two-providers-give-one", 2));
+            let has_two = u32::count_ones(chosen) == 2 && more.is_empty();
+            warnings.retain(|it| !(has_two && *it == "two-providers-give-one"));
             assert_eq!(warnings, [""; 0], "{flags}");
         }
         checked(&format!(
@@ -179,7 +187,7 @@ fn starter_promises_the_largest_loss_that_it_survives() {
     let hosts = |count: u32| hosts(count).collect::<String>();
     for (flags, survives) in [
         ("--provider aws,gcp,azure --zone a.org", Some("provider")),
-        ("--provider aws,gcp,azure", Some("node")),
+        ("--provider aws,gcp,azure", Some("provider")),
         (
             "--provider aws,gcp,azure --zone a.org --dns-provider hetzner",
             Some("provider"),
@@ -223,6 +231,29 @@ fn starter_promises_the_largest_loss_that_it_survives() {
             survives.is_none()
         );
     }
+}
+
+#[test]
+fn bare_metal_counts_as_the_third_provider() {
+    for hosts in ["192.0.2.1", "192.0.2.1,192.0.2.2,192.0.2.3"] {
+        for members in [3, 5, 7] {
+            let flags = format!(
+                "--provider bare-metal,hetzner,aws --host {hosts} --control-planes {members} --zone a.org"
+            );
+            checked(&flags);
+            let text = asked(&flags, &[]).0.unwrap().text();
+            assert!(text.contains("survive: provider"), "{text}");
+            assert!(text.contains("50 EUR   # an assumption"), "{text}");
+        }
+    }
+}
+
+#[test]
+fn starter_has_the_release_that_the_lab_upgrades_to() {
+    let results = include_str!("../../../docs/test-results/lab-cluster.md");
+    let run = results.lines().find(|it| it.starts_with("| A |")).unwrap();
+    let version = asked("--provider aws", &[]).0.unwrap().kubernetes;
+    assert!(run.contains(&format!(" to {version},")), "{run}");
 }
 
 #[test]

@@ -50,8 +50,9 @@ pub(super) fn read(file: &Path) -> Result<(String, Vec<u8>), CheckedInput> {
     let leaves = |folder| super::bases::is_out_of_bounds(folder, file);
     let is_link = || file.ancestors().any(Path::is_symlink);
     if !is_ours && is_link() && (leaves(own) || folders.any(leaves)) {
-        let message =
-            format!("{name} is a link to a file outside the Git repository, which is no manifest");
+        let message = format!(
+            "{name} is a link to a file outside the Git repository, which is not a manifest"
+        );
         let finding = Finding::error("not-a-manifest", &Place::root(), message);
         return Err(CheckedInput::failed(
             name,
@@ -76,7 +77,7 @@ pub(super) fn read_up_to(file: &Path, limit: usize) -> Result<(String, Vec<u8>),
                     other_ending(file).filter(|_| source.kind() == io::ErrorKind::NotFound);
                 let fix = similar.map_or(
                     "check the path and the permissions of the file".to_owned(),
-                    |other| format!("give the file by its whole name, `{other}`"),
+                    |other| format!("use the full file name, `{other}`"),
                 );
                 let finding = Finding::error("file-unreadable", &root, message);
                 CheckedInput::failed(name, finding.fix(fix))

@@ -35,7 +35,7 @@ pub(crate) struct IncludedFile {
 enum ObjectFilesError {
     #[error(transparent)]
     File(#[from] FileError),
-    #[error("these files have more than {} MiB", ALL_BYTES >> 20)]
+    #[error("these files total more than {} MiB", ALL_BYTES >> 20)]
     TooLarge,
     #[error("{folder} has a {mark}, so its files are not the final objects")]
     NotRendered {
@@ -53,15 +53,15 @@ impl ObjectFilesError {
     fn fix(&self) -> String {
         match self {
             Self::File(_) => "check the path: it is relative to the manifest".to_owned(),
-            Self::TooLarge => "name only the files with workloads".to_owned(),
+            Self::TooLarge => "list only the files that contain workloads".to_owned(),
             Self::NotRendered {
                 folder, command, ..
             } => {
                 let folder = folder.display();
-                format!("save the output of `{command} {folder}`, and name that")
+                format!("save the output of `{command} {folder}`, and list that file instead")
             }
             Self::Folder(..) => "check its permissions".to_owned(),
-            Self::TooMany(_) => "name only the folders with workloads".to_owned(),
+            Self::TooMany(_) => "list only the directories that contain workloads".to_owned(),
         }
     }
 }

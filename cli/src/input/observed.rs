@@ -46,7 +46,7 @@ pub(crate) fn observed(file: &Path) -> Result<Observation, CheckedInput> {
     let read = if fields.observation.is_some() {
         serde_json::from_slice(json).map(|status: StatusOutput| status.observation)
     } else if fields.fingerprint.is_some() {
-        let fix = format!("carry it out with `quorate apply MANIFEST --plan {name}`, or {SAVE}");
+        let fix = format!("apply it with `quorate apply MANIFEST --plan {name}`, or {SAVE}");
         return Err(other("a saved plan", &fix));
     } else if fields.lineage.is_some() {
         return Err(other("the state of a cluster", SAVE));

@@ -1,6 +1,6 @@
 //! `quorate check`.
 
-use super::{BROKEN, GOOD, SCENARIO, code, out, quorate, with_input};
+use super::{BROKEN, GOOD, SCENARIO, code, err, out, quorate, with_input};
 
 #[test]
 fn check_accepts_a_valid_manifest() {
@@ -148,4 +148,123 @@ fn check_validates_dns_files() {
         assert_eq!(code(&output), exit, "{}", out(&output));
         assert!(out(&output).contains(said), "{}", out(&output));
     }
+}
+
+const THREE_CLOUDS: &str = include_str!("../../../scenarios/manifests/three-clouds.yaml");
+
+fn with_single_pods(count: usize) -> String {
+    let workloads = (1..=count).map(|it| {
+        format!("    - {{ name: app{it}, replicas: 1, requests: {{ cpu: 1m, memory: 1Mi }} }}\n")
+    });
+    let workloads = Vec::from_iter(workloads).concat();
+    THREE_CLOUDS.replace("  workloads:\n", &format!("  workloads:\n{workloads}"))
+}
+
+#[test]
+fn repeated_warning_is_printed_once_with_its_subjects() {
+    let manifest = with_single_pods(14);
+    let run = |args: &[&str]| with_input(args, manifest.as_bytes());
+    let times = |text: &str| text.matches("warning[workload-single-pod]").count();
+    let brief = run(&["check", "-"]);
+    let said = out(&brief);
+    assert!(
+        said.starts_with("Validation passed. 1 file checked: no errors, 14 warnings"),
+        "{said}"
+    );
+    assert_eq!(times(said), 1);
+    assert!(
+        (1..=14).all(|it| said.contains(&format!("`app{it}`"))),
+        "{said}"
+    );
+    assert_eq!(times(out(&run(&["check", "-", "--full"]))), 14);
+
+    let plan = run(&["plan", "-", "--offline"]);
+    assert_eq!(err(&plan).lines().count(), 2, "{}", err(&plan));
+    assert!(err(&plan).ends_with("(and 13 more)\nFor details, run `quorate check -`.\n"));
+}
+
+#[test]
+fn errors_come_before_the_warnings_of_earlier_files() {
+    for more in [&[][..], &["--full"]] {
+        let line = [&["check", "-", "missing.yaml"], more].concat();
+        let output = with_input(&line, with_single_pods(1).as_bytes());
+        let said = out(&output);
+        assert!(said.starts_with("Validation failed."), "{said}");
+        assert!(
+            said.find("error[").unwrap() < said.find("warning[").unwrap(),
+            "{said}"
+        );
+    }
+}
+
+#[test]
+fn check_of_the_longest_examples_fits_on_a_screen() {
+    for example in [
+        "",
+        "lab-losses.yaml",
+        "workers-off.yaml",
+        "manifests/claudie-shop.yaml",
+        "dumps/shop.yaml",
+    ] {
+        let output = quorate(&["check", &format!("scenarios/{example}")]);
+        let lines = out(&output).lines().map(|it| it.len().div_ceil(100).max(1));
+        assert!(lines.sum::<usize>() <= 30, "{}", out(&output));
+    }
+}
+
+#[test]
+fn check_of_a_directory_counts_what_it_skips() {
+    let folder = tempfile::tempdir().unwrap();
+    let dir = folder.path().to_str().unwrap();
+    let write = |name: &str, text: &str| std::fs::write(folder.path().join(name), text).unwrap();
+    let says = |exit: i32, words: &str| {
+        let output = quorate(&["check", dir, "--full"]);
+        assert_eq!(
+            (code(&output), out(&output).contains(words)),
+            (exit, true),
+            "{}",
+            out(&output)
+        );
+    };
+    write("values.yaml", "zones: [a, b]");
+    says(1, "contains no manifest");
+    std::fs::create_dir(folder.path().join("eu")).unwrap();
+    std::os::unix::fs::symlink(dir, folder.path().join("loop")).unwrap();
+    write("base.yaml", "spec: { protect: true }");
+    write(
+        "eu/shop.yml",
+        &format!("{THREE_CLOUDS}extends: ../base.yaml\n"),
+    );
+    says(
+        0,
+        "1 file checked: no errors, no warnings.\nSkipped 2 paths",
+    );
+    says(0, &format!("skipped: {dir}/values.yaml"));
+    write("broken.yaml", "apiVersion: quorate.dev/v1\nspec: [");
+    says(1, "broken.yaml:");
+}
+
+#[test]
+fn scenario_in_a_directory_hides_no_error_of_its_manifest() {
+    let folder = tempfile::tempdir().unwrap();
+    let scenario = include_str!("../../../scenarios/two-provider-trap.yaml");
+    let manifest = include_str!("../../../scenarios/manifests/two-providers.yaml");
+    std::fs::write(
+        folder.path().join("a.yaml"),
+        scenario.replace("manifests/", ""),
+    )
+    .unwrap();
+    std::fs::write(folder.path().join("two-providers.yaml"), manifest).unwrap();
+    let output = quorate(&["check", folder.path().to_str().unwrap()]);
+    assert!(
+        out(&output).contains("2 files checked: 1 error"),
+        "{}",
+        out(&output)
+    );
+}
+
+#[test]
+fn claudie_manifest_gets_no_hint_about_fields_that_it_cannot_have() {
+    let output = quorate(&["check", "--full", "scenarios/manifests/claudie-shop.yaml"]);
+    assert!(!out(&output).contains("hint:"), "{}", out(&output));
 }

@@ -53,3 +53,10 @@ fn explain_names_the_nearest_field() {
         assert!(text.contains(fix) && !text.contains('\x1b'), "{text}");
     }
 }
+
+#[test]
+fn explain_and_schema_know_the_second_name_of_a_field() {
+    assert!(explained(&["spec.loadBalancers.listeners.port"]).contains("port <integer>"));
+    assert!(err(&quorate(&["explain", "listeners"])).contains("`spec.loadBalancers.roles`"));
+    assert!(out(&quorate(&["schema", "manifest"])).contains("\"listeners\": {"));
+}

@@ -29,12 +29,16 @@ impl Project {
         let output = quorate(&[&[command, &manifest], more].concat());
         let text = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
         assert_eq!(output.status.code(), Some(code), "{text}");
-        assert!(!text.contains("Errors of Quorate"), "{text}");
+        assert!(!text.contains("Errors in Quorate"), "{text}");
         text
     }
 
     fn lose_worker(&self, more: &[&str], code: i32) -> String {
-        let args = [&["--failure", "node-workers", "--seeds", "8"], more].concat();
+        let args = [
+            &["--failure", "node-workers", "--seeds", "8", "--full"],
+            more,
+        ]
+        .concat();
         self.run("chaos", &args, code)
     }
 }
@@ -81,7 +85,10 @@ fn workload_with_an_unknown_rule_is_named_beside_the_verdicts() {
         text.contains("`train` is not judged: it has the scheduler volcano"),
         "{text}"
     );
-    assert!(text.contains("1 holds; 1 workload not judged"), "{text}");
+    assert!(
+        text.contains("survives the required failure. The result is unknown for 1 workload."),
+        "{text}"
+    );
 }
 
 #[cfg(feature = "reports")]

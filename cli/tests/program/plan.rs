@@ -37,11 +37,10 @@ fn plan_keeps_what_could_not_be_observed() {
     let mut seen = Observation::default();
     seen.providers.insert("aws".to_owned(), Err(fault));
     let saved = serde_json::to_vec(&seen).unwrap();
-    let output = with_input(&["plan", GOOD, "--observed", "-"], &saved);
+    let output = with_input(&["plan", GOOD, "--observed", "-", "--full"], &saved);
     assert_eq!(code(&output), 2, "{}", err(&output));
-    let (steps, held) = out(&output)
-        .split_once("Left unchanged on purpose:\n")
-        .unwrap();
+    let steps = out(&output);
+    let (_, held) = steps.split_once("\nBlocked:\n").unwrap();
     assert!(
         steps.contains("starting from the saved observation"),
         "{steps}"

@@ -1,0 +1,91 @@
+//! The manifest that a command reads if the command line names none.
+//!
+//! It is added only to a command line that is invalid without it. So it never changes what a valid one means, such as
+//! `quorate destroy` or `quorate chaos --kubeconfig FILE`.
+
+use super::CommandLine;
+use clap::{Command, CommandFactory as _, Parser as _};
+use std::ffi::OsString;
+
+/// Its name, in the current directory.
+pub(crate) const DEFAULT_MANIFEST: &str = "quorate.yaml";
+
+/// Commands whose file is not a manifest, or has a default of its own.
+const OTHER_FILES: [&str; 5] = ["init", "destroy", "drill", "import", "update-from"];
+
+/// Whether the first argument of a command is a manifest that can be omitted.
+pub(super) fn applies_to(command: &Command) -> bool {
+    let first = command.get_positionals().next();
+    first.is_some_and(|arg| matches!(arg.get_id().as_str(), "file" | "files"))
+        && !OTHER_FILES.contains(&command.get_name())
+}
+
+/// Parses an incomplete command line with the default manifest. None if something else is missing.
+pub(crate) fn with_default_manifest(words: &[OsString]) -> Option<CommandLine> {
+    let program = CommandLine::command();
+    let (mut command, mut end) = (&program, 0);
+    for (at, pair) in words.windows(2).enumerate() {
+        if let Some(inner) = command.find_subcommand(&pair[1])
+            && pair[0] != "--log"
+        {
+            (command, end) = (inner, at + 2);
+        }
+    }
+    // The files of `chaos --merge` are reports.
+    if !applies_to(command) || words.iter().any(|word| word == "--merge") {
+        return None;
+    }
+    let mut words = words.to_vec();
+    words.insert(end, DEFAULT_MANIFEST.into());
+    CommandLine::try_parse_from(words).ok()
+}
+
+#[cfg(all(test, feature = "live", feature = "reports"))]
+mod tests {
+    use super::*;
+    use clap::error::ErrorKind;
+
+    fn words(line: &str) -> Vec<OsString> {
+        let line = format!("quorate {line}");
+        line.split_whitespace().map(OsString::from).collect()
+    }
+
+    #[test]
+    fn omitted_manifest_is_the_default_one() {
+        for line in [
+            "validate FILE",
+            "--log check plan FILE --offline",
+            "apply FILE --yes",
+            "chaos FILE --seeds 1",
+            "replay FILE --seed 1 --failure a",
+            "report FILE",
+            "providers --json test FILE",
+            "traffic avoid FILE aws --yes",
+            "etcd snapshot FILE",
+            "mesh rotate FILE",
+            "data refresh FILE",
+        ] {
+            let short = words(&line.replace("FILE", ""));
+            let error = CommandLine::try_parse_from(&short).unwrap_err();
+            assert_eq!(error.kind(), ErrorKind::MissingRequiredArgument, "{line}");
+            let named = CommandLine::try_parse_from(words(&line.replace("FILE", DEFAULT_MANIFEST)));
+            let completed = with_default_manifest(&short).expect(line);
+            assert_eq!(format!("{completed:?}"), format!("{:?}", named.unwrap()));
+        }
+    }
+
+    #[test]
+    fn default_manifest_replaces_no_other_argument() {
+        for line in [
+            "drill",
+            "ssh",
+            "chaos --merge",
+            "state import --state a",
+            "data update-from --data a",
+            "traffic avoid",
+            "chaos a --corpus b",
+        ] {
+            assert!(with_default_manifest(&words(line)).is_none(), "{line}");
+        }
+    }
+}

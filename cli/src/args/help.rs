@@ -1,0 +1,171 @@
+//! The layout of help pages: headings in long lists, and the default manifest.
+
+use super::CommandLine;
+use super::default_manifest::{self, DEFAULT_MANIFEST};
+use clap::{Command, CommandFactory as _};
+use quorate_report::terminal::wrapped;
+use std::fmt::Write as _;
+
+/// All commands of a complete build, under their headings.
+const COMMANDS: [(&str, &str); 7] = [
+    (
+        "Get started",
+        "init explain examples completions man version",
+    ),
+    (
+        "Check and plan",
+        "check render plan providers report data objects schema",
+    ),
+    ("Simulate", "chaos replay sim"),
+    (
+        "Operate a cluster",
+        "apply destroy run status kubeconfig traffic measure drill",
+    ),
+    ("Inspect machines", "ssh inventory bundle"),
+    (
+        "Manage state and recover",
+        "state adopt forget etcd recover",
+    ),
+    ("Run agents and servers", "standby failover mesh dns"),
+];
+
+const EXISTING: &str = "kubeconfig context survive rto ignore";
+
+/// A command, a heading, and its flags. Other flags are listed under "Options".
+const FLAGS: [(&str, &str, &str); 16] = [
+    (
+        "init",
+        "Providers",
+        "provider region host host-price image libvirt",
+    ),
+    (
+        "init",
+        "Machines",
+        "control-planes workers size kubernetes ssh-user",
+    ),
+    (
+        "init",
+        "Load balancers and DNS",
+        "zone dns-provider load-balancers",
+    ),
+    (
+        "apply",
+        "Approval",
+        "yes plan confirm lost-provider force-quorum",
+    ),
+    ("chaos", "Runs", "failure world seeds seed jobs"),
+    ("chaos", "Advice", "advice write-advice"),
+    ("chaos", "Reports", "json junit html md base sarif"),
+    ("chaos", "Existing clusters", EXISTING),
+    ("chaos", "Random search", "swarm corpus shrink"),
+    ("chaos", "Sharding", "shard merge kubernetes shards"),
+    (
+        "report",
+        "Changes",
+        "change seeds fail-on-irreversible comment",
+    ),
+    ("report", "Advice", "advice write-advice"),
+    ("report", "Output", "full section html md json csv"),
+    ("report", "Existing clusters", EXISTING),
+    ("drill", "Targets", "on allow-machines dns-pid"),
+    ("drill", "Reports", "json junit html"),
+];
+
+/// Columns of a command's name, and of its description.
+const NAME_COLUMNS: usize = 13;
+const ABOUT_COLUMNS: usize = 85;
+
+/// Whether a complete build has this command.
+pub(crate) fn is_command(name: &str) -> bool {
+    COMMANDS.iter().any(|(_, names)| lists(names, name))
+}
+
+fn lists(names: &str, name: &str) -> bool {
+    names.split(' ').any(|one| one == name)
+}
+
+/// The command line as `--help` and man pages describe it.
+pub(crate) fn documented() -> Command {
+    let program = CommandLine::command().mut_subcommands(laid_out);
+    // Clap has no headings for commands.
+    let mut page = "{about-with-newline}\n{usage-heading} {usage}\n".to_owned();
+    let style = *program.get_styles().get_header();
+    for (heading, names) in COMMANDS {
+        let commands = names
+            .split(' ')
+            .filter_map(|name| program.find_subcommand(name));
+        let rows: String = commands.map(row).collect();
+        if !rows.is_empty() {
+            let _ = write!(page, "\n{style}{heading}:{style:#}\n{rows}");
+        }
+    }
+    page += "\nRun `quorate help COMMAND` for the options of a command.\n";
+    let _ = write!(
+        page,
+        "\n{style}Options:{style:#}\n{{options}}{{after-help}}"
+    );
+    program.help_template(page)
+}
+
+fn row(command: &Command) -> String {
+    let mut about = command
+        .get_about()
+        .map(ToString::to_string)
+        .unwrap_or_default();
+    for alias in command.get_visible_aliases() {
+        let _ = write!(about, " [alias: {alias}]");
+    }
+    let about = wrapped(&about, ABOUT_COLUMNS).join(&format!("\n  {:NAME_COLUMNS$}", ""));
+    format!("  {:NAME_COLUMNS$}{about}\n", command.get_name())
+}
+
+fn laid_out(command: Command) -> Command {
+    let name = command.get_name().to_owned();
+    let has_default = default_manifest::applies_to(&command);
+    let needs_more = command
+        .get_positionals()
+        .skip(1)
+        .any(|arg| arg.is_required_set());
+    let command = command.mut_args(|arg| {
+        if has_default && matches!(arg.get_id().as_str(), "file" | "files") {
+            let help = arg.get_help().map(ToString::to_string).unwrap_or_default();
+            return arg
+                .required(false)
+                .help(format!("{help} [default: {DEFAULT_MANIFEST}]"));
+        }
+        let flag = arg.get_long().unwrap_or_default();
+        let found = FLAGS
+            .into_iter()
+            .find(|it| it.0 == name && lists(it.2, flag));
+        match found {
+            Some((_, heading, _)) => arg.help_heading(heading),
+            None => arg,
+        }
+    });
+    command
+        .allow_missing_positional(has_default && needs_more)
+        .mut_subcommands(laid_out)
+}
+
+#[cfg(all(test, feature = "live", feature = "reports"))]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn headings_list_every_command_and_only_flags_that_exist() {
+        let program = documented();
+        for command in program.get_subcommands() {
+            assert!(is_command(command.get_name()), "{command}");
+        }
+        for (name, heading, flags) in FLAGS {
+            let all = program.find_subcommand(name).unwrap().get_arguments();
+            let listed = all.filter(|arg| arg.get_help_heading() == Some(heading));
+            assert_eq!(
+                listed.count(),
+                flags.split(' ').count(),
+                "{name}: {heading}"
+            );
+        }
+        program.debug_assert();
+    }
+}

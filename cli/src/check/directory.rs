@@ -1,0 +1,84 @@
+//! Finds Quorate's files in a directory and its subdirectories.
+
+use crate::input;
+use quorate_engine::yaml;
+use std::fs;
+use std::path::{Path, PathBuf};
+
+/// The entries below a directory, sorted by name.
+#[derive(Default)]
+pub(super) struct DirectoryFiles {
+    /// Manifests, scenarios and DNS files. Also what cannot be read, so that the check reports it.
+    pub(super) own: Vec<PathBuf>,
+    /// Other files, and directories that are not entered: hidden ones, and links.
+    pub(super) other: Vec<PathBuf>,
+}
+
+impl DirectoryFiles {
+    pub(super) fn below(directory: &Path) -> Self {
+        let mut files = Self::default();
+        files.add(directory);
+        files
+    }
+
+    fn add(&mut self, directory: &Path) {
+        let entries = fs::read_dir(directory).and_then(|all| all.collect::<Result<Vec<_>, _>>());
+        let Ok(mut entries) = entries else {
+            return self.own.push(directory.to_owned());
+        };
+        entries.sort_by_key(fs::DirEntry::file_name);
+        for entry in entries {
+            let is_hidden = entry.file_name().to_string_lossy().starts_with('.');
+            let path = entry.path();
+            if !is_hidden && entry.file_type().is_ok_and(|kind| kind.is_dir()) {
+                self.add(&path);
+            } else if !is_hidden && is_own(&path) {
+                self.own.push(path);
+            } else {
+                self.other.push(path);
+            }
+        }
+    }
+}
+
+fn is_own(file: &Path) -> bool {
+    let ending = file.extension().unwrap_or_default();
+    let is_document = ["yaml", "yml", "json"]
+        .iter()
+        .any(|it| ending.eq_ignore_ascii_case(it));
+    // A named pipe would wait for a writer.
+    if !is_document || (file.exists() && !file.is_file()) {
+        return false;
+    }
+    match input::bytes(file) {
+        #[cfg(feature = "live")]
+        Ok((_, bytes)) if has_dns_zones(&bytes) => true,
+        Ok((_, bytes)) => {
+            has_own_api_version(&bytes) || file.ends_with(crate::args::DEFAULT_MANIFEST)
+        }
+        Err(failed) => failed.diagnostics[0].finding.code == "file-unreadable",
+    }
+}
+
+fn has_own_api_version(bytes: &[u8]) -> bool {
+    let is_ours = |text: &str| text.contains("quorate.dev/") || text.contains("claudie.io/");
+    let documents = yaml::parse(bytes).documents;
+    if documents.is_empty() {
+        // A syntax error must not exempt a manifest from the check.
+        let text = String::from_utf8_lossy(bytes);
+        return text
+            .lines()
+            .any(|line| line.contains("apiVersion") && is_ours(line));
+    }
+    documents
+        .iter()
+        .filter_map(|root| root.get("apiVersion")?.text())
+        .any(is_ours)
+}
+
+/// A DNS file has no `apiVersion`, and the values of a Helm chart can have a field `zones`, too.
+#[cfg(feature = "live")]
+fn has_dns_zones(bytes: &[u8]) -> bool {
+    let text = String::from_utf8_lossy(bytes);
+    text.contains("zones") && text.contains("records") && quorate_dns::config::is_config(bytes)
+}

@@ -1,0 +1,86 @@
+//! The findings of `quorate check` on one screen. Errors always keep their details; warnings and notes give way.
+
+use crate::diagnostics::RepeatedFinding;
+use crate::input::CheckedInput;
+use quorate_engine::diagnostic::Severity;
+use quorate_engine::text::count_text;
+
+const SCREEN_LINES: usize = 30;
+const SCREEN_COLUMNS: usize = 100;
+
+/// The verdict, followed by as much detail as fits.
+pub(super) fn text(
+    verdict: &str,
+    files: &[CheckedInput],
+    hints: &[String],
+    coloured: bool,
+) -> String {
+    let findings = RepeatedFinding::all(files);
+    let count = |severity| {
+        findings
+            .iter()
+            .filter(|it| it.severity() == severity)
+            .count()
+    };
+    let (errors, warnings) = (count(Severity::Error), count(Severity::Warning));
+    let page = |layout, coloured| verdict.to_owned() + &body(&findings, hints, layout, coloured);
+    let shorter = (errors..=errors + warnings).rev();
+    let mut layouts = shorter
+        .flat_map(|blocks| [true, false].map(|has_notes| SummaryLayout { blocks, has_notes }));
+    let fitting = layouts.find(|layout| height(&page(*layout, false)) <= SCREEN_LINES);
+    let shortest = SummaryLayout {
+        blocks: errors,
+        has_notes: false,
+    };
+    page(fitting.unwrap_or(shortest), coloured)
+}
+
+#[derive(Clone, Copy)]
+struct SummaryLayout {
+    /// So many findings have their reason and fix. The others take one line each.
+    blocks: usize,
+    /// Whether notes and hints are listed, or only counted.
+    has_notes: bool,
+}
+
+fn body(
+    findings: &[RepeatedFinding<'_>],
+    hints: &[String],
+    layout: SummaryLayout,
+    coloured: bool,
+) -> String {
+    let (detailed, brief) = findings.split_at(layout.blocks);
+    let mut parts: Vec<String> = detailed.iter().map(|it| it.block(coloured)).collect();
+    let (mut lines, mut notes) = (String::new(), 0);
+    for one in brief {
+        match layout.has_notes || one.severity() != Severity::Note {
+            true => lines += &one.line(),
+            false => notes += one.count(),
+        }
+    }
+    let (shown, hidden) = hints.split_at(if layout.has_notes { hints.len() } else { 0 });
+    lines += &shown.concat();
+    let omitted = [(notes, "note"), (hidden.len(), "hint")]
+        .into_iter()
+        .filter(|it| it.0 > 0);
+    let omitted: Vec<String> = omitted
+        .map(|(count, what)| count_text(count, what))
+        .collect();
+    if !omitted.is_empty() {
+        lines += &format!("Not shown: {}. ", omitted.join(" and "));
+    }
+    if !omitted.is_empty() || !brief.is_empty() || detailed.iter().any(|it| it.count() > 1) {
+        lines += "Use --full to see each finding with its location and fix.\n";
+    }
+    parts.extend(Some(lines).filter(|it| !it.is_empty()));
+    parts
+        .iter()
+        .flat_map(|part| ["\n", part.as_str()])
+        .collect()
+}
+
+/// The lines that a text takes when long ones wrap.
+fn height(text: &str) -> usize {
+    let columns = text.lines().map(|line| line.chars().count());
+    columns.map(|it| it.div_ceil(SCREEN_COLUMNS).max(1)).sum()
+}

@@ -1,0 +1,90 @@
+//! What `quorate init` prints: what the cluster survives, what was assumed, and the commands to run next.
+
+use super::SCHEMA_FILE;
+use super::answers::each_once;
+use super::design::{ASSUMED_HOST_PRICE, ASSUMED_LIBVIRT_PRICE, StarterCluster};
+use super::places::credentials;
+use crate::args::{DEFAULT_MANIFEST, InitArgs};
+use quorate_engine::manifest::ProviderKind;
+use quorate_report::terminal::wrapped;
+use quorate_sim::report::shell_word;
+use std::path::Path;
+
+/// A command, its purpose, and whether this build has it.
+const STEPS: [(&str, &str, bool); 5] = [
+    ("chaos", "simulate failures", true),
+    (
+        "report",
+        "estimate cost and availability",
+        cfg!(feature = "reports"),
+    ),
+    ("plan --offline", "preview what will be created", true),
+    (
+        "providers test",
+        "check your credentials",
+        cfg!(feature = "live"),
+    ),
+    ("apply", "create the cluster", cfg!(feature = "live")),
+];
+
+pub(super) fn text(cluster: &StarterCluster, file: &Path, args: &InitArgs) -> String {
+    let file = shell_word(&file.to_string_lossy());
+    let mut lines = vec![format!(
+        "Created {file}. The schema for your editor is in {SCHEMA_FILE}."
+    )];
+    lines.extend(cluster.promise());
+    if cluster.load_balancers == 0 && args.load_balancers.is_none() && !cluster.places.is_empty() {
+        lines.push(
+            "To add load balancers, delete the file and run `quorate init` with `--zone`."
+                .to_owned(),
+        );
+    }
+    lines.extend(remarks(cluster).iter().flat_map(|it| wrapped(it, 78)));
+    lines.push("\nNext steps:".to_owned());
+    let named = if file == DEFAULT_MANIFEST {
+        ""
+    } else {
+        file.as_str()
+    };
+    let width = "providers test ".len() + named.chars().count();
+    for (command, purpose, _) in STEPS.into_iter().filter(|it| it.2) {
+        let command = format!("{command} {named}");
+        lines.push(format!("  quorate {command:width$}  # {purpose}"));
+    }
+    let kinds = cluster.places.iter().map(|place| place.kind);
+    let kinds = kinds.chain(cluster.zone.as_ref().map(|it| it.1));
+    let variables = each_once(kinds.filter_map(credentials));
+    if cfg!(feature = "live") && !variables.is_empty() {
+        lines.push(format!(
+            "For the last two steps, set {}.",
+            variables.join(", ")
+        ));
+    }
+    lines.join("\n") + "\n"
+}
+
+fn remarks(cluster: &StarterCluster) -> Vec<String> {
+    let mut remarks = Vec::new();
+    if cluster.has_failover() {
+        remarks.push(
+            "Failover is enabled: traffic and pods move away from failed nodes sooner.".to_owned(),
+        );
+    }
+    let has_libvirt = cluster
+        .places
+        .iter()
+        .any(|it| it.kind == ProviderKind::Libvirt);
+    for (is_used, what, price) in [
+        (
+            !cluster.hosts.is_empty(),
+            "existing host",
+            ASSUMED_HOST_PRICE,
+        ),
+        (has_libvirt, "libvirt machine", ASSUMED_LIBVIRT_PRICE),
+    ] {
+        if is_used && cluster.host_price.is_none() {
+            remarks.push(format!("Assumption: each {what} costs {price} per month. Enter your own cost in `monthlyPrice`."));
+        }
+    }
+    remarks
+}
