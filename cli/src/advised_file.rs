@@ -133,12 +133,12 @@ pub(crate) fn check_new(copy: Option<&Path>) -> Result<(), Exit> {
 pub(crate) fn write_copy(path: &Path, changed: Option<&ManifestText>) -> Result<String, Exit> {
     let Some(changed) = changed else {
         terminal::error(
-            "the advice cannot be written into this file's text: make the changes by hand",
+            "the advice cannot be applied to this file automatically: make the changes by hand",
         );
         return Err(Exit::Invalid);
     };
     let mut files = vec![(path.to_owned(), changed.text.clone())];
-    let mut lines = format!("{} has the manifest with this advice.\n", path.display());
+    let mut lines = format!("Wrote the manifest with this advice to {}.\n", path.display());
     for file in changed.changed.iter().map(|at| &changed.included[*at]) {
         let name = file.name.replace(['/', '\\'], "-");
         let copy = path.with_extension(name.trim_start_matches(['.', '-']));
@@ -220,6 +220,17 @@ mod tests {
         }];
         let added = "# mine\n    - name: control-htz\n      \"$patch\": delete\n";
         assert!(text.patched(&patch).unwrap().text.ends_with(added));
+    }
+
+    #[test]
+    fn field_is_changed_under_the_name_that_the_file_uses() {
+        let patch = [PatchOperation::Replace { path: "/spec/loadBalancers/1/roles/0/port".to_owned(), value: 8443.into() }];
+        let whole = include_str!("../../scenarios/manifests/three-clouds.yaml").replace("roles:\n", "listeners:\n");
+        let own = "spec:\n  loadBalancers:\n    - name: web\n      listeners: [{ name: https, port: 444 }]\n";
+        for text in [text_of(&whole), over_three_clouds(own)] {
+            let changed = text.patched(&patch).unwrap().text;
+            assert!(changed.contains("listeners:") && changed.contains("port: 8443"), "{changed}");
+        }
     }
 
     #[test]

@@ -11,8 +11,8 @@ use crate::{input, terminal};
 use quorate_engine::diagnostic::{Diagnostic, Finding, Path, TextSpan};
 use quorate_engine::time::Span;
 use quorate_kubernetes::{Kind, Objects};
-use quorate_losses::{Assessment, LossOptions, LossVerdict, assess};
-use quorate_report::{html, markdown};
+use quorate_losses::{Assessment, LossOptions, LossVerdict, assess, opening, summary};
+use quorate_report::{Page, Summary, html_with_opening, markdown};
 use std::ops::RangeInclusive;
 use std::path::PathBuf;
 
@@ -59,14 +59,14 @@ fn judge(args: &ChaosArgs, name: &str, objects: &Objects) -> Result<Exit, Exit> 
         ));
         return Err(Exit::Invalid);
     }
-    let page = || quorate_losses::page(&found, name, VERSION);
+    let page = quorate_losses::page(&found, name, VERSION);
     write(
-        &quorate_losses::summary(&found, name, terminal::width()),
+        &printed(&summary(&found, name), &page, args.full),
         &[
             (&args.json, &|| json(&found)),
             (&args.junit, &|| quorate_losses::junit(&found)),
-            (&args.html, &|| html(&page())),
-            (&args.md, &|| markdown(&page())),
+            (&args.html, &|| html_with_opening(&page, &opening(&found))),
+            (&args.md, &|| markdown(&page)),
             (&args.sarif, &|| sarif(&findings(&found, name))),
         ],
     )?;
@@ -96,7 +96,7 @@ fn describe(args: &ReportArgs, name: &str, objects: &Objects) -> Result<Exit, Ex
     );
     let page = quorate_losses::page(&found, name, VERSION);
     let text = match args.section.as_deref() {
-        None => quorate_report::terminal::summary(&page, terminal::width()),
+        None => printed(&summary(&found, name), &page, args.full),
         Some(id) => crate::report::section_text(&page, id)?,
     };
     if let Some(folder) = &args.csv {
@@ -110,7 +110,7 @@ fn describe(args: &ReportArgs, name: &str, objects: &Objects) -> Result<Exit, Ex
         &text,
         &[
             (&args.json, &|| json(&found)),
-            (&args.html, &|| html(&page)),
+            (&args.html, &|| html_with_opening(&page, &opening(&found))),
             (&args.md, &|| markdown(&page)),
         ],
     )?;
@@ -121,6 +121,14 @@ fn describe(args: &ReportArgs, name: &str, objects: &Objects) -> Result<Exit, Ex
     } else {
         Exit::Fine
     })
+}
+
+/// The summary of a report; with `full`, its verdict and all its sections.
+pub(crate) fn printed(summary: &Summary, page: &Page, full: bool) -> String {
+    match full {
+        true => quorate_report::terminal::whole(&summary.verdict, page, terminal::width()),
+        false => quorate_report::terminal::summary(summary, terminal::width()),
+    }
 }
 
 /// The name and the objects of a dump. Prints why they cannot be used, and then ends with `bad`.
@@ -145,12 +153,14 @@ fn read(
         if args.survive.is_empty() && args.rto.is_none() && args.ignore.is_empty() {
             return Ok(None);
         }
-        let text = "`--survive`, `--rto` and `--ignore` are for a dump of kubectl: a manifest has `spec.resilience`";
+        let text = "`--survive`, `--rto` and `--ignore` apply only to a kubectl dump; in a manifest, \
+             set `spec.resilience`";
         return refuse(text, Exit::Usage);
     };
     if files.len() > 1 {
         let text = format!(
-            "{name} has objects of Kubernetes, and has to be the only file; `cat` joins parts of a dump"
+            "{name} contains Kubernetes objects and must be the only file; use `cat` to join the \
+             parts of a dump"
         );
         return refuse(&text, Exit::Usage);
     }
@@ -165,7 +175,7 @@ fn read(
             let command = Kind::dump_command();
             refuse(
                 &format!(
-                    "{name} has no nodes with their pods; this prints all that is needed: {command}"
+                    "{name} contains no nodes with pods; create a complete dump with: {command}"
                 ),
                 bad,
             )
@@ -175,7 +185,7 @@ fn read(
 
 #[cfg(not(feature = "live"))]
 fn list(_: &std::path::Path, _: Option<&str>, _: Exit) -> Result<(String, Objects), Exit> {
-    terminal::error("this build reaches no cluster: give it a dump of kubectl");
+    terminal::error("this build cannot connect to a cluster; pass a kubectl dump instead");
     Err(Exit::Usage)
 }
 
@@ -184,7 +194,8 @@ fn refuse_flags(flags: &[(&str, bool)]) -> Result<(), Exit> {
         return Ok(());
     };
     terminal::error(&format!(
-        "`{flag}` needs the providers and pools of a manifest, and not the objects of a cluster"
+        "`{flag}` needs a manifest with providers and node pools; it does not apply to a kubectl \
+         dump"
     ));
     Err(Exit::Usage)
 }

@@ -5,6 +5,7 @@ use crate::args::ReportArgs as Args;
 use crate::chaos::unwritable;
 use crate::data;
 use crate::diagnostics::{self, SeverityCounts};
+use crate::existing::printed;
 use crate::exit::Exit;
 use crate::input;
 use crate::measured_data::{MeasuredData, rtt_file};
@@ -16,7 +17,7 @@ use quorate_planning::compare;
 use quorate_planning::report::{
     PlanningReport, ReportDocument, ReportOptions, report, report_after_change,
 };
-use quorate_report::{Page, PageSection};
+use quorate_report::{Page, PageSection, Summary};
 use std::path::Path;
 use std::sync::Arc;
 
@@ -171,8 +172,14 @@ fn page(args: &Args, manifests: &[(String, Arc<Manifest>)], document: &ReportDoc
     let title = reports[0].cluster.clone();
     let subtitle = match (reports, change) {
         ([_], _) => "Which failures the design survives, and what it costs".to_owned(),
-        (_, None) => format!("{} compared with {}", manifests[0].0, manifests[1].0),
-        (_, Some(_)) => format!("From {} to {}", manifests[0].0, manifests[1].0),
+        (_, None) => format!(
+            "{} compared with {}. The sections after the comparison describe the second design.",
+            manifests[0].0, manifests[1].0
+        ),
+        (_, Some(_)) => format!(
+            "From {} to {}. The sections after the comparison describe the new design.",
+            manifests[0].0, manifests[1].0
+        ),
     };
     if let [a, b] = reports {
         sections.extend(change.map(ChangeForecast::section));
@@ -191,17 +198,21 @@ fn page(args: &Args, manifests: &[(String, Arc<Manifest>)], document: &ReportDoc
     }
 }
 
-/// Of a page with a change only what the change does, its risks and its costs.
-fn comment(page: &Page, document: &ReportDocument) -> Page {
-    let mut sections = Vec::new();
-    sections.extend(document.change.as_ref().map(ChangeForecast::section));
-    if let [before, after] = document.reports.as_slice() {
-        sections.push(compare::differences(before, after, ["before", "after"]));
+fn summary(args: &Args, document: &ReportDocument) -> Summary {
+    let name = |at: usize| args.files[at].display().to_string();
+    match (document.reports.as_slice(), &document.change) {
+        ([before, after], Some(change)) => change.summary(before, after),
+        ([a, b], None) => compare::summary(a, b, [&name(0), &name(1)]),
+        (reports, _) => reports[0].summary(),
     }
-    Page {
-        sections,
-        ..page.clone()
-    }
+}
+
+fn comment(document: &ReportDocument) -> String {
+    let change = document
+        .change
+        .as_ref()
+        .expect("`--comment` requires `--change`");
+    change.comment(&document.reports[0], &document.reports[1])
 }
 
 type ReportForm<'a> = &'a dyn Fn() -> String;
@@ -220,9 +231,7 @@ fn write_reports(
     let forms: [(_, ReportForm<'_>); 4] = [
         (&args.html, html),
         (&args.md, &|| quorate_report::markdown(page)),
-        (&args.comment, &|| {
-            quorate_report::markdown(&comment(page, document))
-        }),
+        (&args.comment, &|| comment(document)),
         (&args.json, &json),
     ];
     for (path, form) in forms {
@@ -240,7 +249,7 @@ fn write_reports(
         }
     }
     let text = match args.section.as_deref() {
-        None => quorate_report::terminal::summary(page, terminal::width()),
+        None => printed(&summary(args, document), page, args.full),
         Some(id) => section_text(page, id)?,
     };
     match stdout_used {

@@ -18,6 +18,61 @@ fn text(bytes: &[u8]) -> &str {
     std::str::from_utf8(bytes).expect("text")
 }
 
+#[track_caller]
+fn assert_screen(out: &str, verdict: &str) {
+    assert!(out.starts_with(verdict), "{out}");
+    assert!(out.lines().count() <= 30, "{out}");
+    assert!(out.lines().all(|line| line.chars().count() <= 100), "{out}");
+}
+
+#[test]
+fn every_summary_begins_with_its_verdict_and_fits_a_screen() {
+    let dump = "scenarios/dumps/shop.yaml";
+    let lost = "The cluster does not survive 2 of 9 required failures.\n";
+    let change = ["report", "--change", "--seeds", "0", GOOD, POOR];
+    let cases: [(&[&str], &str); 5] = [
+        (
+            &["report", POOR],
+            "Cluster shop misses 3 of 4 objectives.\n",
+        ),
+        (&["report", POOR, GOOD], "The second design costs "),
+        (&change, "The change "),
+        (&["report", dump], lost),
+        (&["chaos", dump], lost),
+    ];
+    for (line, verdict) in cases {
+        let short = quorate(line);
+        assert_screen(text(&short.stdout), verdict);
+        if line.len() == 2 {
+            let full = quorate(&[line, &["--full"]].concat());
+            let out = text(&full.stdout);
+            assert!(
+                out.starts_with(verdict) && out.contains("\nAssumptions\n"),
+                "{out}"
+            );
+            assert_eq!(full.status, short.status);
+        }
+    }
+}
+
+#[test]
+fn comment_without_a_change_is_one_line() {
+    let output = quorate(&[
+        "report",
+        "--change",
+        POOR,
+        POOR,
+        "--seeds",
+        "0",
+        "--comment",
+        "-",
+    ]);
+    assert_eq!(
+        text(&output.stdout),
+        "**The change does not affect the infrastructure. The new design misses 3 of 4 objectives.**\n"
+    );
+}
+
 #[test]
 fn report_of_a_good_design_fits_a_screen() {
     let output = quorate(&["report", GOOD]);
@@ -27,11 +82,12 @@ fn report_of_a_good_design_fits_a_screen() {
         "meets all 4 objectives",
         "DNS service cf",
         "at least",
-        "Assumptions",
+        "(p99)",
+        "(mean)",
     ] {
         assert!(out.contains(expected), "{expected}: {out}");
     }
-    assert!(out.lines().count() < 60, "more than a screen: {out}");
+    assert_screen(out, "Cluster shop meets all 4 objectives.\n");
     assert_eq!(
         out,
         text(&quorate(&["report", GOOD]).stdout),
@@ -91,12 +147,14 @@ fn report_page_is_complete_and_loads_nothing() {
     let page = std::fs::read_to_string(&html).unwrap();
     assert!(page.starts_with("<!DOCTYPE html>") && page.contains("Content-Security-Policy"));
     for part in [
-        "Any lost provider",
+        "Loss of any provider",
         "provider aws lost",
         "class=\"chip pod lost\"",
     ] {
         assert!(page.contains(part), "{part}");
     }
+    let first = page.split("<option").nth(1).expect("a failure");
+    assert!(first.contains(">provider "), "{first}");
     assert!(!page.contains("src=\"http") && !page.contains("@import"));
     assert!(std::fs::read_to_string(&md).unwrap().contains("| "));
     let tables = std::fs::read_dir(&csv).unwrap().count();

@@ -2,6 +2,8 @@
 //!
 //! The patch is about a manifest with all its defaults, so fields on its path may be missing in the text.
 
+use quorate_engine::document::resolve_aliases;
+use quorate_engine::manifest::Manifest;
 use quorate_engine::yaml::{YamlEntry, YamlNode, YamlValue, document_text, in_line, parse};
 use quorate_planning::advice::PatchOperation;
 use serde_json::{Value, json};
@@ -22,7 +24,10 @@ pub(super) fn edited(
         Some(line) => root.head().line == line,
         None => root.get("kind").and_then(YamlNode::text) == Some("Cluster"),
     };
-    let root = documents.iter().find(is_meant)?;
+    let mut root = documents.iter().find(is_meant)?.clone();
+    if line.is_none() {
+        resolve_aliases::<Manifest>(&mut root);
+    }
     let (path, value) = match operation {
         PatchOperation::Add { path, value } | PatchOperation::Replace { path, value } => {
             (path, Some(value))
@@ -31,8 +36,8 @@ pub(super) fn edited(
     };
     let steps: Vec<&str> = path.split('/').skip(1).collect();
     let (bytes, mut new) = match value {
-        Some(value) => set(text, root, &steps, value)?,
-        None => remove(text, root, &steps)?,
+        Some(value) => set(text, &root, &steps, value)?,
+        None => remove(text, &root, &steps)?,
     };
     if text.contains("\r\n") {
         new = new.replace('\n', "\r\n");

@@ -4,6 +4,8 @@
 
 use super::edit::edited;
 use crate::input::{IncludedFile, load_again};
+use quorate_engine::document::resolve_aliases;
+use quorate_engine::manifest::Manifest;
 use quorate_engine::yaml::{decode, parse};
 use quorate_planning::advice::PatchOperation;
 use serde_json::{Value, json};
@@ -29,7 +31,9 @@ pub(crate) fn edited_over(
     let steps: Vec<&str> = path.split('/').skip(1).collect();
     let merged = merged_of(text)?;
     let meant = Some(changed(&merged, &steps, value)?);
-    let own = decode(parse(text.as_bytes()).documents.first()?).ok()?;
+    let mut own = parse(text.as_bytes()).documents.into_iter().next()?;
+    resolve_aliases::<Manifest>(&mut own);
+    let own = decode(&own).ok()?;
     let mut texts = candidates(&own, &merged, &steps, value).into_iter();
     texts.find_map(|it| edited(text, None, &it).filter(|new| merged_of(new) == meant))
 }

@@ -28,6 +28,9 @@ pub(crate) struct ReportArgs {
     /// Also simulate the loss of every failure domain, and compare it with the report
     #[arg(long)]
     pub(crate) simulate: bool,
+    /// Print all sections with their tables instead of the summary
+    #[arg(long, conflicts_with = "section")]
+    pub(crate) full: bool,
     /// Print this section in full: failures, availability, capacity, distance, price ...
     #[arg(long, value_name = "NAME")]
     pub(crate) section: Option<String>,

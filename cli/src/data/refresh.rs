@@ -46,7 +46,7 @@ pub(super) fn refresh(args: &DataRefreshArgs) -> Result<Exit, TablesError> {
                 }
             }
             Ok(None) => terminal::eprint(&format!(
-                "warning: {name}: Quorate knows no price API of type {}\n",
+                "warning: {name}: Quorate cannot fetch prices for provider type {}\n",
                 provider.kind
             )),
             Err(Exit::Stopped) => return Ok(Exit::Stopped),

@@ -198,8 +198,10 @@ impl<'m, 'a> Judge<'m, 'a> {
                     .eviction
                     .stays(&self.model.spec(*id).template.tolerations);
                 let eviction = match stays {
-                    _ if is_frozen => Err("without a control plane no pod is replaced".to_owned()),
-                    None => Err("it tolerates an unreachable node for ever".to_owned()),
+                    _ if is_frozen => {
+                        Err("no pod is replaced while the control plane is down".to_owned())
+                    }
+                    None => Err("it tolerates an unreachable node indefinitely".to_owned()),
                     Some(stays) => taint.clone().map(|taint| noticed + taint + stays),
                 };
                 evictions.insert(*id, eviction);
@@ -218,7 +220,7 @@ impl<'m, 'a> Judge<'m, 'a> {
         gone.sort();
         let what = match (need.pods.len(), need.needed) {
             (1, _) => "loses its only pod".to_owned(),
-            (all, 1) => format!("loses all its {all} pods"),
+            (all, 1) => format!("loses all {all} pods"),
             (_, needed) => format!("keeps {left} of the {needed} pods that it needs"),
         };
         Some(self.judged(need, &what, gone[need.needed - left - 1]))
@@ -229,10 +231,10 @@ impl<'m, 'a> Judge<'m, 'a> {
             Fate::Back(after) if *after <= self.rto => (
                 LossVerdict::Holds,
                 Some(*after),
-                format!(", and is back after {after}"),
+                format!(" and recovers after {after}"),
             ),
             Fate::Back(after) => {
-                let why = format!(", and is back after {after}, later than {}", self.rto);
+                let why = format!(" and recovers after {after}, later than {}", self.rto);
                 (LossVerdict::DoesNotHold, Some(*after), why)
             }
             Fate::Unknown(why) => (LossVerdict::NotJudged, None, format!("; {why}")),

@@ -52,14 +52,15 @@ impl ControlPlane {
             .count();
         let (verdict, cause) = if members > 0 && voters < quorum(members) {
             let needed = quorum(members);
-            let cause =
-                format!("etcd keeps {voters} of {members} members, and a quorum is {needed}");
+            let cause = format!(
+                "etcd keeps {voters} of {members} members, but needs {needed} for a quorum"
+            );
             (LossVerdict::DoesNotHold, cause)
         } else if servers == 0 && !self.servers.is_empty() {
             (LossVerdict::DoesNotHold, "no API server is left".to_owned())
         } else if members == 0 && servers < quorum(self.servers.len()) {
             let cause =
-                "no majority of the control planes is left, and the dump does not show etcd";
+                "no majority of the control plane nodes is left, and the dump does not show etcd";
             (LossVerdict::NotJudged, cause.to_owned())
         } else {
             return None;

@@ -26,12 +26,14 @@ pub(crate) fn blocked_drains(model: &Model<'_>) -> Vec<BlockedDrain> {
             let ready = model.serving(&pods).len();
             let why = if needed > 0 && ready <= needed {
                 format!(
-                    "`{}` demands {needed} ready, and it has {ready}",
+                    "`{}` requires {needed} of its pods to be ready, and it has {ready}",
                     budget.rule
                 )
             } else {
                 pods.retain(|id| budgets_of[*id] > 1);
-                "its pods have another budget, too, and Kubernetes evicts no such pod".to_owned()
+                "its pods also match another PodDisruptionBudget, and Kubernetes does not evict \
+                 such pods"
+                    .to_owned()
             };
             let nodes = pods.into_iter().filter(is_evicted);
             let nodes = nodes.map(|id| model.nodes[model.pods[id].node].placement.name.clone());

@@ -130,7 +130,7 @@ impl Fates {
             };
             self.set(
                 pod.id,
-                Fate::Never(format!("{how}no node takes a new pod ({why})")),
+                Fate::Never(format!("{how}no node can run a replacement pod ({why})")),
             );
             self.waiting.push((pod.id, why.clone()));
         }

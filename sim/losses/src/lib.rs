@@ -17,6 +17,7 @@ mod notes;
 mod obstacle;
 mod page;
 mod result;
+mod summary;
 mod webhooks;
 
 #[cfg(test)]
@@ -25,5 +26,6 @@ mod tests;
 pub use assess::{LossOptions, assess};
 pub use domain::DomainKind;
 pub use junit::junit;
-pub use page::{page, summary};
+pub use page::page;
 pub use result::{Assessment, BlockedDrain, Hit, LossResult, LossVerdict, WaitingPods};
+pub use summary::{opening, summary};

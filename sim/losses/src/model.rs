@@ -190,7 +190,7 @@ impl<'a> Model<'a> {
         let has_webhooks = self.is_whole()
             || has(Kind::MutatingWebhookConfiguration) && has(Kind::ValidatingWebhookConfiguration);
         if namespace(self.pods.first()) == namespace(self.pods.last()) {
-            Some("the dump has the pods of one namespace only, so the free room is not known")
+            Some("the dump has the pods of one namespace only, so the free capacity is unknown")
         } else if !has_webhooks {
             Some("the dump lacks webhook configurations, and a lost webhook can refuse new pods")
         } else {

@@ -31,7 +31,7 @@ pub(crate) fn cautions(model: &Model<'_>, down_already: &[String]) -> Vec<String
     if !down_already.is_empty() {
         let names = some_of(down_already.iter().map(String::as_str), 5);
         all.push(format!(
-            "Without a ready pod already, and so left out: {names}."
+            "Skipped because they already have no ready pod: {names}."
         ));
     }
     let nodes = objects
@@ -42,7 +42,7 @@ pub(crate) fn cautions(model: &Model<'_>, down_already: &[String]) -> Vec<String
     let elsewhere = nodes.filter(|it| !objects.nodes.contains_key(*it)).count();
     if elsewhere > 0 {
         all.push(format!(
-            "Left out: {} on nodes that the dump lacks.",
+            "Skipped {} on nodes that are not in the dump.",
             count_text(elsewhere, "pod")
         ));
     }
@@ -52,15 +52,30 @@ pub(crate) fn cautions(model: &Model<'_>, down_already: &[String]) -> Vec<String
 pub(crate) fn assumptions(eviction: &Eviction, is_managed: bool) -> Vec<String> {
     let (noticed, toleration) = (eviction.noticed, eviction.toleration);
     let mut all = vec![
-        "Lost nodes fall silent at once. Nothing deletes their Node objects, and no autoscaler adds nodes or pods.".to_owned(),
-        format!("Kubernetes has its default timers. It notices a loss after {noticed}; until then Services send requests to lost pods, too."),
-        format!("Any lost node may be the last that is tainted in its zone. Its pods then stay as long as they tolerate, by default {toleration}."),
-        format!("A new pod starts as fast as the median pod of its workload did; if none shows that, in {USUAL_START} after the delay of its probes."),
-        "A workload or a Service needs one ready pod, and a disruption budget what it demands. Load, calls between workloads, quotas and CronJobs between their runs are not judged.".to_owned(),
+        "Lost nodes become unreachable at once. Nothing deletes their Node objects, and no \
+         autoscaler adds nodes or pods."
+            .to_owned(),
+        format!(
+            "Kubernetes uses its default timeouts. It detects a lost node after {noticed}; until \
+             then, Services still send requests to its pods."
+        ),
+        format!(
+            "Any lost node may be the last in its zone to be tainted. Its pods are then evicted \
+             when their toleration expires, by default after {toleration}."
+        ),
+        format!(
+            "A new pod needs the median startup time of its workload's pods. If the dump does \
+             not show that time, it needs {USUAL_START} plus the initial delay of its probes."
+        ),
+        "A workload or a Service needs one ready pod, and a PodDisruptionBudget needs as many as \
+         it specifies. Load, calls between workloads, quotas and CronJobs between their runs are \
+         not evaluated."
+            .to_owned(),
     ];
-    all.extend(
-        is_managed
-            .then(|| "The dump shows no control plane, so that survives every loss.".to_owned()),
-    );
+    all.extend(is_managed.then(|| {
+        "The dump shows no control plane nodes, so the control plane is assumed to \
+                 survive every failure."
+            .to_owned()
+    }));
     all
 }

@@ -41,7 +41,7 @@ pub(crate) fn obstacle(model: &Model<'_>, id: usize, lost: &Evictions) -> Option
         None => return never("no controller creates it again"),
         Some(OwnerKind::ReplicaSet) => {}
         Some(OwnerKind::DaemonSet | OwnerKind::Node) => {
-            return never("such a pod belongs to its node");
+            return never("such a pod can run only on its own node");
         }
         Some(OwnerKind::StatefulSet) => {
             return never("a StatefulSet replaces no pod until the lost Node is deleted");
@@ -51,7 +51,9 @@ pub(crate) fn obstacle(model: &Model<'_>, id: usize, lost: &Evictions) -> Option
             match pod.controller.map(|job| job.retry) {
                 Some(JobRetry::Within(n))
                     if pods.filter(|it| lost.contains_key(it)).count() <= n as usize => {}
-                Some(JobRetry::Within(_)) => return never("the Job fails by its `backoffLimit`"),
+                Some(JobRetry::Within(_)) => {
+                    return never("the Job fails because it reaches its `backoffLimit`");
+                }
                 Some(JobRetry::AfterEnd) => {
                     return never("the Job waits until the lost pod has ended");
                 }
@@ -60,7 +62,7 @@ pub(crate) fn obstacle(model: &Model<'_>, id: usize, lost: &Evictions) -> Option
         }
         Some(kind) => {
             return Some(Fate::Unknown(format!(
-                "only the controller of {kind} knows what follows"
+                "only the controller of {kind} determines whether the pod is replaced"
             )));
         }
     }

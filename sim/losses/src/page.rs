@@ -1,19 +1,20 @@
-//! The results for people: a page, and a summary for a terminal.
+//! The results for people, as a page.
 
 use crate::domain::DomainKind;
 use crate::notes::some_of;
 use crate::result::{Assessment, LossResult, LossVerdict};
 use quorate_manifest::time::Span;
-use quorate_report::terminal::{self, Width};
-use quorate_report::{Page, PageBlock, PageSection, PageTable, Tone, count_text, plain};
+use quorate_report::{
+    Page, PageBlock, PageSection, PageTable, TableCell, TableColumn, Tone, count_text,
+};
 use std::collections::BTreeMap;
 
-/// The most rows of the summary, and of a table of the page. JSON has all.
-const SUMMARY_ROWS: usize = 20;
+/// The most rows for one loss, and of a table. JSON has all.
+const LOSS_ROWS: usize = 20;
 const PAGE_ROWS: usize = 500;
 
 /// The losses with their titles; nodes with equal results are one.
-fn groups(found: &Assessment) -> Vec<(String, &LossResult)> {
+pub(crate) fn groups(found: &Assessment) -> Vec<(String, &LossResult)> {
     let (mut groups, mut numbers) = (Vec::<(usize, &LossResult)>::new(), BTreeMap::new());
     for loss in &found.losses {
         let own = Some(&loss.name).filter(|_| loss.kind != DomainKind::Node);
@@ -28,12 +29,12 @@ fn groups(found: &Assessment) -> Vec<(String, &LossResult)> {
     }
     let titled = groups.into_iter().map(|(count, loss)| match count {
         1 => (loss.title.clone(), loss),
-        _ => (format!("{} (and {} like it)", loss.title, count - 1), loss),
+        _ => (format!("{} (and {} similar)", loss.title, count - 1), loss),
     });
     titled.collect()
 }
 
-fn tone(verdict: LossVerdict) -> Tone {
+pub(crate) fn tone(verdict: LossVerdict) -> Tone {
     match verdict {
         LossVerdict::Holds => Tone::Good,
         LossVerdict::NotJudged => Tone::Unknown,
@@ -41,56 +42,73 @@ fn tone(verdict: LossVerdict) -> Tone {
     }
 }
 
-fn verdicts(groups: &[(String, &LossResult)]) -> PageTable {
-    let rows = groups.iter().map(|(title, loss)| {
-        let holds = match (loss.verdict, loss.required) {
-            (LossVerdict::Holds, _) => "yes",
-            (LossVerdict::NotJudged, _) => "not judged",
-            (LossVerdict::DoesNotHold, true) => "no",
-            (LossVerdict::DoesNotHold, false) => "no, not required",
-        };
-        let back = loss
+/// A failure that need not be survived is only a warning.
+pub(crate) fn verdict_cell(loss: &LossResult) -> TableCell {
+    match (loss.verdict, loss.required) {
+        (LossVerdict::Holds, _) => TableCell::text("yes").toned(Tone::Good),
+        (LossVerdict::NotJudged, _) => TableCell::unknown("not judged").shown_as("unknown"),
+        (LossVerdict::DoesNotHold, true) => TableCell::text("no").toned(Tone::Bad),
+        (LossVerdict::DoesNotHold, false) => TableCell::text("no, not required").toned(Tone::Warn),
+    }
+}
+
+pub(crate) fn verdicts(groups: &[(String, &LossResult)]) -> PageTable {
+    let columns = vec![
+        TableColumn::words("failure"),
+        TableColumn::words("holds").shown_as("survived"),
+        TableColumn::words("down").shown_as("unavailable"),
+        TableColumn::words("back after").shown_as("recovery"),
+    ];
+    let mut table = PageTable::new("failures", "", columns);
+    for (title, loss) in groups {
+        let back = match loss
             .hits
             .first()
-            .map(|hit| match (hit.back_after_seconds, hit.verdict) {
-                (Some(seconds), _) => Span::from_secs(seconds).to_string(),
-                (None, LossVerdict::NotJudged) => "not known".to_owned(),
-                (None, _) => "never".to_owned(),
-            });
-        let down = some_of(loss.hits.iter().map(|it| &*it.subject), 1);
-        [
-            title.clone(),
-            holds.to_owned(),
-            down,
-            back.unwrap_or_default(),
-        ]
-    });
-    let mut table = PageTable::of_words(["failure", "holds", "down", "back after"], rows);
-    for (row, (_, loss)) in table.rows.iter_mut().zip(groups) {
-        let is_excused = !loss.required && loss.verdict == LossVerdict::DoesNotHold;
-        row[1].tone = if is_excused {
-            Tone::Warn
-        } else {
-            tone(loss.verdict)
+            .map(|hit| (hit.back_after_seconds, hit.verdict))
+        {
+            None => TableCell::text(""),
+            Some((Some(seconds), _)) => TableCell::text(Span::from_secs(seconds).to_string()),
+            Some((None, LossVerdict::NotJudged)) => {
+                TableCell::text("not known").shown_as("unknown")
+            }
+            Some((None, _)) => TableCell::text("never"),
         };
+        let down = TableCell::text(some_of(loss.hits.iter().map(|it| &*it.subject), 1));
+        table.push(vec![TableCell::text(title), verdict_cell(loss), down, back]);
     }
     table
 }
 
-fn tally(found: &Assessment) -> String {
+/// The answer for the whole cluster.
+pub(crate) fn verdict_sentence(found: &Assessment) -> String {
+    let required = || found.losses.iter().filter(|it| it.required);
+    let such = required().filter(|it| it.verdict == found.verdict).count();
+    let all = count_text(required().count(), "required failure");
+    match (found.verdict, such) {
+        (LossVerdict::Holds, 0) => {
+            "The cluster is not required to survive the selected failures.".to_owned()
+        }
+        (LossVerdict::Holds, 1) => "The cluster survives the required failure.".to_owned(),
+        (LossVerdict::Holds, _) => format!("The cluster survives all {all}."),
+        (LossVerdict::NotJudged, 0) => {
+            "The verdict is unknown: some required failures could not be evaluated.".to_owned()
+        }
+        (LossVerdict::NotJudged, _) => format!("The verdict is unknown for {such} of {all}."),
+        (LossVerdict::DoesNotHold, _) => format!("The cluster does not survive {such} of {all}."),
+    }
+}
+
+pub(crate) fn tally(found: &Assessment) -> String {
     let count = |is: fn(&LossResult) -> bool| found.losses.iter().filter(|it| is(it)).count();
     let counts = [
-        ("holding", count(|it| it.verdict == LossVerdict::Holds)),
+        ("survived", count(|it| it.verdict == LossVerdict::Holds)),
         (
-            "not holding",
+            "not survived",
             count(|it| it.required && it.verdict == LossVerdict::DoesNotHold),
         ),
+        ("unknown", count(|it| it.verdict == LossVerdict::NotJudged)),
         (
-            "not judged",
-            count(|it| it.verdict == LossVerdict::NotJudged),
-        ),
-        (
-            "not holding but not required to",
+            "not survived but not required",
             count(|it| !it.required && it.verdict == LossVerdict::DoesNotHold),
         ),
     ];
@@ -105,42 +123,15 @@ fn tally(found: &Assessment) -> String {
     format!("{all}: {}.", parts.join(", "))
 }
 
-fn size(found: &Assessment) -> String {
+pub(crate) fn size(found: &Assessment) -> String {
     let (nodes, pods) = (
         count_text(found.nodes, "node"),
         count_text(found.pods, "pod"),
     );
     format!(
-        "{nodes}, {pods}; all has to be back in {}",
+        "{nodes}, {pods}; workloads must recover within {}",
         Span::from_secs(found.rto_seconds)
     )
-}
-
-/// The verdicts and their causes. Ends with a line break.
-#[must_use]
-pub fn summary(found: &Assessment, source: &str, width: Width) -> String {
-    let groups = groups(found);
-    let (shown, hidden) = groups.split_at(groups.len().min(SUMMARY_ROWS));
-    let mut text = format!("{}: {}\n\n", plain(source), size(found));
-    text += &terminal::table(&verdicts(shown), width);
-    if !hidden.is_empty() {
-        text += &format!(
-            "and {}, which `--json` has\n",
-            count_text(hidden.len(), "more row")
-        );
-    }
-    let causes = shown
-        .iter()
-        .filter_map(|(_, it)| Some(format!("{}: {}.", it.title, it.cause()?.cause)));
-    let drains = found.blocked_drains.iter().map(|it| &*it.budget);
-    let drains = Some(some_of(drains, 3)).filter(|it| !it.is_empty());
-    let drains = drains.map(|it| format!("Budgets that block drains: {it}."));
-    let notes = causes.chain(drains).chain(found.cautions.iter().cloned());
-    let section = PageSection::new("causes", "", "", notes.map(PageBlock::Text).collect());
-    let notes = terminal::section(&section, width);
-    let notes = notes.lines().filter(|it| !it.trim().is_empty());
-    let notes: String = notes.flat_map(|line| [line, "\n"]).collect();
-    format!("{text}\n{notes}\n{}\n", tally(found))
 }
 
 fn listed<const N: usize>(
@@ -154,11 +145,11 @@ fn listed<const N: usize>(
     };
     let more = Some(rows.len() - 1).filter(|it| *it > 0);
     let more = more
-        .map(|it| format!(" {it} more: `--section {id}`."))
+        .map(|it| format!(" The table has {it} more."))
         .unwrap_or_default();
     let lead = format!("{}.{more}", first.join(": "));
     let cut = (rows.len() > PAGE_ROWS)
-        .then(|| format!("These are the first {PAGE_ROWS}; `--json` has all."));
+        .then(|| format!("Only the first {PAGE_ROWS} rows are shown. Use `--json` for all rows."));
     let mut table = PageTable::of_words(columns, rows.into_iter().take(PAGE_ROWS));
     table.id = id.into();
     let blocks = [PageBlock::Table(table)]
@@ -170,8 +161,7 @@ fn listed<const N: usize>(
 /// All results as a page.
 #[must_use]
 pub fn page(found: &Assessment, source: &str, version: &str) -> Page {
-    let mut table = verdicts(&groups(found));
-    table.id = "failures".into();
+    let table = verdicts(&groups(found));
     let cautions = found.cautions.iter().cloned().map(PageBlock::Caution);
     let blocks = [PageBlock::Table(table)]
         .into_iter()
@@ -183,12 +173,7 @@ pub fn page(found: &Assessment, source: &str, version: &str) -> Page {
         (Vec::new(), Vec::new(), Vec::new(), Vec::new());
     for loss in &found.losses {
         let row = |text: &String| [loss.title.clone(), text.clone()];
-        down.extend(
-            loss.hits
-                .iter()
-                .take(SUMMARY_ROWS)
-                .map(|hit| row(&hit.cause)),
-        );
+        down.extend(loss.hits.iter().take(LOSS_ROWS).map(|hit| row(&hit.cause)));
         waiting.extend(loss.waiting.iter().map(|it| {
             let pods = format!("{} of {}", count_text(it.pods, "pod"), it.workload);
             [loss.title.clone(), pods, it.why.clone()]
@@ -203,36 +188,40 @@ pub fn page(found: &Assessment, source: &str, version: &str) -> Page {
             it.why.clone(),
         ]
     });
-    let (first, others) = found
-        .assumptions
-        .split_first()
-        .expect("there are assumptions");
-    let lead = format!("{first} {} more: `--section assumptions`.", others.len());
-    let others = others.iter().cloned().map(PageBlock::Text).collect();
+    let lead = format!(
+        "The results depend on {}.",
+        count_text(found.assumptions.len(), "assumption")
+    );
+    let assumptions = found.assumptions.iter().cloned().map(PageBlock::Text);
     Page {
         kind: "Existing cluster".to_owned(),
-        title: source.to_owned(),
-        subtitle: size(found),
+        title: verdict_sentence(found),
+        subtitle: format!("{source}: {}", size(found)),
         version: version.to_owned(),
-        made_of: vec![("objects of".to_owned(), source.to_owned())],
+        made_of: vec![("source".to_owned(), source.to_owned())],
         sections: vec![
             failures,
-            listed("down", "What goes down", ["failure", "cause"], down),
+            listed("down", "Outages", ["failure", "cause"], down),
             listed(
                 "waiting",
-                "Waiting pods",
+                "Pending pods",
                 ["failure", "pods", "why"],
                 waiting,
             ),
             listed("volumes", "Stranded volumes", ["failure", "claim"], claims),
-            listed("webhooks", "Lost webhooks", ["failure", "what"], hooks),
+            listed(
+                "webhooks",
+                "Unavailable webhooks",
+                ["failure", "what"],
+                hooks,
+            ),
             listed(
                 "drains",
                 "Blocked drains",
                 ["budget", "nodes", "why"],
                 drains.collect(),
             ),
-            PageSection::new("assumptions", "Assumptions", lead, others),
+            PageSection::new("assumptions", "Assumptions", lead, assumptions.collect()),
         ],
     }
 }

@@ -80,14 +80,14 @@ fn expect<'a>(
 #[test]
 fn pod_is_back_after_notice_taint_toleration_and_start() {
     let found = cluster(&[pod("web", "a1", json!({}))]);
-    expect(&found, "node-a1", Holds, "back after 6m25s");
-    expect(&found, "zone-a", Holds, "back after 6m35s");
+    expect(&found, "node-a1", Holds, "recovers after 6m25s");
+    expect(&found, "zone-a", Holds, "recovers after 6m35s");
     assert_eq!(found.verdict, Holds);
     let stays = |seconds: Value| {
         let own = json!({"tolerations": [{"operator": "Exists", "tolerationSeconds": seconds}]});
         cluster(&[pod("web", "a1", own)])
     };
-    expect(&stays(Value::Null), "node-a1", DoesNotHold, "for ever");
+    expect(&stays(Value::Null), "node-a1", DoesNotHold, "indefinitely");
     let long = json!({"key": label::UNREACHABLE, "operator": "Exists", "effect": "NoExecute", "tolerationSeconds": 900});
     let found = cluster(&[pod("web", "a1", json!({"tolerations": [long]}))]);
     expect(&found, "node-a1", DoesNotHold, "16m25s, later than 10m");
@@ -289,7 +289,7 @@ fn names_stay_text_in_every_output() {
     let page = page(&found, "dump", "1");
     for text in [
         junit(&found),
-        quorate_report::html(&page),
+        quorate_report::html_with_opening(&page, &opening(&found)),
         quorate_report::markdown(&page),
     ] {
         assert!(
@@ -297,7 +297,10 @@ fn names_stay_text_in_every_output() {
             "{text}"
         );
     }
-    let text = summary(&found, "dump", quorate_report::terminal::Width::Unlimited);
+    let text = quorate_report::terminal::summary(
+        &summary(&found, "dump"),
+        quorate_report::terminal::Width::Unlimited,
+    );
     assert!(text.contains("<b>\u{fffd}") && !text.contains('\u{1b}'));
 }
 
@@ -312,4 +315,15 @@ fn pod_that_an_operator_may_create_takes_room() {
         DoesNotHold,
         "web/web loses its only pod: no node takes",
     );
+}
+
+#[test]
+fn opening_names_a_workload_once_for_its_node_and_its_zone() {
+    let stays = json!({"tolerations": [{"operator": "Exists"}]});
+    let found = cluster(&[pod("web", "a1", stays)]);
+    let verdict = "The cluster does not survive 2 of 5 required failures.";
+    assert_eq!(summary(&found, "dump").verdict, verdict);
+    let opening = opening(&found);
+    assert_eq!(opening.answers[1].figure, "Does not recover");
+    assert_eq!(opening.steps.len(), 1);
 }

@@ -93,7 +93,7 @@ pub struct DesignFigures {
     /// Their names, machine types first.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub missing: Option<String>,
-    /// Those of them, or of the manifest as it is, that the change touches.
+    /// The items without a price, in either design, that the change affects.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub missing_in_more: Option<String>,
     /// Minutes a year in which the worst of API, entry points and workloads is down.
@@ -129,8 +129,8 @@ pub struct Proposal {
     pub diff: Option<String>,
     /// The objectives, evaluated for the changed manifest.
     pub objectives: Vec<ObjectiveResult>,
-    /// If it meets fewer objectives in a cluster that runs than in a new one: why, in sentences. `point` and
-    /// `objectives` are then those of the cluster that runs.
+    /// The explanation, if the change meets fewer objectives in a running cluster than in a new one. `point`
+    /// and `objectives` then describe the running cluster.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub only_for_new_cluster: Option<String>,
     /// Warnings from the validation of the changed manifest.
@@ -139,7 +139,7 @@ pub struct Proposal {
     pub steps: usize,
     /// How long these steps usually take together, in minutes.
     pub minutes: f64,
-    /// Losses of the changed design in the simulated world.
+    /// The simulated failures of the changed design.
     #[serde(rename = "proofs")]
     pub simulated_losses: Vec<SimulatedLoss>,
 }

@@ -26,6 +26,7 @@ pub use rates::FailureRate;
 pub use result::{
     AssumptionEffect, Availability, AvailabilitySubject, DowntimeCause, DowntimeRange, NamedCutSet,
 };
+pub(crate) use section::minutes as minutes_text;
 pub use subjects::SubjectKind;
 pub use workload_losses::workload_losses;
 

@@ -25,7 +25,7 @@ use quorate_report::PageSection;
 use schemars::JsonSchema;
 use serde::Serialize;
 
-/// What fits, and until when.
+/// Free capacity, and how far the load can grow.
 #[derive(Debug, Clone, PartialEq, Serialize, JsonSchema)]
 pub struct Capacity {
     /// Names of workloads, in the manifest's order; other lists by workload follow it.
@@ -34,7 +34,7 @@ pub struct Capacity {
     pub headroom: Vec<Headroom>,
     /// First with all nodes, then without any one domain of each kind.
     pub growth: Vec<Growth>,
-    /// What growing pools add at their largest size; none: no pool of workers grows.
+    /// The capacity that autoscaled pools add at their maximum size; null if no worker pool is autoscaled.
     pub burst: Option<Burst>,
 }
 

@@ -13,6 +13,7 @@ mod planned;
 mod prices;
 mod section;
 mod simulated;
+mod summary;
 
 pub use data::{DataForecast, VolumeTolerance};
 pub(crate) use kept_volumes::{design_after, kept_sentence};
@@ -40,10 +41,10 @@ pub struct ChangeForecast {
     pub overview: Vec<String>,
     /// Steps that change something, in the plan's order.
     pub steps: Vec<ForecastStep>,
-    /// Differences that the plan leaves alone, and why.
+    /// Blocked changes, with their reasons.
     pub held: Vec<String>,
-    /// Why the change is refused: what a living cluster has to keep, and problems that the checker
-    /// finds in the plan; empty: it is not refused.
+    /// Why the change is refused: settings that cannot change in a running cluster, and failed safety checks of
+    /// the plan. Empty if it is not refused.
     pub problems: Vec<String>,
     /// How long it takes if every step takes its usual time, in minutes.
     pub expected_minutes: f64,
@@ -56,9 +57,9 @@ pub struct ChangeForecast {
     pub quorum_risk: f64,
     /// What it does to the data of workloads.
     pub data: DataForecast,
-    /// The additional cost of running both meanwhile, as far as prices are known.
+    /// The known extra cost while old and new machines both run.
     pub double_running: f64,
-    /// Whether that is all of it: nothing without a price runs in addition.
+    /// Whether the extra cost is complete, because every additional item has a price.
     pub double_running_known: bool,
     /// The known part of a month's price, before and after.
     pub monthly: (f64, f64),
@@ -71,7 +72,7 @@ pub struct ChangeForecast {
     pub currency: Currency,
     /// The larger number of items without a price.
     pub unpriced: usize,
-    /// The result in the simulated world; none if it was not asked for.
+    /// The simulation results; null if no simulation was requested.
     #[serde(rename = "played")]
     pub simulated: Option<SimulatedChange>,
 }
@@ -84,7 +85,7 @@ pub struct ForecastStep {
     pub title: String,
     /// Why it is needed.
     pub reason: String,
-    /// When it begins, in minutes from the begin of the plan, if all steps take their usual time.
+    /// When it starts, in minutes from the start of the plan, if all steps take their typical time.
     pub begins: f64,
     /// How long it takes, in minutes.
     pub lasts: f64,
@@ -93,10 +94,10 @@ pub struct ForecastStep {
     /// How many etcd members may fail while it runs.
     #[serde(rename = "slack")]
     pub failure_tolerance: Option<i64>,
-    /// The failure tolerance of replicated volumes after it, if its machine has copies.
+    /// The failure tolerance of replicated volumes after the step, if its machine has replicas.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub data_tolerance: Option<VolumeTolerance>,
-    /// Claims that lose their data by it.
+    /// PersistentVolumeClaims that lose their data in this step.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub loses: Vec<String>,
 }

@@ -3,6 +3,11 @@
 //! Random streams are named after what they decide, so parts that both designs have in common meet
 //! the same events, and a difference comes from the designs.
 
+mod headlines;
+
+pub(crate) use headlines::headline_table;
+pub use headlines::summary;
+
 use crate::failures::impact::ImpactLevel;
 use crate::failures::{LossRow, duration_text, loss_name};
 use crate::price::{missing_in_either, missing_sentence};
@@ -14,35 +19,32 @@ use std::collections::BTreeSet;
 #[must_use]
 pub fn section(a: &PlanningReport, b: &PlanningReport, names: [&str; 2]) -> PageSection {
     let figures = figures(a, b);
-    let better = |side: usize| -> usize {
-        figures
-            .iter()
-            .filter(|figure| figure.better == Some(side))
-            .count()
-    };
     let lead = format!(
-        "Of {} figures, {} is better in {}, {} in {}. Both designs met the same random events.{}",
-        figures.len(),
-        names[0],
-        better(0),
-        names[1],
-        better(1),
+        "{} Both designs were evaluated with the same random events.{}",
+        headlines::trade_off(a, b),
         missing_sentence(missing_in_either([&a.price.normal, &b.price.normal]).as_deref())
     );
-    PageSection::new(
-        "comparison",
-        "Side by side",
-        lead,
-        vec![
-            PageBlock::Table(figures_table(&figures, names)),
-            PageBlock::Table(losses_table(a, b, names)),
-        ],
-    )
+    let tables = [
+        headline_table(a, b, names),
+        figures_table(&figures, names),
+        losses_table(a, b, names),
+    ];
+    let mut blocks = Vec::from(tables.map(PageBlock::Table));
+    // Only the second design has sections of its own.
+    let problems = a.problems(usize::MAX);
+    if !problems.is_empty() {
+        blocks.push(PageBlock::Heading(format!("Findings for {}", names[0])));
+        blocks.extend(problems);
+    }
+    PageSection::new("comparison", "Comparison", lead, blocks)
 }
 
-/// The same with only what differs, for readers of a change.
-#[must_use]
-pub fn differences(a: &PlanningReport, b: &PlanningReport, names: [&str; 2]) -> PageSection {
+/// Its tables with only what differs, for readers of a change.
+pub(crate) fn differences(
+    a: &PlanningReport,
+    b: &PlanningReport,
+    names: [&str; 2],
+) -> Vec<PageBlock> {
     let mut figures = figures(a, b);
     let missing = a.price.normal.missing_in_difference(&b.price.normal);
     // Equal known parts do not make two prices equal.
@@ -52,17 +54,12 @@ pub fn differences(a: &PlanningReport, b: &PlanningReport, names: [&str; 2]) -> 
     losses.rows.retain(|row| row[1] != row[2]);
     let tables = [figures_table(&figures, names), losses].into_iter();
     let blocks = tables.filter(|table| !table.rows.is_empty());
-    let blocks: Vec<PageBlock> = blocks.map(PageBlock::Table).collect();
-    let lead = match blocks.is_empty() {
-        true => "No figure and no loss differs.".to_owned(),
-        false => missing_sentence(missing.as_deref()).trim_start().to_owned(),
-    };
-    PageSection::new("differences", "What differs", lead, blocks)
+    blocks.map(PageBlock::Table).collect()
 }
 
 /// A figure of both designs; less is better.
 struct ComparedFigure {
-    what: String,
+    what: TableCell,
     values: [Option<f64>; 2],
     texts: [String; 2],
     /// Whether a part of each value is not known.
@@ -76,11 +73,7 @@ struct ComparedFigure {
 }
 
 impl ComparedFigure {
-    fn new(
-        what: impl Into<String>,
-        values: [Option<f64>; 2],
-        text: impl Fn(f64) -> String,
-    ) -> Self {
+    fn new(what: TableCell, values: [Option<f64>; 2], text: impl Fn(f64) -> String) -> Self {
         let better = match values {
             [Some(a), Some(b)] if a < b => Some(0),
             [Some(a), Some(b)] if b < a => Some(1),
@@ -88,7 +81,7 @@ impl ComparedFigure {
         };
         let texts = values.map(|value| value.map_or("-".to_owned(), &text));
         Self {
-            what: what.into(),
+            what,
             values,
             texts,
             incomplete: [false; 2],
@@ -134,15 +127,32 @@ fn figures(a: &PlanningReport, b: &PlanningReport) -> Vec<ComparedFigure> {
         writes.map(|times| times.p99).reduce(f64::max)
     };
     let mut figures = vec![
-        ComparedFigure::new("objectives missed", both.map(missed), count),
-        ComparedFigure::new("losses that take something down", both.map(fatal), count),
         ComparedFigure::new(
-            "first API write after the worst loss, 99 %",
+            TableCell::text("objectives missed"),
+            both.map(missed),
+            count,
+        ),
+        ComparedFigure::new(
+            TableCell::text("losses that take something down")
+                .shown_as("failures that cause an outage"),
+            both.map(fatal),
+            count,
+        ),
+        ComparedFigure::new(
+            TableCell::text("first API write after the worst loss, 99 %")
+                .shown_as("API recovery time after the worst failure (p99)"),
             both.map(slowest),
             duration_text,
         )
         .in_unit("s"),
     ];
+    figures.extend(downtimes(both));
+    figures.push(monthly(both));
+    figures
+}
+
+fn downtimes(both: [&PlanningReport; 2]) -> Vec<ComparedFigure> {
+    let mut figures = Vec::new();
     let subjects = |report: &PlanningReport| -> Vec<String> {
         report
             .availability
@@ -159,11 +169,11 @@ fn figures(a: &PlanningReport, b: &PlanningReport) -> Vec<ComparedFigure> {
                 .find(|subject| subject.title() == title)
                 .map(|s| s.minutes_per_year)
         });
-        let what = format!("{title}: minutes down a year");
+        let what = TableCell::text(format!("{title}: minutes down a year"));
+        let what = what.shown_as(format!("{title}: mean downtime, min per year"));
         let figure = ComparedFigure::new(what, down, |minutes| format!("{minutes:.2}"));
         figures.push(figure.in_unit("min"));
     }
-    figures.push(monthly(both));
     figures
 }
 
@@ -174,7 +184,8 @@ fn monthly(both: [&PlanningReport; 2]) -> ComparedFigure {
     let comparable = a.more_than(b).is_some() && b.more_than(a).is_some();
     let currency = both[0].price.currency;
     let values = [a, b].map(|month| comparable.then_some(month.total));
-    let what = format!("a month, {currency}");
+    let what = TableCell::text(format!("a month, {currency}"));
+    let what = what.shown_as(format!("monthly cost, {currency}"));
     let price = ComparedFigure::new(what, values, |_| String::new());
     ComparedFigure {
         texts: [a, b].map(|month| format!("{:.2}", month.total)),
@@ -192,7 +203,11 @@ fn figures_table(figures: &[ComparedFigure], names: [&str; 2]) -> PageTable {
         TableColumn::figures("difference"),
         TableColumn::words("better"),
     ];
-    let mut table = PageTable::new("comparison", "Figures of both; less is better", columns);
+    let mut table = PageTable::new(
+        "comparison",
+        "Figures of both designs; lower is better",
+        columns,
+    );
     for figure in figures {
         let cell = |side: usize| {
             let text = &figure.texts[side];
@@ -217,7 +232,7 @@ fn figures_table(figures: &[ComparedFigure], names: [&str; 2]) -> PageTable {
         };
         let better = figure.better.map_or("neither", |side| names[side]);
         table.push(vec![
-            TableCell::text(&figure.what),
+            figure.what.clone(),
             cell(0),
             cell(1),
             difference,
@@ -244,7 +259,10 @@ fn losses_table(a: &PlanningReport, b: &PlanningReport, names: [&str; 2]) -> Pag
         let of = |report: &PlanningReport| {
             let mut rows = report.failures.domains.iter();
             let found = rows.find(|row| row.of[0].covers(key.0, &key.1));
-            found.map_or(TableCell::text("is not in it"), impact_cell)
+            found.map_or(
+                TableCell::text("is not in it").shown_as("not in this design"),
+                impact_cell,
+            )
         };
         table.push(vec![TableCell::text(loss_name(&row.of)), of(a), of(b)]);
     }
@@ -253,10 +271,10 @@ fn losses_table(a: &PlanningReport, b: &PlanningReport, names: [&str; 2]) -> Pag
 
 fn impact_cell(row: &LossRow) -> TableCell {
     let level = row.impact.level();
-    let words = match level {
-        ImpactLevel::Unaffected => "everything works",
-        ImpactLevel::Degraded => "works with less",
-        ImpactLevel::Down => "something is down",
+    let cell = match level {
+        ImpactLevel::Unaffected => TableCell::text("everything works"),
+        ImpactLevel::Degraded => TableCell::text("works with less").shown_as("degraded"),
+        ImpactLevel::Down => TableCell::text("something is down").shown_as("outage"),
     };
-    TableCell::text(words).toned(level.into())
+    cell.toned(level.into())
 }

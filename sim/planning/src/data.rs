@@ -84,7 +84,7 @@ pub enum SourceEvidence {
 pub enum Currency {
     /// Euro.
     Eur,
-    /// Dollar of the United States.
+    /// US dollar.
     Usd,
 }
 

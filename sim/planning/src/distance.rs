@@ -28,7 +28,7 @@ pub struct DistanceCosts {
     /// The round trip between any two of them, row by row. Within a region: the longest between its
     /// machines.
     pub round_trips: Vec<Vec<Latency>>,
-    /// etcd; none without Kubernetes or without control planes.
+    /// The latency of etcd; null without Kubernetes or without control plane nodes.
     pub etcd: Option<EtcdLatency>,
     /// The API, by region of the entry point.
     pub api: Vec<ApiLatency>,

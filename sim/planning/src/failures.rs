@@ -36,7 +36,7 @@ pub(crate) use section::parts_down;
 #[derive(Debug, Clone, PartialEq, Serialize, JsonSchema)]
 #[schemars(rename = "Failures")]
 pub struct FailureTable {
-    /// Without a loss.
+    /// The state of the cluster without any failure.
     pub whole: ClusterImpact,
     /// A row for each domain, the largest first. Nodes with the same impact share a row.
     pub domains: Vec<LossRow>,
@@ -89,7 +89,7 @@ pub struct ClusterImpact {
     pub etcd: Option<RemainingQuorum>,
     /// Entry points of the API.
     pub api: Vec<EntryPointImpact>,
-    /// Names inside the cluster, which CoreDNS answers; none without Kubernetes.
+    /// Cluster DNS (CoreDNS); null without Kubernetes.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub cluster_dns: Option<ImpactLevel>,
     /// Entry points of the workloads.
@@ -130,7 +130,7 @@ pub struct WorkloadImpact {
     /// Its clients reach it through their entry point.
     #[serde(rename = "entered")]
     pub reachable: bool,
-    /// What it needs for an answer and is down: workloads, `api`, `etcd`.
+    /// Its dependencies that are down: workloads, `api`, `etcd`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub lacks: Vec<String>,
     /// Its replication, if it is a database and a pod is lost: that one may have been the primary.
@@ -155,8 +155,8 @@ pub struct VolumeImpact {
     pub fewest: u32,
     /// Volumes that cannot be written.
     pub unwritable: u32,
-    /// Whether they take writes again when Ceph has rebuilt their copies. The table does not know how long
-    /// that takes, and counts them as down.
+    /// Whether the volumes accept writes again after Ceph has rebuilt their replicas. The rebuild time is
+    /// unknown, so they count as down.
     pub until_rebuilt: bool,
     /// Volumes for which no disk has room, whatever is lost.
     pub without_room: u32,

@@ -82,7 +82,8 @@ pub fn availability_objective(
         return Some(ObjectiveResult {
             asked: format!("be available {asked} of the time"),
             met: false,
-            given: "it cannot be judged: the manifest has no API, ingress or workload".to_owned(),
+            given: "the verdict is unknown: the manifest has no API, ingress or workload"
+                .to_owned(),
             shortfall: UNLIMITED,
         });
     };
@@ -96,7 +97,7 @@ pub fn availability_objective(
             false => libm::log10(worst.unavailability / allowed.max(1e-9)),
         },
         given: format!(
-            "{}: expected downtime {:.0} min a year, allowed {:.0}",
+            "{}: the mean downtime is {:.0} min per year, and {:.0} min are allowed",
             worst.title(),
             worst.minutes_per_year,
             allowed * YEAR_MINUTES
@@ -121,11 +122,11 @@ fn survival_result(domain: Domain, whole: &ClusterImpact, rows: &[&LossRow]) -> 
         met: fatal.is_empty(),
         shortfall,
         given: match fatal.is_empty() {
-            true => format!("none of {} losses takes anything down", rows.len()),
+            true => format!("none of {} losses causes an outage", rows.len()),
             false if whole.level() == ImpactLevel::Down => {
                 format!("down even without a loss: {}", parts_down(whole).join(", "))
             }
-            false => format!("these losses take something down: {}", fatal.join(", ")),
+            false => format!("these losses cause an outage: {}", fatal.join(", ")),
         },
     }
 }
@@ -151,7 +152,7 @@ fn data_loss_result(asked: &str, limit: f64, rows: &[&LossRow]) -> ObjectiveResu
             asked,
             met: false,
             given: format!(
-                "it cannot be judged: volumes of {} fit no disk",
+                "the verdict is unknown: volumes of {} do not fit on any disk",
                 kept.workload
             ),
             shortfall: UNLIMITED,
@@ -173,10 +174,10 @@ fn data_loss_result(asked: &str, limit: f64, rows: &[&LossRow]) -> ObjectiveResu
         met: lossy.is_empty(),
         shortfall: lossy.len() as f64,
         given: match lossy.is_empty() {
-            true if limit == 0.0 => "a copy of every acknowledged write is left".to_owned(),
-            true => "only newer writes are lost for good".to_owned(),
+            true if limit == 0.0 => "no acknowledged write is lost".to_owned(),
+            true => "only writes within that window are lost".to_owned(),
             false => format!(
-                "more is lost if these never come back: {}",
+                "more data is lost if one of these fails permanently: {}",
                 lossy.join(", ")
             ),
         },

@@ -24,11 +24,8 @@ use std::sync::Arc;
 /// The first question.
 pub(crate) const SURVIVES: &str = "Survives";
 
-/// The second one.
-pub(crate) const DOWN: &str = "Down after a failure";
-
 /// The answer to a question that the runs or tables cannot decide.
-pub(crate) const NOT_JUDGED: &str = "Not judged";
+pub(crate) const NOT_JUDGED: &str = "Unknown";
 
 /// The opening for the runs of a standard suite. Without `data` the price is not known.
 #[must_use]
@@ -54,7 +51,7 @@ pub fn suite_opening(
         steps,
         runs: picture_runs(manifest, &failures, |_| None),
         about_runs: format!(
-            "Verdicts and times are those of all runs of a failure; the picture and the events are those of its \
+            "Verdicts and times cover all runs of a failure; the diagram and the events show its \
              worst run. {}",
             about_strips()
         ),
@@ -67,7 +64,9 @@ pub(crate) fn doubted(mut answer: PageAnswer, not_judged: &[String]) -> PageAnsw
     if answer.tone == Tone::Good && !not_judged.is_empty() {
         let workloads = count_text(not_judged.len(), "workload");
         answer.tone = Tone::Unknown;
-        answer.details.push(format!("Not judged: {workloads}."));
+        answer
+            .details
+            .push(format!("The verdict is unknown for {workloads}."));
     }
     answer
 }
@@ -75,7 +74,7 @@ pub(crate) fn doubted(mut answer: PageAnswer, not_judged: &[String]) -> PageAnsw
 /// What stands below the steps. `command` can search for advice.
 pub(crate) fn about_steps(is_empty: bool, command: &str) -> String {
     match is_empty {
-        true => "Nothing was found that has to change.".to_owned(),
+        true => "No necessary change was found.".to_owned(),
         false => format!(
             "`quorate {command} --advice` searches for changes that help, tests them, and gives their price."
         ),
@@ -85,8 +84,8 @@ pub(crate) fn about_steps(is_empty: bool, command: &str) -> String {
 /// How to read the strips.
 pub(crate) fn about_strips() -> String {
     format!(
-        "A strip shows the requests along the run, {SUCCESS_WINDOW_S} seconds at a time: blue ones succeed, and \
-         orange ones fail."
+        "Each bar shows the requests of a run in intervals of {SUCCESS_WINDOW_S} seconds: \
+         successful requests are blue, and failed requests are orange."
     )
 }
 
@@ -121,9 +120,9 @@ fn survival(failures: &[RecordedFailure<'_>]) -> PageAnswer {
     let failed = titles(|it| it.is_judged() && !it.impact.verdict.is_acceptable());
     let unasked = titles(|it| it.impact.verdict.is_acceptable() && !it.impact.holds);
     let lists = [
-        ("Does not hold", &failed),
-        ("The runs prove nothing", &open),
-        ("Does not hold, and is not required to", &unasked),
+        ("Not survived", &failed),
+        ("Unknown", &open),
+        ("Not survived, but not required", &unasked),
     ];
     let lists = lists.into_iter().filter(|(_, titles)| !titles.is_empty());
     let held = titles(|it| it.impact.holds).len();
@@ -148,7 +147,7 @@ fn survival(failures: &[RecordedFailure<'_>]) -> PageAnswer {
 /// The longest time with failed requests in a failure that has to be survived.
 fn downtime(failures: &[RecordedFailure<'_>]) -> PageAnswer {
     let answer = |figure: String, tone, details| PageAnswer {
-        question: DOWN.to_owned(),
+        question: "Downtime after a failure (worst run)".to_owned(),
         figure,
         tone,
         details,
@@ -162,7 +161,7 @@ fn downtime(failures: &[RecordedFailure<'_>]) -> PageAnswer {
         return answer(NOT_JUDGED.to_owned(), Tone::Unknown, vec![why.to_owned()]);
     };
     let mut details = vec![match ms {
-        0 => "No request fails for a failure that the cluster has to survive.".to_owned(),
+        0 => "No request fails during any required failure.".to_owned(),
         _ => format!(
             "The longest time with failed requests: {}.",
             worst.runs.heading()
@@ -172,15 +171,15 @@ fn downtime(failures: &[RecordedFailure<'_>]) -> PageAnswer {
         .iter()
         .any(|it| !it.impact.asked && !it.impact.holds)
     {
-        details.push("Failures that it need not survive are not counted.".to_owned());
+        details.push("Only required failures are counted.".to_owned());
     }
     let tone = if ms > worst.impact.within_ms {
         Tone::Bad
     } else if asked().any(|it| !it.is_judged()) {
-        details.push("Some failures are not judged.".to_owned());
+        details.push("The verdict is unknown for some failures.".to_owned());
         Tone::Unknown
     } else if asked().any(|it| !it.impact.holds) {
-        details.push("Some failures do not hold for another reason.".to_owned());
+        details.push("The cluster does not survive some failures for another reason.".to_owned());
         Tone::Warn
     } else {
         Tone::Good

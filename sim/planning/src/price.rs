@@ -144,7 +144,7 @@ pub enum PriceGroup {
     Disks,
     /// Public addresses.
     Addresses,
-    /// Zones of DNS.
+    /// DNS zones.
     Zones,
     /// Outgoing traffic.
     Egress,

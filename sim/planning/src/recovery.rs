@@ -90,7 +90,7 @@ pub struct LossRecovery {
     /// The same for clients that keep the address they were given. Without a health check of the
     /// DNS name it never ends.
     pub names: Option<RecoveryTimes>,
-    /// Until names inside the cluster are answered; 0 where each node has its own pod of CoreDNS.
+    /// The time until cluster DNS responds; 0 if each node runs its own CoreDNS pod.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub cluster_dns: Option<RecoveryTimes>,
     /// Until every workload has as many ready pods as it needs, and every database a primary; 0 where

@@ -3,6 +3,7 @@
 mod domain_map;
 mod opening;
 mod sections;
+mod summary;
 
 use crate::advice::{self, Advice, advice};
 use crate::availability::{self, Availability, availability};
@@ -50,7 +51,7 @@ pub struct PlanningReport {
     pub seed: u64,
     /// The objectives of the manifest.
     pub objectives: Vec<ObjectiveResult>,
-    /// A sentence for each workload that no objective is about.
+    /// One sentence for each workload whose verdict is unknown.
     pub not_judged: Vec<String>,
     /// The impact of each loss.
     pub failures: FailureTable,
@@ -59,7 +60,7 @@ pub struct PlanningReport {
     pub simulated_losses: Vec<SimulatedLoss>,
     /// Its availability.
     pub availability: Availability,
-    /// Free room and growth.
+    /// Free capacity and room for growth.
     pub capacity: Capacity,
     /// Latencies and throughput.
     pub distance: DistanceCosts,
@@ -71,13 +72,15 @@ pub struct PlanningReport {
     data: PlanningData,
     #[serde(skip)]
     map: Vec<MapPlace>,
+    #[serde(skip)]
+    manifest: Arc<Manifest>,
 }
 
 /// The output of `quorate report --json`.
 #[derive(Debug, Clone, PartialEq, Serialize, JsonSchema)]
 #[schemars(rename = "Document")]
 pub struct ReportDocument {
-    /// The program's version.
+    /// The version of Quorate.
     pub version: String,
     /// One for each manifest, in the order of the command line.
     pub reports: Vec<PlanningReport>,
@@ -177,6 +180,7 @@ fn report_of(
         advice: searched,
         data: data.clone(),
         map: failure_domain_map(&design),
+        manifest: Arc::clone(manifest),
     })
 }
 

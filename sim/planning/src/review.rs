@@ -47,8 +47,8 @@ pub fn section(
     let mut columns = vec![TableColumn::words("figure")];
     columns.extend(before.iter().map(|_| TableColumn::figures("before")));
     columns.push(TableColumn::figures("now"));
-    let caption =
-        "Failure tolerance: how many more members could fail without the loss of the quorum";
+    let caption = "Failure tolerance is the number of further etcd members that can fail before the quorum \
+         is lost";
     let mut table = PageTable::new(format!("design-{at}"), caption, columns);
     let designs: Vec<&ReviewedDesign> = before.iter().chain([&now]).collect();
     let mut row = |what: &str, cell: &dyn Fn(&ReviewedDesign) -> TableCell| {
@@ -60,14 +60,14 @@ pub fn section(
         );
     };
     row("machines", &|one| count(one.machines));
-    row("members of etcd", &|one| count(one.members));
+    row("etcd members", &|one| count(one.members));
     row("failure tolerance", &|one| {
         one.tolerance_cell(one.tolerance)
     });
     row("failure tolerance after the loss of a provider", &|one| {
         one.tolerance_cell(one.without_provider)
     });
-    row("a month", &|one| {
+    row("monthly cost", &|one| {
         let incomplete = !one.month.unknown.is_empty();
         price_cell(one.month.total, options.currency).at_least_if(incomplete)
     });
@@ -83,15 +83,15 @@ pub fn section(
 /// What the second month costs more than the first.
 fn difference([before, now]: [&MonthPrice; 2], currency: Currency) -> String {
     let Some(more) = now.more_than(before) else {
-        return "What the change costs is not known.".to_owned();
+        return "The effect on the monthly cost is unknown.".to_owned();
     };
     let known = match more {
-        -0.005..0.005 => "A month costs what it did before".to_owned(),
-        ..0.0 => format!("A month costs {:.2} {currency} less", -more),
-        _ => format!("A month costs {more:.2} {currency} more"),
+        -0.005..0.005 => "The monthly cost is unchanged".to_owned(),
+        ..0.0 => format!("The monthly cost falls by {:.2} {currency}", -more),
+        _ => format!("The monthly cost rises by {more:.2} {currency}"),
     };
     match now.missing_in_difference(before) {
-        Some(names) => format!("{known}, not counting what it saves on {names}."),
+        Some(names) => format!("{known}, not counting the savings on {names}."),
         None => format!("{known}."),
     }
 }
@@ -164,21 +164,22 @@ mod tests {
             let row = rows.find(|row| row[0].text == what).expect("the figure");
             row[1..].iter().map(cell_text).collect()
         };
-        assert_eq!(row("members of etcd"), ["3", "3"]);
+        assert_eq!(row("etcd members"), ["3", "3"]);
         assert_eq!(row("failure tolerance"), ["✓ 1", "✓ 1"]);
         // Two of three members stood at one provider.
         let lost = row("failure tolerance after the loss of a provider");
         assert_eq!(lost, ["✗ -1", "! 0"]);
-        assert_ne!(row("a month")[0], row("a month")[1]);
+        assert_ne!(row("monthly cost")[0], row("monthly cost")[1]);
         let back = section(0, Some(&three), &two, &data).unwrap();
         let lead = &changed.lead;
+        assert!(lead.starts_with("The monthly cost rises by"), "{lead}");
         assert!(
-            lead.contains(" EUR more. No price is known for the machines of rack"),
+            lead.contains(" EUR. No price is known for the machines of rack"),
             "{lead}"
         );
-        assert_eq!(back.lead, lead.replace("EUR more", "EUR less"));
+        assert_eq!(back.lead, lead.replace("rises", "falls"));
         let same = section(0, Some(&two), &two, &data).unwrap();
-        assert!(same.lead.starts_with("A month costs what it did before."));
+        assert!(same.lead.starts_with("The monthly cost is unchanged."));
         let alone = section(0, None, &two, &data).unwrap();
         let columns = alone.tables().map(|table| table.columns.len());
         assert_eq!(columns.collect::<Vec<_>>(), [2]);

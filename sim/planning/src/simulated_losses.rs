@@ -24,15 +24,15 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use volumes::{is_uncertain, uses_volumes};
 
-/// The comparison of one row with the simulated world.
+/// The comparison of one row of the failure table with a simulated run.
 #[derive(Debug, Clone, PartialEq, Serialize, JsonSchema)]
 #[schemars(rename = "Proof")]
 pub struct SimulatedLoss {
     /// The domain that was lost.
     pub of: String,
-    /// The number of compared claims.
+    /// The number of predictions that were compared.
     pub claims: usize,
-    /// Claims that differ from the simulation.
+    /// Predictions that differ from the simulation.
     pub differences: Vec<String>,
     /// From the loss to a new leader of etcd, in seconds, if its leader was lost.
     pub leader_s: Option<f64>,
@@ -118,7 +118,7 @@ impl LossComparison<'_> {
             let of = &self.proof.of;
             let word = |yes| if yes { "yes" } else { "no" };
             self.proof.differences.push(format!(
-                "{of}: {what}: {} by the table, {} in simulation ({detail})",
+                "{of}: {what}: {} in the failure table, {} in simulation ({detail})",
                 word(claimed),
                 word(seen)
             ));
@@ -151,7 +151,7 @@ impl LossComparison<'_> {
                 let pods = count_text(served.placed as usize, "pod");
                 let detail = format!("{}, {pods}", share_text(requests));
                 self.compare_claim(
-                    &format!("{name} answers"),
+                    &format!("{name} responds"),
                     serves,
                     requests > enough,
                     &detail,

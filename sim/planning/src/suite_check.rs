@@ -66,18 +66,20 @@ impl SuiteCheck {
             match (is_down, seen.is_repaired) {
                 (true, true) => run.diagnosis.needs_orchestrator |= came_back,
                 (true, false) if came_back => {
-                    differences.push(format!("{part} is down by the table, and works in the run"));
+                    differences.push(format!(
+                        "{part} is down according to the failure table, but works in the run"
+                    ));
                 }
                 (false, false) if seen.lasting.contains(&claim.part) => {
                     differences.push(format!(
-                        "{part} works by the table, and stays down in the run"
+                        "{part} works according to the failure table, but stays down in the run"
                     ));
                 }
                 _ => {}
             }
         }
         if demand.asked && run.verdict.is_acceptable() && !differences.is_empty() {
-            let detail = format!("an error of Quorate: {}", differences.join("; "));
+            let detail = format!("a bug in Quorate: {}", differences.join("; "));
             run.verdict = Verdict::Invalid;
             run.expectations
                 .push(check("the failure table agrees", run.verdict, detail));

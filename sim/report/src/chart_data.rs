@@ -3,7 +3,7 @@
 //! Does not know how charts are drawn.
 
 use crate::chart::clock;
-use crate::number::number;
+use crate::number::{amount, number};
 use crate::page::{
     ChartDrawing, ChartRow, ChartTimeline, ChartTrack, MapPlace, PageChart, PageTable, TableCell,
     TableColumn,
@@ -57,6 +57,10 @@ impl PageChart {
         let summed = parts.len() > 1;
         columns.extend(summed.then(|| TableColumn::figures(format!("All ({unit})"))));
         let mut table = PageTable::new(self.id.clone(), &self.caption, columns);
+        let figure = |value: f64| TableCell {
+            text: amount(value),
+            ..figure(value)
+        };
         for (name, values) in bars {
             let mut row = vec![TableCell::text(name)];
             row.extend(values.iter().copied().map(figure));
@@ -94,7 +98,7 @@ impl PageChart {
             TableColumn::words("Name"),
             TableColumn::figures(x),
             TableColumn::figures(y),
-            TableColumn::words("Stands out"),
+            TableColumn::words("Stands out").shown_as("Highlighted"),
         ];
         let mut table = PageTable::new(self.id.clone(), &self.caption, columns);
         for (name, x, y, out) in points {
@@ -123,7 +127,11 @@ impl PageChart {
     }
 
     fn places(&self, places: &[MapPlace]) -> PageTable {
-        let columns = ["Place", "What it is", "What stands there"].map(TableColumn::words);
+        let columns = [
+            TableColumn::words("Place").shown_as("Failure domain"),
+            TableColumn::words("What it is").shown_as("Type"),
+            TableColumn::words("What stands there").shown_as("Roles"),
+        ];
         let mut table = PageTable::new(self.id.clone(), &self.caption, columns.to_vec());
         for place in places {
             list(&mut table, "", place);

@@ -96,7 +96,7 @@ fn navigation(page: &Page, opening: Option<&PageOpening>) -> Markup {
         nav aria-label="Sections" {
             ul {
                 @if let Some(opening) = opening {
-                    li { a href="#answer" { "The answer" } }
+                    li { a href="#answer" { "Summary" } }
                     @if !opening.runs.is_empty() {
                         li { a href="#picture" { "What happens in a failure" } }
                         li { a href="#played" { "Simulated failures" } }
@@ -105,7 +105,7 @@ fn navigation(page: &Page, opening: Option<&PageOpening>) -> Markup {
                 @for one in &page.sections {
                     li { a href=(format!("#{}", anchor(one))) { (plain(&one.title)) } }
                 }
-                li { a href="#made-of" { "What this was made of" } }
+                li { a href="#made-of" { "Inputs" } }
             }
         }
     }
@@ -130,7 +130,7 @@ fn glance(page: &Page) -> Markup {
 
 fn lead(section: &PageSection) -> Markup {
     match section.tone {
-        Tone::Plain => html! { (plain(&section.lead)) },
+        Tone::Plain => table::linked(&section.lead),
         tone => table::toned(&section.lead, tone),
     }
 }
@@ -172,7 +172,7 @@ fn block(block: &PageBlock) -> Markup {
 fn made_of(page: &Page) -> Markup {
     html! {
         footer aria-labelledby="made-of" {
-            h2 #made-of { "What this was made of" }
+            h2 #made-of { "Inputs" }
             dl {
                 dt { "quorate" } dd { (plain(&page.version)) }
                 @for (name, what) in &page.made_of {

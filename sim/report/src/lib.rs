@@ -12,11 +12,12 @@ mod opening;
 mod page;
 #[cfg(feature = "csv")]
 mod sheets;
+mod summary;
 pub mod terminal;
 mod text;
 
 pub use html::{html, html_with_opening};
-pub use markdown::markdown;
+pub use markdown::{markdown, markdown_comment};
 pub use opening::{
     FirstStep, ItemLook, ItemShape, PageAnswer, PageOpening, PictureItem, PictureRun, PictureSlot,
 };
@@ -26,4 +27,5 @@ pub use page::{
 };
 #[cfg(feature = "csv")]
 pub use sheets::csv;
+pub use summary::{Summary, first_blocks};
 pub use text::{count_text, plain};

@@ -22,10 +22,31 @@ pub fn markdown(page: &Page) -> String {
     for one in &page.sections {
         section(&mut out, one);
     }
-    out.push_str("\n## What this was made of\n\n");
+    out.push_str("\n## Inputs\n\n");
     let _ = writeln!(out, "- quorate {}", inline(&page.version));
     for (name, what) in &page.made_of {
         let _ = writeln!(out, "- {}: {}", inline(name), inline(what));
+    }
+    out
+}
+
+/// A comment for a pull request: the headline on one line, and then the blocks, with details folded.
+/// Ends with a line break.
+#[must_use]
+pub fn markdown_comment(headline: &str, all: &[PageBlock]) -> String {
+    let mut out = format!("**{}**\n", inline(headline));
+    for block in all {
+        if let PageBlock::Details(name, inner) = block {
+            // The name is HTML, in which only entities escape. It must mention nobody, either.
+            let name = maud::html! { (plain(name)) }.into_string();
+            let name = name.replace('#', "#&#8288;").replace('@', "@&#8288;");
+            let name = name.replace('!', "!&#8288;");
+            let _ = writeln!(out, "\n<details><summary>{name}</summary>");
+            blocks(&mut out, inner);
+            out.push_str("\n</details>\n");
+        } else {
+            blocks(&mut out, std::slice::from_ref(block));
+        }
     }
     out
 }
@@ -98,7 +119,10 @@ fn place(out: &mut String, depth: usize, one: &MapPlace) {
 }
 
 fn table(out: &mut String, table: &PageTable) {
-    let _ = writeln!(out, "\n**{}**\n", inline(&table.caption));
+    if !table.caption.is_empty() {
+        let _ = writeln!(out, "\n**{}**", inline(&table.caption));
+    }
+    out.push('\n');
     let row = |cells: Vec<String>| format!("| {} |\n", cells.join(" | "));
     let heads = table.columns.iter().map(|column| inline(&column.title));
     out.push_str(&row(heads.collect()));
@@ -112,16 +136,24 @@ fn table(out: &mut String, table: &PageTable) {
     }
 }
 
-/// Text that stays text: nothing in it starts emphasis, code, a link with a title, a tag, an entity, a
+/// Text that stays text: nothing in it starts emphasis, a link with a title, a tag, an entity, a
 /// column or, at its beginning, a heading, a quote, a list or a command of GitLab. It mentions nobody and
-/// no issue.
+/// no issue. Only simple words in backticks become code.
 fn inline(text: &str) -> String {
     let text = plain(text);
     let text = text.trim();
     let mut out = String::new();
     let letters: Vec<char> = text.chars().collect();
     let number = letters.iter().take_while(|c| c.is_ascii_digit()).count();
+    let mut code_end = 0;
     for (at, c) in letters.iter().copied().enumerate() {
+        if at >= code_end && (at == 0 || matches!(letters[at - 1], ' ' | '(')) {
+            code_end = at + code_length(&letters[at..]);
+        }
+        if at < code_end {
+            out.push(c);
+            continue;
+        }
         let inside = |at: usize| letters.get(at).is_some_and(|c| c.is_alphanumeric());
         let means = match c {
             '\\' | '`' | '*' | '[' | ']' | '<' | '>' | '|' | '~' | '&' | '$' => true,
@@ -144,6 +176,18 @@ fn inline(text: &str) -> String {
         }
     }
     out
+}
+
+/// The length of the code at the beginning, with its backticks; 0 if there is none. Its characters would be
+/// harmless outside of code, too.
+fn code_length(letters: &[char]) -> usize {
+    let ['`', rest @ ..] = letters else { return 0 };
+    let is_simple = |c: &&char| c.is_ascii_alphanumeric() || " -_./:=,%".contains(**c);
+    let length = rest.iter().take_while(is_simple).count();
+    match rest.get(length) {
+        Some('`') if length > 0 => length + 2,
+        _ => 0,
+    }
 }
 
 /// Whether the last word is a URL. That stays a link: reports name their sources so.
@@ -179,13 +223,24 @@ mod tests {
             ("12) a", r"12\) a"),
             ("1.5 ms", "1.5 ms"),
             ("0 of 3", "0 of 3"),
-            ("`a` *b* ~c~", r"\`a\` \*b\* \~c\~"),
+            ("`a` *b* ~c~", r"`a` \*b\* \~c\~"),
+            ("`<a>` ``` `b", r"\`\<a\>\` \`\`\` \`b"),
             ("a\nb", "a\u{fffd}b"),
             ("  a", "a"),
         ];
         for (text, expected) in cases {
             assert_eq!(inline(text), expected);
         }
+    }
+
+    #[test]
+    fn comment_folds_its_details() {
+        assert_eq!(markdown_comment("Fine.", &[]), "**Fine.**\n");
+        let table = PageBlock::Table(PageTable::of_words(["a"], [["b".to_owned()]]));
+        let details = PageBlock::Details("<i> @x".to_owned(), vec![table]);
+        let expected = "**No.**\n\n<details><summary>&lt;i&gt; @&#8288;x</summary>\n\n\
+                        | a |\n| --- |\n| b |\n\n</details>\n";
+        assert_eq!(markdown_comment("No.", &[details]), expected);
     }
 
     #[test]

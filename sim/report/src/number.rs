@@ -29,6 +29,14 @@ pub(crate) fn number(value: f64) -> String {
     format!("{sign}{}{point}{part}", grouped(whole))
 }
 
+/// The size of a bar, such as minutes or euros: nobody needs the digits of a negligible one.
+pub(crate) fn amount(value: f64) -> String {
+    match value > 0.0 && value < 1e-3 {
+        true => "< 0.001".to_owned(),
+        false => number(value),
+    }
+}
+
 /// `1234567` as `1,234,567`.
 fn grouped(whole: &str) -> String {
     let mut out = String::new();
@@ -72,6 +80,11 @@ fn superscript(c: char) -> char {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn negligible_amount_has_no_power_of_ten() {
+        assert_eq!([0.0, 2.275e-14, 0.5].map(amount), ["0", "< 0.001", "0.5"]);
+    }
 
     #[test]
     fn number_has_four_digits_or_is_whole() {

@@ -11,7 +11,7 @@
 //! forms, gets an apostrophe before it, which spreadsheets do not show. Values are written by us and
 //! stay as they are, negative ones too.
 
-use crate::page::{Page, PageTable, TableCell};
+use crate::page::{Page, PageTable, TableCell, TableColumn};
 use crate::text::plain;
 
 /// The name and the text of each file: of tables as they are called, of charts with `-chart`.
@@ -63,9 +63,9 @@ fn sheet(table: &PageTable) -> String {
             }
         }
     }
-    let titles = table.columns.iter().map(|column| guarded(&column.title));
+    let titles = table.columns.iter().map(|column| guarded(heading(column)));
     let more = notes.iter().map(|(at, name, _)| {
-        let title = &table.columns[*at].title;
+        let title = heading(&table.columns[*at]);
         guarded(&format!("{title}: {name}"))
     });
     let head: Vec<String> = titles.chain(more).collect();
@@ -82,13 +82,17 @@ fn sheet(table: &PageTable) -> String {
     String::from_utf8(bytes).expect("text stays text")
 }
 
+fn heading(column: &TableColumn) -> &str {
+    column.csv_title.as_ref().unwrap_or(&column.title)
+}
+
 fn raw(cell: &TableCell) -> String {
     match cell.value.filter(|value| value.is_finite()) {
         // The sum turns a negative zero into zero.
         Some(value) => (value + 0.0).to_string(),
         // A dash only keeps the eye in its row.
         None if cell.text == "-" => String::new(),
-        None => guarded(&cell.text),
+        None => guarded(cell.csv_text.as_ref().unwrap_or(&cell.text)),
     }
 }
 
@@ -102,7 +106,14 @@ fn guarded(text: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::page::TableColumn;
+
+    #[test]
+    fn sheet_keeps_the_words_that_programs_rely_on() {
+        let column = TableColumn::words("holds").shown_as("survived");
+        let mut table = PageTable::new("t", "", vec![column]);
+        table.push(vec![TableCell::text("not judged").shown_as("unknown")]);
+        assert_eq!(sheet(&table), "holds\r\nnot judged\r\n");
+    }
 
     #[test]
     fn guarded_keeps_formulas_from_running() {

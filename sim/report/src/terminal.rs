@@ -10,41 +10,56 @@ pub use layout::Width;
 pub use wrap::wrapped;
 
 use crate::page::{Page, PageBlock, PageSection, PageTable, TableCell};
+use crate::summary::Summary;
 use crate::text::{plain, plain_lines};
 use layout::written;
 use std::fmt::Write as _;
-use unicode_width::UnicodeWidthStr;
 
 /// Columns of a paragraph, at most: longer lines are hard to read.
 const PARAGRAPH: usize = 100;
 
-/// Between a section's title and its text.
+/// The indentation below a title.
 const GAP: usize = 2;
 
-/// The result of a report: its title, and of each section the title, the result and the cautions. Ends
-/// with a line break.
+/// The verdict, and the groups below it. Ends with a line break.
+#[must_use]
+pub fn summary(summary: &Summary, width: Width) -> String {
+    let mut out = String::new();
+    paragraph(&mut out, 0, &summary.verdict, width);
+    for group in summary.groups.iter().filter(|group| !group.is_empty()) {
+        out.push('\n');
+        for block in group {
+            match block {
+                PageBlock::Text(text) => item(&mut out, text, width),
+                PageBlock::Caution(text) => item(&mut out, &format!("! {text}"), width),
+                PageBlock::Table(one) => out.push_str(&table(one, width)),
+                other => blocks(&mut out, std::slice::from_ref(other), width),
+            }
+        }
+    }
+    out
+}
+
+/// A paragraph whose later lines are indented.
+fn item(out: &mut String, text: &str, width: Width) {
+    let mut lines = String::new();
+    paragraph(&mut lines, GAP, text, width);
+    out.push_str(lines.trim_start());
+}
+
+/// The verdict, and then all sections of a page and its inputs. Ends with a line break.
 ///
 /// # Panics
 /// If short names are not unique, or a row is incomplete.
 #[must_use]
-pub fn summary(page: &Page, width: Width) -> String {
+pub fn whole(verdict: &str, page: &Page, width: Width) -> String {
     page.assert_sound();
-    let mut out = format!("{}\n", plain(&page.title));
+    let mut out = String::new();
+    paragraph(&mut out, 0, verdict, width);
     paragraph(&mut out, 0, &page.subtitle, width);
-    let titles = page.sections.iter().map(|one| plain(&one.title).width());
-    let indent = titles.max().unwrap_or_default() + GAP;
-    for section in &page.sections {
-        let title = plain(&section.title);
-        let mut text = String::new();
-        paragraph(&mut text, indent, &signed(section), width);
-        for block in &section.blocks {
-            if let PageBlock::Caution(caution) = block {
-                paragraph(&mut text, indent, &format!("! {caution}"), width);
-            }
-        }
-        let pad = " ".repeat(indent - title.width());
-        let first = text.get(indent..).unwrap_or("\n");
-        let _ = write!(out, "\n{title}{pad}{first}");
+    for one in &page.sections {
+        out.push('\n');
+        out.push_str(&section(one, width));
     }
     let made: Vec<String> = page
         .made_of
@@ -133,6 +148,17 @@ fn paragraph(out: &mut String, indent: usize, text: &str, width: Width) {
 mod tests {
     use super::*;
     use crate::page::{TableColumn, Tone};
+
+    #[test]
+    fn summary_begins_with_its_verdict() {
+        let caution = PageBlock::Caution("one two three".to_owned());
+        let made = Summary {
+            verdict: "It fails.".to_owned(),
+            groups: vec![Vec::new(), vec![caution]],
+        };
+        let expected = "It fails.\n\n! one two\n  three\n";
+        assert_eq!(summary(&made, Width::Columns(12)), expected);
+    }
 
     #[test]
     fn section_has_every_block() {

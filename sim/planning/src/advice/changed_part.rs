@@ -102,16 +102,16 @@ impl ChangedPart {
                 let word = role_word(*role);
                 match (more.unsigned_abs(), *more > 0) {
                     (1, true) => format!("one more {word} {place}"),
-                    (1, false) => format!("one {word} less {place}"),
+                    (1, false) => format!("one {word} fewer {place}"),
                     (count, true) => format!("{count} more {word}s {place}"),
-                    (count, false) => format!("{count} {word}s less {place}"),
+                    (count, false) => format!("{count} {word}s fewer {place}"),
                 }
             }
             Self::Moved { from, to, count: 1 } => {
-                format!("a control plane moves from {from} to {to}")
+                format!("a control plane node moves from {from} to {to}")
             }
             Self::Moved { from, to, count } => {
-                format!("{count} control planes move from {from} to {to}")
+                format!("{count} control plane nodes move from {from} to {to}")
             }
         }
     }
@@ -119,7 +119,7 @@ impl ChangedPart {
 
 fn role_word(role: Role) -> &'static str {
     match role {
-        Role::ControlPlane => "control plane",
+        Role::ControlPlane => "control plane node",
         Role::Worker => "worker",
         Role::LoadBalancer => "load balancer",
     }

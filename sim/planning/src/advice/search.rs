@@ -311,7 +311,7 @@ impl DesignSearch<'_> {
         }
         let why = change::kept_sentence(after);
         proposal.only_for_new_cluster = Some(format!(
-            "That holds only for a new cluster: one that already runs misses {} after this change. {}",
+            "This applies only to a new cluster: a running cluster misses {} after this change. {}",
             count_text(missed, "objective"),
             why.as_deref()
                 .unwrap_or("Its local volumes stay on their machines."),

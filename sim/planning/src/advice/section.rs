@@ -31,11 +31,12 @@ impl Advice {
     fn lead(&self) -> String {
         let looked = format!("{} designs were evaluated", self.looked_at);
         match (self.proposals.first(), self.now.missed, self.reachable) {
-            (None, 0, _) => format!("The design meets its objectives; {looked}, none is better."),
-            (None, _, _) => format!(
-                "No design that is nearer to the objectives was found; \
-                                     {looked}."
-            ),
+            (None, 0, _) => {
+                format!("The design meets its objectives; {looked}, and none is better.")
+            }
+            (None, _, _) => {
+                format!("No design was found that comes closer to the objectives; {looked}.")
+            }
             (Some(first), 0, _) => format!(
                 "The design meets its objectives. An improvement: {}; {looked}.",
                 capitalised(&first.point.changes.join(", and "))
@@ -54,7 +55,7 @@ impl Advice {
                 }
             }
             (Some(first), _, false) => format!(
-                "No evaluated design meets every objective. The nearest: {}; {looked}.",
+                "No evaluated design meets every objective. The closest: {}; {looked}.",
                 first.point.changes.join(", and ")
             ),
         }
@@ -79,7 +80,7 @@ impl Advice {
         vec![
             TableCell::text(name),
             TableCell::text(match point.changes.is_empty() {
-                true => "as it is".to_owned(),
+                true => "no changes".to_owned(),
                 false => point.changes.join("; "),
             }),
             monthly,
@@ -97,9 +98,9 @@ impl Advice {
         vec![
             TableColumn::words("design"),
             TableColumn::words("changes"),
-            TableColumn::figures("a month"),
-            TableColumn::figures("more"),
-            TableColumn::figures("down a year"),
+            TableColumn::figures("a month").shown_as("monthly cost"),
+            TableColumn::figures("more").shown_as("difference"),
+            TableColumn::figures("down a year").shown_as("mean downtime per year"),
             TableColumn::words("objectives"),
         ]
     }
@@ -164,10 +165,10 @@ impl Proposal {
         let mut blocks = vec![
             PageBlock::Text(format!("{changes}.")),
             PageBlock::Text(format!(
-                "The plan for this change has {} steps and usually takes {:.0} min; the \
-                 checker finds no problem in it. {losses} losses of the new design were \
-                 simulated, and {claims} claims of its failure table compared with them. \
-                 Every failure of the standard suite that held still holds.",
+                "The plan for this change has {} steps, typically takes {:.0} min, and passes \
+                 the safety checks. {losses} failures of the new design were simulated and \
+                 compared with {claims} predictions of its failure table. The cluster still \
+                 survives every failure of the standard suite that it survived before.",
                 self.steps, self.minutes
             )),
         ];
@@ -183,7 +184,7 @@ impl Proposal {
         blocks.extend(self.warnings.iter().cloned().map(PageBlock::Caution));
         let patch = || serde_json::to_string_pretty(&self.patch).expect("a patch is plain data");
         let (form, text) = match &self.diff {
-            Some(diff) => ("The difference in the manifest:", diff.clone()),
+            Some(diff) => ("Changes to the manifest:", diff.clone()),
             None => ("As a JSON Patch (RFC 6902) of the manifest:", patch()),
         };
         blocks.extend([PageBlock::Text(form.to_owned()), PageBlock::Code(text)]);

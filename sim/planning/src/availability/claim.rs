@@ -59,10 +59,10 @@ pub(super) fn rule_text(years: f64, unseen: f64) -> String {
         .at_least
         .unwrap_or(0.0);
     format!(
-        "Claimed is the largest of the usual steps (90, 99, 99.5, 99.9 % and so on) that 95 % of \
-         all sets of assumptions reach; and never more than {:.3} %: in {years:.1} years of \
-         published outages none took everything at once, and a cause that would take {:.0} minutes \
-         a year could have stayed unseen.",
+        "The stated availability is the highest standard level (90, 99, 99.5, 99.9 % and so on) \
+         that is reached with 95 % of the sampled assumptions. It is capped at {:.3} %: no \
+         published outage in {years:.1} years affected all providers at once, but a cause of \
+         {:.0} minutes of downtime per year could have gone unobserved in that time.",
         100.0 * held,
         unseen * YEAR_MINUTES
     )

@@ -17,7 +17,7 @@ pub struct Availability {
     pub window_years: f64,
     /// The number of sets of assumptions that were drawn.
     pub samples: u32,
-    /// The rule for claims.
+    /// How the stated availability is derived.
     pub rule: String,
 }
 
@@ -62,7 +62,7 @@ pub struct AvailabilitySubject {
     pub note: Option<String>,
 }
 
-/// Percentiles of the minutes a year.
+/// Percentiles of the downtime, in minutes per year.
 #[derive(Debug, Clone, Copy, PartialEq, Serialize, JsonSchema)]
 #[schemars(rename = "Range")]
 pub struct DowntimeRange {
@@ -74,7 +74,7 @@ pub struct DowntimeRange {
     pub p95: f64,
 }
 
-/// Places that are down at the same time.
+/// Failure domains that are down at the same time.
 #[derive(Debug, Clone, PartialEq, Serialize, JsonSchema)]
 #[schemars(rename = "Cause")]
 pub struct DowntimeCause {
@@ -105,6 +105,9 @@ pub struct NamedCutSet {
 pub struct AssumptionEffect {
     /// The assumption's key, or the name of a rate.
     pub name: String,
+    /// What it is, in words.
+    #[serde(skip)]
+    pub meaning: String,
     /// Its low end.
     pub low: f64,
     /// Its high end.

@@ -5,7 +5,7 @@ mod figures;
 mod sensitivity;
 
 use super::{Availability, AvailabilitySubject, SubjectKind};
-use figures::minutes;
+pub(crate) use figures::minutes;
 use quorate_report::{PageBlock, PageSection};
 use sensitivity::{sensitivity_table, tornado_chart};
 use std::collections::BTreeSet;
@@ -27,9 +27,13 @@ impl AvailabilitySubject {
     pub fn explanation(&self) -> Option<String> {
         let first = self.causes.first()?;
         let percent = |share: f64| format!("{:.0} %", 100.0 * share);
-        let mut words = format!("{} of the downtime is {}", percent(first.share), first.name);
+        let mut words = format!(
+            "{} of the downtime is caused by {}",
+            percent(first.share),
+            first.name
+        );
         if let Some(second) = self.causes.get(1).filter(|cause| cause.share >= 0.01) {
-            words += &format!(", {} is {}", percent(second.share), second.name);
+            words += &format!(", and {} by {}", percent(second.share), second.name);
         }
         Some(words)
     }
@@ -88,17 +92,17 @@ impl Availability {
         };
         let (title, claim) = (subject.title(), &subject.claim);
         let claim = match claim.at_least {
-            Some(_) => format!("{title} is up {} of the time", claim.words),
-            None => format!("{title} may be up for less than 90 % of the time"),
+            Some(_) => format!("{title} is available {} of the time", claim.words),
+            None => format!("{title} may be available less than 90 % of the time"),
         };
         let mut lead = format!(
-            "{claim}: {} a year without it",
+            "{claim}. Its mean downtime is {} per year",
             minutes(subject.minutes_per_year)
         );
         if let Some(range) = subject.range {
             let ends = [minutes(range.p5), minutes(range.p95)];
             lead += &format!(
-                " ({} to {} over the ranges of the assumptions)",
+                " (5th to 95th percentile of the estimate: {} to {})",
                 ends[0], ends[1]
             );
         }
@@ -111,9 +115,9 @@ impl Availability {
 
     fn cautions(&self) -> Vec<String> {
         let mut cautions = vec![
-            "Not included: human errors, failed upgrades, software bugs, the time until \
-             clients switch to another address, failures of networks between providers and of \
-             hubs between NATs, and times in which quorate run does not run."
+            "Not included: human errors, failed upgrades, software bugs, the time until clients \
+             switch to another address, failures of networks between providers and of relay \
+             nodes between NATs, and periods when `quorate run` is not running."
                 .to_owned(),
             "Published outages are weighted by their impact: the weight is the probability \
              that the outage affects your machines there."
@@ -125,8 +129,8 @@ impl Availability {
             if let Some(interval) = subject.interval {
                 let year = crate::reliability::YEAR_MINUTES;
                 cautions.push(format!(
-                    "{title}: too large for an exact solution; the downtime is between {} and \
-                     {} a year.",
+                    "{title}: the model is too large to solve exactly; the downtime is between \
+                     {} and {} per year.",
                     minutes(interval.low * year),
                     minutes(interval.high * year)
                 ));
@@ -140,7 +144,8 @@ impl Availability {
         if !held.is_empty() {
             let held: Vec<String> = held.into_iter().collect();
             cautions.push(format!(
-                "The assumptions give more nines than the evidence supports: {}.",
+                "The stated availability of these components is lower than calculated, because \
+                 the record of published outages is too short to confirm a higher figure: {}.",
                 held.join(", ")
             ));
         }

@@ -79,10 +79,14 @@ impl AvailabilityStudy<'_> {
         type BothEnds = [Vec<Result<f64, DiagramTooLarge>>; 2];
         let mut add = |(name, unit): (&str, &str), ends: (f64, f64), at: BothEnds| {
             let [low, high] = at;
+            // A rate's name is a key and a provider type. What follows a semicolon is true only of the row.
+            let row = name.split(' ').next().and_then(|key| self.assumed.row(key));
+            let meaning = row.and_then(|row| row.meaning.split(';').next());
             for (swings, (low, high)) in swings.iter_mut().zip(low.into_iter().zip(high)) {
                 if let (Ok(low), Ok(high)) = (low, high) {
                     swings.push(AssumptionEffect {
                         name: name.to_owned(),
+                        meaning: meaning.unwrap_or("Failure rate").to_owned(),
                         low: ends.0,
                         high: ends.1,
                         unit: unit.to_owned(),

@@ -23,7 +23,7 @@ pub enum SubjectKind {
     Quorum,
     /// The Kubernetes API, as clients outside reach it.
     Api,
-    /// An ingress role of a load balancer, with its backends.
+    /// An ingress listener of a load balancer, with its backends.
     Ingress,
     /// A workload.
     Workload,

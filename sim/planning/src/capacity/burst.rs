@@ -17,20 +17,20 @@ use quorate_sim::kube::KubeSettings;
 use schemars::JsonSchema;
 use serde::Serialize;
 
-/// All growing pools at their largest size.
+/// All autoscaled pools at their maximum size.
 #[derive(Debug, Clone, PartialEq, Serialize, JsonSchema)]
 pub struct Burst {
-    /// The growing pools of workers.
+    /// The autoscaled worker pools.
     pub pools: Vec<GrowingPool>,
     /// How many more pods of each workload fit then.
     pub more: Vec<Option<u64>>,
     /// Pods without a node even then.
     pub pending: usize,
-    /// Until when everything fits with these sizes.
+    /// How far the load can grow with these pool sizes.
     pub growth: Vec<Growth>,
 }
 
-/// A growing pool.
+/// An autoscaled pool.
 #[derive(Debug, Clone, PartialEq, Serialize, JsonSchema)]
 #[schemars(rename = "Growing")]
 pub struct GrowingPool {

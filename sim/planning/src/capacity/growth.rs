@@ -21,7 +21,7 @@ pub const MONTHS_MAX: u32 = 120;
 /// "Considerations for large clusters").
 const PODS_MAX: u64 = 150_000;
 
-/// Until when everything fits.
+/// How far the load can grow while all pods fit.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, JsonSchema)]
 pub struct Growth {
     /// Without any one domain of this kind; none: with all nodes.
@@ -37,7 +37,7 @@ pub struct Growth {
 #[serde(rename_all = "kebab-case")]
 #[schemars(rename = "Limit")]
 pub enum GrowthLimit {
-    /// Not even today.
+    /// The current load already does not fit.
     Already {
         /// The lost domain.
         without: Option<NamedLoss>,

@@ -10,7 +10,7 @@ use schemars::JsonSchema;
 use serde::Serialize;
 use std::collections::BTreeMap;
 
-/// The free room in one situation.
+/// The free capacity in one situation.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, JsonSchema)]
 pub struct Headroom {
     /// The lost domain; none: all nodes are there.
@@ -33,7 +33,7 @@ pub struct Headroom {
     pub largest_by_memory: LargestPod,
     /// How many more pods of each workload fit.
     pub more: Vec<Option<u64>>,
-    /// Workloads with `traffic.perPod` whose pods answer too few requests.
+    /// Workloads with `traffic.perPod` whose pods cannot serve all requests.
     pub unanswered: Vec<TrafficShortfall>,
 }
 

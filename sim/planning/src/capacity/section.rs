@@ -25,7 +25,7 @@ pub(super) fn section(capacity: &Capacity) -> PageSection {
     }
     if let Some(burst) = &capacity.burst {
         blocks.push(PageBlock::Heading(
-            "Growing pools at their largest".to_owned(),
+            "Autoscaled pools at their maximum size".to_owned(),
         ));
         blocks.push(PageBlock::Table(burst_table(burst)));
         let pending = match burst.pending {
@@ -39,7 +39,7 @@ pub(super) fn section(capacity: &Capacity) -> PageSection {
             )
         });
         blocks.push(PageBlock::Text(format!(
-            "With all of these {pending}{limit}."
+            "With all of these nodes, {pending}{limit}."
         )));
     }
     PageSection::new("capacity", "Capacity", lead(capacity), blocks)
@@ -48,7 +48,7 @@ pub(super) fn section(capacity: &Capacity) -> PageSection {
 fn lead(capacity: &Capacity) -> String {
     let now = &capacity.headroom[0];
     let fits = match now.packing {
-        PackingResult::Yes => "Everything fits today".to_owned(),
+        PackingResult::Yes => "All pods fit today".to_owned(),
         PackingResult::OnlyMoved(pods) => {
             format!(
                 "Today {} can run only if others are moved",
@@ -65,18 +65,17 @@ fn lead(capacity: &Capacity) -> String {
         .count();
     let without = match (capacity.headroom.len() - 1, lacking) {
         (0, _) => String::new(),
-        (_, 0) => ", and without any one failure domain".to_owned(),
-        (all, some) => format!(
-            "; not everything fits after the loss of any of {some} of the \
-                                {all} failure domains"
-        ),
+        (_, 0) => " and after the loss of any one failure domain".to_owned(),
+        (all, some) => {
+            format!("; losing a failure domain leaves pods without a node in {some} of {all} cases")
+        }
     };
     let short = capacity.headroom.iter();
     let short = short.filter(|row| !row.unanswered.is_empty()).count();
     let requests = match short {
         0 => String::new(),
         _ => format!(
-            " In {short} of {} situations the pods answer fewer requests than there are.",
+            " In {short} of {} situations, the pods cannot serve all requests.",
             capacity.headroom.len()
         ),
     };
@@ -111,7 +110,7 @@ pub(super) fn name(row: &Headroom) -> String {
 fn headroom_table(rows: &[&Headroom]) -> PageTable {
     let mut table = PageTable::new(
         "capacity",
-        "Free room, and the largest pods that still fit",
+        "Free capacity, and the largest pods that still fit",
         vec![
             TableColumn::words("Situation"),
             TableColumn::words("Pods"),
@@ -199,12 +198,14 @@ fn more_pods_table(capacity: &Capacity, rows: &[&Headroom]) -> PageTable {
 fn growth_table(growth: &[Growth]) -> PageTable {
     let mut table = PageTable::new(
         "growth",
-        "How far the load can grow with the pools at their smallest size",
+        "How far the load can grow with the pools at their minimum size",
         vec![
             TableColumn::words("Situation"),
             TableColumn::figures("Load, % of today"),
-            TableColumn::figures("Months of the growth given"),
-            TableColumn::words("What does not fit then"),
+            TableColumn::figures("Months of the growth given")
+                .shown_as("Months at the declared growth"),
+            TableColumn::words("What does not fit then")
+                .shown_as("First workload that does not fit"),
         ],
     );
     for row in growth {
@@ -237,7 +238,7 @@ fn growth_table(growth: &[Growth]) -> PageTable {
 
 fn percent(limit: &GrowthLimit) -> (String, f64, Tone) {
     match limit {
-        GrowthLimit::Already { .. } => ("not even today".to_owned(), 0.0, Tone::Bad),
+        GrowthLimit::Already { .. } => ("already exceeded".to_owned(), 0.0, Tone::Bad),
         GrowthLimit::At { step, .. } => (format!("{step} %"), f64::from(*step), Tone::Plain),
         GrowthLimit::Beyond(step) => (format!("over {step} %"), f64::from(*step), Tone::Good),
     }
@@ -261,15 +262,15 @@ fn first_misfit(limit: &GrowthLimit) -> String {
 fn burst_table(burst: &Burst) -> PageTable {
     let mut table = PageTable::new(
         "burst",
-        "What growing pools add, and how long it takes until a new node is ready",
+        "Capacity that autoscaled pools can add, and the time until a new node is ready",
         vec![
             TableColumn::words("Pool"),
             TableColumn::words("Provider"),
-            TableColumn::figures("Nodes more"),
+            TableColumn::figures("Nodes more").shown_as("Additional nodes"),
             TableColumn::figures("CPU, cores"),
             TableColumn::figures("Memory, GiB"),
             TableColumn::figures("Median, s"),
-            TableColumn::figures("9 of 10 within, s"),
+            TableColumn::figures("9 of 10 within, s").shown_as("p90, s"),
         ],
     );
     let seconds = |s: f64| TableCell::figure(s, format!("{s:.0}"));

@@ -8,14 +8,14 @@ use quorate_report::{PageTable, TableCell, TableColumn, Tone};
 use schemars::JsonSchema;
 use serde::Serialize;
 
-/// A workload whose pods answer fewer requests than it gets.
+/// A workload whose pods cannot serve all its requests.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, JsonSchema)]
 pub struct TrafficShortfall {
     /// The workload.
     pub workload: String,
     /// Its pods that have a node.
     pub pods: u32,
-    /// Requests that these answer, in thousandths per second.
+    /// Requests that these pods serve, in thousandths per second.
     pub answered_milli: u64,
     /// All requests, in thousandths per second.
     pub rate_milli: u64,
@@ -40,12 +40,12 @@ pub(super) fn shortfalls(design: &Design, placement: &PodPlacement) -> Vec<Traff
 pub(super) fn table(rows: &[&Headroom]) -> PageTable {
     let mut table = PageTable::new(
         "unanswered",
-        "Workloads whose pods answer fewer requests than there are",
+        "Workloads whose pods cannot serve all requests",
         vec![
             TableColumn::words("Situation"),
             TableColumn::words("Workload"),
             TableColumn::figures("Pods"),
-            TableColumn::figures("Requests answered, /s"),
+            TableColumn::figures("Requests answered, /s").shown_as("Requests served, /s"),
             TableColumn::figures("Requests, /s"),
         ],
     );

@@ -14,25 +14,25 @@ pub struct DataForecast {
     pub tolerance: Option<VolumeTolerance>,
     /// The lowest during the change.
     pub least_tolerance: Option<VolumeTolerance>,
-    /// Claims that lose their data, as `spec.volumes.mayLose` allows.
+    /// PersistentVolumeClaims that lose their data, as `spec.volumes.mayLose` allows.
     pub lost: Vec<String>,
-    /// Claims that take no writes for a while, as the manifest allows.
+    /// PersistentVolumeClaims that temporarily accept no writes, as the manifest allows.
     pub interrupted: Vec<String>,
-    /// Machines that the plan leaves alone for their data. The change's `held` has the reasons.
+    /// Machines that the data guard blocks. The change's `held` has the reasons.
     pub held_machines: Vec<String>,
-    /// The usual time in which copies move away from machines, one after the other, in minutes.
+    /// The typical time to move volume replicas off the machines, one after the other, in minutes.
     pub copy_minutes: f64,
     /// Local volumes that stay where they are although the change adds other places, in sentences.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub kept: Option<String>,
 }
 
-/// How many more machines with copies may fail.
+/// How many more machines with volume replicas can fail.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, JsonSchema)]
 pub struct VolumeTolerance {
-    /// So many before a volume takes no writes. Negative: one takes none.
+    /// Machines that can fail while all volumes stay writable. Negative if a volume is not writable.
     pub writable: i32,
-    /// So many before data are lost. Negative: a volume has no good copy.
+    /// Machines that can fail without data loss. Negative if a volume has no healthy replica.
     pub durable: i32,
     /// The volume with the lowest tolerance.
     pub weakest: String,

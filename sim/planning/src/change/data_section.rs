@@ -14,7 +14,7 @@ impl DataForecast {
         lead.extend(self.kept.iter().map(|kept| format!(" {kept}")));
         if self.copy_minutes > 0.0 {
             let takes = duration_text(self.copy_minutes * 60.0);
-            lead += &format!(" Copies of data need {takes} to move.");
+            lead += &format!(" Moving volume replicas takes {takes}.");
         }
         lead.extend(self.least_tolerance.iter().map(|least| {
             let weakest = &least.weakest;
@@ -33,7 +33,7 @@ impl DataForecast {
     /// The one of them that names held machines.
     pub(super) fn held_sentence(&self) -> Option<String> {
         let machines = short_list(&self.held_machines);
-        (!machines.is_empty()).then(|| format!(" Held because of data: {machines}."))
+        (!machines.is_empty()).then(|| format!(" Blocked by the data guard: {machines}."))
     }
 
     /// Rows for the table of figures; none if the change concerns no data.
@@ -77,12 +77,14 @@ impl DataForecast {
     pub(super) fn cautions(&self) -> impl Iterator<Item = PageBlock> {
         let harms = [
             ("lose their data", &self.lost),
-            ("take no writes for a while", &self.interrupted),
+            ("temporarily accept no writes", &self.interrupted),
         ];
         let harms = harms.into_iter().filter(|(_, claims)| !claims.is_empty());
         harms.map(|(harm, claims)| {
             let claims = claims.join(", ");
-            PageBlock::Caution(format!("As `spec.volumes` allows, these {harm}: {claims}."))
+            PageBlock::Caution(format!(
+                "As `spec.volumes` allows, these PersistentVolumeClaims {harm}: {claims}."
+            ))
         })
     }
 }

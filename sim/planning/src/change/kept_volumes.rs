@@ -64,9 +64,9 @@ pub(crate) fn kept_sentence(design: &Design) -> Option<String> {
         list_names(&providers.collect()),
     );
     Some(format!(
-        "The local volumes of {names} stay on the machines that are kept at {providers}, and the new \
-         design is judged with them there. To move the replicas of a database, give it a strict \
-         `spread` and replace these machines, for example by a newer image: `apply` then moves one \
-         replica at a time."
+        "The local volumes of {names} stay on the machines that are kept at {providers}, and the \
+         new design is evaluated with that placement. To move the replicas of a database, give \
+         it a strict `spread` and replace these machines, for example by changing their image: \
+         `apply` then moves one replica at a time."
     ))
 }

@@ -74,8 +74,8 @@ fn refusals(before: &Design, new: &Manifest) -> Vec<String> {
         let mut same = new.spec.providers.iter().filter(|it| it.name == old.name);
         if providers.contains(old.name.as_str()) && same.any(|it| it.kind != old.kind) {
             refusals.push(format!(
-                "provider {} has machines of this cluster, and cannot get another type: add a second provider, \
-                 and move the pools there",
+                "provider {} has machines of this cluster, so its type cannot change: add a \
+                 second provider, and move the pools there",
                 old.name
             ));
         }
@@ -84,8 +84,8 @@ fn refusals(before: &Design, new: &Manifest) -> Vec<String> {
     refusals.extend(abandoned.map(|name| {
         format!(
             "provider {name} still has machines of this cluster, but the new manifest does not \
-             name it: if it was renamed, give it `previousName: {name}`; else keep `{name}` under \
-             `providers`, without pools, until they are deleted"
+             name it: if it was renamed, give it `previousName: {name}`; otherwise keep `{name}` \
+             under `providers`, without pools, until they are deleted"
         )
     }));
     let with_names = before
@@ -97,9 +97,9 @@ fn refusals(before: &Design, new: &Manifest) -> Vec<String> {
     let with_names: BTreeSet<_> = with_names.filter(|name| !named(name)).collect();
     refusals.extend(with_names.difference(&providers).map(|name| {
         format!(
-            "provider {name} still has names of this cluster, but the new manifest does not name \
-             it: if it was renamed, give it `previousName: {name}`; else keep `{name}` under \
-             `providers` until they are deleted"
+            "provider {name} still has DNS records of this cluster, but the new manifest does \
+             not name it: if it was renamed, give it `previousName: {name}`; otherwise keep \
+             `{name}` under `providers` until they are deleted"
         )
     }));
     refusals

@@ -22,15 +22,15 @@ impl ChangeForecast {
         blocks.push(PageBlock::Table(self.steps_table()));
         if let more @ 1.. = self.steps.len() - self.shown_steps().count() {
             blocks.push(PageBlock::Text(format!(
-                "and {}: `quorate plan` shows all.",
+                "and {}; `quorate plan --full` shows all steps.",
                 count_text(more, "further step")
             )));
         }
         for held in &self.held {
-            blocks.push(PageBlock::Text(format!("Left alone: {held}.")));
+            blocks.push(PageBlock::Text(format!("Blocked: {held}.")));
         }
         if let Some(played) = &self.simulated {
-            blocks.push(PageBlock::Heading("In the simulated world".to_owned()));
+            blocks.push(PageBlock::Heading("Simulation results".to_owned()));
             blocks.push(PageBlock::Table(played.table()));
         }
         PageSection::new("change", "The change", self.lead(), blocks)
@@ -48,11 +48,19 @@ impl ChangeForecast {
                 (false, _) => "This change is refused, see below.".to_owned(),
                 (true, false) => {
                     let data = self.data.held_sentence().unwrap_or_default();
-                    format!("Nothing is done: what differs is left alone, see below.{data}")
+                    format!(
+                        "No step can run, because every difference is blocked; see below.{data}"
+                    )
                 }
                 (true, true) => "There is nothing to do.".to_owned(),
             };
         }
+        let sentences: Vec<String> = self.trouble().into_iter().chain(self.effects()).collect();
+        sentences.join(" ")
+    }
+
+    /// Paragraphs about its steps: what they do, what that costs, and their duration and risk.
+    pub(super) fn effects(&self) -> Vec<String> {
         let slack = match self.least_failure_tolerance {
             None => String::new(),
             Some(slack @ ..0) => {
@@ -72,21 +80,25 @@ impl ChangeForecast {
         let ((old, new), unpriced) = (self.monthly, self.monthly_unpriced);
         let price = prices::sentence(Some((old, unpriced.0)), (new, unpriced.1), self.currency);
         let price = price + &missing_sentence(self.missing_prices.as_deref());
-        let first = self.trouble().into_iter().chain(self.overview.clone());
-        format!(
-            "{} {price} {}. Usual length: {}{slack}.{}{}",
-            first.collect::<Vec<_>>().join(" "),
+        let risk = format!(
+            "The plan has {} and typically takes {}{slack}.{}{}",
             count_text(self.steps.len(), "step"),
             duration_text(self.expected_minutes * 60.0),
             self.data.lead(),
             clients.unwrap_or_default()
-        )
+        );
+        let mut paragraphs = vec![self.overview.join(" "), price, risk];
+        paragraphs.retain(|text| !text.is_empty());
+        paragraphs
     }
 
     fn figures_table(&self) -> PageTable {
-        let columns = vec![TableColumn::words("what"), TableColumn::figures("figure")];
+        let columns = vec![
+            TableColumn::words("what").shown_as("metric"),
+            TableColumn::figures("figure").shown_as("value"),
+        ];
         let mut table = PageTable::new("change", "Duration, risk and cost of the change", columns);
-        let mut row = |what: &str, cell: TableCell| table.push(vec![TableCell::text(what), cell]);
+        let mut row = |what: &str, cell: TableCell| table.push(vec![metric(what), cell]);
         row("usual length", duration(self.expected_minutes * 60.0));
         match self.least_failure_tolerance {
             None => row(
@@ -137,15 +149,18 @@ impl ChangeForecast {
     fn steps_table(&self) -> PageTable {
         let mut columns = vec![
             TableColumn::words("step"),
-            TableColumn::figures("begins"),
-            TableColumn::figures("lasts"),
-            TableColumn::figures("failure tolerance"),
-            TableColumn::words("can be taken back"),
-            TableColumn::words("why"),
+            TableColumn::figures("begins").shown_as("start"),
+            TableColumn::figures("lasts").shown_as("duration"),
+            TableColumn::figures("failure tolerance").shown_as("etcd failure tolerance"),
+            TableColumn::words("can be taken back").shown_as("reversible"),
+            TableColumn::words("why").shown_as("reason"),
         ];
         let has_volumes = self.data.tolerance.is_some();
         if has_volumes {
-            columns.insert(VOLUMES_COLUMN, TableColumn::figures("tolerance of volumes"));
+            columns.insert(
+                VOLUMES_COLUMN,
+                TableColumn::figures("tolerance of volumes").shown_as("volume failure tolerance"),
+            );
         }
         let mut table = PageTable::new(
             "steps",
@@ -163,11 +178,8 @@ impl ChangeForecast {
             let why = match step.loses.as_slice() {
                 [] => TableCell::text(&step.reason),
                 claims => {
-                    let text = format!(
-                        "{}; the data of {} are lost",
-                        step.reason,
-                        claims.join(", ")
-                    );
+                    let text =
+                        format!("{}; the data of {} is lost", step.reason, claims.join(", "));
                     TableCell::text(text).toned(Tone::Bad)
                 }
             };
@@ -191,7 +203,7 @@ impl ChangeForecast {
 }
 
 impl SimulatedChange {
-    /// ` In the simulated world 0.83 % of the requests failed within two hours from its begin.`
+    /// The share of failed requests, as a sentence with a space before it.
     fn requests_text(&self) -> String {
         let sum = |of: fn(&(String, u64, u64)) -> u64| self.failed.iter().map(of).sum::<u64>();
         let (failed, all) = (sum(|one| one.1), sum(|one| one.2));
@@ -204,17 +216,20 @@ impl SimulatedChange {
             _ => format!("{percent:.0} %"),
         };
         let when = match self.copies_move {
-            true => "while it lasted",
-            false => "within two hours from its begin",
+            true => "during the change",
+            false => "within two hours of the start",
         };
-        format!(" In the simulated world {share} of the requests failed {when}.")
+        format!(" In the simulated runs, {share} of the requests failed {when}.")
     }
 
     fn table(&self) -> PageTable {
-        let columns = vec![TableColumn::words("what"), TableColumn::figures("figure")];
+        let columns = vec![
+            TableColumn::words("what").shown_as("metric"),
+            TableColumn::figures("figure").shown_as("value"),
+        ];
         let caption = format!("{} simulated runs with live traffic", self.runs);
         let mut table = PageTable::new("played", caption, columns);
-        let mut row = |what: String, cell: TableCell| table.push(vec![TableCell::text(what), cell]);
+        let mut row = |what: String, cell: TableCell| table.push(vec![metric(&what), cell]);
         let all = self.done == self.runs;
         let tone = if all { Tone::Good } else { Tone::Bad };
         let done = count(self.done, format!("{} of {}", self.done, self.runs), "runs");
@@ -252,6 +267,26 @@ impl SimulatedChange {
         row("lost writes".to_owned(), lost.toned(tone));
         table
     }
+}
+
+/// The name of a row, by its key in CSV files.
+fn metric(key: &str) -> TableCell {
+    TableCell::text(key).shown_as(match key {
+        "usual length" => "typical duration",
+        "risk of losing the quorum meanwhile" => "risk of quorum loss during the change",
+        "cost of running both meanwhile" => "extra cost while old and new machines both run",
+        "a month before" => "monthly cost before",
+        "a month after" => "monthly cost after",
+        "time that copies need to move" => "time to move volume replicas",
+        "claims that lose their data" => "PersistentVolumeClaims that lose their data",
+        "claims whose writes stop" => "PersistentVolumeClaims whose writes stop",
+        "machines held for their data" => "machines blocked by the data guard",
+        "it took (median / 90 % / 99 %)" => "duration (p50 / p90 / p99)",
+        "without a leader (median / 90 % / 99 %)" => {
+            "time without an etcd leader (p50 / p90 / p99)"
+        }
+        other => other,
+    })
 }
 
 fn duration(seconds: f64) -> TableCell {

@@ -30,9 +30,9 @@ pub struct SimulatedChange {
     pub runs: u64,
     /// Runs in which the change was finished in the time allowed.
     pub done: u64,
-    /// That time: two hours, and more if copies of data move.
+    /// The time allowed: two hours, or more if volume replicas move.
     pub limit_minutes: f64,
-    /// Whether copies of data move. Then a run ends with the change, and else after two hours.
+    /// Whether volume replicas move. If so, a run ends with the change, and otherwise after two hours.
     pub copies_move: bool,
     /// How long it took, in seconds.
     pub took: Option<RecoveryTimes>,

@@ -61,10 +61,11 @@ fn error((row, column, cell): &Doubt, others: usize) -> DataError {
         line: row.line,
         column: Some((*column).to_owned()),
         message: format!(
-            "it is not clear whether `{cell}` has a decimal mark or one between thousands{others}"
+            "it is not clear whether `{cell}` has a decimal separator or a thousands \
+             separator{others}"
         ),
-        fix: "write numbers with a decimal point and without marks between thousands, and \
-              separate columns with commas"
+        fix: "write numbers with a decimal point and without thousands separators, and separate \
+             columns with commas"
             .to_owned(),
     }
 }

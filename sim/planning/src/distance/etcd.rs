@@ -38,7 +38,7 @@ pub struct CommitLatency {
     pub leader: String,
     /// Its region.
     pub place: String,
-    /// The member whose answer completes the quorum; none: the leader alone is one.
+    /// The member whose response completes the quorum; null if the leader alone is a quorum.
     pub completes: Option<String>,
     /// How long it takes.
     pub latency: Latency,

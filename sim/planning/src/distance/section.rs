@@ -38,8 +38,9 @@ impl DistanceCosts {
     #[must_use]
     pub fn section(&self) -> PageSection {
         let mut blocks = vec![PageBlock::Text(
-            "In milliseconds. ~ marks values with an estimated round trip, from the distance \
-             on the globe. All values are lower limits, without queues and packet loss."
+            "Latencies are in milliseconds. ~ marks values whose round-trip time is estimated \
+             from geographic distance. All latencies are lower bounds that exclude queuing and \
+             packet loss."
                 .to_owned(),
         )];
         if let Some(etcd) = &self.etcd {
@@ -47,9 +48,9 @@ impl DistanceCosts {
             blocks.push(PageBlock::Table(without(etcd)));
             if etcd.farthest.ms > PEERS_MS {
                 blocks.push(PageBlock::Caution(format!(
-                    "etcd members are up to {} ms apart; the recommended limit is \
-                     {PEERS_MS:.0} ms. Heartbeats need an interval of about one round trip, \
-                     elections ten of them.",
+                    "etcd members are up to {} ms apart; the recommended limit is {PEERS_MS:.0} \
+                     ms. The heartbeat interval must be about one round-trip time, and the \
+                     election timeout ten times that.",
                     shown(etcd.farthest)
                 )));
             }
@@ -64,7 +65,7 @@ impl DistanceCosts {
             blocks.push(PageBlock::Table(self.mesh_table()));
         }
         blocks.push(PageBlock::Table(self.matrix()));
-        PageSection::new("distance", "Distance", self.lead(), blocks)
+        PageSection::new("distance", "Latency and throughput", self.lead(), blocks)
     }
 
     fn lead(&self) -> String {
@@ -73,11 +74,13 @@ impl DistanceCosts {
             let all = || etcd.commits.iter().map(|one| one.latency);
             let ends = [all().min_by(Latency::order), all().max_by(Latency::order)];
             if let [Some(least), Some(most)] = ends {
-                parts.push(format!(
-                    "etcd commits in {} to {} ms, by place of its leader",
-                    shown(least),
-                    shown(most)
-                ));
+                let (least, most) = (shown(least), shown(most));
+                parts.push(match least == most {
+                    true => format!("etcd commits in {most} ms"),
+                    false => {
+                        format!("etcd commits in {least} to {most} ms, depending on the leader")
+                    }
+                });
             }
         }
         let slowest = self
@@ -97,7 +100,7 @@ impl DistanceCosts {
             .min_by(|a, b| a.mbit_per_s.total_cmp(&b.mbit_per_s));
         if let Some(narrow) = narrow {
             parts.push(format!(
-                "one TCP flow between the farthest regions has about {:.0} Mbit/s",
+                "one TCP flow between the farthest regions reaches about {:.0} Mbit/s",
                 narrow.mbit_per_s
             ));
         }
@@ -121,7 +124,7 @@ impl DistanceCosts {
             TableColumn::figures("Read from cache"),
             TableColumn::figures("Consistent read"),
             TableColumn::figures("Write"),
-            TableColumn::figures("Write at worst"),
+            TableColumn::figures("Write at worst").shown_as("Slowest write"),
         ];
         let caption = "Latency of the API from its entry points, mean over API servers and \
                        leaders, in ms";
@@ -142,9 +145,9 @@ impl DistanceCosts {
         let columns = vec![
             TableColumn::words("Workload"),
             TableColumn::words("Pod in"),
-            TableColumn::figures("Copies"),
-            TableColumn::figures("Copies near"),
-            TableColumn::figures("Copies far"),
+            TableColumn::figures("Copies").shown_as("Replicas"),
+            TableColumn::figures("Copies near").shown_as("Nearest placement"),
+            TableColumn::figures("Copies far").shown_as("Farthest placement"),
         ];
         let caption = "Latency of writes to volumes, in ms";
         let mut table = PageTable::new("storage-latency", caption, columns);
@@ -188,7 +191,7 @@ impl DistanceCosts {
     fn matrix(&self) -> PageTable {
         let mut columns = vec![TableColumn::words("From")];
         columns.extend(self.places.iter().map(TableColumn::figures));
-        let caption = "Round trips between regions, in ms";
+        let caption = "Round-trip times between regions, in ms";
         let mut table = PageTable::new("round-trips", caption, columns);
         for (place, trips) in self.places.iter().zip(&self.round_trips) {
             let mut row = vec![TableCell::text(place)];
@@ -202,9 +205,9 @@ impl DistanceCosts {
 fn commits(etcd: &EtcdLatency) -> PageTable {
     let columns = vec![
         TableColumn::words("Leader"),
-        TableColumn::words("In"),
+        TableColumn::words("In").shown_as("Region"),
         TableColumn::figures("Commit"),
-        TableColumn::words("Completed by"),
+        TableColumn::words("Completed by").shown_as("Quorum completed by"),
     ];
     let caption = "Latency of an etcd commit for each leader, in ms";
     let mut table = PageTable::new("etcd-commit", caption, columns);

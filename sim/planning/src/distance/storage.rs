@@ -21,11 +21,11 @@ pub struct WriteLatency {
     pub workload: String,
     /// The region of its pod.
     pub place: String,
-    /// The number of copies.
+    /// The number of replicas.
     pub copies: usize,
-    /// With the copies as near as the spread allows.
+    /// The latency with the replicas as near as the spread allows.
     pub nearest: Latency,
-    /// With the copies as far as the spread allows.
+    /// The latency with the replicas as far as the spread allows.
     pub farthest: Latency,
 }
 

@@ -44,7 +44,7 @@ pub(super) fn required_actions(
         entries.any(EntryPointImpact::is_half_lost) && spec.dns.iter().any(is_checked);
     if lost.services.stops_orchestrator(spec) {
         let addresses = match drops_addresses {
-            true => ", and DNS gives lost addresses",
+            true => ", and DNS still returns the failed addresses",
             false => "",
         };
         acts.push(format!(
@@ -53,7 +53,7 @@ pub(super) fn required_actions(
         return acts;
     }
     if drops_addresses {
-        acts.push("quorate run: takes lost addresses out of DNS".to_owned());
+        acts.push("quorate run: removes failed addresses from DNS".to_owned());
     }
     let control = rented.iter().any(|node| node.has_role(Role::ControlPlane));
     if !rented.is_empty()
@@ -67,11 +67,11 @@ pub(super) fn required_actions(
             "machines"
         };
         let but = match impact.volumes.iter().any(|kept| kept.gone > 0) {
-            true => ", except those with the last copy of a volume",
+            true => ", except those with the last replica of a volume",
             false => "",
         };
         acts.push(format!(
-            "quorate run: replaces {what} where the provider answers{but}"
+            "quorate run: replaces {what} if the provider's API responds{but}"
         ));
     }
     acts
@@ -106,7 +106,7 @@ fn data_actions(design: &Design, impact: &ClusterImpact) -> Vec<String> {
     }
     match impact.ceph_monitors.map(RemainingMonitors::level) {
         Some(ImpactLevel::Down) => {
-            acts.push("you: give Ceph's monitors a quorum".to_owned());
+            acts.push("you: restore the quorum of the Ceph monitors".to_owned());
         }
         _ if are_held => acts.push(
             "you: taint lost nodes that are off and not replaced with \

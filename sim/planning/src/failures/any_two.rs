@@ -23,7 +23,7 @@ pub struct AnyTwoLosses {
     /// The number of pairs that were evaluated, those with the most impact alone first. A large cluster
     /// has too many for all.
     pub evaluated: usize,
-    /// Pairs that take something down.
+    /// Pairs that cause an outage.
     pub fatal: Vec<String>,
 }
 

@@ -9,7 +9,7 @@ use quorate_engine::quorum::quorum;
 use schemars::JsonSchema;
 use serde::Serialize;
 
-/// How much of its work a part still does.
+/// How a failure affects a component.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 #[schemars(rename = "Fate")]
@@ -17,7 +17,7 @@ pub enum ImpactLevel {
     /// All of it.
     #[serde(rename = "stays")]
     Unaffected,
-    /// All of it, with less redundancy or fewer pods than it should have.
+    /// It works, but with reduced redundancy or fewer pods than desired.
     #[serde(rename = "degrades")]
     Degraded,
     /// It does not work.
@@ -72,15 +72,15 @@ impl RemainingQuorum {
 pub struct EntryPointImpact {
     /// `api/api`, `web/https`; for API servers without a load balancer, `API servers`.
     pub name: String,
-    /// Load balancers left whose address clients know, and all of those: without a DNS name only
-    /// one. None if clients reach the backends directly.
+    /// The remaining and total number of load balancers whose address clients know. Without a DNS record,
+    /// clients know only one. Null if clients reach the backends directly.
     #[serde(rename = "balancers")]
     pub load_balancers: Option<(usize, usize)>,
-    /// Backends (API servers or workers) left, and all of them.
+    /// The remaining and total number of backends (API servers or worker nodes).
     pub backends: (usize, usize),
-    /// DNS names with a server, and all of them.
+    /// The number of DNS records that are still served, and the total number.
     pub names: (usize, usize),
-    /// Whether clients get answers.
+    /// Whether clients get responses.
     #[serde(rename = "fate")]
     pub level: ImpactLevel,
 }

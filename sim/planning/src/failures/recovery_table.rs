@@ -11,17 +11,17 @@ use quorate_report::{PageTable, TableCell, TableColumn, Tone, count_text};
 pub(super) fn recovery_table(rows: &[LossRow]) -> PageTable {
     let columns = vec![
         TableColumn::words("lost"),
-        TableColumn::figures("leader lost too"),
-        TableColumn::figures("etcd writes again"),
+        TableColumn::figures("leader lost too").shown_as("etcd leader lost"),
+        TableColumn::figures("etcd writes again").shown_as("etcd recovered"),
         TableColumn::figures("first API write"),
-        TableColumn::figures("ingress clean"),
-        TableColumn::figures("names clean"),
-        TableColumn::figures("cluster DNS answers"),
-        TableColumn::figures("workloads run again"),
-        TableColumn::figures("pods back"),
+        TableColumn::figures("ingress clean").shown_as("ingress recovered"),
+        TableColumn::figures("names clean").shown_as("DNS failover complete"),
+        TableColumn::figures("cluster DNS answers").shown_as("cluster DNS recovered"),
+        TableColumn::figures("workloads run again").shown_as("workloads available"),
+        TableColumn::figures("pods back").shown_as("moved pods ready"),
         TableColumn::words("data lost"),
     ];
-    let caption = "Time until recovery (median / 90 % / 99 % of losses), and lost data";
+    let caption = "Recovery time (p50 / p90 / p99) and data loss";
     let mut table = PageTable::new("recovery", caption, columns);
     for row in rows {
         let recovery = &row.recovery;
@@ -117,7 +117,7 @@ fn data_loss_cell(row: &LossRow) -> TableCell {
     }
     let back = match row.of[0].kind {
         DomainKind::Node => "if the machine never comes back",
-        DomainKind::Spot => "if they are taken back",
+        DomainKind::Spot => "if the provider reclaims them",
         _ => "if it never comes back",
     };
     let for_good = (!all.is_empty()).then(|| format!("{}, {back}", all.join(", ")));

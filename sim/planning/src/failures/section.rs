@@ -29,14 +29,14 @@ impl FailureTable {
         let looked = self.pairs_looked_at;
         if self.pairs.is_empty() {
             let text = format!(
-                "{looked} pairs were evaluated: none takes down more than its \
-                                two domains do alone."
+                "{looked} pairs of failure domains were evaluated. No pair causes an outage \
+                 beyond those of its two domains alone."
             );
             blocks.push(PageBlock::Text(text));
         } else {
             blocks.push(PageBlock::Text(format!(
-                "Of {looked} pairs, these take something down that neither domain takes down \
-                 alone."
+                "Of {looked} pairs of failure domains, these cause an outage that neither domain \
+                 causes alone."
             )));
             let caption = "What still works after two losses at once";
             blocks.push(PageBlock::Table(impact_table(
@@ -79,7 +79,7 @@ impl FailureTable {
         if fatal.is_empty() {
             return "Everything keeps working after the loss of any one failure domain.".to_owned();
         }
-        format!("These losses take something down: {}.", fatal.join("; "))
+        format!("These losses cause an outage: {}.", fatal.join("; "))
     }
 }
 
@@ -200,8 +200,12 @@ fn entries(entries: &[EntryPointImpact]) -> TableCell {
 fn cluster_dns(level: Option<ImpactLevel>) -> TableCell {
     match level {
         None => TableCell::text("none"),
-        Some(ImpactLevel::Down) => TableCell::text("no answers").toned(Tone::Bad),
-        Some(level) => TableCell::text("answers").toned(level.into()),
+        Some(ImpactLevel::Down) => TableCell::text("no answers")
+            .shown_as("down")
+            .toned(Tone::Bad),
+        Some(level) => TableCell::text("answers")
+            .shown_as("available")
+            .toned(level.into()),
     }
 }
 
@@ -265,9 +269,12 @@ fn volume_text(kept: &VolumeImpact) -> String {
     if kept.without_room > 0 {
         let lost = if kept.data_lost { ", data lost" } else { "" };
         return format!(
-            "{name}: {} of {volumes} fit no disk{lost}",
+            "{name}: {} of {volumes} volumes do not fit on any disk{lost}",
             kept.without_room
         );
+    }
+    if kept.replicas == 1 && kept.gone == 0 && kept.unwritable == 0 {
+        return format!("{name}: {volumes} of {volumes} volumes left");
     }
     let state = match (kept.gone, kept.unwritable) {
         (0, 0) => String::new(),

@@ -20,6 +20,7 @@ struct RecoveringPart {
 /// Evaluates the objective `asked`, of `limit` seconds, for these losses.
 pub(super) fn recovery_result(asked: &str, limit: f64, rows: &[&LossRow]) -> ObjectiveResult {
     let (takes, given) = longest_recovery(rows);
+    let takes = takes.map(|(seconds, _)| seconds);
     ObjectiveResult {
         asked: format!("recover within {asked}"),
         met: takes.is_some_and(|takes| takes <= limit),
@@ -28,29 +29,32 @@ pub(super) fn recovery_result(asked: &str, limit: f64, rows: &[&LossRow]) -> Obj
     }
 }
 
-/// The seconds that the slowest part takes after the worst of these losses, and the same in words. None: it does
-/// not recover, or nobody can say when.
-pub(crate) fn longest_recovery(rows: &[&LossRow]) -> (Option<f64>, String) {
+/// The seconds that the slowest part takes after the worst of these losses with their percentile, and the same in
+/// words. None: it does not recover, or nobody can say when.
+pub(crate) fn longest_recovery(rows: &[&LossRow]) -> (Option<(f64, u32)>, String) {
     let is_down = |row: &&LossRow| row.impact.level() == ImpactLevel::Down;
     if rows.iter().any(is_down) {
-        let given = "after some losses the cluster does not recover without help";
+        let given = "after some losses the cluster does not recover automatically";
         return (None, given.to_owned());
     }
-    let nothing = "it cannot be judged: the manifest has nothing that recovers";
-    let mut slowest = (None, nothing.to_owned());
+    let nothing = "the verdict is unknown: the manifest has no API, ingress or workload";
+    let mut slowest: (Option<(f64, u32)>, String) = (None, nothing.to_owned());
     for &row in rows {
         let lost = loss_name(&row.of);
         for part in recovering_parts(row) {
             let Some(takes) = part.takes else {
-                return (None, format!("after the loss of {lost} {}", part.otherwise));
+                return (
+                    None,
+                    format!("after the loss of {lost}, {}", part.otherwise),
+                );
             };
-            if slowest.0.is_none_or(|known: f64| known < takes) {
+            if slowest.0.is_none_or(|(known, _)| known < takes) {
                 let (takes_text, until, share) = (duration_text(takes), part.until, part.share);
                 let given = format!(
-                    "after the loss of {lost} it takes {takes_text} until {until} ({share} % of \
-                     losses)"
+                    "after the loss of {lost}, it takes {takes_text} ({share}th percentile) \
+                     until {until}"
                 );
-                slowest = (Some(takes), given);
+                slowest = (Some((takes, share)), given);
             }
         }
     }
@@ -64,11 +68,11 @@ fn recovering_parts(row: &LossRow) -> Vec<RecoveringPart> {
         until,
         share: 99,
         takes: times.map(|times| times.p99),
-        otherwise: "it cannot be judged: without Kubernetes nothing notices lost workers",
+        otherwise: "the verdict is unknown: without Kubernetes, nothing detects lost worker nodes",
     };
     let mut parts = Vec::new();
     if !impact.api.is_empty() {
-        parts.push(part("the API takes writes", recovery.write));
+        parts.push(part("the API accepts writes", recovery.write));
     }
     if !impact.ingress.is_empty() {
         parts.push(part("no request fails at an ingress", recovery.clean));
@@ -81,18 +85,18 @@ fn recovering_parts(row: &LossRow) -> Vec<RecoveringPart> {
         parts.push(part(until, recovery.workloads));
     }
     if impact.cluster_dns.is_some() {
-        let until = "names inside the cluster are answered";
+        let until = "cluster DNS responds";
         parts.push(part(until, recovery.cluster_dns));
     }
     let mut entries = impact.api.iter().chain(&impact.ingress);
     if entries.any(EntryPointImpact::is_half_lost) {
         parts.push(RecoveringPart {
-            until: "no client is given a lost address",
+            until: "DNS stops returning failed addresses",
             // 9 % of resolvers keep answers longer than their TTL; no design can change that.
             share: 90,
             takes: recovery.names.map(|times| times.p90),
-            otherwise: "clients are given its address as long as the loss lasts: a DNS name has \
-                        no health check, its provider makes none, or quorate run is lost, too",
+            otherwise: "DNS keeps returning the failed address: a DNS record has no health check, its \
+                 provider does not run health checks, or `quorate run` is also down",
         });
     }
     parts

@@ -24,7 +24,7 @@ pub(super) fn two_losses_result(losses: &AnyTwoLosses) -> ObjectiveResult {
     };
     if !fatal.is_empty() {
         let mut given = format!(
-            "these losses take something down: {}",
+            "these losses cause an outage: {}",
             fatal[..fatal.len().min(NAMED)].join(", ")
         );
         if fatal.len() > NAMED {
@@ -33,17 +33,17 @@ pub(super) fn two_losses_result(losses: &AnyTwoLosses) -> ObjectiveResult {
         return result(fatal.len() as f64, given);
     }
     if *pairs == 0 {
-        let given = format!("it cannot be judged: the design has no two {word}s");
+        let given = format!("the verdict is unknown: the design has fewer than two {word}s");
         return result(UNLIMITED, given);
     }
     if evaluated < pairs {
         let given = format!(
-            "it cannot be judged: {evaluated} of {pairs} pairs were evaluated, and none of those \
-             takes anything down"
+            "the verdict is unknown: only {evaluated} of {pairs} pairs were evaluated, and none \
+             of those causes an outage"
         );
         return result(UNLIMITED, given);
     }
-    result(0.0, format!("none of {pairs} pairs takes anything down"))
+    result(0.0, format!("none of {pairs} pairs causes an outage"))
 }
 
 #[cfg(test)]
@@ -67,11 +67,11 @@ mod tests {
         for (pairs, evaluated) in [(0, 0), (4_950, 2_000)] {
             let unknown = losses(pairs, evaluated, 0);
             assert!(!unknown.met && unknown.shortfall > 0.0);
-            assert!(unknown.given.starts_with("it cannot be judged"));
+            assert!(unknown.given.starts_with("the verdict is unknown"));
         }
         let missed = losses(4_950, 2_000, 5);
         assert!(!missed.met);
-        let expected = "these losses take something down: pair 1, pair 2, pair 3 and 2 more";
+        let expected = "these losses cause an outage: pair 1, pair 2, pair 3 and 2 more";
         assert_eq!(missed.given, expected);
     }
 }

@@ -7,13 +7,13 @@ use quorate_report::{PageAnswer, Tone, count_text};
 
 /// The total, with what it lacks and its largest part. None: the tables could not be read.
 pub(crate) fn cost_answer(priced: Option<(&DesignPrice, &PlanningData)>) -> PageAnswer {
-    let question = "Costs a month, without tax".to_owned();
+    let question = "Monthly cost before tax".to_owned();
     let Some((price, data)) = priced else {
         return PageAnswer {
             question,
-            figure: "Not known".to_owned(),
+            figure: "Unknown".to_owned(),
             tone: Tone::Unknown,
-            details: vec!["The tables of prices could not be read.".to_owned()],
+            details: vec!["The price tables could not be read.".to_owned()],
         };
     };
     let month = &price.normal;
@@ -24,7 +24,7 @@ pub(crate) fn cost_answer(priced: Option<(&DesignPrice, &PlanningData)>) -> Page
     if !unknown.is_empty() {
         let items = count_text(unknown.len(), "item");
         details.push(format!(
-            "Without {items} of unknown price: {}.",
+            "Excludes {items} with an unknown price: {}.",
             some_of(&unknown)
         ));
     }
@@ -32,7 +32,7 @@ pub(crate) fn cost_answer(priced: Option<(&DesignPrice, &PlanningData)>) -> Page
     let unchecked = price.used.iter().filter(|row| !row.is_checked()).count();
     if unchecked > 0 {
         let rows = count_text(price.used.len(), "row");
-        details.push(format!("Not checked: {unchecked} of {rows} of data."));
+        details.push(format!("Unverified data: {unchecked} of {rows}."));
     }
     let total = price_cell(month.total, price.currency).at_least_if(!unknown.is_empty());
     PageAnswer {
@@ -62,7 +62,7 @@ fn largest_part(price: &DesignPrice, data: &PlanningData) -> Option<String> {
     };
     let of = match month.unknown.is_empty() {
         true => "",
-        false => " of what is known",
+        false => " of the known cost",
     };
     let share = 100.0 * amount / month.total;
     (amount > 0.0).then(|| format!("The largest part{of}: {name}, {share:.0}%."))

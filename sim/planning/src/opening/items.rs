@@ -32,7 +32,7 @@ pub(super) fn items(
             all.extend(items.map(|item| (item, seconds.clone())));
         }
     }
-    let not_judged = |name: &str| line(PictureSlot::Workloads, name, (Unknown, "not judged"));
+    let not_judged = |name: &str| line(PictureSlot::Workloads, name, (Unknown, "unknown"));
     all.extend(
         open.into_iter()
             .map(|name| (not_judged(name), 0..recording.length + 1)),
@@ -139,11 +139,11 @@ fn counted(name: &str, count: u32) -> String {
 
 fn machine_state(state: MachineState) -> ItemState<'static> {
     match state {
-        MachineState::Works => (Works, "works"),
-        MachineState::Idle => (Unknown, "runs, and is no node"),
+        MachineState::Works => (Works, "healthy"),
+        MachineState::Idle => (Unknown, "running, not a Kubernetes node"),
         MachineState::NotReady => (Waits, "NotReady"),
         MachineState::Cordoned => (Waits, "cordoned"),
-        MachineState::LostUnnoticed => (Lost, "lost, not noticed yet"),
+        MachineState::LostUnnoticed => (Lost, "lost, not detected yet"),
         MachineState::Lost => (Lost, "lost"),
         MachineState::Deleted => (Unknown, "deleted"),
     }
@@ -154,7 +154,7 @@ fn member_state(state: MemberState) -> ItemState<'static> {
         MemberState::Leader => (Works, "leader"),
         MemberState::Voter => (Works, ""),
         MemberState::Leaderless => (Waits, "has no leader"),
-        MemberState::Learner => (Waits, "joins"),
+        MemberState::Learner => (Waits, "joining"),
         MemberState::Lost => (Lost, "lost"),
     }
 }
@@ -162,11 +162,11 @@ fn member_state(state: MemberState) -> ItemState<'static> {
 fn pod_state(pod: &RecordedPod) -> ItemState<'static> {
     match pod.progress {
         None => (Lost, "lost"),
-        Some(PodProgress::Unschedulable) => (Waits, "fits no node"),
-        Some(PodProgress::AwaitsVolume) => (Waits, "waits for its volume"),
-        Some(PodProgress::Starting) => (Waits, "starts"),
+        Some(PodProgress::Unschedulable) => (Waits, "unschedulable"),
+        Some(PodProgress::AwaitsVolume) => (Waits, "waiting for its volume"),
+        Some(PodProgress::Starting) => (Waits, "starting"),
         Some(PodProgress::NotReady) => (Waits, "not ready"),
-        Some(PodProgress::Terminating) => (Waits, "leaves"),
+        Some(PodProgress::Terminating) => (Waits, "terminating"),
         Some(PodProgress::Ready) if pod.is_new => (Moved, "new"),
         Some(PodProgress::Ready) => (Works, ""),
     }
@@ -180,8 +180,8 @@ fn name_items(
 ) -> Vec<PictureItem> {
     let state = match addresses {
         None => (Lost, "does not resolve"),
-        Some([]) => (Lost, "gives no address"),
-        Some(_) => (Works, "gives the addresses of"),
+        Some([]) => (Lost, "returns no address"),
+        Some(_) => (Works, "resolves to"),
     };
     let given = addresses.into_iter().flatten().map(|(machine, is_lost)| {
         let state = if *is_lost {

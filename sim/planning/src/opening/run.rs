@@ -80,16 +80,16 @@ impl<'a> RecordedFailure<'a> {
     fn verdict(&self, manifest: &Manifest, is_doubted: bool) -> TableCell {
         let mut workloads = manifest.spec.workloads.iter();
         let (text, tone) = match (self.impact.holds, self.impact.verdict.is_acceptable()) {
-            _ if !self.is_judged() => ("not judged", Tone::Unknown),
-            (false, false) => ("does not hold", Tone::Bad),
-            (false, true) => ("does not hold, not required", Tone::Warn),
-            _ if is_doubted => ("may not hold", Tone::Warn),
+            _ if !self.is_judged() => ("unknown", Tone::Unknown),
+            (false, false) => ("not survived", Tone::Bad),
+            (false, true) => ("not survived, not required", Tone::Warn),
+            _ if is_doubted => ("may not survive", Tone::Warn),
             _ if workloads.any(|it| it.not_judged().is_some()) => {
-                ("holds for what is judged", Tone::Unknown)
+                ("survived, some workloads unknown", Tone::Unknown)
             }
-            _ if self.impact.needs_orchestrator => ("holds with quorate run", Tone::Good),
-            _ if self.runs.runs.len() == 1 => ("holds in this run", Tone::Good),
-            _ => ("holds", Tone::Good),
+            _ if self.impact.needs_orchestrator => ("survived with quorate run", Tone::Good),
+            _ if self.runs.runs.len() == 1 => ("survived in this run", Tone::Good),
+            _ => ("survived", Tone::Good),
         };
         TableCell::text(text).toned(tone)
     }
@@ -99,14 +99,14 @@ impl<'a> RecordedFailure<'a> {
         let all = &self.runs.runs;
         if let Some(run) = all.iter().find(|it| !it.diagnosis.differences.is_empty()) {
             let differences = run.diagnosis.differences.join("; ");
-            return format!("An error of Quorate; please report it: {differences}.");
+            return format!("This is a bug in Quorate; please report it: {differences}.");
         }
         if let Some(run) = self.runs.missed_run() {
             let cause = self.impact.cause.as_ref();
             let cause = cause.map_or_else(|| failure_cause(run), |it| it.text.clone());
             let missed = all.iter().filter(|it| !it.holds()).count();
             return match (self.is_judged(), all.len()) {
-                (false, _) => format!("The run proves nothing: {cause}."),
+                (false, _) => format!("The run is inconclusive: {cause}."),
                 (true, 1) => format!("The cause: {cause}."),
                 (true, runs) => format!("The cause: {cause}. It fails in {missed} of {runs} runs."),
             };
@@ -161,7 +161,8 @@ impl<'a> RecordedFailure<'a> {
     }
 }
 
-/// The runs of these failures, the worst first. `doubt` says why a failure may not hold although its runs do.
+/// The runs of these failures: the required ones first, and of those the worst.
+/// `doubt` says why a failure may not hold although its runs do.
 pub(crate) fn picture_runs(
     manifest: &Manifest,
     failures: &[RecordedFailure<'_>],
@@ -169,14 +170,15 @@ pub(crate) fn picture_runs(
 ) -> Vec<PictureRun> {
     let runs = failures
         .iter()
-        .map(|it| it.picture_run(manifest, doubt(it)));
-    let mut runs: Vec<PictureRun> = runs.collect();
+        .map(|it| (it.impact.asked, it.picture_run(manifest, doubt(it))));
+    let mut runs: Vec<(bool, PictureRun)> = runs.collect();
     let order = [Tone::Bad, Tone::Unknown, Tone::Warn, Tone::Good];
-    runs.sort_by_key(|run| {
+    runs.sort_by_key(|(is_required, run)| {
+        let matters = *is_required || run.verdict.tone == Tone::Bad;
         let tone = order.iter().position(|tone| *tone == run.verdict.tone);
-        (tone, Reverse(run.verdict.text.clone()))
+        (!matters, tone, Reverse(run.verdict.text.clone()))
     });
-    runs
+    runs.into_iter().map(|(_, run)| run).collect()
 }
 
 fn second(time: Time) -> u32 {
@@ -191,10 +193,10 @@ fn marks(run: &RunOutcome, length: u32) -> Vec<(u32, String)> {
         .get(1)
         .map(|phase| match phase.label.as_str() {
             "back" => (second(phase.from), "failure ends"),
-            _ => (second(phase.from), "as desired, or time is up"),
+            _ => (second(phase.from), "converged or timed out"),
         });
     let at = later.map(|(at, _)| at);
-    let begin = at.is_none_or(|at| at * 4 > length).then_some((0, "begins"));
+    let begin = at.is_none_or(|at| at * 4 > length).then_some((0, "start"));
     let end = (length > 0 && at.is_none_or(|at| at * 4 < length)).then_some((length, "end"));
     let marks = [begin, later, end].into_iter().flatten();
     marks.map(|(at, name)| (at, name.to_owned())).collect()
@@ -233,7 +235,7 @@ fn events(notes: &[TimelineNote]) -> Vec<(u32, String)> {
     let told = notes.iter().filter(|note| match note.track {
         TimelineTrack::Phase | TimelineTrack::Date | TimelineTrack::Cloud => false,
         TimelineTrack::Entry => begins(note, &["DNS"]),
-        TimelineTrack::Engine => begins(note, &["holds", "FAILED", "converged"]),
+        TimelineTrack::Engine => begins(note, &["BLOCKED", "FAILED", "converged"]),
         _ => true,
     });
     let told = told.map(|note| (second(note.at), format!("{}: {}", note.track, note.text)));

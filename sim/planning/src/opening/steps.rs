@@ -128,32 +128,40 @@ fn remedy(manifest: &Manifest, place: &str) -> String {
     });
     let name = name.unwrap_or_default();
     match (list, fields.as_slice()) {
-        ("workloads", ["replicas"]) => format!("run more pods of `{name}`, in different places"),
+        ("workloads", ["replicas"]) => {
+            format!("run more pods of `{name}`, in different failure domains")
+        }
         ("workloads", ["requests"]) => {
             format!("make room for the pods of `{name}` on the nodes that are left")
         }
-        ("workloads", ["data"]) => format!("keep the data of `{name}` usable in a second place"),
+        ("workloads", ["data"]) => {
+            format!("replicate the data of `{name}` to a second failure domain")
+        }
         ("workloads", ["minAvailable"]) => {
-            format!("let the disruption budget of `{name}` allow a drain")
+            format!("let the PodDisruptionBudget of `{name}` allow a drain")
         }
         ("dns", ["provider"]) => format!("serve `{name}` from a second DNS provider"),
         ("dns", ["ttl"]) => format!("shorten the TTL of `{name}`"),
-        ("dns", _) => format!("have the addresses of `{name}` checked from a place that survives"),
+        ("dns", _) => {
+            format!("run the health checks of `{name}` from a location that survives the failure")
+        }
         ("loadBalancers", ["name"]) => format!("give the load balancer `{name}` a DNS name"),
         ("loadBalancers", ["pools"]) => {
-            format!("give the load balancer `{name}` machines in a second place")
+            format!("give the load balancer `{name}` machines in a second failure domain")
         }
-        ("loadBalancers", _) => format!("give the load balancer `{name}` backends in each place"),
+        ("loadBalancers", _) => {
+            format!("give the load balancer `{name}` backends in each failure domain")
+        }
         ("nodePools", _) if at.is_some() => {
-            format!("spread the work of the pool `{name}` over more places")
+            format!("spread the work of the pool `{name}` over more failure domains")
         }
-        ("storage", _) => "keep copies of volumes in more places".to_owned(),
+        ("storage", _) => "keep volume replicas in more failure domains".to_owned(),
         ("kubernetes", []) => {
             "let the agents of `spec.failover` take lost pods out of their Services".to_owned()
         }
         ("providers", _) => {
-            "let the agents of `spec.failover` find detours between providers".to_owned()
+            "let the agents of `spec.failover` relay traffic between providers".to_owned()
         }
-        _ => "look into the run with `quorate replay`".to_owned(),
+        _ => "inspect the run with `quorate replay`".to_owned(),
     }
 }

@@ -23,11 +23,12 @@ pub const SEARCH_STEPS: u64 = 3_000_000;
 pub enum PackingResult {
     /// All pods fit.
     Yes,
-    /// All would fit if others were moved, as a descheduler does. Without that, so many do not.
+    /// The number of pods that fit only if others are moved, as a descheduler does.
     OnlyMoved(usize),
-    /// Not all fit, however they are moved. The best arrangement found leaves so many out.
+    /// The number of pods that do not fit in the best arrangement found. No arrangement fits all pods.
     No(usize),
-    /// So many do not fit. The search was too long to know whether moving others would help.
+    /// The number of pods that do not fit. The search ended before it could tell whether moving others would
+    /// help.
     Unknown(usize),
 }
 

@@ -5,6 +5,7 @@ use crate::data::{
     BilledItem, Currency, MONTH_HOURS, MachinePrice, OtherPrice, PlanningData, word,
 };
 use quorate_engine::manifest::{Manifest, NodePool, ProviderKind, Role};
+use quorate_engine::units::MoneyCurrency;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The items that have been added so far.
@@ -39,6 +40,34 @@ pub(super) fn pool_sizes(
     };
     let pools = manifest.spec.node_pools.iter();
     pools.map(|pool| (pool.name.clone(), size(pool))).collect()
+}
+
+/// The monthly price of one machine, if the manifest states it.
+fn stated_price(pool: &NodePool) -> Option<(f64, Currency)> {
+    let price = pool.monthly_price?;
+    let currency = match price.currency {
+        MoneyCurrency::Eur => Currency::Eur,
+        MoneyCurrency::Usd => Currency::Usd,
+    };
+    Some((f64::from(price.cents) / 100.0, currency))
+}
+
+/// The currency of a provider of the user's own hardware whose pools all state a price, which includes traffic.
+pub(super) fn flat_rate(
+    manifest: &Manifest,
+    provider: &str,
+    kind: ProviderKind,
+) -> Option<Currency> {
+    let pools = manifest
+        .spec
+        .node_pools
+        .iter()
+        .filter(|pool| pool.provider == provider);
+    let prices: Vec<_> = pools.map(stated_price).collect::<Option<_>>()?;
+    prices
+        .first()
+        .filter(|_| is_own_hardware(kind))
+        .map(|price| price.1)
 }
 
 impl MonthlyBill<'_> {
@@ -92,13 +121,17 @@ impl MonthlyBill<'_> {
             .data
             .machines
             .find(kind, region.unwrap_or(&pool.provider), name);
+        let stated = stated_price(pool);
+        let row = row.filter(|_| stated.is_none());
         let price = row.and_then(|row| match pool.spot {
             true => row.spot_monthly,
             false => Some(row.monthly),
         });
+        let price = price.or(stated.map(|it| it.0));
+        let origin = stated.map_or("", |_| ", price assumed in the manifest");
         let place = region.map_or_else(String::new, |region| format!(" in {region}"));
         let spot = if pool.spot { ", spot" } else { "" };
-        let what = format!("{}: {name}{place}{spot}", pool.name);
+        let what = format!("{}: {name}{place}{spot}{origin}", pool.name);
         if price.is_none() {
             let column = if pool.spot { "spot_price" } else { "price" };
             let word = word(&kind);
@@ -134,7 +167,7 @@ impl MonthlyBill<'_> {
             quantity: size,
             unit: "machine-months",
             amount: price.map(|price| price * size),
-            currency: known.map(|row| row.currency),
+            currency: known.map(|row| row.currency).or(stated.map(|it| it.1)),
             steps: Vec::new(),
             rows: known.map(MachinePrice::used).into_iter().collect(),
         });

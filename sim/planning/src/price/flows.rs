@@ -101,7 +101,7 @@ impl<'a> TrafficModel<'a> {
         };
         let Some(response) = traffic.response else {
             flows.unknown(
-                format!("traffic of `{}`: the size of its answers", workload.name),
+                format!("traffic of `{}`: the size of its responses", workload.name),
                 "`traffic.response` in the manifest",
             );
             return;

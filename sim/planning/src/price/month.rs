@@ -94,7 +94,7 @@ fn month(
         unknown: BTreeSet::new(),
     };
     bill.fixed(sizes);
-    let (egress, unpriced) = tariff::traffic_lines(flows, data);
+    let (egress, unpriced) = tariff::traffic_lines(&design.manifest, flows, data);
     bill.lines.extend(egress);
     bill.unknown.extend(unpriced);
     MonthPrice::of_lines(bill.lines, bill.unknown, data, currency)

@@ -2,7 +2,7 @@
 
 use super::missing::{missing_sentence, missing_text};
 use super::{DesignPrice, MonthPrice, PriceGroup, PriceLine};
-use crate::data::{Currency, PlanningData};
+use crate::data::{Currency, MONTH_HOURS, PlanningData};
 use quorate_report::{
     ChartDrawing, PageBlock, PageChart, PageSection, PageTable, TableCell, TableColumn,
 };
@@ -90,10 +90,10 @@ impl DesignPrice {
         blocks.push(PageBlock::Heading("Traffic".to_owned()));
         blocks.push(PageBlock::Table(self.egress()));
         blocks.push(PageBlock::Text(
-            "Answers go from pods through the mesh to an entry point, and from there to \
-             clients; all addresses that clients know get equal shares, which is one without a \
-             DNS name. Incoming traffic is free. All traffic of an account fills the same tiers, and each line has its share of the \
-             cost."
+            "Responses travel from pods through the mesh to an entry point, and from there to \
+             clients. Traffic is split equally among the addresses that clients know; without a \
+             DNS record, they know only one. Incoming traffic is free. All traffic of an account \
+             counts toward the same price tiers, and each row shows its share of the cost."
                 .to_owned(),
         ));
         if !self.regimes.is_empty() {
@@ -121,14 +121,19 @@ impl DesignPrice {
         let missing = missing_text(self.months().flat_map(|month| &month.unknown));
         let missing = missing_sentence(missing.as_deref());
         match &self.failover {
-            None => format!("A normal month costs {normal}, without tax.{missing}"),
-            Some(failover) => format!(
-                "A normal month costs {normal}; one in which {} is lost for {:.0} of its 730 \
-                 hours {}. Both without tax.{missing}",
-                failover.lost,
-                failover.hours,
-                self.total_text(&failover.month)
-            ),
+            None => format!("A normal month costs {normal} before tax.{missing}"),
+            Some(failover) => {
+                let time = match failover.hours < MONTH_HOURS {
+                    true => format!("{:.0} hours", failover.hours),
+                    false => "the whole month".to_owned(),
+                };
+                format!(
+                    "A normal month costs {normal} before tax. If provider {} is down for {time}, \
+                     the month costs {}.{missing}",
+                    failover.lost,
+                    self.total_text(&failover.month)
+                )
+            }
         }
     }
 
@@ -142,14 +147,14 @@ impl DesignPrice {
     fn table(&self) -> PageTable {
         let columns = vec![
             TableColumn::words("Item"),
-            TableColumn::words("Part"),
+            TableColumn::words("Part").shown_as("Category"),
             TableColumn::words("Provider"),
             TableColumn::figures("Quantity"),
             TableColumn::figures("Normal month"),
             TableColumn::figures(self.failover_title()),
-            TableColumn::words("Price of"),
+            TableColumn::words("Price of").shown_as("Price date"),
         ];
-        let caption = "What a month costs, item by item, without tax".to_owned();
+        let caption = "Monthly cost by item, before tax".to_owned();
         let mut table = PageTable::new("price", caption, columns);
         for ((group, provider, what), pair) in &LinePairs::of(self).0 {
             let line = LinePairs::either(pair);
@@ -208,7 +213,7 @@ impl DesignPrice {
             TableColumn::figures("Normal month"),
             TableColumn::figures(format!("GB, {}", self.failover_title().to_lowercase())),
             TableColumn::figures(self.failover_title()),
-            TableColumn::words("Price of"),
+            TableColumn::words("Price of").shown_as("Price date"),
         ];
         let caption = "Traffic between zones and to clients".to_owned();
         let mut table = PageTable::new("egress", caption, columns);
@@ -277,27 +282,28 @@ impl DesignPrice {
         let mut lines = self.failover.iter().flat_map(|one| &one.month.lines);
         if lines.any(|line| line.what.starts_with(super::TrafficPurpose::Rebuild.word())) {
             cautions.push(
-                "The failover month includes the traffic for rebuilding every lost copy."
+                "The month with a provider outage includes the traffic for rebuilding every lost \
+                 replica."
                     .to_owned(),
             );
         }
         let unchecked = self.used.iter().filter(|row| !row.is_checked()).count();
         if unchecked > 0 {
             cautions.push(format!(
-                "{unchecked} of the {} rows behind these prices are from memory and not \
-                 checked. `quorate data show` lists them; files of `--data DIR` replace \
-                 them.",
+                "{unchecked} of the {} rows behind these prices are from memory and not checked. \
+                 List them with `quorate data show`, and override them with `--data DIR`.",
                 self.used.len()
             ));
         }
         if !self.aged.is_empty() {
             let oldest = self.aged.iter().filter_map(|row| row.days).max();
-            let oldest =
-                oldest.map_or_else(String::new, |days| format!(", the oldest {days} days"));
+            let oldest = oldest.map_or_else(String::new, |days| {
+                format!(" (the oldest is {days} days old)")
+            });
             cautions.push(format!(
-                "{} of them are older than {} days{oldest}, or have no date.",
-                self.aged.len(),
-                crate::data::STALE_DAYS
+                "Prices or assumptions that are undated or older than {} days: {}{oldest}.",
+                crate::data::STALE_DAYS,
+                self.aged.len()
             ));
         }
         cautions

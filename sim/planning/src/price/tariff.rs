@@ -4,7 +4,7 @@ use super::traffic::{TrafficRoute, TrafficVolumes};
 use super::{PriceGroup, PriceLine, UnknownPrice};
 use crate::data::{Currency, EgressDestination, EgressPrice, PlanningData, TierMeter, UsedRow};
 use crate::design::Design;
-use quorate_engine::manifest::ProviderKind;
+use quorate_engine::manifest::{Manifest, ProviderKind};
 use schemars::JsonSchema;
 use serde::Serialize;
 use std::collections::{BTreeMap, BTreeSet};
@@ -97,6 +97,7 @@ type MeterKey = (String, EgressDestination, Option<String>, Option<String>);
 
 /// The items for all traffic, and the traffic without a price.
 pub(super) fn traffic_lines(
+    manifest: &Manifest,
     flows: &TrafficVolumes,
     data: &PlanningData,
 ) -> (Vec<PriceLine>, BTreeSet<UnknownPrice>) {
@@ -106,8 +107,14 @@ pub(super) fn traffic_lines(
     for (way, senders) in &flows.gb {
         let tiers = tiers_of(way, data);
         let Some(first) = tiers.first() else {
-            unknown.insert(unpriced(way));
-            lines.push(line(way, senders.values().sum(), None));
+            let flat = super::bill::flat_rate(manifest, &way.from.provider, way.from.kind);
+            if flat.is_none() {
+                unknown.insert(unpriced(way));
+            }
+            let (gb, per_gb) = (senders.values().sum(), Some(0.0));
+            let included =
+                flat.map(|currency| (vec![TierStep { gb, per_gb }], currency, Vec::new()));
+            lines.push(line(way, gb, included));
             continue;
         };
         let key = (

@@ -28,7 +28,7 @@ pub enum RestoreSource {
 pub struct LostEtcdData {
     /// What it is restored from.
     pub from: RestoreSource,
-    /// Writes of the last so many seconds are lost; none: all of them.
+    /// The window of lost writes, in seconds; null if all writes are lost.
     pub writes: Option<RecoveryTimes>,
 }
 

@@ -2,12 +2,13 @@
 //! runs only illustrate them.
 
 use super::PlanningReport;
+use crate::availability::minutes_text;
 use crate::design::{Design, DomainKind};
 use crate::failures::impact::ImpactLevel;
 use crate::failures::{LossRow, duration_text, loss_name, parts_down};
 use crate::objectives::{least_available, longest_recovery};
 use crate::opening::{
-    DOWN, NOT_JUDGED, RecordedFailure, SURVIVES, about_steps, about_strips, cost_answer, doubted,
+    NOT_JUDGED, RecordedFailure, SURVIVES, about_steps, about_strips, cost_answer, doubted,
     first_steps, picture_runs, sentence, some_of, step,
 };
 use crate::suite_check::lost_domain;
@@ -25,7 +26,7 @@ const WORK: u64 = 400;
 /// The failures of a suite that lose one failure domain.
 #[derive(Debug, Clone)]
 pub struct LossesToRecord {
-    /// As many as take a few seconds, the largest first.
+    /// As many as take a few seconds: the required ones first, and of those the largest.
     pub chosen: Vec<SuiteFailure>,
     /// How many there are.
     pub all: usize,
@@ -38,6 +39,7 @@ impl PlanningReport {
         let mut chosen = suite(manifest, path).unwrap_or_default();
         chosen.retain(|it| LOSSES.iter().any(|kind| it.scenario.name.starts_with(kind)));
         chosen.retain(|it| it.scenario.phases[0].changes.is_empty());
+        chosen.sort_by_key(|it| !it.demand.asked);
         let all = chosen.len();
         let nodes = Design::of(manifest).map_or(0, |design| design.nodes().len() as u64);
         let clients = chosen.iter().take(1).flat_map(|it| &it.scenario.clients);
@@ -60,18 +62,20 @@ impl PlanningReport {
         all: usize,
     ) -> PageOpening {
         failures.sort_by_key(|failure| failure.impact.rank());
-        let asked = DomainKind::from(manifest.spec.resilience.survive.unwrap_or(Domain::Node));
-        let answers = [self.survival(asked), self.downtime(manifest, asked)];
-        let mut answers = answers.map(|it| doubted(it, &self.not_judged)).to_vec();
-        answers.push(cost_answer(Some((&self.price, &self.data))));
+        let mut answers = self.answers().to_vec();
+        let yearly = self.yearly_downtime();
+        answers[1]
+            .details
+            .extend(yearly.map(|it| format!("The estimated downtime is {it}.")));
         let objectives =
             self.objectives
                 .iter()
                 .map(|it| match (it.met, self.not_judged.is_empty()) {
                     (true, true) => TableCell::text(&it.asked).toned(Tone::Good),
-                    (true, false) => {
-                        TableCell::unknown(format!("{}: met by what is judged", it.asked))
-                    }
+                    (true, false) => TableCell::unknown(format!(
+                        "{}: met, but unknown for some workloads",
+                        it.asked
+                    )),
                     (false, _) => TableCell::text(format!("{}: missed", it.asked)).toned(Tone::Bad),
                 });
         let steps = first_steps(manifest, &failures, self.advised_step(), self.missed_step());
@@ -89,12 +93,32 @@ impl PlanningReport {
             steps,
             runs: picture_runs(manifest, &failures, |it| self.doubt(design.as_ref()?, it)),
             about_runs: format!(
-                "{} of {all} losses, with one run each. `quorate chaos --html` has all, and other failures, with many \
-                 runs each. {}",
+                "This page shows {} of {all} failures, with one run each. `quorate chaos --html` \
+                 shows all of them and other kinds of failure, with many runs each. {}",
                 failures.len(),
                 about_strips()
             ),
         }
+    }
+
+    /// What it survives, how soon it recovers, and what it costs.
+    pub(crate) fn answers(&self) -> [PageAnswer; 3] {
+        let survive = self.manifest.spec.resilience.survive;
+        let asked = DomainKind::from(survive.unwrap_or(Domain::Node));
+        [
+            doubted(self.survival(asked), &self.not_judged),
+            doubted(self.downtime(asked), &self.not_judged),
+            cost_answer(Some((&self.price, &self.data))),
+        ]
+    }
+
+    /// A text in which losses have their short names.
+    pub(super) fn with_short_names(&self, text: &str) -> String {
+        let rows = self.failures.domains.iter();
+        let rows = rows.filter(|row| !row.of[0].same.is_empty());
+        rows.fold(text.to_owned(), |text, row| {
+            text.replace(&loss_name(&row.of), &short_name(row))
+        })
     }
 
     /// The largest kind of domain of which any one may be lost.
@@ -111,7 +135,7 @@ impl PlanningReport {
         let fatal = table.domains.iter().filter(is_fatal);
         let fatal: Vec<String> = fatal.map(short_name).collect();
         let mut details = vec![match fatal.is_empty() {
-            true => "No single loss takes anything down for good.".to_owned(),
+            true => "No single failure causes a lasting outage.".to_owned(),
             false => format!("Not survived: {}.", some_of(&fatal)),
         }];
         let (figure, tone) = match kinds.into_iter().find(is_survived) {
@@ -126,15 +150,18 @@ impl PlanningReport {
                 )];
                 ("Nothing".to_owned(), Tone::Bad)
             }
-            None => ("Not every lost node".to_owned(), Tone::Bad),
+            None => ("Not every node failure".to_owned(), Tone::Bad),
             Some(kind) if kind > asked => {
-                details.push(format!("The objective is any one {}.", asked.word()));
+                details.push(format!(
+                    "The objective is to survive the loss of any one {}.",
+                    asked.word()
+                ));
                 (
-                    format!("A {}, but not a {}", kind.word(), asked.word()),
+                    format!("Loss of a {}, but not of a {}", kind.word(), asked.word()),
                     Tone::Bad,
                 )
             }
-            Some(kind) => (format!("Any lost {}", kind.word()), Tone::Good),
+            Some(kind) => (format!("Loss of any {}", kind.word()), Tone::Good),
         };
         PageAnswer {
             question: SURVIVES.to_owned(),
@@ -145,44 +172,48 @@ impl PlanningReport {
     }
 
     /// The longest recovery from a loss that has to be survived.
-    fn downtime(&self, manifest: &Manifest, asked: DomainKind) -> PageAnswer {
+    fn downtime(&self, asked: DomainKind) -> PageAnswer {
         let rows = self.failures.rows_of(|kind| kind >= asked);
         let (takes, given) = longest_recovery(&rows);
-        let given = rows.iter().fold(given, |text, row| {
-            text.replace(&loss_name(&row.of), &short_name(row))
-        });
-        let rto = manifest.spec.resilience.rto;
+        let given = self.with_short_names(&given);
+        let rto = self.manifest.spec.resilience.rto;
         let (figure, tone) = match (takes, rto) {
-            (None, _) if given.contains("cannot be judged") => {
+            (None, _) if given.contains("the verdict is unknown") => {
                 (NOT_JUDGED.to_owned(), Tone::Unknown)
             }
             (None, _) => ("Does not recover".to_owned(), Tone::Bad),
-            (Some(takes), rto) => {
+            (Some((takes, percentile)), rto) => {
                 let is_met = rto.map(|rto| takes <= rto.0.0 as f64 / 1e9);
                 let tone = is_met.map_or(Tone::Plain, |it| if it { Tone::Good } else { Tone::Bad });
-                (format!("Up to {}", duration_text(takes)), tone)
+                (format!("{} (p{percentile})", duration_text(takes)), tone)
             }
         };
+        let stale = rows.iter().filter_map(|row| row.recovery.names);
+        let stale = stale.map(|times| times.p99).reduce(f64::max);
+        let stale = stale.filter(|p99| takes.is_some_and(|(takes, _)| takes < *p99));
+        let stale = stale.map(|p99| {
+            format!(
+                "DNS failover takes {} at p99, because some resolvers ignore the TTL.",
+                duration_text(p99)
+            )
+        });
         let objective = rto.map(|rto| format!("The objective is {rto}."));
         PageAnswer {
-            question: DOWN.to_owned(),
+            question: "Recovery time".to_owned(),
             figure,
             tone,
             details: [sentence(&given)]
                 .into_iter()
+                .chain(stale)
                 .chain(objective)
-                .chain(self.yearly_downtime())
                 .collect(),
         }
     }
 
-    fn yearly_downtime(&self) -> Option<String> {
+    /// Of the least available entry point or workload.
+    pub(crate) fn yearly_downtime(&self) -> Option<String> {
         let minutes = least_available(&self.availability)?.minutes_per_year;
-        let time = match minutes {
-            ..2_880.0 => format!("{:.0} min", libm::ceil(minutes)),
-            _ => format!("{:.0} days", minutes / 1_440.0),
-        };
-        Some(format!("Estimated downtime: {time} a year."))
+        Some(format!("{} per year (mean)", minutes_text(minutes)))
     }
 
     /// What the table knows of a loss that one run may have missed.
@@ -190,13 +221,15 @@ impl PlanningReport {
         let seen = failure.recorded.diagnosis.aftermath.as_deref()?;
         let row = self.failures.row_of(lost_domain(design, seen)?)?;
         let worst = match longest_recovery(&[row]) {
-            (Some(takes), _) if takes * 1e3 <= failure.impact.within_ms as f64 => return None,
+            (Some((takes, _)), _) if takes * 1e3 <= failure.impact.within_ms as f64 => return None,
             _ if row.impact.level() == ImpactLevel::Down => {
                 format!("these stay down: {}", parts_down(&row.impact).join(", "))
             }
             (_, given) => given,
         };
-        Some(format!("This run holds, but in the worst case {worst}."))
+        Some(format!(
+            "The cluster survives this run, but in the worst case {worst}."
+        ))
     }
 
     fn advised_step(&self) -> Option<FirstStep> {
@@ -204,15 +237,18 @@ impl PlanningReport {
         let point = &advice.proposals.first()?.point;
         let price = point.more_text(advice.currency);
         let why = match point.missed {
-            0 => format!("With this every objective is met: {price}."),
-            _ => format!("This comes nearest to the objectives: {price}."),
+            0 => format!("This change meets every objective: {price}."),
+            _ => format!("This change comes closest to the objectives: {price}."),
         };
         Some(step(&point.changes.join(", and "), why))
     }
 
     fn missed_step(&self) -> Option<FirstStep> {
         let missed = self.objectives.iter().find(|it| !it.met)?;
-        let what = format!("change the design, or the objective to {}", missed.asked);
+        let what = format!(
+            "change the design, or relax the objective to {}",
+            missed.asked
+        );
         Some(FirstStep {
             place: "spec.resilience".to_owned(),
             ..step(&what, sentence(&missed.given))

@@ -48,7 +48,7 @@ impl PlanningReport {
             TableColumn::words("source"),
         ];
         let caption =
-            "Parameters; low and high are the 5th and 95th percentile of what they may be";
+            "Parameters; low and high are the 5th and 95th percentiles of their plausible values";
         let mut table = PageTable::new("assumptions", caption, columns);
         let figure = |value: f64| TableCell::figure(value, format!("{value}"));
         for row in &self.data.assumptions {
@@ -85,20 +85,11 @@ impl PlanningReport {
     }
 
     fn overview(&self) -> PageSection {
-        let missed = self
-            .objectives
-            .iter()
-            .filter(|objective| !objective.met)
-            .count();
-        let lead = match (self.objectives.len(), missed) {
-            (0, _) => "The manifest has no objectives: set `spec.resilience`.".to_owned(),
-            (all, 0) => format!("The design meets all {all} objectives."),
-            (all, missed) => format!("The design misses {missed} of {all} objectives."),
-        };
+        let lead = format!("The design {}.", self.verdict());
         let columns = vec![
-            TableColumn::words("asked"),
+            TableColumn::words("asked").shown_as("objective"),
             TableColumn::words("met"),
-            TableColumn::words("given"),
+            TableColumn::words("given").shown_as("result"),
         ];
         let mut table = PageTable::new("objectives", "Objectives of the manifest", columns);
         for ObjectiveResult {
@@ -142,7 +133,7 @@ fn simulated_losses_section(proofs: &[SimulatedLoss]) -> PageSection {
     let differences: Vec<&String> = proofs.iter().flat_map(|proof| &proof.differences).collect();
     let columns = vec![
         TableColumn::words("lost"),
-        TableColumn::figures("claims compared"),
+        TableColumn::figures("claims compared").shown_as("predictions compared"),
         TableColumn::figures("differences"),
         TableColumn::figures("new leader after"),
         TableColumn::figures("first API write after"),
@@ -171,9 +162,10 @@ fn simulated_losses_section(proofs: &[SimulatedLoss]) -> PageSection {
     );
     PageSection::new(
         "simulated",
-        "The same losses in the simulated world",
+        "Comparison with simulated runs",
         format!(
-            "{claims} claims were compared; {} differ.",
+            "{claims} predictions of the failure table were compared with simulated runs; {} \
+             differ.",
             differences.len()
         ),
         blocks,

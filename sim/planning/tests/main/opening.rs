@@ -136,7 +136,7 @@ fn failure_that_does_not_hold_gives_the_answer_and_a_step() {
     let about_redis: Vec<&str> = about_redis.map(|it| it.what.as_str()).collect();
     assert_eq!(
         about_redis,
-        ["Run more pods of `redis`, in different places"]
+        ["Run more pods of `redis`, in different failure domains"]
     );
 }
 
@@ -145,7 +145,7 @@ fn run_without_a_steady_state_is_not_judged() {
     let manifest = with_redis(|spec| spec["workloads"][1]["requests"]["cpu"] = json!("64"));
     let runs = recorded(&manifest, "provider-aws");
     let opening = suite_opening(&manifest, None, only(&runs));
-    assert_eq!(answers(&opening), [("Not judged", Tone::Unknown); 2]);
+    assert_eq!(answers(&opening), [("Unknown", Tone::Unknown); 2]);
     let run = &opening.runs[0];
     assert_eq!(run.verdict.tone, Tone::Unknown);
     assert!(seen(run, run.first_shown, "redis").contains(&("list", ItemLook::Waits)));
@@ -169,12 +169,12 @@ fn report_doubts_a_run_that_holds_by_the_luck_of_a_pod() {
     });
     let mut verdicts = verdicts.to_vec();
     verdicts.sort();
-    assert_eq!(verdicts, ["does not hold", "may not hold"]);
+    assert_eq!(verdicts, ["may not survive", "not survived"]);
     let opening = report.opening(&manifest, Vec::new(), 9);
     let [survives, down] = answers(&opening);
     assert_eq!(
         (survives, down.1),
-        (("Any lost provider", Tone::Good), Tone::Bad)
+        (("Loss of any provider", Tone::Good), Tone::Bad)
     );
     let cost = &opening.answers[2];
     assert!(
@@ -182,4 +182,13 @@ fn report_doubts_a_run_that_holds_by_the_luck_of_a_pod() {
         "{cost:?}"
     );
     assert!(opening.cautions[0].contains("too large"));
+}
+
+#[test]
+fn recovery_time_names_its_percentile_and_the_slower_dns_failover() {
+    let manifest = Arc::new(shop(|spec| spec["workloads"] = json!([])));
+    let opening = report_of(&manifest).opening(&manifest, Vec::new(), 0);
+    let recovery = &opening.answers[1];
+    assert!(recovery.figure.ends_with(" (p90)"), "{recovery:?}");
+    assert!(recovery.details[1].contains("at p99"), "{recovery:?}");
 }

@@ -4,7 +4,7 @@ use crate::suite_runs::{assert_cause, played, shop, single, web};
 use quorate_engine::manifest::Manifest;
 use quorate_report::terminal::Width;
 use quorate_sim::outcome::RunOutcome;
-use quorate_sim::report::{ChaosCampaign, ScenarioRuns, json, junit, page, review_page, summary};
+use quorate_sim::report::{ChaosCampaign, ScenarioRuns, json, junit, page, review_blocks, summary};
 use quorate_sim::run::PreparedScenario;
 use quorate_sim::suite::FailureDemand;
 use serde_json::{Value, json};
@@ -56,7 +56,7 @@ fn cause_follows_needs_and_stands_in_every_report() {
     for report in [
         summary(&campaign, Width::Columns(100)),
         quorate_report::html(&page(&campaign, "Chaos campaign")),
-        quorate_report::markdown(&review_page(&campaign, &BTreeMap::new())),
+        quorate_report::markdown_comment("", &review_blocks(&campaign, &BTreeMap::new())),
         json::json(&campaign),
         junit::junit(&campaign),
     ] {

@@ -2,7 +2,7 @@
 
 use super::axis::{ChartAxis, horizontal, right_of};
 use super::{Picture, WIDTH, px, shade, short_names};
-use crate::number::number;
+use crate::number::amount;
 use maud::html;
 
 /// Left of the bars, for names.
@@ -44,7 +44,7 @@ pub(super) fn picture(unit: &str, bars: &[(String, Vec<f64>)]) -> Option<Picture
                     width=(px(right - left)) height=(px(BAR)) {}
             }
             @let (low, high) = ends(parts);
-            text x=(px(axis.at(high) + 6.0)) y=(px(middle + 4.0)) { (number(low + high)) }
+            text x=(px(axis.at(high) + 6.0)) y=(px(middle + 4.0)) { (amount(low + high)) }
         }
     };
     Some(Picture {

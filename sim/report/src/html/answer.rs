@@ -10,7 +10,7 @@ use maud::{Markup, html};
 pub(super) fn answer(opening: &PageOpening) -> Markup {
     html! {
         section.answer aria-labelledby="answer" {
-            h2.heard #answer { "The answer" }
+            h2.heard #answer { "Summary" }
             div.cards { @for one in &opening.answers { (card(one)) } }
             @if !opening.objectives.is_empty() {
                 ul.objectives aria-label="Objectives" {

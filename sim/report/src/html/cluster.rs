@@ -183,11 +183,11 @@ fn classes(shape: ItemShape, look: ItemLook) -> String {
 pub(super) fn key() -> Markup {
     let entries = [
         (ItemShape::Entry, ItemLook::Works, "load balancer"),
-        (ItemShape::Member, ItemLook::Works, "member of etcd"),
+        (ItemShape::Member, ItemLook::Works, "etcd member"),
         (ItemShape::Pod, ItemLook::Works, "pod"),
-        (ItemShape::Copy, ItemLook::Works, "copy of data"),
+        (ItemShape::Copy, ItemLook::Works, "data replica"),
         (ItemShape::Pod, ItemLook::Lost, "lost"),
-        (ItemShape::Pod, ItemLook::Waits, "waits"),
+        (ItemShape::Pod, ItemLook::Waits, "waiting"),
         (ItemShape::Pod, ItemLook::Moved, "moved here"),
     ];
     html! {

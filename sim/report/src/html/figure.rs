@@ -3,7 +3,7 @@
 use super::map::map;
 use super::table::table;
 use crate::chart;
-use crate::number::number;
+use crate::number::{amount, number};
 use crate::page::{ChartDrawing, ChartRow, PageChart};
 use crate::text::{count_text, plain};
 use maud::{Markup, html};
@@ -80,7 +80,7 @@ fn description(drawing: &ChartDrawing) -> String {
     match drawing {
         ChartDrawing::Bars { unit, bars, .. } => {
             let bar = |(name, parts): &(String, Vec<f64>)| {
-                format!("{name} {} {unit}", number(parts.iter().sum()))
+                format!("{name} {} {unit}", amount(parts.iter().sum()))
             };
             listed("bar", bars.iter().map(bar))
         }

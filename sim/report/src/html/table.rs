@@ -126,9 +126,21 @@ pub(super) fn toned(text: &str, tone: Tone) -> Markup {
     }
 }
 
-/// Text with web addresses as links. A page loads none of them.
+/// Text with web addresses as links, and with code between pairs of backticks.
 pub(super) fn linked(text: &str) -> Markup {
     let text = plain(text);
+    if !text.matches('`').count().is_multiple_of(2) {
+        return with_links(&text);
+    }
+    html! {
+        @for (at, part) in text.split('`').enumerate() {
+            @if at % 2 == 1 { code { (part) } } @else { (with_links(part)) }
+        }
+    }
+}
+
+/// A page loads none of the addresses.
+fn with_links(text: &str) -> Markup {
     let words: Vec<&str> = text.split(' ').collect();
     html! {
         @for (at, word) in words.iter().enumerate() {
@@ -188,6 +200,7 @@ mod tests {
                 "https://a\"onclick=b",
                 "https://a&quot;onclick=b".to_owned(),
             ),
+            ("use `<a>`", "use <code>&lt;a&gt;</code>".to_owned()),
             ("a  b", "a  b".to_owned()),
         ];
         for (text, expected) in cases {

@@ -26,6 +26,8 @@ pub struct TableColumn {
     pub title: String,
     /// Its cells are numbers: they are aligned to the right and never wrapped.
     pub numeric: bool,
+    /// Its heading in CSV files, if that differs.
+    pub csv_title: Option<String>,
 }
 
 /// A cell: its text, and the value by which rows are sorted.
@@ -41,6 +43,8 @@ pub struct TableCell {
     pub at_least: bool,
     /// How good it is. Never by colour alone: every form has a sign or a word for it.
     pub tone: Tone,
+    /// Its text in CSV files, if that differs.
+    pub csv_text: Option<String>,
 }
 
 impl TableColumn {
@@ -49,6 +53,7 @@ impl TableColumn {
         Self {
             title: title.into(),
             numeric: false,
+            csv_title: None,
         }
     }
 
@@ -57,6 +62,17 @@ impl TableColumn {
         Self {
             title: title.into(),
             numeric: true,
+            csv_title: None,
+        }
+    }
+
+    /// The same with another heading for people. CSV files keep the first one, which programs rely on.
+    #[must_use]
+    pub fn shown_as(self, title: impl Into<String>) -> Self {
+        Self {
+            title: title.into(),
+            numeric: self.numeric,
+            csv_title: Some(self.title),
         }
     }
 }
@@ -70,6 +86,7 @@ impl TableCell {
             unit: None,
             at_least: false,
             tone: Tone::Plain,
+            csv_text: None,
         }
     }
 
@@ -106,6 +123,13 @@ impl TableCell {
             at_least: true,
             ..self
         }
+    }
+
+    /// The same with another text for people. CSV files keep the first one, which programs rely on.
+    #[must_use]
+    pub fn shown_as(mut self, text: impl Into<String>) -> Self {
+        self.csv_text = Some(std::mem::replace(&mut self.text, text.into()));
+        self
     }
 
     /// The same with another tone.

@@ -55,17 +55,9 @@ fn csv_of_a_report() {
 #[test]
 fn terminal_text_of_a_report() {
     let page = sample::page();
-    let sections: Vec<String> = page
-        .sections
-        .iter()
-        .map(|section| page::terminal::section(section, NARROW))
-        .collect();
-    insta::assert_snapshot!("summary", page::terminal::summary(&page, NARROW));
-    insta::assert_snapshot!("sections", sections.join("\n"));
-    for line in page::terminal::summary(&page, NARROW)
-        .lines()
-        .chain(sections.iter().flat_map(|one| one.lines()))
-    {
+    let text = page::terminal::whole("It works.", &page, NARROW);
+    insta::assert_snapshot!("sections", text);
+    for line in text.lines() {
         assert!(line.chars().count() <= 100, "{line}");
     }
 }
@@ -107,7 +99,7 @@ fn other_forms_escape_hostile_names() {
         assert!(found > 0);
         assert_eq!(found, prose.matches(&escaped).count(), "{meant}");
     }
-    let terminal = format!("{}{markdown}", page::terminal::summary(&hostile, NARROW));
+    let terminal = format!("{}{markdown}", page::terminal::whole(&hostile.title, &hostile, NARROW));
     assert!(!terminal.contains(['\u{0}', '\u{1b}', '\u{202e}']));
     for (name, text) in page::csv(&hostile) {
         let mut reader = csv::ReaderBuilder::new()
@@ -182,7 +174,7 @@ fn empty_report_has_every_form() {
     assert!(page::html(&page).contains("At a glance"));
     assert!(page::markdown(&page).starts_with("# shop\n"));
     assert!(page::csv(&page).is_empty());
-    assert!(page::terminal::summary(&page, NARROW).starts_with("shop\n"));
+    assert!(page::terminal::whole(&page.title, &page, NARROW).starts_with("shop\n"));
 }
 
 #[test]

@@ -32,7 +32,7 @@ pub(super) fn new_names(manifest: &Manifest, moves: &mut Vec<ManifestChange>) {
         let zone = place.zone.as_deref().unwrap_or(EXAMPLE_ZONE);
         let own = match place.zone {
             Some(_) => "",
-            None => " (put in your own zone)",
+            None => " (replace the zone with your own)",
         };
         let text = format!(
             "the load balancer {} gets the DNS name {hostname}.{zone}{own}",

@@ -39,7 +39,7 @@ fn repeated_at(provider: &str, names: &[Dns]) -> ManifestChange {
         .iter()
         .map(|dns| add("/spec/dns/-", json!(repeated(dns))));
     let text =
-        format!("{provider} answers for all names, too (delegate their zones to both providers)");
+        format!("{provider} also serves all DNS records (delegate their zones to both providers)");
     ManifestChange::new(
         ChangedPart::setting("providers of names", text),
         patch.collect(),

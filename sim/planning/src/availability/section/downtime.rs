@@ -11,19 +11,20 @@ const CAUSES: usize = 6;
 
 impl Availability {
     pub(super) fn subjects_table(&self) -> PageTable {
-        let caption = "Downtime of each part in a year, and its outages";
+        let caption = "Yearly downtime and outages of each component; p5 and p95 show the uncertainty of \
+             the mean downtime";
         let columns = vec![
-            TableColumn::words("Part"),
-            TableColumn::words("Claim"),
-            TableColumn::figures("Down a year"),
-            TableColumn::figures("5 %"),
-            TableColumn::figures("95 %"),
+            TableColumn::words("Part").shown_as("Component"),
+            TableColumn::words("Claim").shown_as("Availability"),
+            TableColumn::figures("Down a year").shown_as("Mean downtime per year"),
+            TableColumn::figures("5 %").shown_as("p5"),
+            TableColumn::figures("95 %").shown_as("p95"),
             TableColumn::figures("Nines"),
-            TableColumn::figures("Outages a year"),
+            TableColumn::figures("Outages a year").shown_as("Outages per year"),
             TableColumn::figures("Mean outage"),
-            TableColumn::figures("p50"),
-            TableColumn::figures("p90"),
-            TableColumn::figures("p99"),
+            TableColumn::figures("p50").shown_as("Outage p50"),
+            TableColumn::figures("p90").shown_as("Outage p90"),
+            TableColumn::figures("p99").shown_as("Outage p99"),
         ];
         let mut table = PageTable::new("availability", caption, columns);
         for subject in &self.subjects {
@@ -61,10 +62,10 @@ impl Availability {
     pub(super) fn sets_table(&self) -> PageTable {
         let caption = "Failures that together cause an outage, and their share of the downtime";
         let columns = vec![
-            TableColumn::words("Part"),
-            TableColumn::words("Fail together"),
+            TableColumn::words("Part").shown_as("Component"),
+            TableColumn::words("Fail together").shown_as("Simultaneous failures"),
             TableColumn::figures("Share of downtime"),
-            TableColumn::figures("Complete, a year"),
+            TableColumn::figures("Complete, a year").shown_as("Time per year"),
         ];
         let mut table = PageTable::new("cut-sets", caption, columns);
         for subject in &self.subjects {
@@ -116,7 +117,7 @@ impl Availability {
         parts.push("everything else".to_owned());
         PageChart::new(
             "availability-causes",
-            "Minutes of downtime a year, by cause",
+            "Mean downtime in minutes per year, by cause",
             ChartDrawing::Bars {
                 unit: "minutes a year".to_owned(),
                 parts,

@@ -3,7 +3,7 @@
 use quorate_report::TableCell;
 
 pub(super) fn unknown() -> TableCell {
-    TableCell::unknown("not known")
+    TableCell::unknown("not known").shown_as("unknown")
 }
 
 pub(super) fn time(value: f64) -> TableCell {
@@ -11,7 +11,7 @@ pub(super) fn time(value: f64) -> TableCell {
 }
 
 /// Minutes as people say them.
-pub(super) fn minutes(value: f64) -> String {
+pub(crate) fn minutes(value: f64) -> String {
     match value {
         _ if value <= 0.0 => "0".to_owned(),
         _ if value < 1.0 / 60.0 => "below 1 s".to_owned(),

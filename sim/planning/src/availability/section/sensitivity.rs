@@ -9,20 +9,20 @@ const SWINGS: usize = 12;
 
 pub(super) fn sensitivity_table(subject: &AvailabilitySubject) -> PageTable {
     let title = subject.title();
-    let caption = format!("Minutes a year of {title} at both ends of each assumption");
+    let caption = format!("Yearly downtime of {title} at both ends of each assumption's range");
     let columns = vec![
         TableColumn::words("Assumption"),
         TableColumn::figures("Low end"),
         TableColumn::figures("High end"),
-        TableColumn::figures("Down a year at low"),
-        TableColumn::figures("Down a year at high"),
+        TableColumn::figures("Down a year at low").shown_as("Downtime at low end"),
+        TableColumn::figures("Down a year at high").shown_as("Downtime at high end"),
     ];
     let mut table = PageTable::new("sensitivity", caption, columns);
     for swing in subject.sensitivity.iter().take(SWINGS) {
         let plain =
             |value: f64| TableCell::figure(value, significant(value)).in_unit(swing.unit.clone());
         table.push(vec![
-            TableCell::text(swing.name.clone()),
+            TableCell::text(&swing.name).shown_as(format!("{} (`{}`)", swing.meaning, swing.name)),
             plain(swing.low),
             plain(swing.high),
             time(swing.minutes_at_low),
@@ -41,7 +41,7 @@ pub(super) fn tornado_chart(subject: &AvailabilitySubject) -> PageChart {
     PageChart::new(
         "availability-sensitivity",
         format!(
-            "Minutes a year of {} over each assumption's range",
+            "Yearly downtime of {} over the range of each assumption in the table above",
             subject.title()
         ),
         ChartDrawing::Bars {

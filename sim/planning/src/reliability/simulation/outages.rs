@@ -20,13 +20,13 @@ use std::collections::BTreeMap;
 #[derive(Debug, Clone, PartialEq, Serialize, JsonSchema)]
 #[schemars(rename = "Simulated")]
 pub struct SimulatedOutages {
-    /// How the begins were drawn.
+    /// How the starts of outages were sampled.
     pub way: SamplingMethod,
     /// The number of samples.
     pub samples: u32,
-    /// The share of time in which the formula holds; only when drawn by cut set.
+    /// The fraction of time in an outage; only when sampled by cut set.
     pub unavailability: Option<Estimate>,
-    /// How often it begins to hold, in a year; only when drawn by cut set.
+    /// The number of outages per year; only when sampled by cut set.
     pub per_year: Option<Estimate>,
     /// Mean length of an outage, in minutes. For lengths with long tails this interval is too
     /// narrow; the quantiles are not affected.
@@ -35,7 +35,7 @@ pub struct SimulatedOutages {
     pub minutes: Option<Quantiles>,
 }
 
-/// How the begins of outages are drawn.
+/// How the starts of outages are sampled.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 #[schemars(rename = "Way")]

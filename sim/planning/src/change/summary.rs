@@ -1,0 +1,96 @@
+//! The short forms of a change: the summary for a terminal, and the comment for a pull request.
+
+use super::ChangeForecast;
+use crate::compare::{differences, headline_table};
+use crate::report::PlanningReport;
+use quorate_report::{PageBlock, Summary, count_text, first_blocks, markdown_comment};
+
+/// Reasons of one kind that are printed; the others are counted.
+const REASONS: usize = 3;
+
+const NAMES: [&str; 2] = ["before", "after"];
+
+impl ChangeForecast {
+    /// What `quorate report --change` prints.
+    #[must_use]
+    pub fn summary(&self, before: &PlanningReport, after: &PlanningReport) -> Summary {
+        let mut groups = self.findings(before, after);
+        let more = "Use --section change for the steps, or --full for the whole report.";
+        groups.push(vec![PageBlock::Text(more.to_owned())]);
+        Summary {
+            verdict: self.verdict(after),
+            groups,
+        }
+    }
+
+    /// The same as Markdown, with the tables folded. It is a single line if nothing differs,
+    /// and the jobs for pull requests rely on that.
+    #[must_use]
+    pub fn comment(&self, before: &PlanningReport, after: &PlanningReport) -> String {
+        let is_idle = self.steps.is_empty() && self.held.is_empty() && self.problems.is_empty();
+        let differing = differences(before, after, NAMES);
+        let is_same = differing.is_empty() && changed_headlines(before, after).is_empty();
+        if is_idle && is_same && self.trouble().is_none() {
+            return markdown_comment(&self.verdict(after), &[]);
+        }
+        let mut blocks = self.findings(before, after).concat();
+        if !is_idle {
+            let name = "Steps, duration and risk".to_owned();
+            blocks.push(PageBlock::Details(name, self.section().blocks));
+        }
+        if !differing.is_empty() {
+            blocks.push(PageBlock::Details(
+                "Figures that differ".to_owned(),
+                differing,
+            ));
+        }
+        markdown_comment(&self.verdict(after), &blocks)
+    }
+
+    fn verdict(&self, after: &PlanningReport) -> String {
+        if !self.problems.is_empty() {
+            return "The change is refused.".to_owned();
+        }
+        let steps = count_text(self.steps.len(), "step");
+        let change = match (
+            self.steps.len(),
+            self.held.len(),
+            self.irreversible_steps().count(),
+        ) {
+            (0, 1.., _) => "is blocked".to_owned(),
+            _ if self.trouble().is_some() => "fails when it is simulated".to_owned(),
+            (_, 1.., _) => "is partly blocked".to_owned(),
+            (0, 0, _) => "does not affect the infrastructure".to_owned(),
+            (_, 0, 0) => format!("has {steps}"),
+            (_, 0, lasting) => format!("has {steps}, of which {lasting} cannot be undone"),
+        };
+        format!("The change {change}. The new design {}.", after.verdict())
+    }
+
+    /// What is wrong, what the change does, and the headline figures that it changes.
+    fn findings(&self, before: &PlanningReport, after: &PlanningReport) -> Vec<Vec<PageBlock>> {
+        let errors = self.problems.iter().cloned().chain(self.trouble());
+        let mut wrong = first_blocks(errors.map(|it| PageBlock::Text(format!("✗ {it}"))), REASONS);
+        let blocked = self
+            .held
+            .iter()
+            .map(|it| PageBlock::Caution(format!("Blocked: {it}.")));
+        wrong.extend(first_blocks(blocked, REASONS));
+        wrong.extend(self.data.cautions());
+        wrong.extend(after.problems(REASONS));
+        let effects = match self.steps.is_empty() {
+            true => Vec::new(),
+            false => self.effects().into_iter().map(PageBlock::Text).collect(),
+        };
+        vec![wrong, effects, changed_headlines(before, after)]
+    }
+}
+
+fn changed_headlines(before: &PlanningReport, after: &PlanningReport) -> Vec<PageBlock> {
+    let mut table = headline_table(before, after, NAMES);
+    table.rows.retain(|row| row[1] != row[2]);
+    match table.rows.is_empty() {
+        true => Vec::new(),
+        false => vec![PageBlock::Table(table)],
+    }
+}

@@ -1,0 +1,114 @@
+//! The summary of one design: its verdict, what it misses, and a row for each topic.
+
+use super::PlanningReport;
+use crate::objectives::least_available;
+use crate::price::missing_sentence;
+use quorate_report::{
+    PageAnswer, PageBlock, PageSection, PageTable, Summary, count_text, first_blocks,
+};
+
+impl PlanningReport {
+    /// Warnings of one kind that a summary prints; the others are counted.
+    pub(crate) const WARNINGS: usize = 3;
+
+    /// What `quorate report` prints for one manifest.
+    #[must_use]
+    pub fn summary(&self) -> Summary {
+        let mut problems = self.problems(Self::WARNINGS);
+        if !self.holds() && self.advice.is_none() {
+            let next = "Use --advice to find the cheapest change that meets the objectives.";
+            problems.push(PageBlock::Text(next.to_owned()));
+        }
+        let estimates = [self.availability.section(), self.price.section(&self.data)];
+        let caveats = count_text(estimates.iter().flat_map(cautions).count(), "caveat");
+        let more = format!("Use --full for all tables and {caveats} about downtime and cost.");
+        Summary {
+            verdict: format!("Cluster {} {}.", self.cluster, self.verdict()),
+            groups: vec![
+                problems,
+                vec![PageBlock::Table(self.topics())],
+                vec![PageBlock::Text(more)],
+            ],
+        }
+    }
+
+    /// `misses 3 of 4 objectives`.
+    pub(crate) fn verdict(&self) -> String {
+        let missed = self.objectives.iter().filter(|it| !it.met).count();
+        let verdict = match (self.objectives.len(), missed) {
+            (0, _) => "has no objectives in `spec.resilience`".to_owned(),
+            (1, 0) => "meets its objective".to_owned(),
+            (1, _) => "misses its objective".to_owned(),
+            (all, 0) => format!("meets all {all} objectives"),
+            (all, _) => format!("misses {missed} of {all} objectives"),
+        };
+        match self.not_judged.len() {
+            0 => verdict,
+            unknown => format!(
+                "{verdict}; the verdict is unknown for {}",
+                count_text(unknown, "workload")
+            ),
+        }
+    }
+
+    /// Missed objectives, at most `most` warnings of each kind, and the results of `--simulate` and `--advice`.
+    pub(crate) fn problems(&self, most: usize) -> Vec<PageBlock> {
+        let missed = self.objectives.iter().filter(|it| !it.met).map(|it| {
+            let given = self.with_short_names(&it.given);
+            PageBlock::Text(format!("✗ Objective \"{}\": {given}.", it.asked))
+        });
+        let mut blocks: Vec<PageBlock> = missed.collect();
+        for section in self.sections() {
+            let lead = match &*section.id {
+                "overview" | "distance" => None,
+                "simulated" => Some(section.lead.clone()),
+                "advice" => Some(format!(
+                    "{} Use --section advice for details.",
+                    section.lead
+                )),
+                _ => continue,
+            };
+            blocks.extend(lead.map(PageBlock::Text));
+            blocks.extend(first_blocks(cautions(&section).cloned(), most));
+        }
+        blocks
+    }
+
+    fn topics(&self) -> PageTable {
+        let [survives, recovery, cost] = self.answers();
+        let told = |it: PageAnswer| format!("{}. {}", it.figure, it.details.join(" "));
+        let mut rows = vec![("Survives", told(survives)), ("Recovery", told(recovery))];
+        let yearly = self
+            .yearly_downtime()
+            .zip(least_available(&self.availability));
+        rows.extend(yearly.map(|(time, worst)| {
+            (
+                "Downtime",
+                format!(
+                    "{time} for the least available component, {}.",
+                    worst.title()
+                ),
+            )
+        }));
+        let missing = missing_sentence(self.price.normal.missing().as_deref());
+        rows.extend([
+            ("Capacity", self.capacity.section().lead),
+            ("Latency", self.distance.section().lead),
+            (
+                "Cost",
+                format!("A month costs {} before tax.{missing}", cost.figure),
+            ),
+        ]);
+        let rows = rows
+            .into_iter()
+            .map(|(topic, text)| [topic.to_owned(), text]);
+        PageTable::of_words(["topic", "result"], rows)
+    }
+}
+
+fn cautions(section: &PageSection) -> impl Iterator<Item = &PageBlock> {
+    section
+        .blocks
+        .iter()
+        .filter(|block| matches!(block, PageBlock::Caution(_)))
+}

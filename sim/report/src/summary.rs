@@ -1,0 +1,39 @@
+//! The short form of a report: its verdict, and what a reader has to know first.
+
+use crate::page::PageBlock;
+
+/// What a command prints without `--full`.
+#[derive(Debug, Clone, PartialEq)]
+pub struct Summary {
+    /// The answer, in one sentence.
+    pub verdict: String,
+    /// What follows it, the most important first. A terminal has an empty line between two groups.
+    pub groups: Vec<Vec<PageBlock>>,
+}
+
+/// At most `most` of these blocks, and then the number of the others.
+#[must_use]
+pub fn first_blocks(blocks: impl IntoIterator<Item = PageBlock>, most: usize) -> Vec<PageBlock> {
+    let mut blocks: Vec<PageBlock> = blocks.into_iter().collect();
+    if let more @ 1.. = blocks.len().saturating_sub(most) {
+        blocks.truncate(most);
+        blocks.push(PageBlock::Text(format!("and {more} more; use --full")));
+    }
+    blocks
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn first_blocks_counts_what_it_leaves_out() {
+        let text = |text: &str| PageBlock::Text(text.to_owned());
+        let all = ["a", "b", "c"].map(text);
+        assert_eq!(first_blocks(all.clone(), 3), all);
+        assert_eq!(
+            first_blocks(all, 1),
+            ["a", "and 2 more; use --full"].map(text)
+        );
+    }
+}
