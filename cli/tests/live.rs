@@ -170,7 +170,7 @@ fn apply_checks_local_files_before_the_first_change() {
     assert_eq!(refused.status.code(), Some(1), "{}", text(&refused));
     for wrong in [
         "spec.kubernetes.packages.directory: releases has no bin/kubeadm, no bin/kubelet",
-        "spec.kubernetes.cni.manifest: the Cilium project has no ready manifest",
+        "spec.kubernetes.cni.manifest: the Cilium project publishes no static manifest",
         "spec.storage.manifest: lh.yaml: No such file",
     ] {
         assert!(text(&refused).contains(wrong), "{}", text(&refused));
@@ -211,7 +211,7 @@ fn apply_refuses_unsupported_providers() {
     assert_eq!(refused.status.code(), Some(1), "{}", text(&refused));
     let printed = text(&refused);
     assert!(
-        printed.contains("can only plan and simulate type oci"),
+        printed.contains("can only plan and simulate providers of type oci"),
         "{printed}"
     );
     let offline = cluster.run(&["plan", oracle, "--offline"]);

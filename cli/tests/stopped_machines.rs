@@ -134,7 +134,7 @@ fn without_the_permission_a_machine_stays_off_and_the_others_start() {
     let mut refused = apply(&clouds).stderr(Stdio::piped()).spawn().unwrap();
     let printed = BufReader::new(refused.stderr.take().unwrap()).lines();
     let mut printed = printed.map_while(Result::ok);
-    let reason = printed.find(|line| line.contains("shop/g/1 is left as it is"));
+    let reason = printed.find(|line| line.contains("shop/g/1 was not changed"));
     let others_run = reach(&clouds, [RUNNING[0], OFF[1], RUNNING[2]]);
     refused.kill().unwrap();
     refused.wait().unwrap();

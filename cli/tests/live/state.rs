@@ -25,9 +25,9 @@ fn killed_apply_continues_and_destroy_leaves_nothing() {
     assert!(text(&shown).contains("shop/w/2"), "{}", text(&shown));
     let same = cluster.run(&["replay", "--journal", ".quorate/shop"]);
     assert_eq!(same.status.code(), Some(0), "{}", text(&same));
-    let again = cluster.run(&["plan", "shop.yaml"]);
+    let again = cluster.run(&["plan", "shop.yaml", "--full"]);
     assert!(
-        !text(&again).contains("create shop/w/1 "),
+        !text(&again).contains("create  shop/w/1 "),
         "{}",
         text(&again)
     );
@@ -92,7 +92,11 @@ fn adopt_rebuilds_a_lost_state() {
     let adopted = cluster.run(&["adopt", "shop.yaml", "--force"]);
     assert_eq!(adopted.status.code(), Some(0), "{}", text(&adopted));
     let again = cluster.run(&["adopt", "shop.yaml", "--force"]);
-    assert!(text(&again).contains("nothing is lost"), "{}", text(&again));
+    assert!(
+        text(&again).contains("nothing to adopt"),
+        "{}",
+        text(&again)
+    );
     let gone = cluster.run(&["destroy", "shop.yaml", "--yes"]);
     assert_eq!(gone.status.code(), Some(0), "{}", text(&gone));
     assert!(text(&gone).contains("delete shop/w/1"), "{}", text(&gone));

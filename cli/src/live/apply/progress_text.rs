@@ -192,7 +192,7 @@ spec:
         };
         board.notify(at(20), RunNews::Notice(&retrying));
         assert!(progress_line(&board, at(180)).contains(" left"));
-        let overdue = "create shop/w/1/host is overdue (8m, usually 1m30s) and waits for an answer of \
+        let overdue = "create shop/w/1/host is overdue (8m, usually 1m30s) and waits for a response from \
                        the machine; its last error: busy: cloud-init is still running";
         assert_eq!(
             progress_line(&board, at(480)),

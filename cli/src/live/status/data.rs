@@ -166,8 +166,8 @@ mod tests {
             said(&seen),
             [
                 "etcd 1/1, tolerates 0",
-                "Data: 2/3, tolerates 0 (the copies of Ceph's pool replicated; no data are lost with 1 machine)",
-                "shop/w/1 is being evacuated: copies of Ceph's pool replicated have to move",
+                "Data: 2/3, tolerates 0 (the replicas of Ceph's pool replicated; the data survives the loss of 1 machine)",
+                "shop/w/1 is being evacuated: replicas of Ceph's pool replicated have to move",
                 "Volumes stored only on shop/w/2: db/data-0",
             ]
         );
