@@ -48,7 +48,7 @@ fn kill_apply(clouds: &SimulatedClouds, number: u64) {
     let mut rng = Seed(number).stream("apply", "kill");
     let steps = rng.below(LINES) as usize;
     let pause = rng.between(Span::ZERO, Span::from_ms(300));
-    let mut apply = clouds.command(&["apply", "shop.yaml", "--yes"]);
+    let mut apply = clouds.command(&["apply", "shop.yaml", "--yes", "--full"]);
     let mut apply = apply.stderr(Stdio::piped()).spawn().unwrap();
     let printed = BufReader::new(apply.stderr.take().unwrap()).lines();
     let mut printed = printed.map_while(Result::ok);

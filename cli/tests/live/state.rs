@@ -83,7 +83,7 @@ fn adopt_rebuilds_a_lost_state() {
         assert_eq!(refused.status.code(), Some(1), "{}", text(&refused));
         let printed = text(&refused);
         assert!(
-            printed.contains("provider htz has a cluster shop"),
+            printed.contains("provider htz already has a cluster named shop"),
             "{printed}"
         );
         assert!(printed.contains("`quorate adopt`"), "{printed}");
