@@ -178,7 +178,7 @@ targetPools: [wrk] => targetPools: [wrk], settings: {proxyProtocol: true} => Err
 roles: [web] => roles: [web, web] => Warning claudie-role: the role `web` is given twice
 hostname: www => alternativeNames: [a, a] => Error claudie-duplicate: the DNS name `a.ex
 providerType: hetzner => providerType: hetzer => Error unknown-word
-region: r => region: no => Warning claudie-old-boolean: `no` is text for Quorate
+region: r => region: no => Warning claudie-old-boolean: Quorate reads `no` as a string
 "#;
 
 #[test]

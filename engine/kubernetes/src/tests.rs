@@ -97,7 +97,7 @@ fn rules_that_the_scheduler_does_not_know_are_named() {
     for (pod, rule) in [
         (
             json!({"schedulerName": "volcano"}),
-            "it has the scheduler volcano",
+            "it uses the scheduler volcano",
         ),
         (
             json!({"schedulingGates": [{"name": "a"}]}),
@@ -113,7 +113,7 @@ fn rules_that_the_scheduler_does_not_know_are_named() {
         ),
         (
             json!({"runtimeClassName": "kata"}),
-            "it has the runtime class kata",
+            "it uses the RuntimeClass kata",
         ),
         (
             json!({"tolerations": [{"operator": "Gt"}]}),
@@ -121,11 +121,11 @@ fn rules_that_the_scheduler_does_not_know_are_named() {
         ),
         (
             json!({"priorityClassName": "high"}),
-            "its priority class high is missing",
+            "its PriorityClass high is missing",
         ),
         (
             json!({"volumes": [{"persistentVolumeClaim": {"claimName": "a"}}]}),
-            "its claim a or the volume of that is missing",
+            "its PersistentVolumeClaim a or the bound PersistentVolume is missing",
         ),
     ] {
         assert_eq!(Objects::default().resolve(&spec(pod)).unknown_rules, [rule]);
@@ -210,7 +210,7 @@ fn mistake_names_its_object() {
         "\n\n{apiVersion: v1, kind: Node, metadata: {name: a}, status: {capacity: {cpu: 2GB}}}";
     assert_eq!(
         read(text).unwrap_err().to_string(),
-        "line 3: Node a: `2GB` is no quantity"
+        "line 3: Node a: `2GB` is not a valid quantity"
     );
 }
 

@@ -10,7 +10,7 @@ use quorate_engine::quorum::EtcdVersion;
 const SUPPORTED_MINORS: std::ops::RangeInclusive<u32> = 35..=37;
 
 /// The newest patch release of the oldest minor version that Kubernetes maintains.
-pub const USUAL_KUBERNETES: &str = "1.35.12";
+const USUAL_KUBERNETES: &str = "1.35.12";
 
 pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
     let Some(version) = view.spec.kubernetes.as_ref().map(|k| &k.version) else {

@@ -54,7 +54,6 @@ mod workload_room;
 mod workloads;
 
 pub use failover::{MOST_FAILOVER_MACHINES, failover_hint, volumes_hint};
-pub use kubernetes::USUAL_KUBERNETES;
 
 use quorate_engine::diagnostic::Finding;
 use quorate_engine::manifest::Manifest;

@@ -118,7 +118,7 @@ pub(crate) mod tests {
         let found = crate::validate(&manifest);
         let finding = found.iter().find(|one| one.code == "cni-mtu-too-large");
         let message = &finding.expect("it is too large").message;
-        assert!(message.ends_with("the mesh carries 1370"), "{message}");
+        assert!(message.ends_with("the mesh MTU is 1370"), "{message}");
     }
 
     #[test]

@@ -122,11 +122,11 @@ fn claims_are_data_if_each_pod_has_its_own_in_the_storage_of_the_manifest() {
     for (found, why) in [
         (
             one("StatefulSet", set(Some("local-path")), &json!({}), &[]),
-            "storage class `local-path`",
+            "StorageClass `local-path`",
         ),
         (
             one("Deployment", json!({}), &mounts, &[]),
-            "its claim data is missing",
+            "its PersistentVolumeClaim data is missing",
         ),
         (
             one(

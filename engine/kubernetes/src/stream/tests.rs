@@ -142,7 +142,7 @@ fn what_is_no_object_is_not_quoted() {
     ] {
         let error = objects(text.as_bytes()).unwrap_err().to_string();
         assert!(
-            error.ends_with("this is no object of Kubernetes"),
+            error.ends_with("this is not a Kubernetes object"),
             "{error}"
         );
     }

@@ -159,7 +159,7 @@ const MISTAKES: &str = r#"
 2:8 ships wrong-type: `dinghy` is text; expected a list
   -> begin each element on its own line with `- `
 > ships:
-2:1 ships wrong-type: there is nothing; expected a list
+2:1 ships wrong-type: the value is empty; expected a list
   -> write a list, or remove the field
 > ships: [dingy]
 2:9 ships[0] unknown-word: `dingy` is not `dinghy` or `tall-ship`
@@ -171,7 +171,7 @@ const MISTAKES: &str = r#"
 2:10 timeout value: `60` is not a duration
   -> write it like `250ms`, `60s`, `5m`, `1h30m`
 > net: 10.0.0.1/8
-2:6 net value: `10.0.0.1/8` begins inside its block
+2:6 net value: `10.0.0.1/8` has host bits set
   -> write `10.0.0.0/8`
 > mtu: atuo
 2:6 mtu unknown-word: `atuo` is not `auto` or a whole number from 0 to 65535
@@ -245,7 +245,7 @@ fn read_names_the_decimal_point() {
     assert_eq!(
         mistakes("{name: x, rate: 1.000/s}"),
         [
-            "1:17 rate decimal-mark: the point in `1.000/s` begins a fraction -> write `1000/s`, or \
+            "1:17 rate decimal-mark: the point in `1.000/s` is read as a decimal point -> write `1000/s`, or \
              `1/s` if you mean that"
         ]
     );

@@ -106,9 +106,9 @@ fn parse_reports_place_and_code() {
         ),
         (
             "x: &x {a: 1}\ny:\n  <<: x",
-            "3:3 yaml-merge-key: `<<` merges fields",
+            "3:3 yaml-merge-key: `<<` merges mappings",
         ),
-        ("a: { b: ${C} }", "1:10 yaml-syntax: within brackets"),
+        ("a: { b: ${C} }", "1:10 yaml-syntax: inside brackets"),
         (
             "a: !secret b",
             "1:4 yaml-tag: the tag `secret` is not supported",

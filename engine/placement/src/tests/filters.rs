@@ -32,7 +32,7 @@ fn extended_resources_and_the_limit_of_pods_count() {
     let waiting = deploy(&mut cluster, app("tiny", 0), 220).pending;
     assert_eq!(waiting.len(), 2);
     let reason = cluster.explain(waiting[0].template).to_string();
-    assert_eq!(reason, "2 nodes are at the limit of pods");
+    assert_eq!(reason, "2 nodes are at the pod limit");
 }
 
 #[test]

@@ -112,8 +112,8 @@ fn load_explains_each_mistake() {
         (
             "  name: shop",
             "  {}",
-            "3:1 metadata: `name` is missing (A DNS label of at most 28 characters: it begins the \
-             name of every machine) -> add `name:` and text",
+            "3:1 metadata: `name` is missing (The name of the cluster, a DNS label of at most 28 \
+             characters) -> add `name:` and text",
         ),
         (
             "count: 3",
@@ -134,7 +134,7 @@ fn load_explains_each_mistake() {
         (
             "1.35.2",
             "1.35.2\n    podCidr: 10.0.0.9/8",
-            "8:14 spec.kubernetes.podCidr: `10.0.0.9/8` begins inside its block -> write \
+            "8:14 spec.kubernetes.podCidr: `10.0.0.9/8` has host bits set -> write \
              `10.0.0.0/8`",
         ),
         (
