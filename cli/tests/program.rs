@@ -153,7 +153,7 @@ fn etcd_snapshots_lists_each_state() {
     let dir = folder.path().to_str().unwrap();
     let none = quorate(&["etcd", "snapshots", GOOD, "--from", dir]);
     assert_eq!(
-        (code(&none), out(&none).contains("no snapshot of shop")),
+        (code(&none), out(&none).contains("no snapshots of shop")),
         (0, true)
     );
     let file = folder.path().join("shop-20261122T154400123Z-r17.db");

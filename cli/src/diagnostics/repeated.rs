@@ -92,21 +92,23 @@ impl<'a> RepeatedFinding<'a> {
         text
     }
 
-    /// The first name in backquotes that differs from the first finding, or else the place. Errors always have their place.
+    /// The first name in backquotes that differs from the first finding. Errors, and findings without such a name,
+    /// have their place, and their message if it differs.
     fn subject(&self, (file, one): Occurrence<'_>) -> String {
         let (first_file, first) = self.0[0];
-        let [names, first_names] = [&one.finding.message, &first.finding.message]
-            .map(|text| text.split('`').skip(1).step_by(2));
+        let messages = [&one.finding.message, &first.finding.message];
+        let [names, first_names] = messages.map(|text| text.split('`').skip(1).step_by(2));
         let name = names.zip(first_names).find(|(a, b)| a != b);
         let name = name.filter(|_| self.severity() != Severity::Error);
+        let message = match messages[0] == messages[1] {
+            true => String::new(),
+            false => format!(" ({})", messages[0]),
+        };
         match (name, file.name == first_file.name) {
             (Some((name, _)), true) => format!("`{name}`"),
             (Some((name, _)), false) => format!("`{name}` in {}", file.name),
-            (None, true) if one.span.line == first.span.line => {
-                format!("\"{}\"", one.finding.message)
-            }
-            (None, true) => format!("line {}", one.span.line),
-            (None, false) => format!("{}:{}", file.name, one.span.line),
+            (None, true) => format!("line {}{message}", one.span.line),
+            (None, false) => format!("{}:{}{message}", file.name, one.span.line),
         }
     }
 }

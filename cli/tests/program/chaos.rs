@@ -54,7 +54,7 @@ fn chaos_gives_equal_results_in_two_processes() {
     );
     let runs = report["runs"].as_array().unwrap();
     assert_eq!(runs.len(), 3);
-    assert!(err(&one).contains("1 scenario, 3 runs"), "{}", err(&one));
+    assert!(err(&one).contains(" passed (3 runs)."), "{}", err(&one));
     let replay = quorate(&["replay", SCENARIO, "--seed", "2", "--lines", "60"]);
     let hash = runs[1]["trace_hash"].as_str().unwrap();
     assert!(

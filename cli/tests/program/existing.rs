@@ -9,7 +9,8 @@ fn ends(args: &[&str], code: i32, part: &str) {
     let text = [output.stdout, output.stderr].concat();
     let text = String::from_utf8(text).unwrap();
     assert_eq!(output.status.code(), Some(code), "{text}");
-    assert!(text.contains(part), "{text}");
+    let unwrapped = Vec::from_iter(text.split_whitespace()).join(" ");
+    assert!(unwrapped.contains(part), "{text}");
 }
 
 #[test]
@@ -31,7 +32,7 @@ fn dump_gets_verdicts_and_exit_codes() {
             "shop/orders",
         ],
         0,
-        "9 holding",
+        "9 survived",
     );
     ends(
         &["chaos", DUMP, "--survive", "node,region"],
@@ -158,7 +159,7 @@ fn kubeconfig_with_a_proxy_is_refused_without_its_password() {
     let text = String::from_utf8(output.stderr).unwrap();
     assert_eq!(output.status.code(), Some(3));
     assert!(
-        text.contains("cannot list through a proxy") && !text.contains("hunter2"),
+        text.contains("cannot list objects through a proxy") && !text.contains("hunter2"),
         "{text}"
     );
 }

@@ -82,7 +82,7 @@ fn workload_with_an_unknown_rule_is_named_beside_the_verdicts() {
         "one for each seed: {text}"
     );
     assert!(
-        text.contains("`train` is not judged: it has the scheduler volcano"),
+        text.contains("the verdict for `train` is unknown: it uses the scheduler volcano"),
         "{text}"
     );
     assert!(
