@@ -138,7 +138,10 @@ pub(crate) fn write_copy(path: &Path, changed: Option<&ManifestText>) -> Result<
         return Err(Exit::Invalid);
     };
     let mut files = vec![(path.to_owned(), changed.text.clone())];
-    let mut lines = format!("Wrote the manifest with this advice to {}.\n", path.display());
+    let mut lines = format!(
+        "Wrote the manifest with this advice to {}.\n",
+        path.display()
+    );
     for file in changed.changed.iter().map(|at| &changed.included[*at]) {
         let name = file.name.replace(['/', '\\'], "-");
         let copy = path.with_extension(name.trim_start_matches(['.', '-']));
@@ -224,12 +227,19 @@ mod tests {
 
     #[test]
     fn field_is_changed_under_the_name_that_the_file_uses() {
-        let patch = [PatchOperation::Replace { path: "/spec/loadBalancers/1/roles/0/port".to_owned(), value: 8443.into() }];
-        let whole = include_str!("../../scenarios/manifests/three-clouds.yaml").replace("roles:\n", "listeners:\n");
+        let patch = [PatchOperation::Replace {
+            path: "/spec/loadBalancers/1/roles/0/port".to_owned(),
+            value: 8443.into(),
+        }];
+        let whole = include_str!("../../scenarios/manifests/three-clouds.yaml")
+            .replace("roles:\n", "listeners:\n");
         let own = "spec:\n  loadBalancers:\n    - name: web\n      listeners: [{ name: https, port: 444 }]\n";
         for text in [text_of(&whole), over_three_clouds(own)] {
             let changed = text.patched(&patch).unwrap().text;
-            assert!(changed.contains("listeners:") && changed.contains("port: 8443"), "{changed}");
+            assert!(
+                changed.contains("listeners:") && changed.contains("port: 8443"),
+                "{changed}"
+            );
         }
     }
 

@@ -187,7 +187,7 @@ fn lost_zone_still_counts_for_a_spread_and_a_budget_raises_the_need() {
         json!({"maxUnavailable": 0, "selector": selector}),
     ));
     let found = cluster(&all);
-    expect(&found, "zone-a", DoesNotHold, "would break its spread");
+    expect(&found, "zone-a", DoesNotHold, "would violate its topology spread");
     assert_eq!(found.blocked_drains[0].nodes, ["a1", "b1"]);
 }
 
@@ -241,7 +241,7 @@ fn lost_webhook_that_fails_closed_keeps_pods_waiting() {
         &only_web,
         "node-a1",
         Holds,
-        "web/web loses its only pod, and is back after 8m20s",
+        "web/web loses its only pod and recovers after 8m20s",
     );
     expect(
         &with("namespaceSelector", json!({"matchLabels": {"a": "b"}})),
@@ -313,7 +313,7 @@ fn pod_that_an_operator_may_create_takes_room() {
         &found,
         "zone-a",
         DoesNotHold,
-        "web/web loses its only pod: no node takes",
+        "web/web loses its only pod: no node can run",
     );
 }
 

@@ -102,9 +102,9 @@ impl ChangedPart {
                 let word = role_word(*role);
                 match (more.unsigned_abs(), *more > 0) {
                     (1, true) => format!("one more {word} {place}"),
-                    (1, false) => format!("one {word} fewer {place}"),
+                    (1, false) => format!("one fewer {word} {place}"),
                     (count, true) => format!("{count} more {word}s {place}"),
-                    (count, false) => format!("{count} {word}s fewer {place}"),
+                    (count, false) => format!("{count} fewer {word}s {place}"),
                 }
             }
             Self::Moved { from, to, count: 1 } => {
@@ -168,11 +168,11 @@ mod tests {
             "www gets a TTL of 75s",
             "3 more load balancers at aws",
             "one more worker at aws",
-            "a control plane moves from htz to aws",
-            "2 workers less in w",
+            "a control plane node moves from htz to aws",
+            "2 fewer workers in w",
         ];
         assert_eq!(change_texts(&parts), expected);
         let twice = change_texts(&[moved(1), moved(1)]);
-        assert_eq!(twice, ["2 control planes move from htz to aws"]);
+        assert_eq!(twice, ["2 control plane nodes move from htz to aws"]);
     }
 }

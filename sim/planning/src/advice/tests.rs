@@ -67,7 +67,7 @@ fn load_balancers_without_a_name_get_one() {
         named = search.try_change(&named, name).expect("a valid manifest");
     }
     let expected = [
-        "the load balancer api gets the DNS name api.shop.example.com (put in your own zone)",
+        "the load balancer api gets the DNS name api.shop.example.com (replace the zone with your own)",
         "the load balancer web gets the DNS name web.shop.example.com",
     ];
     assert_eq!(named.point.changes, expected);

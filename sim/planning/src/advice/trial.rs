@@ -152,7 +152,7 @@ mod tests {
             broken(|is_changed, name, seed| is_changed && name == "provider-gcp" && seed == 3);
         assert_eq!(late.as_deref(), Some("provider gcp lost"));
         let unrequired = broken(|is_changed, name, _| is_changed && name == "names-cf");
-        assert_eq!(unrequired.as_deref(), Some("names at cf lost"));
+        assert_eq!(unrequired.as_deref(), Some("DNS provider cf down"));
         assert_eq!(
             broken(|_, name, _| name == "provider-gcp"),
             None,

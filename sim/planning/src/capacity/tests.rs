@@ -134,7 +134,7 @@ fn remaining_pods_are_compared_with_the_traffic() {
     assert_eq!(row(&capacity, "a").unanswered, [short]);
     let section = capacity.section();
     // The provider, its region and its zone.
-    let lead = "In 3 of 10 situations the pods answer fewer requests than there are.";
+    let lead = "In 3 of 10 situations, the pods cannot serve all requests.";
     assert!(section.lead.ends_with(lead), "{}", section.lead);
     let table = section.tables().find(|table| &*table.id == "unanswered");
     assert_eq!(table.map(|table| table.rows.len()), Some(3));
@@ -150,7 +150,7 @@ fn section_has_a_row_for_each_loss() {
         [("capacity", 10), ("headroom", 10), ("growth", 5)]
     );
     assert!(
-        section.lead.starts_with("Everything fits today; "),
+        section.lead.starts_with("All pods fit today; "),
         "{}",
         section.lead
     );

@@ -163,7 +163,7 @@ fn dns_and_shared_group_count_once() {
     assert!(
         web.explanation()
             .expect("a cause")
-            .starts_with("100 % of the downtime is DNS service cf")
+            .starts_with("100 % of the downtime is caused by DNS service cf")
     );
     let shared = design(|manifest| {
         for provider in &mut manifest.spec.providers {
@@ -328,7 +328,7 @@ fn custom_formulas_replace_defaults() {
     assert!(front.unavailability >= web.unavailability);
     assert_eq!(
         web.explanation().expect("a cause"),
-        "100 % of the downtime is htz alone"
+        "100 % of the downtime is caused by htz alone"
     );
 }
 
@@ -363,7 +363,7 @@ fn section_has_its_tables() {
 fn headline_without_a_claim_is_a_sentence() {
     let found = availability(&design(|_| ()), &only(0.5, 1e-3), &few());
     let lead = found.section().lead;
-    let expected = "ingress web/https may be up for less than 90 % of the time: ";
+    let expected = "ingress web/https may be available less than 90 % of the time. ";
     assert!(lead.starts_with(expected), "{lead}");
 }
 

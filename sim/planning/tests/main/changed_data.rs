@@ -55,7 +55,7 @@ fn copies_of_replaced_workers_move_one_after_the_other() {
     }
     let lead = change.section().lead;
     assert!(
-        lead.contains("Copies of data need 24m30s to move."),
+        lead.contains("Moving volume replicas takes 24m30s."),
         "{lead}"
     );
     let tolerance = figure(&change, "lowest failure tolerance of writes to volumes");
@@ -89,7 +89,7 @@ fn local_volume_holds_its_machine_until_it_is_given_up() {
     assert!(
         held.section()
             .lead
-            .contains("Held because of data: shop/w/1.")
+            .contains("Blocked by the data guard: shop/w/1.")
     );
 
     let claim = "default/data-db-0";
@@ -186,7 +186,7 @@ fn change_that_does_not_finish_says_why() {
         .trouble()
         .expect("a worker stays");
     assert!(
-        trouble.contains("simulated runs: Quorate holds w/"),
+        trouble.contains("simulated runs: Quorate blocks changes to w/"),
         "{trouble}"
     );
 }

@@ -210,11 +210,11 @@ fn machine_without_a_price_is_not_free_while_both_run() {
         lead.contains("after. No price is known for cx42 in "),
         "{lead}"
     );
-    let double = figure(&change, "cost of running both meanwhile");
+    let double = figure(&change, "extra cost while old and new machines both run");
     assert_eq!(double, ("price unknown".to_owned(), None, None, false));
     assert_eq!(change.monthly_unpriced.1, change.monthly_unpriced.0 + 1);
     assert!(
-        figure(&change, "a month after").3,
+        figure(&change, "monthly cost after").3,
         "a part of it is not known"
     );
     let back = forecast_with(&data, &large, &small);
@@ -230,7 +230,7 @@ fn figures_of_a_change_have_units() {
             assert_eq!(cell.value.is_some(), cell.unit.is_some(), "{cell:?}");
         }
     }
-    let month = figure(&change, "a month before");
+    let month = figure(&change, "monthly cost before");
     assert_eq!(month.2.as_deref(), Some("EUR"));
 }
 

@@ -41,7 +41,7 @@ fn names_without_a_working_health_check_never_recover() {
     // 32 s until the check has failed three times, and 60 s in the caches of resolvers.
     assert!(checked.met, "{checked:?}");
     assert!(
-        checked.given.contains("is given a lost address"),
+        checked.given.contains("DNS stops returning failed addresses"),
         "{checked:?}"
     );
     for unchecked in [
@@ -51,7 +51,7 @@ fn names_without_a_working_health_check_never_recover() {
     ] {
         assert!(!unchecked.met, "{unchecked:?}");
         assert!(
-            unchecked.given.contains("as long as the loss lasts"),
+            unchecked.given.contains("DNS keeps returning the failed address"),
             "{unchecked:?}"
         );
     }
@@ -110,7 +110,7 @@ fn five_members_survive_the_loss_of_any_two() {
     let five = two_losses(5, "node");
     assert_eq!(five.asked, "survive the loss of any two nodes at once");
     assert!(five.met, "{five:?}");
-    assert_eq!(five.given, "none of 10 pairs takes anything down");
+    assert_eq!(five.given, "none of 10 pairs causes an outage");
     let three = two_losses(3, "node");
     assert!(!three.met && three.shortfall == 3.0, "{three:?}");
     assert!(
@@ -125,6 +125,6 @@ fn loss_of_two_providers_cannot_be_judged_with_one() {
     assert!(!alone.met, "{alone:?}");
     assert_eq!(
         alone.given,
-        "it cannot be judged: the design has no two providers"
+        "the verdict is unknown: the design has fewer than two providers"
     );
 }

@@ -99,7 +99,7 @@ fn picture_follows_a_pod_from_its_lost_node_to_another() {
     let is_told = |second: u32| {
         let mut items = run.items.iter();
         items.any(|(item, seconds)| {
-            seconds.contains(&second) && item.label.contains("leads to lb-a/1")
+            seconds.contains(&second) && item.label.contains("resolves to lb-a/1")
         })
     };
     assert_eq!([2, 120].map(is_told), [true, false]);

@@ -38,7 +38,7 @@ fn unknown_prices_are_listed_not_zero() {
         .collect();
     for what in [
         "machines of rack: rack",
-        "traffic of `web`: the size of its answers",
+        "traffic of `web`: the size of its responses",
         "replication of `orders`: how much it writes",
     ] {
         assert!(

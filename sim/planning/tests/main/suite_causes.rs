@@ -71,7 +71,7 @@ fn stuck_drain_names_its_budget() {
     assert_cause(&run, "the drain of w-", "workloads[0].replicas");
     let mut failed = run.notes.iter().filter(|it| it.text.contains("drain w-"));
     assert!(
-        failed.any(|it| it.text.contains("disruption budget default/web")),
+        failed.any(|it| it.text.contains("PodDisruptionBudget default/web")),
         "{:#?}",
         run.notes
     );
@@ -91,7 +91,7 @@ fn dead_address_stays_while_the_orchestrator_is_dead() {
         &json!({"name": "out", "for": "4m", "faults": faults}),
         &json!({"measure": "availability", "atLeast": "75%"}),
     );
-    let sentence = "www.example.com leads to lb-h/1, which is lost: only quorate run checks";
+    let sentence = "www.example.com resolves to lb-h/1, which is lost: the DNS health checks depend on quorate run";
     assert_cause(&run, sentence, "dns[0].healthCheck");
 }
 

@@ -59,7 +59,7 @@ fn run_that_holds_against_the_table_proves_nothing() {
     table.compare(&mut run, failures(&other)[0].demand);
     assert_eq!(
         run.diagnosis.differences,
-        ["web/https is down by the table, and works in the run"]
+        ["web/https is down according to the failure table, but works in the run"]
     );
     assert_eq!(run.verdict, Verdict::Invalid);
 }

@@ -180,7 +180,7 @@ fn workers_behind_two_nats_need_their_hub() {
     let cause = run.diagnosis.cause.expect("it does not hold").text;
     let hub_name = design.topology.pool_name(hub);
     assert!(
-        cause.contains(&format!("without their hub {hub_name}/1")),
+        cause.contains(&format!("without their relay node {hub_name}/1")),
         "{cause}"
     );
     for provider in ["htz", "aws", "gcp"] {
@@ -198,7 +198,7 @@ fn orchestrator_is_lost_with_its_place_and_so_are_its_health_checks() {
         let is_dropped = run
             .notes
             .iter()
-            .any(|it| it.text.starts_with("DNS drops lb-h/1"));
+            .any(|it| it.text.starts_with("DNS removes lb-h/1"));
         assert_eq!(
             provider_row(&manifest, "htz").recovery.names.is_some(),
             is_dropped

@@ -99,7 +99,10 @@ fn other_forms_escape_hostile_names() {
         assert!(found > 0);
         assert_eq!(found, prose.matches(&escaped).count(), "{meant}");
     }
-    let terminal = format!("{}{markdown}", page::terminal::whole(&hostile.title, &hostile, NARROW));
+    let terminal = format!(
+        "{}{markdown}",
+        page::terminal::whole(&hostile.title, &hostile, NARROW)
+    );
     assert!(!terminal.contains(['\u{0}', '\u{1b}', '\u{202e}']));
     for (name, text) in page::csv(&hostile) {
         let mut reader = csv::ReaderBuilder::new()
