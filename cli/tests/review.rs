@@ -45,7 +45,7 @@ fn failure_is_shown_at_its_line_and_compared_with_the_earlier_manifest() {
     assert_eq!(line, "count: 2", "the pool with two of three members");
 
     let text = std::fs::read_to_string(summary).unwrap();
-    for part in ["provider htz lost", "| survived |", "| a month |"] {
+    for part in ["provider htz lost", "| survived |", "| monthly cost |"] {
         assert!(text.contains(part), "{part}: {text}");
     }
 }

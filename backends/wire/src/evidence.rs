@@ -36,7 +36,9 @@ pub(crate) fn conclude(
         trace_hash: log.chain.hash(),
         events: log.chain.links(),
         simulated,
-        checks: validity("preconditions of the run", &invalid).into_iter().collect(),
+        checks: validity("preconditions of the run", &invalid)
+            .into_iter()
+            .collect(),
         notes: log.notes,
         parameters: parameters(hosts),
     };

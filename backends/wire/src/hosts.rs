@@ -135,10 +135,15 @@ impl WireHosts {
         let count = hosts.count();
         if count > HOSTS_MAX {
             let at = Path::root().field("clients");
-            let message =
-                format!("the scenario needs {count} hosts, but `--world wire` supports at most \
-                     {HOSTS_MAX}");
-            return Err(Box::new(unsupported(&at, message, "use fewer client groups")));
+            let message = format!(
+                "the scenario needs {count} hosts, but `--world wire` supports at most \
+                     {HOSTS_MAX}"
+            );
+            return Err(Box::new(unsupported(
+                &at,
+                message,
+                "use fewer client groups",
+            )));
         }
         Ok(hosts)
     }

@@ -52,9 +52,9 @@ fn note_text(
         DnsServerEvent::Health(HealthChange::Well { target }) => {
             Some(format!("{name} returns {}", machine(target)))
         }
-        DnsServerEvent::Health(HealthChange::AllSick { records }) => {
-            Some(format!("{name} returns all addresses of {records}: none is healthy"))
-        }
+        DnsServerEvent::Health(HealthChange::AllSick { records }) => Some(format!(
+            "{name} returns all addresses of {records}: none is healthy"
+        )),
         DnsServerEvent::Health(HealthChange::SomeWell { records }) => {
             Some(format!("{name} returns the healthy addresses of {records}"))
         }

@@ -49,9 +49,14 @@ pub(crate) fn unsupported(at: &Path, message: impl Into<String>, fix: &str) -> F
 
 fn unsupported_clients(clients: &Clients, at: &Path) -> Option<Finding> {
     let (field, message, fix) = if clients.happy_eyeballs {
-        ("happyEyeballs", "`--world wire` supports only IPv4", "remove the field")
+        (
+            "happyEyeballs",
+            "`--world wire` supports only IPv4",
+            "remove the field",
+        )
     } else if clients.near.is_some() {
-        let message = "with `--world wire`, clients have the same round-trip time to all load balancers";
+        let message =
+            "with `--world wire`, clients have the same round-trip time to all load balancers";
         ("near", message, "set that time in `rtt`")
     } else if clients.retries.is_some() {
         let message = "`--world wire` does not support retries";
@@ -65,7 +70,11 @@ fn unsupported_clients(clients: &Clients, at: &Path) -> Option<Finding> {
 fn unsupported_in_phase(phase: &ScenarioPhase, at: &Path, found: &mut Vec<Finding>) {
     if !phase.changes.is_empty() {
         let message = "`--world wire` has no orchestrator to make changes";
-        found.push(unsupported(&at.field("changes"), message, "remove the changes"));
+        found.push(unsupported(
+            &at.field("changes"),
+            message,
+            "remove the changes",
+        ));
     }
     if phase.unavailable_by_design {
         let message = "this field is about writes, but `--world wire` has no etcd";
@@ -168,5 +177,8 @@ fn unsupported_options(fault: &Fault) -> Option<(&'static str, &'static str)> {
     }
     let target = fault.target.as_ref();
     let leader = target.is_some_and(|target| target.pick == TargetPick::Leader);
-    leader.then_some(("`--world wire` has no etcd, so there is no leader", "use another `pick`"))
+    leader.then_some((
+        "`--world wire` has no etcd, so there is no leader",
+        "use another `pick`",
+    ))
 }

@@ -80,7 +80,7 @@ fn name_servers_drop_a_killed_load_balancer_and_add_it_again() {
             "{after}"
         );
     }
-    assert_eq!(told(&run, "gives lb-gcp/1").len(), 2, "{:#?}", run.notes);
+    assert_eq!(told(&run, "returns lb-gcp/1").len(), 2, "{:#?}", run.notes);
     // A second attempt costs three seconds and no failure.
     assert_eq!(run.recoveries.len(), 1);
 }
@@ -119,7 +119,7 @@ fn name_servers_answer_with_all_addresses_if_every_check_fails() {
                   {measure: availability, of: app, in: well, atLeast: 98%}";
     let run = on_the_wire(&scenario(CLIENTS, phases, expect), 4);
     assert_eq!(verdicts(&run), [Verdict::Pass, Verdict::Pass], "{run:#?}");
-    assert_eq!(told(&run, "none is well").len(), 2, "{:#?}", run.notes);
+    assert_eq!(told(&run, "none is healthy").len(), 2, "{:#?}", run.notes);
 }
 
 #[test]
@@ -201,16 +201,16 @@ fn find_unsupported_names_each_reason() {
     let expect = "{measure: availability, of: app, atLeast: 0%}";
     let rows = [
         ("happyEyeballs: true", fault(""), "IPv4"),
-        ("retries: {times: 2}", fault(""), "each request once"),
+        ("retries: {times: 2}", fault(""), "not support retries"),
         (
             "near: {type: aws, region: us-east-1}",
             fault(""),
-            "equally far",
+            "same round-trip time",
         ),
         (
             "",
             fault("{do: net.loss, where: {pool: lb-gcp}, share: 5%}"),
-            "not retransmit",
+            "no TCP retransmission",
         ),
         (
             "",
@@ -235,12 +235,12 @@ fn find_unsupported_names_each_reason() {
         (
             "",
             fault("{do: node.kill, where: {pool: lb-gcp}, every: 10s}"),
-            "do not repeat",
+            "repeating faults",
         ),
         (
             "",
             fault("{do: net.partition, where: {pool: lb-gcp}, symmetric: false}"),
-            "both directions",
+            "one-way partitions",
         ),
     ];
     for (clients, phases, reason) in rows {

@@ -297,7 +297,7 @@ mod tests {
         let mut emptied: serde_json::Value = serde_json::from_str(&shard(1)).unwrap();
         emptied["runs"] = serde_json::json!([]);
         let error = read_report(&emptied.to_string()).unwrap_err().to_string();
-        assert!(error.starts_with("it has 0 runs of "), "{error}");
+        assert!(error.starts_with("the report has 0 runs of "), "{error}");
         assert!("1/4000000000".parse::<CampaignShard>().is_err());
         let other = ChaosCampaign {
             version: "9".to_owned(),

@@ -66,17 +66,17 @@ fn suite_has_each_failure_of_a_cluster_on_three_clouds() {
         "provider rack lost",
         "one node of workers-htz lost",
         "load balancer lb-gcp lost",
-        "etcd's leader killed",
-        "etcd's leader frozen",
-        "etcd's leader sends and does not hear",
-        "API of gcp throttled, and a pool grows",
-        "aws has no machines left, and a pool grows",
-        "upgrade of Kubernetes",
-        "Quorate killed in the middle of an upgrade",
-        "control plane lost with its disk, and replaced",
+        "etcd leader killed",
+        "etcd leader frozen",
+        "etcd leader can send but not receive",
+        "API of gcp throttled during a scale-up",
+        "aws out of capacity during a scale-up",
+        "Kubernetes upgrade",
+        "Quorate killed during an upgrade",
+        "control plane node lost with its disk, and replaced",
         "a node of workers-aws lost with its disks, and replaced",
-        "all workers stopped at their providers",
-        "all workers replaced, and their data moved",
+        "all on-demand worker VMs stopped",
+        "all worker nodes replaced, and their data moved",
     ] {
         assert!(asked.contains(&title), "{title}: {asked:#?}");
     }
@@ -115,7 +115,7 @@ fn text_is_written_as_people_write_scenarios() {
     apiVersion: quorate.dev/v1
     kind: Scenario
     name: api-down-htz
-    title: "API of htz down, and a pool grows"
+    title: API of htz down during a scale-up
     manifest: m.yaml
     seeds: 30
     orchestrator: { patience: 10m }

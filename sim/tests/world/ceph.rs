@@ -29,7 +29,7 @@ fn monitors_keep_their_quorum_in_the_outage_after_a_long_one() {
     };
     let phases = [outage('a', "30m"), outage('b', "8m"), outage('c', "8m")];
     let run = play(manifest, &phases.join(", "));
-    assert_eq!(count(&run, "a monitor of Ceph moves to"), 2);
+    assert_eq!(count(&run, "a Ceph monitor moves to"), 2);
     assert_eq!(count(&run, "monitors have no quorum"), 0);
 }
 

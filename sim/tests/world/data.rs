@@ -126,7 +126,7 @@ fn workers_with_local_volumes_are_held_unless_the_manifest_gives_their_data_up()
     database.spec.volumes = manifest.spec.volumes;
     let run = play(database, phases, "{measure: replaced, atLeast: 2}");
     assert_eq!(
-        count(&run, "default/data-orders-1 has lost its last copy"),
+        count(&run, "default/data-orders-1 has lost its last replica"),
         1
     );
 }
@@ -144,7 +144,7 @@ fn upgrade_leaves_all_volumes_writable() {
             .upgrade
             .max_unavailable = 3;
         let run = play(manifest, phases, &replaced(0));
-        assert_eq!(count(&run, "takes no writes"), 0);
+        assert_eq!(count(&run, "is not writable"), 0);
     }
 }
 

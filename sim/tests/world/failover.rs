@@ -79,7 +79,7 @@ fn two_providers_that_lose_each_other_take_a_detour_and_return() {
     let manifest = with_failover(THREE_CLOUDS, "{}");
     let run = played([&manifest; 2], PARTITION);
     assert!(recovery(&run) <= secs(10), "{}", recovery(&run));
-    assert!(has_note(&run, "no detours any more") && !has_note(&run, "withdraws"));
+    assert!(has_note(&run, "no longer relays traffic") && !has_note(&run, "stops traffic to"));
     let without = with_failover(THREE_CLOUDS, "{detours: false}");
     assert!(recovery(&played([&manifest, &without], PARTITION)) >= secs(85));
 }
@@ -88,8 +88,11 @@ fn two_providers_that_lose_each_other_take_a_detour_and_return() {
 fn no_pod_is_withdrawn_when_all_workers_are_lost() {
     let manifest = with_failover(THREE_CLOUDS, "{}");
     let run = played([&manifest; 2], "do: net.partition, where: {role: worker}");
-    assert!(!has_note(&run, "withdraws"));
-    assert!(has_note(&played([&manifest; 2], RACK_LOST), "withdraws"));
+    assert!(!has_note(&run, "stops traffic to"));
+    assert!(has_note(
+        &played([&manifest; 2], RACK_LOST),
+        "stops traffic to"
+    ));
 }
 
 #[test]
@@ -150,6 +153,6 @@ fn witnesses_withdraw_pods_without_waiting_for_another_tick() {
             .unwrap()
             .at
     };
-    let took = at("withdraws").since(at("partition"));
+    let took = at("stops traffic to").since(at("partition"));
     assert!((800..1_050).contains(&took.as_ms()), "{took}");
 }

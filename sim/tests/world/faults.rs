@@ -114,7 +114,7 @@ fn fault_without_a_possible_target_is_refused() {
         (
             r#"{"do":"dns.outage","where":{"provider":"a"}}"#.to_owned(),
             "phases[0].faults[0].where",
-            "none of the cluster's names",
+            "none of the cluster's DNS records",
         ),
         (
             r#"{"do":"provider.outage","where":{"provider":"a","region":"elsewhere"}}"#.to_owned(),

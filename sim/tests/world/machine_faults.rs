@@ -129,7 +129,7 @@ fn impossible_fault_of_a_running_machine_is_reported() {
         (
             r#"{"do":"disk.slow","where":{"role":"worker"},"factor":20}"#,
             "no-target",
-            "member of etcd",
+            "etcd member",
         ),
         (
             r#"{"do":"certificate.expire","process":"haproxy","where":{"name":"lb-a/1"}}"#,

@@ -56,7 +56,7 @@ fn load_balancer_without_ssh_and_mesh_stays_while_it_accepts_connections() {
                  {do: net.partition, between: [{pool: edge}, {role: worker}]";
     let faults = format!("{{do: node.ssh-down, {EDGE}}}, {{do: net.partition, {apart}}}");
     let notes = timeline_of(&cluster, &faults);
-    assert!(notes.contains("it passes its health check"), "{notes}");
+    assert!(notes.contains("but passes its health check"), "{notes}");
     assert!(!notes.contains("restart edge/1"), "{notes}");
 }
 
@@ -81,7 +81,7 @@ fn old_state_and_wrong_account_change_nothing() {
     let notes = timeline(
         "{do: operator.old-state, at: 1m}, {do: operator.wrong-account, where: {provider: a}, at: 5m}",
     );
-    assert!(notes.contains("with an old state"), "{notes}");
+    assert!(notes.contains("with an outdated state"), "{notes}");
     assert!(notes.contains("another account or project"), "{notes}");
     assert!(!notes.contains("plan of"), "{notes}");
 }

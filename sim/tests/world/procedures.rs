@@ -46,7 +46,7 @@ fn survives(operation: &str, every: usize, at_least: u32) {
         for step in (3..).step_by(every) {
             let run = run(operation, fault, step);
             let rows = format!("{fault} at {step}: {:#?}", run.expectations);
-            if rows.contains("a fault has waited for change") {
+            if rows.contains("a fault waited for change") {
                 assert!(step > at_least && run.verdict != Verdict::Pass, "{rows}");
                 break;
             }

@@ -85,7 +85,10 @@ fn orchestrator_completes_the_restored_cluster() {
 fn restore_that_cannot_be_proves_nothing() {
     let all = "{do: node.destroy, where: {role: control-plane}}";
     let one = "{do: node.destroy, where: {pool: control-aws}}";
-    for (faults, why) in [(one, "it has a quorum"), (all, "no control plane is left")] {
+    for (faults, why) in [
+        (one, "it has a quorum"),
+        (all, "no control plane node is left"),
+    ] {
         let run = run(faults, "snapshot", Span::from_secs(3_600), false);
         assert_eq!(run.verdict, Verdict::Invalid, "{why}");
         let valid = outcome(&run, "preconditions of the run");

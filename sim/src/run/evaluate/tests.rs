@@ -144,7 +144,7 @@ fn lost_writes_name_those_that_a_restore_gave_up() {
     let lost = r#"{"measure": "lost-writes", "atMost": 9}"#;
     assert_eq!(judged(&seen, lost), (Verdict::Pass, String::new()));
     (seen.lost_writes, seen.given_up_writes) = (8, 7);
-    let said = "8, of which restores of etcd gave up 7".to_owned();
+    let said = "8, of which etcd restores discarded 7".to_owned();
     assert_eq!(judged(&seen, lost), (Verdict::Pass, said));
     seen.lost_writes = 10;
     assert_eq!(judged(&seen, lost).0, Verdict::FailSafety);
@@ -163,7 +163,7 @@ fn share_is_judged_only_by_enough_requests() {
     assert_eq!(verdict(four_seconds, 0..0).0, Verdict::Pass);
     let (one, said) = verdict(four_seconds, 100..104);
     assert_eq!(one, Verdict::Invalid);
-    let expected = "1 of 25 failed, too few requests to judge this share: it needs 100";
+    let expected = "1 of 25 failed, too few requests to evaluate this percentage: it needs 100";
     assert_eq!(said, expected);
     assert_eq!(verdict(four_seconds, 100..108).0, Verdict::FailSlo);
     let (one, said) = verdict(Span::from_secs(1), 100..101);

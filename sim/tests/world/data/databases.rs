@@ -34,14 +34,14 @@ fn workers_are_replaced_with_one_switchover_and_then_upgraded() {
     let replace = "{name: p, for: 1h, until: converged, changes: [{replace: [workers]}]}";
     let run = play(three_replicas(), replace, 3);
     assert_eq!(
-        (count(&run, "is given up"), count(&run, "takes over")),
+        (count(&run, " is removed"), count(&run, "takes over")),
         (3, 1)
     );
     let upgrade = "{name: q, for: 1h, until: converged, changes: [{upgrade: 1.36.0}]}";
     let mut manifest = three_replicas();
     manifest.spec.kubernetes.as_mut().unwrap().upgrade.max_surge = 0;
     let run = play(manifest, &format!("{replace}, {upgrade}"), 3);
-    assert_eq!(count(&run, "is given up"), 3);
+    assert_eq!(count(&run, " is removed"), 3);
 }
 
 #[test]
@@ -53,7 +53,7 @@ fn orchestrator_that_is_killed_again_and_again_finishes_the_move() {
              {{name: q, for: 1h, until: converged}}"
         );
         let run = play(three_replicas(), &phases, 3);
-        assert_eq!(count(&run, "is given up"), 3, "{every}");
+        assert_eq!(count(&run, " is removed"), 3, "{every}");
     }
 }
 
@@ -64,7 +64,7 @@ fn move_continues_when_a_person_deletes_the_claim_of_a_destroyed_worker_at_once(
         {name: q, for: 1h, until: converged, changes: [{restoreVolumes: true}]}],
         expect: [{measure: replaced, atLeast: 2}]}";
     let run = passing_runs(scenario, [("m", three_replicas())], 1).swap_remove(0);
-    assert_eq!(count(&run, "is given up"), 2);
+    assert_eq!(count(&run, " is removed"), 2);
 }
 
 #[test]
@@ -106,7 +106,10 @@ fn cause_of_an_unfinished_move_is_the_blocked_workers_and_not_a_short_wait() {
     let during_wait = leave_within(&format!("{}ms", wait.at.0 / 1_000_000 + 100));
     for run in [after_wait, during_wait] {
         let cause = run.diagnosis.cause.expect("it does not end").text;
-        assert!(cause.starts_with("Quorate blocks changes to workers/"), "{cause}");
+        assert!(
+            cause.starts_with("Quorate blocks changes to workers/"),
+            "{cause}"
+        );
         assert!(cause.ends_with(" more; see the replay)"), "{cause}");
     }
 }
