@@ -35,7 +35,7 @@ pub enum BackupError {
         source: io::Error,
     },
     /// It is not a public key of age.
-    #[error("`{0}` is not a public key of age: `age-keygen` prints one, `age1...`")]
+    #[error("`{0}` is not an age public key: `age-keygen` prints one, in the form `age1...`")]
     Recipient(String),
     /// The private key does not open the copy, or the copy is damaged.
     #[error("{name} cannot be opened: {why}")]

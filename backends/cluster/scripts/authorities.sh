@@ -6,6 +6,6 @@ check_owner
 pki=/etc/kubernetes/pki
 [ "$Q_NEWEST" != yes ] || [ ! -d $pki/next ] || pki=$pki/next
 for file in $Q_FILES; do
-    [ -s "$pki/$file" ] || fail 75 "it is not a control plane: $pki/$file is missing"
+    [ -s "$pki/$file" ] || fail 75 "it is not a control plane node: $pki/$file is missing"
     echo "$file $(base64 <"$pki/$file" | tr -d '\n')"
 done

@@ -6,7 +6,7 @@ check_owner
 kube=/etc/kubernetes
 for file in $kube/admin.conf $kube/pki/etcd/ca.crt $kube/pki/apiserver-etcd-client.crt \
     $kube/pki/apiserver-etcd-client.key; do
-    [ -s "$file" ] || fail 75 "it is not a control plane: $file is missing"
+    [ -s "$file" ] || fail 75 "it is not a control plane node: $file is missing"
 done
 sed -n -e 's/^ *certificate-authority-data: */ca /p' -e 's/^ *client-certificate-data: */certificate /p' \
     -e 's/^ *client-key-data: */key /p' $kube/admin.conf

@@ -178,7 +178,7 @@ etcd_tool() {
         # Older than 3.6, which has these commands in etcdutl only.
         ETCDCTL_API=3 etcdctl snapshot "$@"
     else
-        [ -n "$image" ] || fail 1 "this machine has neither etcdutl nor a manifest of etcd"
+        [ -n "$image" ] || fail 1 "this machine has neither etcdutl nor a static pod manifest for etcd"
         for program in etcdutl etcdctl; do
             ! ctr -n k8s.io run --rm --env ETCDCTL_API=3 --mount "type=bind,src=$folder,dst=$folder,options=rbind:rw" \
                 "$image" "quorate-restore-$$" "$program" snapshot "$@" || return 0

@@ -160,7 +160,7 @@ impl<R: JobRunner> ClusterAccess<R> {
             self.lock_cache().route = None;
             return Err(ApiError::new(
                 ErrorClass::Retryable,
-                "no API server answers",
+                "no API server responds",
             ));
         }
         self.client(&route, addresses).await

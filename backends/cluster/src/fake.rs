@@ -70,7 +70,7 @@ impl JobRunner for FakeRunner {
         let other = self.0.output.get(job.title);
         let output = other.or_else(|| self.0.credentials.get(machine));
         let stdout = output.ok_or_else(|| {
-            let message = format!("{machine}: it is not a control plane");
+            let message = format!("{machine}: it is not a control plane node");
             ApiError::new(ErrorClass::Busy, message)
         })?;
         Ok(JobOutput {

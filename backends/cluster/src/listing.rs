@@ -59,8 +59,8 @@ impl ClusterListing {
         let config = Config::from_custom_kubeconfig(kubeconfig, &options).await;
         let config = config.map_err(unusable)?;
         if config.proxy_url.is_some() {
-            let why = "Quorate cannot list through a proxy: unset HTTPS_PROXY, https_proxy and \
-                       `proxy-url`, or give it the output of kubectl";
+            let why = "Quorate cannot list objects through a proxy: unset HTTPS_PROXY, https_proxy and \
+                 `proxy-url`, or give it the output of kubectl";
             return Err(ListingError::Failed(why.to_owned()));
         }
         let client = Client::try_from(config).map_err(failed)?;
@@ -92,14 +92,16 @@ impl ClusterListing {
                 other => other?,
             };
             let page: ListPage = serde_json::from_str(&text)
-                .map_err(|_| ListingError::Failed("the answer is no list".to_owned()))?;
+                .map_err(|_| ListingError::Failed("the response is not a list".to_owned()))?;
             take(text.as_bytes()).map_err(|error| ListingError::Failed(error.to_string()))?;
             let next = page.metadata.next;
             if next.is_empty() {
                 return Ok(());
             }
             if params.continue_token.as_ref() == Some(&next) {
-                return Err(ListingError::Failed("the server repeats a page".to_owned()));
+                return Err(ListingError::Failed(
+                    "the server returned the same page twice".to_owned(),
+                ));
             }
             params.continue_token = Some(next);
         }
@@ -114,7 +116,9 @@ impl ClusterListing {
             Ok(answer) => answer.map_err(failed),
             Err(_) => {
                 let seconds = PAGE_TIMEOUT.as_secs();
-                Err(ListingError::Failed(format!("no answer in {seconds}s")))
+                Err(ListingError::Failed(format!(
+                    "no response within {seconds}s"
+                )))
             }
         }
     }
@@ -123,7 +127,7 @@ impl ClusterListing {
 fn unusable(error: KubeconfigError) -> ListingError {
     ListingError::Failed(match error {
         // The parser would quote lines, and these may have keys.
-        KubeconfigError::Parse(_) => "it is no kubeconfig".to_owned(),
+        KubeconfigError::Parse(_) => "it is not a kubeconfig".to_owned(),
         KubeconfigError::ReadConfig(error, _) => format!("it cannot be read: {error}"),
         KubeconfigError::LoadContext(name) => format!("it has no context `{name}`"),
         other => other.to_string(),
@@ -133,7 +137,7 @@ fn unusable(error: KubeconfigError) -> ListingError {
 fn failed(error: kube::Error) -> ListingError {
     match error {
         kube::Error::Api(status) => {
-            let why = format!("the server answers {}: {}", status.code, status.message);
+            let why = format!("the server returned {}: {}", status.code, status.message);
             match status.code {
                 403 | 404 => ListingError::Denied(why),
                 _ => ListingError::Failed(why),
@@ -141,7 +145,7 @@ fn failed(error: kube::Error) -> ListingError {
         }
         // The error has what the program printed, which may be a token.
         kube::Error::Auth(_) => {
-            let why = "it gives no credentials; `kubectl get nodes` with it says why";
+            let why = "it provides no credentials; run `kubectl get nodes` with it to see why";
             ListingError::Failed(why.to_owned())
         }
         other => {

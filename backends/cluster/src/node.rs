@@ -99,7 +99,7 @@ impl<R: JobRunner> SshNode<'_, R> {
         }
         let Some(left) = self.patience.checked_sub(self.begun.0.elapsed()) else {
             let (machine, seconds) = (&self.machine, self.patience.as_secs());
-            let why = format!("{machine}: {title}: it is not done after {seconds} s");
+            let why = format!("{machine}: {title}: timed out after {seconds} s");
             return Err(ApiError::new(ErrorClass::Busy, why));
         };
         let mut answer = NodeAnswer::default();
@@ -114,7 +114,7 @@ impl<R: JobRunner> SshNode<'_, R> {
             output.stdout.zeroize();
             answer = read.ok_or_else(|| {
                 let why = format!(
-                    "{}: {title}: cannot read the machine's answer",
+                    "{}: {title}: cannot read the machine's response",
                     self.machine
                 );
                 ApiError::new(ErrorClass::Retryable, why)

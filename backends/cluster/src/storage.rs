@@ -184,7 +184,10 @@ impl<R: JobRunner> ClusterAccess<R> {
         )?;
         let places = Places::new(self.cluster(), &nodes);
         if verb == Verb::Delete && places.node(node).is_some() {
-            let message = format!("{node} is still a node, so the storage must not forget it");
+            let message = format!(
+                "{node} is still a Kubernetes node, so it cannot be removed from the storage \
+                 system"
+            );
             return Err(ApiError::new(ErrorClass::Busy, message));
         }
         if let Some(longhorn) = longhorn {

@@ -1,6 +1,7 @@
 //! What all adapters share: reading a call's record set, and reporting an existing one to the engine.
 
 use crate::config::parse_fqdn;
+use crate::name_error::NameError;
 use hickory_proto::rr::Name;
 use quorate_engine::resource::{Kind, Resource, ResourceSpec};
 use quorate_engine::seam::{ApiError, Call, ErrorClass, MachineState, ProviderResource, Verb};
@@ -20,12 +21,12 @@ pub(crate) const OWNER_PREFIX: &str = "_quorate";
 ///
 /// # Errors
 /// It would be too long.
-pub(crate) fn owner_record_name(name: &Name) -> Result<Name, ApiError> {
+pub(crate) fn owner_record_name(name: &Name) -> Result<Name, NameError> {
     name.prepend_label(OWNER_PREFIX).map_err(|_| too_long(name))
 }
 
-pub(crate) fn too_long(name: &Name) -> ApiError {
-    invalid(format!("{name} is too long: quorate needs a name below it"))
+pub(crate) fn too_long(name: &Name) -> NameError {
+    NameError::TooLong(without_last_dot(name))
 }
 
 /// As manifests and most APIs write it.
@@ -53,13 +54,10 @@ pub(crate) fn invalid(text: impl Into<String>) -> ApiError {
 ///
 /// # Errors
 /// Another kind of resource, or an invalid name.
-pub(crate) fn zone_and_name(resource: &Resource) -> Result<(Name, Name), ApiError> {
+pub(crate) fn zone_and_name(resource: &Resource) -> Result<(Name, Name), NameError> {
     let (origin, name) = zone_and_any_name(resource)?;
     if name.is_wildcard() {
-        let name = without_last_dot(&name);
-        return Err(invalid(format!(
-            "`{name}` is a wildcard: this provider has none"
-        )));
+        return Err(NameError::Wildcard(without_last_dot(&name)));
     }
     Ok((origin, name))
 }
@@ -68,21 +66,22 @@ pub(crate) fn zone_and_name(resource: &Resource) -> Result<(Name, Name), ApiErro
 ///
 /// # Errors
 /// Another kind of resource, or an invalid name.
-pub(crate) fn zone_and_any_name(resource: &Resource) -> Result<(Name, Name), ApiError> {
+pub(crate) fn zone_and_any_name(resource: &Resource) -> Result<(Name, Name), NameError> {
     let ResourceSpec::RecordSet { zone, name, .. } = &resource.spec else {
-        let kind = resource.spec.kind();
-        return Err(invalid(format!("a name server cannot have a {kind}")));
+        return Err(NameError::OtherKind(resource.spec.kind()));
     };
-    let origin =
-        parse_fqdn(zone).ok_or_else(|| invalid(format!("`{zone}` is not a zone's name")))?;
+    let origin = parse_fqdn(zone).ok_or_else(|| NameError::InvalidZone(zone.clone()))?;
     let owner = parse_fqdn(name).filter(|owner| origin.zone_of(owner));
-    let owner = owner.ok_or_else(|| invalid(format!("`{name}` is not a name in {zone}")))?;
+    let owner = owner.ok_or_else(|| NameError::InvalidHostname {
+        name: name.clone(),
+        zone: zone.clone(),
+    })?;
     let marked = owner
         .iter()
         .next()
         .is_some_and(|label| label.starts_with(OWNER_PREFIX.as_bytes()));
     if marked {
-        return Err(invalid(format!("`{name}` is reserved")));
+        return Err(NameError::Reserved(name.clone()));
     }
     Ok((origin, owner))
 }
@@ -211,5 +210,7 @@ impl OwnedRecordSet {
 }
 
 pub(crate) fn unsupported_verb(verb: Verb) -> ApiError {
-    invalid(format!("a name server cannot carry out {verb}"))
+    invalid(format!(
+        "a DNS provider does not support the operation {verb}"
+    ))
 }

@@ -58,8 +58,8 @@ impl Builtin {
         };
         let stores = stores.map_err(|why| PreflightProblem {
             what: format!("provider {}: {why}", provider.name),
-            fix: "name the directory that name servers read: `endpoint: /etc/quorate/dns`, or \
-                  `ssh://root@ns1.example.com/etc/quorate/dns`"
+            fix: "specify the directory that the name servers read: `endpoint: /etc/quorate/dns`, \
+                 or `ssh://root@ns1.example.com/etc/quorate/dns`"
                 .to_owned(),
         })?;
         Ok(Self {
@@ -173,7 +173,7 @@ impl Builtin {
                     what: error.detail,
                     fix: "correct that file".to_owned(),
                 }]),
-                file => ours.conflicts(&file?, &wanted, &store.to_string()),
+                file => Ok(ours.conflicts(&file?, &wanted, &store.to_string())),
             }
         };
         let results = self.servers.each(check).await?;
@@ -190,7 +190,7 @@ impl Builtin {
 fn unusable_directory(error: &ApiError) -> PreflightProblem {
     PreflightProblem {
         what: error.to_string(),
-        fix: "check that the directory exists and that you may write in it".to_owned(),
+        fix: "check that the directory exists and that you have write permission for it".to_owned(),
     }
 }
 
@@ -205,7 +205,9 @@ impl ProviderAdapter for Builtin {
     ) -> BoxFuture<'a, Vec<PreflightProblem>> {
         Box::pin(async move {
             let found = self.preflight_problems(wanted).await;
-            found.unwrap_or_else(|error| vec![unusable_directory(&error)])
+            let mut problems = found.unwrap_or_else(|error| vec![unusable_directory(&error)]);
+            problems.extend(self.ours.invalid_names(wanted));
+            problems
         })
     }
 

@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 use std::fmt;
 use std::net::{IpAddr, SocketAddr};
 
-/// How an address is checked. Choose a request that only a working backend can answer: a load
+/// The health check of an address. Choose a request that only a working backend can serve: a load
 /// balancer accepts connections even without backends.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
@@ -20,7 +20,7 @@ pub struct HealthCheck {
     /// With `http` and `https`: the path to fetch; `/` by default.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub path: Option<String>,
-    /// With `http` and `https`: the host name to ask for; by default the address.
+    /// With `http` and `https`: the hostname of the request; by default the address.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub host: Option<String>,
     /// With `http` and `https`: the status codes of a healthy address; 200 to 399 by default.
@@ -33,10 +33,10 @@ pub struct HealthCheck {
     /// Time from the start of one check to the start of the next.
     #[serde(default = "interval")]
     pub interval: Duration,
-    /// The time limit of one check.
+    /// The timeout of one check.
     #[serde(default = "timeout")]
     pub timeout: Duration,
-    /// The number of consecutive failures until an address counts as sick, and of consecutive
+    /// The number of consecutive failures until an address is unhealthy, and of consecutive
     /// successes until it is healthy again.
     #[serde(default = "threshold")]
     pub threshold: u8,
@@ -49,12 +49,12 @@ pub struct HealthCheck {
 #[serde(rename_all = "lowercase")]
 #[schemars(rename = "Protocol")]
 pub enum CheckProtocol {
-    /// The address accepts a connection and keeps it open: HAProxy closes it at once when no
+    /// The address accepts a connection and keeps it open: HAProxy closes it immediately when no
     /// backend is left.
     Tcp,
     /// A GET request over HTTP/1.1.
     Http,
-    /// The same over TLS.
+    /// A GET request over HTTP/1.1 with TLS.
     Https,
 }
 

@@ -33,14 +33,14 @@ use std::net::SocketAddr;
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 #[schemars(rename = "File")]
 pub struct DnsConfig {
-    /// The zones that the server answers for.
+    /// The zones for which the server is authoritative.
     pub zones: Vec<ZoneConfig>,
     /// Status addresses (`--status`) of the other name servers. Their health checks count as much
     /// as this server's own. The server's own address may be in the list.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(with = "Vec<String>")]
     pub peers: Vec<SocketAddr>,
-    /// The limit of UDP answers to one client network.
+    /// The rate limit for UDP responses to each client network.
     #[serde(default)]
     pub rate_limit: RateLimit,
 }
@@ -55,18 +55,18 @@ pub struct ZoneConfig {
     /// The zone's name servers, as the parent zone lists them.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub name_servers: Vec<String>,
-    /// The mail address of the person responsible, written as a name: `hostmaster.example.com`,
+    /// The administrator's email address, written as a domain name: `hostmaster.example.com`,
     /// which is also the default.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub contact: Option<String>,
-    /// The zone's version. By default it is computed from the zone's content, so that all name
-    /// servers agree.
+    /// The zone's serial number. By default it is computed from the zone's content, so that all
+    /// name servers agree.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub serial: Option<u32>,
-    /// The TTL of records without one.
+    /// The default TTL of the zone's records.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ttl: Option<Duration>,
-    /// How long resolvers may cache a negative answer.
+    /// How long resolvers may cache a negative response.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub negative_ttl: Option<Duration>,
     /// The zone's record sets.
@@ -79,18 +79,18 @@ pub struct ZoneConfig {
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 #[schemars(rename = "RecordFile")]
 pub struct RecordSetConfig {
-    /// The name: `www` or `www.example.com`; `@` is the zone itself.
+    /// The record name, such as `www` or `www.example.com`. `@` is the zone apex.
     pub name: String,
     /// The record type.
     #[serde(rename = "type")]
     pub kind: RecordKind,
-    /// How long resolvers may cache it.
+    /// How long resolvers may cache the record set.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ttl: Option<Duration>,
     /// The values as in a zone file: `192.0.2.1`, `10 mail.example.com`. A name with a dot is
-    /// complete; one without is inside the zone.
+    /// fully qualified. A name without a dot is relative to the zone.
     pub values: Vec<String>,
-    /// For A and AAAA: checks the addresses and leaves unhealthy ones out of answers.
+    /// A health check for A and AAAA records. Unhealthy addresses are omitted from responses.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub check: Option<HealthCheck>,
     /// Labels for programs that write this file; the server ignores them.
@@ -117,7 +117,7 @@ pub enum RecordKind {
     Mx,
     /// The host and port of a service.
     Srv,
-    /// Authorities that may issue certificates.
+    /// The certificate authorities (CAs) that may issue certificates.
     Caa,
 }
 
@@ -227,7 +227,7 @@ impl ZoneBuilder {
 
     fn zone(&mut self, file: &ZoneConfig, path: &Path) {
         let Some(origin) = parse_fqdn(&file.zone).filter(|origin| !origin.is_root()) else {
-            let text = format!("`{}` is not a zone's name", file.zone);
+            let text = format!("`{}` is not a valid zone name", file.zone);
             return self.add_finding(&path.field("zone"), text, "write it like `example.com`");
         };
         let apex = LowerName::new(&origin);
@@ -255,8 +255,8 @@ impl ZoneBuilder {
             None => origin.prepend_label("hostmaster").ok(),
         };
         let Some(contact) = contact else {
-            let fix = "write it as a name: `hostmaster.example.com`";
-            self.add_finding(&path.field("contact"), "this is not a name", fix);
+            let fix = "write it as a domain name: `hostmaster.example.com`";
+            self.add_finding(&path.field("contact"), "this is not a domain name", fix);
             return None;
         };
         let first = file.name_servers.first();
@@ -295,7 +295,7 @@ impl ZoneBuilder {
             match parse_fqdn(name) {
                 Some(name) => members.push(records::unwatched_value(RData::NS(NS(name)))),
                 None => {
-                    let text = format!("`{name}` is not a name");
+                    let text = format!("`{name}` is not a valid hostname");
                     let place = path.field("nameServers").index(index);
                     self.add_finding(&place, text, "write it like `ns1.example.com`");
                 }

@@ -102,7 +102,7 @@ pub trait HostedZoneApi: Send + Sync + 'static {
 
     /// Creates a public zone. If there is one: class exists.
     fn create_zone(&self, name: &str) -> impl Future<Output = Result<(), ApiError>> + Send {
-        let text = format!("{name}: quorate creates no zones at {}", Self::PROVIDER);
+        let text = format!("{name}: Quorate cannot create zones at {}", Self::PROVIDER);
         async move { Err(ApiError::new(ErrorClass::Invalid, text)) }
     }
 
@@ -154,7 +154,7 @@ pub trait HostedZoneApi: Send + Sync + 'static {
         target: &CheckTarget,
     ) -> impl Future<Output = Result<String, ApiError>> + Send {
         let text = format!(
-            "{target}: quorate sets no health checks at {}",
+            "{target}: Quorate cannot create health checks at {}",
             Self::PROVIDER
         );
         async move { Err(ApiError::new(ErrorClass::Invalid, text)) }

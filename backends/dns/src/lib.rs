@@ -16,6 +16,7 @@ pub mod health;
 pub mod hosted;
 pub mod limit;
 pub mod message;
+mod name_error;
 pub mod net;
 pub mod rfc2136;
 pub mod serve;

@@ -19,14 +19,14 @@ const WAYS: usize = 4;
 /// The size of a burst, as time at the allowed rate.
 const BURST: Span = Span::from_secs(1);
 
-/// The limit of UDP answers to one client network.
+/// The rate limit for UDP responses to each client network.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields, default)]
 pub struct RateLimit {
-    /// Answers per second to one network (/24 of IPv4, /56 of IPv6); 0 turns the limit off.
+    /// Responses per second to each network (/24 for IPv4, /56 for IPv6). 0 disables the limit.
     pub per_second: u32,
-    /// Every how many answers above the limit one is sent truncated; the others are dropped. 0
-    /// drops all.
+    /// Above the limit, one in this many responses is sent truncated, and the others are dropped.
+    /// 0 drops all of them.
     pub slip: u32,
 }
 

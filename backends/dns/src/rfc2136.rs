@@ -77,7 +77,7 @@ impl Rfc2136 {
         })?;
         let read = |zone: &String| {
             parse_fqdn(zone).ok_or_else(|| PreflightProblem {
-                what: format!("provider {name}: `{zone}` is not a zone's name"),
+                what: format!("provider {name}: `{zone}` is not a valid zone name"),
                 fix: "write it like `example.com`".to_owned(),
             })
         };
@@ -207,7 +207,7 @@ fn done(code: ResponseCode, name: &Name) -> CallResult {
         // Another program changed it meanwhile; the next observation sees the result.
         _ => Err(ApiError::new(
             ErrorClass::Retryable,
-            format!("{name} was changed by another program meanwhile ({code})"),
+            format!("{name} was changed concurrently by another program ({code})"),
         )),
     }
 }

@@ -99,7 +99,7 @@ pub enum DnsServerError {
     #[error("{path} cannot be read: {1}", path = .0.display())]
     Unreadable(PathBuf, io::Error),
     /// The configuration has mistakes.
-    #[error("the configuration has mistakes: {}", .0.join("; "))]
+    #[error("the configuration is invalid: {}", .0.join("; "))]
     Wrong(Vec<String>),
     /// The operating system provides no random numbers.
     #[error("the operating system provides no random numbers: {0}")]

@@ -12,4 +12,4 @@ else
     setsid sh -c "echo \$\$ >$guard; sleep $Q_SECONDS; rm -f $guard; $unblock" \
         </dev/null >/dev/null 2>&1 9>&- &
 fi
-printf '%s\n' "$Q_RULES" | nft --file - || fail 65 "nft does not take the rules on this machine"
+printf '%s\n' "$Q_RULES" | nft --file - || fail 65 "nft rejects the rules on this machine"

@@ -17,10 +17,10 @@ pub enum ActionError {
     #[error("{0}: {1}")]
     NotRun(String, #[source] io::Error),
     /// This command of `virsh` did not end in time.
-    #[error("{0}: no answer within {1:?}")]
+    #[error("{0}: no response within {1:?}")]
     VirshTimeout(String, Duration),
     /// The script with this title did not end in time.
-    #[error("{0}: it did not end within {1:?}")]
+    #[error("{0}: it did not finish within {1:?}")]
     ScriptTimeout(String, Duration),
     /// This command or script failed, with this standard error.
     #[error("{0}: {1}")]
@@ -35,13 +35,13 @@ pub enum ActionError {
     #[error("process {0} has ended")]
     ProcessEnded(u32),
     /// libvirt has no process for this machine.
-    #[error("{0} does not run")]
+    #[error("{0} is not running")]
     NotRunning(String),
     /// The file with the process of this virtual machine cannot be read.
     #[error("the process of {0}: {1}")]
     PidFile(String, #[source] io::Error),
     /// The file with the process of this virtual machine has this text in place of a number.
-    #[error("{0}: `{1}` is no process")]
+    #[error("{0}: `{1}` is not a process ID")]
     InvalidPid(String, String),
     /// The processes of this container cannot be listed.
     #[error("the processes of {0}: {1}")]
@@ -53,7 +53,7 @@ pub enum ActionError {
     #[error("process {0} is not the {1} of {2}")]
     OtherProcess(u32, &'static str, String),
     /// The process of this machine outlives SIGKILL.
-    #[error("{0}: process {1} does not die")]
+    #[error("{0}: process {1} does not terminate")]
     Survives(String, u32),
     /// libvirt has not noticed the death of this machine.
     #[error("{0}: libvirt still reports it as running")]
@@ -68,7 +68,7 @@ pub enum ActionError {
     #[error(transparent)]
     UndoList(#[from] UndoListError),
     /// An injector panicked.
-    #[error("a bug of ours: {0}")]
+    #[error("bug in Quorate: {0}")]
     Panicked(#[source] JoinError),
     /// An action failed, and then so did undoing those that were injected with it.
     #[error("{0}; then: {later}", later = listed(.1))]

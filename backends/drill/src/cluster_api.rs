@@ -30,7 +30,7 @@ pub enum ClusterApiError {
     #[error("{0}: {stage}", stage = .1.name())]
     Connection(String, RequestError),
     /// No entry point answered in time.
-    #[error("{0}: no answer within {OWN_REQUEST_TIMEOUT:?}")]
+    #[error("{0}: no response within {OWN_REQUEST_TIMEOUT:?}")]
     Timeout(String),
     /// The API server answered with this status and this message.
     #[error("{0}: {1} {2}")]

@@ -33,7 +33,7 @@ pub enum MemberError {
     #[error(transparent)]
     Ssh(#[from] ApiError),
     /// This machine lacks the files for a client.
-    #[error("{0}: it has no certificates of etcd")]
+    #[error("{0}: it has no etcd certificates")]
     NoCertificates(ResourceId),
     /// These files are wrong.
     #[error(transparent)]
@@ -42,7 +42,7 @@ pub enum MemberError {
     #[error(transparent)]
     Client(#[from] reqwest::Error),
     /// The member on this machine is silent.
-    #[error("{0}: its etcd does not answer")]
+    #[error("{0}: its etcd member does not respond")]
     NoAnswer(ResourceId),
     /// Its status lacks the version.
     #[error("no version")]

@@ -124,7 +124,7 @@ impl DrillRecord {
     /// Why an expectation was not measured; none if it was.
     fn not_measured(&self, scenario: &Scenario, expected: &Expectation) -> Option<String> {
         let no_etcd = self.observations.known_members().is_empty();
-        let no_etcd = no_etcd.then(|| "no member of etcd answered".to_owned());
+        let no_etcd = no_etcd.then(|| "no etcd member responded".to_owned());
         let phase = expected.phase.as_deref();
         let reason = match expected.measure {
             ScenarioMeasure::Availability
@@ -166,9 +166,11 @@ impl DrillRecord {
             | ScenarioMeasure::Machines
             | ScenarioMeasure::Crashes
             | ScenarioMeasure::FailedCalls => "a drill runs no orchestrator",
-            ScenarioMeasure::Diagnosed => "`quorate check` says it",
-            ScenarioMeasure::WorkloadDown => "a drill measures `pods-missing`",
-            ScenarioMeasure::WorkersApart => "a drill sends nothing between pods",
+            ScenarioMeasure::Diagnosed => "a drill does not report findings: use `quorate check`",
+            ScenarioMeasure::WorkloadDown => {
+                "a drill cannot measure this: use the measure `pods-missing`"
+            }
+            ScenarioMeasure::WorkersApart => "a drill sends no traffic between pods",
             ScenarioMeasure::PodsMissing => {
                 let of = expected.of.as_ref()?;
                 let is_known = self.observations.pods_missing.contains_key(of);
@@ -185,7 +187,7 @@ impl DrillRecord {
         notes.extend(refusal_notes(std::mem::take(&mut self.refusals)));
         for (at, leader) in &self.observations.leader {
             let text = match leader {
-                Some(label) => format!("{label} leads"),
+                Some(label) => format!("{label} is the leader"),
                 None => "no leader".to_owned(),
             };
             notes.push(note(*at, TimelineTrack::Etcd, text));

@@ -24,10 +24,10 @@ pub enum PlanError {
     #[error("the cluster has no machines there")]
     EmptyPlace,
     /// Its target is a workload.
-    #[error("only the simulated world aims at a workload: `quorate chaos`")]
+    #[error("only a simulation can target a workload: use `quorate chaos`")]
     AimsAtWorkload,
     /// Real machines have no such fault.
-    #[error("only the simulated world has it: `quorate chaos`")]
+    #[error("this fault can only be simulated: use `quorate chaos`")]
     OnlySimulated,
     /// It is a fault of a provider's API.
     #[error("it affects only an orchestrator, and a drill runs none; `quorate chaos` injects it")]
@@ -42,19 +42,19 @@ pub enum PlanError {
     #[error("it cannot be undone")]
     Irreversible,
     /// The machine with this label has a power switch that a drill cannot reach.
-    #[error("{0} is no machine of libvirt on this host, so a drill cannot cut the power of it")]
+    #[error("{0} is not a libvirt machine on this host, so a drill cannot power it off")]
     NoPowerCut(String),
     /// The machine with this label cannot be paused from here.
-    #[error("{0} is no machine of libvirt on this host, so a drill cannot pause it")]
+    #[error("{0} is not a libvirt machine on this host, so a drill cannot pause it")]
     NoPause(String),
     /// The machine with this label has no address.
     #[error("the address of {0} is not known")]
     NoAddress(String),
     /// No name server was named.
-    #[error("it needs the process of a name server: `--dns-pid PID`")]
+    #[error("it needs the process ID of a name server: pass `--dns-pid PID`")]
     NoNameServer,
     /// It kills a name server.
-    #[error("a name server on this host stays dead: nothing here starts it again")]
+    #[error("a drill does not kill a name server on this host, because it cannot restart it")]
     KillsNameServer,
 }
 
@@ -192,7 +192,7 @@ fn plan_outage(fault: &Fault, context: &FaultContext<'_>) -> Result<PlannedFault
         scope = format!("{scope}/{part}");
     }
     Ok(PlannedFault {
-        label: format!("{scope} machines are cut off"),
+        label: format!("{scope} machines are unreachable"),
         actions: machines
             .iter()
             .map(|machine| network::block(machine, BlockedTraffic::Everything, context))
@@ -214,7 +214,10 @@ fn plan_dns(fault: &Fault, context: &FaultContext<'_>) -> Result<PlannedFault, P
     }
     let provider = fault.target.as_ref().and_then(|t| t.provider.clone());
     Ok(PlannedFault {
-        label: format!("{} answers no queries", provider.unwrap_or_default()),
+        label: format!(
+            "{} does not respond to queries",
+            provider.unwrap_or_default()
+        ),
         actions: context
             .name_servers
             .iter()

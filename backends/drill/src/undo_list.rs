@@ -25,7 +25,7 @@ enum UndoLine {
 #[derive(Debug, thiserror::Error)]
 pub enum UndoListError {
     /// Another drill uses it.
-    #[error("{path}: another drill runs on this cluster", path = path.display())]
+    #[error("{path}: another drill is running on this cluster", path = path.display())]
     Locked {
         /// The list.
         path: PathBuf,

@@ -63,7 +63,9 @@ async fn keep_resets(mut wanted: watch::Receiver<DeadEnds>) -> Infallible {
             has_rules = true;
             errors.check("reset connections", reset(&ends, probes > 0).await);
         } else if has_rules {
-            has_rules = errors.check("end the resets", undo().await).is_none();
+            has_rules = errors
+                .check("stop resetting connections", undo().await)
+                .is_none();
         }
         probes = match tokio::time::timeout(RENEWAL, wanted.changed()).await {
             Ok(_) => PROBES,
@@ -141,7 +143,8 @@ async fn keep_forgetting(mut wanted: watch::Receiver<DeadEnds>) -> Infallible {
         }
         let lost = wanted.borrow_and_update().lost.clone();
         let has_found = !lost.is_empty()
-            && errors.check("forget connections", forget_dead_ends(&lost).await) == Some(true);
+            && errors.check("delete conntrack entries", forget_dead_ends(&lost).await)
+                == Some(true);
         pause = if has_found {
             SEARCH_INTERVAL
         } else {

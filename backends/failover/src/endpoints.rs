@@ -65,7 +65,7 @@ pub(crate) async fn keep(
     let (mut errors, mut pause) = (ErrorLog::default(), FIRST_PAUSE);
     let mut witness = Witness::new(own, situation, withdrawn);
     loop {
-        let had_work = errors.check("withdraw pods", witness.round().await);
+        let had_work = errors.check("remove pods from Service endpoints", witness.round().await);
         let avoids = witness
             .situation
             .borrow()

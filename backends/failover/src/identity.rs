@@ -46,7 +46,9 @@ async fn keep_credentials() -> Infallible {
     let (mut errors, mut set_up) = (ErrorLog::default(), None);
     loop {
         let result = round(&mut set_up).await;
-        let works = errors.check("keep the agent's identity", result).is_some();
+        let works = errors
+            .check("maintain the agent's Kubernetes identity", result)
+            .is_some();
         sleep(if works { INTERVAL } else { RETRY }).await;
     }
 }

@@ -71,7 +71,7 @@ pub(crate) async fn keep(
         let (evicts, known) = (stored.borrow().duties.evicts, lost(&situation.borrow()));
         let begun = Instant::now();
         errors.check(
-            "hand over from lost pods",
+            "fail over from lost pods",
             witness.round(&situation, evicts).await,
         );
         // A slow API server gets fewer requests.

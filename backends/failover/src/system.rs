@@ -92,7 +92,7 @@ pub(crate) async fn run(command: &str, input: &str) -> io::Result<String> {
         }
         Ok(Ok(output)) => String::from_utf8_lossy(&output.stderr).into_owned(),
         Ok(Err(error)) => error.to_string(),
-        Err(_) => "it does not end".to_owned(),
+        Err(_) => "the command timed out".to_owned(),
     };
     Err(io::Error::other(format!("{program}: {}", why.trim())))
 }

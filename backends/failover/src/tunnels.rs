@@ -25,7 +25,7 @@ pub(crate) async fn keep(mut wanted: watch::Receiver<Detours>) -> Infallible {
             true => undo().await,
             false => set(&detours).await,
         };
-        errors.check("set the detours", result);
+        errors.check("configure the relays", result);
         let _ = tokio::time::timeout(AGAIN, wanted.changed()).await;
     }
 }
@@ -65,7 +65,7 @@ async fn set_allowed(stored: &Stored, detours: &Detours) -> io::Result<()> {
         let detours = detours
             .iter()
             .map(|(to, hub)| format!("{to} through {hub}"));
-        eprintln!("detours: [{}]", list(detours));
+        eprintln!("relays: [{}]", list(detours));
     }
     Ok(())
 }
@@ -80,7 +80,7 @@ fn changes(live: &str, wanted: &AllowedAddresses) -> io::Result<String> {
     // Quorate is setting new links, or replacing a key.
     if !live.keys().eq(wanted.keys()) {
         return Err(io::Error::other(
-            "the interface has other peers than the stored links",
+            "the interface's peers differ from the stored mesh configuration",
         ));
     }
     let changed = wanted

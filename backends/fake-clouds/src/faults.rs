@@ -20,7 +20,7 @@ use serde::{Deserialize, Serialize};
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 #[schemars(rename = "FaultFile")]
 pub struct VendorFaultFile {
-    /// Their times count from when the server gets the file.
+    /// The faults. Their times are relative to when the server receives the file.
     pub faults: Vec<VendorFault>,
 }
 
@@ -38,16 +38,16 @@ pub struct VendorFault {
     /// Only for these requests.
     #[serde(default)]
     pub requests: VendorFaultRequests,
-    /// When it starts, after the server got it.
+    /// When the fault starts, relative to when the server receives it.
     #[serde(default)]
     pub at: Duration,
     /// How long it lasts; by default until it is removed.
     #[serde(default, rename = "for", skip_serializing_if = "Option::is_none")]
     pub lasts: Option<Duration>,
-    /// How often it strikes; by default always.
+    /// The probability that the fault occurs; by default it always does.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub share: Option<Percent>,
-    /// How many times it strikes; by default without a limit.
+    /// How many times the fault occurs; by default without a limit.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub times: Option<u32>,
     /// For throttles: the allowed rate of requests.
@@ -66,7 +66,7 @@ pub struct VendorFault {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub done: Option<bool>,
     /// The HTTP status of errors and outages. By default errors are a 500, and outages do not
-    /// answer.
+    /// respond.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub status: Option<u16>,
     /// The vendor's error code, for errors and sold-out machines.
@@ -103,7 +103,7 @@ impl VendorFault {
 )]
 #[schemars(rename = "FaultVerb")]
 pub enum VendorFaultVerb {
-    /// The API is down: connections hang, or the answer is `status`.
+    /// The API is down: connections hang, or requests return `status`.
     #[serde(rename = "provider.outage")]
     Outage,
     /// The API allows only `rate` requests.
@@ -112,7 +112,7 @@ pub enum VendorFaultVerb {
     /// Requests fail with a 5xx or with `status`, and are not carried out.
     #[serde(rename = "provider.api-error")]
     Error,
-    /// The connection closes without an answer; the request may be carried out.
+    /// The connection closes without a response; the request may be carried out.
     #[serde(rename = "provider.lost-reply")]
     LostReply,
     /// The account may have only `limit` machines.
@@ -132,7 +132,7 @@ pub enum VendorFaultVerb {
     StaleList,
 }
 
-/// The place of a fault; a missing field means everywhere. A fault with a place strikes only the
+/// The place of a fault; a missing field means everywhere. A fault with a place affects only the
 /// creation and the start of machines, because other requests have no place.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields, default)]

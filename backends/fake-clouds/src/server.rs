@@ -89,7 +89,7 @@ pub async fn serve_with_machines(
 /// Serves a fake cloud until its handle is dropped.
 ///
 /// # Errors
-/// The listener is not on loopback: everybody who can connect may change the faults. Or the vendor
+/// The listener is not a loopback address: everybody who can connect may change the faults. Or the vendor
 /// cannot be simulated yet.
 ///
 /// # Panics
@@ -97,7 +97,7 @@ pub async fn serve_with_machines(
 pub async fn serve(listener: TcpListener, settings: FakeCloudSettings) -> io::Result<FakeCloud> {
     let address = listener.local_addr()?;
     if !address.ip().is_loopback() {
-        let what = format!("{address} is not on loopback: listen on 127.0.0.1");
+        let what = format!("{address} is not a loopback address: listen on 127.0.0.1");
         return Err(io::Error::new(io::ErrorKind::InvalidInput, what));
     }
     let clock = ScaledClock::new(settings.speed);

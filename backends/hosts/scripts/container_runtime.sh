@@ -83,7 +83,7 @@ configure_containerd() {
         if ! containerd config dump >"$seen" || ! is_suitable "$seen"; then
             restore_containerd
             rm -f "$restart"
-            fail 65 "$(containerd --version) has settings that are not known here: $(grep -En \
+            fail 65 "$(containerd --version) has settings that Quorate does not recognize: $(grep -En \
                 'SystemdCgroup|sandbox(_image)? =|bin_dirs? =|^disabled_plugins' "$seen")"
         fi
     fi

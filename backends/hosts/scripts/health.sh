@@ -1,7 +1,7 @@
 # Measures the mesh from this machine: handshakes, and packets to all peers at the same time.
 # Q_PEERS: mesh addresses; Q_LARGE: bytes of a packet's payload that fill the mesh's MTU.
 
-wg show "$interface" >/dev/null 2>&1 || fail 1 "$interface is not there"
+wg show "$interface" >/dev/null 2>&1 || fail 1 "the interface $interface does not exist"
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 if has ping; then

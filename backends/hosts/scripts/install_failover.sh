@@ -19,8 +19,8 @@ if ! is_wanted "$failover_program"; then
     ln -f "$agent" "$failover_program"
 fi
 if ! said=$("$failover_program" failover run --help 2>&1); then
-    fail 65 "the failover agent does not run on this machine ($(uname -m)): give --agent a static quorate" \
-        "of this release for it: $(echo "$said" | head -n 1)"
+    fail 65 "the failover agent does not run on this machine ($(uname -m)): set --agent to a static Quorate" \
+        "binary of this release for that architecture: $(echo "$said" | head -n 1)"
 fi
 
 # From here on there is something to remove.

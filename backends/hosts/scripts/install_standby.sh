@@ -12,9 +12,9 @@ if [ ! -x "$standby_program" ] || [ "$(sha256 <"$standby_program")" != "$Q_AGENT
 fi
 
 if [ -n "$Q_KEEPS_HOME" ]; then
-    [ -d "$standby_home" ] && [ -e "$standby_unit" ] || fail 65 "a new standby needs the folder of spec.standbys.home"
+    [ -d "$standby_home" ] && [ -e "$standby_unit" ] || fail 65 "a new standby needs the directory in spec.standbys.home"
     Q_STANDBY=$Q_STANDBY$(sed -n 's/^# Has: .* //p' "$standby_unit")
-    note "the standby keeps its files, because this computer does not have the folder of spec.standbys.home"
+    note "the standby keeps its files, because this computer does not have the directory in spec.standbys.home"
 fi
 
 # From here on there is something to remove.

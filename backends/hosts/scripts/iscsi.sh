@@ -6,15 +6,15 @@
 if ! has iscsiadm; then
     unpack_uploaded
     # In a subshell, because `install_packages` may end the script.
-    (install_packages open-iscsi) || fail "$?" "Longhorn needs open-iscsi on every worker, and it" \
+    (install_packages open-iscsi) || fail "$?" "Longhorn needs open-iscsi on every worker node, and it" \
         "cannot be installed here: use an image that has it (iscsi-initiator-utils on Fedora and RHEL), or" \
         "give this machine a package source"
 fi
 modprobe -q iscsi_tcp 2>/dev/null || [ -d /sys/module/iscsi_tcp ] || fail 65 "Longhorn needs the" \
-    "kernel's module iscsi_tcp, which is not here: use an image with the distribution's full kernel"
+    "kernel module iscsi_tcp, which is missing: use an image with the distribution's full kernel"
 systemctl enable --quiet --now iscsid.service || true
-systemctl -q is-active iscsid.service || fail 65 "Longhorn needs iscsid, which does not run here:" \
-    "see \`systemctl status iscsid\`; in a container it never does, so use virtual machines"
+systemctl -q is-active iscsid.service || fail 65 "Longhorn needs iscsid, which is not running:" \
+    "see \`systemctl status iscsid\`; it cannot run in a container, so use virtual machines"
 
 # Only volumes with ReadWriteMany need the client, so a machine that cannot get it still joins.
 if ! has mount.nfs4; then

@@ -7,7 +7,7 @@
 # A machine that is a node keeps its kubelet when a new release is installed, because a kubelet must
 # not be newer than the API servers. `link_kubelet` is called later, during the upgrade of the node.
 
-systemd || fail 65 "a node of Kubernetes needs systemd"
+systemd || fail 65 "a Kubernetes node needs systemd"
 missing=
 for tool in conntrack socat ethtool iptables tar containerd; do
     has "$tool" || missing="$missing $tool"
@@ -75,7 +75,7 @@ for program in "$release"/bin/*; do
     if [ -e "$link" ] && [ ! -L "$link" ]; then
         case $name in
         kubeadm | kubelet) fail 73 "$link was not installed by Quorate: remove it" ;;
-        *) note "$link was not installed by Quorate and stays" ;;
+        *) note "$link was not installed by Quorate and is kept" ;;
         esac
     elif [ "$name" != kubelet ]; then
         ln -sf "$program" "$link.new"
@@ -120,7 +120,7 @@ for name in bridge host-local loopback portmap; do
         # The next run reads the source again, because the plugin may be added at the same URL or path.
         rm -f "$release/from"
         fail 65 "the CNI plugin \`$name\` is missing: put it into cni/ of" \
-            "\`kubernetes.packages\`, or install the distribution's"
+            "\`kubernetes.packages\`, or install the distribution's CNI plugins"
     }
 done
 

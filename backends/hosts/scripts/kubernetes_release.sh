@@ -27,9 +27,9 @@ download() {
 
 # fail_download URL MESSAGE...: ends the script after a failed download. The message is for a missing file.
 fail_download() {
-    [ "$code" != 403 ] || fail 65 "the server of $1 refuses this machine with the status 403: if it blocks" \
-        "the machine's address, set \`egress.proxy\`, or name a mirror in \`kubernetes.packages\`. A private" \
-        "bucket gives the same answer for a missing file"
+    [ "$code" != 403 ] || fail 65 "the server of $1 denies access from this machine with the status 403: if it blocks" \
+        "the machine's address, set \`egress.proxy\`, or specify a mirror in \`kubernetes.packages\`. A private" \
+        "bucket returns the same status for a missing file"
     shift
     fail 65 "$@"
 }
@@ -68,7 +68,7 @@ from_binaries() {
     case $(uname -m) in
     x86_64) architecture=amd64 ;;
     aarch64) architecture=arm64 ;;
-    *) fail 65 "Quorate knows no release binaries for $(uname -m): name an archive or a directory in" \
+    *) fail 65 "Quorate knows no release binaries for $(uname -m): specify an archive or a directory in" \
         "\`kubernetes.packages\`" ;;
     esac
     mkdir -p "$release.new/bin" "$release.new/cni"
@@ -240,7 +240,7 @@ install_release() {
     chmod -R u+rwX,go=rX "$release.new"
     chmod 0755 "$opt" "$kubernetes" "$release.new"/bin/* "$release.new"
     found=$("$release.new/bin/kubeadm" version -o short) ||
-        fail 65 "kubeadm does not run on this machine: check that it is for this processor"
+        fail 65 "kubeadm does not run on this machine: check that it is built for this CPU architecture"
     [ "$found" = "v$Q_KUBERNETES" ] ||
         fail 65 "the packages are Kubernetes $found, and the manifest asks for v$Q_KUBERNETES"
     set_selinux_label "$release.new"

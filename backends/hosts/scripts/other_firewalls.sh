@@ -77,7 +77,7 @@ open_other_firewall() {
     firewall=$(other_firewall)
     [ -n "$firewall" ] || return 0
     if [ -z "$Q_INSIDE" ]; then
-        note "$firewall is active: it has to let in UDP port $Q_PORT, and all packets from $interface and" \
+        note "$firewall is active: it must allow UDP port $Q_PORT, and all packets from $interface and" \
             "from pods"
         return 0
     fi
@@ -95,5 +95,5 @@ open_other_firewall() {
             note "$firewall refuses the rule \`$rule\`: add one like it yourself"
         fi
     done
-    note "$firewall is active, and now lets the mesh and the pods in${Q_CLIENTS:+: for clients, open $Q_CLIENTS in it yourself}"
+    note "$firewall is active, and now allows mesh and pod traffic${Q_CLIENTS:+: for clients, open $Q_CLIENTS in it yourself}"
 }

@@ -4,7 +4,7 @@
 
 # fail_unresolved NAME: ends the script. A resolver may be late after a boot, so it is tried again.
 fail_unresolved() {
-    fail 1 "this machine cannot resolve $1: if its network names no name servers, set" \
+    fail 1 "this machine cannot resolve $1: if its network provides no name servers, set" \
         "\`egress.resolvers\`; if it reaches the internet only through a proxy, set \`egress.proxy\`"
 }
 
@@ -21,7 +21,7 @@ run_package_tool() {
     [ "$code" != 0 ] || return 0
     if grep -Eqi 'could not get lock|lock was locked by|unable to (acquire|lock)|is another process using it' \
         "$var/packages.log"; then
-        fail 75 "another program is using the package tool"
+        fail 75 "another program is using the package manager"
     fi
     # The words of gpgv, sqv and dnf. No repetition changes that.
     if grep -Eqi 'EXPKEYSIG|KEYEXPIRED|key .*(is not live|expired)' "$var/packages.log"; then
@@ -36,8 +36,10 @@ run_package_tool() {
     fi
     tail -n 15 "$var/packages.log" >&2
     [ -z "$unresolved" ] || fail_unresolved "$unresolved"
-    if grep -Eq "No match for argument|Unable to locate package|^E: Version '.* was not found" \
-        "$var/packages.log"; then
+    not_found="No match for argument|Unable to locate package|^E: Version '.* was not found"
+    # A mirror may lack a dependency for a while; uploaded packages lack it for good.
+    [ -z "${Q_UPLOADED:-}" ] || not_found="$not_found|nothing provides .* needed by|Depends: .* is not installable"
+    if grep -Eq "$not_found" "$var/packages.log"; then
         [ -z "${Q_UPLOADED:-}" ] ||
             fail 65 "the directory of \`kubernetes.packages\` lacks packages for ${wanted:-Kubernetes}:" \
                 "add them to its debs/ or rpms/, with their dependencies"
@@ -49,7 +51,7 @@ run_package_tool() {
     # Debian 13 and newer refuse old forms of signatures, which no repetition changes.
     if [ -n "$rejected" ] && grep -q 'is not considered secure' "$var/packages.log"; then
         fail 65 "apt on this machine refuses the outdated signature of $rejected: if it has the" \
-            "packages of Kubernetes, name another source in \`kubernetes.packages\`; else remove it" \
+            "packages of Kubernetes, specify another source in \`kubernetes.packages\`; otherwise remove it" \
             "from the machine's sources"
     fi
     return "$code"
@@ -111,7 +113,8 @@ install_packages() {
         if [ -d "$uploaded/rpms" ]; then
             run_package_tool dnf -q -y --disablerepo='*' install "$uploaded"/rpms/*.rpm
             for name in "$@"; do
-                rpm -q --quiet --whatprovides "$name" || fail 65 "rpms/ has no $name"
+                rpm -q --quiet --whatprovides "$name" ||
+                    fail 65 "rpms/ of \`kubernetes.packages\` has no $name: add it, with its dependencies"
             done
         else
             run_package_tool dnf -q -y install "$@"

@@ -4,7 +4,7 @@
 
 check_prepared
 lock
-wg show "$interface" >/dev/null 2>&1 || fail 1 "$interface is not there"
+wg show "$interface" >/dev/null 2>&1 || fail 1 "the interface $interface does not exist"
 now=$(wg show "$interface" public-key)
 old=$(public_key "$mesh/key")
 new=

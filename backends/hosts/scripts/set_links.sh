@@ -5,12 +5,12 @@
 check_prepared
 lock
 [ -e "$mesh/peer" ] || fail 1 "the machine has no mesh peer"
-wg show "$interface" >/dev/null 2>&1 || fail 1 "$interface is not there"
+wg show "$interface" >/dev/null 2>&1 || fail 1 "the interface $interface does not exist"
 printf '%s\n' "$Q_LINKS" | write_file "$mesh/links.next"
 set_links "$mesh/links.next"
 if [ -n "$Q_PRIVATE" ] && ! ip -4 -o address | grep -qF " $Q_PRIVATE/"; then
-    fail 1 "its provider gives it the private address $Q_PRIVATE, but no interface has that, so its" \
-        "neighbours cannot reach it: reboot the machine, and apply again"
+    fail 1 "its provider gives it the private address $Q_PRIVATE, but no interface has that address, so its" \
+        "neighbors cannot reach it: reboot the machine, and apply again"
 fi
 [ ! -e "$var/public" ] || printf '%s\n' "$Q_PUBLIC" | write_file "$var/public"
 # Stored last, so that the stored list is always an applied one.

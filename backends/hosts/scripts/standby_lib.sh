@@ -15,5 +15,5 @@ remove_standby() {
         systemctl daemon-reload
     fi
     rm -rf "$standby_program" "$standby_home" "$standby_home.new" "$var/standby"
-    rmdir "$standby_data" 2>/dev/null || [ ! -d "$standby_data" ] || note "its snapshots of etcd stay in $standby_data"
+    rmdir "$standby_data" 2>/dev/null || [ ! -d "$standby_data" ] || note "its etcd snapshots are kept in $standby_data"
 }

@@ -7,7 +7,7 @@ address)
     ;;
 resolver)
     getent ahosts "$Q_WHAT" >/dev/null ||
-        fail 65 "it cannot resolve $Q_WHAT: if its network names no name servers, set \`egress.resolvers\`"
+        fail 65 "it cannot resolve $Q_WHAT: if its network provides no name servers, set \`egress.resolvers\`"
     ;;
 registry)
     image=$(containerd config dump | sed -n -E "s/^ *sandbox(_image)? = [\"']([^\"']+)[\"']/\2/p" | head -n 1)

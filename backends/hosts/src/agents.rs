@@ -37,7 +37,7 @@ impl<R: JobRunner> MachineAdapter<R> {
             ..
         } = spec
         else {
-            panic!("{} is no failover agent", spec.kind())
+            panic!("{} is not a failover agent", spec.kind())
         };
         let uses_api = witnesses.contains(address) || !duties.balancers.is_empty();
         let flag = |is_set: bool| if is_set { "yes" } else { "" }.to_owned();
@@ -99,7 +99,7 @@ impl<R: JobRunner> MachineAdapter<R> {
             return Ok(output);
         }
         let Some(digest) = digest else {
-            let message = format!("cannot {title}: name Quorate's program with --agent");
+            let message = format!("cannot {title}: specify the Quorate binary with --agent");
             return Err(ApiError::new(ErrorClass::Invalid, message));
         };
         let upload = MachineJob {

@@ -123,8 +123,9 @@ impl<R: JobRunner> MachineAdapter<R> {
             return Err(error);
         }
         let message = format!(
-            "with its new packet filter and keys the machine does not let Quorate in, so it takes \
-             them back within {} s: check `spec.firewall.ssh` and `spec.ssh.authorizedKeys`: {}",
+            "Quorate cannot log in with the machine's new packet filter and keys, so the machine \
+             rolls them back within {} s: check `spec.firewall.ssh` and \
+             `spec.ssh.authorizedKeys`: {}",
             self.trial.as_secs(),
             error.detail
         );

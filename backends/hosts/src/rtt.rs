@@ -36,7 +36,7 @@ impl<R: JobRunner> MachineAdapter<R> {
         let list: Vec<_> = peers.iter().map(ToString::to_string).collect();
         let rounds = (peers.len() as u32).div_ceil(AT_ONCE);
         let limit = SAMPLE * samples * rounds + MARGIN;
-        let job = MachineJob::reading("measure round trips", &[RTT], limit)
+        let job = MachineJob::reading("measure round-trip times", &[RTT], limit)
             .with("Q_PEERS", list.join(" "))
             .with("Q_SAMPLES", samples.to_string())
             .with("Q_AT_ONCE", AT_ONCE.to_string());

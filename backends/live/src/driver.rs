@@ -51,7 +51,8 @@ pub enum DriveError {
     Store(#[from] StoreError),
     /// Stopped at once on request.
     #[error(
-        "stopped at once{}; run the command again: the next run finds out what these calls have done",
+        "stopped immediately{}; run the command again: the next run detects what these calls \
+         have changed",
         list_calls(.in_flight)
     )]
     Stopped {

@@ -158,7 +158,7 @@ impl StateStore {
         schema::version_of(&path)?;
         if lock.is_some() {
             fs::set_permissions(&path, Permissions::from_mode(0o600))
-                .map_err(|e| StoreError::io(&path, "close to others", e))?;
+                .map_err(|e| StoreError::io(&path, "restrict access to", e))?;
         }
         let mut connection = connect(&path, lock.is_some())?;
         schema::verify(&connection, &path)?;

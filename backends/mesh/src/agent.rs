@@ -58,12 +58,14 @@ impl AgentSettings {
 pub enum AgentError {
     /// Linux does not accept the name.
     #[error(
-        "`{0}` cannot be an interface's name: 1 to 15 bytes, without white space, `/`, `:` and `%`"
+        "`{0}` is not a valid interface name: use 1 to 15 bytes, without white space, `/`, `:` \
+         and `%`"
     )]
     Name(String),
     /// The interface cannot be created.
     #[error(
-        "cannot make the interface {name}: {source} (root or CAP_NET_ADMIN, and /dev/net/tun, are needed; a name in use is refused)"
+        "cannot create the interface {name}: {source} (this requires root or CAP_NET_ADMIN, \
+         /dev/net/tun, and a name that is not in use)"
     )]
     Interface {
         /// Its name.
@@ -78,10 +80,10 @@ pub enum AgentError {
     #[error("cannot listen on a UDP port: {0}")]
     Listen(#[source] io::Error),
     /// Another agent answers on the configuration socket.
-    #[error("{0} is in use: another WireGuard runs an interface of this name")]
+    #[error("{0} is in use: another WireGuard process has an interface with this name")]
     Running(PathBuf),
     /// The configuration socket cannot be created.
-    #[error("cannot make the configuration socket {path}: {source}")]
+    #[error("cannot create the configuration socket {path}: {source}")]
     Socket {
         /// Its path.
         path: PathBuf,
@@ -183,7 +185,7 @@ async fn start(settings: &AgentSettings) -> Result<(), AgentError> {
             Err(AgentError::Removed(settings.interface.clone()))
         }
         (control::StopReason::Worker, Some(Err(source))) => Err(AgentError::System {
-            what: "cannot continue to carry packets",
+            what: "cannot continue to forward packets",
             source,
         }),
         (control::StopReason::Worker, _) => {
@@ -212,7 +214,7 @@ impl WorkerPool {
         shared: &Arc<AgentState>,
     ) -> Result<(), AgentError> {
         let cannot = AgentError::system;
-        let (wake, writer) = io::pipe().map_err(cannot("cannot make a pipe"))?;
+        let (wake, writer) = io::pipe().map_err(cannot("cannot create a pipe"))?;
         let (ends, ended) = oneshot::channel();
         let shared = shared.clone();
         let thread = std::thread::Builder::new()
@@ -223,7 +225,7 @@ impl WorkerPool {
                 drop(ends);
                 result
             })
-            .map_err(cannot("cannot start a worker"))?;
+            .map_err(cannot("cannot start a worker thread"))?;
         self.members.push(WorkerHandle {
             thread,
             wake: writer,

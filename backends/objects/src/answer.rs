@@ -64,7 +64,7 @@ pub(crate) fn code(body: &str) -> Option<String> {
 /// The error for a status that is not a success.
 pub(crate) fn refusal(what: &str, status: u16, body: &str) -> ObjectError {
     let texts = texts(body);
-    let mut text = format!("{what}: the object store answers {status}");
+    let mut text = format!("{what}: the object store returned {status}");
     for part in ["Code", "Message"] {
         if let Some(said) = first(&texts, part) {
             text.push_str(&format!(": {said}"));
@@ -118,7 +118,7 @@ mod tests {
     fn refusal_tells_the_reason_and_whether_to_try_again() {
         let body = "<Error><Code>AccessDenied</Code><Message>No.</Message></Error>";
         let refused = refusal("GET a", 403, body);
-        let text = "GET a: the object store answers 403: AccessDenied: No.";
+        let text = "GET a: the object store returned 403: AccessDenied: No.";
         assert_eq!(refused, ObjectError::Refused(text.to_owned()));
         for (status, again) in [
             (400, false),

@@ -155,7 +155,7 @@ impl ObjectStore for S3Bucket {
             }
         }
         Err(ObjectError::Refused(format!(
-            "{prefix}: the list of objects has no end"
+            "{prefix}: the list of objects has too many pages"
         )))
     }
 

@@ -23,8 +23,9 @@ pub struct BucketUrl {
 /// A text that is not such a URL.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error(
-    "`{0}` is not a place in a bucket: write `s3://BUCKET/PREFIX` with letters, digits, `-`, `_` and `.`; \
-     `?endpoint=https://HOST&region=NAME&profile=NAME` may follow, or a part of that"
+    "`{0}` is not a valid bucket URL: write `s3://BUCKET/PREFIX` with letters, digits, `-`, `_` \
+     and `.`; you can append any of the parameters \
+     `?endpoint=https://HOST&region=NAME&profile=NAME`"
 )]
 pub struct InvalidBucketUrl(String);
 

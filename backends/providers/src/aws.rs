@@ -96,10 +96,10 @@ const PREFIXES: std::ops::RangeInclusive<u8> = 16..=25;
 impl VendorApi for AwsApi {
     const DIALECT: ApiDialect = answers::DIALECT;
     const ENDPOINT: &'static str = "https://ec2.us-east-1.amazonaws.com";
-    const ENDPOINT_FIX: &'static str = "see that the provider's `endpoint` (or else \
-        AWS_ENDPOINT_URL_EC2, or else AWS_ENDPOINT_URL) is an API like EC2's, or leave it out";
-    const IMAGE_FIX: &'static str = "name an image's id (ami-...), its owner and name \
-        (099720109477/ubuntu/images/...), or a public parameter (resolve:ssm:/aws/service/...)";
+    const ENDPOINT_FIX: &'static str = "check that the provider's `endpoint` (or else AWS_ENDPOINT_URL_EC2, or else \
+         AWS_ENDPOINT_URL) is an EC2-compatible API, or leave it out";
+    const IMAGE_FIX: &'static str = "specify an image ID (ami-...), its owner and name (099720109477/ubuntu/images/...), or \
+         a public parameter (resolve:ssm:/aws/service/...)";
     /// RunInstances has two turns in a second: the last of so many waits for less than a minute.
     const IN_FLIGHT: u32 = 100;
     const PER_PAGE: &'static str = "1000";

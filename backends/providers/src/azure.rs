@@ -83,10 +83,11 @@ impl AzureApi {
 impl VendorApi for AzureApi {
     const DIALECT: ApiDialect = answers::DIALECT;
     const ENDPOINT: &'static str = account::MANAGER;
-    const ENDPOINT_FIX: &'static str = "see that the provider's `endpoint` (or \
-        AZURE_RESOURCE_MANAGER_ENDPOINT) is Azure Resource Manager";
-    const IMAGE_FIX: &'static str = "name one by its URN as `az vm image list --all` shows it, such as \
-        Debian:debian-12:12-gen2:latest, without a purchase plan; or the id of an image of your own";
+    const ENDPOINT_FIX: &'static str = "check that the provider's `endpoint` (or AZURE_RESOURCE_MANAGER_ENDPOINT) is Azure \
+         Resource Manager";
+    const IMAGE_FIX: &'static str = "specify an image by its URN as `az vm image list --all` shows it, such as \
+         Debian:debian-12:12-gen2:latest, without a purchase plan; or specify the ID of a custom \
+         image";
     // Azure chooses the size of pages.
     const PER_PAGE: &'static str = "";
     const UNIQUE_NAMES: bool = true;

@@ -75,10 +75,10 @@ const TYPES: ApiCollection = ApiCollection::new("/v2/sizes", "sizes", "size");
 impl VendorApi for DigitalOceanApi {
     const DIALECT: ApiDialect = DIALECT;
     const ENDPOINT: &'static str = "https://api.digitalocean.com";
-    const ENDPOINT_FIX: &'static str = "see that the provider's `endpoint` (or \
-        DIGITALOCEAN_API_URL) is DigitalOcean's API, without its version";
+    const ENDPOINT_FIX: &'static str = "check that the provider's `endpoint` (or DIGITALOCEAN_API_URL) is DigitalOcean's API, \
+         without its version";
     const IMAGE_FIX: &'static str =
-        "name one that `doctl compute image list --public` shows, or the id of a snapshot";
+        "use an image that `doctl compute image list --public` shows, or the ID of a snapshot";
     const PER_PAGE: &'static str = "200";
     const UNIQUE_NAMES: bool = false;
     const MACHINES_PER_NETWORK: usize = 10_000;
@@ -216,7 +216,7 @@ impl VendorApi for DigitalOceanApi {
         let reserved = catalog::reserved_ranges(ProviderKind::Digitalocean);
         if let Some(block) = reserved.iter().find(|block| meets(block)) {
             return Some(format!(
-                "overlaps with {block}, which the vendor uses itself"
+                "overlaps with {block}, which DigitalOcean reserves"
             ));
         }
         let other = others.iter().find(|other| meets(other))?;

@@ -92,10 +92,11 @@ pub fn host(endpoint: &str) -> &str {
 impl VendorApi for GoogleApi {
     const DIALECT: ApiDialect = DIALECT;
     const ENDPOINT: &'static str = "https://compute.googleapis.com";
-    const ENDPOINT_FIX: &'static str = "see that the provider's `endpoint` (or \
-        CLOUDSDK_API_ENDPOINT_OVERRIDES_COMPUTE) is Google's API, and that the project exists";
-    const IMAGE_FIX: &'static str = "name an image with cloud-init, such as projects/ubuntu-os-cloud/\
-        global/images/family/ubuntu-2404-lts-amd64; the vendor's images of Debian have none";
+    const ENDPOINT_FIX: &'static str = "check that the provider's `endpoint` (or CLOUDSDK_API_ENDPOINT_OVERRIDES_COMPUTE) is \
+         Google's API, and that the project exists";
+    const IMAGE_FIX: &'static str = "use an image with cloud-init, such as \
+         projects/ubuntu-os-cloud/global/images/family/ubuntu-2404-lts-amd64; Google's Debian \
+         images do not include it";
     const PER_PAGE: &'static str = "500";
     const UNIQUE_NAMES: bool = true;
     const MACHINES_PER_NETWORK: usize = 15_000;

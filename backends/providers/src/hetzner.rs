@@ -63,10 +63,10 @@ const TYPES: ApiCollection = ApiCollection::new("/server_types", "server_types",
 impl VendorApi for HetznerApi {
     const DIALECT: ApiDialect = DIALECT;
     const ENDPOINT: &'static str = "https://api.hetzner.cloud/v1";
-    const ENDPOINT_FIX: &'static str = "see that the provider's `endpoint` (or HCLOUD_ENDPOINT) \
-        is Hetzner's API, with its version at the end";
+    const ENDPOINT_FIX: &'static str = "check that the provider's `endpoint` (or HCLOUD_ENDPOINT) is Hetzner's API, with its \
+         version at the end";
     const IMAGE_FIX: &'static str =
-        "name one that `hcloud image list` shows, or the id of a snapshot";
+        "use an image that `hcloud image list` shows, or the ID of a snapshot";
     const PER_PAGE: &'static str = "50";
     const UNIQUE_NAMES: bool = true;
     const MACHINES_PER_NETWORK: usize = 100;

@@ -249,7 +249,7 @@ impl ApiClient {
             let next = (self.dialect.next_page)(&page);
             let items = page.get_mut(field).map(Value::take);
             let Some(items) = items.and_then(|items| self.dialect.answers.entries(items)) else {
-                let message = format!("GET {path} answers without `{field}`");
+                let message = format!("the response to GET {path} has no `{field}`");
                 return Err(ApiError::new(ErrorClass::Invalid, self.detail(&message)));
             };
             for item in items {
@@ -261,7 +261,7 @@ impl ApiClient {
             query.retain(|(name, _)| next.iter().all(|(new, _)| new != name));
             query.extend(next);
             if sent.len() >= PAGES_MAX || !sent.insert(query.clone()) {
-                let message = format!("GET {path} has no last page");
+                let message = format!("GET {path} returned too many pages");
                 return Err(ApiError::new(ErrorClass::Invalid, self.detail(&message)));
             }
         }

@@ -109,7 +109,9 @@ pub fn endpoint(kind: ProviderKind, user: &UserEnvironment) -> Option<String> {
 fn no_adapter(name: &str, kind: ProviderKind) -> PreflightProblem {
     let with = ProviderKind::WITH_ADAPTER.map(|kind| kind.to_string());
     PreflightProblem {
-        what: format!("provider {name}: quorate can only plan and simulate type {kind} yet"),
+        what: format!(
+            "provider {name}: Quorate can only plan and simulate providers of type {kind} so far"
+        ),
         fix: format!("use a provider of type {}", with.join(", ")),
     }
 }
@@ -156,7 +158,10 @@ mod tests {
     #[test]
     fn open_names_the_types_that_have_an_adapter() {
         let problem = refusal(instance("oci", None, None), None);
-        assert!(problem.what.contains("simulate type oci"), "{problem:?}");
+        assert!(
+            problem.what.contains("simulate providers of type oci"),
+            "{problem:?}"
+        );
         assert!(problem.fix.contains("hetzner"), "{problem:?}");
     }
 

@@ -73,9 +73,10 @@ impl VendorApi for OpenStackApi {
     const DIALECT: ApiDialect = DIALECT;
     /// Every cloud has its own.
     const ENDPOINT: &'static str = "";
-    const ENDPOINT_FIX: &'static str = "see that the provider's `endpoint` (or else `auth_url` in \
-        the login's clouds.yaml, or OS_AUTH_URL without one) is the address of Keystone";
-    const IMAGE_FIX: &'static str = "name one that `openstack image list` shows, or its id";
+    const ENDPOINT_FIX: &'static str = "check that the provider's `endpoint` (or else `auth_url` in the login's clouds.yaml, or \
+         OS_AUTH_URL without one) is the address of Keystone";
+    const IMAGE_FIX: &'static str =
+        "use an image that `openstack image list` shows, by its name or ID";
     /// Small clouds answer slowly.
     const IN_FLIGHT: u32 = 20;
     const PER_PAGE: &'static str = "1000";

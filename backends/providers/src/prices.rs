@@ -130,7 +130,7 @@ pub(crate) fn failed(
         what: format!("{}: {}", instance.provider.name, error.detail),
         fix: match error.class {
             ErrorClass::Auth => access_fix,
-            ErrorClass::Invalid => "write its prices into your tables by hand",
+            ErrorClass::Invalid => "add its prices to your price tables by hand",
             _ => PreflightProblem::NO_ANSWER_FIX,
         }
         .to_owned(),

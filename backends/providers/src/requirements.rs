@@ -57,21 +57,21 @@ impl ProviderRequirements {
                     "image:read",
                     "regions:read",
                     "sizes:read",
-                    "for names, domain:create, read, update, delete",
+                    "for DNS records, domain:create, read, update, delete",
                 ],
             ),
             ProviderKind::Libvirt => (
-                "the socket of libvirtd, or ssh",
+                "the socket of libvirtd, or SSH",
                 &["read and write libvirt's socket (group libvirt, or root)"],
             ),
             ProviderKind::Static => ("ssh", &["log in as root, or sudo without a password"]),
             ProviderKind::Rfc2136 => (
-                "none: name a TSIG key by `credentials`",
+                "none: set a TSIG key in `credentials`",
                 &["dynamic updates (RFC 2136) of the zone"],
             ),
             ProviderKind::Builtin => (
-                "ssh, or a directory of this machine",
-                &["write the directory of the name server's file"],
+                "SSH, or a local directory",
+                &["write to the directory of the name server's file"],
             ),
             ProviderKind::Cloudflare => (
                 "CLOUDFLARE_API_TOKEN",
@@ -79,15 +79,15 @@ impl ProviderRequirements {
             ),
             ProviderKind::Aws => (
                 "AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or ~/.aws",
-                &["the policy of docs/reference/providers.md"],
+                &["the policy in docs/reference/providers.md"],
             ),
             ProviderKind::Gcp => (
                 "GOOGLE_APPLICATION_CREDENTIALS, or what gcloud has stored",
-                &["the role of docs/reference/providers.md"],
+                &["the role in docs/reference/providers.md"],
             ),
             ProviderKind::Azure => (
                 "`az login`, or AZURE_TENANT_ID, AZURE_CLIENT_ID, AZURE_CLIENT_SECRET and AZURE_SUBSCRIPTION_ID",
-                &["the role of docs/reference/providers.md"],
+                &["the role in docs/reference/providers.md"],
             ),
             ProviderKind::Openstack | ProviderKind::Ovh => (
                 "OS_CLOUD and clouds.yaml, or the variables of an openrc file",

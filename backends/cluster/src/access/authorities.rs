@@ -157,7 +157,7 @@ impl<R: JobRunner> ClusterAccess<R> {
             }
         }
         newest.map(|(_, found)| found).ok_or_else(|| {
-            let message = "no address of any control plane is known yet";
+            let message = "no control plane node has a known address yet";
             ApiError::new(ErrorClass::Retryable, message)
         })
     }

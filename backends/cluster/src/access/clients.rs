@@ -36,7 +36,10 @@ pub(crate) async fn with_timeout<T>(
             } else {
                 ErrorClass::Retryable
             };
-            let message = format!("the API server did not answer within {} s", limit.as_secs());
+            let message = format!(
+                "the API server did not respond within {} s",
+                limit.as_secs()
+            );
             Err(ApiError::new(class, message))
         }
     }

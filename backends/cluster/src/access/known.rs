@@ -55,7 +55,7 @@ impl<R: JobRunner> ClusterAccess<R> {
         let joined = &self.known.control_planes;
         let why = match now {
             None if joined.is_empty() || joined.contains(machine) => return Ok(()),
-            None => format!("{machine} has not joined the cluster as a control plane yet"),
+            None => format!("{machine} has not joined the cluster as a control plane node yet"),
             Some(now) => {
                 let known = || std::iter::once(now).chain(next);
                 let kubernetes: Vec<_> = known().map(|ca| ca.kubernetes).collect();
@@ -64,9 +64,10 @@ impl<R: JobRunner> ClusterAccess<R> {
                     return Ok(());
                 }
                 format!(
-                    "{machine} shows other certificate authorities than the cluster has ({} instead of \
-                     {}): it was set up anew, or another machine answers in its place. If you have \
-                     replaced them yourself, `quorate state forget-ca --state DIR` accepts the new ones",
+                    "{machine} has different certificate authorities than the cluster ({} \
+                     instead of {}): it was reinstalled, or another machine responds at its \
+                     address. If you have replaced the CAs yourself, `quorate state forget-ca \
+                     --state DIR` accepts the new ones",
                     short(shown),
                     short(now)
                 )

@@ -46,7 +46,7 @@ impl<R: JobRunner> ClusterAccess<R> {
         }
         let groups = self.groups(addresses, not);
         if groups.is_empty() {
-            let message = "no address of any control plane is known yet";
+            let message = "no control plane node has a known address yet";
             return Err(ApiError::new(ErrorClass::Retryable, message));
         }
         let asked = first_good(groups, |answer| {
@@ -57,7 +57,7 @@ impl<R: JobRunner> ClusterAccess<R> {
             Ok(Err(answers)) => answers,
             Err(_) => {
                 let message = format!(
-                    "no control plane answered within {} s",
+                    "no control plane node responded within {} s",
                     SEARCH_TIMEOUT.as_secs()
                 );
                 return Err(ApiError::new(ErrorClass::Retryable, message));
@@ -139,8 +139,8 @@ impl<R: JobRunner> ClusterAccess<R> {
                 .map_err(|e| e.api_error(false))?;
             // A learner refuses most requests.
             let lacks = match () {
-                () if status.leader == 0 => Some("knows no leader"),
-                () if status.learner => Some("has no vote yet"),
+                () if status.leader == 0 => Some("has no leader"),
+                () if status.learner => Some("is not a voting member yet"),
                 () => None,
             };
             if let Some(lacks) = lacks {
@@ -160,7 +160,7 @@ impl<R: JobRunner> ClusterAccess<R> {
             Ok(answer) => answer,
             Err(_) => {
                 let message = format!(
-                    "{machine}: no answer within {} s",
+                    "{machine}: no response within {} s",
                     MACHINE_TIMEOUT.as_secs()
                 );
                 Err(ApiError::new(ErrorClass::Retryable, message))
@@ -183,7 +183,7 @@ pub(super) fn no_control_plane(errors: &[ApiError]) -> ApiError {
     why.dedup();
     let more = why.len().saturating_sub(3);
     why.truncate(3);
-    let mut text = format!("no control plane answers: {}", why.join("; "));
+    let mut text = format!("no control plane node responds: {}", why.join("; "));
     if more > 0 {
         text.push_str(&format!("; and {more} more"));
     }

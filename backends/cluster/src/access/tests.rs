@@ -54,7 +54,7 @@ async fn route_is_cached_and_replaced_when_it_fails() {
     ]);
 
     let first = access.route_machine(&all, None).await.unwrap();
-    assert_ne!(first, control_plane(4), "it is not a control plane");
+    assert_ne!(first, control_plane(4), "it is not a control plane node");
     let asked = lab.asked.lock().unwrap().len();
     assert_eq!(
         access.route_machine(&all, None).await.unwrap(),
@@ -97,7 +97,7 @@ async fn route_is_cached_and_replaced_when_it_fails() {
         tokio::time::sleep(Duration::from_millis(200)).await;
     };
     assert_eq!(error.class, ErrorClass::Retryable);
-    assert!(error.detail.contains("knows no leader"), "{error}");
+    assert!(error.detail.contains("has no leader"), "{error}");
 }
 
 #[tokio::test]
@@ -129,7 +129,7 @@ async fn route_uses_a_control_plane_missing_from_the_manifest() {
     // Its etcd member answers, but no API server does.
     let error = access.api(&all).await.err().expect("no API server");
     assert_eq!(error.class, ErrorClass::Retryable);
-    assert!(error.detail.contains("no API server answers"), "{error}");
+    assert!(error.detail.contains("no API server responds"), "{error}");
 }
 
 #[tokio::test]
@@ -154,13 +154,13 @@ async fn route_error_names_every_machine() {
     assert!(
         error
             .detail
-            .contains("shop/cp/1: it is not a control plane"),
+            .contains("shop/cp/1: it is not a control plane node"),
         "{error}"
     );
     assert!(
         error
             .detail
-            .contains("shop/cp/2: it is not a control plane"),
+            .contains("shop/cp/2: it is not a control plane node"),
         "{error}"
     );
 }

@@ -20,7 +20,10 @@ pub(crate) fn api_error(error: &kube::Error, mutates: bool) -> ApiError {
     let wait_s = details.map_or(0, |details| details.retry_after_seconds);
     ApiError {
         class,
-        detail: format!("the API server answers {}: {}", status.code, status.message),
+        detail: format!(
+            "the API server returned {}: {}",
+            status.code, status.message
+        ),
         retry_after: (wait_s > 0).then(|| Span::from_secs(u64::from(wait_s))),
     }
 }
@@ -42,5 +45,5 @@ fn transport_error(error: &kube::Error, mutates: bool) -> ApiError {
     } else {
         ErrorClass::Retryable
     };
-    ApiError::new(class, format!("the API server does not answer: {why}"))
+    ApiError::new(class, format!("the API server does not respond: {why}"))
 }

@@ -37,7 +37,7 @@ pub(crate) async fn exec(
     let status = async { status.await.ok_or(std::io::ErrorKind::UnexpectedEof.into()) };
     let ended = tokio::try_join!(read_all(stdout), read_all(stderr), status);
     let (stdout, stderr, status) = ended.map_err(|_| {
-        let message = format!("the connection to the pod {} broke", container.pod);
+        let message = format!("the connection to the pod {} was lost", container.pod);
         ApiError::new(ErrorClass::Retryable, message)
     })?;
     if status.status.as_deref() == Some("Success") {

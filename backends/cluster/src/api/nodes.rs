@@ -100,7 +100,7 @@ impl<R: JobRunner> ClusterAccess<R> {
             let placed = pods_view(self.cluster(), (&nodes, &pods), objects);
             placed
                 .inspect_err(|error| {
-                    tracing::warn!("no pool is scaled, and no node gets a NoExecute taint: {error}")
+                    tracing::warn!("autoscaling and new NoExecute taints are blocked: {error}")
                 })
                 .ok()
         });

@@ -137,14 +137,14 @@ impl<'a> Pages<'a> {
             .as_ref()
             .is_some_and(|it| it.continue_token.as_ref() == Some(&next))
         {
-            return Err(self.unexpected("the API server repeats a page"));
+            return Err(self.unexpected("the API server returned the same page twice"));
         }
         self.next = params.map(|params| params.continue_token(&next));
         Ok(page.items)
     }
 
     fn unexpected(&self, error: impl std::fmt::Display) -> ApiError {
-        let message = format!("{} has an unexpected form: {error}", self.path);
+        let message = format!("{} has an unexpected format: {error}", self.path);
         ApiError::new(ErrorClass::Invalid, message)
     }
 }

@@ -53,7 +53,8 @@ pub(super) async fn ensure_drained(
     };
     let (namespace, pod) = (pod.namespace().unwrap_or_default(), pod.name_any());
     let message = format!(
-        "{name} does not get the taint {} while the pod {namespace}/{pod} runs there: drain the node first",
+        "{name} cannot get the taint {} while the pod {namespace}/{pod} runs there: drain the \
+         node first",
         new[0]
     );
     Err(ApiError::new(ErrorClass::Busy, message))

@@ -52,8 +52,8 @@ impl<R: JobRunner> ClusterAccess<R> {
             };
             if Instant::now() >= end {
                 let message = format!(
-                    "the node {name} takes no pods yet, because {reason}: if that lasts, look at \
-                     the network plugin's pod on it"
+                    "the node {name} cannot run pods yet, because {reason}: if this persists, \
+                     check the network plugin's pod on that node"
                 );
                 return Err(ApiError::new(ErrorClass::Busy, message));
             }

@@ -21,8 +21,8 @@ impl<R: JobRunner> ClusterAccess<R> {
         let deleted = self.try_delete_token(addresses, token);
         match tokio::time::timeout(DELETE_TIMEOUT, deleted).await {
             Ok(Ok(())) => {}
-            Ok(Err(error)) => tracing::debug!(%error, "cannot delete the token of a join"),
-            Err(_) => tracing::debug!("no API server has deleted the token of a join in time"),
+            Ok(Err(error)) => tracing::debug!(%error, "cannot delete the bootstrap token"),
+            Err(_) => tracing::debug!("timed out deleting the bootstrap token"),
         }
     }
 

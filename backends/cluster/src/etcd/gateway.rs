@@ -127,7 +127,7 @@ impl EtcdGateway {
                 return Ok(bytes);
             };
             if bytes.len() + chunk.len() > MAX_ANSWER_BYTES {
-                let text = format!("{}: its answer is too long", self.to);
+                let text = format!("{}: its response is too long", self.to);
                 return Err(EtcdError::NoAnswer(text));
             }
             bytes.extend_from_slice(&chunk);
@@ -150,7 +150,7 @@ impl EtcdGateway {
         let answer = self.open(path, body, limit).await?;
         let bytes = self.read(answer).await?;
         let text = String::from_utf8_lossy(&bytes);
-        tracing::trace!(member = %self.to, request = path, %text, "etcd's answer");
+        tracing::trace!(member = %self.to, request = path, %text, "etcd's response");
         serde_json::from_slice(&bytes)
             .map_err(|error| EtcdError::NoAnswer(format!("{}: {error}", self.to)))
     }

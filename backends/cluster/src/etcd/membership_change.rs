@@ -72,7 +72,7 @@ impl<R: JobRunner> ClusterAccess<R> {
         let (Some(to), Some(at)) = (successor(&membership, member.id), member.client()) else {
             return Err(ApiError::new(
                 ErrorClass::Refused,
-                "no other voter can become the leader",
+                "no other voting member can become the leader",
             ));
         };
         // Only the leader itself accepts this request.
@@ -152,7 +152,7 @@ impl<R: JobRunner> ClusterAccess<R> {
             .await
             .map_err(|e| e.api_error(false))?;
         if asked.header.member_id == member.id {
-            let message = "only the member that is to be removed answers";
+            let message = "the only etcd member that responds is the one to be removed";
             return Err(ApiError::new(ErrorClass::Retryable, message));
         }
         self.snapshot_before(gateway, attempt).await?;
@@ -211,7 +211,7 @@ async fn list_members(gateway: &EtcdGateway) -> Result<Vec<ListedMember>, ApiErr
 fn no_member(machine: &ResourceId) -> ApiError {
     ApiError::new(
         ErrorClass::NotFound,
-        format!("{machine} has no member of etcd"),
+        format!("{machine} has no etcd member"),
     )
 }
 

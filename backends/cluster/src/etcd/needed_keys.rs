@@ -67,7 +67,7 @@ pub(crate) fn needed_keys(snapshot: &Path) -> io::Result<BTreeSet<String>> {
 }
 
 fn damaged() -> io::Error {
-    io::Error::new(io::ErrorKind::InvalidData, "it is not a database of etcd")
+    io::Error::new(io::ErrorKind::InvalidData, "it is not an etcd database")
 }
 
 struct Database {

@@ -171,7 +171,7 @@ async fn unless_silent<T>(read: impl Future<Output = T>) -> Result<T, ApiError> 
 
 fn write_error(path: &Path, error: &io::Error) -> ApiError {
     let message = format!(
-        "cannot write the snapshot of etcd to {}: {error}",
+        "cannot write the etcd snapshot to {}: {error}",
         path.display()
     );
     ApiError::new(ErrorClass::Invalid, message)

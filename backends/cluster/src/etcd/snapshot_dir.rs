@@ -168,7 +168,7 @@ pub enum SnapshotDamage {
     #[error(transparent)]
     Unreadable(#[from] io::Error),
     /// No snapshot has this size.
-    #[error("{0} bytes cannot be a database with a checksum")]
+    #[error("its size ({0} bytes) is invalid for a database with a checksum")]
     Size(u64),
     /// Its content has changed.
     #[error("its checksum does not match")]

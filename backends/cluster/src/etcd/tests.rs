@@ -127,7 +127,10 @@ async fn observe_reports_member_health_and_leader() {
     access.forget_route();
     let only = call(Verb::Read, &control_plane(4), &[control_plane(4)]);
     let error = access.observe(&only).await.unwrap_err();
-    assert!(error.detail.contains("has no vote yet"), "{error}");
+    assert!(
+        error.detail.contains("is not a voting member yet"),
+        "{error}"
+    );
 
     // A dead member is not healthy, also after an election.
     etcd.kill(3);

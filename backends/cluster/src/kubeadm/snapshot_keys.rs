@@ -16,8 +16,8 @@ use tokio::task::spawn_blocking;
 use zeroize::Zeroizing;
 
 /// What to do if nobody has a key.
-const GIVE_KEYS: &str = "give `/etc/kubernetes/quorate/encryption.yaml` of an old control plane with \
-                         `--encryption-keys`, or use another snapshot";
+const GIVE_KEYS: &str = "pass `/etc/kubernetes/quorate/encryption.yaml` from an old control plane node with \
+     `--encryption-keys`, or use another snapshot";
 
 /// Keys for encryption at rest.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -114,8 +114,8 @@ impl<R: JobRunner> ClusterAdapter<R> {
         let missing = found.missing(&needed);
         if !missing.is_empty() {
             let message = format!(
-                "Secrets in the snapshot are encrypted with {}, which no control plane has any more: \
-                 take a new snapshot",
+                "Secrets in the snapshot are encrypted with {}, which no control plane node has \
+                 anymore: take a new snapshot",
                 missing.join(", ")
             );
             return Err(ApiError::new(ErrorClass::Invalid, message));
@@ -146,7 +146,8 @@ impl<R: JobRunner> ClusterAdapter<R> {
                 return Ok(found.file.map(|file| RestoredKeys { file, encrypted }));
             }
             KeySource::Quorate => format!(
-                "Secrets in the snapshot are encrypted with {}, which no control plane has: {GIVE_KEYS}",
+                "Secrets in the snapshot are encrypted with {}, which no control plane node has: \
+                 {GIVE_KEYS}",
                 missing.join(", ")
             ),
             KeySource::Nothing if encrypted => format!(
@@ -224,7 +225,7 @@ pub enum UnreadableSecrets {
     )]
     NoEncryption,
     /// These keys are missing.
-    #[error("its Secrets are encrypted with {}, which the copy lacks: {GIVE_KEYS}", .0.join(", "))]
+    #[error("its Secrets are encrypted with {}, which the backup does not contain: {GIVE_KEYS}", .0.join(", "))]
     MissingKeys(Vec<String>),
 }
 

@@ -31,12 +31,12 @@ pub enum InvalidUser {
     Name(String),
     /// A name that begins with `system:`.
     #[error(
-        "`{0}` belongs to Kubernetes, and such rights cannot be taken back: bind a role \
-         to a name of your own; without `--user` you get the administrator's credentials"
+        "`{0}` is reserved by Kubernetes, and its permissions cannot be revoked: bind a role to \
+         a name of your own; without `--user` you get the administrator's credentials"
     )]
     Reserved(String),
     /// Its time.
-    #[error("a certificate is valid for one minute to 365 days")]
+    #[error("a certificate's lifetime must be from one minute to 365 days")]
     Validity,
 }
 
@@ -92,7 +92,7 @@ impl<R: JobRunner> ClusterAdapter<R> {
         let control_planes = self.access.control_planes(addresses);
         let endpoint = kubeconfig::api_endpoint(&self.manifest, &control_planes, addresses);
         endpoint.ok_or_else(|| {
-            let message = "no address of a load balancer or a control plane is known yet";
+            let message = "no load balancer or control plane node has a known address yet";
             ApiError::new(ErrorClass::Busy, message)
         })
     }

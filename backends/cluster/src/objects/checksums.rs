@@ -69,8 +69,9 @@ pub(super) fn verify(url: &str, bytes: &[u8], instead: &str) -> Result<(), ApiEr
     match checksum(url) {
         Some(known) if known != found => {
             let message = format!(
-                "{url} has changed since this Quorate was released: its SHA-256 is {found}, not \
-                 {known}. If you trust what is there now, name a file with it in {instead}"
+                "{url} has changed since this version of Quorate was released: its SHA-256 is \
+                 {found}, not {known}. If you trust the new content, save it to a file and \
+                 specify that file in {instead}"
             );
             Err(ApiError::new(ErrorClass::Invalid, message))
         }

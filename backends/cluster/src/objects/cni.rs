@@ -184,6 +184,7 @@ fn container<'a>(object: &'a mut Value, name: &str) -> Result<&'a mut Value, Api
 }
 
 fn unexpected_manifest(message: &str) -> ApiError {
-    let message = format!("the network plugin's manifest has no {message} where it is expected");
+    let message =
+        format!("cannot find {message} at the expected place in the network plugin's manifest");
     ApiError::new(ErrorClass::Invalid, message)
 }

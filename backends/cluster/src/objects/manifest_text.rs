@@ -18,7 +18,7 @@ pub(super) async fn read_file(path: &str) -> Result<String, ApiError> {
 /// Downloads a release. `instead` is the manifest field that can name another source.
 pub(super) async fn fetch(url: &str, instead: &str) -> Result<String, ApiError> {
     let trouble = |why: String| {
-        let what = format!("cannot download {url} ({why}); you can name a file in {instead}");
+        let what = format!("cannot download {url} ({why}); you can specify a file in {instead}");
         ApiError::new(ErrorClass::Retryable, what)
     };
     let client = reqwest::Client::builder().timeout(FETCH_TIMEOUT).build();

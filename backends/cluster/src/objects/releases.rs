@@ -26,8 +26,8 @@ pub(super) async fn network(manifest: &Manifest) -> Result<Vec<Value>, ApiError>
         (Some(path), _) => manifest_text::read_file(path).await?,
         (None, Some(url)) => manifest_text::fetch(url, "spec.kubernetes.cni.manifest").await?,
         (None, None) => {
-            let message = "the Cilium project has no ready manifest: create one with `helm template` and \
-                           name the file in spec.kubernetes.cni.manifest";
+            let message = "the Cilium project publishes no static manifest: create one with `helm \
+                 template` and specify the file in spec.kubernetes.cni.manifest";
             return Err(ApiError::new(ErrorClass::Invalid, message));
         }
     };

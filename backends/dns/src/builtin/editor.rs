@@ -100,19 +100,25 @@ impl RecordEditor {
         }
     }
 
-    /// Names that we need and that have another owner. `at`: the file, for the message.
-    ///
-    /// # Errors
-    /// A resource is no record set.
+    /// Names that we need and that no file can have.
+    pub(super) fn invalid_names(&self, wanted: &[Arc<Resource>]) -> Vec<PreflightProblem> {
+        let ours = wanted.iter().filter(|r| r.provider == self.owner.provider);
+        let errors = ours.filter_map(|resource| zone_and_name(resource).err());
+        errors.map(PreflightProblem::from).collect()
+    }
+
+    /// Valid names that we need and that have another owner. `at`: the file, for the message.
     pub(super) fn conflicts(
         &self,
         file: &DnsConfig,
         wanted: &[Arc<Resource>],
         at: &str,
-    ) -> Result<Vec<PreflightProblem>, ApiError> {
+    ) -> Vec<PreflightProblem> {
         let mut problems = Vec::new();
         for resource in wanted.iter().filter(|r| r.provider == self.owner.provider) {
-            let (_, name) = zone_and_name(resource)?;
+            let Ok((_, name)) = zone_and_name(resource) else {
+                continue;
+            };
             let mut there = all_record_sets(file).filter(|(zone, record)| {
                 name_in_zone(&record.name, zone).as_ref() == Some(&name) && *zone != name
             });
@@ -123,7 +129,7 @@ impl RecordEditor {
                 });
             }
         }
-        Ok(problems)
+        problems
     }
 
     /// Whether it is our record set with this id.

@@ -147,9 +147,9 @@ impl RemoteDirectory {
                 ErrorClass::Retryable,
                 "another program is changing the file",
             ),
-            Some(NOT_ALLOWED) => (ErrorClass::Auth, "this user may not write there"),
+            Some(NOT_ALLOWED) => (ErrorClass::Auth, "this user has no write permission there"),
             Some(NO_CONNECTION) if refused.iter().any(|words| said.contains(words)) => {
-                (ErrorClass::Auth, "ssh cannot log in")
+                (ErrorClass::Auth, "the SSH login failed")
             }
             Some(NO_CONNECTION) => (ErrorClass::Retryable, "no connection"),
             Some(_) | None => (ErrorClass::Retryable, "the command failed"),

@@ -24,7 +24,7 @@ enum ValueError {
     Ipv4,
     #[error("write an IPv6 address")]
     Ipv6,
-    #[error("write a name")]
+    #[error("write a hostname")]
     Name,
     #[error("write it as a {0} record in a zone file")]
     ZoneFile(RecordType),
@@ -89,7 +89,7 @@ impl ZoneBuilder {
                 + BEFORE_VALUE
         };
         if members.iter().map(length).sum::<usize>() > SET_MAX {
-            let text = format!("{name} {kind} does not fit into one answer");
+            let text = format!("{name} {kind} does not fit into one DNS response");
             self.add_finding(path, text, "remove some values");
         }
         zone.insert(&name, kind, ZoneRecordSet { ttl_s, members });
@@ -139,7 +139,10 @@ impl ZoneBuilder {
         let place = path.field("name");
         let name = name_in_zone(&file.name, &zone.origin).map(|name| LowerName::new(&name));
         let Some(name) = name.filter(|name| zone.apex.zone_of(name)) else {
-            let text = format!("`{}` is not a name in {}", file.name, zone.apex);
+            let text = format!(
+                "`{}` is not a valid name in the zone {}",
+                file.name, zone.apex
+            );
             self.add_finding(
                 &place,
                 text,
@@ -148,7 +151,7 @@ impl ZoneBuilder {
             return None;
         };
         if name.is_wildcard() {
-            let fix = "list every name; this server has no wildcards";
+            let fix = "list every hostname; this server does not support wildcards";
             self.add_finding(&place, format!("{name} is a wildcard"), fix);
             return None;
         }

@@ -61,14 +61,14 @@ fn expect(cases: &[(String, &str)]) {
 fn load_reports_mistakes_in_zones() {
     let cases = [
         ("zones: []", "there is no zone"),
-        ("zones:\n- {zone: 'a b..c'}", "not a zone's name"),
+        ("zones:\n- {zone: 'a b..c'}", "not a valid zone name"),
         (
             "zones:\n- {zone: a.test}\n- {zone: A.test}",
             "is defined twice",
         ),
         (
             "zones:\n- {zone: a.test, nameServers: ['a..b']}",
-            "`a..b` is not a name",
+            "`a..b` is not a valid hostname",
         ),
         ("zones:\n- {zone: a.test, negativeTtl: 99999d}", "too long"),
     ];
@@ -96,10 +96,10 @@ fn load_reports_mistakes_in_records() {
         (one("www", "A", "2001:db8::1"), "not a value of type A"),
         (one("www", "AAAA", "192.0.2.1"), "not a value of type AAAA"),
         (one("www", "MX", "mail"), "not a value of type MX"),
-        (one("*", "A", "192.0.2.1"), "no wildcards"),
+        (one("*", "A", "192.0.2.1"), "does not support wildcards"),
         (
             one("www.other.test.", "A", "192.0.2.1"),
-            "not a name in example.test",
+            "not a valid name in the zone example.test",
         ),
         (one("www", "PTR", "x"), "PTR"),
         (values("A", ""), "there is no value"),

@@ -9,7 +9,7 @@ const STRING_MAX: usize = 255;
 /// Why a text is not the value of a TXT record. The message is the fix.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub(super) enum TxtError {
-    #[error("write a text, or `\"\"` for an empty one")]
+    #[error("write a string, or `\"\"` for an empty one")]
     Empty,
     #[error("write the text without quotes, or put each of its strings between two quotes")]
     Quotes,

@@ -76,7 +76,7 @@ impl<A: HostedZoneApi> HostedAdapter<A> {
             };
             found = self.look(hosted, zone, name).await?;
             let Some(mark) = &found.mark else {
-                let text = format!("{name}: its new TXT record is not shown yet");
+                let text = format!("{name}: its new TXT record is not visible yet");
                 return Err(ApiError::new(ErrorClass::Retryable, text));
             };
             if claimed && found.ours.is_some() && found.has_others() {
@@ -112,7 +112,7 @@ impl<A: HostedZoneApi> HostedAdapter<A> {
             made => made?,
         }
         self.zone(zone).await?.ok_or_else(|| {
-            let text = format!("the new zone {zone} is not shown yet");
+            let text = format!("the new zone {zone} is not visible yet");
             ApiError::new(ErrorClass::Retryable, text)
         })
     }

@@ -51,8 +51,8 @@ const LIMIT: RequestLimit<'static> = RequestLimit {
 
 const DIALECT: ApiDialect = ApiDialect {
     vendor: "Route 53",
-    token_fix: "give an access key that may list and change the zone's records, by the provider's \
-        `credentials` or, without that field, in AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY",
+    token_fix: "set an access key that can list and change the zone's records in the provider's \
+         `credentials` or, without that field, in AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY",
     answers: AnswerFormat::Xml {
         items: &[
             "HostedZone",

@@ -120,7 +120,10 @@ fn path(zone: &HostedZone, set: &HostedRecordSet) -> String {
 /// The body of a record set of a type that we write.
 fn body(set: &HostedRecordSet) -> Result<Value, ApiError> {
     let Some((_, records, field)) = FIELDS.iter().find(|(kind, ..)| *kind == set.kind) else {
-        let detail = format!("{}: records of type {} are not ours", set.name, set.kind);
+        let detail = format!(
+            "{}: Quorate does not manage records of type {}",
+            set.name, set.kind
+        );
         return Err(ApiError::new(ErrorClass::Invalid, detail));
     };
     let record = |value: &String| match set.kind.as_str() {

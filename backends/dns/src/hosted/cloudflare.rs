@@ -36,8 +36,9 @@ pub(super) const ACCESS: HostedAccess = HostedAccess {
 
 const DIALECT: ApiDialect = ApiDialect {
     vendor: "Cloudflare",
-    token_fix: "make an API token with the permissions Zone Read and DNS Write for the zone (My Profile, \
-        API Tokens), and give it by the provider's `credentials` or, without that field, in CLOUDFLARE_API_TOKEN",
+    token_fix: "create an API token with the permissions Zone Read and DNS Write for the zone (My \
+         Profile, API Tokens), and set it in the provider's `credentials` or, without that \
+         field, in CLOUDFLARE_API_TOKEN",
     answers: AnswerFormat::Json,
     refusal,
     meaning,
@@ -158,7 +159,8 @@ impl HostedZoneApi for CloudflareDns {
         let accounts: Vec<Identified> = self.api.list("/accounts", &query, "result").await?;
         let [account] = accounts.as_slice() else {
             let text = format!(
-                "the token reaches {} accounts at Cloudflare: create the zone {name} in one of them",
+                "the token has access to {} accounts at Cloudflare: create the zone {name} in \
+                 one of them",
                 accounts.len()
             );
             return Err(ApiError::new(ErrorClass::Invalid, text));

@@ -6,6 +6,7 @@ use crate::adapter::{
     too_long, without_last_dot,
 };
 use crate::config::parse_fqdn;
+use crate::name_error::NameError;
 use hickory_proto::rr::Name;
 use quorate_engine::seam::ApiError;
 use quorate_providers::Owner;
@@ -20,7 +21,7 @@ const OWNER_TTL_S: u32 = 60;
 const WILDCARD: &str = "_any";
 
 /// The name of the TXT record that names the owner of `name`.
-pub(super) fn mark_name(name: &Name) -> Result<Name, ApiError> {
+pub(super) fn mark_name(name: &Name) -> Result<Name, NameError> {
     if !name.is_wildcard() {
         return owner_record_name(name);
     }

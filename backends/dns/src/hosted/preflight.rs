@@ -1,6 +1,7 @@
 //! Finds names that cannot be created, before anything is.
 
 use super::adapter::{missing_zone, taken};
+use super::found::mark_name;
 use super::{HostedAdapter, HostedZoneApi};
 use crate::adapter::zone_and_any_name;
 use quorate_engine::resource::{Kind, Resource};
@@ -15,42 +16,51 @@ impl<A: HostedZoneApi> HostedAdapter<A> {
             it.provider == self.owner.provider && it.spec.kind() == Kind::RecordSet
         };
         for resource in wanted.iter().filter(here) {
-            let Err(error) = self.problem(resource).await else {
-                continue;
-            };
-            let fix = match error.class {
-                ErrorClass::Exists => "choose another hostname, or remove the existing records",
-                ErrorClass::Invalid => {
-                    "create the zone there, or set `createZone` if this provider allows it, and \
-                     delegate its name to it"
-                }
-                ErrorClass::Retryable => PreflightProblem::NO_ANSWER_FIX,
-                _ => "check that the account can be reached and may change the zone",
-            };
-            problems.push(PreflightProblem {
-                what: error.detail,
-                fix: fix.to_owned(),
-            });
+            problems.extend(self.problem(resource).await.err());
         }
         problems
     }
 
     /// Why a record set cannot be created.
-    async fn problem(&self, resource: &Resource) -> Result<(), ApiError> {
+    async fn problem(&self, resource: &Resource) -> Result<(), PreflightProblem> {
         let (origin, name) = zone_and_any_name(resource)?;
-        let Some(zone) = self.zone(&origin).await? else {
-            let created = A::CREATES_ZONES && self.zones.new.contains(&origin);
-            return if created {
-                Ok(())
-            } else {
-                Err(missing_zone::<A>(&origin))
-            };
+        mark_name(&name)?;
+        let Some(zone) = self.zone(&origin).await.map_err(with_fix)? else {
+            if A::CREATES_ZONES && self.zones.new.contains(&origin) {
+                return Ok(());
+            }
+            return Err(PreflightProblem {
+                what: missing_zone::<A>(&origin).detail,
+                fix:
+                    "create the zone there, or set `createZone` if this provider supports it, and \
+                      delegate the domain to that zone"
+                        .to_owned(),
+            });
         };
         if self.zones.checked_by_provider.contains(&name) {
-            self.api.health_checks().await?;
+            self.api.health_checks().await.map_err(with_fix)?;
         }
-        let found = self.look(zone, &origin, &name).await?;
+        let found = self.look(zone, &origin, &name).await.map_err(with_fix)?;
         let foreign = found.ours.is_none() && (found.mark.is_some() || found.has_others());
-        if foreign { Err(taken(&name)) } else { Ok(()) }
+        if foreign {
+            Err(with_fix(taken(&name)))
+        } else {
+            Ok(())
+        }
+    }
+}
+
+fn with_fix(error: ApiError) -> PreflightProblem {
+    let fix = match error.class {
+        ErrorClass::Exists => "choose another hostname, or remove the existing records",
+        ErrorClass::Invalid => {
+            "correct this in the account or in the provider's settings, and run again"
+        }
+        ErrorClass::Retryable => PreflightProblem::NO_ANSWER_FIX,
+        _ => "check that the account is reachable and has permission to change the zone",
+    };
+    PreflightProblem {
+        what: error.detail,
+        fix: fix.to_owned(),
     }
 }

@@ -138,7 +138,7 @@ impl<A: HostedZoneApi> HostedAdapter<A> {
                         names = found;
                         checks.follow(&watch(&mut health, now(), &names));
                     }
-                    Err(error) => tracing::debug!(%error, "names cannot be read"),
+                    Err(error) => tracing::debug!(%error, "cannot read the DNS records"),
                 },
                 _ = retries.tick() => {}
                 Some((target, healthy)) = results.recv() => {
@@ -220,9 +220,9 @@ fn watch(health: &mut HealthTracker, now: Time, names: &[WatchedName]) -> BTreeS
 
 fn told(change: &HealthChange) -> String {
     match change {
-        HealthChange::Sick { target, .. } => format!("{target} does not answer"),
-        HealthChange::Well { target } => format!("{target} answers again"),
-        HealthChange::AllSick { records } => format!("no address of {records} answers"),
-        HealthChange::SomeWell { records } => format!("an address of {records} answers again"),
+        HealthChange::Sick { target, .. } => format!("{target} does not respond"),
+        HealthChange::Well { target } => format!("{target} responds again"),
+        HealthChange::AllSick { records } => format!("no address of {records} responds"),
+        HealthChange::SomeWell { records } => format!("an address of {records} responds again"),
     }
 }

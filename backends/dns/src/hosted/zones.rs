@@ -29,7 +29,7 @@ impl ClusterZones {
     pub fn new(current: &[String], former: &[String]) -> Result<Self, PreflightProblem> {
         let read = |zone: &String| {
             parse_fqdn(zone).ok_or_else(|| PreflightProblem {
-                what: format!("`{zone}` is not a zone's name"),
+                what: format!("`{zone}` is not a valid zone name"),
                 fix: "write it like `example.com`".to_owned(),
             })
         };

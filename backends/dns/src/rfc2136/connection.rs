@@ -27,7 +27,7 @@ impl UpdateConnection {
     ) -> Result<Self, ApiError> {
         let lost = |why: String| ApiError::new(ErrorClass::Retryable, format!("{server}: {why}"));
         let stream = timeout(patience, TcpStream::connect(server)).await;
-        let stream = stream.map_err(|_| lost("no connection in time".to_owned()))?;
+        let stream = stream.map_err(|_| lost("the connection timed out".to_owned()))?;
         let stream = stream.map_err(|error| lost(error.to_string()))?;
         stream
             .set_nodelay(true)
@@ -145,10 +145,10 @@ impl UpdateConnection {
         let bytes =
             bytes.map_err(|error| self.api_error(ErrorClass::Invalid, &error.to_string()))?;
         let answer = timeout(self.timeout, self.exchange_bytes(&bytes)).await;
-        let answer = answer.map_err(|_| self.api_error(lost, "no answer in time"))?;
+        let answer = answer.map_err(|_| self.api_error(lost, "the request timed out"))?;
         let answer = answer.map_err(|error| self.api_error(lost, &error.to_string()))?;
         let broken =
-            |line: &Self, why: &str| line.api_error(lost, &format!("invalid answer: {why}"));
+            |line: &Self, why: &str| line.api_error(lost, &format!("invalid response: {why}"));
         let read = Message::from_vec(&answer);
         let read = read.map_err(|error| broken(self, &error.to_string()))?;
         if read.metadata.id != message.metadata.id
@@ -171,8 +171,9 @@ impl UpdateConnection {
                     && read.metadata.response_code != ResponseCode::NoError => {}
             Some(mut verifier) => {
                 let verified = verifier.verify(&answer);
-                verified
-                    .map_err(|_| self.api_error(lost, "the answer is not signed with our key"))?;
+                verified.map_err(|_| {
+                    self.api_error(lost, "the response is not signed with the TSIG key")
+                })?;
             }
         }
         Ok(read)
@@ -218,13 +219,13 @@ impl UpdateConnection {
 /// The server's error for a signature (RFC 8945, section 5.2).
 fn tsig_error_text(error: TsigError) -> &'static str {
     match error {
-        TsigError::BadSig => "the server has another secret for the TSIG key (BADSIG)",
+        TsigError::BadSig => "the server has a different secret for the TSIG key (BADSIG)",
         TsigError::BadKey => "the server does not know the TSIG key (BADKEY)",
         TsigError::BadTime => {
-            "the server's clock and ours differ by more than five minutes (BADTIME)"
+            "the server's clock and the local clock differ by more than five minutes (BADTIME)"
         }
         TsigError::BadTrunc => "the server requires longer signatures (BADTRUNC)",
-        TsigError::Unknown(_) => "the server does not accept our signature",
+        TsigError::Unknown(_) => "the server does not accept the request's signature",
     }
 }
 

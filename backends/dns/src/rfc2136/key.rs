@@ -22,7 +22,7 @@ pub enum TsigKeyError {
     #[error("the TSIG key is not of the form `ALGORITHM:NAME:SECRET`")]
     Form,
     /// The algorithm is unknown or insecure.
-    #[error("the TSIG key's algorithm is none of hmac-sha256, hmac-sha384, hmac-sha512")]
+    #[error("the TSIG key's algorithm must be one of hmac-sha256, hmac-sha384, hmac-sha512")]
     Algorithm,
     /// The key's name is not a domain name.
     #[error("the TSIG key's name is not a domain name")]

@@ -2,7 +2,7 @@
 
 use super::Rfc2136;
 use super::records::NameOwnership;
-use crate::adapter::zone_and_name;
+use crate::adapter::{owner_record_name, zone_and_name};
 use quorate_engine::resource::Resource;
 use quorate_engine::seam::ApiError;
 use quorate_providers::PreflightProblem;
@@ -18,7 +18,15 @@ impl Rfc2136 {
         let mut line = self.connect().await?;
         let mut served = BTreeMap::new();
         for resource in wanted.iter().filter(|r| r.provider == self.owner.provider) {
-            let (zone, name) = zone_and_name(resource)?;
+            let names = zone_and_name(resource)
+                .and_then(|(zone, name)| owner_record_name(&name).map(|_| (zone, name)));
+            let (zone, name) = match names {
+                Ok(names) => names,
+                Err(error) => {
+                    problems.push(error.into());
+                    continue;
+                }
+            };
             if !served.contains_key(&zone) {
                 let here = line.serves(&zone).await?;
                 if !here {

@@ -24,7 +24,7 @@ pub(super) struct ZoneUpdate {
 /// The name of the TXT records that list all names of a zone.
 pub(super) fn index_record_name(zone: &Name) -> Result<Name, ApiError> {
     let label = format!("{OWNER_PREFIX}-index");
-    zone.prepend_label(label).map_err(|_| too_long(zone))
+    zone.prepend_label(label).map_err(|_| too_long(zone).into())
 }
 
 /// The labels in an owner record.

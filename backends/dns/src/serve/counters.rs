@@ -92,16 +92,19 @@ impl QueryCounters {
             .by("transport", transports),
             Metric::counter(
                 "quorate_dns_unanswered_total",
-                "Queries that got no answer, such as those above the rate limit.",
+                "Queries that got no response, such as those above the rate limit.",
             )
             .at(read(&self.silent)),
             Metric::counter(
                 "quorate_dns_truncated_total",
-                "Answers that tell the client to ask again over TCP.",
+                "Truncated responses, which tell the client to retry over TCP.",
             )
             .at(read(&self.truncated)),
-            Metric::counter("quorate_dns_answers_total", "Answers, by response code.")
-                .by("rcode", codes),
+            Metric::counter(
+                "quorate_dns_answers_total",
+                "Responses sent, by response code.",
+            )
+            .by("rcode", codes),
         ]
     }
 }

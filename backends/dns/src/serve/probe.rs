@@ -21,11 +21,11 @@ pub(crate) enum ProbeError {
     /// The check's certificates, host or path make no HTTP client. All probes share this cause.
     #[error(transparent)]
     Client(Arc<dyn Error + Send + Sync>),
-    #[error("no answer in time")]
+    #[error("the check timed out")]
     Timeout,
     #[error(transparent)]
     Connection(#[from] io::Error),
-    #[error("the connection was closed at once")]
+    #[error("the connection was closed immediately")]
     Closed,
     /// Only the debug form of reqwest's error has its causes.
     #[error("{0:?}")]

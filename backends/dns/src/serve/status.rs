@@ -132,10 +132,11 @@ fn gauges(status: &DnsServerStatus) -> [Metric; 3] {
     let serials = status.zones.iter().map(|it| (&*it.zone, it.serial.into()));
     let addresses = status.addresses.iter();
     [
-        Metric::gauge("quorate_dns_zone_serial", "The serial of the zone.").by("zone", serials),
+        Metric::gauge("quorate_dns_zone_serial", "The serial number of the zone.")
+            .by("zone", serials),
         Metric::gauge(
             "quorate_dns_address_sick",
-            "1 while the address is left out of answers.",
+            "1 while the address is omitted from DNS responses.",
         )
         .by("target", addresses.map(|it| (&*it.target, it.sick.into()))),
         Metric::gauge(

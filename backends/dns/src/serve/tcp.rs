@@ -74,7 +74,9 @@ where
         shared.counters.tcp(answer.as_deref());
         let Some(answer) = answer else {
             // A client that does not speak DNS is disconnected.
-            return Err(io::Error::other(format!("{from} does not speak DNS")));
+            return Err(io::Error::other(format!(
+                "{from} sent an invalid DNS message"
+            )));
         };
         let length = u16::try_from(answer.len()).expect("an answer fits into a message");
         let mut whole = Vec::with_capacity(answer.len() + 2);

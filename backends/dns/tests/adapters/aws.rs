@@ -3,6 +3,7 @@
 mod health_checks;
 mod simulated;
 
+use super::credentials::Logins;
 use super::{owner, record, sample, site};
 use quorate_dns::hosted::{ClusterZones, HostedAdapter, Route53};
 use quorate_engine::seam::{ErrorClass, Verb};
@@ -36,6 +37,24 @@ async fn route53_passes_provider_conformance() {
     let broken = conform(&ours, sample(&other, vec![KEY.to_owned()])).await;
     assert_eq!(broken, Vec::<String>::new());
     assert!(zone.sets.lock().unwrap().is_empty());
+}
+
+#[tokio::test]
+async fn advice_on_the_access_key_helps() {
+    let endpoint = SimulatedZone::default().serve().await;
+    let file =
+        |id: &str| format!("[default]\naws_access_key_id = {id}\naws_secret_access_key = {KEY}");
+    let logins = Logins {
+        kind: "aws",
+        endpoint: &endpoint,
+        refused: &file("AKIDDELETED"),
+        accepted: &file("AKIDEXAMPLE"),
+        variables: &[
+            ("AWS_ACCESS_KEY_ID", "AKIDEXAMPLE"),
+            ("AWS_SECRET_ACCESS_KEY", KEY),
+        ],
+    };
+    logins.follow_advice(Route53::new).await;
 }
 
 /// `ci/contract/moto_aws.py` starts moto and makes the zone.

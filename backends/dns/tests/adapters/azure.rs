@@ -1,6 +1,6 @@
 //! Azure DNS with one simulated zone: conditions, pages and tokens as the vendor has them.
 
-use super::{call, owner, record, sample, site};
+use super::{call, creates, owner, record, sample, site};
 use axum::Router;
 use axum::body::Bytes;
 use axum::extract::{Query, State};
@@ -31,6 +31,8 @@ struct FakeZone {
     versions: u64,
     sets: BTreeMap<String, Value>,
     sent: Vec<Value>,
+    /// The id of another zone with the same name.
+    duplicate: Option<String>,
 }
 
 type FakeZoneState = Arc<Mutex<FakeZone>>;
@@ -82,9 +84,14 @@ async fn serve(
         return refusal(400, "InvalidApiVersionParameter");
     }
     if path == ZONES {
-        let zone = json!({"id": ZONE_ID, "name": ZONE, "location": "global",
-            "properties": {"zoneType": "Public"}});
-        return answer(200, json!({ "value": [zone] }));
+        let duplicate = zone.lock().unwrap().duplicate.clone();
+        let public = |id: &str| {
+            json!({"id": id, "name": ZONE, "location": "global",
+            "properties": {"zoneType": "Public"}})
+        };
+        let mut zones = vec![public(ZONE_ID)];
+        zones.extend(duplicate.as_deref().map(public));
+        return answer(200, json!({ "value": zones }));
     }
     let Some(rest) = path.strip_prefix(ZONE_ID) else {
         return refusal(404, "ResourceNotFound");
@@ -262,4 +269,18 @@ async fn azure_dns_requests_match_the_models() {
     // The search finds mistakes.
     let wrong = json!({"properties": {"ttl": 30, "ARecords": [{"ipv4Address": 1}]}});
     assert_eq!(mistakes(&wrong, model, &schema).len(), 2);
+}
+
+#[tokio::test]
+async fn advice_on_a_duplicate_zone_helps() {
+    let azure = FakeAzureDns::start().await;
+    let duplicate = ZONE_ID.replace("/names/", "/old/");
+    let advice = format!("delete {ZONE_ID} or {duplicate}");
+    azure.zone().duplicate = Some(duplicate);
+    let (adapter, www) = (azure.adapter(1), record("www.example.test", ZONE, 60, &[1]));
+    let problems = adapter.preflight(&[Arc::clone(&www)]).await;
+    assert!(problems[0].what.ends_with(&advice), "{problems:?}");
+    assert!(!problems[0].fix.contains("create the zone"), "{problems:?}");
+    azure.zone().duplicate = None;
+    creates(&adapter, &www).await;
 }

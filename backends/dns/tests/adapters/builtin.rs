@@ -120,7 +120,7 @@ async fn broken_file_is_not_overwritten() {
 async fn advice_leads_to_a_directory() {
     let open = |endpoint: &str| Builtin::new(site("builtin", 1, endpoint, None), BTreeMap::new());
     let fix = open("").map(drop).unwrap_err().fix;
-    assert!(fix.starts_with("name the directory"), "{fix}");
+    assert!(fix.starts_with("specify the directory"), "{fix}");
     open(fix.split('`').nth(3).unwrap()).unwrap();
     let place = tempfile::tempdir().unwrap();
     let directory = place.path().join("missing");
@@ -148,4 +148,12 @@ fn health_checks_match_the_load_balancer_role() {
         assert_eq!(check.first_finding(), None, "{name}: {check:?}");
     }
     assert_eq!(probes.len(), 3);
+}
+
+#[tokio::test]
+async fn advice_on_unusable_names_helps() {
+    let place = tempfile::tempdir().unwrap();
+    let provider = provider(place.path(), 1);
+    super::unusable_names::invalid_and_reserved(&provider).await;
+    super::unusable_names::wildcard(&provider).await;
 }

@@ -1,10 +1,11 @@
 //! The adapter for Cloudflare with a small model of its API, and its requests against the vendor's
 //! OpenAPI document.
 
+use super::credentials::Logins;
 use super::fake_server::{FakeReaction, ReceivedRequest};
 use super::openapi::{read, specs_folder, violations};
-use super::vendor::{Vendor, VendorModel, ZONE, page};
-use super::{call, record};
+use super::vendor::{TOKEN, Vendor, VendorModel, ZONE, page};
+use super::{call, creates, record};
 use quorate_dns::hosted::{CloudflareDns, HostedZone, HostedZoneApi as _};
 use quorate_engine::seam::{ErrorClass, Verb};
 use quorate_providers::ProviderAdapter as _;
@@ -16,6 +17,9 @@ struct CloudflareModel {
     records: Vec<Value>,
     last_id: u64,
     without_zone: bool,
+    has_second_account: bool,
+    /// The token lacks the permission DNS Write.
+    is_read_only: bool,
 }
 
 fn refused(status: u16, code: u32, message: &str) -> FakeReaction {
@@ -81,6 +85,10 @@ impl VendorModel for CloudflareModel {
                 let zones = zones.iter().filter(|_| !self.without_zone);
                 let zones: Vec<_> = zones.filter(named).cloned().collect();
                 listed(&zones, request)
+            }
+            ("POST", _) if self.is_read_only => refused(403, 10000, "Authentication error"),
+            ("GET", "/v1/accounts") if self.has_second_account => {
+                listed(&[json!({"id": "4"}), json!({"id": "5"})], request)
             }
             ("GET", "/v1/accounts") => listed(&[json!({"id": "5"})], request),
             ("POST", "/v1/zones") => {
@@ -154,6 +162,44 @@ async fn a_refused_token_is_named_with_its_fix() {
     let error = api.zone(ZONE).await.unwrap_err();
     assert_eq!(error.class, ErrorClass::Auth);
     assert!(error.detail.contains("DNS Write"), "{error}");
+}
+
+#[tokio::test]
+async fn advice_on_the_token_helps() {
+    let vendor = Vendor::start(CloudflareModel::default()).await;
+    let logins = Logins {
+        kind: "cloudflare",
+        endpoint: &vendor.server.url(),
+        refused: "another",
+        accepted: TOKEN,
+        variables: &[("CLOUDFLARE_API_TOKEN", TOKEN)],
+    };
+    logins.follow_advice(CloudflareDns::new).await;
+}
+
+#[tokio::test]
+async fn advice_on_the_account_helps() {
+    let model = CloudflareModel {
+        has_second_account: true,
+        is_read_only: true,
+        ..without_zone()
+    };
+    let vendor = Vendor::start(model).await;
+    let adapter = vendor.adapter_with(1, CloudflareDns::new, &[ZONE.to_owned()]);
+    let www = record("www.example.test", ZONE, 60, &[1]);
+    let create = call(Verb::Create, &www, true);
+    let error = adapter.call(&create).await.unwrap_err();
+    assert!(
+        error
+            .detail
+            .contains("create the zone example.test in one of them"),
+        "{error}"
+    );
+    vendor.model.lock().unwrap().without_zone = false;
+    let error = adapter.call(&create).await.unwrap_err();
+    assert!(error.detail.contains("DNS Write"), "{error}");
+    vendor.model.lock().unwrap().is_read_only = false;
+    creates(&adapter, &www).await;
 }
 
 /// The document is older than batches of changes: each change as a request of its own. Accounts are not in

@@ -316,3 +316,10 @@ async fn each_call_gets_to_the_adapter_of_its_kind() {
     assert_eq!(all.len(), 1);
     assert_eq!(both.owners().await, Ok(vec![owner(1)]));
 }
+
+#[tokio::test]
+async fn advice_on_unusable_names_helps() {
+    let adapter = MemoryZone::default().adapter(1);
+    super::unusable_names::invalid_and_reserved(&adapter).await;
+    super::unusable_names::too_long(&adapter).await;
+}

@@ -5,6 +5,7 @@ mod aws;
 mod azure;
 mod builtin;
 mod cloudflare;
+mod credentials;
 mod daemon;
 mod digitalocean;
 #[path = "../../../providers/src/discovery.rs"]
@@ -19,6 +20,7 @@ mod name_servers;
 #[path = "../../../providers/src/openapi.rs"]
 mod openapi;
 mod rfc2136;
+mod unusable_names;
 mod vendor;
 
 use quorate_engine::manifest::DnsCheck;

@@ -159,6 +159,17 @@ async fn changes_of_others_are_observed_and_deleted() {
     }
 }
 
+#[tokio::test]
+#[ignore = "needs BIND or Knot, and dig"]
+async fn advice_on_unusable_names_helps() {
+    for (_, server) in servers() {
+        let provider = provider(&server, 1, Some(KEY));
+        super::unusable_names::invalid_and_reserved(&provider).await;
+        super::unusable_names::wildcard(&provider).await;
+        super::unusable_names::too_long(&provider).await;
+    }
+}
+
 /// Opening the adapter sends nothing.
 #[test]
 fn advice_shows_valid_settings() {

@@ -32,7 +32,7 @@ pub(crate) struct Vendor<M> {
 }
 
 /// How a vendor's client is made.
-type OpenApi<A> = fn(&ProviderInstance, Option<String>) -> Result<A, PreflightProblem>;
+pub(crate) type OpenApi<A> = fn(&ProviderInstance, Option<String>) -> Result<A, PreflightProblem>;
 
 impl<M: VendorModel> Vendor<M> {
     pub(crate) async fn start(model: M) -> Self {
@@ -56,7 +56,7 @@ impl<M: VendorModel> Vendor<M> {
     }
 
     /// `new` are the zones that may be created.
-    fn adapter_with<A: HostedZoneApi>(
+    pub(crate) fn adapter_with<A: HostedZoneApi>(
         &self,
         uid: u64,
         open: OpenApi<A>,

@@ -58,7 +58,7 @@ pub(super) fn plan_network(
     let arrow = if fault.symmetric {
         "and"
     } else {
-        "does not hear"
+        "receives nothing from"
     };
     Ok(PlannedFault {
         label: format!(
@@ -86,7 +86,11 @@ fn plan_one_side(
         })
         .collect();
     Ok(PlannedFault {
-        label: format!("{} {} and everybody else", label_prefix(fault), labels(one)),
+        label: format!(
+            "{} {} and all other machines",
+            label_prefix(fault),
+            labels(one)
+        ),
         actions: actions?,
         silenced: if partition { ids(one) } else { Vec::new() },
     })
@@ -97,7 +101,7 @@ fn label_prefix(fault: &Fault) -> &'static str {
         FaultVerb::Partition if fault.symmetric => "partition between",
         FaultVerb::Partition => "one-way partition:",
         FaultVerb::Delay => "delay between",
-        _ => "loss between",
+        _ => "packet loss between",
     }
 }
 

@@ -5,12 +5,20 @@ use quorate_engine::random::Seed;
 use std::net::Ipv4Addr;
 
 fn planned(fault: &str, targets: &DrillTargets) -> Result<PlannedFault, PlanError> {
+    planned_with(fault, targets, &[])
+}
+
+fn planned_with(
+    fault: &str,
+    targets: &DrillTargets,
+    name_servers: &[HostProcess],
+) -> Result<PlannedFault, PlanError> {
     let fault: Fault = serde_json::from_str(fault).unwrap();
     let leader = ResourceId::new("q/cp-c/1");
     let context = FaultContext {
         targets,
         leader: Some(&leader),
-        name_servers: &[],
+        name_servers,
         duration: Span::from_secs(60),
         key: "k0".to_owned(),
     };
@@ -41,7 +49,7 @@ fn plan_gives_each_action_its_undo_action() {
         ),
         (
             r#"{"do":"provider.outage","where":{"provider":"b"}}"#,
-            "b machines are cut off",
+            "b machines are unreachable",
             2,
         ),
     ];
@@ -99,7 +107,11 @@ fn plan_partition_blocks_on_the_first_side() {
     assert_eq!(traffic(&both), BlockedTraffic::Both(b.clone()));
     assert_eq!(traffic(&one_way), BlockedTraffic::From(b));
     assert!(both.silenced.is_empty(), "the leader stays observable");
-    assert!(one_way.label.contains("does not hear"), "{}", one_way.label);
+    assert!(
+        one_way.label.contains("receives nothing from"),
+        "{}",
+        one_way.label
+    );
 }
 
 #[test]
@@ -151,7 +163,7 @@ fn plan_gives_the_reason_for_an_unsupported_fault() {
         ),
         (
             r#"{"do":"node.kill","where":{"provider":"a"}}"#,
-            "cut the power",
+            "cannot power it off",
         ),
     ];
     for (fault, said) in cases {
@@ -172,4 +184,14 @@ fn plan_gives_the_reason_for_an_unsupported_fault() {
         (&at.container, traffic),
         (&None, &BlockedTraffic::Everything)
     );
+}
+
+#[test]
+fn advice_to_pass_the_process_of_a_name_server_helps() {
+    let outage = r#"{"do":"dns.outage","where":{"provider":"a"}}"#;
+    let advice = planned(outage, &targets()).unwrap_err().to_string();
+    assert!(advice.contains("pass `--dns-pid PID`"), "{advice}");
+    let servers = [HostProcess { pid: 7, began: 1 }];
+    let actions = planned_with(outage, &targets(), &servers).unwrap().actions;
+    assert_eq!(actions, servers.map(DrillAction::PauseHostProcess));
 }

@@ -85,7 +85,7 @@ impl<'a, H: FaultInjector, E, A> DrillPlayer<'a, H, E, A> {
                 TimelineStep::BeginFault(due) => self.begin_fault(due, &mut timeline).await,
                 TimelineStep::EndPhase(phase) => {
                     for fault in timeline.waiting() {
-                        self.skip_fault(*fault, "its condition never held", false);
+                        self.skip_fault(*fault, "its condition was never met", false);
                     }
                     self.end_phase(phase);
                 }
@@ -130,7 +130,7 @@ impl<'a, H: FaultInjector, E, A> DrillPlayer<'a, H, E, A> {
     fn skip_fault(&mut self, fault: usize, reason: &str, failed: bool) {
         let phase = &self.drill.scenario.phases[self.record.evidence.phases.len()];
         let name = fault_name(phase.faults[fault].verb);
-        let text = format!("not tried: {name}: {reason}");
+        let text = format!("skipped: {name}: {reason}");
         self.note(self.clock.now(), TimelineTrack::Fault, &text);
         self.skip(&name, reason, failed);
     }
@@ -210,7 +210,7 @@ impl<'a, H: FaultInjector, E, A> DrillPlayer<'a, H, E, A> {
         self.observations
             .lock()
             .unsilence(self.clock.now(), &fault.silenced, &drill.targets);
-        self.note(at, TimelineTrack::Fault, &format!("over: {label}"));
+        self.note(at, TimelineTrack::Fault, &format!("ended: {label}"));
     }
 
     fn end_phase(&mut self, phase: PlayedPhase) {

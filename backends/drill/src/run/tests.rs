@@ -233,3 +233,44 @@ async fn phase_without_load_balancers_is_unavailable_by_design() {
         assert_eq!(judged(clients, "").await, Verdict::FailSlo);
     }
 }
+
+#[tokio::test(start_paused = true)]
+async fn advice_to_use_another_measure_helps() {
+    let measured = async |measure: &str| {
+        let mut scenario = scenario(r#"{"do":"node.kill","where":{"pick":"leader"},"for":"2s"}"#);
+        let expect = format!(r#"[{{"measure":"{measure}","of":"web","atMost":"2s"}}]"#);
+        scenario.expect = serde_json::from_str(&expect).unwrap();
+        played(scenario).await.0.run
+    };
+    let run = measured("workload-down").await;
+    let skipped = run
+        .expectations
+        .iter()
+        .find(|it| it.verdict == Verdict::Skipped);
+    let advised = skipped.unwrap().detail.split('`').nth(1).unwrap();
+    assert_eq!(verdict(&measured(advised).await, "web"), Verdict::Pass);
+}
+
+#[tokio::test(start_paused = true)]
+async fn advice_to_simulate_a_fault_helps() {
+    let mut scenario = scenario(
+        r#"{"do":"provider.api-error","where":{"provider":"a"},"share":"30%"},
+        {"do":"disk.slow","where":{"pool":"cp-a"},"factor":20},
+        {"do":"node.kill","where":{"workload":"web","pick":"one"}}"#,
+    );
+    scenario.expect.clear();
+    let skipped = played(scenario.clone()).await.0.evidence.skipped;
+    let advised = skipped
+        .iter()
+        .filter(|it| it.reason.contains("`quorate chaos`"));
+    assert_eq!(advised.count(), 3, "{skipped:?}");
+
+    let text = concat!(
+        include_str!("../../../../scenarios/manifests/three-switches.yaml"),
+        "  workloads: [{ name: web }]\n",
+    );
+    let manifest = quorate_engine::manifest::load(text.as_bytes(), None).manifest;
+    let manifests = BTreeMap::from([("m".to_owned(), manifest.unwrap())]);
+    let run = quorate_sim::run::PreparedScenario::new(scenario, &manifests).run(1);
+    assert_eq!(run.series.faults.len(), 3, "{:?}", run.series.faults);
+}

@@ -94,7 +94,7 @@ pub(crate) async fn unregister(client: &kube::Client) -> io::Result<()> {
 pub(crate) async fn keep() -> Infallible {
     let mut errors = ErrorLog::default();
     loop {
-        errors.check("answer the API server's webhook", serve().await);
+        errors.check("serve the admission webhook", serve().await);
         sleep(RETRY).await;
     }
 }

@@ -88,7 +88,7 @@ impl Failover {
         let path = format!("/api/v1/namespaces/{namespace}/pods/{name}");
         let patch = primary_patch(pod.metadata.resource_version.as_deref());
         if api::send(client, (Method::PATCH, &path), &patch).await? {
-            eprintln!("the promoted instance {namespace}/{name} is labelled as the primary");
+            eprintln!("the promoted instance {namespace}/{name} is labeled as the primary");
             replace_endpoint(client, &status.write_service, pod).await?;
         }
         Ok(true)

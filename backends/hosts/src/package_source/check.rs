@@ -45,15 +45,20 @@ impl Failure {
         let why = match self {
             Self::NotFound => {
                 return SourceCheck::Refused {
-                    what: format!("Kubernetes {version} is not at {}", without_secrets(url)),
-                    fix: "name a release that exists in `spec.kubernetes.version`, or another source in `packages`",
+                    what: format!(
+                        "Kubernetes {version} was not found at {}",
+                        without_secrets(url)
+                    ),
+                    fix: "specify an existing release in `spec.kubernetes.version`, or another \
+                         source in `packages`",
                 };
             }
-            Self::Forbidden => "it refuses this computer with the status 403".to_owned(),
+            Self::Forbidden => "it denies access from this computer with the status 403".to_owned(),
             Self::Other(why) => why,
         };
         SourceCheck::Note(format!(
-            "it is unknown whether {} has Kubernetes {version}: {why}. The machines will ask it themselves",
+            "it is unknown whether {} has Kubernetes {version}: {why}. The machines will still \
+             try to download it",
             without_secrets(url)
         ))
     }
@@ -90,9 +95,7 @@ impl Asker<'_> {
             StatusCode::NOT_FOUND => Err(Failure::NotFound),
             StatusCode::FORBIDDEN => Err(Failure::Forbidden),
             status if status.is_success() => Ok(answer),
-            status => Err(Failure::Other(format!(
-                "it answers with the status {status}"
-            ))),
+            status => Err(Failure::Other(format!("it returned the status {status}"))),
         }
     }
 
@@ -101,7 +104,7 @@ impl Asker<'_> {
         while let Some(part) = answer.chunk().await.map_err(|error| cause(&error))? {
             bytes.extend_from_slice(&part);
             if bytes.len() > MAX_BYTES {
-                return Err(Failure::Other("its answer is too long".to_owned()));
+                return Err(Failure::Other("its response is too long".to_owned()));
             }
         }
         Ok(String::from_utf8_lossy(&bytes).into_owned())
@@ -272,7 +275,7 @@ mod tests {
     #[tokio::test]
     async fn only_what_would_fail_on_every_machine_is_refused() {
         let older = [("/v1.34/deb/Release.key", PROLONGED)];
-        let (missing, blocked) = ("refused: is not at", "note: status 403");
+        let (missing, blocked) = ("refused: was not found at", "note: status 403");
         for (kind, version, files, otherwise, expected) in [
             (
                 "repository",
@@ -345,7 +348,7 @@ mod tests {
         let now = "2026-12-30".parse().unwrap();
         let newer = ("/release/v1.35.3/bin/linux/amd64/kubelet.sha256", "");
         for (key, advice, kind, version) in [
-            (PROLONGED, "a release that exists", "repository", "1.35.2"),
+            (PROLONGED, "an existing release", "repository", "1.35.2"),
             (PROLONGED, "another source", "binaries", "1.35.3"),
             (EXPIRED, "{ binaries: {} }", "binaries", "1.35.3"),
         ] {

@@ -48,7 +48,7 @@ pub(super) enum ConnectError {
 pub(super) enum ForwardError {
     #[error(transparent)]
     Ssh(#[from] Error),
-    #[error("no answer")]
+    #[error("no response")]
     NoAnswer,
 }
 
@@ -285,7 +285,7 @@ async fn whole(stream: impl AsyncRead + Unpin) -> String {
     // The rest is read and dropped, so that the other side is not blocked.
     let rest = tokio::io::copy(&mut limited.into_inner(), &mut tokio::io::sink()).await;
     if let Ok(dropped @ 1..) = rest {
-        bytes.extend(format!("\n(cut: {dropped} more bytes were not kept)\n").bytes());
+        bytes.extend(format!("\n(truncated: {dropped} more bytes were discarded)\n").bytes());
     }
     String::from_utf8_lossy(&bytes).into_owned()
 }

@@ -42,14 +42,14 @@ pub(super) fn connect_error(
     let (class, message) = match failure {
         ConnectError::Ssh(log) => classify_ssh_log(machine, log, keys),
         ConnectError::Timeout(limit) => {
-            let message = format!("no login within {} s", limit.as_secs());
+            let message = format!("the login timed out after {} s", limit.as_secs());
             (ErrorClass::Retryable, message)
         }
         ConnectError::Local(message) => (ErrorClass::Invalid, message.clone()),
         ConnectError::HostKey(error) => (ErrorClass::Invalid, error.to_string()),
         ConnectError::KeyFile(message) => (
             ErrorClass::Auth,
-            format!("cannot read the ssh key: {message}"),
+            format!("cannot read the SSH key: {message}"),
         ),
     };
     let message = one_line(&message);
@@ -71,8 +71,8 @@ fn classify_ssh_log(machine: &ResourceId, log: &str, keys: &AcceptedKeys) -> (Er
     let words = without_keys(log);
     if any(&LOGIN_REFUSED) {
         let message = format!(
-            "the login is refused: check user and key; a key with a passphrase has to be in the \
-             agent: {words}"
+            "the login is refused: check the user and the key; a key with a passphrase must be \
+             in the SSH agent: {words}"
         );
         return (ErrorClass::Auth, message);
     }
@@ -83,7 +83,7 @@ fn classify_ssh_log(machine: &ResourceId, log: &str, keys: &AcceptedKeys) -> (Er
     ]) {
         return (
             ErrorClass::Invalid,
-            format!("ssh rejects your ssh configuration: {words}"),
+            format!("`ssh` rejects your SSH configuration: {words}"),
         );
     }
     // Refused, timed out, no route, unknown name, closed during key exchange: it may be booting.
@@ -95,7 +95,7 @@ fn host_key_changed(machine: &ResourceId, log: &str, keys: &AcceptedKeys) -> Str
         let end = |c: char| !(c.is_ascii_alphanumeric() || matches!(c, ':' | '+' | '/'));
         log[at..].split(end).next().unwrap_or_default()
     });
-    let new = shown.unwrap_or("of another type");
+    let new = shown.unwrap_or("a key of another type");
     let (old, fix) = match keys {
         AcceptedKeys::Known(keys) => {
             let old: Vec<_> = keys.iter().filter_map(|it| key_fingerprint(it)).collect();
@@ -110,12 +110,13 @@ fn host_key_changed(machine: &ResourceId, log: &str, keys: &AcceptedKeys) -> Str
         }
         AcceptedKeys::Any => (
             "none".to_owned(),
-            "correct your ssh configuration".to_owned(),
+            "correct your SSH configuration".to_owned(),
         ),
     };
     format!(
-        "its ssh host key has changed from {old} to {new}. Either the machine was reinstalled, or \
-         another one answers in its place. If you have reinstalled it, {fix} and apply again"
+        "its SSH host key has changed from {old} to {new}. Either the machine was reinstalled, \
+         or another machine responds at its address. If you have reinstalled it, {fix} and apply \
+         again"
     )
 }
 
@@ -139,19 +140,19 @@ pub(super) fn job_result(
         }
         JobEnd::Exited(code, output) => classify_exit(code, job, &output.stderr),
         JobEnd::NeverStarted => {
-            let message = "the connection breaks immediately".to_owned();
+            let message = "the connection closes immediately".to_owned();
             (ErrorClass::Retryable, message)
         }
         JobEnd::Lost(stderr) => (
             unsure,
             format!(
-                "the connection broke during the job: {}",
+                "the connection was lost during the job: {}",
                 without_keys(&stderr)
             ),
         ),
         JobEnd::Timeout => {
             let limit = job.limit.as_secs();
-            (unsure, format!("it did not end within {limit} s"))
+            (unsure, format!("it did not finish within {limit} s"))
         }
         JobEnd::NoProgram(stderr) => {
             let message =

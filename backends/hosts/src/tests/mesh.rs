@@ -16,7 +16,7 @@ async fn call_uploads_the_mesh_agent_once() {
     ];
     let create = call(Verb::Create, Some(peer()), Kind::Peer, &[]);
     let error = hosts(&says, None, true).0.call(&create).await.unwrap_err();
-    assert!(error.detail.contains("program with --agent"), "{error}");
+    assert!(error.detail.contains("binary with --agent"), "{error}");
     let (hosts, asked) = hosts(&says, Some(file.path().to_owned()), true);
     let outcome = hosts.call(&create).await;
     let view = MachineReport {
@@ -72,7 +72,7 @@ async fn call_confirms_filter_and_keys_of_a_peer() {
         ErrorClass::Invalid,
         "a repetition changes nothing"
     );
-    for part in ["spec.firewall.ssh", "takes them back", "no connection"] {
+    for part in ["spec.firewall.ssh", "rolls them back", "no connection"] {
         assert!(error.detail.contains(part), "{part} in {error}");
     }
     let asked = asked.lock().unwrap();

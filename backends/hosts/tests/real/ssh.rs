@@ -203,7 +203,10 @@ async fn wrong_or_missing_identity_is_an_auth_error() {
     };
     let folder = tempfile::tempdir().unwrap();
     lab::keygen(&folder.path().join("wrong"));
-    for (file, part) in [("wrong", "check user and key"), ("missing", "missing")] {
+    for (file, part) in [
+        ("wrong", "check the user and the key"),
+        ("missing", "missing"),
+    ] {
         let reach = SshDestination {
             key: SshIdentity::File(folder.path().join(file)),
             ..sshd.reach()

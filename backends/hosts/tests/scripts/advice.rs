@@ -90,7 +90,7 @@ fn advice_on_downloads_and_images_helps() {
     let cases: [Case<'_>; 7] = [
         (
             "binaries blocks.example",
-            "set `egress.proxy`, or name a mirror",
+            "set `egress.proxy`, or specify a mirror",
             &[PROXY, "binaries"],
         ),
         ("binaries outside.example", "set `egress.proxy`", &[PROXY]),
@@ -106,7 +106,7 @@ fn advice_on_downloads_and_images_helps() {
         ),
         (
             "binaries; stand_in bin/uname 'echo riscv64'",
-            "name an archive or a directory",
+            "specify an archive or a directory",
             &[
                 "archive",
                 "mv served/k.tar $uploaded_archive; Q_SOURCE=directory Q_FROM=$(sha256 <$uploaded_archive)",
@@ -119,7 +119,7 @@ fn advice_on_downloads_and_images_helps() {
         ),
         (
             "archive; stand_in image/bin/kubeadm 'exit 126'; pack",
-            "check that it is for this processor",
+            "check that it is built for this CPU architecture",
             &["cp image/bin/kubelet image/bin/kubeadm; pack"],
         ),
     ];
@@ -134,7 +134,7 @@ fn advice_on_repositories_helps() {
     let cases: [Case<'_>; 4] = [
         ("repository $KEY", binaries, &["binaries"]),
         (&expired, binaries, &["binaries"]),
-        (&outdated, "name another source", &["archive"]),
+        (&outdated, "specify another source", &["archive"]),
         (
             "repository $OTHER_KEY; stand_in bin/apt-get :",
             "set `kubernetes.packages.repository.fingerprint`",
@@ -193,4 +193,53 @@ fn advice_on_a_damaged_mesh_key_helps() {
             &["rm $mesh/key"],
         )],
     );
+}
+
+/// A machine with dnf. A package is a file that lists its dependencies, and source/ is its repository.
+const WITH_DNF: &str = r#"mkdir -p source rpms installed $opt
+    stand_in bin/rpm '[ -e installed/$4.rpm ]'
+    stand_in bin/dnf 'while [ "$1" != install ]; do shift; done; shift
+        [ ! -e expired ] || { echo "The key 1A2B is expired"; exit 1; }
+        for it; do
+            case $it in *.rpm) file=$it ;; *) file=source/$it.rpm ;; esac
+            [ -e "$file" ] || { echo "No match for argument: $it"; exit 1; }
+            for need in $(cat "$file"); do
+                [ -e "${file%/*}/$need.rpm" ] || { echo "  - nothing provides $need needed by $it"; exit 1; }
+            done
+            cp "$file" installed
+        done'
+    upload() { tar -cf $uploaded.tar rpms; Q_UPLOADED=$(sha256 <$uploaded.tar); }
+"#;
+
+#[test]
+fn advice_on_rpms_helps() {
+    let add = "touch rpms/socat.rpm; upload";
+    let cases: [Case<'_>; 5] = [
+        (
+            WITH_DNF.trim_end(),
+            "add a source that has it, or put it into debs/ or rpms/",
+            &["touch source/socat.rpm", add],
+        ),
+        (
+            &format!("{WITH_DNF}upload"),
+            "add them to its debs/ or rpms/",
+            &[add],
+        ),
+        (
+            &format!("{WITH_DNF}touch rpms/other.rpm; upload"),
+            "has no socat: add it",
+            &[add],
+        ),
+        (
+            &format!("{WITH_DNF}echo libssl >rpms/socat.rpm; upload"),
+            "rpms/, with their dependencies",
+            &["touch rpms/libssl.rpm; upload"],
+        ),
+        (
+            &format!("{WITH_DNF}touch source/socat.rpm expired"),
+            "renew the key there",
+            &["rm expired"],
+        ),
+    ];
+    assert_helps("install_packages socat; [ -e installed/socat.rpm ]", &cases);
 }

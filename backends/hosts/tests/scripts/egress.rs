@@ -97,7 +97,7 @@ fn ufw_gets_the_rules_of_the_mesh_once_and_loses_them_again() {
     fs::write(sandbox.join("etc/ufw/ufw.conf"), "ENABLED=yes\n").unwrap();
     let (said, calls) = open(1, "");
     assert!(
-        said.contains("it has to let in UDP port 1") && calls.is_empty(),
+        said.contains("it must allow UDP port 1") && calls.is_empty(),
         "{said}{calls}"
     );
     let (said, calls) = open(1, "quorate+");

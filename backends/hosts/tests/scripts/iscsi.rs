@@ -155,7 +155,7 @@ fn iscsi_script_names_what_is_missing_and_the_fix() {
     let output = run(folder.path(), &["iscsiadm", "modprobe", "systemctl"]);
     let message = String::from_utf8(output.stderr).unwrap();
     assert!(
-        message.contains("in a container it never does"),
+        message.contains("it cannot run in a container"),
         "{message}"
     );
     assert_eq!(output.status.code(), Some(65));

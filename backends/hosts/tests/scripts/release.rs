@@ -133,7 +133,7 @@ fn release_script_tells_a_missing_release_from_a_blocked_address() {
             65,
             "there are no packages of Kubernetes 1.35",
         ),
-        (&[403, 403], 65, "refuses this machine"),
+        (&[403, 403], 65, "denies access from this machine"),
         (&[404], 65, "there are no packages of Kubernetes 1.35"),
         (&[500], 1, "status 500"),
     ] {

@@ -114,7 +114,7 @@ impl<'a> LiveDriver<'a> {
             return self.handle_event(Event::Cancel);
         }
         let in_flight = self.calls.titles();
-        self.stop("stopped at once on request")?;
+        self.stop("stopped immediately on request")?;
         Err(DriveError::Stopped { in_flight })
     }
 
@@ -140,7 +140,9 @@ impl<'a> LiveDriver<'a> {
             }
             CallEnd::Panicked(running, panic) => {
                 let title = running.title();
-                self.stop(&format!("our bug: the adapter panicked during `{title}`"))?;
+                self.stop(&format!(
+                    "bug in Quorate: the adapter panicked during `{title}`"
+                ))?;
                 std::panic::resume_unwind(panic)
             }
         }
@@ -150,7 +152,7 @@ impl<'a> LiveDriver<'a> {
     fn timer_fired(&mut self) -> Result<Option<EngineExit>, DriveError> {
         let now = self.clock.now();
         if let Some(running) = self.calls.expire(now) {
-            let error = ApiError::new(ErrorClass::Unknown, "no answer in time");
+            let error = ApiError::new(ErrorClass::Unknown, "the call timed out");
             let outcome = Err(error);
             self.observer
                 .notify(now, RunNews::Answered(&running, &outcome));
@@ -170,7 +172,7 @@ impl<'a> LiveDriver<'a> {
     fn handle_event(&mut self, event: Event) -> Result<Option<EngineExit>, DriveError> {
         let now = self.clock.now();
         if let Err(error) = self.contract.before(now, &event) {
-            self.stop("our bug: the engine makes no progress")?;
+            self.stop("bug in Quorate: the engine makes no progress")?;
             return Err(error.into());
         }
         let mut effects = Vec::new();

@@ -43,7 +43,7 @@ impl PlanProgress {
     /// None for a step that waits on purpose.
     fn waits_for(&self, part: &TrackedStep) -> Option<String> {
         if let Some(reason) = &part.data_wait {
-            return Some(format!("the storage ({reason})"));
+            return Some(format!("the storage system ({reason})"));
         }
         let step = &part.step;
         let who = match &step.adapter {
@@ -55,14 +55,16 @@ impl PlanProgress {
         let is_asking = calls.any(|call| call.verb == step.verb && call.target == step.resource);
         Some(match step.until {
             Some(WaitCondition::Elapsed(_)) => return None,
-            Some(WaitCondition::Running) => format!("{who} to show that the machine runs"),
+            Some(WaitCondition::Running) => format!("{who} to report that the machine is running"),
             Some(WaitCondition::Off) => format!("{who} to confirm that it is off"),
-            Some(WaitCondition::Absent) => format!("{who} to show that it is gone"),
+            Some(WaitCondition::Absent) => format!("{who} to report that it is deleted"),
             Some(WaitCondition::Evacuated | WaitCondition::StorageUsable) => {
-                "the storage".to_owned()
+                "the storage system".to_owned()
             }
             Some(WaitCondition::Replicated) => "the new replica".to_owned(),
-            Some(WaitCondition::MeshChanged) | None if is_asking => format!("an answer of {who}"),
+            Some(WaitCondition::MeshChanged) | None if is_asking => {
+                format!("a response from {who}")
+            }
             Some(WaitCondition::MeshChanged) | None if part.last_error.is_some() => {
                 "its next attempt".to_owned()
             }

@@ -44,7 +44,7 @@ pub(crate) enum LogError {
     #[error("another process has taken over")]
     Overtaken,
     /// The lease ended before the object store answered.
-    #[error("the object store did not answer for {} s", LEASE.as_secs())]
+    #[error("the object store did not respond for {} s", LEASE.as_secs())]
     LeaseOver,
     #[error(transparent)]
     Objects(#[from] ObjectError),
@@ -176,7 +176,7 @@ impl SharedLog {
                 Err(error) => return Err(error.into()),
             }
         }
-        let why = "the list of snapshots has no usable answer";
+        let why = "listing the snapshots returned no usable response";
         Err(ObjectError::Unanswered(why.to_owned()).into())
     }
 
@@ -213,7 +213,11 @@ impl SharedLog {
             match self.requests.get(&key, record.len()).await? {
                 Some(there) if there == record => {}
                 Some(_) => return Ok(false),
-                None => return Err(ObjectError::Unanswered(format!("{key} comes and goes"))),
+                None => {
+                    return Err(ObjectError::Unanswered(format!(
+                        "{key} keeps appearing and disappearing"
+                    )));
+                }
             }
         }
         if (self.clock)() < self.unpruned_until {

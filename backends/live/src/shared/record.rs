@@ -43,7 +43,7 @@ struct RecordHeader {
 /// Why a record cannot be used.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub(crate) enum RecordError {
-    #[error("it has version {0}: use a newer program")]
+    #[error("it has version {0}: use a newer release of Quorate")]
     Newer(u32),
     #[error("{0}")]
     Damaged(&'static str),
@@ -78,9 +78,9 @@ pub(super) fn apply(record: &[u8], file: &mut Vec<u8>) -> Result<Term, RecordErr
     let end = end.ok_or(damaged("it is incomplete"))?;
     let (line, packed) = (&record[..end], &record[end + 1..]);
     let raw: serde_json::Value =
-        serde_json::from_slice(line).map_err(|_| damaged("it is not a record of a state"))?;
+        serde_json::from_slice(line).map_err(|_| damaged("it is not a state record"))?;
     if raw["format"] != FORMAT {
-        return Err(damaged("it is not a record of a state"));
+        return Err(damaged("it is not a state record"));
     }
     if let Some(newer) = raw["version"].as_u64().filter(|v| *v > u64::from(VERSION)) {
         return Err(RecordError::Newer(newer as u32));
@@ -204,8 +204,8 @@ mod tests {
         for (record, told) in [
             (good[..good.len() - 9].to_vec(), ""),
             (b"{}".to_vec(), "incomplete"),
-            (b"{}\n".to_vec(), "not a record"),
-            (changed("\"version\":1", "\"version\":2"), "newer program"),
+            (b"{}\n".to_vec(), "not a state record"),
+            (changed("\"version\":1", "\"version\":2"), "newer release"),
             (changed("[0,1,2]", "[0,1,3]"), "a page is missing"),
             (changed("[0,1,2]", "[0,1]"), "checksum"),
         ] {

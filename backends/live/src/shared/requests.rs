@@ -24,7 +24,7 @@ async fn limited<T>(
 ) -> Result<T, ObjectError> {
     let limit = REQUEST_TIMEOUT + Duration::from_secs(bytes as u64 / 100_000);
     let answer = timeout(limit, request).await;
-    answer.unwrap_or_else(|_| Err(ObjectError::Unanswered("no answer in time".to_owned())))
+    answer.unwrap_or_else(|_| Err(ObjectError::Unanswered("the request timed out".to_owned())))
 }
 
 impl Requests {

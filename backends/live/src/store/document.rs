@@ -75,7 +75,8 @@ impl StateDocument {
         }
         if head.version > u64::from(schema::VERSION) {
             let message = format!(
-                "it has version {}, and this program knows {} and older: use a newer program",
+                "it has version {}, and this binary reads versions up to {}: use a newer release \
+                 of Quorate",
                 head.version,
                 schema::VERSION
             );

@@ -33,15 +33,15 @@ pub enum StoreError {
         path: PathBuf,
     },
     /// The file belongs to another program.
-    #[error("{path} is not a state of Quorate: use another `--state DIR`; nothing was changed")]
+    #[error("{path} is not a Quorate state: use another `--state DIR`; nothing was changed")]
     Foreign {
         /// The file.
         path: PathBuf,
     },
     /// Written by a newer version.
     #[error(
-        "{path} has version {found}, and this program reads versions up to {known}: use the newer \
-         program that wrote the state; nothing was changed"
+        "{path} has version {found}, and this binary reads versions up to {known}: use the newer \
+         release that wrote the state; nothing was changed"
     )]
     Newer {
         /// The file.
@@ -77,8 +77,8 @@ pub enum StoreError {
     },
     /// Another process has written to the state or taken the lock, so this process is out of date.
     #[error(
-        "another process took over {path} while this one ran, so this one stops: wait for the other \
-         process, then run this command again"
+        "another process took over the lock of {path}, so this command stopped: wait for the \
+         other process, then run this command again"
     )]
     Overtaken {
         /// The file.
@@ -86,8 +86,8 @@ pub enum StoreError {
     },
     /// The place in a bucket did not answer for so long that another process may have taken over.
     #[error(
-        "{place} did not answer for too long, and another process may use it by now, so this one \
-         stops: run this command again"
+        "the lock expired because {place} did not respond, and another process may be using the \
+         state now, so this command stopped: run this command again"
     )]
     LeaseOver {
         /// The place.
@@ -106,8 +106,8 @@ pub enum StoreError {
     Document(String),
     /// The document has another lineage.
     #[error(
-        "{path} has the lineage {ours}, and the document has {theirs}: it belongs to another cluster, \
-         or to a state that was lost; `--force` replaces this state by it"
+        "{path} has the lineage {ours}, and the document has {theirs}: it belongs to another \
+         cluster, or to a state that was lost; `--force` replaces this state with it"
     )]
     Lineage {
         /// The file.
@@ -119,8 +119,8 @@ pub enum StoreError {
     },
     /// The document is not newer than the state.
     #[error(
-        "{path} has the serial {ours}, and the document has {theirs}, so it is not newer; `--force` \
-         replaces the state by it and loses everything since"
+        "{path} has the serial {ours}, and the document has {theirs}, so it is not newer; \
+         `--force` replaces the state with it and discards all later changes"
     )]
     Older {
         /// The file.
@@ -179,7 +179,7 @@ impl StoreError {
         }
     }
 
-    pub(super) fn of_log(place: &Path, error: LogError) -> Self {
+    pub(crate) fn of_log(place: &Path, error: LogError) -> Self {
         let path = place.to_owned();
         match error {
             LogError::Held(holder) => {

@@ -40,9 +40,9 @@ struct PinTable {
 /// A machine shows another host key than the pinned one.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error(
-    "{machine} shows another ssh host key than before: it was reinstalled, or another machine answers \
-     in its place. If you have reinstalled it, `quorate forget --host-key {machine} --state DIR` \
-     removes the old key"
+    "the SSH host key of {machine} has changed: it was reinstalled, or another machine responds \
+     at its address. If you have reinstalled it, `quorate forget --host-key {machine} --state \
+     DIR` removes the old key"
 )]
 pub struct HostKeyChanged {
     /// The machine.

@@ -55,7 +55,7 @@ impl StateStore {
 
     /// Creates the directory if necessary, checks its permissions, and locks it.
     fn lock_dir(dir: &Path, command: &str) -> Result<StateLock, StoreError> {
-        let io = |error| StoreError::io(dir, "make", error);
+        let io = |error| StoreError::io(dir, "create", error);
         make_private_dir(dir).map_err(io)?;
         require_private(dir)?;
         Ok(StateLock::take(dir, command)?)
@@ -202,7 +202,7 @@ pub fn make_private_dir(dir: &Path) -> std::io::Result<()> {
 /// from there.
 pub(super) fn require_private(dir: &Path) -> Result<(), StoreError> {
     let path = dir.to_owned();
-    let found = fs::metadata(dir).map_err(|error| StoreError::io(dir, "look at", error))?;
+    let found = fs::metadata(dir).map_err(|error| StoreError::io(dir, "inspect", error))?;
     if found.permissions().mode() & 0o022 != 0 {
         return Err(StoreError::TooOpen { path });
     }

@@ -167,7 +167,7 @@ fn step(
         transaction.pragma_update(None, "user_version", from + 1)?;
         transaction.commit()
     };
-    work().map_err(|e| ErrorContext::new(path, "bring up to date").sql(e))
+    work().map_err(|e| ErrorContext::new(path, "migrate").sql(e))
 }
 
 /// The metadata of the file.

@@ -83,7 +83,7 @@ fn apply_converges_despite_failing_calls() {
     let mut oldest = Duration::ZERO;
     let observe = |_, news: RunNews<'_>| match news {
         RunNews::Answered(running, Err(error)) if error.class == ErrorClass::Unknown => {
-            assert_eq!(error.detail, "no answer in time");
+            assert_eq!(error.detail, "the call timed out");
             oldest = oldest.max(Duration::from_nanos(
                 running.deadline.since(running.since).0,
             ));
@@ -140,7 +140,7 @@ fn panicking_adapter_stops_the_run_and_the_next_continues() {
         let ending = store.runs().unwrap()[0].ending.clone().unwrap();
         assert_eq!(
             ending,
-            "our bug: the adapter panicked during `create shop/left/2/host`"
+            "bug in Quorate: the adapter panicked during `create shop/left/2/host`"
         );
     }
     assert_eq!(
@@ -203,6 +203,35 @@ fn unwritable_state_stops_the_run_before_the_call() {
     let calls = &world.lock().unwrap().calls;
     let made = calls.iter().filter(|(_, call)| call.verb.mutates()).count();
     assert!(made <= announced, "{made} calls, {announced} announced");
+}
+
+#[test]
+fn advice_after_a_lost_lock_helps() {
+    let dir = tempdir().unwrap();
+    let world = world(|_, _| CallFate::Fine);
+    let open = || StateStore::open(dir.path(), "shop", "quorate apply");
+    let (mut recorded, mut other) = (0, None);
+    let observe = |_, news: RunNews<'_>| {
+        recorded += u32::from(matches!(news, RunNews::Recorded(_)));
+        if recorded == 9 && other.is_none() {
+            quorate_live::unlock(dir.path(), true).unwrap();
+            other = Some(open().unwrap());
+        }
+    };
+    let ended = run_driver(dir.path(), &world, Mode::Apply, observe, None).unwrap();
+    let error = ended.unwrap_err().to_string();
+    assert!(
+        error.ends_with("wait for the other process, then run this command again"),
+        "{error}"
+    );
+    let error = open().unwrap_err().to_string();
+    assert!(error.contains("wait until it ends"), "{error}");
+    drop(other);
+    assert_eq!(
+        run(dir.path(), &world, Mode::Apply).unwrap(),
+        EngineExit::Converged
+    );
+    assert_complete(&world);
 }
 
 #[test]

@@ -43,7 +43,7 @@ fn replay_repeats_every_decision() {
     let told = replayed.lines.join("\n");
     let parts = [
         "\"cancel\"",
-        "no answer in time",
+        "the call timed out",
         "create shop/right/1 on b",
         "\"entry\":\"destroyed\"",
         "done \"Converged\"",

@@ -44,13 +44,13 @@ const DAMAGE: [DamageCase; 11] = [
         "of another program",
         |file| sql(file, "PRAGMA application_id = 1"),
         |error| matches!(error, StoreError::Foreign { .. }),
-        "is not a state of Quorate",
+        "is not a Quorate state",
     ),
     (
         "no database",
         |file| fs::write(file, "name: shop\n".repeat(100)).unwrap(),
         |error| matches!(error, StoreError::Foreign { .. }),
-        "is not a state of Quorate",
+        "is not a Quorate state",
     ),
     (
         "empty",

@@ -124,7 +124,7 @@ fn parse_refuses_a_changed_document() {
         ("[0, 0, 0]".to_owned(), "not an export"),
         (
             text.replace("\"version\": 2", "\"version\": 3"),
-            "use a newer program",
+            "use a newer release",
         ),
         (
             text.replace("10.88.0.1", "10.88.0.2"),

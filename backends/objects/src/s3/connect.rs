@@ -102,7 +102,7 @@ fn access_key(place: &BucketUrl, user: &UserEnvironment) -> Result<UserKey, Obje
         Some(profile) => format!("~/.aws has no key for `{profile}`"),
         None => "AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY are not set".to_owned(),
     };
-    let fix = "log in with the AWS CLI, or give an access key in ~/.aws/credentials".to_owned();
+    let fix = "log in with the AWS CLI, or add an access key to ~/.aws/credentials".to_owned();
     found.ok_or_else(|| no_credentials(PreflightProblem { what, fix }))
 }
 
@@ -149,7 +149,7 @@ mod tests {
         let open = || S3Bucket::of_user(&BucketUrl::parse("s3://states/shop").unwrap(), &user);
         let error = open().map(drop).unwrap_err().to_string();
         assert!(
-            error.contains("give an access key in ~/.aws/credentials"),
+            error.contains("add an access key to ~/.aws/credentials"),
             "{error}"
         );
         std::fs::write(&file, PROFILES).unwrap();

@@ -68,7 +68,7 @@ impl<'a> S3Request<'a> {
 }
 
 fn late(what: &str) -> ObjectError {
-    ObjectError::Unanswered(format!("{what}: no answer in time"))
+    ObjectError::Unanswered(format!("{what}: the request timed out"))
 }
 
 /// The next part of an answer's body; none after the last one.
@@ -85,7 +85,7 @@ pub(super) async fn next_part(
 /// The error for an answer with more than `most` bytes.
 pub(super) fn too_long(what: &str, most: u64) -> ObjectError {
     ObjectError::Refused(format!(
-        "{what}: the answer is longer than {} MiB",
+        "{what}: the response is longer than {} MiB",
         most >> 20
     ))
 }

@@ -35,8 +35,8 @@ pub(super) const PARAMETERS: ApiDialect = ApiDialect {
 };
 
 /// EC2 has one code for a session that has ended and for a signature of another time.
-const CLOCK_FIX: &str = "temporary keys, as of single sign-on, have expired: get new ones; with other keys, \
-    set this machine's clock";
+const CLOCK_FIX: &str = "if you use temporary keys, for example from single sign-on, they have expired: get new \
+     ones; otherwise, correct this machine's clock";
 
 const PERMISSION_FIX: &str = "give the user the permissions that the manual lists for AWS";
 

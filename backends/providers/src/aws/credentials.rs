@@ -15,9 +15,9 @@ use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 
 /// How a user gets valid credentials; part of refusals, too.
-pub(super) const KEY_FIX: &str = "give an access key by the provider's `credentials`, or in \
-    AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or use a profile (a key in ~/.aws/credentials, or a \
-    login of the AWS CLI); only the first of these that is set counts";
+pub(super) const KEY_FIX: &str = "set an access key in the provider's `credentials`, or in AWS_ACCESS_KEY_ID and \
+     AWS_SECRET_ACCESS_KEY, or use a profile (a key in ~/.aws/credentials, or an AWS CLI login); \
+     Quorate uses only the first of these that is set";
 
 const NAMED_FIX: &str = "remove `credentials` from the provider, and keep the profile in ~/.aws";
 
@@ -56,7 +56,7 @@ impl AwsAccess {
         if text.is_empty() {
             return Err(problem(format!("{name}: no access key for AWS")));
         }
-        let no_key = || problem(format!("{name}: its credentials are no access key of AWS"));
+        let no_key = || problem(format!("{name}: its credentials are not an AWS access key"));
         serde_json::from_str(text).map_err(|_| no_key())
     }
 
@@ -202,8 +202,10 @@ fn own_access(
         (None, Some(KeyOrigin::Command(method))) => {
             let line = command_line(method, &profile, explicit).unwrap_or_default();
             let (program, arguments) = line.split_first().ok_or_else(|| PreflightProblem {
-                what: format!("`credential_process` of the AWS profile `{name}` is no command"),
-                fix: "name a program there, and close all quotation marks".to_owned(),
+                what: format!(
+                    "`credential_process` of the AWS profile `{name}` is not a valid command"
+                ),
+                fix: "specify a command there, and close all quotation marks".to_owned(),
             })?;
             AwsLogin::Command(KeyCommand {
                 profile: name,
@@ -260,7 +262,8 @@ fn named_access(text: &str, user: &UserEnvironment) -> Result<AwsAccess, Preflig
                 let method = method.name();
                 return Err(PreflightProblem {
                     what: format!(
-                        "the AWS profile `{name}` uses {method}, but `credentials` gives only fixed keys"
+                        "the AWS profile `{name}` uses {method}, but `credentials` supports only \
+                         static keys"
                     ),
                     fix: NAMED_FIX.to_owned(),
                 });

@@ -19,7 +19,10 @@ const INSTALL_FIX: &str = "install version 2 of the AWS CLI in a directory of PA
 
 /// Phrases in the error output of a command, in lower case, and the causes that they stand for.
 const CAUSES: [(&str, &str); 6] = [
-    ("invalid choice", "it may be too old for its arguments"),
+    (
+        "invalid choice",
+        "it may be too old to support these arguments",
+    ),
     ("expired", "the login has expired"),
     ("error loading sso token", "you are not logged in"),
     ("accessdenied", "AWS denies access"),
@@ -110,9 +113,12 @@ impl KeyCommand {
             return Err(self.problem(&format!("fails ({}){cause}", output.status)));
         }
         let printed = read_key(&output.stdout);
-        let printed = printed.ok_or_else(|| self.problem("prints no access key of version 1"))?;
+        let printed = printed
+            .ok_or_else(|| self.problem("does not print an access key in format version 1"))?;
         if printed.expires.is_some_and(|end| end <= started) {
-            return Err(self.problem("prints a key that has expired by this machine's clock"));
+            return Err(
+                self.problem("prints a key that has expired according to this machine's clock")
+            );
         }
         Ok(printed)
     }
@@ -139,7 +145,7 @@ impl KeyCommand {
     fn unfinished(&self, error: &io::Error, limit: Duration) -> PreflightProblem {
         match error.kind() {
             ErrorKind::TimedOut => {
-                self.problem(&format!("does not end within {} s", limit.as_secs()))
+                self.problem(&format!("does not finish within {} s", limit.as_secs()))
             }
             ErrorKind::NotFound if self.method != LoginMethod::Process => PreflightProblem {
                 fix: INSTALL_FIX.to_owned(),
@@ -205,11 +211,11 @@ mod tests {
                 "echo hunter2; echo hunter2 has expired >&2; exit 3".to_owned(),
                 "3): the login has expired",
             ),
-            ("echo hunter2".to_owned(), "prints no access key"),
-            (print(r#""Version": 2"#), "prints no access key"),
+            ("echo hunter2".to_owned(), "does not print an access key"),
+            (print(r#""Version": 2"#), "does not print an access key"),
             (
                 print(r#""Version": 1, "Expiration": "hunter2""#),
-                "prints no access key",
+                "does not print an access key",
             ),
             (
                 print(r#""Version": 1, "Expiration": "2001-01-01T00:00:00+00:00""#),
@@ -226,6 +232,6 @@ mod tests {
     #[test]
     fn command_that_hangs_is_ended() {
         let text = failure("exec sleep 600", Duration::from_millis(50));
-        assert!(text.contains("does not end within"), "{text}");
+        assert!(text.contains("does not finish within"), "{text}");
     }
 }

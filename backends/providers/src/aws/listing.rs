@@ -212,7 +212,7 @@ impl AwsApi {
         let late = || {
             ApiError::new(
                 ErrorClass::Retryable,
-                format!("AWS: {region} does not answer"),
+                format!("AWS: {region} does not respond"),
             )
         };
         tokio::time::timeout(ELSEWHERE_MAX, list)
@@ -252,10 +252,7 @@ impl AwsApi {
             // Organisations forbid the regions that they do not use.
             ErrorClass::Auth => elsewhere,
             ErrorClass::Retryable if of_all_owners && elsewhere => {
-                tracing::warn!(
-                    "{}: clusters in {region} are not searched for",
-                    error.detail
-                );
+                tracing::warn!("{}: the search for clusters skips {region}", error.detail);
                 true
             }
             ErrorClass::Retryable => (elsewhere || is_unused) && !of_all_owners,

@@ -160,7 +160,7 @@ async fn on_demand(
             None => return Ok(None),
         }
     }
-    let detail = "AWS: GetProducts has no last page";
+    let detail = "AWS: GetProducts returned too many pages";
     Err(ApiError::new(ErrorClass::Invalid, detail))
 }
 

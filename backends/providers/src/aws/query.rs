@@ -192,7 +192,7 @@ impl AwsClients {
                 return Ok(all);
             }
         }
-        let detail = format!("AWS: {action} has no last page");
+        let detail = format!("AWS: {action} returned too many pages");
         Err(ApiError::new(ErrorClass::Invalid, detail))
     }
 

@@ -53,7 +53,8 @@ impl AwsSignature {
             ApiError::new(ErrorClass::Auth, detail)
         })?;
         let header = |text: &str| {
-            let detail = "the AWS credentials have characters that no header may have";
+            let detail =
+                "the AWS credentials contain characters that are invalid in an HTTP header";
             let value = HeaderValue::from_str(text);
             value.map_err(|_| ApiError::new(ErrorClass::Auth, detail))
         };

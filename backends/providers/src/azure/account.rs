@@ -91,7 +91,7 @@ impl AzureCredentials {
         if let Some(name) = UNSUPPORTED.iter().find(|it| user.first(&[it]).is_some()) {
             return Err(PreflightProblem {
                 what: format!("{name} is set, and Quorate does not support this login"),
-                fix: format!("log in with `az login`, which does, and unset {name}"),
+                fix: format!("log in with `az login`, which supports it, and unset {name}"),
             });
         }
         let (known, wanted) = (subscriptions(user), &self.subscription_id);
@@ -109,7 +109,7 @@ impl AzureCredentials {
                             format!("the Azure CLI is not logged in to the subscription {wanted}")
                         }
                     },
-                    fix: "give an id that `az account list` prints in AZURE_SUBSCRIPTION_ID"
+                    fix: "set an ID that `az account list` prints in AZURE_SUBSCRIPTION_ID"
                         .to_owned(),
                 }),
             };
@@ -176,7 +176,7 @@ pub(super) fn credentials(
     }
     if let Some(name) = all.missing() {
         return Err(problem(format!(
-            "the credentials for Azure lack what {name} stands for"
+            "the credentials for Azure lack the value that corresponds to {name}"
         )));
     }
     let text = serde_json::to_string(&all).expect("credentials are plain data");
@@ -188,7 +188,8 @@ fn parse(text: &str) -> Result<AzureCredentials, PreflightProblem> {
     serde_json::from_str(text).map_err(|error| {
         let (line, column) = (error.line(), error.column());
         problem(format!(
-            "the credentials for Azure are no JSON object of texts (line {line}, column {column})"
+            "the credentials for Azure are not a JSON object of strings (line {line}, column \
+             {column})"
         ))
     })
 }

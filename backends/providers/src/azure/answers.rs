@@ -9,10 +9,10 @@ use serde_json::Value;
 
 pub(super) const DIALECT: ApiDialect = ApiDialect {
     vendor: "Azure",
-    token_fix: "make a service principal with the role of the documentation (az ad sp create-for-rbac) \
-        and give it by the provider's `credentials`, or in AZURE_TENANT_ID, AZURE_CLIENT_ID, \
-        AZURE_CLIENT_SECRET and AZURE_SUBSCRIPTION_ID, or run `az login`; \
-        only the first of these that is set counts",
+    token_fix: "create a service principal with the role that the manual lists (az ad sp \
+         create-for-rbac) and set it in the provider's `credentials`, or in AZURE_TENANT_ID, \
+         AZURE_CLIENT_ID, AZURE_CLIENT_SECRET and AZURE_SUBSCRIPTION_ID, or run `az login`; \
+         Quorate uses only the first of these that is set",
     answers: AnswerFormat::Json,
     refusal,
     meaning,
@@ -23,9 +23,9 @@ pub(super) const DIALECT: ApiDialect = ApiDialect {
 
 const REGISTER_FIX: &str = "register it once: az provider register --namespace Microsoft.Compute \
     (or Microsoft.Network), and run again";
-const LOCK_FIX: &str = "it has a lock: take it off (az lock delete), and run again";
-const SUBSCRIPTION_FIX: &str = "see that `subscriptionId` in the credentials or, without that \
-    field, AZURE_SUBSCRIPTION_ID is a subscription of this tenant";
+const LOCK_FIX: &str = "it has a lock: remove the lock (az lock delete), and run again";
+const SUBSCRIPTION_FIX: &str = "check that `subscriptionId` in the credentials or, without that field, \
+     AZURE_SUBSCRIPTION_ID is a subscription of this tenant";
 
 /// The token service has a word where Resource Manager has an object.
 pub(super) fn refusal(body: &Value) -> Option<ApiRefusal> {

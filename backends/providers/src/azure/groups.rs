@@ -95,8 +95,9 @@ async fn check_sight(cloud: &AzureAdapter, group: &ApiObject) -> Result<(), ApiE
         return Ok(());
     }
     let detail = format!(
-        "the resource group {0} stays, because it may have resources of others that these credentials \
-         cannot see: add `*/read` to their role, or look into it and run `az group delete --name {0}`",
+        "the resource group {0} is not deleted, because it may contain other resources that \
+         these credentials cannot see: add `*/read` to their role, or check its contents and run \
+         `az group delete --name {0}`",
         group.name
     );
     Err(ApiError::new(ErrorClass::Invalid, detail))

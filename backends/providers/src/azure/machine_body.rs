@@ -142,7 +142,7 @@ fn public_keys(lines: &[String]) -> Result<Vec<Value>, ApiError> {
     });
     let plain: Vec<_> = plain.collect();
     if plain.is_empty() {
-        let detail = "Azure needs a key of type ssh-ed25519 or ssh-rsa among the ssh keys";
+        let detail = "Azure needs a key of type ssh-ed25519 or ssh-rsa among the SSH keys";
         return Err(ApiError::new(ErrorClass::Invalid, detail));
     }
     Ok(plain)

@@ -111,7 +111,8 @@ fn closed_zones(cloud: &AzureAdapter, machine: &Resource) -> Option<PreflightPro
     };
     (zone != region && types.all(is_closed)).then(|| PreflightProblem {
         what: format!(
-            "machine type {machine_type}: all zones of {region} are closed to this subscription"
+            "machine type {machine_type}: all zones of {region} are restricted for this \
+             subscription"
         ),
         fix: format!(
             "choose another type or region, or write `zone: {region}` for machines without a zone"

@@ -114,7 +114,7 @@ pub(super) fn expiring_token(answer: &Value) -> Result<ExpiringToken, ApiError> 
     let seconds = seconds.as_u64().or_else(|| seconds.as_str()?.parse().ok());
     let token = answer["access_token"].as_str();
     let Some((token, seconds)) = token.zip(seconds) else {
-        let detail = "Azure: the token service answers without a token";
+        let detail = "Azure: the token service returned no token";
         return Err(ApiError::new(ErrorClass::Invalid, detail));
     };
     Ok(ExpiringToken {

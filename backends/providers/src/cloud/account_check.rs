@@ -53,7 +53,7 @@ impl<V: VendorApi> AccountInventory<V> {
         let (id, kind) = (&resource.id, resource.spec.kind());
         let vendor = V::DIALECT.vendor;
         if let ResourceSpec::RecordSet { .. } = resource.spec {
-            let what = format!("{id}: quorate cannot keep DNS records at {vendor} yet");
+            let what = format!("{id}: Quorate cannot manage DNS records at {vendor} yet");
             return vec![problem(what, "use a DNS provider of another type")];
         }
         if !kind.at_provider() {
@@ -66,7 +66,7 @@ impl<V: VendorApi> AccountInventory<V> {
                 format!(
                     "{id}: the name `{name}` is taken by a {kind} that this cluster did not create"
                 ),
-                "rename the cluster, or rename or delete that resource; quorate never changes it",
+                "rename the cluster, or rename or delete that resource; Quorate never changes it",
             ));
         }
         match &resource.spec {
@@ -139,7 +139,7 @@ impl<V: VendorApi> AccountInventory<V> {
             let vendor = V::DIALECT.vendor;
             problem(
                 format!("region {region}: {vendor} has no such {}", V::REGIONS.one),
-                format!("name one of {}", self.regions.join(", ")),
+                format!("use one of {}", self.regions.join(", ")),
             )
         })
     }
@@ -163,7 +163,7 @@ impl<V: VendorApi> AccountInventory<V> {
         let others: Vec<Ipv4Net> = others.filter_map(|(_, range)| range.parse().ok()).collect();
         let why = match private {
             true => V::cidr_problem(cidr, &others)?,
-            false => "is not within the private addresses (RFC 1918)".to_owned(),
+            false => "is not a private address range (RFC 1918)".to_owned(),
         };
         let fix = "give the provider another `networkCidr`, within 10.0.0.0/8";
         Some(problem(format!("{id}: {cidr} {why}"), fix))
@@ -193,8 +193,8 @@ impl<V: VendorApi> AccountInventory<V> {
             let vendor = V::DIALECT.vendor;
             // Some vendors are asked only about the types of the manifest.
             let fix = match names.is_empty() {
-                true => format!("name a type that {vendor} offers in {region}"),
-                false => format!("name one of {}", names.join(", ")),
+                true => format!("use a type that {vendor} offers in {region}"),
+                false => format!("use one of {}", names.join(", ")),
             };
             let what = format!("machine type {machine_type}: {vendor} has no such type");
             return Some(problem(what, fix));
@@ -219,7 +219,7 @@ impl<V: VendorApi> AccountInventory<V> {
         };
         if !here.is_empty() {
             fix = format!(
-                "{fix}; on sale there, also for `machineTypes`: {}",
+                "{fix}; available there, also for `machineTypes`: {}",
                 here.join(", ")
             );
         }

@@ -347,3 +347,69 @@ async fn advice_frees_the_default_vpc_at_digitalocean() {
     make_default("default-fra1").await;
     assert_eq!(user.destroy().await, Ok(()));
 }
+
+/// The fakes do not model these settings of an account. A fault returns the vendor's code until the user has acted.
+#[tokio::test]
+async fn advice_on_account_settings_helps() {
+    use CloudVendor::{Aws, Azure, Google};
+    let cases = [
+        (
+            Aws,
+            "aws",
+            "POST",
+            403,
+            "UnauthorizedOperation",
+            "the permissions",
+        ),
+        (Aws, "aws", "POST", 400, "RequestExpired", "machine's clock"),
+        (
+            Google,
+            "gcp",
+            "GET",
+            403,
+            "accessNotConfigured",
+            "services enable",
+        ),
+        (
+            Google,
+            "gcp",
+            "DELETE",
+            400,
+            "cannotDeleteProtectedResource",
+            "--no-deletion-protection",
+        ),
+        (
+            Azure,
+            "azure",
+            "PUT",
+            409,
+            "MissingSubscriptionRegistration",
+            "az provider register",
+        ),
+        (
+            Azure,
+            "azure",
+            "DELETE",
+            409,
+            "ScopeLocked",
+            "az lock delete",
+        ),
+    ];
+    for (vendor, kind, method, status, code, advice) in cases {
+        let user = User::new(vendor, kind).await;
+        let command = async || match method {
+            "DELETE" => user.destroy().await,
+            _ => user.apply().await,
+        };
+        if method == "DELETE" {
+            user.apply().await.unwrap();
+        }
+        let fault = json!({"do": "provider.api-error", "requests": {"method": method},
+            "status": status, "code": code});
+        let setting = user.cloud.begin(from_value(fault).unwrap());
+        let said = command().await.expect_err(code);
+        assert!(said.contains(advice), "{said}");
+        assert!(user.cloud.end(setting));
+        assert_eq!(command().await, Ok(()), "{code}");
+    }
+}

@@ -91,7 +91,7 @@ impl OfferedZones {
             let offered = offered.join(", ");
             Some(PreflightProblem {
                 what: format!("machine type {machine_type}: not available in the zone {zone}"),
-                fix: format!("name another type, or no zone, or one of {offered}"),
+                fix: format!("specify another type, or no zone, or one of {offered}"),
             })
         };
         machines.iter().filter_map(problem).collect()

@@ -50,7 +50,7 @@ impl<V: VendorApi> CloudAdapter<V> {
                 return refused(ErrorClass::Busy, &why);
             }
             MachinePower::Blocked(why) => {
-                return refused(ErrorClass::Invalid, &format!("is left as it is: {why}"));
+                return refused(ErrorClass::Invalid, &format!("was not changed: {why}"));
             }
         };
         match self.send_change(&request.change).await {
@@ -58,8 +58,8 @@ impl<V: VendorApi> CloudAdapter<V> {
             Err(error) if error.class == ErrorClass::Auth => {
                 let (permission, refusal) = (request.permission, without_token_fix::<V>(&error));
                 let why = format!(
-                    "is left as it is: to {verb} it, the credentials need `{permission}`; add that, \
-                     and run again ({refusal})"
+                    "was not changed: to {verb} it, the credentials need `{permission}`; add \
+                     that permission, and run again ({refusal})"
                 );
                 refused(ErrorClass::Auth, &why)
             }

@@ -33,8 +33,8 @@ impl<V: VendorApi> CloudAdapter<V> {
             return match labels.fingerprint == resource.spec.fingerprint() {
                 true => Ok(Reply::Done),
                 false => Err(invalid(format!(
-                    "{id}: a {} is replaced, not changed: remove it from the manifest, apply, and \
-                     add it again",
+                    "{id}: a {} cannot be changed in place: remove it from the manifest, apply, \
+                     and add it again",
                     V::MACHINES.one
                 ))),
             };
@@ -63,7 +63,7 @@ impl<V: VendorApi> CloudAdapter<V> {
                 let range = V::network_cidr(object)?;
                 if range != cidr.to_string() {
                     return Err(invalid(format!(
-                        "{}: a network keeps its addresses ({range}), and {cidr} is wanted: give \
+                        "{}: the network's address range ({range}) cannot change to {cidr}: give \
                          the provider its old `networkCidr`, or remove the machines there first",
                         resource.id
                     )));
@@ -80,7 +80,8 @@ impl<V: VendorApi> CloudAdapter<V> {
                 if roles_changed && !changes.is_empty() {
                     // Vendors apply them in the background. Nothing closes until then.
                     let id = &resource.id;
-                    let message = format!("{id}: the firewalls of single roles take effect first");
+                    let message =
+                        format!("{id}: waiting for the per-role firewalls to take effect first");
                     return Err(ApiError::new(ErrorClass::Busy, message));
                 }
                 changes

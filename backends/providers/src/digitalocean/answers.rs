@@ -9,8 +9,8 @@ use serde_json::Value;
 
 pub(super) const DIALECT: ApiDialect = ApiDialect {
     vendor: "DigitalOcean",
-    token_fix: "make a token with full access in the control panel (API, Tokens), and give it \
-        by the provider's `credentials` or, without that field, in DIGITALOCEAN_TOKEN",
+    token_fix: "create a token with full access in the control panel (API, Tokens), and set it in the \
+         provider's `credentials` or, without that field, in DIGITALOCEAN_TOKEN",
     answers: AnswerFormat::Json,
     refusal,
     meaning,
@@ -18,8 +18,8 @@ pub(super) const DIALECT: ApiDialect = ApiDialect {
     reset: RateLimitReset::OldestExpires,
 };
 
-const DEFAULT_VPC_FIX: &str = "it is the default VPC of its region, which the vendor keeps: make another \
-    one the default (doctl vpcs update <id> --default), and run again";
+const DEFAULT_VPC_FIX: &str = "it is the default VPC of its region, which cannot be deleted: make another one the default \
+     (doctl vpcs update <id> --default), and run again";
 
 /// Most refusals have a message; some parts of the API list causes instead.
 pub(super) fn refusal(body: &Value) -> Option<ApiRefusal> {

@@ -65,7 +65,7 @@ fn cidr_problem_finds_unusable_vpc_ranges() {
     for (cidr, why) in [
         ("10.0.0.0/15", "between a /16 and a /28"),
         ("10.0.0.0/29", "between a /16 and a /28"),
-        ("10.245.3.0/24", "uses itself"),
+        ("10.245.3.0/24", "DigitalOcean reserves"),
         ("10.116.0.0/16", "another VPC"),
         ("10.116.3.0/24", "another VPC"),
     ] {

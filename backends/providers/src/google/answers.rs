@@ -9,9 +9,10 @@ use serde_json::Value;
 /// That of Compute Engine and Cloud DNS.
 pub const DIALECT: ApiDialect = ApiDialect {
     vendor: "Google Cloud",
-    token_fix: "give the key file of a service account by the provider's `credentials`, or a token in \
-        GOOGLE_OAUTH_ACCESS_TOKEN, or the key file in GOOGLE_APPLICATION_CREDENTIALS, or run \
-        `gcloud auth application-default login`; only the first of these that is set counts",
+    token_fix: "set the key file of a service account in the provider's `credentials`, or a token in \
+         GOOGLE_OAUTH_ACCESS_TOKEN, or the key file in GOOGLE_APPLICATION_CREDENTIALS, or run \
+         `gcloud auth application-default login`; Quorate uses only the first of these that is \
+         set",
     answers: AnswerFormat::Json,
     refusal,
     meaning: |refusal| meaning(&refusal.code),
@@ -23,8 +24,8 @@ pub const DIALECT: ApiDialect = ApiDialect {
 const DISABLED_FIX: &str = "enable the API in the project (gcloud services enable \
     compute.googleapis.com dns.googleapis.com), wait a minute, and run again";
 
-const PROTECTED_FIX: &str = "it is protected from deletion: take the protection off it (gcloud compute \
-    instances update <name> --no-deletion-protection), and run again";
+const PROTECTED_FIX: &str = "it is protected from deletion: disable the protection (gcloud compute instances update \
+     <name> --no-deletion-protection), and run again";
 
 /// The first reason says more than the status, which is a number here.
 pub(super) fn refusal(body: &Value) -> Option<ApiRefusal> {

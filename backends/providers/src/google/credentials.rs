@@ -32,7 +32,7 @@ const PROJECT_NAMES: [&str; 4] = [
 ];
 
 const PROJECT_FIX: &str =
-    "name it in GOOGLE_CLOUD_PROJECT, or as `project_id` in the credentials file";
+    "set it in GOOGLE_CLOUD_PROJECT, or as `project_id` in the credentials file";
 
 /// The field with the project that pays for requests. It does not say where resources are.
 const QUOTA_PROJECT: &str = "quota_project_id";
@@ -170,7 +170,7 @@ pub(super) fn account_with_scopes(
     };
     let no_project = |_| {
         problem(
-            format!("{provider}: no project of Google Cloud"),
+            format!("{provider}: no project is set for Google Cloud"),
             PROJECT_FIX,
         )
     };
@@ -210,7 +210,7 @@ impl Credentials<'_> {
         let url = self.text(field)?;
         if self.simulated.is_some() && !url.starts_with("http://") {
             return Err(self.problem(&format!(
-                "name a real server in `{field}`, and the endpoint is a simulated Google"
+                "refer to a real server in `{field}`, but the endpoint is a simulated Google Cloud"
             )));
         }
         Ok(url)
@@ -234,7 +234,7 @@ impl Credentials<'_> {
             .text("universe_domain")
             .is_ok_and(|it| it != "googleapis.com")
         {
-            return Err(self.problem("are for another `universe_domain` than googleapis.com"));
+            return Err(self.problem("are for a `universe_domain` other than googleapis.com"));
         }
         let token_uri = match self.simulated {
             Some(endpoint) => format!("{}/token", host(endpoint)),

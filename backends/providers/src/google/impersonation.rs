@@ -64,7 +64,7 @@ impl Impersonation {
         let client = secret_client(&self.url, vec![own], self.timeouts)?;
         let answer = client.send(request).await?.body;
         let token = answer["accessToken"].as_str().ok_or_else(|| {
-            let detail = "Google's IAM service answers without a token";
+            let detail = "Google's IAM service returned no token";
             ApiError::new(ErrorClass::Invalid, detail)
         })?;
         Ok(ExpiringToken {

@@ -39,7 +39,7 @@ async fn pages(
             None => return Ok(pages),
         }
     }
-    let detail = format!("Google Cloud: GET {path} has no last page");
+    let detail = format!("Google Cloud: GET {path} returned too many pages");
     Err(ApiError::new(ErrorClass::Invalid, detail))
 }
 
@@ -94,7 +94,7 @@ pub(super) async fn list_everywhere<T: DeserializeOwned>(
     for page in pages(cloud.api(), &path, query).await? {
         for (place, part) in typed::<AggregatedPage>(&page).map_err(unreadable)?.items {
             if part["warning"]["code"] == "UNREACHABLE" && matters(&place) {
-                let detail = format!("Google Cloud: GET {path}: {place} does not answer");
+                let detail = format!("Google Cloud: GET {path}: {place} does not respond");
                 return Err(ApiError::new(ErrorClass::Retryable, detail));
             }
             all.extend(entries(&part, collection).map_err(unreadable)?);
@@ -160,7 +160,7 @@ pub(super) async fn create(cloud: &GoogleAdapter, new: NewObject<'_>) -> Result<
         // A machine shows its progress itself.
         Some(made) if ended || made["status"].is_string() => Ok(made),
         _ => {
-            let detail = format!("Google Cloud still creates {path}");
+            let detail = format!("Google Cloud is still creating {path}");
             Err(ApiError::new(ErrorClass::Busy, detail))
         }
     }
@@ -214,7 +214,7 @@ pub(super) async fn complete(cloud: &GoogleAdapter, operation: &Value) -> Result
         return Ok(());
     }
     let target = typed_field(operation, "targetLink").map_err(FieldError::after_change)?;
-    let detail = format!("Google Cloud still changes {}", path_of(target));
+    let detail = format!("Google Cloud is still changing {}", path_of(target));
     Err(ApiError::new(ErrorClass::Busy, detail))
 }
 

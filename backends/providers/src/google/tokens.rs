@@ -31,8 +31,8 @@ const VALID_S: i64 = 3_600;
 
 const DIALECT: ApiDialect = ApiDialect {
     vendor: "Google's OAuth server",
-    token_fix: "make a new key for the service account, or run `gcloud auth application-default login` \
-        again; see that this machine's clock is right",
+    token_fix: "create a new key for the service account, or run `gcloud auth application-default \
+         login` again; check that this machine's clock is correct",
     answers: AnswerFormat::Json,
     refusal,
     meaning,
@@ -95,7 +95,7 @@ pub(super) async fn fetch(
     };
     let answer = client.send(request).await?.body;
     let token = answer["access_token"].as_str().ok_or_else(|| {
-        let detail = "Google's OAuth server answers without a token";
+        let detail = "Google's OAuth server returned no token";
         ApiError::new(ErrorClass::Invalid, detail)
     })?;
     Ok(ExpiringToken {

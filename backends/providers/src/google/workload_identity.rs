@@ -49,10 +49,12 @@ impl WorkloadIdentity {
             it.file.is_some() || (it.url.is_some() && it.format["type"] == "json")
         };
         let source = source.filter(is_known).ok_or_else(|| PreflightProblem {
-            fix: "write the workload's token to a file and name that in `credential_source`, or give an access \
-                  token by the provider's `credentials` or, without that field, in GOOGLE_OAUTH_ACCESS_TOKEN"
+            fix: "write the workload's token to a file and specify that file in \
+                 `credential_source`, or set an access token in the provider's `credentials` or, \
+                 without that field, in GOOGLE_OAUTH_ACCESS_TOKEN"
                 .to_owned(),
-            ..credentials.problem("get the workload's token neither from a file nor as JSON from a URL")
+            ..credentials
+                .problem("get the workload's token neither from a file nor as JSON from a URL")
         })?;
         let exchange = credentials.url("token_url")?;
         for url in source.url.iter().chain([&exchange]) {

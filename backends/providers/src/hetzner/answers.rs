@@ -8,8 +8,8 @@ use serde_json::Value;
 
 pub(super) const DIALECT: ApiDialect = ApiDialect {
     vendor: "Hetzner Cloud",
-    token_fix: "make a token with read and write permission in the project (Security, API \
-        tokens), and give it by the provider's `credentials` or, without that field, in HCLOUD_TOKEN",
+    token_fix: "create a token with read and write permission in the project (Security, API tokens), \
+         and set it in the provider's `credentials` or, without that field, in HCLOUD_TOKEN",
     answers: AnswerFormat::Json,
     refusal,
     meaning: |refusal| match refusal.message.contains("location disabled") {
@@ -24,9 +24,8 @@ pub(super) const DIALECT: ApiDialect = ApiDialect {
 const CLOSED_FIX: &str = "Hetzner has closed this location for new servers of all types, which can last for days: \
     give the pool another `region`";
 
-const UNPROTECT_FIX: &str = "it is protected from deletion: take the protection off it \
-    (`hcloud server disable-protection <name> delete rebuild` or \
-    `hcloud network disable-protection <name> delete`), and run again";
+const UNPROTECT_FIX: &str = "it is protected from deletion: disable the protection (`hcloud server disable-protection \
+     <name> delete rebuild` or `hcloud network disable-protection <name> delete`), and run again";
 
 pub(super) fn refusal(body: &Value) -> Option<ApiRefusal> {
     let error = body.get("error")?;

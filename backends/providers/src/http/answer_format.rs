@@ -20,9 +20,9 @@ pub enum AnswerFormat {
 /// An answer is not in the format of its API. The message continues a sentence about the request.
 #[derive(Debug, thiserror::Error)]
 pub(super) enum AnswerFormatError {
-    #[error("did not answer with JSON ({0})")]
+    #[error("did not return JSON ({0})")]
     Json(#[from] serde_json::Error),
-    #[error("did not answer with XML")]
+    #[error("did not return XML")]
     Xml,
 }
 

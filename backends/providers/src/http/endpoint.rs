@@ -16,7 +16,7 @@ pub(super) fn check_endpoint(base: &str) -> Result<Url, PreflightProblem> {
     let url = Url::parse(base).ok().filter(|url| url.host().is_some());
     let wrong = |why: &str| PreflightProblem {
         what: format!("the endpoint `{base}` {why}"),
-        fix: "use a URL like `https://host/path`; `http` only for this machine".to_owned(),
+        fix: "use a URL like `https://host/path`; `http` is allowed only for localhost".to_owned(),
     };
     let url = url.ok_or_else(|| wrong("is not a URL"))?;
     match url.scheme() {

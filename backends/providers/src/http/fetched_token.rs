@@ -88,7 +88,7 @@ impl<S: TokenSource> FetchedToken<S> {
         let ExpiringToken { token, valid } = self.source.fetch().await?;
         let value = HeaderValue::from_str(&format!("{}{}", self.prefix, token.reveal()));
         let mut value = value.map_err(|_| {
-            let detail = "the fetched token has characters that no header may have";
+            let detail = "the fetched token contains characters that are invalid in an HTTP header";
             ApiError::new(ErrorClass::Invalid, detail)
         })?;
         value.set_sensitive(true);

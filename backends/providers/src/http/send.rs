@@ -123,7 +123,7 @@ impl ApiClient {
             .await
             .map_err(|error| self.missing_answer_error(what, mutates, error))?;
         if bytes.len() > ANSWER_MAX {
-            let message = format!("{what} answers with more than {} MiB", ANSWER_MAX >> 20);
+            let message = format!("{what} returned more than {} MiB", ANSWER_MAX >> 20);
             let class = SendStage::Sent.class(mutates);
             return Err(ApiError::new(class, self.detail(&message)));
         }
@@ -152,7 +152,7 @@ impl ApiClient {
         let refusal = refusal.and_then(|body| (self.dialect.refusal)(&body));
         let meaning = refusal.as_ref().and_then(self.dialect.meaning);
         let meaning = meaning.unwrap_or_else(|| RefusalMeaning::of_status(status));
-        let mut detail = format!("{} answers {status} to {what}", self.dialect.vendor);
+        let mut detail = format!("{} returned {status} for {what}", self.dialect.vendor);
         if let Some(refusal) = &refusal {
             detail.push_str(&format!(": {refusal}"));
         }
@@ -205,7 +205,7 @@ impl ApiClient {
     pub(super) fn redact(&self, text: &str) -> String {
         if text.contains("PRIVATE KEY") {
             return format!(
-                "{}: (the answer contained a private key)",
+                "{}: (the response contained a private key)",
                 self.dialect.vendor
             );
         }

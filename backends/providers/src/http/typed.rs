@@ -10,7 +10,7 @@ use serde_json::Value;
 use std::fmt::Display;
 use std::str::FromStr;
 
-const UNREADABLE: &str = "unreadable answer";
+const UNREADABLE: &str = "unreadable response";
 
 /// A field of an answer is missing or has another type. It names the field.
 #[derive(Debug, thiserror::Error)]

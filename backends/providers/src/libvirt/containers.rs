@@ -90,7 +90,7 @@ impl ContainerHost {
             ));
         }
         if let Some(what) = rootfs::image_problem(image, "root") {
-            let fix = "give a folder with the root file system of a Linux distribution";
+            let fix = "specify a directory with the root file system of a Linux distribution";
             return Err(problem(what, fix));
         }
         let host = Self {
@@ -168,7 +168,7 @@ impl ContainerHost {
     /// Something of them remains.
     pub async fn clear(&self) -> Result<(), ApiError> {
         let session = self.session().await?;
-        let doing = error_while("listing what is left over");
+        let doing = error_while("listing leftover resources");
         let ours = |name: &str| {
             let rest = name.strip_prefix(&self.prefix);
             rest.is_some_and(|rest| rest.is_empty() || rest.starts_with('-'))
@@ -216,7 +216,7 @@ impl ContainerHost {
         name: &str,
         routed: Option<Ipv4Net>,
     ) -> Result<(), ApiError> {
-        let doing = format!("making the network {name}");
+        let doing = format!("creating the network {name}");
         let known = session.network(name).await.map_err(error_while(&doing))?;
         if known.is_some() {
             return Ok(());

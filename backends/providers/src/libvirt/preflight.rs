@@ -100,7 +100,8 @@ impl LibvirtAdapter {
             ),
             (LibvirtHost::Local, _) if !fix.is_empty() => fix.to_owned(),
             (LibvirtHost::Local, ErrorClass::Auth) => {
-                "let this user in: `sudo usermod -aG libvirt $USER`, then log in again".to_owned()
+                "grant this user access: `sudo usermod -aG libvirt $USER`, then log in again"
+                    .to_owned()
             }
             (LibvirtHost::Local, _) => format!("make `virsh -c {} list` work", target.uri),
         };
@@ -112,10 +113,10 @@ impl LibvirtAdapter {
         needs.then(|| {
             problem(
                 format!(
-                    "provider {}: there is no ssh key for the machines",
+                    "provider {}: there is no SSH key for the machines",
                     self.instance.provider.name
                 ),
-                "add an ssh public key",
+                "add an SSH public key",
             )
         })
     }
@@ -138,8 +139,8 @@ impl LibvirtAdapter {
                 problems.push(problem(what, REMOTE_LXC));
             }
             (HypervisorDriver::Lxc, _) => {
-                let fix = "`image` is a folder with a root file system, made by debootstrap or the \
-                           like";
+                let fix = "`image` must be a directory with a root file system, created by debootstrap \
+                     or a similar tool";
                 let user = &self.instance.ssh_user;
                 let lacks = |image: &&str| rootfs::image_problem(Path::new(image), user);
                 let lacking = images.iter().filter_map(lacks);
@@ -152,8 +153,8 @@ impl LibvirtAdapter {
                 };
                 for image in images {
                     if let Err(error) = volumes::image(session, &pool, (image, place)).await {
-                        let fix = "`image` is a cloud image: a volume of the pool or, if libvirt \
-                                   runs on this host, the absolute path of a file";
+                        let fix = "`image` must be a cloud image: a volume of the pool or, if libvirt \
+                             runs on this host, the absolute path of a file";
                         problems.push(problem(error.detail, fix));
                     }
                 }
@@ -195,7 +196,7 @@ impl LibvirtAdapter {
                 Ok(()) => {}
                 Err(error) if error.class == ErrorClass::Exists => {
                     let fix = format!(
-                        "rename or delete {}, or rename the cluster; quorate never changes it",
+                        "rename or delete {}, or rename the cluster; Quorate never changes it",
                         labels::object_name(id)
                     );
                     problems.push(problem(format!("{id}: {}", error.detail), fix));
@@ -253,9 +254,9 @@ impl LibvirtAdapter {
 fn pool_fix(LibvirtUri { uri, pool, .. }: &LibvirtUri) -> String {
     let folder = if pool == "default" { "" } else { pool };
     format!(
-        "make it on the libvirt host: `virsh -c {uri} 'pool-define-as {pool} dir --target \
-         /var/lib/libvirt/images/{folder}; pool-build {pool}; pool-start {pool}; \
-         pool-autostart {pool}'`, or name another one: `?pool=`"
+        "create it on the libvirt host: `virsh -c {uri} 'pool-define-as {pool} dir --target \
+         /var/lib/libvirt/images/{folder}; pool-build {pool}; pool-start {pool}; pool-autostart \
+         {pool}'`, or select another pool with `?pool=`"
     )
 }
 

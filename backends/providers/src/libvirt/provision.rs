@@ -23,7 +23,8 @@ use std::net::Ipv4Addr;
 use std::path::Path;
 
 /// Why containers need a local libvirt.
-pub(super) const REMOTE_LXC: &str = "quorate creates the root file systems of containers on its own host: run it on the libvirt host";
+pub(super) const REMOTE_LXC: &str =
+    "Quorate creates the root file systems of containers locally: run it on the libvirt host";
 
 impl LibvirtAdapter {
     pub(super) async fn network_of(
@@ -198,7 +199,7 @@ impl LibvirtAdapter {
                     gateway: gateway(blueprint.cidr),
                 };
                 let content = content.volume().map_err(|error| {
-                    let message = format!("writing the seed of {id}: {error}");
+                    let message = format!("writing the cloud-init seed image of {id}: {error}");
                     ApiError::new(ErrorClass::Invalid, message)
                 })?;
                 let names = (disk.as_str(), seed.as_str());

@@ -61,7 +61,7 @@ fn passwd_entry(root: &Path, user: &str) -> io::Result<Option<PasswdEntry>> {
 pub(super) fn image_problem(image: &Path, user: &str) -> Option<String> {
     let shown = image.display();
     if !image.is_dir() {
-        return Some(format!("the image {shown} is not a folder on this host"));
+        return Some(format!("the image {shown} is not a directory on this host"));
     }
     if init(image).is_none() {
         return Some(format!(

@@ -40,7 +40,7 @@ pub(super) enum RpcError {
     #[error("{0}")]
     Denied(String),
     /// The connection ended after the call and before its reply.
-    #[error("the connection to libvirt ended before the answer: {0}")]
+    #[error("the connection to libvirt ended before the response: {0}")]
     Lost(String),
     /// The reply is malformed.
     #[error(transparent)]

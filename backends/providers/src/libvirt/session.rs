@@ -73,7 +73,7 @@ fn named_in(arguments: &[u8]) -> Option<String> {
 fn log(procedure: Procedure, object: Option<&str>, started: Instant, error: Option<&RpcError>) {
     let ms = u64::try_from(started.elapsed().as_millis()).unwrap_or(u64::MAX);
     match error {
-        None => debug!(?procedure, object, ms, "libvirt answered"),
+        None => debug!(?procedure, object, ms, "libvirt responded"),
         Some(error) => debug!(?procedure, object, ms, %error, "libvirt call failed"),
     }
 }
@@ -124,7 +124,7 @@ impl HypervisorSession {
         }
         if !types.contains(&2) {
             let message =
-                "libvirt asks for a user and a password (SASL), which Quorate cannot give";
+                "libvirt asks for a user and a password (SASL), which Quorate does not support";
             return Err(RpcError::Denied(format!("{message}; {SASL_FIX}")));
         }
         self.read(Procedure::AuthPolkit, XdrEncoder::new()).await?;

@@ -90,21 +90,26 @@ async fn local(target: &LibvirtUri) -> Result<LibvirtTransport, LibvirtConnectEr
     // One sentence without a semicolon, because preflight splits the error's text at the last
     // semicolon.
     let fix = match (denied, target.driver) {
-        (true, _) => "let this user in: `sudo usermod -aG libvirt $USER`, then log in again",
+        (true, _) => "grant this user access: `sudo usermod -aG libvirt $USER`, then log in again",
         (false, HypervisorDriver::Lxc) => {
-            "start libvirt: `sudo systemctl start libvirtd` (or `virtlxcd`), of the packages \
+            "start libvirt: `sudo systemctl start libvirtd` (or `virtlxcd`), from the packages \
              libvirt-daemon-system and libvirt-daemon-driver-lxc"
         }
         (false, HypervisorDriver::Qemu) => {
-            "start libvirt: `sudo systemctl start libvirtd` (or `virtqemud`), of the packages \
+            "start libvirt: `sudo systemctl start libvirtd` (or `virtqemud`), from the packages \
              libvirt-daemon-system and libvirt-daemon-driver-qemu"
         }
         (false, HypervisorDriver::Test) => {
-            "start libvirt: `sudo systemctl start libvirtd`, of the package libvirt-daemon-system"
+            "start libvirt: `sudo systemctl start libvirtd`, from the package \
+             libvirt-daemon-system"
         }
     };
     Err(LibvirtConnectError {
-        what: format!("no libvirt for {}: {}", target.uri, tried.join("; ")),
+        what: format!(
+            "cannot connect to libvirt at {}: {}",
+            target.uri,
+            tried.join("; ")
+        ),
         fix: fix.to_owned(),
         denied,
     })

@@ -67,7 +67,7 @@ enum UriMistake {
     Character,
     #[error("it is not a libvirt URI")]
     NoScheme,
-    #[error("quorate does not support the driver `{0}`")]
+    #[error("Quorate does not support the driver `{0}`")]
     Driver(String),
     #[error("`{0}` is not a host")]
     Host(String),

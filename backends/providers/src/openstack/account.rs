@@ -219,7 +219,7 @@ fn clouds(text: &str) -> Option<YamlNode> {
 /// One cloud; without a name the only one.
 fn of_cloud(clouds: &YamlNode, name: Option<&str>) -> Result<Account, PreflightProblem> {
     let YamlValue::Mapping(entries) = &clouds.value else {
-        return Err(problem("`clouds` is no mapping in clouds.yaml", ""));
+        return Err(problem("`clouds` is not a mapping in clouds.yaml", ""));
     };
     let found = match (name, entries.as_slice()) {
         (Some(name), _) => clouds.get(name),
@@ -262,7 +262,7 @@ fn problem(what: &str, names: &str) -> PreflightProblem {
         what: what.to_owned(),
         fix: match names {
             "" => "write it as OpenStack's documentation of openstacksdk shows".to_owned(),
-            names => format!("name one of these in OS_CLOUD: {names}"),
+            names => format!("set one of these in OS_CLOUD: {names}"),
         },
     }
 }
@@ -287,7 +287,7 @@ fn of_files(cloud: &str, user: &UserEnvironment) -> Result<Account, PreflightPro
     let Some((path, clouds)) = found else {
         return Err(PreflightProblem {
             what: format!("OS_CLOUD is {cloud}, and there is no clouds.yaml"),
-            fix: "write ~/.config/openstack/clouds.yaml, or name its path in OS_CLIENT_CONFIG_FILE"
+            fix: "write ~/.config/openstack/clouds.yaml, or set its path in OS_CLIENT_CONFIG_FILE"
                 .to_owned(),
         });
     };

@@ -9,9 +9,9 @@ use serde_json::Value;
 
 pub(super) const DIALECT: ApiDialect = ApiDialect {
     vendor: "OpenStack",
-    token_fix: "give a clouds.yaml by the provider's `credentials`, or name a cloud of your clouds.yaml \
-        in OS_CLOUD, or source the openrc file of your project; only the first of these that is set counts, \
-        and the user needs the role `member` in the project",
+    token_fix: "set a clouds.yaml in the provider's `credentials`, or select a cloud of your \
+         clouds.yaml with OS_CLOUD, or source the openrc file of your project; Quorate uses only \
+         the first of these that is set, and the user needs the role `member` in the project",
     answers: AnswerFormat::Json,
     refusal,
     meaning,

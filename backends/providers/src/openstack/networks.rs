@@ -58,9 +58,9 @@ pub(super) async fn public_network(cloud: &OpenStackAdapter) -> Result<&PublicNe
             let names = found.iter().map(|network| network.name.as_str());
             let names = names.collect::<Vec<_>>().join(", ");
             let detail = format!(
-                "OpenStack: which network has public addresses? Found: {names}. Name one with \
-                 `routes_externally` in clouds.yaml or, if the login uses no clouds.yaml, in \
-                 OS_EXTERNAL_NETWORK"
+                "OpenStack: cannot determine which network has public addresses. Found: {names}. \
+                 Select one with `routes_externally` in clouds.yaml or, if the login uses no \
+                 clouds.yaml, in OS_EXTERNAL_NETWORK"
             );
             ApiError::new(ErrorClass::Invalid, detail)
         })?;

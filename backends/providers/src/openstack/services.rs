@@ -66,7 +66,7 @@ impl TokenSource for Keystone {
             let answer = self.api.send(login(&self.request)).await?;
             let token = answer.headers.get("x-subject-token");
             let Some(token) = token.and_then(|token| token.to_str().ok()) else {
-                let detail = "OpenStack: POST /auth/tokens answers without a token";
+                let detail = "OpenStack: POST /auth/tokens returned no token";
                 return Err(ApiError::new(ErrorClass::Invalid, detail));
             };
             Ok(ExpiringToken {
@@ -167,11 +167,11 @@ pub(super) async fn services(cloud: &OpenStackAdapter) -> Result<&Services, ApiE
 /// Why the catalogue does not give the services of one region.
 #[derive(Debug, thiserror::Error)]
 enum CatalogueError {
-    #[error("there is no region {name}: name one of {} in OS_REGION_NAME", .known.join(", "))]
+    #[error("there is no region {name}: set one of {} in OS_REGION_NAME", .known.join(", "))]
     UnknownRegion { name: String, known: Vec<String> },
-    #[error("name one region of {} in OS_REGION_NAME", .0.join(", "))]
+    #[error("set one of the regions {} in OS_REGION_NAME", .0.join(", "))]
     SeveralRegions(Vec<String>),
-    #[error("the catalogue has no service `compute`")]
+    #[error("the service catalog has no service `compute`")]
     NoCompute,
     #[error("region {region} has no service `{service}`")]
     NoService {

@@ -203,7 +203,13 @@ async fn list_has_all_its_pages_or_fails() {
     );
     let first = api.store.lock().unwrap().pod_pages[0].clone();
     api.store.lock().unwrap().pod_pages.push(first);
-    assert!(pods().await.unwrap_err().detail.contains("repeats a page"));
+    assert!(
+        pods()
+            .await
+            .unwrap_err()
+            .detail
+            .contains("returned the same page twice")
+    );
     api.store.lock().unwrap().pod_pages[0].truncate(1_000);
     assert_eq!(pods().await.unwrap_err().class, ErrorClass::Invalid);
 }

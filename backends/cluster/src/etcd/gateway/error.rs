@@ -18,7 +18,7 @@ impl fmt::Display for EtcdError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Refused { message, .. } => f.write_str(message),
-            Self::NotSent(why) | Self::NoAnswer(why) => write!(f, "etcd does not answer: {why}"),
+            Self::NotSent(why) | Self::NoAnswer(why) => write!(f, "etcd does not respond: {why}"),
         }
     }
 }

@@ -25,7 +25,7 @@ fn text(source: &EtcdRestoreSource) -> Vec<String> {
 fn restore_plan_stops_all_members_first() {
     let expected = [
         "upload s.db to shop/cp/2, and check it",
-        "prepare data of a cluster with one member on shop/cp/2",
+        "prepare the data of a single-member etcd cluster on shop/cp/2",
         "stop etcd and the API server on shop/cp/1",
         "stop etcd and the API server on shop/cp/3",
         "stop etcd and the API server on shop/cp/2",

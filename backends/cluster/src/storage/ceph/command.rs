@@ -86,7 +86,7 @@ impl Answer {
         serde_json::from_str(&text).map_err(|error| {
             let prefix = &self.prefix;
             busy(format!(
-                "`ceph {prefix}` has an answer of unknown form: {error}"
+                "the output of `ceph {prefix}` has an unknown format: {error}"
             ))
         })
     }
@@ -94,7 +94,7 @@ impl Answer {
 
 impl<'a> CephCommand<'a> {
     pub(super) fn new(requests: &'a Requests, rook: &'a Rook) -> Result<Self, ApiError> {
-        let missing = || busy("Rook's operator does not run".to_owned());
+        let missing = || busy("the Rook operator is not running".to_owned());
         Ok(Self {
             requests,
             operator: rook.operator.as_ref().ok_or_else(missing)?,
@@ -111,7 +111,7 @@ impl<'a> CephCommand<'a> {
         for question in questions {
             command.extend([question.daemon.to_owned(), question.command.to_string()]);
         }
-        let failed = |why: &str| busy(format!("Ceph does not answer: {why}"));
+        let failed = |why: &str| busy(format!("Ceph does not respond: {why}"));
         let output = self
             .exec(command)
             .await
@@ -150,7 +150,7 @@ impl<'a> CephCommand<'a> {
     async fn exec(&self, command: Vec<String>) -> Result<Vec<u8>, ApiError> {
         let output = Box::pin(exec(&self.requests.client, self.operator, command));
         let output = tokio::time::timeout(self.requests.time_left(), output).await;
-        output.map_err(|_| busy("the time is up".to_owned()))?
+        output.map_err(|_| busy("the command timed out".to_owned()))?
     }
 }
 

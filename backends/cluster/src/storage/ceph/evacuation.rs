@@ -58,7 +58,10 @@ impl NodeChange<'_> {
         if let Some(monitor) = monitors.first()
             && let Some(why) = self.why_monitors_stay(state, &monitors)
         {
-            let message = format!("Ceph's monitor {monitor} cannot leave {}: {why}", self.node);
+            let message = format!(
+                "the Ceph monitor {monitor} cannot be moved off {}: {why}",
+                self.node
+            );
             return Err(ApiError::new(ErrorClass::Busy, message));
         }
         let earlier = self.ceph.rook.evacuations.get(self.node);
@@ -120,7 +123,7 @@ impl NodeChange<'_> {
         let needed = rook.wanted_monitors.saturating_sub(1).max(1);
         if others < needed as usize {
             return Some(format!(
-                "{others} other monitors are in the quorum, and {needed} have to be"
+                "{others} other monitors are in the quorum, and {needed} are required"
             ));
         }
         if !rook.spares_evacuated_nodes {
@@ -129,8 +132,8 @@ impl NodeChange<'_> {
                  label {EVACUATING}"
             ));
         }
-        let why =
-            "every other worker has a monitor or a taint, is not ready, or leaves: add a worker";
+        let why = "every other worker node has a monitor or a taint, is not ready, or is being \
+             removed: add a worker node";
         let free = rook.free_for_monitor(self.places).next();
         free.is_none().then(|| why.to_owned())
     }

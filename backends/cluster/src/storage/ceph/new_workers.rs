@@ -54,6 +54,9 @@ impl Ceph {
         }
         let pods = format!("/api/v1/namespaces/{}/pods", operator.namespace);
         requests.delete(&pods, &operator.pod).await?;
-        Err(ApiError::new(ErrorClass::Busy, "Rook's operator restarts"))
+        Err(ApiError::new(
+            ErrorClass::Busy,
+            "the Rook operator is restarting",
+        ))
     }
 }

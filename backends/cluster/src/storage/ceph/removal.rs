@@ -16,7 +16,7 @@ impl NodeChange<'_> {
         };
         let (rook, node) = (&self.ceph.rook, self.node);
         if let Some(osd) = state.osds_on(node).find(|osd| osd.is_up()) {
-            let message = format!("Ceph still takes osd.{} on {node} for running", osd.osd);
+            let message = format!("Ceph still reports osd.{} on {node} as up", osd.osd);
             return Err(ApiError::new(ErrorClass::Busy, message));
         }
         for monitor in self.monitors(state) {

@@ -140,7 +140,8 @@ impl Ceph {
         if let Some(pool) = state.map.pools.iter().find(is_stuck) {
             let (name, size) = (&pool.name, pool.size);
             reasons.push(format!(
-                "the other OSDs are in too few failure domains for the {size} copies of the pool {name}"
+                "the other OSDs are in too few failure domains for the {size} replicas of the \
+                 pool {name}"
             ));
         }
         let (running, wanted) = (state.quorum.quorum_names.len(), self.rook.wanted_monitors);
@@ -156,12 +157,13 @@ impl Ceph {
         let serving = state.map.osds.iter().filter(|it| it.is_up() && it.is_in());
         let serving = serving.count();
         if serving == 0 {
-            let why = "Ceph has no running OSD: Rook makes one of each empty disk of a worker";
+            let why =
+                "Ceph has no running OSD: Rook creates one for each empty disk of a worker node";
             return Some(why.to_owned());
         }
         if self.rook.own_pools.contains(CEPH_POOL) {
             let Some(pool) = state.map.pools.iter().find(|pool| pool.name == CEPH_POOL) else {
-                return Some(format!("Rook has not made the pool {CEPH_POOL} yet"));
+                return Some(format!("Rook has not created the pool {CEPH_POOL} yet"));
             };
             // Peering takes seconds, and follows each change.
             let works = ["active", "peering", "activating"];
@@ -171,8 +173,8 @@ impl Ceph {
             let (idle, all, needed) = (idle.count(), groups.len(), pool.min_size);
             if idle > 0 || all == 0 {
                 return Some(format!(
-                    "{idle} of {all} placement groups of the pool {CEPH_POOL} are not active: each needs \
-                     OSDs in {needed} failure domains, and {serving} OSDs run"
+                    "{idle} of {all} placement groups of the pool {CEPH_POOL} are not active: \
+                     each needs OSDs in {needed} failure domains, and {serving} OSDs are running"
                 ));
             }
         }

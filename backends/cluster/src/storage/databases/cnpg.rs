@@ -162,7 +162,7 @@ impl Cluster {
         self.replication = Some(match answer.await {
             Ok(Ok(text)) => serde_json::from_slice(&text).map_err(|error| error.to_string()),
             Ok(Err(error)) => Err(error.detail),
-            Err(_) => Err("it does not answer".to_owned()),
+            Err(_) => Err("it does not respond".to_owned()),
         });
     }
 
@@ -235,7 +235,10 @@ impl Cluster {
             (None, _) => "it has no primary".to_owned(),
             _ if is_switching => "a switchover or a failover is in progress".to_owned(),
             (Some(Err(cause)), _) => {
-                format!("its primary {current_primary} cannot be asked about replication: {cause}")
+                format!(
+                    "its primary {current_primary} cannot be queried for the replication status: \
+                     {cause}"
+                )
             }
             _ if !SETTLED.contains(&phase.as_str()) => format!("its phase is \"{phase}\""),
             _ => return None,

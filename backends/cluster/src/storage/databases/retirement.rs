@@ -123,7 +123,7 @@ impl Databases<'_> {
         }
         let names: Vec<_> = chosen.iter().map(|(_, it)| it.replica.as_str()).collect();
         let message = format!(
-            "the claims and the pod of {} are being deleted",
+            "the PersistentVolumeClaims and the pod of {} are being deleted",
             names.join(", ")
         );
         Err(ApiError::new(ErrorClass::Busy, message))

@@ -151,7 +151,9 @@ impl<'a> Scheduler<'a> {
         }
         let spec = self.objects.resolve(&spec);
         if let Some(rule) = spec.unknown_rules.first() {
-            return Err(format!("Quorate cannot tell where its pod fits: {rule}"));
+            return Err(format!(
+                "Quorate cannot determine where its pod can be scheduled: {rule}"
+            ));
         }
         let own = self.bound.get(&(pod.namespace(), pod.name_any()));
         let is_open = |node: &Node| {
@@ -167,12 +169,15 @@ impl<'a> Scheduler<'a> {
             fitting.map(|(_, node)| *node).collect()
         });
         if fitting.is_empty() {
-            return Err("no other node has room for its pod and meets the pod's rules".to_owned());
+            return Err(
+                "no other node has room for its pod and meets the pod's scheduling constraints"
+                    .to_owned(),
+            );
         }
         match fitting.iter().any(|it| self.has_volumes(it, &prepared)) {
             true => Ok(()),
             false => Err(
-                "no node that could take its pod has available PersistentVolumes for it".to_owned(),
+                "no node that could run its pod has available PersistentVolumes for it".to_owned(),
             ),
         }
     }
@@ -185,13 +190,13 @@ impl<'a> Scheduler<'a> {
         // Of several default classes, Kubernetes takes the newest.
         let classes = self.classes.iter().filter(is_meant);
         let class = classes.max_by_key(|class| class.creation_timestamp());
-        let class = class.ok_or("the StorageClass of its claims does not exist")?;
+        let class = class.ok_or("the StorageClass of its PersistentVolumeClaims does not exist")?;
         let spec = &template.spec;
         if spec.selector.is_some() || spec.volume_name.is_some() {
-            return Err("its claims select their volumes".to_owned());
+            return Err("its PersistentVolumeClaims select specific volumes".to_owned());
         }
         if spec.data_source.is_some() || spec.data_source_ref.is_some() {
-            return Err("its claims have a data source".to_owned());
+            return Err("its PersistentVolumeClaims have a data source".to_owned());
         }
         match class.volume_binding_mode.as_deref() {
             Some("WaitForFirstConsumer") => Ok(class),

@@ -191,7 +191,9 @@ impl<'a> Database<'a> {
             let node = names::node_name(&replica.view.machine);
             replica.view.no_successor = match (&mut scheduler, replica.pod) {
                 (Err(error), _) => Some(format!("a node or a pod cannot be read: {error}")),
-                (_, None) => Some("it has no pod that shows what a successor needs".to_owned()),
+                (_, None) => Some(
+                    "it has no pod from which to read the requirements of a new replica".to_owned(),
+                ),
                 (Ok(scheduler), Some(pod)) => {
                     let templates = &self.description.templates;
                     scheduler.place((pod, &node), &claims, templates).err()

@@ -184,7 +184,7 @@ fn why_in_use(all: &[Parts], node: &str) -> Option<String> {
     here.find_map(|parts| {
         let (why, name) = (parts.volume.scheduling_failure()?, parts.volume.name());
         Some(format!(
-            "Longhorn finds no place for a replica of {name}: {why}"
+            "Longhorn cannot schedule a replica of {name}: {why}"
         ))
     })
 }

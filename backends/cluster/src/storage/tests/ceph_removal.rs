@@ -123,7 +123,7 @@ async fn evacuate_changes_nothing_while_the_monitor_cannot_move() {
             |lab| lab.edit(CLUSTER, json!({"spec": {"placement": null}})),
             "nodeAffinity",
         ),
-        (|lab| lab.remove(OPERATOR), "operator does not run"),
+        (|lab| lab.remove(OPERATOR), "operator is not running"),
     ];
     for (obstacle, why) in obstacles {
         let Some(lab) = start().await else { return };

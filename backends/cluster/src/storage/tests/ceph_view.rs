@@ -155,7 +155,7 @@ async fn ceph_without_a_whole_answer_is_unread_on_every_worker() {
             |lab| lab.ceph_says("pg ls", json!({"pg_ready": false})),
             "does not know all",
         ),
-        (|lab| lab.remove(OPERATOR), "operator does not run"),
+        (|lab| lab.remove(OPERATOR), "operator is not running"),
     ];
     for (obstacle, why) in obstacles {
         let Some(lab) = start().await else { return };

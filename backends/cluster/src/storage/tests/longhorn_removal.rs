@@ -78,7 +78,11 @@ async fn update_restores_what_was_before_a_repeated_evacuation() {
 #[ignore = "needs openssl"]
 async fn delete_changes_nothing_while_the_machine_is_a_node() {
     let Some(lab) = start().await else { return };
-    assert!(lab.busy(Verb::Delete, 3).await.contains("still a node"));
+    assert!(
+        lab.busy(Verb::Delete, 3)
+            .await
+            .contains("still a Kubernetes node")
+    );
     assert!(!lab.has_written());
 }
 

@@ -44,12 +44,18 @@ pub(super) fn place(name: &str, kind: &str, identifier: &str) -> RecordPlace {
 
 fn signed(headers: &HeaderMap) -> bool {
     let proof = headers.get("authorization").and_then(|it| it.to_str().ok());
-    proof.is_some_and(|proof| proof.contains("/us-east-1/route53/aws4_request"))
+    proof.is_some_and(|proof| {
+        proof.contains("Credential=AKIDEXAMPLE/")
+            && proof.contains("/us-east-1/route53/aws4_request")
+    })
 }
 
 async fn zones(headers: HeaderMap) -> Answer {
     if !signed(&headers) {
-        return (StatusCode::FORBIDDEN, String::new());
+        let error =
+            element("Error").with_children([element("Code").with_text("InvalidClientTokenId")]);
+        let answer = element("ErrorResponse").with_children([error]);
+        return (StatusCode::FORBIDDEN, answer.write());
     }
     let zone = |id: &str, private: bool| {
         let private = element("PrivateZone").with_text(private);

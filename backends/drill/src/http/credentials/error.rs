@@ -54,7 +54,7 @@ pub enum KubeconfigError {
 #[derive(Debug, thiserror::Error)]
 pub enum TlsError {
     /// The certificate of the authority.
-    #[error("the authority's certificate: {0}")]
+    #[error("the CA certificate: {0}")]
     Authority(#[source] Box<dyn Error + Send + Sync>),
     /// The certificate of the client.
     #[error("the client's certificate: {0}")]

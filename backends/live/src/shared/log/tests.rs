@@ -2,6 +2,7 @@
 //! they crash, freeze and come back. Every run depends on its seed only.
 
 mod first_use;
+mod lost_lock;
 mod world;
 
 use super::*;

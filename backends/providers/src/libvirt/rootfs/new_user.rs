@@ -13,7 +13,9 @@ const FIRST_ID: u32 = 1000;
 pub(super) fn add(root: &Path, user: &str) -> io::Result<PasswdEntry> {
     let plain = |c: char| c.is_ascii_lowercase() || c.is_ascii_digit() || c == '-' || c == '_';
     if user.is_empty() || !user.chars().all(plain) {
-        return Err(io::Error::other(format!("`{user}` is not a user's name")));
+        return Err(io::Error::other(format!(
+            "`{user}` is not a valid user name"
+        )));
     }
     let etc = folder_inside(root, Path::new("etc"))?;
     let passwd = fs::read_to_string(etc.join("passwd"))?;

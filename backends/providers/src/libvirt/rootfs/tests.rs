@@ -131,6 +131,6 @@ fn image_problem_names_what_is_missing() {
     assert!(
         image_problem(&folder.path().join("none"), "root")
             .unwrap()
-            .contains("not a folder")
+            .contains("not a directory")
     );
 }

@@ -49,7 +49,7 @@ async fn advice_leads_to_a_first_machine() {
     advises(&libvirt, &wanted, "start libvirt").await;
     fs::rename(&stopped, &daemon.socket).unwrap();
     libvirt.instance.ssh_keys.clear();
-    advises(&libvirt, &wanted, "add an ssh public key").await;
+    advises(&libvirt, &wanted, "add an SSH public key").await;
     libvirt.instance.ssh_keys.push(KEY.to_owned());
     advises(
         &libvirt,
@@ -129,7 +129,7 @@ async fn advice_leads_to_a_pool_and_an_image() {
     advises(
         &at("qemu:///system?"),
         &with("debian"),
-        "name another one: `?pool=`",
+        "select another pool with `?pool=`",
     )
     .await;
     let qemu = at("qemu:///system?pool=images&");
@@ -139,7 +139,7 @@ async fn advice_leads_to_a_pool_and_an_image() {
     assert_eq!(qemu.preflight(&with(&disk)).await, []);
 
     let lxc = at("lxc:///system?");
-    advises(&lxc, &with(&disk), "a folder with a root file system").await;
+    advises(&lxc, &with(&disk), "a directory with a root file system").await;
     for (file, text) in [
         ("sbin/init", ""),
         ("etc/passwd", "root:x:0:0::/root:/bin/sh\n"),

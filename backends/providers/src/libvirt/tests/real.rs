@@ -138,7 +138,7 @@ async fn preflight_names_each_problem() {
         (
             "lxc:///system",
             one("1x1GiB", "/nowhere"),
-            "/nowhere is not a folder",
+            "/nowhere is not a directory",
         ),
     ];
     for (endpoint, wanted, message) in cases {

@@ -14,6 +14,8 @@ pub(super) struct TestWorld {
     pub(super) rng: SeededRng,
     /// Whether requests get lost and late.
     faults: bool,
+    /// Whether all requests get lost.
+    pub(super) is_down: bool,
     /// Whether it replaces an object that is only to be created.
     pub(super) ignores_conditions: bool,
     /// Until then it takes no record, as a server that has just started.
@@ -32,6 +34,7 @@ impl SharedWorld {
             objects: BTreeMap::new(),
             rng: Seed(seed).stream("world", "shared-state"),
             faults,
+            is_down: false,
             ignores_conditions: false,
             warm_at: None,
             done: BTreeSet::new(),
@@ -48,6 +51,7 @@ impl SharedWorld {
         let mut world = self.lock();
         let dice = world.rng.below(100);
         let ms = match (world.faults, dice) {
+            _ if world.is_down => return None,
             (true, 0..3) => return None,
             (true, 3..6) => world.rng.below(30_000),
             _ => 2 + world.rng.below(40),

@@ -1,0 +1,48 @@
+//! Why a record set cannot have its name, and how to fix that.
+
+use crate::adapter::{OWNER_PREFIX, invalid};
+use quorate_engine::resource::Kind;
+use quorate_engine::seam::ApiError;
+use quorate_providers::PreflightProblem;
+
+/// A mistake in the manifest. No change at the provider helps.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum NameError {
+    #[error("a DNS provider cannot manage a {0}")]
+    OtherKind(Kind),
+    #[error("`{0}` is not a valid zone name")]
+    InvalidZone(String),
+    #[error("`{name}` is not a valid hostname in the zone {zone}")]
+    InvalidHostname { name: String, zone: String },
+    #[error("`{0}` is reserved for Quorate's ownership records")]
+    Reserved(String),
+    #[error("`{0}` is a wildcard, which this DNS provider does not support")]
+    Wildcard(String),
+    #[error("`{0}` is too long: Quorate needs room for an ownership record below it")]
+    TooLong(String),
+}
+
+impl From<NameError> for ApiError {
+    fn from(error: NameError) -> Self {
+        invalid(error.to_string())
+    }
+}
+
+impl From<NameError> for PreflightProblem {
+    fn from(error: NameError) -> Self {
+        let fix = match &error {
+            NameError::OtherKind(_) => "use this provider only in `spec.dns`".to_owned(),
+            NameError::InvalidZone(_) => "write the zone like `example.com`".to_owned(),
+            NameError::InvalidHostname { .. } => {
+                "choose a valid hostname, such as `www`".to_owned()
+            }
+            NameError::Reserved(_) => {
+                format!("choose a hostname that does not begin with `{OWNER_PREFIX}`")
+            }
+            NameError::Wildcard(_) => "list each hostname instead".to_owned(),
+            NameError::TooLong(_) => "choose a shorter hostname".to_owned(),
+        };
+        let what = error.to_string();
+        Self { what, fix }
+    }
+}

@@ -1,0 +1,51 @@
+//! Follows the advice on credentials that a DNS provider refuses.
+
+use super::vendor::{OpenApi, ZONE};
+use super::{creates, owner, record, site};
+use quorate_dns::hosted::{ClusterZones, HostedAdapter, HostedZoneApi};
+use quorate_providers::{ProviderAdapter as _, UserEnvironment, credentials};
+use std::sync::Arc;
+
+/// The ways to log in to a fake account.
+pub(crate) struct Logins<'a> {
+    pub(crate) kind: &'a str,
+    pub(crate) endpoint: &'a str,
+    /// A value of `credentials` that the account refuses.
+    pub(crate) refused: &'a str,
+    /// One that it accepts.
+    pub(crate) accepted: &'a str,
+    /// Environment variables that it accepts.
+    pub(crate) variables: &'a [(&'a str, &'a str)],
+}
+
+impl Logins<'_> {
+    pub(crate) async fn follow_advice<A: HostedZoneApi>(&self, open: OpenApi<A>) {
+        let adapter = |field: Option<&str>, variables: &[(&str, &str)]| {
+            let variables = variables
+                .iter()
+                .map(|&(name, value)| (name.to_owned(), value.to_owned()));
+            let user = UserEnvironment {
+                variables: variables.collect(),
+                home: None,
+            };
+            let mut site = site(self.kind, 1, self.endpoint, None);
+            site.secret = credentials(&site.provider, field.map(str::to_owned), &user).unwrap();
+            let api = open(&site, Some(self.endpoint.to_owned())).unwrap();
+            let zones = ClusterZones::new(&[ZONE.to_owned()], &[]).unwrap();
+            HostedAdapter::new(api, owner(1), zones)
+        };
+        let [www, api] =
+            ["www.example.test", "api.example.test"].map(|name| record(name, ZONE, 60, &[1]));
+        // The variables do not count while the field is set.
+        let refused = adapter(Some(self.refused), self.variables);
+        let problems = refused.preflight(&[Arc::clone(&www)]).await;
+        let names: Vec<_> = self.variables.iter().map(|(name, _)| *name).collect();
+        let advice = format!(
+            "`credentials` or, without that field, in {}",
+            names.join(" and ")
+        );
+        assert!(problems[0].what.contains(&advice), "{problems:?}");
+        creates(&adapter(Some(self.accepted), &[]), &www).await;
+        creates(&adapter(None, self.variables), &api).await;
+    }
+}
