@@ -170,11 +170,11 @@ mod tests {
             ),
             (
                 good.replace("evidence", "evidence,date"),
-                "line 1: a column is there twice",
+                "line 1: a column appears twice",
             ),
             (
                 good.replace('\n', "\r"),
-                "line 1: lines end as on old Macintosh computers",
+                "line 1: the file has classic Mac OS line endings (CR)",
             ),
             (
                 format!("Round trips\n{good}"),
@@ -206,14 +206,14 @@ mod tests {
         let bad = read_distances(&text).unwrap_err();
         let said: Vec<_> = bad.iter().map(ToString::to_string).collect();
         let expected = [
-            "line 3: 3 fields, and a row has 10",
+            "line 3: the row has 3 fields, but needs 10",
             "line 4: `hetnzer` is not a provider",
             "line 4: the region is missing",
             "line 4: rtt_ms is `-1`",
             "line 4: jitter_ms is `x`",
             "line 4: date is `22.11.2026`",
-            "line 5: the same two places as in line 2",
-            "line 6: a round trip of 0 ms",
+            "line 5: the same two locations are already in line 2",
+            "line 6: the round-trip time is 0 ms",
             "line 6: date is `2026-13-01`",
             "line 6: evidence is `guessed`",
             "line 7: rtt_ms is `5001`",

@@ -197,10 +197,10 @@ fn check_reports_a_broken_plan() {
         plan.steps[add].after.clear();
         plan.steps[add].settled.clear();
     });
-    assert_problem("initialised a second time", |_, observed| {
+    assert_problem("initialized a second time", |_, observed| {
         observed.history.initialised = true
     });
-    assert_problem("which did not answer", |_, observed| {
+    assert_problem("which did not respond", |_, observed| {
         let error = crate::call::ApiError::new(crate::call::ErrorClass::Retryable, "503");
         observed.providers.insert("htz".to_owned(), Err(error));
     });

@@ -224,7 +224,7 @@ fn unread_storage_counts_as_a_last_copy_on_each_of_its_nodes() {
 #[test]
 fn evacuation_ends_with_all_copies_elsewhere_and_the_word_of_the_storage() {
     let left = |view: &ClusterView| Copies::of(view).evacuation_left(&worker(1));
-    let moving = Some("copies of shop/db have to move".to_owned());
+    let moving = Some("replicas of shop/db have to move".to_owned());
     assert_eq!(left(&cluster(Ceph, (3, 2), "GGGR")), moving);
     assert_eq!(left(&cluster(Ceph, (3, 2), "xGG-")), moving);
     assert_eq!(left(&cluster(Local, (1, 0), "G")), None);
@@ -277,11 +277,11 @@ fn advice_of_refusals_helps_with_each_name_that_it_offers() {
             .unwrap_err()
             .with_way_out(&worker(1));
         assert!(
-            advice.contains("name w/1") && advice.contains(field),
+            advice.contains("add w/1") && advice.contains(field),
             "{advice}"
         );
         let claim = advice
-            .contains("or the claims")
+            .contains("or the PersistentVolumeClaims")
             .then_some(&*view.data.volumes[0].claims[0]);
         for name in claim.into_iter().chain(["w/1"]) {
             let consent = serde_json::from_value(serde_json::json!({field: [name]})).unwrap();

@@ -234,16 +234,18 @@ mod tests {
                 kubernetes.service_cidr = "10.100.0.0/16".parse().unwrap();
                 kubernetes.version = "1.36.0".to_owned();
             }),
-            "spec.kubernetes.serviceCidr is 10.96.0.0/12 in the living cluster and cannot become \
-             10.100.0.0/16"
+            "spec.kubernetes.serviceCidr is 10.96.0.0/12 in the running cluster and cannot be \
+             changed to 10.100.0.0/16"
         );
         assert_eq!(
             changed(|m| m.spec.kubernetes.as_mut().unwrap().cni.name = CniName::Flannel),
-            "spec.kubernetes.cni.name is cilium in the living cluster and cannot become flannel"
+            "spec.kubernetes.cni.name is cilium in the running cluster and cannot be changed to \
+             flannel"
         );
         assert_eq!(
             changed(|m| m.spec.mesh.cidr = "10.99.0.0/16".parse().unwrap()),
-            "spec.mesh.cidr is 10.88.0.0/16 in the living cluster and cannot become 10.99.0.0/16"
+            "spec.mesh.cidr is 10.88.0.0/16 in the running cluster and cannot be changed to \
+             10.99.0.0/16"
         );
         // A larger range leaves every node its address.
         assert_eq!(

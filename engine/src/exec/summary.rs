@@ -67,7 +67,7 @@ mod tests {
         summary.failed.push(("create shop/cp/3".to_owned(), error));
         assert_eq!(
             summary.to_string(),
-            "2 done, 1 failed, 1 skipped, cancelled\n  create shop/cp/3: quota: limit of 10 servers"
+            "2 done, 1 failed, 1 skipped, canceled\n  create shop/cp/3: quota: limit of 10 servers"
         );
         assert!(!summary.complete());
     }

@@ -158,18 +158,18 @@ fn refusals_suggest_a_remedy() {
         text(MemberChange::Remove(id(3)), &three, NEW, &policy(3)),
     ];
     insta::assert_snapshot!(shown.join("\n"), @r"
-    shop/cp/0 leads: move leadership to another voter first, or writes stop for a while
+    shop/cp/0 is the etcd leader: move leadership to another voter first, or writes stop for a while
     allowed, 2/2, tolerates 0 after
     removing shop/cp/1 leaves 1 of the 3 voters that the manifest declares: add a member first, or ask for a scale-down
     shop/cp/0 is the last voter: removing it destroys the data; add another one first
-    etcd 3.5.29 adds a member only while every voter is connected, and 4 of 5 are: remove a dead one first, or wait for it
-    with the joiner there are 4 voters and a quorum is 3, but only 2 are healthy until it has joined: remove a dead one first, or wait for it
+    etcd 3.5.29 adds a member only while every voter is connected, and 4 of 5 are: wait for the others, or remove a failed member first
+    with the new member there are 4 voters and a quorum is 3, but only 2 are healthy until it has joined: wait for the others, or remove a failed member first
     shop/cp/3 is not a member: add it as a learner first
-    without shop/cp/1 1 of 2 voters would be healthy and a quorum is 2: bring another member back first
-    1 of 3 voters are healthy and a quorum is 2: no change can be decided; bring members back, or restore from a snapshot
-    no healthy voter besides shop/cp/0 can lead (1 of 1 healthy): add one
-    shop/cp/3 is still a learner and etcd 3.5.30 holds one: promote or remove it first
-    shop/cp/3 is not healthy: as a voter it would make 3 of 4, quorum 3; wait until it has caught up, or remove it
+    without shop/cp/1, 1 of 2 voters would be healthy and a quorum is 2: bring another member back first
+    1 of 3 voters are healthy and a quorum is 2, so etcd cannot commit any change: bring members back, or restore from a snapshot
+    no healthy voter besides shop/cp/0 can become the leader (1 of 1 healthy): add one
+    shop/cp/3 is still a learner, and etcd 3.5.30 allows only one: promote or remove it first
+    shop/cp/3 is not healthy: after its promotion, 3 of 4 voters would be healthy and a quorum is 3; wait until it has caught up, or remove it
     allowed, 3/3, tolerates 1 after
     ");
 }
@@ -388,8 +388,8 @@ Vvv  | add 9        | bring members back       | recover 1, recover 2, add 9
 VVV  | promote 9    | add it as a learner      | add 9, promote 9
 VVVL | add 9        | promote or remove it     | promote 3, add 9
 VVVL | add 9        | promote or remove it     | remove 3, add 9
-VVv  | add 9        | remove a dead one first  | remove 2, add 9
-VVv  | add 9        | or wait for it           | recover 2, add 9
+VVv  | add 9        | remove a failed member   | remove 2, add 9
+VVv  | add 9        | wait for the others      | recover 2, add 9
 VVv  | remove 1     | bring another member     | recover 2, remove 1
 VVv  | restart 1    | bring another member     | recover 2, restart 1
 V    | scale-down 0 | add another one first    | add 9, promote 9, hand-over 0, scale-down 0

@@ -65,21 +65,21 @@ impl Sometimes {
             Self::LeaderLostInMembershipChange => {
                 "etcd loses its leader in the middle of a membership change"
             }
-            Self::LearnerLost => "a learner of etcd is lost before it becomes a voter",
+            Self::LearnerLost => "an etcd learner is lost before it becomes a voter",
             Self::QuorumLost => "etcd loses its quorum",
             Self::MembershipChangeRefused => "a membership change is refused as unsafe",
-            Self::VoterAdded => "a new member of etcd becomes a voter",
-            Self::MemberRemoved => "a member of etcd is removed",
+            Self::VoterAdded => "a new etcd member becomes a voter",
+            Self::MemberRemoved => "an etcd member is removed",
             Self::OrchestratorKilledBeforeAnswer => {
-                "Quorate is killed between the intent of a change and its answer"
+                "Quorate is killed after it records a change and before the response arrives"
             }
-            Self::ChangeWithoutAnswer => "a change gets no answer, so it may be made or not",
+            Self::ChangeWithoutAnswer => "a change gets no response, so its outcome is unknown",
             Self::StockOutInReplacement => {
-                "a provider has no machines left while a lost one is replaced"
+                "a provider is out of capacity while a lost machine is replaced"
             }
-            Self::NodeLostInDrain => "a node is lost while its pods are led away",
+            Self::NodeLostInDrain => "a node is lost while it is drained",
             Self::NoBackendLeft => "a load balancer has no backend left",
-            Self::VolumeUnwritable => "a volume takes no writes",
+            Self::VolumeUnwritable => "a volume is not writable",
             Self::MachineLostInRebuild => "a machine is lost while the storage copies data",
             Self::ProcedureInterrupted => "the work on a node is interrupted between two changes",
         }

@@ -56,11 +56,11 @@ fn check_refuses_deletions_that_do_not_wait_for_the_copies() {
         }
     });
     assert!(
-        found.contains("delete shop/w/2 is refused: without it"),
+        found.contains("delete shop/w/2 is refused: without this node"),
         "{found}"
     );
     assert!(
-        found.contains("delete shop/w/3 is refused: it has the last copy"),
+        found.contains("delete shop/w/3 is refused: the node has the last replica"),
         "{found}"
     );
 }
@@ -71,7 +71,7 @@ fn check_refuses_machines_with_copies_that_do_not_take_turns() {
         step(plan, "evacuate shop/w/2/storage").after.clear()
     });
     assert!(
-        found.contains("concerns copies of data, and does not wait for delete shop/w/1"),
+        found.contains("affects volume replicas, but does not wait for delete shop/w/1"),
         "{found}"
     );
     let found = problems(upgrade, |plan, _| {
@@ -101,7 +101,7 @@ fn check_refuses_a_drain_that_stops_writes() {
         view.data.volumes[0].copies[2].state = CopyState::Unknown;
     });
     assert!(
-        found.contains("drain shop/w/1/worker is refused: without it"),
+        found.contains("drain shop/w/1/worker is refused: without this node"),
         "{found}"
     );
 }
@@ -109,7 +109,7 @@ fn check_refuses_a_drain_that_stops_writes() {
 #[test]
 fn check_refuses_a_step_that_does_not_ask_the_guard() {
     let found = problems(replace, |plan, _| step(plan, "delete shop/w/1").data = None);
-    assert_eq!(found, "delete shop/w/1 does not ask the guard for copies");
+    assert_eq!(found, "delete shop/w/1 bypasses the data guard");
 }
 
 #[test]
@@ -118,7 +118,7 @@ fn check_refuses_to_delete_a_worker_while_the_cluster_does_not_answer() {
         observed.cluster = Some(Err(ApiError::new(ErrorClass::Retryable, "no leader")));
     });
     assert!(
-        found.contains("delete shop/w/1 may destroy a last copy"),
+        found.contains("delete shop/w/1 may destroy the last replica"),
         "{found}"
     );
 }
@@ -191,7 +191,9 @@ fn volumes_move_only_with_a_proof_that_follows_the_eviction() {
         step(&mut plan, title).after.clear();
         let found = check(&plan, &observed, VERSION, &POLICY);
         assert!(
-            found.iter().any(|it| it.text.contains("has no proof")),
+            found
+                .iter()
+                .any(|it| it.text.contains("until the node is fenced")),
             "{title}: {found:?}"
         );
     }

@@ -39,7 +39,7 @@ fn reboot_needs_a_drain_and_the_quorum_guard() {
     plan.steps.push(again);
     let found = problems(&plan, &observed);
     for text in [
-        "does not ask the quorum guard",
+        "bypasses the quorum guard",
         "does not wait for drain",
         "reboots a second machine",
     ] {

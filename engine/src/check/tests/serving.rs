@@ -46,7 +46,7 @@ fn careless(plan: &Plan, (verb, kind): (Verb, Kind)) -> Plan {
 fn proxy_needs_an_api_server_in_each_state() {
     let (plan, mut observed) = replacement(&[Role::ControlPlane]);
     let early = careless(&plan, (Verb::Update, Kind::ApiProxy));
-    assert_problem(&early, &observed, "leads to no API server");
+    assert_problem(&early, &observed, "points to no working API server");
     let hasty = careless(&plan, (Verb::MoveLeader, Kind::EtcdMember));
     assert_problem(&hasty, &observed, "takes the last API server away");
 

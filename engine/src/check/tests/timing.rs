@@ -82,7 +82,9 @@ fn joined_worker_is_held_with_the_right_reason() {
     let changed = reasons(&observed);
     assert!(!changed.is_empty());
     assert!(
-        changed.iter().all(|why| why.starts_with("it has joined")),
+        changed
+            .iter()
+            .all(|why| why.starts_with("the node has joined")),
         "{changed:?}"
     );
     for host in observed.machines.values_mut().flatten() {

@@ -158,7 +158,7 @@ fn volume_that_is_no_replica_keeps_the_machine_and_says_how_to_declare_it() {
     let refusal = Copies::of(&view).allow(&worker(1), Destroy, &VolumeConsent::default());
     let text = refusal.unwrap_err().with_way_out(&worker(1));
     assert!(
-        text.starts_with("it has the last copy of shop/db-1"),
+        text.starts_with("the node has the last replica of shop/db-1"),
         "{text}"
     );
     assert!(text.contains("quorate.dev/replicas-needed"), "{text}");

@@ -186,7 +186,7 @@ fn pod_that_fits_nowhere_buys_nothing_and_is_named() {
     assert_eq!(it.round(), [""; 0]);
     assert_eq!(
         it.scaling.status().waiting[0].to_string(),
-        "no pool grows for 2 pods of shop/web: a new node of gpu has the taint gpu; \
+        "no node pool can scale up for 2 pods of shop/web: a new node of gpu has the taint gpu; \
          a new node of w is excluded by its node selector or affinity"
     );
     assert_eq!(

@@ -23,7 +23,7 @@ fn forget_removes_a_dead_static_host() {
     let EngineExit::Incomplete(undone) = exit else {
         panic!("the plan waits for it");
     };
-    assert!(format!("{undone:?}").contains("`quorate forget` lets it go"));
+    assert!(format!("{undone:?}").contains("run `quorate forget`"));
     let (engine, _) = cluster.run(&smaller, Mode::Observe, None);
     let entry = forget_machine(
         engine.journal_state(),

@@ -355,7 +355,10 @@ fn reordered_static_hosts_are_held() {
         let named: Vec<_> = undone.iter().map(|(what, _)| what.as_str()).collect();
         assert_eq!(named, ["shop/own/1", "shop/own/2"]);
         assert!(
-            undone[0].1.detail.contains("hosts go by their order"),
+            undone[0]
+                .1
+                .detail
+                .contains("hosts are identified by their position"),
             "{undone:?}"
         );
         assert_eq!(

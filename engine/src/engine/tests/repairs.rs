@@ -76,7 +76,7 @@ fn stopped_machine_stays_if_the_account_may_not_start_it() {
     assert_eq!(cluster.mutations(), ["start shop/w/1"]);
     let (held, reason) = &undone[0];
     assert_eq!(held, "shop/w/1");
-    assert!(reason.detail.contains("switched off"), "{reason}");
+    assert!(reason.detail.contains("powered off"), "{reason}");
 
     // It asks again every five minutes.
     cluster.cancel_at = Some(cluster.now + Span::from_secs(3_600));
@@ -169,7 +169,7 @@ fn repair_is_blocked_while_ssh_reaches_no_peer() {
         cluster.silent.insert(ResourceId::new("shop/w/1"));
         assert_eq!(cluster.keep(&manifest, seconds), expected);
         let notices = format!("{:?}", cluster.notices);
-        assert!(notices.contains("handshakes (ssh reaches none of them)"));
+        assert!(notices.contains("handshakes (none of them is reachable over SSH)"));
     }
 }
 
@@ -183,7 +183,7 @@ fn repair_of_a_load_balancer_is_blocked_while_its_health_check_cannot_run() {
         cluster.silent.insert(ResourceId::new("shop/w/1"));
         assert_eq!(cluster.keep(&manifest, seconds), expected);
         let notices = format!("{:?}", cluster.notices);
-        let cause = "its health check did not run: not done within 15s: too many open files";
+        let cause = "its health check did not run: timed out after 15s: too many open files";
         assert!(notices.contains(cause));
     }
 }

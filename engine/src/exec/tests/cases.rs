@@ -128,11 +128,14 @@ fn boot_fails_once_the_provider_shows_the_machine_off() {
     };
     // With such late reads the machine seems to be gone.
     let (why, took) = with(fine, 3_600);
-    assert!(why.contains("is gone before it had started"), "{why}");
+    assert!(
+        why.contains("disappeared before it finished booting"),
+        "{why}"
+    );
     assert!(took < Span::from_secs(40), "{took}");
     // If the provider does not answer, the machine is not given up.
     let (why, took) = with(|| error(ErrorClass::Busy), 0);
-    assert!(why.contains("given up after"), "{why}");
+    assert!(why.contains("gave up after"), "{why}");
     assert!(took > Span::from_secs(180), "{took}");
 }
 
@@ -344,7 +347,7 @@ fn await_running_needs_an_address() {
     let begun = world.now;
     let summary = drive(&mut world, &plan);
     let (_, error) = &summary.failed[0];
-    assert!(error.detail.contains("is off"), "{error}");
+    assert!(error.detail.contains("is powered off"), "{error}");
     let took = world.now.since(begun).as_secs();
     assert!((30..40).contains(&took), "{took} s");
 }

@@ -84,7 +84,9 @@ fn deletion_is_refused_if_its_copy_has_become_the_last_one() {
     let error = &summary.failed[0].1;
     assert_eq!(error.class, ErrorClass::Refused);
     assert!(
-        error.detail.ends_with("it has the last copy of shop/db"),
+        error
+            .detail
+            .ends_with("the node has the last replica of shop/db"),
         "{error}"
     );
 }
@@ -106,7 +108,7 @@ fn guard_does_not_rely_on_copies_that_the_run_has_taken_away() {
     ] {
         let (summary, _) = drive(&plan(steps), |_| ceph("GGG", 0));
         assert_eq!((summary.done, summary.failed.len()), (1, 1));
-        assert!(summary.failed[0].1.detail.contains("would take no writes"));
+        assert!(summary.failed[0].1.detail.contains("would not be writable"));
     }
 }
 
@@ -146,7 +148,7 @@ fn wait_for_moving_data_is_postponed_and_one_without_progress_fails() {
     let told: Vec<_> = told.collect();
     assert_eq!(
         told[1],
-        "copies of shop/db have to move; 499 GiB left to copy"
+        "replicas of shop/db have to move; 499 GiB left to copy"
     );
     assert!(
         (25..=31).contains(&told.len()),
@@ -159,13 +161,13 @@ fn wait_for_moving_data_is_postponed_and_one_without_progress_fails() {
         summary.failed[0]
             .1
             .detail
-            .starts_with("not done within 30m: copies of shop/db")
+            .starts_with("timed out after 30m: replicas of shop/db")
     );
     assert!(
         summary.failed[0]
             .1
             .detail
-            .contains("lower the volumes' replicas")
+            .contains("lower the volumes' replica count")
     );
     let lowered = |_| cluster(VolumeSystem::Ceph, (2, 2), "GGG");
     assert!(drive(&steps, lowered).0.complete());

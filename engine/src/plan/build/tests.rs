@@ -193,7 +193,10 @@ fn old_worker_stays_while_its_successor_is_silent_and_has_never_joined() {
         .held
         .iter()
         .find(|it| it.resource.as_str() == "shop/w/2");
-    assert!(held.unwrap().reason.contains("takes its place"), "{held:?}");
+    assert!(
+        held.unwrap().reason.contains("its replacement machine"),
+        "{held:?}"
+    );
 }
 
 /// The same names at another provider.

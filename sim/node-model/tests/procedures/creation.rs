@@ -78,7 +78,7 @@ fn init_never_resets_a_cluster_and_keeps_a_running_api_server() {
     init(&mut machine, &manifest).unwrap();
     assert_eq!(machine.done()[0], "kubeadm init --skip-phases=preflight");
     machine.cluster.has_expired = true;
-    assert_fails(init(&mut machine, &manifest), Retryable, "does not answer");
+    assert_fails(init(&mut machine, &manifest), Retryable, "does not respond");
     assert_eq!(machine.done(), [""; 0]);
 }
 

@@ -67,8 +67,16 @@ fn no_action_is_taken_before_those_that_it_needs() {
     let mut machine = control_plane(&manifest(VERSION));
     let before = machine.files().clone();
     assert_fails(act(&mut machine, &Prepare), Retryable, "not uploaded yet");
-    assert_fails(act(&mut machine, &Replace), Retryable, "not prepared yet");
-    assert_fails(act(&mut machine, &Start), Retryable, "not restored yet");
+    assert_fails(
+        act(&mut machine, &Replace),
+        Retryable,
+        "not been prepared yet",
+    );
+    assert_fails(
+        act(&mut machine, &Start),
+        Retryable,
+        "not been restored yet",
+    );
     for action in [CopyDisk, MoveAside] {
         assert_fails(act(&mut machine, &action), Busy, "still running");
     }

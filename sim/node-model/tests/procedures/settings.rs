@@ -112,8 +112,8 @@ fn assert_taken_back(
 #[test]
 fn an_api_server_that_does_not_start_gets_its_old_settings_back() {
     let bad = manifest_with(VERSION, json!({"apiServer": {"extraArgs": {"v": "bad"}}}));
-    let words = "kube-apiserver does not start with the settings in spec.kubernetes, and has its old ones \
-                 again: Error: invalid value \"bad\"";
+    let words = "kube-apiserver does not start with the settings in spec.kubernetes, so its previous \
+         settings were restored: Error: invalid value \"bad\"";
     let start = control_plane(&manifest(VERSION));
     assert_taken_back(
         &start,

@@ -48,7 +48,7 @@ fn a_kubelet_that_hangs_gets_no_other_pod_of_etcd() {
     machine.install(NEXT);
     machine.cluster.kubelet_hangs = true;
     let before = machine.read(&Component::Etcd.path()).to_owned();
-    let words = "the kubelet does not answer";
+    let words = "the kubelet does not respond";
     assert_fails(update_control_plane(&mut machine, &next), Retryable, words);
     let timing = quorate_node::change_etcd_timing(node(&mut machine, &old), (250, 2_500), 1);
     assert_fails(run(timing), Retryable, words);

@@ -94,7 +94,7 @@ fn due_authorities_are_made_once_and_trusted_by_all_nodes() {
     let reason = &plan.steps[0].reason;
     assert!(reason.contains("less than a third"), "{reason}");
     assert!(
-        reason.contains("kubeconfigs that people have got end"),
+        reason.contains("existing kubeconfigs stop working"),
         "{reason}"
     );
 
@@ -189,11 +189,11 @@ fn authorities_wait_for_every_node_and_for_other_changes() {
     let wait = |why: &str| Some(format!("shop/certificate-authorities: {why}"));
     assert_eq!(
         waits(|observed| cluster(observed).nodes[4].ready = false),
-        wait("shop/w/2 has to work first")
+        wait("shop/w/2 must be healthy first")
     );
     assert_eq!(
         waits(|observed| cluster(observed).members[1].healthy = false),
-        wait("every member of etcd has to be healthy first")
+        wait("every etcd member must be healthy first")
     );
     let stranger = |observed: &mut Observation| {
         let mut node = cluster(observed).nodes[4].clone();
@@ -228,7 +228,7 @@ fn ended_authorities_need_a_person() {
     let plan = planned(&manifest, &observed);
     assert_eq!(titles(&plan), [""; 0]);
     assert!(
-        plan.held[0].reason.contains("have ended"),
+        plan.held[0].reason.contains("have expired"),
         "{:?}",
         plan.held
     );

@@ -83,7 +83,7 @@ fn one_machine_reboots_after_its_drain_and_the_others_wait() {
     let restart = MemberChange::Restart(ResourceId::new("shop/cp/2"));
     assert_eq!(plan.steps[2].change, Some(restart));
     assert_eq!(plan.steps[2].after, [0, 1]);
-    let waits = "its turn comes after shop/cp/2";
+    let waits = "waiting for the maintenance of shop/cp/2";
     assert_eq!(later(&plan), [("shop/w/1/system", waits)]);
 
     let updates = MaintenanceReport {
@@ -120,12 +120,12 @@ fn reboots_wait_for_the_window_and_for_the_rest_of_the_cluster() {
     let broken = |cluster: &mut ClusterView| cluster.nodes[4].ready = false;
     assert_eq!(
         waits(&[("shop/w/1", DUE)], broken),
-        "shop/w/2 has to work first"
+        "shop/w/2 must be healthy first"
     );
     let unhealthy = |cluster: &mut ClusterView| cluster.members[2].healthy = false;
     assert_eq!(
         waits(&[("shop/cp/1", DUE)], unhealthy),
-        "etcd has to do without this member for a while"
+        "etcd cannot tolerate a restart of this member now"
     );
 
     // A new release comes first, and drains the same nodes.
@@ -134,7 +134,7 @@ fn reboots_wait_for_the_window_and_for_the_rest_of_the_cluster() {
     newer.spec.kubernetes.as_mut().unwrap().version = "1.36.3".to_owned();
     let plan = planned(&Arc::new(newer), &observed);
     assert!(!titles(&plan).contains(&"update shop/w/1/system".to_owned()));
-    assert_eq!(plan.later[0].reason, "the other changes come first");
+    assert_eq!(plan.later[0].reason, "the other changes must finish first");
 }
 
 #[test]
@@ -181,6 +181,6 @@ fn reboot_waits_while_a_volume_needs_its_machine() {
     assert!(
         plan.later[0]
             .reason
-            .contains("shop/db would take no writes")
+            .contains("shop/db would not be writable")
     );
 }

@@ -42,17 +42,17 @@ fn name_again(manifest: &mut Manifest, provider: usize) {
 fn advice_on_versions_hosts_networks_and_zones_helps() {
     let cases: [(&str, Edit, Edit); 6] = [
         (
-            "ask for 1.36 first",
+            "upgrade to 1.36 first",
             |it| set_version(it, "1.37.0"),
             |it| set_version(it, "1.36.0"),
         ),
         (
-            "ask for 1.35 or newer",
+            "set the version to 1.35 or newer",
             |it| set_version(it, "1.34.0"),
             |it| set_version(it, "1.35.3"),
         ),
         (
-            "give this one `number: 2`",
+            "give this host `number: 2`",
             |it| drop(it.spec.node_pools[3].hosts.remove(0)),
             |it| it.spec.node_pools[3].hosts[0].number = 2.try_into().ok(),
         ),
@@ -67,7 +67,7 @@ fn advice_on_versions_hosts_networks_and_zones_helps() {
             |it| drop(it.spec.node_pools.pop()),
         ),
         (
-            "name a second provider with the new one and move the pools there",
+            "add a second provider with the new range and move the node pools there",
             |it| it.spec.providers[2].network_cidr = "10.40.0.0/16".parse().ok(),
             |it| {
                 name_again(it, 2);
@@ -79,7 +79,7 @@ fn advice_on_versions_hosts_networks_and_zones_helps() {
             },
         ),
         (
-            "name its provider a second time",
+            "add its DNS provider a second time",
             |it| {
                 let dns = &mut it.spec.dns[0];
                 (dns.zone, dns.hostname) = ("shop.example.com".to_owned(), "api".to_owned());
@@ -138,7 +138,7 @@ fn hosts_that_were_prepared_at_one_address_are_not_told_to_swap_numbers() {
 fn advice_on_data_helps() {
     let old = with_data(None, &[("w", 3)]);
     let gives_up: (&str, Edit, Edit) = (
-        "name w/1 or the claims in spec.volumes.mayLose",
+        "add w/1 or the PersistentVolumeClaims to spec.volumes.mayLose",
         |it| *it = with_other_machines(it),
         |it| it.spec.volumes.may_lose = vec!["w/1".to_owned()],
     );
@@ -148,13 +148,13 @@ fn advice_on_data_helps() {
     let mut observed = built(&old);
     break_machine(&mut observed, "w/3", Some(MachineState::Running));
     let interrupts: (&str, Edit, Edit) = (
-        "name w/1 in spec.volumes.mayInterrupt",
+        "add w/1 to spec.volumes.mayInterrupt",
         |it| *it = upgraded(it),
         |it| it.spec.volumes.may_interrupt = vec!["w/1".to_owned()],
     );
     assert_helps(&old, &observed, interrupts);
     let removes: (&str, Edit, Edit) = (
-        "name w/2 in spec.volumes.mayInterrupt for a drain, or in mayLose for its removal",
+        "add w/2 to spec.volumes.mayInterrupt for a drain, or to mayLose for its removal",
         |it| *it = with_other_machines(it),
         |it| it.spec.volumes.may_lose = vec!["w/2".to_owned()],
     );

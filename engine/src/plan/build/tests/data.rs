@@ -112,9 +112,10 @@ fn machine_with_a_local_volume_stays_until_the_manifest_gives_it_up() {
     assert_eq!(removed(&plan), ["shop/w/2"]);
     assert_eq!(
         held(&plan, "shop/w/1"),
-        "it is not removed: it has the last copy of default/data-db-0; if its StatefulSet replicates the \
-         data, give it the annotation quorate.dev/replicas-needed, and Quorate moves one replica at a time; to \
-         give these data up, name w/1 or the claims in spec.volumes.mayLose"
+        "cannot be removed: the node has the last replica of default/data-db-0; if the \
+         StatefulSet replicates the data, give it the annotation quorate.dev/replicas-needed, \
+         and Quorate moves one replica at a time; to discard the data, add w/1 or the \
+         PersistentVolumeClaims to spec.volumes.mayLose"
     );
     assert!(!titles(&plan).contains(&"drain shop/w/1/worker".to_owned()));
     for name in ["w/1", "default/data-db-0"] {
@@ -140,7 +141,7 @@ fn old_workers_that_are_cut_off_keep_their_copies() {
     new.spec.node_pools[1].image = Some("newer".to_owned());
     let plan = planned(&new, &observed);
     assert_eq!(removed(&plan), [""; 0]);
-    assert!(held(&plan, "shop/w/2").contains("last copy"));
+    assert!(held(&plan, "shop/w/2").contains("last replica"));
     // Its copy can move only when it runs.
     at(&plan, "start shop/w/3");
 }
@@ -167,7 +168,7 @@ fn lost_workers_with_copies_are_replaced_one_at_a_time_and_forgotten_first() {
     assert_eq!(removed(&plan), ["shop/w/1"]);
     assert_eq!(
         held(&plan, "shop/w/2"),
-        "it has copies of data, so it is replaced after shop/w/1"
+        "the node has volume replicas, so it will be replaced after shop/w/1"
     );
     assert_requires(&plan, "delete shop/w/1/storage", "delete shop/w/1");
     assert_requires(&plan, "create shop/w/1", "delete shop/w/1/storage");
@@ -190,7 +191,9 @@ fn lost_worker_with_the_last_copy_is_held() {
     (view(&mut observed).nodes, view(&mut observed).data) = (nodes, data);
     let plan = planned(&manifest, &observed);
     assert_eq!(titles(&plan), ["start shop/w/3", "await shop/w/3"]);
-    assert!(held(&plan, "shop/w/1").starts_with("it is not replaced: it has the last copy of"));
+    assert!(
+        held(&plan, "shop/w/1").starts_with("cannot be replaced: the node has the last replica of")
+    );
 }
 
 #[test]
@@ -203,7 +206,7 @@ fn lost_worker_is_held_while_its_copies_are_not_known() {
         held(&planned(&manifest, &observed), "shop/w/1").contains("cannot be read (no answer)")
     );
     observed.cluster = Some(Err(ApiError::new(ErrorClass::Retryable, "no leader")));
-    assert!(held(&planned(&manifest, &observed), "shop/w/1").contains("may have the last copy"));
+    assert!(held(&planned(&manifest, &observed), "shop/w/1").contains("may have the last replica"));
     manifest.spec.volumes.may_lose = vec!["w/1".to_owned()];
     assert_eq!(removed(&planned(&manifest, &observed)), ["shop/w/1"]);
 }
@@ -220,7 +223,7 @@ fn storage_keeps_the_last_copies_of_machines_that_are_not_listed() {
     break_machine(&mut observed, "w/3", None);
     let plan = planned(&manifest, &observed);
     assert_eq!(titles(&plan), [""; 0]);
-    assert!(held(&plan, "shop/w/3").starts_with("it is gone, and not made again"));
+    assert!(held(&plan, "shop/w/3").starts_with("the machine is gone, and cannot be recreated"));
 }
 
 #[test]
@@ -233,7 +236,7 @@ fn worker_is_not_made_again_before_longhorn_can_forget_it() {
     observed.cluster = Some(Err(ApiError::new(ErrorClass::Retryable, "no leader")));
     let plan = planned(&manifest, &observed);
     assert_eq!(titles(&plan), [""; 0]);
-    assert!(held(&plan, "shop/w/1").starts_with("it is made once the cluster answers"));
+    assert!(held(&plan, "shop/w/1").starts_with("will be created once the cluster is reachable"));
 }
 
 #[test]
@@ -276,7 +279,7 @@ fn upgrade_stops_no_writes_unless_the_manifest_allows_it() {
     break_machine(&mut observed, "w/3", Some(MachineState::Running));
     let mut new = upgraded(&old);
     let plan = planned(&new, &observed);
-    assert!(held(&plan, "shop/w/1/worker").contains("would take no writes"));
+    assert!(held(&plan, "shop/w/1/worker").contains("would not be writable"));
     assert!(!titles(&plan).contains(&"drain shop/w/1/worker".to_owned()));
     new.spec.volumes.may_interrupt = vec!["w/1".to_owned()];
     let plan = planned(&new, &observed);
@@ -327,7 +330,7 @@ fn cluster_is_not_as_desired_while_its_storage_makes_no_volume() {
     let plan = planned(&manifest, &observed);
     assert_eq!(
         held(&plan, "shop/storage"),
-        "it cannot make a volume: no OSD"
+        "the storage cannot provision a volume: no OSD"
     );
     view(&mut observed).storage = None;
     let plan = planned(&manifest, &observed);
@@ -349,7 +352,7 @@ fn another_storage_engine_is_refused() {
     );
     assert_eq!(
         preview.refused[0].to_string(),
-        "spec.storage.engine is longhorn in the living cluster and cannot become rook-ceph"
+        "spec.storage.engine is longhorn in the running cluster and cannot be changed to rook-ceph"
     );
 }
 

@@ -153,7 +153,7 @@ fn worker_that_was_left_drained_is_upgraded_before_the_others() {
             cordon(&mut observed, 1, ReplicaState::Primary);
         }
         let plan = planned(&upgraded(&old), &observed);
-        assert!(held(&plan, "shop/w/1/worker").contains("shop/w/3, which is drained"));
+        assert!(held(&plan, "shop/w/1/worker").contains("shop/w/3, which is already drained"));
         at(&plan, "update shop/w/3/worker");
     }
 }
@@ -185,7 +185,10 @@ fn check_refuses_a_move_that_skips_one_of_its_steps() {
             "does not wait for switch-over",
         ),
         ("retire shop/w/3/replicas", "does not wait for retire"),
-        ("read shop/w/3/replicas", "is refused: it has a replica"),
+        (
+            "read shop/w/3/replicas",
+            "is refused: the node has a database replica",
+        ),
     ] {
         let mut plan = sound.clone();
         let step = &mut plan.steps[at(&sound, title)];

@@ -239,7 +239,10 @@ fn last_worker_that_works_is_neither_upgraded_nor_removed() {
         let plan = planned(&new, &observed);
         assert_eq!(drains(&plan), [""; 0]);
         let mut held = plan.held.iter();
-        assert!(held.any(|held| held.reason.contains("another worker can take its pods")));
+        assert!(held.any(|held| {
+            held.reason
+                .contains("another worker node can take its pods")
+        }));
     }
 }
 

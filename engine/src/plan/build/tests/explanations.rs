@@ -47,7 +47,7 @@ fn updates_name_their_fields_with_old_and_new_values() {
     assert_eq!(
         overview.sentences(),
         [
-            "Creates and deletes no machine.",
+            "No machines are created or deleted.",
             "No step is irreversible."
         ]
     );
@@ -62,7 +62,7 @@ fn overview_has_the_types_of_new_and_old_machines() {
         [
             "Creates 2 machines: 2 cx53 in workers-htz.",
             "Deletes 2 machines: 2 cx43 in workers-htz.",
-            "Copies of data move away from shop/workers-htz/1 and shop/workers-htz/2.",
+            "Volume replicas move away from shop/workers-htz/1 and shop/workers-htz/2.",
             "4 steps cannot be undone: delete shop/workers-htz/1, delete shop/workers-htz/1/storage, \
              delete shop/workers-htz/2 and 1 more.",
         ]

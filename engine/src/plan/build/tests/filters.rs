@@ -37,12 +37,12 @@ fn first_filter_says_what_it_closes() {
         peer.find(|(kind, _)| *kind == Kind::Peer).unwrap().1 = 0;
     }
     let plan = planned(&manifest, &observed);
-    let cloud = "differs from the manifest: from outside it will let in only ssh, the mesh, 6443; its \
-                 pods cannot ask the cloud for metadata";
+    let cloud = "differs from the manifest: the host firewall will allow inbound traffic only for SSH, \
+         the mesh, 6443; its pods cannot reach the cloud's metadata service";
     assert_eq!(reason(&plan, "cp/1"), cloud);
-    let own = "differs from the manifest: its first packet filter closes kubelet (10250), kube-proxy \
-               (10256), VXLAN (8472), Cilium's health (4240), Hubble (4244), node ports \
-               (30000-32767) to the outside";
+    let own = "differs from the manifest: the new host firewall closes kubelet (10250), kube-proxy \
+         (10256), VXLAN (8472), Cilium's health (4240), Hubble (4244), node ports (30000-32767) \
+         to the outside";
     assert_eq!(reason(&plan, "own/1"), own);
 }
 
@@ -58,7 +58,7 @@ fn firewall_of_the_manifest_says_what_stays_open_on_own_servers() {
     });
     let plan = planned(&closed, &observed);
     assert_eq!(reason(&plan, "cp/1"), "differs from the manifest");
-    let own =
-        "differs from the manifest: from outside it will let in only ssh, the mesh, 30000-32767";
+    let own = "differs from the manifest: the host firewall will allow inbound traffic only for SSH, \
+         the mesh, 30000-32767";
     assert_eq!(reason(&plan, "own/1"), own);
 }

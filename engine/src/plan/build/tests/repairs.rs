@@ -23,7 +23,7 @@ fn machine_that_its_provider_shows_as_failed_stays_while_its_node_is_ready() {
     for node in &mut super::data::view(&mut observed).nodes {
         node.ready = true;
     }
-    assert!(held(&planned(&manifest, &observed), "shop/w/1").contains("yet it runs"));
+    assert!(held(&planned(&manifest, &observed), "shop/w/1").contains("but it is running"));
 }
 
 #[test]
@@ -111,7 +111,8 @@ fn many_silent_machines_are_an_outage_although_another_one_answers() {
     let plan = planned(&manifest, &observed);
     assert_eq!(titles(&plan), [""; 0]);
     assert!(
-        held(&plan, "shop/w/1").starts_with("3 of the 5 machines at a do not answer: an outage")
+        held(&plan, "shop/w/1")
+            .starts_with("3 of the 5 machines at a are unreachable: this counts as an outage")
     );
 
     // The manifest says what an outage is, and how many are replaced at a time.

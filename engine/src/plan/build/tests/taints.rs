@@ -105,7 +105,7 @@ fn nodes_are_drained_and_tainted_one_by_one_after_new_workers_have_joined() {
         let step = &plan.steps[at(&plan, &drain)];
         assert_eq!(
             step.reason,
-            format!("pods that do not tolerate {TAINT} move away")
+            format!("pods that do not tolerate {TAINT} are evicted")
         );
         assert!(step.desired.is_some() && step.data.is_some(), "{step:?}");
     }
@@ -169,7 +169,7 @@ fn no_node_gets_the_taint_while_one_pod_has_no_room() {
     at(&plan, "create shop/other/1/worker");
     let why = blocked(&plan);
     assert!(
-        why.contains("lacks CPU") && why.contains("waits until shop/w/3"),
+        why.contains("lacks CPU") && why.contains("is blocked until shop/w/3"),
         "{why}"
     );
 }
@@ -221,7 +221,7 @@ fn copies_of_replicated_volumes_block_a_taint_that_the_storage_does_not_tolerate
         let mut observed = running(&old);
         let why = blocked(&planned(&new, &observed));
         assert!(
-            why.contains("the node has copies of") && why.contains("default/data-db-0"),
+            why.contains("the node has replicas of") && why.contains("default/data-db-0"),
             "{why}"
         );
         assert!(why.contains("add a new pool with the taint and remove this one"));

@@ -88,7 +88,7 @@ fn evicted_replica_stays_until_another_node_has_all_data() {
     evacuate(&mut fixture, true);
     fixture.run(60);
     let in_use = fixture.view().nodes[0].in_use.clone();
-    assert_eq!(in_use.as_deref(), Some("no other node can take a copy"));
+    assert_eq!(in_use.as_deref(), Some("no other node can take a replica"));
     fixture.join(2, 2, 'a', None);
     fixture.run(98);
     assert_eq!(copies(&fixture, Good), [1]);
