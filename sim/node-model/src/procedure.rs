@@ -331,7 +331,7 @@ impl NodeDriver for SimNodeDriver<'_> {
         Box::pin(async move {
             if self.line.lock().date.since(self.begun) > self.patience {
                 let (machine, seconds) = (&self.machine, self.patience.as_secs());
-                let why = format!("{machine}: {title}: it is not done after {seconds} s");
+                let why = format!("{machine}: {title}: timed out after {seconds} s");
                 return Err(ApiError::new(ErrorClass::Busy, why));
             }
             let request = Request::Node {
