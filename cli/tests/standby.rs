@@ -93,13 +93,13 @@ fn services_outlive_their_bucket_and_one_continues() {
     away.store(false, Ordering::SeqCst);
     first.wait_for("create shop/w/1");
     let mut second = RunningService::start(&cluster, &state, RUN, "second.log");
-    second.wait_for("takes over after that");
+    second.wait_for("takes over when the lock is released");
     assert!(second.get("/healthz").starts_with("HTTP/1.0 200"));
     assert!(second.get("/readyz").starts_with("HTTP/1.0 503"));
 
     away.store(true, Ordering::SeqCst);
     for service in [&mut first, &mut second] {
-        service.wait_for("health checks of DNS names go on");
+        service.wait_for("health checks of DNS records continue");
         assert!(service.get("/healthz").starts_with("HTTP/1.0 503"));
         assert!(service.get("/metrics").contains("state_unreachable 1"));
     }
@@ -157,7 +157,7 @@ fn shown_state(cluster: &SimulatedCluster, state: &str) -> Value {
 /// Starts a standby, and returns it with the `spec` of the manifest that it uses.
 fn working_standby(cluster: &SimulatedCluster, state: &str) -> (RunningService, Value) {
     let mut standby = RunningService::start(cluster, state, STANDBY, "standby.log");
-    standby.wait_for("keeping shop");
+    standby.wait_for("reconciling shop");
     let mut task = Value::Null;
     wait_until("the standby begins a run", || {
         let shown = shown_state(cluster, state);

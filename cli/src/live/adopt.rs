@@ -76,7 +76,7 @@ fn adopt_cluster(args: &AdoptArgs) -> Result<String, Exit> {
     let journal = JournalState::replay(&world.journal);
     if !journal.created_nothing() {
         let text = format!(
-            "the state in {} knows the cluster: nothing is lost",
+            "the state in {} already tracks the cluster, so there is nothing to adopt",
             dir.display()
         );
         return Err(refuse(&text));
@@ -98,8 +98,8 @@ fn adopt_cluster(args: &AdoptArgs) -> Result<String, Exit> {
     let adopted = store.append(&engine.adopted_entries());
     adopted.map_err(|error| refuse(&error))?;
     Ok(format!(
-        "The state of {} was rebuilt in {}, with the identity {uid:016x}.\nNext: `{}` shows what \
-         would change.\n",
+        "The state of {} was rebuilt in {}, with the cluster UID {uid:016x}.\nNext: `{}` shows \
+         what would change.\n",
         plain(cluster),
         dir.display(),
         args.wanted.command("plan")
@@ -129,11 +129,11 @@ pub(crate) async fn unknown_clusters(
     let name = &world.manifest.metadata.name;
     let problem = |(uid, place): (u64, String)| PreflightProblem {
         what: format!(
-            "{place} has a cluster {name} already (identity {uid:016x}), but this state does not \
-             know it"
+            "{place} already has a cluster named {name} (UID {uid:016x}), but this state does \
+             not track it"
         ),
         fix: "if that cluster is yours, give its state with `--state DIR`, or rebuild a lost \
-              state with `quorate adopt`; if it is not, give your cluster another name"
+             state with `quorate adopt MANIFEST`; if it is not, give your cluster another name"
             .to_owned(),
     };
     match find_clusters(world, seen, false).await {
@@ -199,7 +199,7 @@ async fn find_clusters(
 enum ClusterChoiceError {
     #[error("no provider and no host has resources of a cluster with this name")]
     NotFound,
-    #[error("no cluster has the identity {asked}; found: {}", listed(.found))]
+    #[error("no cluster has the UID {asked}; found: {}", listed(.found))]
     Unknown { asked: String, found: FoundClusters },
     #[error("several clusters have this name: choose one with `--uid`: {}", listed(.0))]
     Several(FoundClusters),
@@ -231,9 +231,9 @@ fn choose_cluster(found: &FoundClusters, asked: Option<&str>) -> Result<u64, Clu
 fn unreachable(seen: &Observation) -> Vec<PreflightProblem> {
     let problem = |what: String| PreflightProblem {
         what,
-        fix: "make sure that it answers, or delete it, and run the command again; `--force` \
-              continues without it, which is enough for `quorate destroy`, but `quorate apply` \
-              would disconnect it from the mesh"
+        fix: "make sure that it is reachable, or delete it, and run the command again; `--force` \
+             continues without it, which is enough for `quorate destroy`, but `quorate apply` \
+             would disconnect it from the mesh"
             .to_owned(),
     };
     let providers = seen.providers.iter().filter_map(|(name, list)| {
@@ -242,7 +242,9 @@ fn unreachable(seen: &Observation) -> Vec<PreflightProblem> {
     });
     let hosts = seen.machines.iter().filter_map(|(machine, view)| {
         let fault = view.as_ref().err()?;
-        Some(format!("only {machine} knows its mesh address: {fault}"))
+        Some(format!(
+            "the mesh address of {machine} cannot be read from the machine: {fault}"
+        ))
     });
     providers.chain(hosts).map(problem).collect()
 }

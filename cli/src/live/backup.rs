@@ -128,8 +128,8 @@ pub(crate) async fn after_apply(world: &LiveWorld, store: &StateStore) {
     };
     if let Err(why) = done.await {
         terminal::eprint(&format!(
-            "warning: no snapshot of etcd was copied to the bucket: {}\n  fix: solve this, and run \
-             `quorate etcd snapshot`\n",
+            "warning: the etcd backup failed: {}\n  fix: resolve this error, and run `quorate \
+             etcd snapshot MANIFEST`\n",
             plain(&why.to_string())
         ));
     }

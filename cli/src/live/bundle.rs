@@ -29,7 +29,7 @@ type Part = (String, Result<String, MissingPart>);
 /// Why the archive lacks a file.
 #[derive(Debug, thiserror::Error)]
 enum MissingPart {
-    #[error("`quorate status` fails")]
+    #[error("`quorate status` failed")]
     Status,
     #[error(transparent)]
     State(StoreError),
@@ -84,8 +84,8 @@ fn write(args: &BundleArgs) -> Result<(), Exit> {
         Exit::Failed
     })?;
     terminal::print(&format!(
-        "{} has the logs of {read} of {}.\nKeys, tokens and passwords were removed where Quorate recognised \
-         them. Names and addresses remain: read it before you share it.\n",
+        "{} has the logs of {read} of {}.\nKeys, tokens and passwords were removed where Quorate \
+         recognized them. Names and addresses remain, so review the bundle before you share it.\n",
         plain(&args.to.to_string_lossy()),
         count_text(machines.ids.len(), "machine"),
     ));

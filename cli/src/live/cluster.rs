@@ -54,7 +54,7 @@ pub(crate) fn kubeconfig(args: &KubeconfigArgs) -> Exit {
         Some(path) => match private_file::write(path, text.as_bytes()) {
             Ok(()) => {
                 let gives = match &args.user {
-                    Some(_) => "its owner's access",
+                    Some(_) => "that user's access",
                     None => "full access",
                 };
                 terminal::eprint(&format!(
@@ -83,7 +83,9 @@ pub(crate) fn snapshot(args: &EtcdSnapshotArgs) -> Exit {
             terminal::print(&format!("{}\n", snapshot.path.display()));
             match copied {
                 Ok(()) => Exit::Fine,
-                Err(why) => refuse(&format!("the snapshot was not copied to the bucket: {why}")),
+                Err(why) => refuse(&format!(
+                    "the snapshot was not uploaded to the backup bucket: {why}"
+                )),
             }
         }
         Err(exit) => exit,
@@ -135,7 +137,7 @@ pub(crate) fn snapshots(args: &EtcdSnapshotsArgs) -> Exit {
     terminal::print(&if args.json {
         listed_json(&list)
     } else if list.is_empty() {
-        format!("no snapshot of {name} is in {}\n", folder.display())
+        format!("no snapshots of {name} found in {}\n", folder.display())
     } else {
         list.iter().map(line).collect()
     });

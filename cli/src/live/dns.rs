@@ -87,7 +87,7 @@ fn failed(what: &str, fix: &str) -> Exit {
 fn fix(error: &DnsServerError) -> &'static str {
     match error {
         DnsServerError::Listen(..) => "give an address of this machine and a free port",
-        DnsServerError::Unreadable(..) => "give a file that you may read",
+        DnsServerError::Unreadable(..) => "specify a readable file",
         DnsServerError::Wrong(_) => "`quorate schema dns` describes the format",
         DnsServerError::Entropy(_) => "check the permissions and limits of this process",
     }
@@ -195,13 +195,16 @@ fn line(json: bool, event: &DnsServerEvent) -> String {
         ),
         DnsServerEvent::Health(HealthChange::Sick { target, votes }) => {
             let (against, all) = votes;
-            format!("{target} is sick, by {against} of {all} votes: it is left out of answers")
+            format!(
+                "{target} is unhealthy ({against} of {all} votes) and is removed from DNS \
+                 responses"
+            )
         }
         DnsServerEvent::Health(HealthChange::Well { target }) => {
             format!("{target} is healthy again")
         }
         DnsServerEvent::Health(HealthChange::AllSick { records }) => {
-            format!("{records}: every address is sick, so answers contain all of them")
+            format!("{records}: every address is unhealthy, so DNS responses contain all of them")
         }
         DnsServerEvent::Health(HealthChange::SomeWell { records }) => {
             format!("{records}: some addresses are healthy again")

@@ -41,7 +41,7 @@ fn inventory(args: &ClusterArgs) -> Result<String, Exit> {
     let mut has_key_text = false;
     for id in &machines.ids {
         let Ok(login) = machines.hosts.login(id) else {
-            warn(&format!("{id} is left out: it has no address yet"));
+            warn(&format!("{id} is omitted because it has no address yet"));
             continue;
         };
         has_key_text |= matches!(login.destination.key, SshIdentity::Text(_));
@@ -59,7 +59,8 @@ fn inventory(args: &ClusterArgs) -> Result<String, Exit> {
     }
     if has_key_text {
         warn(
-            "the ssh key is in an environment variable, which Ansible cannot use: give it to `ssh-add`",
+            "the SSH key is in an environment variable, which Ansible cannot use: load it with \
+             `ssh-add`",
         );
     }
     out.push_str("  children:\n");

@@ -41,7 +41,7 @@ enum MeasureError {
     InvalidRows,
     #[error("fewer than two nodes are in the mesh: there is nothing to measure")]
     TooFewNodes,
-    #[error("no round trip could be measured, so no file was written")]
+    #[error("no round-trip time could be measured, so no file was written")]
     NoSamples,
     #[error("{0} cannot be written: {1}")]
     Unwritable(PathBuf, #[source] io::Error),

@@ -14,8 +14,8 @@ use serde_json::{Value, json};
 /// Explains the words of the table.
 const LEGEND: &str = "
 built: `quorate apply` can create it
-planned: plans, simulations and reports know it
-named: the same, if the manifest says what its machines have (`capacity`)
+planned: supported only in plans, simulations and reports
+named: like planned, but the manifest must specify the size of its machines (`capacity`)
 ";
 
 /// Runs a `quorate providers` command.
@@ -82,6 +82,6 @@ fn list() -> String {
             needs.map_or_else(String::new, |needs| needs.permissions.join("; ")),
         ]
     });
-    let table = PageTable::of_words(["type", "can be", "credentials", "permissions"], rows);
+    let table = PageTable::of_words(["type", "support", "credentials", "permissions"], rows);
     quorate_report::terminal::table(&table, terminal::width()) + LEGEND
 }

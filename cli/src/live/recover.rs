@@ -115,7 +115,7 @@ fn recover(args: &RecoverArgs) -> Result<Exit, RecoverError> {
             return Ok(exit);
         }
     }
-    terminal::eprint("\nThe other machines join:\n");
+    terminal::eprint("\nJoining the other machines:\n");
     let exit = apply::apply_confirmed(&args.wanted);
     if exit == Exit::Fine {
         fs::remove_file(RecoveryProgress::file(&dir)).map_err(unusable)?;
@@ -143,8 +143,8 @@ fn restore_data(
     })?;
     if !founded {
         terminal::eprint(&format!(
-            "{} is made anew from the snapshot of {:.0}, revision {} ({}). Everything that was \
-             written later is lost.\n",
+            "{} will be recreated from the snapshot of {:.0}, revision {} ({}). Everything that \
+             was written later is lost.\n",
             plain(&manifest.metadata.name),
             snapshot.taken,
             snapshot.revision,
@@ -152,8 +152,8 @@ fn restore_data(
         ));
         if authorities.remove_ended(SystemTime::now()) {
             terminal::eprint(
-                "The certificate authorities in this copy have ended. The cluster gets new ones, and old \
-                 kubeconfigs do not work.\n",
+                "The CAs in this backup have expired. The cluster gets new CAs, so old \
+                 kubeconfigs will not work.\n",
             );
         }
         progress.save(dir).map_err(unusable)?;

@@ -21,7 +21,8 @@ pub(crate) fn replay_runs(state: &Path, most: usize) -> Exit {
     }
     for (run, program) in &replayed.of_other_releases {
         terminal::print(&format!(
-            "run {run} is left out: another release made it ({}), and decided otherwise\n",
+            "run {run} is skipped: it was recorded by another release ({}), which made different \
+             decisions\n",
             plain(program)
         ));
     }

@@ -20,7 +20,9 @@ use crate::live::world::{self, LiveWorld};
 use crate::live::{refuse, runtime};
 use crate::read_manifest::read_manifest_of;
 use crate::terminal;
-use quorate_cluster::{ClusterAdapter, EncryptionKeys, RESTORE_DIR, RestoreProgress};
+use quorate_cluster::{
+    ClusterAdapter, EncryptionKeys, EtcdRestoreSource, RESTORE_DIR, RestoreProgress,
+};
 use quorate_engine::manifest::{Manifest, Role, StorageEngine};
 use quorate_engine::resource::ResourceId;
 use quorate_live::StateStore;
@@ -34,7 +36,7 @@ pub(crate) fn run(args: &EtcdRestoreArgs) -> Exit {
     let given = args.encryption_keys.as_deref().map(read_keys).transpose();
     match given.and_then(|given| restored(args, given.as_ref())) {
         Ok(Exit::Fine) if !args.no_join => {
-            say("\nThe other control planes join again:\n");
+            say("\nRejoining the other control plane nodes:\n");
             crate::live::apply::apply_confirmed(&args.wanted)
         }
         Ok(exit) => exit,
@@ -142,7 +144,7 @@ impl RestoreContext {
         let question = if begun {
             "Continue the restore?"
         } else {
-            "Everything that was written later is lost for good. Start?"
+            "Everything that was written later will be lost permanently. Start the restore?"
         };
         if !args.yes && !crate::live::apply::ask::confirm_in_full(question) {
             say("Nothing was changed.\n");
@@ -161,8 +163,8 @@ impl RestoreContext {
         self.await_service(&recovery).await?;
         let kept = recovery.close(&self.state).map_err(unusable)?;
         say(&format!(
-            "{} serves the API again, as the only control plane. The machines keep the old data in \
-             {RESTORE_DIR}/{}, and {} has a record of the restore\n",
+            "{} serves the API again, as the only control plane node. The machines keep the old \
+             data in {RESTORE_DIR}/{}, and {} has a record of the restore\n",
             recovery.onto,
             recovery.id,
             kept.display()
@@ -179,21 +181,34 @@ impl RestoreContext {
         if recovery.cluster != self.name {
             return Err(RestoreError::OtherCluster(recovery.cluster));
         }
-        let given = args.snapshot.is_some() || args.survivor.is_some() || args.onto.is_some();
-        if given {
+        if !options_match(args, &recovery) {
             return Err(RestoreError::AlreadyDecided {
                 onto: recovery.onto,
                 deletable: (recovery.done == 0).then(|| RestoreProgress::file(&self.state)),
             });
         }
-        say("An earlier restore was interrupted. It continues as it was decided.\n");
+        say("Resuming an interrupted restore with its original options.\n");
         Ok(recovery)
+    }
+}
+
+/// Whether the options ask for nothing other than the interrupted restore does.
+fn options_match(args: &EtcdRestoreArgs, recovery: &RestoreProgress) -> bool {
+    let is_target = |name: Option<&str>| name.is_none_or(|name| name == recovery.onto.as_str());
+    let (survivor, onto) = (args.survivor.as_deref(), args.onto.as_deref());
+    match &recovery.source {
+        EtcdRestoreSource::Disk => args.snapshot.is_none() && onto.is_none() && is_target(survivor),
+        EtcdRestoreSource::Snapshot(chosen) => {
+            let absolute = |path: &PathBuf| std::path::absolute(path).ok();
+            let is_chosen = |path: &PathBuf| absolute(path) == absolute(chosen);
+            survivor.is_none() && is_target(onto) && args.snapshot.as_ref().is_none_or(is_chosen)
+        }
     }
 }
 
 /// Lists all steps, and marks those that are done.
 fn script(recovery: &RestoreProgress) -> String {
-    let mut text = String::from("\nThe steps:\n");
+    let mut text = String::from("\nSteps:\n");
     for (index, step) in recovery.steps().iter().enumerate() {
         let done = if index < recovery.done { "done" } else { "" };
         text.push_str(&format!("{:>2}  {done:<4}  {step}\n", index + 1));
@@ -201,7 +216,7 @@ fn script(recovery: &RestoreProgress) -> String {
     if !recovery.gone.is_empty() {
         let gone: Vec<_> = recovery.gone.iter().map(ResourceId::as_str).collect();
         text.push_str(&format!(
-            "These must never start again with their old data: {}\n",
+            "These machines must never start again with their old data: {}\n",
             gone.join(", ")
         ));
     }

@@ -78,9 +78,7 @@ fn reload(args: &RunArgs, metrics: &ServiceMetrics, manifest: &mut Arc<Manifest>
         false
     };
     let Ok(read) = read(args) else {
-        return refused(
-            "the manifest has mistakes: the service continues with the last correct one",
-        );
+        return refused("the manifest has errors: the service continues with the last valid one");
     };
     if read.metadata.name != manifest.metadata.name {
         return refused(

@@ -82,7 +82,7 @@ fn show(dir: &Path, as_json: bool) -> Result<String, StoreError> {
         let provider = machine.provider.clone();
         [
             id.to_string(),
-            provider.unwrap_or_else(|| "your own".to_owned()),
+            provider.unwrap_or_else(|| "existing host".to_owned()),
             public.unwrap_or_else(|| "-".to_owned()),
             mesh.unwrap_or_else(|| "-".to_owned()),
         ]
@@ -153,8 +153,8 @@ fn forget_ca(dir: &Path) -> Result<String, StoreError> {
         return Ok("The state has no certificate authorities.\n".to_owned());
     }
     store.append(&[JournalEntry::CaForgotten])?;
-    let done = "The next run accepts the certificate authorities that the cluster shows, and \
-                keeps them.\n";
+    let done =
+        "The next run trusts the CAs that the cluster presents, and stores them in the state.\n";
     Ok(done.to_owned())
 }
 

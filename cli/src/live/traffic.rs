@@ -21,14 +21,17 @@ use std::io::{self, Write as _};
 enum AvoidError {
     #[error(transparent)]
     Io(#[from] io::Error),
-    #[error("it is no manifest in Quorate's format, or has mistakes: see `quorate check`")]
+    #[error("the file is not a Quorate manifest, or has errors: see `quorate check`")]
     NoManifest,
     #[error("there is no provider `{provider}`, only {}", .known.join(", "))]
     UnknownProvider {
         provider: String,
         known: Vec<String>,
     },
-    #[error("write `avoid: {avoid}` at `{provider}` yourself, and apply it")]
+    #[error(
+        "the file cannot be edited automatically: set `avoid: {avoid}` on the provider \
+         `{provider}`, and apply the manifest"
+    )]
     NotEditable { provider: String, avoid: bool },
 }
 
@@ -52,7 +55,8 @@ pub(crate) fn run(command: &TrafficCommand) -> Exit {
     let exit = apply_plainly(&args.wanted, args.yes);
     if exit != Exit::Fine {
         terminal::eprint(
-            "The file stays changed: a `quorate run` that reads it carries that out.\n",
+            "The change remains in the manifest, so a `quorate run` that reads this file will \
+             apply it.\n",
         );
     }
     exit

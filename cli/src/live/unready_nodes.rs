@@ -22,8 +22,8 @@ pub(super) fn text(seen: &Observation) -> String {
         count => format!(" and {count} more"),
     };
     format!(
-        "Nodes that are not ready: {}{more}.\n  A node that has just started is ready when its pod of the network \
-         plugin runs. `kubectl describe nodes` shows the reason.\n\n",
+        "Nodes that are not ready: {}{more}.\n  A new node becomes ready when its network plugin \
+         pod is running. `kubectl describe nodes` shows the reason.\n\n",
         plain(&named.join(", "))
     )
 }

@@ -127,8 +127,8 @@ pub(crate) fn warn_if_unencrypted(place: impl AsRef<Path>) {
     let place = BucketUrl::parse(&place.as_ref().to_string_lossy()).ok();
     if let Some(endpoint) = place.and_then(|place| place.unencrypted_endpoint()) {
         terminal::eprint(&format!(
-            "warning: {} gets signed requests unencrypted, and others can repeat them\n  fix: use \
-             `https://`\n",
+            "warning: signed requests to {} are not encrypted, so others can replay them\n  fix: \
+             use `https://`\n",
             plain(&endpoint)
         ));
     }
@@ -148,8 +148,8 @@ pub(crate) fn open_state(
         thread::spawn(move || {
             if waiting.recv_timeout(SLOW_OPENING) == Err(RecvTimeoutError::Timeout) {
                 terminal::eprint(&format!(
-                    "{} was not released: if its last user has died, this command takes over within \
-                     15 s, and from a standby within 30 s\n",
+                    "the lock on {} was not released: if its holder has crashed, this command \
+                     takes over within 15 s, and from a standby within 30 s\n",
                     plain(&shown)
                 ));
             }

@@ -33,16 +33,16 @@ pub(super) async fn populations(
         }
         let by_name = name(manifest, balancer, role.port, &entries).await;
         notes.push(match &by_name {
-            Some((name, _)) => format!("{} use the name {name}", clients.name),
+            Some((name, _)) => format!("{} use the hostname {name}", clients.name),
             None => format!(
-                "{}: no name resolves to the entry points from here, so clients use their \
-                 addresses in random order",
+                "{}: no hostname resolves to the entry points from this host, so clients use \
+                 their addresses in random order",
                 clients.name
             ),
         });
         if let Some(place) = &clients.near {
             notes.push(format!(
-                "{} are here, not near {}: a drill sends all requests from this host",
+                "{} are not located near {}, because a drill sends all requests from this host",
                 clients.name, place.region
             ));
         }

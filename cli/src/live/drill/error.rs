@@ -48,23 +48,25 @@ pub(super) enum DrillError {
     Unwritable(PathBuf, #[source] io::Error),
     #[error("give the scenario, or the state with `--state DIR`")]
     NoScenario,
-    #[error("give the administrator's `--kubeconfig FILE`")]
+    #[error("a drill needs the admin kubeconfig: specify it with `--kubeconfig FILE`")]
     NoKubeconfig,
     #[error("there is no state in {0}: run `quorate apply` first")]
     NoState(PathBuf),
-    #[error("the state in {0} has no runs")]
+    #[error("the state in {0} has no runs: specify the manifest with `--manifest FILE`")]
     NoRuns(PathBuf),
     #[error("there is no process {0}")]
     NoProcess(u32),
-    #[error("real machines cannot skip time, as phase `{0}` asks: leave out `skipQuietTime`")]
+    #[error(
+        "phase `{0}` skips time, which is not possible on real machines: remove `skipQuietTime`"
+    )]
     SkipsTime(String),
-    #[error("the manifest has no load balancer role {0}")]
+    #[error("the manifest has no load balancer listener {0}")]
     UnknownRole(String),
     #[error("{0}: none of its nodes has a public address")]
     RoleWithoutAddress(String),
     #[error(
         "these machines were not created in a lab on this host: {}; nothing was changed. To use \
-         them anyway, give `--on real --yes-i-mean FILE` with their names in FILE, one on each \
+         them anyway, give `--on real --allow-machines FILE` with their names in FILE, one on each \
          line",
         joined(.0, ", ")
     )]
@@ -75,8 +77,6 @@ pub(super) enum DrillError {
         leaders: BTreeSet<u64>,
         nodes: Option<BTreeMap<String, bool>>,
     },
-    #[error("not undone: {}", joined(.0, "; "))]
-    FormerNotUndone(Vec<ActionError>),
     #[error("some faults could not be undone: {}; run `quorate drill --undo --state DIR`", joined(.0, "; "))]
     NotUndone(Vec<ActionError>),
     #[error("after the drill: {}", joined(.0, "; "))]

@@ -48,7 +48,9 @@ pub(super) fn undo_only(args: &Args) -> Result<Exit, DrillError> {
                 .await?;
         }
         check_machines(&ready).await?;
-        terminal::print(&format!("{count} faults undone; no machine has any left\n"));
+        terminal::print(&format!(
+            "{count} faults undone; no faults remain on any machine\n"
+        ));
         Ok(Exit::Fine)
     })
 }
@@ -66,12 +68,12 @@ pub(super) async fn undo_former_drill(
     let count = undo_list.lock().await.pending().len();
     if count > 0 {
         terminal::eprint(&format!(
-            "an earlier drill has left {count} faults: undoing them\n"
+            "undoing {count} faults that an earlier drill left behind\n"
         ));
     }
     let left = undo_all(&ready.injector, undo_list).await;
     match left.is_empty() {
         true => Ok(count),
-        false => Err(DrillError::FormerNotUndone(left)),
+        false => Err(DrillError::NotUndone(left)),
     }
 }

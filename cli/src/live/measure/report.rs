@@ -65,21 +65,16 @@ pub(super) fn table(rows: &[Distance], found: &mut RttReplies) -> String {
                 samples.len().to_string(),
             ]
         });
-    let titles = [
-        "between",
-        "median",
-        "99 of 100",
-        "worst",
-        "expected",
-        "samples",
-    ];
+    let titles = ["between", "median", "p99", "worst", "expected", "samples"];
     let table = PageTable::of_words(titles, lines).with_numbers(&[1, 2, 3, 4, 5]);
     let mut text = match table.rows.is_empty() {
         true => String::new(),
         false => quorate_report::terminal::table(&table, terminal::list_width()),
     };
     for (from, to, came) in &found.lost {
-        text.push_str(&format!("{from} -> {to}: only {came} samples came back\n"));
+        text.push_str(&format!(
+            "{from} -> {to}: only {came} samples were received\n"
+        ));
     }
     text
 }

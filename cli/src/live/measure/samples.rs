@@ -98,7 +98,7 @@ fn bar(total: u64, shown: bool) -> ProgressBar {
     if !shown {
         return ProgressBar::hidden();
     }
-    let style = ProgressStyle::with_template("{bar:24} {pos}/{len} machines have measured");
+    let style = ProgressStyle::with_template("{bar:24} {pos}/{len} machines measured");
     let style = style
         .expect("the template is well-formed")
         .progress_chars("━━─");

@@ -56,7 +56,9 @@ pub(crate) fn run(args: &Args) -> Exit {
                 Err(error) => return refuse(&error),
             }
         }
-        terminal::eprint("Next: run `quorate apply` to update the links of all machines.\n");
+        terminal::eprint(
+            "Next: run `quorate apply` to update the WireGuard peers of all machines.\n",
+        );
         if all_well { Exit::Fine } else { Exit::Failed }
     })
 }
@@ -111,15 +113,15 @@ async fn rotate(
         RotationEnd::Rotated { key, behind } => {
             let mut text = format!("{machine}: has a new key");
             for (peer, fault) in &behind {
-                text.push_str(&format!("; {peer} does not know it yet: {fault}"));
+                text.push_str(&format!("; {peer} has not received it yet: {fault}"));
             }
             (Some(key), behind.is_empty(), text)
         }
         RotationEnd::Kept { why } => (None, false, format!("{machine}: keeps its old key: {why}")),
         RotationEnd::Unknown { why, .. } => {
             let text = format!(
-                "{machine}: did not answer, so its key is unknown; the next `quorate apply` reads \
-                 it: {why}"
+                "{machine}: did not respond, so its key is unknown; the next `quorate apply` \
+                 reads it: {why}"
             );
             (None, false, text)
         }

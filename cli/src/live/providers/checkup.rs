@@ -132,8 +132,8 @@ async fn test_provider(
         Ok(here) => here,
         Err(full) => {
             return vec![PreflightProblem {
-                what: full.to_string(),
-                fix: "give `spec.mesh.cidr` a shorter prefix".to_owned(),
+                what: full.to_string().replace(&format!(": {}", full.fix), ""),
+                fix: full.fix,
             }];
         }
     };

@@ -88,7 +88,7 @@ pub(super) fn run(args: &ProvidersTestArgs, as_json: bool) -> Exit {
         return refuse(&format!("{file} cannot be written: {error}"));
     }
     terminal::eprint(&format!(
-        "{} has this result, without credentials, for a bug report.\n",
+        "The result was written to {}, without credentials, for use in a bug report.\n",
         plain(&file.to_string())
     ));
     match result.has_passed() {
@@ -121,7 +121,7 @@ impl Trial<'_> {
         let records = spec
             .dns
             .iter()
-            .map(|dns| format!("{}: the name {}", dns.provider, dns.full_name()));
+            .map(|dns| format!("{}: the DNS record {}", dns.provider, dns.full_name()));
         let lines: Vec<_> = machines
             .chain(records)
             .map(|it| format!("  {}\n", plain(&it)))
@@ -129,8 +129,8 @@ impl Trial<'_> {
         let price = crate::plan::price(None, Some(&self.manifest));
         let price = price.map(|it| format!("{it} "));
         format!(
-            "This creates {}, each with a network and a firewall, and deletes all after the checks:\n{}{}\
-             The test costs at most one hour of that.\n",
+            "This creates {}, each with a network and a firewall, and deletes everything after \
+             the checks:\n{}{}The test costs at most the price of one hour.\n",
             count_text(spec.node_pools.len(), "machine"),
             lines.concat(),
             price.unwrap_or_default(),
@@ -173,9 +173,9 @@ impl Trial<'_> {
         result.problems.extend(undone);
         match exit {
             Exit::Stopped => return Err(exit),
-            Exit::Failed if result.problems.is_empty() => {
-                result.problems.push("the creation has failed".to_owned())
-            }
+            Exit::Failed if result.problems.is_empty() => result
+                .problems
+                .push("the test resources could not be created".to_owned()),
             _ => {}
         }
         result.checks.extend(self.check()?);
@@ -222,7 +222,7 @@ impl Trial<'_> {
                 (Exit::Fine, _) => Vec::new(),
                 (_, undone) => undone
                     .into_iter()
-                    .chain(["the deletion has not ended".to_owned()])
+                    .chain(["the deletion did not complete".to_owned()])
                     .collect(),
             },
         };
@@ -234,7 +234,7 @@ impl Trial<'_> {
         let state = shell_word(&self.state.to_string_lossy());
         world::print_problems(&[PreflightProblem {
             what: format!(
-                "machines of the test may be left, and cost money: {}",
+                "test machines may still exist and incur charges: {}",
                 problems.join("; ")
             ),
             fix: format!("run `quorate destroy --state {state}`"),

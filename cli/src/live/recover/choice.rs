@@ -16,9 +16,9 @@ pub(super) struct CopyWish<'a> {
 /// Why no copy was chosen.
 #[derive(Debug, thiserror::Error)]
 pub(super) enum CopyChoiceError {
-    #[error("the bucket has no snapshot of the cluster {0}")]
+    #[error("the bucket has no backup of the cluster {0}")]
     NoCopies(String),
-    #[error("there is no copy {wanted}; there are: {}", .names.join(", "))]
+    #[error("there is no backup {wanted}; available backups: {}", .names.join(", "))]
     UnknownName { wanted: String, names: Vec<String> },
     #[error("{doubt}: choose one with `--uid UID` or `--snapshot NAME`. The bucket has {}", clusters(.all, *known))]
     Unclear {
@@ -31,11 +31,11 @@ pub(super) enum CopyChoiceError {
 /// Why the user has to name the cluster.
 #[derive(Debug, thiserror::Error)]
 pub(super) enum CopyDoubt {
-    #[error("the copies may be of several clusters")]
+    #[error("the backups may belong to several clusters")]
     SeveralClusters,
-    #[error("the copies are of another cluster than the state")]
+    #[error("the backups and the state belong to different clusters")]
     OtherCluster,
-    #[error("no copy has the {}", whose(*uid))]
+    #[error("no backup has the {}", whose(*uid))]
     UnknownUid { uid: Option<u64> },
 }
 
@@ -98,7 +98,7 @@ fn clusters(all: &[BackupCopy], known: Option<u64>) -> String {
     let clusters = clusters.filter_map(|copies| {
         let BackupCopy { uid, name } = copies.last()?;
         let own = match uid.is_some() && *uid == known {
-            true => ", which the state has",
+            true => ", which matches the state",
             false => "",
         };
         let count = copies.len();

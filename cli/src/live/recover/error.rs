@@ -26,11 +26,12 @@ pub(super) enum RecoverError {
     File(PathBuf, #[source] io::Error),
     #[error("the manifest is read several times: give it as a file")]
     StandardInput,
-    #[error("name the bucket with the copies: `--from s3://BUCKET/PREFIX`")]
+    #[error("specify the backup bucket with `--from s3://BUCKET/PREFIX`")]
     NoBucket,
     #[error(
-        "the state in {place} has this cluster. If control planes are left, run `{restore}`. If \
-         none is, run `{destroy}`, which deletes what is left of it, and then this command again"
+        "this cluster still exists in the state in {place}. If any control plane nodes remain, \
+         run `{restore}`. Otherwise run `{destroy}`, which deletes the rest of the cluster, and \
+         then run this command again"
     )]
     ClusterExists {
         place: PathBuf,

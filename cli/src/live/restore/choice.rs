@@ -131,10 +131,10 @@ fn from_disk(
             most - own
         ),
         (Some(own), _) => format!(
-            "Kept: everything up to revision {own}, the newest on all disks that are left. Lost: \
-             what only the lost members had."
+            "Kept: everything up to revision {own}, the newest on any remaining disk. Lost: \
+             writes that only the lost etcd members had."
         ),
-        (None, _) => format!("Kept: the data on the disk of {onto}. Their revision is not known."),
+        (None, _) => format!("Kept: the data on the disk of {onto}. Its revision is unknown."),
     };
     Ok(RestoreChoice {
         source: EtcdRestoreSource::Disk,
@@ -149,8 +149,9 @@ fn loss_of_snapshot(snapshot: &StoredSnapshot, best: Option<(&ResourceId, u64)>)
     let own = snapshot.revision;
     match best {
         Some((machine, most)) if most > own => format!(
-            "Lost: everything after revision {own} of {:.0}. {machine} still has {} revisions more \
-             on its disk: `--survivor {machine}` in place of --snapshot and --onto keeps them.",
+            "Lost: everything after revision {own} of {:.0}. The disk of {machine} is {} \
+             revisions ahead: to keep them, use `--survivor {machine}` in place of --snapshot \
+             and --first-node.",
             snapshot.taken,
             most - own
         ),
@@ -160,8 +161,8 @@ fn loss_of_snapshot(snapshot: &StoredSnapshot, best: Option<(&ResourceId, u64)>)
             snapshot.taken
         ),
         None => format!(
-            "Lost: everything written after {:.0} (revision {own}). How much that is cannot be \
-             read from any disk.",
+            "Lost: everything written after {:.0} (revision {own}). The amount is unknown, \
+             because no disk has a readable revision.",
             snapshot.taken
         ),
     }
@@ -175,7 +176,7 @@ fn quorum(given: &RestoreSources<'_>, wish: &RestoreRequest<'_>) -> Result<(), R
     }
 }
 
-/// Control planes that cannot be reached. The user has to name each of them by `--gone`.
+/// Control planes that cannot be reached. The user has to name each of them by `--lost-node`.
 fn unreachable_machines(
     given: &RestoreSources<'_>,
     wish: &RestoreRequest<'_>,

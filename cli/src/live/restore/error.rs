@@ -18,19 +18,21 @@ pub(crate) enum RestoreError {
     Refused(#[from] RestoreRefusal),
     #[error("the manifest has no `spec.kubernetes`")]
     NoKubernetes,
-    #[error("the state has no control planes: if it was lost, run `quorate adopt`")]
+    #[error(
+        "the state has no control plane nodes: if the state was lost, run `quorate adopt MANIFEST`"
+    )]
     NoControlPlanes,
     #[error("{0}: {1}")]
     File(PathBuf, #[source] io::Error),
-    #[error("snapshots: {0}")]
+    #[error("the snapshot directory cannot be read: {0}")]
     SnapshotFolder(#[source] io::Error),
     #[error(transparent)]
     SnapshotPath(io::Error),
     #[error("{snapshot} cannot be restored: {damage}")]
     Damaged { snapshot: PathBuf, damage: String },
     #[error(
-        "{0} has no keys for encryption at rest: give `/etc/kubernetes/quorate/{file}` of a \
-         control plane",
+        "{0} has no keys for encryption at rest: use the file `/etc/kubernetes/quorate/{file}` \
+         from a control plane node",
         file = EncryptionKeys::FILE
     )]
     NoKeysInFile(PathBuf),
@@ -42,7 +44,7 @@ pub(crate) enum RestoreError {
     OtherCluster(String),
     #[error(
         "a restore onto {onto} was interrupted: to continue it, run the command without \
-         --snapshot, --survivor and --onto{}",
+         --snapshot, --survivor and --first-node{}",
         way_back(.deletable.as_deref())
     )]
     AlreadyDecided {
@@ -50,7 +52,7 @@ pub(crate) enum RestoreError {
         /// The file with the decision, if no step is done.
         deletable: Option<PathBuf>,
     },
-    #[error("{0}: {1}; solve this and run the command again: it continues with this step")]
+    #[error("{0}: {1}; resolve this error and run the command again to resume at this step")]
     Step(RestoreStep, #[source] ApiError),
     #[error(
         "{onto} does not serve the API after {} s: read the logs of its containers, and run the \
@@ -63,6 +65,6 @@ pub(crate) enum RestoreError {
 fn way_back(deletable: Option<&Path>) -> String {
     deletable.map_or_else(String::new, |file| {
         let file = file.display();
-        format!("; nothing was changed yet: delete {file} to decide again")
+        format!("; nothing was changed yet, so you can also delete {file} to start over")
     })
 }

@@ -40,7 +40,7 @@ impl RestoreContext {
         keys: &RestoredKeys,
     ) -> Result<(), RestoreError> {
         say(&format!(
-            "    {onto} gets the keys for the Secrets in the snapshot ...\n"
+            "    copying the encryption keys for the Secrets in the snapshot to {onto} ...\n"
         ));
         let put = self.cluster.put_restored_keys(&self.addresses, onto, keys);
         put.await.map_err(RestoreError::PutKeys)

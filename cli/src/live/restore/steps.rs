@@ -35,7 +35,7 @@ impl RestoreContext {
                 return Err(RestoreError::Step(step.clone(), fault));
             }
             say(&format!(
-                "    {}; next try in {} s\n",
+                "    {}; retrying in {} s\n",
                 plain(&fault.to_string()),
                 RETRY_INTERVAL.as_secs()
             ));

@@ -20,7 +20,7 @@ impl RestoreContext {
         }
         let machines: Vec<_> = self.planes.keys().cloned().collect();
         say(&format!(
-            "cluster {}: reading the data of {} control planes\n",
+            "cluster {}: reading the etcd data of {} control plane nodes\n",
             self.name,
             machines.len()
         ));
@@ -90,12 +90,12 @@ impl RestoreContext {
 /// Describes the data of one control plane.
 fn shown(one: &SurveyedMachine) -> String {
     let what = match &one.member {
-        Err(why) => format!("NOT REACHED: {}", plain(&why.to_string())),
+        Err(why) => format!("UNREACHABLE: {}", plain(&why.to_string())),
         Ok(member) => {
             let runs = match (member.running, member.leader) {
-                (true, true) => "runs, and has a leader",
-                (true, false) => "runs, without a leader",
-                (false, _) => "does not run",
+                (true, true) => "is running and has a leader",
+                (true, false) => "is running without a leader",
+                (false, _) => "is not running",
             };
             match member.revision {
                 Some(revision) => format!("etcd {runs}; its disk has revision {revision}"),

@@ -48,7 +48,7 @@ pub(super) enum WaitReason {
     OtherRelease(String),
     #[error("the manifest has no standbys")]
     NoStandbys,
-    #[error("the cluster was to be destroyed")]
+    #[error("`quorate destroy` was started for the cluster")]
     Destroying,
     /// etcd may still be empty, and a snapshot of it would become the newest backup.
     #[error("the cluster is being recovered")]
@@ -103,7 +103,7 @@ pub(super) fn take_over(
     requests: UnboundedSender<ServiceRequest>,
 ) -> Result<Arc<Manifest>, StandbyError> {
     store.when_wanted(move || {
-        terminal::eprint("another command asks for the state\n");
+        terminal::eprint("another command has requested the state lock\n");
         std::thread::spawn(move || {
             while requests
                 .send(ServiceRequest::Stop(StopRequest::Terminate))
@@ -122,8 +122,8 @@ pub(in crate::live) fn waiting_note(store: &StateStore) -> String {
     match last_accepted(store) {
         Ok((manifest, Some(why @ WaitReason::Stopped))) if manifest.spec.standbys.is_some() => {
             format!(
-                "Standbys wait, because {why}: as with `spec.paused`, they change and repair \
-                 nothing until an `apply` runs to its end.\n"
+                "Standbys wait, because {why}: as with `spec.paused`, they make no changes or \
+                 repairs until an `apply` completes.\n"
             )
         }
         Ok(_) | Err(_) => String::new(),
@@ -205,7 +205,7 @@ fn obstacle(seen: &Observation) -> Option<String> {
             .filter_map(|(of, it)| Some((of, it.as_ref().err()?)));
         let are_most = errors.clone().count() > answers.len() / 2;
         let (of, error) = errors.find(|(_, it)| are_most || it.class == ErrorClass::Auth)?;
-        Some(format!("it cannot reach {of}: {error}"))
+        Some(format!("the standby cannot reach {of}: {error}"))
     }
     among(&seen.providers).or_else(|| among(&seen.machines))
 }

@@ -173,7 +173,7 @@ impl ServiceMetrics {
     /// Why the service does not do its work, if so.
     pub(super) fn stuck(&self) -> Option<String> {
         if self.access.is_away() {
-            return Some("the bucket with the state cannot be used: read the log".to_owned());
+            return Some("the state bucket is unavailable: see the log".to_owned());
         }
         if self.access.is_standby() {
             // Waiting is its work.
@@ -185,13 +185,16 @@ impl ServiceMetrics {
             .unwrap_or_else(PoisonError::into_inner);
         let since = last_news.elapsed();
         if blocked {
-            return Some("the service cannot start its work: read its log".to_owned());
+            return Some("the service cannot start reconciling: see the log".to_owned());
         }
         if self.withheld.has_other_state() {
-            return Some("machines know another state than this one: read the log".to_owned());
+            return Some(
+                "the machines were last changed from a different state: see the log".to_owned(),
+            );
         }
         let most = self.interval.saturating_mul(3).max(CALL_TIMEOUT_MAX);
-        (since > most).then(|| format!("nothing has happened for {} s", since.as_secs()))
+        (since > most)
+            .then(|| format!("the service has made no progress for {} s", since.as_secs()))
     }
 
     /// Records whether the service has its state.

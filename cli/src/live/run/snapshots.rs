@@ -54,7 +54,7 @@ pub(super) async fn take_when_due(
             if let Err(why) = taken {
                 let again = RETRY_AFTER.min(every).as_secs();
                 let text = format!(
-                    "no snapshot of etcd was taken: {}; next try in {again} s\n",
+                    "the etcd snapshot failed: {}; retrying in {again} s\n",
                     plain(&why.to_string())
                 );
                 terminal::eprint(&text);
@@ -95,7 +95,10 @@ impl CopyingToBucket {
                 failed: None,
             }),
             Err(why) => {
-                let text = format!("snapshots are not copied: {}\n", plain(&why.to_string()));
+                let text = format!(
+                    "etcd snapshots are not backed up: {}\n",
+                    plain(&why.to_string())
+                );
                 terminal::eprint(&text);
                 None
             }
@@ -131,7 +134,7 @@ impl CopyingToBucket {
                 self.failed = Some(Instant::now());
                 let again = RETRY_AFTER.as_secs();
                 terminal::eprint(&format!(
-                    "no snapshot of etcd was copied to the bucket: {}; next try in {again} s\n",
+                    "the etcd backup failed: {}; retrying in {again} s\n",
                     plain(&why.to_string())
                 ));
             }

@@ -54,7 +54,9 @@ pub(super) async fn serve(args: &RunArgs, manifest: Arc<Manifest>, command: &'st
     // The service that has the state may be on this computer, and have the port until it ends.
     let mut listening = web::serve(args.listen, Arc::clone(&standby.metrics)).await;
     if let (Ok(address), true) = (&listening, BucketUrl::is_meant(&standby.place)) {
-        log(&format!("taking the state; health is at http://{address}"));
+        log(&format!(
+            "acquiring the state lock; health is at http://{address}"
+        ));
     }
     loop {
         let store = match standby.take_state().await {
@@ -72,7 +74,7 @@ pub(super) async fn serve(args: &RunArgs, manifest: Arc<Manifest>, command: &'st
         }
         match &listening {
             Ok(address) => log(&format!(
-                "keeping {} as its manifest describes it; metrics, health and readiness are at \
+                "reconciling {} with its manifest; metrics, health and readiness are at \
                  http://{address}",
                 standby.manifest.metadata.name
             )),
@@ -178,7 +180,7 @@ impl Standby<'_> {
         self.known = read.ok().filter(has_uid).or(self.known.take());
         if self.enter(StateAccess::Standby) {
             log(&held.to_string());
-            log("This service takes over after that.");
+            log("This service takes over when the lock is released.");
         }
         Ok(())
     }
@@ -188,7 +190,7 @@ impl Standby<'_> {
             return;
         }
         let why = match error {
-            StoreError::LeaseOver { place } => format!("{} does not answer", place.display()),
+            StoreError::LeaseOver { place } => format!("{} does not respond", place.display()),
             other => other.to_string(),
         };
         log(&format!("{why}. This service changes nothing, and waits"));
@@ -197,13 +199,13 @@ impl Standby<'_> {
 
     fn start_checks(&mut self) {
         let Some(known) = &self.known else {
-            return log("health checks of DNS names begin when the state was read");
+            return log("health checks of DNS records start after the state has been read");
         };
         let agent = self.args.wanted.live.agent.as_deref();
         match LiveWorld::open(&self.manifest, Some(known), agent) {
             Ok(world) => {
                 self.checks = Some(world.watch());
-                log("health checks of DNS names go on");
+                log("health checks of DNS records continue");
             }
             Err(problems) => world::print_problems(&problems),
         }

@@ -129,7 +129,7 @@ impl GuardedAdapter {
             let silent = |_| {
                 Err(ApiError::new(
                     ErrorClass::Unknown,
-                    "its API does not answer",
+                    "its API does not respond",
                 ))
             };
             self.login(|it| it.found = Some(found.unwrap_or_else(silent)));

@@ -195,8 +195,8 @@ pub(super) fn abandoned_providers(
              not name it"
         ),
         fix: format!(
-            "if it was renamed, give it `previousName: {name}`; else keep `{name}` under `providers`, without \
-             pools, until its machines are deleted"
+            "if it was renamed, give it `previousName: {name}`; otherwise keep `{name}` under \
+             `providers`, without pools, until its machines are deleted"
         ),
     };
     left.into_iter().map(problem).collect()

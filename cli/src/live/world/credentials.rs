@@ -96,7 +96,7 @@ fn text(credentials: &Credentials, whose: &str) -> Result<Option<String>, Prefli
             .map(Some)
             .map_err(|error| PreflightProblem {
                 what: format!("{whose}: {path} cannot be read: {error}"),
-                fix: "name a file that you may read".to_owned(),
+                fix: "specify a readable file".to_owned(),
             }),
         Credentials::Secret(name) => Err(PreflightProblem {
             what: format!("{whose}: the Secret {name} is inside a Kubernetes cluster"),
@@ -122,7 +122,7 @@ fn public_of_file(path: &Path) -> Result<Vec<String>, PreflightProblem> {
     }
     let text = fs::read_to_string(path).map_err(|error| PreflightProblem {
         what: format!("spec.ssh: {} cannot be read: {error}", path.display()),
-        fix: "name a private key file that you may read".to_owned(),
+        fix: "specify a readable private key file".to_owned(),
     })?;
     public_of(&text)
 }
@@ -155,9 +155,9 @@ fn offered_keys() -> Result<Vec<String>, PreflightProblem> {
         .find_map(|name| fs::read_to_string(home.join(format!("{name}.pub"))).ok());
     let keys = found.map(|text| vec![text.trim().to_owned()]);
     keys.ok_or_else(|| PreflightProblem {
-        what: "there is no ssh key to log in to machines".to_owned(),
-        fix: "load one into the agent (`ssh-add`), create one (`ssh-keygen -t ed25519`), or name \
-              one by `spec.ssh.credentials`"
+        what: "there is no SSH key to log in to machines".to_owned(),
+        fix: "load one into the agent (`ssh-add`), create one (`ssh-keygen -t ed25519`), or \
+             specify one in `spec.ssh.credentials`"
             .to_owned(),
     })
 }

@@ -91,11 +91,12 @@ pub(super) fn abandoned_names(
     providers.retain(|name| usable().all(|it| it.name != **name));
     let problem = |name| PreflightProblem {
         what: format!(
-            "provider {name} still has names of this cluster, but the manifest does not name it as a DNS provider"
+            "provider {name} still has DNS records of this cluster, but the manifest does not \
+             list it as a DNS provider"
         ),
         fix: format!(
-            "if it was renamed, give it `previousName: {name}`; else apply once with `{name}` under \
-             `providers` and without its entries in `dns`"
+            "if it was renamed, give it `previousName: {name}`; otherwise apply once with \
+             `{name}` under `providers` and without its entries in `dns`"
         ),
     };
     providers.into_iter().map(problem).collect()
@@ -181,7 +182,18 @@ mod tests {
         // None of these manifests has the provider.
         let refused = abandoned_names(&former[2], &former, &journal);
         assert_eq!(refused.len(), 1);
-        assert!(refused[0].what.starts_with("provider ns still has names"));
+        assert!(
+            refused[0]
+                .what
+                .starts_with("provider ns still has DNS records")
+        );
+        // The advice: one run with the provider, and without its entries.
+        let mut kept = former[0].clone();
+        kept.spec.dns.clear();
+        let provider = json!({"name": "ns", "type": "cloudflare"});
+        kept.spec.providers = vec![serde_json::from_value(provider).unwrap()];
+        assert!(abandoned_names(&kept, &former, &journal).is_empty());
+        assert!(abandoned_names(&former[2], &[kept, former[0].clone()], &journal).is_empty());
         let earlier = [former[2].clone(), former[0].clone()];
         assert!(abandoned_names(&former[2], &earlier, &journal).is_empty());
     }

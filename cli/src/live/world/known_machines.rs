@@ -24,13 +24,13 @@ const MOST_NAMES: usize = 20;
 pub(crate) enum MachineNameError {
     #[error("{cluster} has no machines")]
     NoMachines { cluster: String },
-    #[error("{cluster} has no machine `{name}`: write one of {}", first_names(.ids))]
+    #[error("{cluster} has no machine `{name}`: use one of {}", first_names(.ids))]
     Unknown {
         cluster: String,
         name: String,
         ids: Vec<ResourceId>,
     },
-    #[error("`{name}` is not only one machine: write one of {}", first_names(.ids))]
+    #[error("`{name}` matches several machines: use one of {}", first_names(.ids))]
     Ambiguous { name: String, ids: Vec<ResourceId> },
 }
 

@@ -136,7 +136,7 @@ async fn check_machine(
         let unknown = || {
             ApiError::new(
                 ErrorClass::Auth,
-                "the provider does not name the key that it was given",
+                "the provider does not report the host key that it was given",
             )
         };
         note("host key", is_delivered.then_some(()).ok_or_else(unknown));

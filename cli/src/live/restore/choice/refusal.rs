@@ -7,42 +7,42 @@ use quorate_engine::resource::ResourceId;
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum RestoreRefusal {
     #[error(
-        "the cluster has a quorum: the member on {0} knows a leader. To replace dead members, \
-         run `quorate apply`. To return to older data and lose everything newer, add \
+        "the cluster has a quorum: the etcd member on {0} has a leader. To replace failed \
+         members, run `quorate apply`. To return to older data and lose everything newer, add \
          --despite-quorum --snapshot FILE"
     )]
     HasQuorum(ResourceId),
-    #[error("--gone {0}: no control plane has this name")]
+    #[error("--lost-node {0}: no control plane node has this name")]
     GoneUnknown(String),
-    #[error("--gone {0}: this control plane can be reached, so it is not gone")]
+    #[error("--lost-node {0}: this control plane node is reachable, so it is not lost")]
     GoneReachable(String),
     #[error(
-        "these control planes cannot be reached: {}. If they came back with their old data, two \
-         clusters would serve under one name. Destroy them or disconnect them for good, then \
-         confirm it with: --gone {}",
+        "these control plane nodes are unreachable: {}. If they came back with their old data, \
+         two clusters would serve under one name (split brain). Destroy them or disconnect them \
+         permanently, then confirm it with: --lost-node {}",
         joined(.0, ", "),
-        joined(.0, " --gone ")
+        joined(.0, " --lost-node ")
     )]
     MayComeBack(Vec<ResourceId>),
     #[error(
-        "no control plane can be reached: at least one is needed to restore onto, and `quorate \
-         apply` cannot create one while the quorum is lost"
+        "no control plane node is reachable: at least one is needed to restore onto, and \
+         `quorate apply` cannot create one while the quorum is lost"
     )]
     NoneReachable,
-    #[error("{name} is not a control plane that can be reached: choose one of {}", joined(.reached, ", "))]
+    #[error("{name} is not a reachable control plane node: choose one of {}", joined(.reached, ", "))]
     NotReachable {
         name: String,
         reached: Vec<ResourceId>,
     },
     #[error(
         "there is no intact snapshot to restore onto {0}: give one with --snapshot, or keep the \
-         data of a disk with --survivor in place of --onto"
+         data of a disk with --survivor in place of --first-node"
     )]
     NoSnapshot(String),
-    #[error("{0} has no readable data of etcd")]
+    #[error("{0} has no readable etcd data")]
     EmptySurvivor(ResourceId),
     #[error(
-        "there is neither an intact snapshot nor a disk with data of etcd: give a snapshot with \
+        "there is neither an intact snapshot nor a disk with etcd data: give a snapshot with \
          --snapshot"
     )]
     NoData,

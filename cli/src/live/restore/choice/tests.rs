@@ -51,7 +51,7 @@ fn restore_refuses_while_a_quorum_is_alive() {
     ]);
     let old = snapshot(5);
     let why = chosen(&alive, Some(&old), &RestoreRequest::default()).unwrap_err();
-    assert!(why.contains("shop/cp/2 knows a leader"), "{why}");
+    assert!(why.contains("shop/cp/2 has a leader"), "{why}");
     assert!(why.contains("add --despite-quorum --snapshot"), "{why}");
     let wish = RestoreRequest {
         despite_quorum: true,
@@ -67,7 +67,10 @@ fn restore_refuses_while_a_quorum_is_alive() {
 fn restore_asks_to_name_unreachable_machines() {
     let lost = found(&[Some((false, Some(9))), None, None]);
     let why = chosen(&lost, None, &RestoreRequest::default()).unwrap_err();
-    assert!(why.contains("--gone shop/cp/2 --gone shop/cp/3"), "{why}");
+    assert!(
+        why.contains("--lost-node shop/cp/2 --lost-node shop/cp/3"),
+        "{why}"
+    );
     let gone = ["shop/cp/2".to_owned(), "shop/cp/3".to_owned()];
     let wish = RestoreRequest {
         gone: &gone,
@@ -193,7 +196,7 @@ fn advice_on_missing_data_leads_to_a_choice() {
         ),
         (
             wish(false, first, None),
-            "--survivor in place of --onto",
+            "--survivor in place of --first-node",
             wish(false, None, first),
         ),
         (

@@ -76,7 +76,7 @@ impl NewsWatcher {
         }
         let now: BTreeSet<String> = held.iter().cloned().collect();
         for held in now.difference(&self.logged_held) {
-            log(&format!("left alone: {held}"));
+            log(&format!("blocked: {held}"));
         }
         self.logged_held = now;
     }
@@ -90,7 +90,7 @@ impl NewsWatcher {
         }
         match cause {
             WithheldFor::Notice(left) => log(&format!("in {} {why}", left - TIME_TO_TAKE)),
-            WithheldFor::OtherState => log(&format!("nothing is changed: {why}")),
+            WithheldFor::OtherState => log(&format!("changes are blocked: {why}")),
             WithheldFor::Pause | WithheldFor::Confirmation => log(why),
         }
     }
@@ -125,7 +125,9 @@ impl NewsWatcher {
             }
             Notice::Waiting { step, reason, .. } => log(&format!("{step} waits: {reason}")),
             Notice::Postponed { step, .. } => {
-                log(&format!("{step} goes on after a new observation"));
+                log(&format!(
+                    "{step} continues after the cluster is observed again"
+                ));
             }
             Notice::Forced { step, refusal } => log(&format!(
                 "{step} is FORCED although it was refused: {refusal}"
