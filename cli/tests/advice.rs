@@ -81,6 +81,7 @@ fn run(text: &str) -> (Vec<Finding>, bool) {
     let output = crate::bare_program()
         .envs(variables.split(' ').filter_map(|it| it.split_once('=')))
         .args(arguments.split_whitespace())
+        .args(arguments.starts_with("check ").then_some("--full"))
         .current_dir(folder.path())
         .output()
         .unwrap();

@@ -61,6 +61,11 @@ end_faults() { cloud DELETE /_quorate/faults; }
 start() {
   : >server.log
   "${@:2}" >server.log 2>&1 &
+  await "$1"
+}
+
+# await WORDS: waits until the server has printed these words, too.
+await() {
   until grep -qF "$1" server.log; do
     kill -0 $! || { cat server.log >&2 && return 1; }
     sleep 0.05
@@ -103,3 +108,6 @@ on_servers() {
   manifest '{ name: rack, type: static }' \
     '{ name: own, provider: rack, hosts: [{ address: 203.0.113.1 }, { address: 203.0.113.2 }] }'
 }
+
+# bucket NAME: prints the URL of a bucket in the object store. The bucket `none` does not exist.
+bucket() { echo "s3://$1/shop?endpoint=$(<buckets)"; }

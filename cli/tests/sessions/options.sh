@@ -14,7 +14,7 @@ refused '--host ADDRESS' init --provider static
 again --host 203.0.113.1
 refused '--zone ZONE' init --provider hetzner --dns-provider aws
 again --zone example.com
-refused 'a server for each control plane' init --host 203.0.113.1 --control-planes 3
+refused 'a host for each control plane node' init --host 203.0.113.1 --control-planes 3
 again --host 203.0.113.2 --host 203.0.113.3
 for option in --image=a --load-balancers=1 --workers=1 --zone=example.com --libvirt=qemu:///session; do
   refused "leave out \`${option%=*}" init --host 203.0.113.1 "$option"
@@ -87,7 +87,7 @@ for record in 'www A 192.0.2.1' 'www A 192.0.2.1 300'; do
   start Ctrl-C "${dns[@]}" --zone example.com --record "$record"
   stop
 done
-refused 'a file that you may read' "${dns[@]}" --config zones.yaml
+refused 'specify a readable file' "${dns[@]}" --config zones.yaml
 echo 'zones: [{ name: example.com }]' >zones.yaml
 refused 'describes the format' "${last[@]}"
 advised 'quorate schema' | grep '"zone"'

@@ -23,7 +23,7 @@ refused '--yes` to confirm' quorate apply shop.yaml --agent key.pub
 again --yes
 quorate inventory shop.yaml
 quorate drill --undo rest.yaml
-says 'to update the links' quorate mesh rotate shop.yaml
+says 'to update the WireGuard peers' quorate mesh rotate shop.yaml
 apply
 grep -F "$(<machines/shop_own_1/key)" machines/shop_own_2/links
 refused 'give the scenario, or the state' quorate drill --undo
@@ -39,7 +39,7 @@ plan --json >plan.json
 edit 1300 1280
 refused 'review the new plan' apply --plan plan.json
 plan --json >plan.json
-refused 'carry it out' plan --observed plan.json
+refused 'apply it with' plan --observed plan.json
 advised 'quorate apply' MANIFEST 'shop.yaml --agent key.pub'
 quorate plan shop.yaml
 
@@ -63,7 +63,7 @@ apply
 refused 'use only the state that has changed the cluster last' apply --state old
 apply --state $state
 touch machines/shop_own_2/locked
-refused 'make sure that it answers' quorate adopt shop.yaml --state adopted
+refused 'make sure that it is reachable' quorate adopt shop.yaml --state adopted
 rm machines/shop_own_2/locked
 again
 
@@ -74,7 +74,7 @@ refused "write \`hosts" quorate check shop.yaml
 edit hsots: hosts:
 "${avoid[@]}"
 edit 'avoid: true' '<<: { avoid: true }'
-refused 'avoid: false` at' "${avoid[@]/avoid/restore}"
+refused 'avoid: false` on' "${avoid[@]/avoid/restore}"
 edit 'type: static' 'type: static, avoid: false'
 apply
 
@@ -104,7 +104,7 @@ mv renamed.yaml shop.yaml
 apply
 
 server shop_metal_2
-edit '203.0.113.1 }' '203.0.113.1 }, { address: 203.0.113.1, sshPort: 2222 }'
-refused 'write one of shop/metal/1, shop/metal/2' quorate ssh shop.yaml 203.0.113.1 -- uptime
+edit '203.0.113.1 }' 'localhost }, { address: localhost, sshPort: 2222 }'
+refused 'use one of shop/metal/1, shop/metal/2' quorate ssh shop.yaml localhost -- uptime
 # The stand-in for ssh ends a session with 7.
 quorate ssh shop.yaml shop/metal/2 -- uptime || [ $? = 7 ]

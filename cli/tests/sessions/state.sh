@@ -36,6 +36,12 @@ mv $state/state.db damaged
 advised 'quorate state import' FILE export.json DIR $state
 again
 
+quorate state export --state $state | sed s/nodePools/pools/ >older.json
+quorate state import older.json --state $state --force
+refused 'or apply it again' quorate drill --undo --state $state
+apply
+again
+
 service=(quorate run shop.yaml --agent key.pub --listen 127.0.0.1:0)
 refused 'give it as a file' "${service[@]/shop.yaml/-}" <shop.yaml
 start 'matches the manifest' "${service[@]}"
@@ -63,7 +69,7 @@ login() { quorate ssh "$@" -- uptime || [ $? = 7 ]; }
 refused 'or its manifest before the node' login own/1
 again --cluster shop
 login first.yaml own/1
-refused 'write one of shop/own/1' login --cluster shop own/9
+refused 'use one of shop/own/1' login --cluster shop own/9
 login --cluster shop shop/own/1
 refused 'use another' quorate state import export.json --state .quorate/store
 quorate state import export.json --state third
@@ -75,7 +81,7 @@ again --state moved/shop
 cp first.yaml shop.yaml
 refused 'give its state with' apply
 again --state moved/shop
-quorate adopt shop.yaml
+advised 'quorate adopt' MANIFEST shop.yaml
 refused 'name the manifest before the node' login own/1
 login shop.yaml own/1
 refused 'forgets it without this check' quorate forget shop/own/2 --state $state

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Advice on credentials, and on a provider that does not answer.
-# shellcheck source=common.sh
-. "${0%/*}/common.sh"
+# shellcheck source=../common.sh
+. "${0%/*}/../common.sh"
 
 at_cloud "$(pool a 1)"
 ready() { quorate providers test shop.yaml; }
@@ -12,12 +12,12 @@ edit 'secret: default/aws' 'env: LOGIN'
 refused 'export LOGIN, or name a file' ready
 LOGIN=$(<aws.json) again
 edit 'env: LOGIN' 'file: absent'
-refused 'name a file that you may read' ready
+refused 'specify a readable file' ready
 edit absent aws.json
 again
 
 edit 'file: key' 'file: absent'
-refused 'name a private key file' ready
+refused 'specify a readable private key file' ready
 edit absent aws.json
 refused 'create one with' ready
 advised ssh-keygen ed25519 "ed25519 -N '' -f new"

@@ -1,0 +1,42 @@
+#!/usr/bin/env bash
+# Advice of standbys.
+# shellcheck source=../common.sh
+. "${0%/*}/../common.sh"
+
+# This stand-in for ssh also installs a standby. Its script is an argument, and its input is the standby's home.
+mv bin/ssh bin/plain-ssh
+install /dev/stdin bin/ssh <<'END'
+#!/usr/bin/env bash
+[[ $* =~ Q_PRINT=[^0-9a-f]*([0-9a-f]+) ]] || exec plain-ssh "$@"
+cat >/dev/null
+echo "agent standby ${BASH_REMATCH[1]} - - yes" >>"$HOME/machines/shop_own_1/host"
+END
+
+on_servers
+state=$(bucket states)
+apply --state "$state"
+refused '--state s3://BUCKET/PREFIX' quorate standby --check --state .quorate/shop
+refused "has no standbys, so this standby waits for the next \`quorate apply" quorate standby --check --state "$state"
+mkdir home
+echo '  standbys: { pools: [own], home: home }' >>shop.yaml
+apply --state "$state"
+again
+
+quorate state export --state "$state" | sed 's/"program": "[^"]*/"program": "0.0.1/' >older.json
+quorate state import older.json --state "$state" --force
+refused 'last used by Quorate 0.0.1' "${last[@]}"
+apply --state "$state"
+again
+
+edit 'providers: [' 'providers: [{ name: aws, type: aws }, '
+edit 'nodePools: [' "nodePools: [$(pool a 1), "
+fault 'api-error, status: 400, code: Unsupported, requests: { path: /RunInstances }'
+start Unsupported quorate apply shop.yaml --yes --agent key.pub --state "$state"
+stop || [ $? = 130 ]
+says "until an \`apply" cat server.log
+end_faults
+status() { quorate status shop.yaml --no-mesh --agent key.pub --state "$state" || true; }
+says 'Standbys wait' status
+apply --state "$state"
+says shop status
+[[ $message != *'Standbys wait'* ]]
