@@ -91,7 +91,7 @@ fn old_state_stops_commands_and_adopt_is_the_way_out() {
     for args in commands {
         let printed = ends_with(1, &mut with_state(args, "old"));
         assert!(
-            printed.contains("this state is old: it ends with run"),
+            printed.contains("this state is outdated: it ends with run"),
             "{printed}"
         );
     }
@@ -100,7 +100,7 @@ fn old_state_stops_commands_and_adopt_is_the_way_out() {
     fs::write(clouds.dir().join("rest.yaml"), drill).unwrap();
     for args in [["forget", "shop/a/1"], ["drill", "rest.yaml"]] {
         let printed = ends_with(1, clouds.command(&args).args(["--state", "old"]));
-        assert!(printed.contains("this state is old"), "{printed}");
+        assert!(printed.contains("this state is outdated"), "{printed}");
     }
     assert_eq!(clouds.machines().len(), 4);
     ends_with(0, &mut with_state(&["adopt"], "new"));

@@ -283,7 +283,7 @@ mod tests {
         seen.machines.insert(machine("shop/w/2"), Err(fault));
         let named: Vec<_> = unreachable(&seen).into_iter().map(|one| one.what).collect();
         assert!(named[0].starts_with("provider aws: "), "{named:?}");
-        assert!(named[1].starts_with("only shop/w/2 knows"), "{named:?}");
+        assert!(named[1].contains("address of shop/w/2"), "{named:?}");
         assert_eq!(named.len(), 2);
     }
 }

@@ -245,7 +245,7 @@ impl Service<'_> {
             Ok(_) => DriverEnd::Exit(Exit::Fine),
             Err(DriveError::Stopped { in_flight }) => {
                 terminal::eprint(&format!(
-                    "stopped at once; these calls were running: {}\n",
+                    "stopped immediately; these calls were running: {}\n",
                     plain(&in_flight.join(", "))
                 ));
                 DriverEnd::Exit(Exit::Stopped)

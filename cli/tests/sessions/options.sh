@@ -53,14 +53,14 @@ again --failure provider-aws
 refused '1/10' quorate chaos shop.yaml --seeds 1 --failure provider-aws --json - --shard 1
 quorate chaos shop.yaml --seeds 1 --failure provider-aws --json - --shard 1/10
 cp shop.yaml other.yaml
-refused 'one manifest: give one' quorate chaos --seeds 1 --failure provider-aws --md - --base shop.yaml shop.yaml other.yaml
+refused 'exactly one manifest' quorate chaos --seeds 1 --failure provider-aws --md - --base shop.yaml shop.yaml other.yaml
 "${last[@]:0:11}"
 refused 'takes one manifest' quorate chaos --write suite shop.yaml shop.yaml
-refused 'needs it as a file' quorate chaos --write suite - <shop.yaml
+refused 'needs the manifest as a file' quorate chaos --write suite - <shop.yaml
 quorate chaos --write suite shop.yaml
-refused 'files by name' quorate chaos --kubernetes image - <shop.yaml
-refused 'by relative paths' quorate chaos --kubernetes image "$PWD/shop.yaml"
-refused 'run the command in one that has all files' env -C suite quorate chaos --kubernetes image ../shop.yaml
+refused 'needs file names' quorate chaos --kubernetes image - <shop.yaml
+refused 'use relative paths' quorate chaos --kubernetes image "$PWD/shop.yaml"
+refused 'run the command in a directory that contains all files' env -C suite quorate chaos --kubernetes image ../shop.yaml
 quorate chaos --kubernetes image shop.yaml
 
 mkdir -p repository/.git
@@ -104,7 +104,7 @@ refused 'or write a scenario' quorate chaos shop.yaml
 quorate chaos rest.yaml
 for change in 'restore: snapshot' 'upgrade: 1.35.3'; do
   edit 1s "1s, changes: [{ $change }]" rest.yaml
-  refused 'leave the change out' quorate check rest.yaml
+  refused 'remove the change' quorate check rest.yaml
   edit ", changes: [{ $change }]" '' rest.yaml
   again
 done

@@ -27,7 +27,7 @@ again
 
 mkdir other
 seq 1000 >other/state.db
-refused 'not a state of Quorate: use another' apply --state other
+refused 'not a Quorate state: use another' apply --state other
 apply --state $state
 
 : >$state/state.db

@@ -91,7 +91,7 @@ fn service_pauses_announces_and_takes_a_confirmation() {
 
     edit(&clouds, "count: 2", "count: 1");
     service.reload();
-    service.until("take the change back");
+    service.until("revert the change");
     edit(&clouds, "count: 1", "count: 2");
     service.reload();
     service.until("the cluster matches the manifest");
@@ -148,7 +148,7 @@ fn service_goes_on_with_its_manifest_while_a_removal_lacks_its_confirmation() {
     service.until("the cluster matches the manifest");
     assert!(service.is_withheld_for("confirmation"));
 
-    assert!(printed.contains("take the change back"), "{printed}");
+    assert!(printed.contains("revert the change"), "{printed}");
     edit(&clouds, "spec:\n", "spec:\n  protect: true\n");
     edit(&clouds, "count: 1", "count: 2");
     service.reload();
@@ -197,7 +197,7 @@ fn service_takes_renewed_keys_from_their_file() {
     let service = RunningService::start(&clouds);
     renew("not\nvalid");
     service.until("provider aws has new credentials");
-    service.until("characters that no header may have");
+    service.until("characters that are invalid in an HTTP header");
     renew("third");
     service.until("the cluster matches the manifest");
 }

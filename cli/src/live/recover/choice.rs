@@ -156,7 +156,7 @@ mod tests {
         let known = Some(7);
         let error = chosen(&CopyWish { known, ..ANY }, &[REHEARSAL]).unwrap_err();
         let error = error.to_string();
-        assert!(error.contains("another cluster than the state"), "{error}");
+        assert!(error.contains("belong to different clusters"), "{error}");
     }
 
     #[test]

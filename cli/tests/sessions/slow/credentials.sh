@@ -48,7 +48,7 @@ plan
 
 start Ctrl-C quorate sim serve --provider aws
 elsewhere=$(sed -n 's/^  export //p' server.log)
-refused 'the credentials with which the cluster was made' eval "$elsewhere apply"
+refused 'the credentials that the cluster was created with' eval "$elsewhere apply"
 apply
 stop
 

@@ -36,7 +36,7 @@ mistake 'at the end of the previous' ,100,, ,101,,
 mistake 'the same in all tiers' USD EUR
 mistake 'at least 0' ,0.5 ,-0.5 ,0
 mistake 'without spaces or units' 0.5 '4 cents' 0.0416
-mistake 'without marks between thousands' 0.5 '"1,500"' 1.500
+mistake 'without thousands separators' 0.5 '"1,500"' 1.500
 mistake "write the row's source" bill,read ,read
 mistake EUR USD dollars
 mistake GB ,GB ,TB
