@@ -79,10 +79,10 @@ impl Advice {
         };
         vec![
             TableCell::text(name),
-            TableCell::text(match point.changes.is_empty() {
-                true => "no changes".to_owned(),
-                false => point.changes.join("; "),
-            }),
+            match point.changes.is_empty() {
+                true => TableCell::text("as it is").shown_as("no changes"),
+                false => TableCell::text(point.changes.join("; ")),
+            },
             monthly,
             more,
             TableCell::figure(

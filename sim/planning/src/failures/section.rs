@@ -127,7 +127,7 @@ fn impact_table(id: &'static str, caption: &str, rows: &[LossRow]) -> PageTable 
         TableColumn::words("cluster DNS"),
         TableColumn::words("workloads"),
         TableColumn::words("volumes"),
-        TableColumn::words("who must act"),
+        TableColumn::words("who must act").shown_as("required action"),
     ];
     let mut table = PageTable::new(id, caption, columns);
     table.tone_words = Some(["works", "reduced", "down"]);

@@ -41,7 +41,9 @@ fn names_without_a_working_health_check_never_recover() {
     // 32 s until the check has failed three times, and 60 s in the caches of resolvers.
     assert!(checked.met, "{checked:?}");
     assert!(
-        checked.given.contains("DNS stops returning failed addresses"),
+        checked
+            .given
+            .contains("DNS stops returning failed addresses"),
         "{checked:?}"
     );
     for unchecked in [
@@ -51,7 +53,9 @@ fn names_without_a_working_health_check_never_recover() {
     ] {
         assert!(!unchecked.met, "{unchecked:?}");
         assert!(
-            unchecked.given.contains("DNS keeps returning the failed address"),
+            unchecked
+                .given
+                .contains("DNS keeps returning the failed address"),
             "{unchecked:?}"
         );
     }
