@@ -119,7 +119,7 @@ async fn the_code_of_a_refusal_outranks_its_status() {
     assert_eq!(error.class, ErrorClass::Exists);
     assert_eq!(
         error.detail,
-        "Testcloud answers 422 to POST /things: (token) has that name (taken)"
+        "Testcloud returned 422 for POST /things: (token) has that name (taken)"
     );
     let fake = FakeHttpServer::start(|_| FakeReaction::json(401, &json!({}))).await;
     let (error, _) = errors_of_both(&client_at(&fake.url())).await;
