@@ -82,7 +82,8 @@ impl Copies<'_> {
                 return Err(CopyRefusal::Unread(cause.clone()));
             }
             if !interrupts {
-                let unknown = "any volume that is stored only on this node".to_owned();
+                // This text enters the fingerprint of the plan, and so its confirmation code.
+                let unknown = "whatever the storage has only there".to_owned();
                 accepted.lost.insert(unknown);
             }
         }
