@@ -7,7 +7,7 @@ mod places;
 mod questions;
 mod starter;
 
-use crate::args::{DEFAULT_MANIFEST, InitArgs};
+use crate::args::InitArgs;
 use crate::diagnostics;
 use crate::exit::Exit;
 use crate::input;
@@ -24,25 +24,18 @@ use std::path::Path;
 /// The schema for editors. As a file it fits this release, and needs no network.
 const SCHEMA_FILE: &str = "quorate.schema.json";
 
-/// What release 0.1.0 wrote by default. A second manifest beside it would have the same cluster name, and so the same state.
-const FORMER_DEFAULT: &str = "cluster.yaml";
-
 /// In place of the line for editors, where no file is written that it could name.
 const FOR_EDITORS: &str = "# For editors: run `quorate schema manifest > quorate.schema.json`, and begin this file with\n\
     # `# yaml-language-server: $schema=./quorate.schema.json`.\n";
 
 /// Writes a starter manifest. Never overwrites a file.
 pub(crate) fn run(args: &InitArgs) -> Exit {
-    let file = args.file.as_deref().unwrap_or(Path::new(DEFAULT_MANIFEST));
+    let file = args.file.as_path();
     let prints = file.as_os_str() == "-";
     if !prints && file.exists() {
         return refuse(&NewFileError::Exists(file.to_owned()));
     }
-    let name_source = args.file.as_deref().unwrap_or(Path::new(FORMER_DEFAULT));
-    if args.file.is_none() && name_source.exists() {
-        return refuse(&NewFileError::Exists(name_source.to_owned()));
-    }
-    let name = args.name.clone().unwrap_or_else(|| name_of(name_source));
+    let name = args.name.clone().unwrap_or_else(|| name_of(file));
     let cluster = match questions::cluster(args, name, &mut ask) {
         Ok(cluster) => cluster,
         Err(error) => return refuse(&error),

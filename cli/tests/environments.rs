@@ -133,7 +133,8 @@ fn no_output_quotes_a_base_that_is_not_a_manifest() {
         let printed = text(&all.run("chaos clusters/staging.yaml --md clusters/summary.md"));
         let all_text = printed + &all.read("summary.md");
         assert!(
-            all_text.contains("not a Quorate manifest or a part of one") && !all_text.contains("hunter2"),
+            all_text.contains("not a Quorate manifest or a part of one")
+                && !all_text.contains("hunter2"),
             "{all_text}"
         );
     }

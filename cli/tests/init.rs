@@ -40,7 +40,7 @@ fn init_writes_nothing_that_check_would_refuse() {
     assert_eq!(output.status.code(), Some(1));
     let said = String::from_utf8_lossy(&output.stderr);
     assert!(said.contains("name-not-a-dns-label"), "{said}");
-    assert!(!folder.path().join("quorate.yaml").exists());
+    assert!(!folder.path().join("cluster.yaml").exists());
 }
 
 #[test]
@@ -128,15 +128,6 @@ fn everything_in_a_starter_has_a_price() {
     }
     let said = plan("static --host 192.0.2.1,192.0.2.2,192.0.2.3 --host-price 45.90EUR");
     assert!(said.contains("137.70 EUR"), "{said}");
-}
-
-#[test]
-fn init_writes_no_second_manifest_beside_the_former_default() {
-    let folder = tempfile::tempdir().unwrap();
-    std::fs::write(folder.path().join("cluster.yaml"), "").unwrap();
-    let output = quorate(folder.path(), &["init", "--provider", "aws"]);
-    assert_eq!(output.status.code(), Some(1));
-    assert!(!folder.path().join("quorate.yaml").exists());
 }
 
 const CLOUDS: [&str; 5] = ["hetzner", "digitalocean", "aws", "gcp", "azure"];
@@ -236,14 +227,14 @@ fn rehearse(providers: &[&'static str], flags: &[&str]) {
         flags,
     ]
     .concat());
-    let written = std::fs::read_to_string(dir.join("quorate.yaml")).unwrap();
+    let written = std::fs::read_to_string(dir.join("cluster.yaml")).unwrap();
     let counts = written
         .lines()
         .filter_map(|it| it.trim().strip_prefix("count: "));
     let machines = counts.map(|count| count.parse::<usize>().unwrap()).sum();
     run(&["providers", "test"]);
     // No machine asks for the agent. The digest of the whole program would take long.
-    let apply = ["apply", "--yes", "--agent", "quorate.yaml"];
+    let apply = ["apply", "--yes", "--agent", "cluster.yaml"];
     let printed = until_logins(clouds.command(&apply), machines);
     let printed = printed.unwrap_or_else(|printed| panic!("{named} {flags:?}: {printed}"));
     let mut failed = printed.lines().filter(|line| line.contains(" FAILED"));
@@ -251,7 +242,7 @@ fn rehearse(providers: &[&'static str], flags: &[&str]) {
         failed.all(|line| line.contains("/host FAILED")),
         "{printed}"
     );
-    let destroy = ["destroy", "quorate.yaml", "--yes"];
+    let destroy = ["destroy", "cluster.yaml", "--yes"];
     let protected = text(&clouds.command(&destroy).output().unwrap());
     let (_, code) = protected.split_once("`--confirm ").expect(&protected);
     run(&[

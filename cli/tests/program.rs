@@ -95,7 +95,7 @@ fn version_is_a_command_and_a_flag() {
 
 #[test]
 fn missing_default_manifest_is_named() {
-    assert!(err(&quorate(&["render"])).contains("has no quorate.yaml"));
+    assert!(err(&quorate(&["render"])).contains("has no cluster.yaml"));
 }
 
 #[test]

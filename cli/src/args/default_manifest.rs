@@ -8,7 +8,7 @@ use clap::{Command, CommandFactory as _, Parser as _};
 use std::ffi::OsString;
 
 /// Its name, in the current directory.
-pub(crate) const DEFAULT_MANIFEST: &str = "quorate.yaml";
+pub(crate) const DEFAULT_MANIFEST: &str = "cluster.yaml";
 
 /// Commands whose file is not a manifest, or has a default of its own.
 const OTHER_FILES: [&str; 5] = ["init", "destroy", "drill", "import", "update-from"];

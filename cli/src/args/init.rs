@@ -1,5 +1,6 @@
 //! Arguments of `quorate init`.
 
+use super::DEFAULT_MANIFEST;
 use clap::{Args, ValueEnum};
 use quorate_engine::units::Money;
 use std::path::PathBuf;
@@ -40,10 +41,10 @@ pub(crate) enum StarterSize {
 
 #[derive(Debug, Args)]
 pub(crate) struct InitArgs {
-    /// The file to write, which must not exist yet; `-` writes to stdout [default: quorate.yaml]
-    #[arg(value_name = "FILE")]
-    pub(crate) file: Option<PathBuf>,
-    /// Name of the cluster [default: derived from FILE, or `cluster`]
+    /// The file to write, which must not exist yet; `-` writes to stdout
+    #[arg(value_name = "FILE", default_value = DEFAULT_MANIFEST)]
+    pub(crate) file: PathBuf,
+    /// Name of the cluster [default: derived from the file name]
     #[arg(long, value_name = "NAME")]
     pub(crate) name: Option<String>,
     /// The providers that host the machines; comma-separated or repeated. `static` (or `bare-metal`)

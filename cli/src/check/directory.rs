@@ -53,9 +53,7 @@ fn is_own(file: &Path) -> bool {
     match input::bytes(file) {
         #[cfg(feature = "live")]
         Ok((_, bytes)) if has_dns_zones(&bytes) => true,
-        Ok((_, bytes)) => {
-            has_own_api_version(&bytes) || file.ends_with(crate::args::DEFAULT_MANIFEST)
-        }
+        Ok((_, bytes)) => has_own_api_version(&bytes),
         Err(failed) => failed.diagnostics[0].finding.code == "file-unreadable",
     }
 }
