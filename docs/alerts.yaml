@@ -48,7 +48,7 @@ groups:
           unless on (job, instance) quorate_standby == 1
         for: 30m
         labels: { severity: warning }
-        annotations: { summary: "{{ $value }} resources are held. `quorate plan` says why." }
+        annotations: { summary: "{{ $value }} resources are blocked. `quorate plan` says why." }
       - alert: QuorateClusterSilent
         expr: >-
           sum by (cluster) (increase(quorate_calls_total{lane="cluster",outcome!="ok"}[5m])) > 0
