@@ -50,6 +50,7 @@ const EXAMPLES: &[Example] = examples![
     "manifests/busy-pods.yaml",
     "manifests/ceph-zones.yaml",
     "manifests/claudie-shop.yaml",
+    "manifests/fast-failover.yaml",
     "manifests/five-members.yaml",
     "manifests/maintained-to.yaml",
     "manifests/maintained.yaml",

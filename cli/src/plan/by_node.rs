@@ -63,7 +63,7 @@ fn remark(step: &Step) -> String {
         text.push_str(" (irreversible)");
     }
     let awaits_machine = step.until == Some(WaitCondition::Running);
-    if step.reason != "does not exist" && step.verb != Verb::Promote && !awaits_machine {
+    if step.reason != "absent" && step.verb != Verb::Promote && !awaits_machine {
         let _ = write!(text, ": {}", reason(step, false));
     }
     // A learner does not vote.

@@ -14,7 +14,7 @@ pub(super) fn step(verb: Verb, id: &str, kind: Kind, after: &[u32], settled: &[u
         verb,
         adapter: AdapterId::Cluster,
         desired: None,
-        reason: "does not exist".to_owned(),
+        reason: "absent".to_owned(),
         after: after.to_vec(),
         settled: settled.to_vec(),
         reversible: quorate_engine::plan::reversibility(verb, kind),

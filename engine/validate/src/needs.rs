@@ -117,6 +117,9 @@ pub(crate) mod tests {
         workloads[1].needs = vec!["web".to_owned()];
         let found = crate::validate(&manifest);
         let messages: Vec<&str> = found.iter().map(|finding| &*finding.message).collect();
-        assert_eq!(messages, ["`web` has a circular dependency: web → orders → web"]);
+        assert_eq!(
+            messages,
+            ["`web` has a circular dependency: web → orders → web"]
+        );
     }
 }

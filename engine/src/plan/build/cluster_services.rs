@@ -29,7 +29,7 @@ impl PlanBuilder<'_> {
         let change = match self.cluster().and_then(|cluster| cluster.storage) {
             Some(storage) if storage == resource.spec.fingerprint() => None,
             Some(_) => Some((Verb::Update, DIFFERS)),
-            None => Some((Verb::Create, "does not exist")),
+            None => Some((Verb::Create, "absent")),
         };
         let install = change.map(|(verb, why)| self.draft.step(verb, resource, why));
         let mut joins = self.draft.joins();

@@ -235,9 +235,7 @@ impl<'a> PlanBuilder<'a> {
                 return self.draft.hold(&id, refusal);
             }
             self.make_way_for(&id);
-            let add = self
-                .draft
-                .step(Verb::AddLearner, resource, "does not exist");
+            let add = self.draft.step(Verb::AddLearner, resource, "absent");
             self.after_needs(add, &id);
             for earlier in [init, steps.last_update, removed].into_iter().flatten() {
                 self.draft.after(add, earlier);

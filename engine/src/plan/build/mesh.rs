@@ -75,7 +75,7 @@ impl PlanBuilder<'_> {
         let machine = resource.id.machine();
         let wanted = links_fingerprint(spec, mesh.peers, &machine);
         let (verb, why) = match installed {
-            None => (Verb::Create, "does not exist"),
+            None => (Verb::Create, "absent"),
             Some(links) if links != wanted => {
                 (Verb::Update, "the tunnels differ from the current mesh")
             }

@@ -28,7 +28,7 @@ impl PlanBuilder<'_> {
                 self.draft.hold(&resource.id, reason);
             }
             ProviderView::Absent => {
-                self.draft.step(Verb::Create, resource, "does not exist");
+                self.draft.step(Verb::Create, resource, "absent");
             }
             ProviderView::Listed(listed) => self.existing_network(resource, listed),
         }

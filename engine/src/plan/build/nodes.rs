@@ -37,7 +37,7 @@ impl PlanBuilder<'_> {
                 }
                 MachineCondition::Missing => {
                     let forgotten = self.forget_storage_node(&node.id, &[]);
-                    Some(self.create_machine(node, "does not exist", forgotten.as_slice()))
+                    Some(self.create_machine(node, "absent", forgotten.as_slice()))
                 }
                 MachineCondition::Lost(reason) => Some(self.replace_machine(node, &reason)),
             };

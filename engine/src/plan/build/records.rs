@@ -36,7 +36,7 @@ impl PlanBuilder<'_> {
                 continue;
             };
             let why = match verb {
-                Verb::Create => "does not exist",
+                Verb::Create => "absent",
                 _ => DIFFERS,
             };
             let step = self.draft.step(verb, resource, why);
