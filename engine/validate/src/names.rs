@@ -195,7 +195,7 @@ fn is_host(text: &str) -> bool {
 }
 
 fn hosts(view: ManifestView<'_>, found: &mut Vec<Finding>) {
-    let mut seen = BTreeSet::new();
+    let (mut logins, mut addresses) = (BTreeSet::new(), BTreeSet::new());
     for (path, pool) in view.pools() {
         let mut numbers = BTreeSet::new();
         let numbered = pool.numbered_hosts().map(|(number, _)| number);
@@ -210,11 +210,17 @@ fn hosts(view: ManifestView<'_>, found: &mut Vec<Finding>) {
                         .fix("write one host, like `203.0.113.11` or `rack-1.example.com`"),
                 );
             }
-            let is_hostname = host.address.parse::<Ipv4Addr>().is_err();
-            if !seen.insert((host.address.as_str(), is_hostname.then_some(host.ssh_port))) {
+            let is_same_login = !logins.insert((host.address.as_str(), host.ssh_port));
+            let address = host.address.parse::<Ipv4Addr>();
+            if address.is_ok_and(|it| !addresses.insert(it)) || is_same_login {
                 let message = format!("the host {} is in the cluster twice", host.address);
+                // With another port, the plan blocks such a host and manages the rest of the cluster.
+                let finding = match is_same_login {
+                    true => Finding::error("duplicate-host", &path.field("address"), message),
+                    false => Finding::warning("duplicate-host", &path.field("address"), message),
+                };
                 found.push(
-                    Finding::error("duplicate-host", &path.field("address"), message)
+                    finding
                         .why(
                             "Quorate and the mesh identify a host by its address; for an IP \
                              address, a different sshPort is not enough",
@@ -262,9 +268,10 @@ pub(crate) mod tests {
                 "/spec/loadBalancers/0/pools/1",
                 json!("lb-htz"),
             ),
-            case("duplicate-host", address, json!("203.0.113.11")),
+            case("duplicate-host", address, json!("203.0.113.11")).with_error(),
             case("duplicate-host", address, json!("203.0.113.11"))
-                .and_set("/spec/nodePools/3/hosts/1/sshPort", json!(2222)),
+                .and_set("/spec/nodePools/3/hosts/1/sshPort", json!(2222))
+                .with_warning(),
             case(
                 "duplicate-host-number",
                 "/spec/nodePools/3/hosts/0/number",
