@@ -88,7 +88,13 @@ fn parse(words: &[OsString]) -> Result<CommandLine, Exit> {
             Err(print_usage_error(&help.unwrap_or(error)))
         }
         ErrorKind::MissingRequiredArgument => match args::with_default_manifest(words) {
-            Some(line) if Path::new(DEFAULT_MANIFEST).exists() => Ok(line),
+            Some(line) if Path::new(DEFAULT_MANIFEST).exists() => {
+                // Nobody confirms the plan, and an empty shell variable may have stood for the file.
+                if words.iter().any(|word| word == "--yes" || word == "-y") {
+                    terminal::eprint(&format!("Using {DEFAULT_MANIFEST}.\n"));
+                }
+                Ok(line)
+            }
             Some(_) => {
                 let exit = print_usage_error(&error);
                 terminal::eprint(&format!(

@@ -155,7 +155,7 @@ pub(crate) struct AdoptArgs {
 
 #[derive(Debug, Args)]
 pub(crate) struct ForgetArgs {
-    /// The machine, as listed by `quorate status`
+    /// The machine, as listed by `quorate status --resources`
     #[arg(value_name = "MACHINE")]
     pub(crate) machine: String,
     #[command(flatten)]

@@ -6,6 +6,7 @@
 use super::CommandLine;
 use clap::{Command, CommandFactory as _, Parser as _};
 use std::ffi::OsString;
+use std::path::Path;
 
 /// Its name, in the current directory.
 pub(crate) const DEFAULT_MANIFEST: &str = "cluster.yaml";
@@ -33,6 +34,13 @@ pub(crate) fn with_default_manifest(words: &[OsString]) -> Option<CommandLine> {
     }
     // The files of `chaos --merge` are reports.
     if !applies_to(command) || words.iter().any(|word| word == "--merge") {
+        return None;
+    }
+    // `traffic avoid shop.yaml` lacks its provider, not its manifest.
+    let mut endings = words.iter().filter_map(|it| Path::new(it).extension());
+    if command.get_positionals().count() > 1
+        && endings.any(|it| it == "yaml" || it == "yml" || it == "json")
+    {
         return None;
     }
     let mut words = words.to_vec();
@@ -83,6 +91,7 @@ mod tests {
             "state import --state a",
             "data update-from --data a",
             "traffic avoid",
+            "traffic avoid shop.yaml --yes",
             "chaos a --corpus b",
         ] {
             assert!(with_default_manifest(&words(line)).is_none(), "{line}");

@@ -15,7 +15,7 @@ pub(crate) enum MeshCommand {
 pub(crate) struct MeshRotateArgs {
     #[command(flatten)]
     pub(crate) wanted: ClusterArgs,
-    /// The machines whose keys to rotate, as listed by `quorate status`; FILE must precede them
+    /// The machines whose keys to rotate, as listed by `quorate status --resources`; FILE must precede them
     /// [default: all]
     #[arg(value_name = "MACHINE")]
     pub(crate) machines: Vec<String>,

@@ -6,7 +6,7 @@ use std::path::PathBuf;
 
 #[derive(Debug, Args)]
 pub(crate) struct SshArgs {
-    /// The node, as listed by `status` or kubectl, optionally preceded by the manifest [default:
+    /// The node, as listed by `status --nodes` or kubectl, optionally preceded by the manifest [default:
     /// the last applied manifest]
     #[arg(required = true, num_args = 1..=2, value_name = "NODE")]
     pub(crate) target: Vec<String>,

@@ -1,4 +1,4 @@
-//! The findings of `quorate check` on one screen. Errors always keep their details; warnings and notes give way.
+//! The findings of `quorate check` on one screen. Only warnings and notes are shortened to fit it.
 
 use crate::diagnostics::RepeatedFinding;
 use crate::input::CheckedInput;

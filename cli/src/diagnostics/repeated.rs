@@ -77,7 +77,10 @@ impl<'a> RepeatedFinding<'a> {
         if self.count() > 1 {
             shown = shown.element(Level::NOTE.message(plain(&self.others())));
         }
-        renderer(coloured).render(&[shown]) + "\n"
+        let text = renderer(coloured).render(&[shown]);
+        // Without a quoted line, the renderer leaves no margin for its number.
+        let margin = if source.is_empty() { "\n  " } else { "\n" };
+        text.replace('\n', margin) + "\n"
     }
 
     fn others(&self) -> String {
