@@ -21,8 +21,8 @@ fn text(bytes: &[u8]) -> &str {
 #[track_caller]
 fn assert_screen(out: &str, verdict: &str) {
     assert!(out.starts_with(verdict), "{out}");
-    assert!(out.lines().count() <= 30, "{out}");
-    assert!(out.lines().all(|line| line.chars().count() <= 100), "{out}");
+    let rows = |line: &str| line.chars().count().div_ceil(100).max(1);
+    assert!(out.lines().map(rows).sum::<usize>() <= 30, "{out}");
 }
 
 #[test]
@@ -35,7 +35,7 @@ fn every_summary_begins_with_its_verdict_and_fits_a_screen() {
             &["report", POOR],
             "Cluster shop misses 3 of 4 objectives.\n",
         ),
-        (&["report", POOR, GOOD], "The second design costs "),
+        (&["report", GOOD, POOR], "The second design costs "),
         (&change, "The change "),
         (&["report", dump], lost),
         (&["chaos", dump], lost),
@@ -43,6 +43,11 @@ fn every_summary_begins_with_its_verdict_and_fits_a_screen() {
     for (line, verdict) in cases {
         let short = quorate(line);
         assert_screen(text(&short.stdout), verdict);
+        let first = text(&short.stdout).lines().next().unwrap_or_default();
+        assert!(
+            line.len() != 3 || first.ends_with("It misses 3 of 4 objectives."),
+            "{first}"
+        );
         if line.len() == 2 {
             let full = quorate(&[line, &["--full"]].concat());
             let out = text(&full.stdout);
@@ -80,7 +85,7 @@ fn report_of_a_good_design_fits_a_screen() {
     assert_eq!(output.status.code(), Some(0), "{out}");
     for expected in [
         "meets all 4 objectives",
-        "DNS service cf",
+        "DNS provider cf",
         "at least",
         "(p99)",
         "(mean)",

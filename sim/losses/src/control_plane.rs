@@ -4,6 +4,9 @@ use crate::model::Model;
 use crate::result::{Hit, LossVerdict};
 use quorate_manifest::quorum::quorum;
 
+/// The subject of its hits.
+pub(crate) const CONTROL_PLANE: &str = "the control plane";
+
 pub(crate) struct ControlPlane {
     /// The nodes with API servers.
     pub(crate) servers: Vec<usize>,
@@ -65,7 +68,7 @@ impl ControlPlane {
         } else {
             return None;
         };
-        let subject = "the control plane".to_owned();
+        let subject = CONTROL_PLANE.to_owned();
         Some(Hit {
             subject,
             line,

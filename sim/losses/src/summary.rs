@@ -1,5 +1,6 @@
 //! What a reader sees first, in a terminal and on a web page: the verdict, its causes, and what to do.
 
+use crate::control_plane::CONTROL_PLANE;
 use crate::notes::some_of;
 use crate::page::{groups, size, tally, tone, verdict_cell, verdict_sentence, verdicts};
 use crate::result::{Assessment, Hit, LossResult, LossVerdict};
@@ -12,9 +13,6 @@ use std::collections::BTreeSet;
 
 /// The most failures, or workloads, that are explained.
 const SHOWN: usize = 4;
-
-const REMEDY: &str = "Add replicas or spread them, so that enough pods run outside each failure domain. To accept \
-                      the downtime of a workload, use `--ignore NAMESPACE/NAME`.";
 
 /// The verdict, the failures that are not survived with their causes, and one line for the others.
 #[must_use]
@@ -40,7 +38,7 @@ pub fn summary(found: &Assessment, source: &str) -> Summary {
         ))
     }));
     let fails = found.verdict == LossVerdict::DoesNotHold;
-    let remedy = fails.then(|| PageBlock::Text(REMEDY.to_owned()));
+    let remedy = fails.then(|| PageBlock::Text(remedy(found).to_owned()));
     let totals = vec![
         PageBlock::Text(format!("{source}: {}.", size(found))),
         PageBlock::Text(format!(
@@ -101,8 +99,8 @@ pub fn opening(found: &Assessment) -> PageOpening {
     }
     let about_steps = match steps.len() {
         0 => "No necessary change was found.".to_owned(),
-        1..=SHOWN => REMEDY.to_owned(),
-        all => format!("These are the first {SHOWN} of {all}. {REMEDY}"),
+        1..=SHOWN => remedy(found).to_owned(),
+        all => format!("These are the first {SHOWN} of {all}. {}", remedy(found)),
     };
     steps.truncate(SHOWN);
     PageOpening {
@@ -130,4 +128,16 @@ fn cautions(found: &Assessment) -> Vec<String> {
         ));
     }
     cautions
+}
+
+/// Without a control plane no pod is replaced, so that comes first.
+fn remedy(found: &Assessment) -> &'static str {
+    let required = found.losses.iter().filter(|it| it.required);
+    let mut hits = required.flat_map(|it| &it.hits);
+    if hits.any(|it| it.subject == CONTROL_PLANE && it.verdict == LossVerdict::DoesNotHold) {
+        return "First spread the control plane nodes, so that an API server and a majority of the \
+                etcd members run outside each failure domain.";
+    }
+    "Add replicas or spread them, so that enough pods run outside each failure domain. To accept \
+     the downtime of a workload, use `--ignore NAMESPACE/NAME`."
 }

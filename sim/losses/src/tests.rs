@@ -187,7 +187,12 @@ fn lost_zone_still_counts_for_a_spread_and_a_budget_raises_the_need() {
         json!({"maxUnavailable": 0, "selector": selector}),
     ));
     let found = cluster(&all);
-    expect(&found, "zone-a", DoesNotHold, "would violate its topology spread");
+    expect(
+        &found,
+        "zone-a",
+        DoesNotHold,
+        "would violate its topology spread",
+    );
     assert_eq!(found.blocked_drains[0].nodes, ["a1", "b1"]);
 }
 
@@ -277,6 +282,7 @@ fn etcd_needs_its_quorum() {
     }
     let found = cluster(&all);
     expect(&found, "zone-a", DoesNotHold, "etcd keeps 1 of 3");
+    assert!(opening(&found).about_steps.contains("control plane nodes"));
     assert_eq!(
         found.losses.iter().filter(|it| it.verdict != Holds).count(),
         1

@@ -9,7 +9,7 @@ pub(crate) use headlines::headline_table;
 pub use headlines::summary;
 
 use crate::failures::impact::ImpactLevel;
-use crate::failures::{LossRow, duration_text, loss_name};
+use crate::failures::{LossRow, duration_text, loss_name, name_cell};
 use crate::price::{missing_in_either, missing_sentence};
 use crate::report::PlanningReport;
 use quorate_report::{PageBlock, PageSection, PageTable, TableCell, TableColumn, Tone};
@@ -264,7 +264,7 @@ fn losses_table(a: &PlanningReport, b: &PlanningReport, names: [&str; 2]) -> Pag
                 impact_cell,
             )
         };
-        table.push(vec![TableCell::text(loss_name(&row.of)), of(a), of(b)]);
+        table.push(vec![name_cell(&loss_name(&row.of)), of(a), of(b)]);
     }
     table
 }

@@ -28,7 +28,7 @@ use quorate_engine::manifest::Replication;
 use schemars::JsonSchema;
 use serde::Serialize;
 
-pub(crate) use loss_name::loss_name;
+pub(crate) use loss_name::{loss_name, name_cell, shown_name};
 pub(crate) use recovery_table::{duration_text, recovery_cell};
 pub(crate) use section::parts_down;
 

@@ -21,11 +21,10 @@ const PARAGRAPH: usize = 100;
 /// The indentation below a title.
 const GAP: usize = 2;
 
-/// The verdict, and the groups below it. Ends with a line break.
+/// The verdict, on one line for scripts, and the groups below it. Ends with a line break.
 #[must_use]
 pub fn summary(summary: &Summary, width: Width) -> String {
-    let mut out = String::new();
-    paragraph(&mut out, 0, &summary.verdict, width);
+    let mut out = format!("{}\n", plain(&summary.verdict));
     for group in summary.groups.iter().filter(|group| !group.is_empty()) {
         out.push('\n');
         for block in group {
@@ -54,8 +53,7 @@ fn item(out: &mut String, text: &str, width: Width) {
 #[must_use]
 pub fn whole(verdict: &str, page: &Page, width: Width) -> String {
     page.assert_sound();
-    let mut out = String::new();
-    paragraph(&mut out, 0, verdict, width);
+    let mut out = format!("{}\n", plain(verdict));
     paragraph(&mut out, 0, &page.subtitle, width);
     for one in &page.sections {
         out.push('\n');

@@ -35,7 +35,7 @@ impl AvailabilitySubject {
         if let Some(second) = self.causes.get(1).filter(|cause| cause.share >= 0.01) {
             words += &format!(", and {} by {}", percent(second.share), second.name);
         }
-        Some(words)
+        Some(crate::failures::shown_name(&words))
     }
 }
 

@@ -2,6 +2,7 @@
 
 use super::ChangeForecast;
 use crate::compare::{differences, headline_table};
+use crate::price::missing_sentence;
 use crate::report::PlanningReport;
 use quorate_report::{PageBlock, Summary, count_text, first_blocks, markdown_comment};
 
@@ -78,8 +79,16 @@ impl ChangeForecast {
         wrong.extend(first_blocks(blocked, REASONS));
         wrong.extend(self.data.cautions());
         wrong.extend(after.problems(REASONS));
-        let effects = match self.steps.is_empty() {
-            true => Vec::new(),
+        let effects: Vec<PageBlock> = match self.steps.is_empty() {
+            true => {
+                let missing = before
+                    .price
+                    .normal
+                    .missing_in_difference(&after.price.normal);
+                let missing =
+                    missing.map(|it| PageBlock::Text(missing_sentence(Some(it.as_str()))));
+                missing.into_iter().collect()
+            }
             false => self.effects().into_iter().map(PageBlock::Text).collect(),
         };
         vec![wrong, effects, changed_headlines(before, after)]

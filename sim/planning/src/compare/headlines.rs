@@ -23,7 +23,10 @@ pub fn summary(a: &PlanningReport, b: &PlanningReport, names: [&str; 2]) -> Summ
         missing_sentence(missing.as_deref())
     ))]);
     Summary {
-        verdict: trade_off(a, b),
+        verdict: match b.holds() {
+            true => trade_off(a, b),
+            false => format!("{} It {}.", trade_off(a, b), b.verdict()),
+        },
         groups,
     }
 }

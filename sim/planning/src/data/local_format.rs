@@ -214,7 +214,10 @@ mod tests {
             assert!(error.starts_with(said), "{error}");
         }
         let many = prices(b';', &["1.234", "2.345", "3.456"]).unwrap_err();
-        assert!(many.contains("thousands, as in 2 other rows; "), "{many}");
+        assert!(
+            many.contains("thousands separator, as in 2 other rows; "),
+            "{many}"
+        );
     }
 
     #[test]

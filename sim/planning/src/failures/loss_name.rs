@@ -1,6 +1,17 @@
 //! How reports call a loss.
 
 use super::NamedDomain;
+use quorate_report::TableCell;
+
+/// A name as people read it. JSON and CSV keep `DNS service`, by which programs select.
+pub(crate) fn shown_name(name: &str) -> String {
+    name.replace("DNS service", "DNS provider")
+}
+
+/// A cell with the name of one or more failure domains.
+pub(crate) fn name_cell(name: &str) -> TableCell {
+    TableCell::text(name).shown_as(shown_name(name))
+}
 
 /// `provider aws`, `any of 20 nodes shop/workers/1 to shop/workers/20`, `provider aws + provider gcp`.
 pub(crate) fn loss_name(of: &[NamedDomain]) -> String {

@@ -1,7 +1,7 @@
 //! The failure table's times until recovery, and the data that a loss costs.
 
 use super::impact::EntryPointImpact;
-use super::{LossRow, loss_name};
+use super::{LossRow, loss_name, name_cell};
 use crate::design::DomainKind;
 use crate::recovery::{LostEtcdData, RecoveryTimes, RestoreSource};
 use quorate_engine::manifest::Replication;
@@ -37,7 +37,7 @@ pub(super) fn recovery_table(rows: &[LossRow]) -> PageTable {
         };
         let dns = row.impact.cluster_dns.map_or("-", |_| "never");
         table.push(vec![
-            TableCell::text(loss_name(&row.of)),
+            name_cell(&loss_name(&row.of)),
             share,
             recovery_cell(recovery.leader, "-"),
             recovery_cell(recovery.write, "never"),

@@ -2,7 +2,10 @@
 
 use super::impact::{EntryPointImpact, ImpactLevel};
 use super::recovery_table::recovery_table;
-use super::{ClusterImpact, FailureTable, LossRow, VolumeImpact, WorkloadImpact, loss_name};
+use super::{
+    ClusterImpact, FailureTable, LossRow, VolumeImpact, WorkloadImpact, loss_name, name_cell,
+    shown_name,
+};
 use crate::placement::RemainingMonitors;
 use quorate_report::{PageBlock, PageSection, PageTable, TableCell, TableColumn, Tone};
 
@@ -71,7 +74,7 @@ impl FailureTable {
             .map(|row| {
                 format!(
                     "{} ({})",
-                    loss_name(&row.of),
+                    shown_name(&loss_name(&row.of)),
                     parts_down(&row.impact).join(", ")
                 )
             })
@@ -153,7 +156,7 @@ fn impact_table(id: &'static str, caption: &str, rows: &[LossRow]) -> PageTable 
             false => TableCell::text(row.actions.join("; ")),
         };
         table.push(vec![
-            TableCell::text(loss_name(&row.of)),
+            name_cell(&loss_name(&row.of)),
             TableCell::figure(row.nodes as f64, row.nodes.to_string()),
             etcd,
             entries(&impact.api),

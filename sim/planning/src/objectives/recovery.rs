@@ -51,7 +51,7 @@ pub(crate) fn longest_recovery(rows: &[&LossRow]) -> (Option<(f64, u32)>, String
             if slowest.0.is_none_or(|(known, _)| known < takes) {
                 let (takes_text, until, share) = (duration_text(takes), part.until, part.share);
                 let given = format!(
-                    "after the loss of {lost}, it takes {takes_text} ({share}th percentile) \
+                    "after the loss of {lost}, it takes {takes_text} (p{share}) \
                      until {until}"
                 );
                 slowest = (Some((takes, share)), given);

@@ -5,7 +5,7 @@ use super::PlanningReport;
 use crate::availability::minutes_text;
 use crate::design::{Design, DomainKind};
 use crate::failures::impact::ImpactLevel;
-use crate::failures::{LossRow, duration_text, loss_name, parts_down};
+use crate::failures::{LossRow, duration_text, loss_name, parts_down, shown_name};
 use crate::objectives::{least_available, longest_recovery};
 use crate::opening::{
     NOT_JUDGED, RecordedFailure, SURVIVES, about_steps, about_strips, cost_answer, doubted,
@@ -150,7 +150,7 @@ impl PlanningReport {
                 )];
                 ("Nothing".to_owned(), Tone::Bad)
             }
-            None => ("Not every node failure".to_owned(), Tone::Bad),
+            None => ("Losing one node can cause an outage".to_owned(), Tone::Bad),
             Some(kind) if kind > asked => {
                 details.push(format!(
                     "The objective is to survive the loss of any one {}.",
@@ -246,7 +246,7 @@ impl PlanningReport {
     fn missed_step(&self) -> Option<FirstStep> {
         let missed = self.objectives.iter().find(|it| !it.met)?;
         let what = format!(
-            "change the design, or relax the objective to {}",
+            "change the design, or relax the objective \"{}\"",
             missed.asked
         );
         Some(FirstStep {
@@ -258,5 +258,5 @@ impl PlanningReport {
 
 /// Without the smaller domains that have the same nodes.
 fn short_name(row: &LossRow) -> String {
-    format!("{} {}", row.of[0].kind.word(), row.of[0].name)
+    shown_name(&format!("{} {}", row.of[0].kind.word(), row.of[0].name))
 }

@@ -76,8 +76,11 @@ impl PlanningReport {
 
     fn topics(&self) -> PageTable {
         let [survives, recovery, cost] = self.answers();
-        let told = |it: PageAnswer| format!("{}. {}", it.figure, it.details.join(" "));
-        let mut rows = vec![("Survives", told(survives)), ("Recovery", told(recovery))];
+        let survives = format!("{}. {}", survives.figure, survives.details.join(" "));
+        let mut rows = vec![
+            ("Survives", survives),
+            ("Recovery", recovery.details.join(" ")),
+        ];
         let yearly = self
             .yearly_downtime()
             .zip(least_available(&self.availability));
@@ -91,12 +94,19 @@ impl PlanningReport {
             )
         }));
         let missing = missing_sentence(self.price.normal.missing().as_deref());
+        let unverified = match self.price.used.iter().all(|row| row.is_checked()) {
+            true => "",
+            false => " Some of the price data is unverified.",
+        };
         rows.extend([
             ("Capacity", self.capacity.section().lead),
             ("Latency", self.distance.section().lead),
             (
                 "Cost",
-                format!("A month costs {} before tax.{missing}", cost.figure),
+                format!(
+                    "A month costs {} before tax.{missing}{unverified}",
+                    cost.figure
+                ),
             ),
         ]);
         let rows = rows

@@ -163,7 +163,7 @@ fn dns_and_shared_group_count_once() {
     assert!(
         web.explanation()
             .expect("a cause")
-            .starts_with("100 % of the downtime is caused by DNS service cf")
+            .starts_with("100 % of the downtime is caused by DNS provider cf")
     );
     let shared = design(|manifest| {
         for provider in &mut manifest.spec.providers {

@@ -2,6 +2,7 @@
 
 use super::figures::{minutes, significant, time, unknown};
 use crate::availability::Availability;
+use crate::failures::name_cell;
 use quorate_report::{ChartDrawing, PageChart, PageTable, TableCell, TableColumn, Tone};
 
 /// Cut sets shown for each subject.
@@ -73,7 +74,7 @@ impl Availability {
                 let share = set.fussell_vesely;
                 table.push(vec![
                     TableCell::text(subject.title()),
-                    TableCell::text(set.events.join(" + ")),
+                    name_cell(&set.events.join(" + ")),
                     TableCell::figure(share, format!("{:.1} %", 100.0 * share)).in_unit("share"),
                     time(set.probability * crate::reliability::YEAR_MINUTES),
                 ]);
