@@ -52,11 +52,8 @@ pub(crate) fn run(args: &Args) -> Exit {
             plan: args.wanted.command("plan"),
             apply: args.wanted.command("apply"),
         };
-        terminal::print(&text::text(&status, &view));
-        terminal::print(&standbys_text(
-            &status.desired.topology.manifest,
-            &args.wanted.live,
-        ));
+        let standbys = standbys_text(&manifest, &wanted.live);
+        terminal::print(&text::text(&status, standbys.trim_end(), &view));
     }
     let plan = &status.plan;
     match plan.is_empty() && plan.held.is_empty() && mesh::is_fully_connected(&status.mesh) {

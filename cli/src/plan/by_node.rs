@@ -8,7 +8,9 @@ use quorate_report::count_text;
 use quorate_report::terminal::Width;
 use std::fmt::Write as _;
 
-/// Number of entries that are shown.
+const IRREVERSIBLE: &str = " (irreversible)";
+
+/// Number of entries that are shown. Those with an irreversible step always are, with all their nodes.
 const ENTRIES_SHOWN: usize = 50;
 
 /// Number of nodes that one entry names.
@@ -20,12 +22,17 @@ pub(super) fn text(steps: &[Step], width: Width) -> String {
     let nodes = nodes.into_iter();
     let entries = grouped(nodes.map(|(node, steps)| (lines(&steps), node.to_string())));
     let mut out = "Steps by node (`--full` lists every step in order):\n".to_owned();
-    for (lines, nodes) in entries.iter().take(ENTRIES_SHOWN) {
-        out.push_str(&item(&first_names(nodes, NODES_SHOWN), 2, width));
+    let mut more = 0;
+    for (at, (lines, nodes)) in entries.iter().enumerate() {
+        let is_grave = lines.iter().any(|line| line.contains(IRREVERSIBLE));
+        if at >= ENTRIES_SHOWN && !is_grave {
+            more += nodes.len();
+            continue;
+        }
+        let named = if is_grave { nodes.len() } else { NODES_SHOWN };
+        out.push_str(&item(&first_names(nodes, named), 2, width));
         out.extend(lines.iter().map(|line| item(line, 6, width)));
     }
-    let hidden = entries.iter().skip(ENTRIES_SHOWN);
-    let more: usize = hidden.map(|(_, nodes)| nodes.len()).sum();
     if more > 0 {
         let more = count_text(more, "more resource");
         let _ = writeln!(out, "  and the steps of {more}; use --full");
@@ -60,7 +67,7 @@ fn part(step: &Step) -> String {
 fn remark(step: &Step) -> String {
     let mut text = String::new();
     if step.reversible == Reversibility::Irreversible {
-        text.push_str(" (irreversible)");
+        text.push_str(IRREVERSIBLE);
     }
     let awaits_machine = step.until == Some(WaitCondition::Running);
     if step.reason != "absent" && step.verb != Verb::Promote && !awaits_machine {
@@ -102,5 +109,7 @@ mod tests {
         let unequal = text(&steps, Width::Unlimited);
         let end = "250 more resources; use --full\n";
         assert!(unequal.ends_with(end), "{unequal}");
+        steps[299].reversible = Reversibility::Irreversible;
+        assert!(text(&steps, Width::Unlimited).contains("  shop/w/299\n"));
     }
 }

@@ -22,8 +22,13 @@ pub(super) fn text(planned: &ShownPlan, full: bool, width: Width) -> String {
         );
     }
     harm_to_data(&mut out, &plan.steps);
+    // In a pipe, items of lists stay on one line for `grep`. With `--full`, so do these sentences.
+    let prose = match width {
+        Width::Unlimited if !full => Width::Columns(100),
+        width => width,
+    };
     for line in obstacles(planned).into_iter().chain(facts(planned)) {
-        out.push_str(&item(&line, 0, width));
+        out.push_str(&item(&line, 0, prose));
     }
     for (title, resources) in [
         (
@@ -249,7 +254,8 @@ mod tests {
                 "2/3, tolerates 1",
                 "LOSE THEIR DATA, as spec.volumes allows:\n  delete shop/w/1: shop/cache\n",
             ] {
-                assert!(text.contains(expected), "{text}");
+                let joined = |text: &str| text.replace("\n  ", " ");
+                assert!(joined(&text).contains(&joined(expected)), "{text}");
             }
             assert!(!text.contains("not writable"), "{text}");
         }

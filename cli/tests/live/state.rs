@@ -86,7 +86,7 @@ fn adopt_rebuilds_a_lost_state() {
             printed.contains("provider htz already has a cluster named shop"),
             "{printed}"
         );
-        assert!(printed.contains("`quorate adopt`"), "{printed}");
+        assert!(printed.contains("`quorate adopt MANIFEST`"), "{printed}");
     }
     // Machines of a simulated cloud have no sshd.
     let adopted = cluster.run(&["adopt", "shop.yaml", "--force"]);

@@ -20,9 +20,14 @@ pub(super) struct View {
     pub(super) apply: String,
 }
 
-pub(super) fn text(status: &Status, view: &View) -> String {
+/// `standbys` says why they wait, or is empty.
+pub(super) fn text(status: &Status, standbys: &str, view: &View) -> String {
     let full = view.nodes || view.resources;
-    let notes = notes(status, full);
+    let mut notes = notes(status, full);
+    if !standbys.is_empty() {
+        // First, because none of the other problems is repaired meanwhile.
+        notes.problems.insert(0, standbys.to_owned());
+    }
     let name = plain(status.desired.topology.name());
     let mut out = format!("Cluster {name} {}.\n", verdict(status, &notes));
     out.push_str(&notes.list(full, view.width));

@@ -21,6 +21,10 @@ fault 'api-error, status: 400, code: InvalidVpcID.NotFound, requests: { path: /C
 advises 'find out who or what deleted it'
 end_faults
 
+fault 'api-error, status: 400, code: InvalidGroup.Duplicate, requests: { path: /CreateSecurityGroup }'
+advises 'rename or delete the resource that has this name'
+end_faults
+
 # The only case that waits for all attempts, and for the summary after them.
 rejects 400 VcpuLimitExceeded
 refused 'Then run the same command again' apply
@@ -40,7 +44,6 @@ while read -r -u 3 status code advice; do
 done 3<<END
 403 UnauthorizedOperation use credentials that allow this operation
 400 InsufficientInstanceCapacity choose another machine type, zone or region, or wait
-400 IdempotentParameterMismatch rename or delete the resource that has this name
 400 Unavailable check that the provider or machine is up
 END
 

@@ -37,7 +37,7 @@ fn printed(status: &Status, nodes: bool) -> String {
         plan: "quorate plan".to_owned(),
         apply: "quorate apply".to_owned(),
     };
-    text(status, &view)
+    text(status, "", &view)
 }
 
 /// Its text with `--nodes`.
