@@ -188,13 +188,14 @@ async function forDocumentation(browser) {
   // The loss of a provider shows the most.
   const provider = await page.$$eval(".player option", (all) => all.find((one) => /^provider /.test(one.text))?.value);
   if (provider) await page.select(".player select", provider);
-  // Down to the end of the picture, and without the navigation.
-  const clip = await page.evaluate(() => {
+  // Down to the end of an element, and without the navigation.
+  const downTo = (selector) => page.evaluate((last) => {
     const { left, width } = document.querySelector("main").getBoundingClientRect();
-    const bottom = document.querySelector(".player")?.getBoundingClientRect().bottom ?? innerHeight;
+    const bottom = document.querySelector(last)?.getBoundingClientRect().bottom ?? innerHeight;
     return { x: left - 16, y: 24, width: width + 32, height: Math.round(bottom) - 8 };
-  });
-  await page.screenshot({ path: picture, clip });
+  }, selector);
+  await page.screenshot({ path: picture, clip: await downTo(".player") });
+  await page.screenshot({ path: picture.replace(/\.\w+$/, "-top$&"), clip: await downTo(".answer") });
   const size = fs.statSync(picture).size;
   if (size >= 400_000) wrong("picture", `${size} bytes are too many for documentation`);
   await page.close();
