@@ -51,7 +51,7 @@ pub enum PlanError {
     #[error("the address of {0} is not known")]
     NoAddress(String),
     /// No name server was named.
-    #[error("it needs the process ID of a name server: pass `--dns-pid PID`")]
+    #[error("this fault needs the process ID of a name server: pass `--dns-pid PID`")]
     NoNameServer,
     /// It kills a name server.
     #[error("a drill does not kill a name server on this host, because it cannot restart it")]

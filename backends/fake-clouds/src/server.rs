@@ -89,7 +89,7 @@ pub async fn serve_with_machines(
 /// Serves a fake cloud until its handle is dropped.
 ///
 /// # Errors
-/// The listener is not a loopback address: everybody who can connect may change the faults. Or the vendor
+/// The listener is not on loopback: everybody who can connect may change the faults. Or the vendor
 /// cannot be simulated yet.
 ///
 /// # Panics

@@ -5,7 +5,7 @@ check_prepared
 lock
 rm -rf "$access/confirmed"
 mv "$access/next" "$access/confirmed" 2>/dev/null ||
-    fail 75 "the machine rolled back its new packet filter and keys, because they were not confirmed in time"
+    fail 75 "the machine rolled back its new host firewall and keys, because they were not confirmed in time"
 for setting in rules keys unfiltered; do
     if [ -e "$access/confirmed/$setting" ]; then
         mv -f "$access/confirmed/$setting" "$access/$setting"

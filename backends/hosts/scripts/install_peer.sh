@@ -6,7 +6,7 @@
 check_prepared
 # A machine that becomes no node can share the mesh with another cluster, but not a packet filter.
 if [ -n "$Q_RULES" ] && [ ! -e "$mesh/peer" ]; then
-    refuse_other_cluster "the packet filter would close its ports" "set \`spec.firewall.machines\` to false"
+    refuse_other_cluster "the host firewall would close its ports" "set \`spec.firewall.machines\` to false"
 fi
 lock
 mkdir -p "$mesh"

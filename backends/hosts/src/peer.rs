@@ -113,7 +113,7 @@ impl<R: JobRunner> MachineAdapter<R> {
     ) -> Result<(), ApiError> {
         self.runner.disconnect(&at.machine).await;
         let parts = [ACCESS, SET_ACCESS, CONFIRM_ACCESS];
-        let job = MachineJob::changing("confirm the packet filter and the keys", &parts, LIMIT)
+        let job = MachineJob::changing("confirm the host firewall and the keys", &parts, LIMIT)
             .with("Q_PRINT", format!("{fingerprint:016x}"));
         let Err(error) = at.run(job).await else {
             return Ok(());
@@ -123,7 +123,7 @@ impl<R: JobRunner> MachineAdapter<R> {
             return Err(error);
         }
         let message = format!(
-            "Quorate cannot log in with the machine's new packet filter and keys, so the machine \
+            "Quorate cannot log in with the machine's new host firewall and keys, so the machine \
              rolls them back within {} s: check `spec.firewall.ssh` and \
              `spec.ssh.authorizedKeys`: {}",
             self.trial.as_secs(),

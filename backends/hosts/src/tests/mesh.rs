@@ -86,7 +86,7 @@ async fn call_confirms_filter_and_keys_of_a_peer() {
             .unwrap()
             .contains("tcp dport $ssh")
     );
-    assert_eq!(asked[1].title, "confirm the packet filter and the keys");
+    assert_eq!(asked[1].title, "confirm the host firewall and the keys");
     assert_eq!(
         argument(&asked[1], "Q_PRINT"),
         argument(&asked[0], "Q_PRINT")

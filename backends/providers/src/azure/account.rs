@@ -323,7 +323,7 @@ mod tests {
                 "does not support",
             ),
             (None, &ALL, "s-1 None"),
-            (Some(planted), &[], "lack what AZURE_TENANT_ID"),
+            (Some(planted), &[], "corresponds to AZURE_TENANT_ID"),
         ] {
             let user = user(&[variables, &cli].concat());
             let found = match credentials(named.map(str::to_owned), &user) {

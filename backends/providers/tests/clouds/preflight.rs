@@ -36,7 +36,7 @@ impl<V: VendorApi> VendorFixture<V> {
         let (machine, network) = (self.machine("shop/cp/1"), self.network());
         for (resource, field, mistake, advice, value) in [
             (&machine, "region", "mars-1", "use one of", self.region),
-            (&machine, "machine_type", "huge", "name ", self.machine_type),
+            (&machine, "machine_type", "huge", "use ", self.machine_type),
             (
                 &network,
                 "cidr",

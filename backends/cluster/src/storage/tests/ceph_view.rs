@@ -140,11 +140,11 @@ async fn ceph_without_a_whole_answer_is_unread_on_every_worker() {
         FakeProgram::Prints(text.to_owned())
     }
     let obstacles: [(Change, &str); 7] = [
-        (|lab| lab.asking_does(NO_QUORUM), "answer: rados.TimedOut"),
+        (|lab| lab.asking_does(NO_QUORUM), "respond: rados.TimedOut"),
         (|lab| lab.asking_does(prints("")), "incomplete"),
         (
             |lab| lab.asking_does(FakeProgram::BreaksAfter("{".to_owned())),
-            "broke",
+            "was lost",
         ),
         (
             |lab| lab.ceph_does("pg ls", FakeProgram::Fails("no mgr")),
