@@ -177,7 +177,7 @@ mod tests {
         let (a, b) = (nodes[1].machine.clone(), nodes[2].machine.clone());
         assert_eq!(found.lost, [(a, b, 1)]);
         let shown = table(&rows, &mut found);
-        assert!(shown.contains("5.00ms     9.00ms  9.00ms"), "{shown}");
+        assert!(shown.contains("5.00ms  9.00ms  9.00ms"), "{shown}");
         assert!(
             shown.contains("shop/cp/2 -> shop/cp/3: only 1 samples"),
             "{shown}"
