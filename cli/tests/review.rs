@@ -57,7 +57,8 @@ fn summary_of_an_unchanged_manifest_is_one_line_that_keeps_the_verdict() {
     assert_eq!(output.status.code(), Some(1), "{output:?}");
     assert_eq!(
         String::from_utf8_lossy(&output.stdout),
-        "**The cluster does not survive 1 of 1 required failure. The manifest is unchanged.**\n"
+        "**The cluster does not survive 1 of 1 required failure. The manifest is unchanged. \
+         See the job log for the causes.**\n"
     );
 }
 

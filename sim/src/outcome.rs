@@ -161,8 +161,8 @@ pub struct ExpectationOutcome {
     pub unit: MeasureUnit,
 }
 
-/// How the detail of an expectation begins that is missed and not required.
-const EXCUSED: &str = "missed, but not required";
+/// How the detail of an expectation begins that is missed and not required. Merged reports are read by it.
+const EXCUSED: &str = "missed, which fails no run";
 
 impl ExpectationOutcome {
     /// The same miss, if the expectation is not required.

@@ -167,7 +167,7 @@ fn model_and_wire_agree_on_a_killed_load_balancer() {
         let fault = Span::from_secs(at_s);
         let model = quorate_sim::run::PreparedScenario::new(scenario.clone(), &manifests).run(seed);
         let wire = on_the_wire(&scenario, seed);
-        let drops = "DNS drops lb-gcp/1 from shop.example.com";
+        let drops = "DNS removes lb-gcp/1 from shop.example.com";
         let of_model = (left(&model, drops, fault).as_ms(), failed(&model));
         let of_wire = (left(&wire, "drops lb-gcp/1", fault).as_ms(), failed(&wire));
         eprintln!("seed {seed}: left after ms, failed ppm: model {of_model:?}, wire {of_wire:?}");

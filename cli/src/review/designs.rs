@@ -56,7 +56,11 @@ impl ReviewedDesigns {
         // Scenarios are not compared with earlier ones, so the change may have broken them.
         let mut scenarios = campaign.suites.iter().filter(|it| it.demand.is_none());
         if is_unchanged && scenarios.all(|it| it.failed_run().is_none()) {
-            return markdown_comment(&format!("{first} The manifest is unchanged."), &[]);
+            first.push_str(" The manifest is unchanged.");
+            if !campaign.verdict().is_acceptable() {
+                first.push_str(" See the job log for the causes.");
+            }
+            return markdown_comment(&first, &[]);
         }
         if args.base.is_some() && self.before.is_none() {
             first.push_str(" The base manifest has errors, so it was not compared.");

@@ -21,6 +21,7 @@ pub fn headline(campaign: &ChaosCampaign) -> String {
         let workloads = count_text(count, "workload");
         texts.push(format!("The result is unknown for {workloads}."));
     }
+    texts.extend(doubts(&scenarios));
     match texts.is_empty() {
         true => "Nothing was run.".to_owned(),
         false => texts.join(" "),
@@ -31,6 +32,23 @@ pub fn headline(campaign: &ChaosCampaign) -> String {
 pub(super) fn unknown_workloads(campaign: &ChaosCampaign) -> BTreeSet<&String> {
     let runs = campaign.suites.iter().filter_map(|it| it.runs.first());
     runs.flat_map(|run| &run.diagnosis.not_judged).collect()
+}
+
+/// Sentences about what runs of scenarios and searches leave open.
+fn doubts(all: &[&ScenarioRuns]) -> Vec<String> {
+    let runs = || all.iter().flat_map(|it| &it.runs);
+    let mut texts = Vec::new();
+    if let count @ 1.. = runs().filter(|run| run.verdict >= Verdict::Invalid).count() {
+        texts.push(format!(
+            "Failed runs include {}.",
+            count_text(count, "inconclusive run")
+        ));
+    }
+    let mut expectations = runs().flat_map(|run| &run.expectations);
+    if expectations.any(|it| it.verdict == Verdict::Skipped) {
+        texts.push("Some expectations were skipped.".to_owned());
+    }
+    texts
 }
 
 fn failed_count(all: &[&ScenarioRuns]) -> usize {
@@ -108,6 +126,13 @@ mod tests {
             "The cluster does not survive 1 of 2 required failures. The result is unknown for 1 more.",
         ];
         assert_eq!(texts.map(|it| headline(&sample::suite(&it))), expected);
+    }
+
+    #[test]
+    fn skipped_expectations_are_part_of_the_verdict() {
+        let mut campaign = sample::campaign();
+        campaign.suites[0].runs[0].expectations[0].verdict = Verdict::Skipped;
+        assert!(headline(&campaign).ends_with(" Some expectations were skipped."));
     }
 
     #[test]

@@ -115,7 +115,7 @@ mod tests {
         campaign.suites[0].runs.truncate(2);
         let text = text_of(&campaign);
         let line =
-            "Slowest recovery (p99 of 2 runs): 4.2s for shoppers after \"outage of hetzner\".";
+            "Client requests fail for up to 4.2s (p99 of 2 runs; shoppers, outage of hetzner).";
         assert!(text.contains(line), "{text}");
     }
 

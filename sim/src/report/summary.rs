@@ -171,7 +171,9 @@ mod tests {
         );
         assert!(text.contains("  and 3 more\n"), "{text}");
         assert!(
-            text.starts_with("Scenario all failed in 8 of 8 runs.\n"),
+            text.starts_with(
+                "Scenario all failed in 8 of 8 runs. Failed runs include 8 inconclusive runs.\n"
+            ),
             "{text}"
         );
     }

@@ -36,7 +36,7 @@ fn survived(campaign: &ChaosCampaign) -> Vec<String> {
     let line = format!("✓ Survived: {} of {failures}{condition}.", all.len());
     let hit = impact.hardest_hit.as_ref();
     let time = hit.and_then(|it| recovery(slowest, it.recovery?.p99, &it.of, slowest.heading()));
-    let time = time.map(|text| format!("Slowest recovery among these {text}"));
+    let time = time.map(|text| format!("In these, client requests {text}"));
     [line].into_iter().chain(time).collect()
 }
 
@@ -55,7 +55,7 @@ fn expectations(suite: &ScenarioRuns) -> Vec<String> {
         .iter()
         .max_by_key(|it| it.recovery.p99);
     let time = slowest.and_then(|it| recovery(suite, it.recovery.p99, &it.of, &it.fault));
-    let time = time.map(|text| format!("Slowest recovery {text}"));
+    let time = time.map(|text| format!("Client requests {text}"));
     (passed > 0)
         .then_some(line)
         .into_iter()
@@ -67,5 +67,5 @@ fn expectations(suite: &ScenarioRuns) -> Vec<String> {
 fn recovery(suite: &ScenarioRuns, p99: u64, clients: &str, fault: &str) -> Option<String> {
     let runs = count_text(suite.runs.len(), "run");
     let time = value_text(p99, MeasureUnit::Ms);
-    (p99 > 0).then(|| format!("(p99 of {runs}): {time} for {clients} after \"{fault}\"."))
+    (p99 > 0).then(|| format!("fail for up to {time} (p99 of {runs}; {clients}, {fault})."))
 }
