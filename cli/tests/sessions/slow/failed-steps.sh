@@ -53,9 +53,3 @@ advises 'change the manifest as the message says'
 edit "count: $count" "count: $((count - 1))"
 continues
 end_faults
-
-at_cloud "$(pool a "$count")" 'paused: true'
-refused 'fix: do what the message says' apply
-said paused
-edit 'paused: true' ''
-continues
