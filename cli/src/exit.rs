@@ -60,7 +60,13 @@ pub(crate) const STATUS_CODES: &str =
 #[cfg(feature = "live")]
 pub(crate) const PROVIDERS_CODES: &str = "Exit codes: 0 no problems, 1 problems";
 
-/// Codes of commands that run scenarios.
+/// Codes of `quorate drill`.
+#[cfg(feature = "live")]
+pub(crate) const DRILL_CODES: &str = "\
+Exit codes: 0 all expectations passed, 1 an expectation failed, 3 the scenario cannot run, a run is
+inconclusive, or a report cannot be written, 130 stopped";
+
+/// Codes of commands that simulate scenarios.
 pub(crate) const CHAOS_CODES: &str = "\
 Exit codes: 0 all expectations passed, 1 an expectation failed, 3 a scenario cannot run, a run is
 inconclusive, the verdict for an existing cluster is unknown, or a report cannot be written,

@@ -36,9 +36,7 @@ pub(crate) fn conclude(
         trace_hash: log.chain.hash(),
         events: log.chain.links(),
         simulated,
-        checks: validity("preconditions of the run", &invalid)
-            .into_iter()
-            .collect(),
+        checks: validity("the run is valid", &invalid).into_iter().collect(),
         notes: log.notes,
         parameters: parameters(hosts),
     };

@@ -5,7 +5,7 @@ use super::{
     ForgetArgs, KubeconfigArgs, MeasureCommand, MeshCommand, ObjectsArgs, ProvidersArgs,
     RecoverArgs, RunArgs, SimCommand, SshArgs, StateCommand, StatusArgs,
 };
-use crate::exit::{APPLY_CODES, CHAOS_CODES, STATUS_CODES};
+use crate::exit::{APPLY_CODES, DRILL_CODES, STATUS_CODES};
 use clap::{Args, Subcommand};
 use std::net::SocketAddr;
 use std::path::PathBuf;
@@ -81,7 +81,7 @@ pub(crate) enum LiveCommand {
     #[command(subcommand)]
     Dns(DnsCommand),
     /// Run a scenario on real machines, check its expectations, and undo every fault
-    #[command(after_help = CHAOS_CODES)]
+    #[command(after_help = DRILL_CODES)]
     Drill(DrillArgs),
     /// Run a simulated cloud, to test programs that use a cloud's API
     #[command(subcommand)]

@@ -173,11 +173,15 @@ impl<'a> Copies<'a> {
         for database in self.databases_on(machine) {
             let may_interrupt = self.may_interrupt(database, machine, consent);
             if let Some(left) = self.too_few_left(database, machine, disruption) {
-                let volumes = [database.name.clone()].into();
+                // An invalid declaration makes all replicas needed, so the refusal names that cause.
+                let described = match &database.unsettled {
+                    Some(why) => format!("{} ({why})", database.name),
+                    None => database.name.clone(),
+                };
                 match may_interrupt {
-                    true => accepted.interrupted.extend(volumes),
+                    true => accepted.interrupted.extend([database.name.clone()]),
                     false => refusals.push(CopyRefusal::Unwritable {
-                        volumes,
+                        volumes: [described].into(),
                         left,
                         needed: database.needed,
                     }),

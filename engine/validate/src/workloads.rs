@@ -113,7 +113,7 @@ fn worker_places(view: ManifestView<'_>, found: &mut Vec<Finding>) {
                 message,
             )
             .why(format!(
-                "the loss of that {what} stops every workload, although the control plane survives"
+                "the loss of that {what} stops every workload, even if the control plane survives"
             ))
             .fix(format!("add a worker pool in another {what}")),
         );

@@ -161,10 +161,10 @@ pub(crate) fn name(expected: &Expectation) -> String {
         ScenarioMeasure::Voters => "voters",
         ScenarioMeasure::Elections => "elections",
         ScenarioMeasure::Crashes => "crashes of the orchestrator",
-        ScenarioMeasure::Diagnosed => "quorate check reports:",
+        ScenarioMeasure::Diagnosed => "the checker warns:",
         ScenarioMeasure::PodsMissing => "longest time with pods missing",
         ScenarioMeasure::WorkloadDown => "longest time without the needed pods",
-        ScenarioMeasure::WorkersApart => "longest partition between worker nodes",
+        ScenarioMeasure::WorkersApart => "longest time with workers apart",
         ScenarioMeasure::FailedCalls => "failed calls",
     }
     .to_owned();

@@ -91,7 +91,7 @@ fn restore_that_cannot_be_proves_nothing() {
     ] {
         let run = run(faults, "snapshot", Span::from_secs(3_600), false);
         assert_eq!(run.verdict, Verdict::Invalid, "{why}");
-        let valid = outcome(&run, "preconditions of the run");
+        let valid = outcome(&run, "the run is valid");
         assert!(valid.detail.contains(why), "{}", valid.detail);
     }
 }

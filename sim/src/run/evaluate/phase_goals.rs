@@ -19,7 +19,7 @@ fn outcome(phase: &ScenarioPhase, goal: PhaseGoal, played: &PlayedPhase) -> Expe
         PhaseGoal::Served => "clients served",
         PhaseGoal::Available => "clients served and data available",
         PhaseGoal::Working => "clients served and everything working",
-        PhaseGoal::Converged => "desired state reached",
+        PhaseGoal::Converged => "as desired",
     };
     let name = format!("{what} in \"{}\" <= {}", phase.name, phase.duration);
     if !played.may_end_early {

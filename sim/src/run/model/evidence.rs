@@ -12,27 +12,25 @@ use quorate_engine::time::Time;
 use std::collections::BTreeMap;
 
 /// Invariants that every run checks.
+/// The names identify the rules in JSON and JUnit reports, so they must not change.
 const INVARIANTS: [(Invariant, &str); 6] = [
     (
         Invariant::Raft,
         "one leader per term, no acknowledged write lost",
     ),
     (Invariant::Guard, "the quorum guard is never violated"),
-    (
-        Invariant::Copies,
-        "Quorate never destroys the last replica of a volume",
-    ),
+    (Invariant::Copies, "Quorate destroyed no last copy"),
     (
         Invariant::Owned,
         "no orphan and no duplicate at any provider",
     ),
     (
         Invariant::Mesh,
-        "the mesh connects all machines after convergence",
+        "every two machines have a tunnel once converged",
     ),
     (
         Invariant::Plan,
-        "every plan is valid, and the plan is empty after convergence",
+        "every plan is sound, and a converged world plans empty",
     ),
 ];
 
@@ -51,15 +49,12 @@ impl ModelRun<'_> {
         self.invalid.extend(self.world.failed_restores());
         self.invalid.extend(self.world.missed_interruptions());
         let mut checks: Vec<ExpectationOutcome> = Vec::new();
-        checks.extend(validity("preconditions of the run", &self.invalid));
+        checks.extend(validity("the run is valid", &self.invalid));
         checks.extend(INVARIANTS.map(|(invariant, name)| self.safety(invariant, name)));
         let writers = self.safety(Invariant::OneWriter, "no volume ever has two writers");
         let is_promised = self.prepared.manifest.spec.moves_volumes_with_proof();
         checks.extend(Some(writers).filter(|row| is_promised || row.verdict != Verdict::Pass));
-        let deletions = self.safety(
-            Invariant::Deletion,
-            "Quorate never deletes a machine without evidence",
-        );
+        let deletions = self.safety(Invariant::Deletion, "Quorate deleted no machine on a guess");
         let has_operator = scenario.orchestrator.safeguards.is_some();
         checks.extend(Some(deletions).filter(|row| has_operator || row.verdict != Verdict::Pass));
         // Only a broken engine has this row: reports of all others stay as they are.

@@ -418,8 +418,7 @@ async fn advice_to_annotate_a_stateful_set_lets_its_replica_move() {
     // An invalid number counts as all replicas, so the drain is blocked.
     let refusal = removal(&steps).await.unwrap_err();
     assert!(refusal.contains("would not be writable"), "{refusal}");
-    let advice = removal(&[Disruption::SwitchOver]).await.unwrap_err();
-    assert!(advice.contains("a number from 1 to 3"), "{advice}");
+    assert!(refusal.contains("a number from 1 to 3"), "{refusal}");
     annotate(json!({NEEDED: "2"}));
     assert_eq!(removal(&steps).await, Ok(()));
 }
