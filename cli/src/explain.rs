@@ -83,7 +83,7 @@ fn find<'a>(formats: &'a [Field], wanted: &str) -> Result<(String, &'a Field), U
                 false => unknown_name(&path, field, name),
             });
         };
-        (path, field) = (path_below(&path, name), below);
+        (path, field) = (path_below(&path, &below.name), below);
     }
     Ok((path, field))
 }

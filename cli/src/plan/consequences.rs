@@ -34,8 +34,11 @@ impl Consequences {
         let before = earlier
             .first()
             .filter(|_| !observed.history.prepared.is_empty());
+        // Existing hosts are not created, but the first plan shows their price if the manifest states it.
+        let mut pools = manifest.spec.node_pools.iter();
+        let adds_hosts = before.is_none() && pools.any(|it| it.monthly_price.is_some());
         Self {
-            price: price(before, after.then_some(manifest)).filter(|_| has_machines),
+            price: price(before, after.then_some(manifest)).filter(|_| has_machines || adds_hosts),
             overview,
         }
     }
