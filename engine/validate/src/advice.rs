@@ -4,10 +4,10 @@
 //! advice. An edit sets a path below `spec` to JSON, to a text, or to `@` and a path of the shipped manifest; `null` removes
 //! it. A line without edits is for advice that allows the manifest to stay as it is.
 
-use super::rule_cases::{all_cases, edit, shipped_manifest};
+use super::rule_cases::{RuleCase, all_cases, case, edit, shipped_manifest};
 use super::validate;
 use quorate_engine::diagnostic::{Finding, Severity};
-use serde_json::Value;
+use serde_json::{Value, json};
 use std::collections::BTreeSet;
 
 const ADVICE: &str = include_str!("advice.txt");
@@ -38,11 +38,114 @@ fn follow(mut document: Value, edits: &str, shipped: &Value) -> Value {
     document
 }
 
+/// Mistakes that get other advice than the cases of their rules.
+fn variants() -> Vec<RuleCase> {
+    let two_providers = || case("two-providers-give-one", "/spec/nodePools/2", Value::Null);
+    vec![
+        two_providers(),
+        two_providers().and_set("/spec/nodePools/0/count", json!(4)),
+        case("majority-in-one-location", "/spec/nodePools/1", Value::Null)
+            .and_set("/spec/nodePools/1", Value::Null),
+        case(
+            "majority-in-one-location",
+            "/spec/resilience/survive",
+            json!("zone"),
+        )
+        .and_set("/spec/nodePools/0/count", json!(2)),
+        case(
+            "dns-check-invalid",
+            "/spec/dns/1/healthCheck/byProvider",
+            json!(true),
+        ),
+        case("dns-check-invalid", "/spec/dns/1/provider", json!("aws")).and_set(
+            "/spec/dns/1/healthCheck",
+            json!({"byProvider": true, "interval": "5s"}),
+        ),
+        case(
+            "dns-without-health-check",
+            "/spec/dns/1/healthCheck",
+            Value::Null,
+        )
+        .and_set("/spec/providers/3/type", json!("rfc2136"))
+        .and_set("/spec/providers/3/endpoint", json!("ns1.example.com:53")),
+        case(
+            "etcd-election-ratio",
+            "/spec/kubernetes/etcd",
+            json!({"heartbeat": "6s", "election": "10s"}),
+        ),
+        case(
+            "load-balancer-over-udp",
+            "/spec/loadBalancers/1/roles/0/protocol",
+            json!("udp"),
+        )
+        .and_set("/spec/loadBalancers/1/roles/0/proxyProtocol", json!(true)),
+        case("role-without-targets", "/spec/nodePools/4/count", json!(0)).and_set(
+            "/spec/loadBalancers/1/roles/0/targetPools",
+            json!(["workers-htz"]),
+        ),
+        case(
+            "setting-refused",
+            "/spec/kubernetes/kubelet",
+            json!({"evictionSoft": {"memory.available": "1Gi"}}),
+        ),
+        case("name-not-a-dns-label", "/spec/workloads/0/name", json!("_")),
+        case(
+            "unused-provider",
+            "/spec/providers/-",
+            json!({"name": "do", "type": "digitalocean"}),
+        ),
+        case("unknown-load-balancer", "/spec/loadBalancers", json!([])),
+    ]
+}
+
+fn refused_arguments() -> impl Iterator<Item = RuleCase> {
+    let removed = [
+        ("apiServer", "address"),
+        ("apiServer", "insecure-port"),
+        ("apiServer", "log-dir"),
+        ("apiServer", "basic-auth-file"),
+        ("apiServer", "service-account-api-audiences"),
+        ("apiServer", "experimental-encryption-provider-config"),
+        ("apiServer", "cloud-provider"),
+        ("apiServer", "kubelet-https"),
+        ("controllerManager", "experimental-cluster-signing-duration"),
+        (
+            "controllerManager",
+            "horizontal-pod-autoscaler-downscale-delay",
+        ),
+        (
+            "controllerManager",
+            "horizontal-pod-autoscaler-upscale-delay",
+        ),
+        ("scheduler", "policy-config-file"),
+    ];
+    let owned = [
+        ("apiServer", "advertise-address"),
+        ("apiServer", "client-ca-file"),
+        ("apiServer", "etcd-servers"),
+        ("apiServer", "service-cluster-ip-range"),
+        ("controllerManager", "allocate-node-cidrs"),
+        ("scheduler", "kubeconfig"),
+    ];
+    let with = |code, (component, name): (&str, &str)| {
+        let path = format!("/spec/kubernetes/{component}");
+        case(code, &path, json!({"extraArgs": {name: "1"}}))
+    };
+    let removed = removed.map(|it| with("argument-removed", it));
+    removed
+        .into_iter()
+        .chain(owned.map(|it| with("argument-owned", it)))
+}
+
 #[test]
 fn every_advice_helps() {
     let shipped = shipped_manifest("three-clouds.yaml");
     let mut advised = Vec::new();
-    for case in all_cases() {
+    for case in all_cases()
+        .into_iter()
+        .chain(variants())
+        .chain(refused_arguments())
+    {
         let document = case.document(&shipped);
         let found = findings(&document);
         let own = found.iter().find(|it| Some(it.code) == case.first).cloned();

@@ -149,7 +149,7 @@ fn loss_of_domain(
         );
         error_or_warning(hard, "two-providers-give-one", path, message)
             .why("with two providers, one of them always holds at least half of the members")
-            .fix("put one member into a third provider: a pool with `count: 1` there is enough")
+            .fix(third_provider_fix(worst, most, left))
     } else {
         let message = format!(
             "the loss of {worst} leaves {left} of {voters} etcd members, and a quorum is {needed}"
@@ -158,14 +158,33 @@ fn loss_of_domain(
             .why(format!(
                 "without a quorum etcd accepts no writes, so no {what} may hold so many members"
             ))
-            .fix(format!(
-                "spread the members so that no {what} holds more than {}: use at least three \
-                 {what}s",
-                voters.saturating_sub(needed).max(1)
-            ))
+            .fix(match voters - needed {
+                0 if domain == Domain::Node => {
+                    "add control plane nodes until there are three".to_owned()
+                }
+                0 => format!("add control plane nodes until there are three, one per {what}"),
+                most => format!(
+                    "spread the members so that no {what} holds more than {most}: use at least {} \
+                     {what}s",
+                    voters.div_ceil(most)
+                ),
+            })
     };
     found.push(finding);
     true
+}
+
+/// Leads to an odd number of members, of which each provider holds a minority.
+fn third_provider_fix(worst: &str, most: u64, left: u64) -> String {
+    let kept = most.midpoint(left);
+    let add = format!(
+        "add a control plane pool with `count: {}` at a third provider",
+        kept + 1 - left
+    );
+    match most == kept {
+        true => add,
+        false => format!("{add}, and keep only {kept} of the members in {worst}"),
+    }
 }
 
 fn no_failure_tolerance(

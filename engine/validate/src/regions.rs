@@ -95,7 +95,13 @@ fn known(path: &Path, pool: &NodePool, kind: ProviderKind, name: &str, found: &m
             );
         }
         Some(region) => {
-            let named = pool.zone.iter().map(|zone| (path.field("zone"), zone));
+            // At Azure, the name of the region asks for machines without a zone.
+            let is_zone = |zone: &&String| kind != ProviderKind::Azure || *zone != name;
+            let named = pool
+                .zone
+                .iter()
+                .filter(is_zone)
+                .map(|zone| (path.field("zone"), zone));
             let named = named.chain(with_paths(path.field("zones"), &pool.zones));
             let unknown = named.filter(|(_, zone)| {
                 !region.zones.is_empty() && !region.zones.contains(&zone.as_str())
@@ -148,6 +154,17 @@ pub(crate) mod tests {
             )
             .with_warning(),
         ]
+    }
+
+    #[test]
+    fn azure_s_advice_for_restricted_zones_has_no_finding() {
+        let provider = json!({"name": "az", "type": "azure", "credentials": {"env": "AZURE"},
+            "networkCidr": "10.40.0.0/16"});
+        let pool = json!({"name": "control-az", "provider": "az", "region": "westeurope",
+            "zone": "westeurope", "machineType": "Standard_D2s_v5", "count": 1,
+            "image": "Debian:debian-12:12-gen2:latest", "roles": ["control-plane"]});
+        let azure = RuleCase::clean("/spec/providers/-", provider);
+        assert_codes(vec![azure.and_set("/spec/nodePools/2", pool)]);
     }
 
     #[test]
