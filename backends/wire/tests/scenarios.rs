@@ -5,7 +5,7 @@ use quorate_engine::document;
 use quorate_engine::manifest::{self, Manifest};
 use quorate_engine::time::{Span, Time};
 use quorate_sim::outcome::{RunOutcome, Verdict};
-use quorate_sim::scenario::Scenario;
+use quorate_sim::scenario::{Scenario, ScenarioStart};
 use quorate_wire::{WireScenario, find_unsupported};
 use std::collections::BTreeMap;
 
@@ -262,4 +262,60 @@ fn find_unsupported_names_each_reason() {
         .collect();
     let found = find_unsupported(&many, &manifest());
     assert!(found[0].message.contains("14 hosts"), "{found:#?}");
+}
+
+/// The first finding has the advice, and none is left in `followed`.
+fn assert_helps(wrong: (&Scenario, &Manifest), advice: &str, followed: &Scenario) {
+    let found = find_unsupported(wrong.0, wrong.1);
+    assert!(found[0].fix.contains(advice), "{advice}: {found:#?}");
+    assert_eq!(find_unsupported(followed, &manifest()), [], "{advice}");
+}
+
+#[test]
+fn advice_on_unsupported_fields_helps() {
+    let of_clients =
+        |fields: &str| scenario(&format!("{CLIENTS}, {fields}"), "{name: p, for: 1m}", "");
+    let of_phase = |fields: &str| scenario(CLIENTS, &format!("{{name: p, for: 1m, {fields}}}"), "");
+    for wrong in [
+        of_clients("happyEyeballs: true"),
+        of_clients("retries: {times: 2}"),
+        of_phase("unavailableByDesign: true"),
+        of_phase("skipQuietTime: true"),
+    ] {
+        assert_helps((&wrong, &manifest()), "remove the field", &of_phase(""));
+    }
+    let kill = |rest: &str| {
+        of_phase(&format!(
+            "faults: [{{do: node.kill, where: {{provider: gcp{rest}}}]"
+        ))
+    };
+    let twice = "}}, {do: node.kill, where: {provider: gcp}, at: 30s";
+    for (wrong, advice, right) in [
+        ("}, every: 30s", "a separate fault", twice),
+        ("}, when: converged", "the time in `at`", "}, at: 10s"),
+        (", workload: web}", "remove `workload`", "}"),
+        (", pick: leader}", "another `pick`", ", pick: one}"),
+    ] {
+        assert_helps((&kill(wrong), &manifest()), advice, &kill(right));
+    }
+}
+
+#[test]
+fn advice_on_the_start_and_on_clients_helps() {
+    let right = scenario(CLIENTS, "{name: p, for: 1m}", "");
+    let helps = |advice: &str, mistake: fn(&mut Scenario, &mut Manifest)| {
+        let (mut scenario, mut manifest) = (right.clone(), manifest());
+        mistake(&mut scenario, &mut manifest);
+        assert_helps((&scenario, &manifest), advice, &right);
+    };
+    helps("`start: built`", |it, _| it.start = ScenarioStart::Empty);
+    helps("add clients", |it, _| it.clients.clear());
+    helps("fewer client groups", |it, _| {
+        it.clients = vec![it.clients[0].clone(); 9];
+    });
+    helps("`balancer/role`", |it, _| it.clients[0].through.clear());
+    helps("give it one in `spec.dns`", |_, it| it.spec.dns.truncate(1));
+    helps("protocol TCP", |_, it| {
+        it.spec.load_balancers[1].roles[0].protocol = manifest::Protocol::Udp;
+    });
 }

@@ -10,6 +10,7 @@ use crate::targets::tests::targets;
 use crate::undo_list::UndoList;
 use quorate_engine::resource::ResourceId;
 use quorate_sim::outcome::{RunOutcome, Verdict};
+use quorate_sim::report::{ChaosCampaign, ScenarioRuns, headline};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -214,6 +215,25 @@ async fn drill_skips_unsupported_faults_with_their_reason() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn verdict_says_that_no_fault_was_injected() {
+    let skipped = r#"{"do":"node.pause","where":{"name":"cp-a/1"}}"#;
+    let injected = r#"{"do":"node.kill","where":{"pick":"leader"},"for":"2s"}"#;
+    let both = format!("{skipped},{injected}");
+    for (faults, is_said) in [(skipped, true), (both.as_str(), false), ("", false)] {
+        let suite = ScenarioRuns {
+            runs: vec![played(scenario(faults)).await.0.run],
+            ..ScenarioRuns::default()
+        };
+        let line = headline(&ChaosCampaign {
+            suites: vec![suite],
+            ..ChaosCampaign::default()
+        });
+        let words = "No fault could be injected in 1 run.";
+        assert_eq!(line.contains(words), is_said, "{line}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
 async fn phase_without_load_balancers_is_unavailable_by_design() {
     let judged = async |clients: &str, faults: &str| {
         let text = format!(
@@ -273,4 +293,20 @@ async fn advice_to_simulate_a_fault_helps() {
     let manifests = BTreeMap::from([("m".to_owned(), manifest.unwrap())]);
     let run = quorate_sim::run::PreparedScenario::new(scenario, &manifests).run(1);
     assert_eq!(run.series.faults.len(), 3, "{:?}", run.series.faults);
+}
+
+#[tokio::test(start_paused = true)]
+async fn advice_to_check_the_manifest_shows_the_finding() {
+    let code = "two-providers-give-one";
+    let mut scenario = scenario("");
+    let expect = format!(r#"[{{"measure":"diagnosed","of":"{code}","atLeast":1}}]"#);
+    scenario.expect = serde_json::from_str(&expect).unwrap();
+    let outcomes = played(scenario).await.0.run.expectations;
+    let skipped = outcomes.iter().find(|it| it.name.contains(code)).unwrap();
+    assert!(skipped.detail.contains("`quorate check`"), "{skipped:?}");
+
+    let text = include_bytes!("../../../../scenarios/manifests/two-providers.yaml");
+    let manifest = quorate_engine::manifest::load(text, None).manifest.unwrap();
+    let found = quorate_validate::validate(&manifest);
+    assert!(found.iter().any(|it| it.code == code), "{found:?}");
 }

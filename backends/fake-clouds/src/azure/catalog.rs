@@ -33,6 +33,9 @@ const ZONES: [&str; 3] = ["1", "2", "3"];
 /// Size, location and zone that are closed to the subscription, as there are some in every one.
 const CLOSED: [&str; 3] = ["Standard_E4s_v5", "westeurope", "3"];
 
+/// A size and a location in which the subscription gets it only without a zone.
+const WITHOUT_ZONES: [&str; 2] = ["Standard_E4s_v5", "francecentral"];
+
 /// Publisher, offer, SKU, version and architecture.
 const IMAGES: [[&str; 5]; 3] = [
     ["Debian", "debian-12", "12-gen2", "0.20261103.2286", "x64"],
@@ -69,6 +72,7 @@ pub(super) fn size(name: &Value) -> Option<&'static str> {
 /// Whether the subscription may have this size there.
 pub(super) fn is_open(size: &str, location: &str, zone: &str) -> bool {
     [size, location, zone] != CLOSED
+        && !([size, location] == WITHOUT_ZONES && ZONES.contains(&zone))
 }
 
 /// The cores of a size.

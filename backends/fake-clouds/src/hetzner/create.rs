@@ -182,6 +182,10 @@ impl FakeHetzner {
             Some(MachineShortage::SoldOut(Some(code))) if code == "placement_error" => {
                 Err(HetznerRefusal::new(422, &code, "error during placement"))
             }
+            // Hetzner has no code for this: only the message differs.
+            Some(MachineShortage::SoldOut(Some(code))) if code == "location_disabled" => Err(
+                HetznerRefusal::new(412, "resource_unavailable", "server location disabled"),
+            ),
             Some(MachineShortage::SoldOut(code)) => {
                 let code = code.as_deref().unwrap_or("resource_unavailable");
                 let why = "the requested resource is currently unavailable";

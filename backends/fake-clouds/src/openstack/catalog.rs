@@ -32,12 +32,13 @@ const fn flavor(
     }
 }
 
-/// Those that Nova's documentation begins with.
-pub(super) static FLAVORS: [OpenStackFlavor; 4] = [
+/// Those that Nova's documentation begins with, and one for servers that boot from a volume.
+pub(super) static FLAVORS: [OpenStackFlavor; 5] = [
     flavor("1", "m1.tiny", 1, 512, 1),
     flavor("2", "m1.small", 1, 2_048, 20),
     flavor("3", "m1.medium", 2, 4_096, 40),
     flavor("4", "m1.large", 4, 8_192, 80),
+    flavor("5", "v1.diskless", 1, 2_048, 0),
 ];
 
 const IMAGES: [(u64, &str); 3] = [(11, "debian-12"), (12, "debian-13"), (13, "ubuntu-24.04")];

@@ -151,6 +151,12 @@ impl FakeOpenStack {
         let Some(flavor) = FLAVORS.iter().find(|known| known.id == flavor) else {
             return refused(400, format!("Flavor {flavor} could not be found."));
         };
+        if flavor.disk_gb == 0 {
+            return refused(
+                403,
+                "Only volume-backed servers are allowed for flavors with zero disk.",
+            );
+        }
         if !text("imageRef").is_some_and(has_image) {
             return refused(400, "Invalid imageRef provided.");
         }

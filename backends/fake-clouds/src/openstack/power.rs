@@ -1,7 +1,7 @@
-//! Nova's actions that stop a server in one of four ways, let it run again, or reboot it. Its addresses
+//! Nova's actions that stop a server in one of five ways, let it run again, or reboot it. Its addresses
 //! stay.
 //!
-//! Missing: soft reboots, rescue mode, locks, and shelved servers that stay on their host.
+//! Missing: soft reboots, locks, and shelved servers that stay on their host.
 
 use super::FakeOpenStack;
 use super::refusal::{OpenStackRefusal, OpenStackResult};
@@ -17,7 +17,7 @@ const POWER: Span = Span::from_secs(10);
 const RESTING: &[&str] = &["ACTIVE", "SHUTOFF", "PAUSED", "SUSPENDED"];
 
 /// Each action with the statuses that allow it, its task, and the status after it.
-const ACTIONS: [(&str, &[&str], &str, &str); 9] = [
+const ACTIONS: [(&str, &[&str], &str, &str); 11] = [
     ("os-stop", &["ACTIVE"], "powering-off", "SHUTOFF"),
     ("os-start", &["SHUTOFF"], "powering-on", "ACTIVE"),
     ("pause", &["ACTIVE"], "pausing", "PAUSED"),
@@ -26,6 +26,8 @@ const ACTIONS: [(&str, &[&str], &str, &str); 9] = [
     ("resume", &["SUSPENDED"], "resuming", "ACTIVE"),
     ("shelve", RESTING, "shelving", "SHELVED_OFFLOADED"),
     ("unshelve", &["SHELVED_OFFLOADED"], "unshelving", "ACTIVE"),
+    ("rescue", &["ACTIVE", "SHUTOFF"], "rescuing", "RESCUE"),
+    ("unrescue", &["RESCUE"], "unrescuing", "ACTIVE"),
     ("reboot", RESTING, "rebooting_hard", "ACTIVE"),
 ];
 

@@ -27,11 +27,11 @@ const MACHINE: &str = r#"
     plugins() { mkdir -p "$1"; for it in bridge host-local loopback portmap; do stand_in "$1/$it" :; done; }
 "#;
 
-/// Without the proxy, one server refuses the machine and another one has no address.
+/// Without the proxy, one server refuses the machine and another one has no address unless a name server is set.
 const CURL: &str = r#"while [ $# -gt 1 ]; do [ "$1" != -o ] || to=$2; shift; done
     [ "${https_proxy:-}" = http://proxy.example ] || case $1 in
         https://blocks.example/*) printf 403; exit ;;
-        https://outside.example/*) exit 6 ;;
+        https://outside.example/*) grep -rqs 192.0.2.53 "$SANDBOX/etc" || exit 6 ;;
     esac
     if cp "$SANDBOX/served/${1#https://*/}" "$to" 2>/dev/null; then printf 200; else printf 404; fi"#;
 
@@ -42,7 +42,7 @@ type Case<'a> = (&'a str, &'a str, &'a [&'a str]);
 
 fn run(sandbox: &Path, tools: &str, script: &str) -> Output {
     let mut text = format!("{LIBRARIES}{MACHINE}{script}");
-    for top in ["/etc/", "/opt/", "/usr/l", "/var/"] {
+    for top in ["/etc/", "/opt/", "/sys/", "/usr/l", "/var/"] {
         for before in [' ', '=', '"'] {
             text = text.replace(&format!("{before}{top}"), &format!("{before}$SANDBOX{top}"));
         }
@@ -242,4 +242,155 @@ fn advice_on_rpms_helps() {
         ),
     ];
     assert_helps("install_packages socat; [ -e installed/socat.rpm ]", &cases);
+}
+
+#[test]
+fn advice_on_resolvers_helps() {
+    let trial = part(
+        include_str!("../../scripts/trial.sh"),
+        "getent ahosts",
+        ";;",
+    );
+    for service in ["systemd-resolved", "NetworkManager"] {
+        let machine = format!(
+            "systemd() {{ :; }}; stand_in bin/systemctl '[ $1 != -q ] || [ $3 = {service}.service ]'
+            stand_in bin/getent 'grep -rqs 192.0.2.53 etc'; Q_WHAT=outside.example; binaries $Q_WHAT"
+        );
+        for script in [INSTALL, trial] {
+            assert_helps(
+                &format!("set_resolvers; {script}"),
+                &[(
+                    &machine,
+                    "set `egress.resolvers`",
+                    &["Q_RESOLVERS=192.0.2.53"],
+                )],
+            );
+        }
+    }
+    assert_helps(
+        &format!("set_resolvers; {INSTALL}"),
+        &[(
+            "binaries outside.example; Q_RESOLVERS=192.0.2.53",
+            "write the servers into its",
+            &["mkdir -p etc; echo nameserver $Q_RESOLVERS >etc/resolv.conf"],
+        )],
+    );
+}
+
+#[test]
+fn advice_on_the_network_helps() {
+    assert_helps(
+        concat!(
+            "{\n",
+            include_str!("../../scripts/rtt.sh"),
+            "} | grep 'peer 1.5'"
+        ),
+        &[(
+            "rm -f bin/curl; Q_PEERS=peer Q_SAMPLES=1 Q_AT_ONCE=1",
+            "install iputils-ping",
+            &["stand_in bin/ping 'echo time=1.5 ms'"],
+        )],
+    );
+    let script = include_str!("../../scripts/set_links.sh");
+    let attached_late =
+        "Q_PRIVATE=10.0.0.2 Q_LINKS=list; mkdir -p $mesh; touch $mesh/peer addresses
+        set_links() { :; }; stand_in bin/wg :; stand_in bin/ip 'cat addresses'
+        boot() { echo 3: eth1 inet 10.0.0.2/32 >addresses; }";
+    let (_, links) = script.split_once("\nlock\n").unwrap();
+    assert_helps(
+        &format!("{links}grep -x list $mesh/links"),
+        &[(
+            attached_late,
+            "reboot the machine, and apply again",
+            &["boot"],
+        )],
+    );
+}
+
+#[test]
+fn advice_on_iscsi_helps() {
+    let script = include_str!("../../scripts/iscsi.sh");
+    let cases: [Case<'_>; 2] = [
+        (
+            "stand_in bin/systemctl :; stand_in bin/modprobe '[ -e $2.ko ]'",
+            "the distribution's full kernel",
+            &["touch iscsi_tcp.ko", "mkdir -p sys/module/iscsi_tcp"],
+        ),
+        (
+            "stand_in bin/systemctl '[ -e virtual ]'; stand_in bin/modprobe :",
+            "use virtual machines",
+            &["touch virtual"],
+        ),
+    ];
+    assert_helps(part(script, "modprobe -q", "# Only volumes"), &cases);
+}
+
+#[test]
+fn advice_on_unfit_programs_helps() {
+    let script = include_str!("../../scripts/container_runtime.sh");
+    let check = part(script, "is_older() {", "    for tested in");
+    assert_helps(
+        &format!("{check}}}; check_containerd"),
+        &[(
+            "Q_CONTAINERD_REQUIRED=2.0.0; stand_in bin/containerd 'echo containerd 1.7.33'",
+            "install a newer one there",
+            &["stand_in bin/containerd 'echo containerd containerd.io v2.0.0'"],
+        )],
+    );
+    let script = include_str!("../../scripts/install_failover.sh");
+    let other_cpu = "agent=agent failover_program=./failover; is_wanted() { cmp -s $1 given; }
+        give() { rm -f agent; stand_in given \"$1\"; cp given agent; }; give 'exit 126'";
+    assert_helps(
+        part(script, "if ! is_wanted", "\n\n"),
+        &[(other_cpu, "set --agent to a static", &["give :"])],
+    );
+    let script = include_str!("../../../cluster/scripts/steps.sh");
+    let tool = part(script, "etcd_tool() {", "\n\n");
+    assert_helps(
+        &format!("{tool}\netcd_tool etcd . restore"),
+        &[(
+            "stand_in bin/ctr 'exit 1'",
+            "install etcdutl",
+            &["stand_in bin/etcdutl :"],
+        )],
+    );
+}
+
+/// A note does not stop a script. Here it does, so success means that it is gone.
+#[test]
+fn advice_in_notes_helps() {
+    let helps = |script: &str, case: Case<'_>| {
+        assert_helps(&format!("note() {{ fail 1 \"$@\"; }}\n{script}"), &[case]);
+    };
+    helps(
+        INSTALL,
+        (
+            "archive",
+            "put its `sha256` into the manifest",
+            &["Q_SUM=$(sha256 <served/k.tar)"],
+        ),
+    );
+    let script = include_str!("../../scripts/set_access.sh");
+    let store = part(script, "store_next() {", "        elif ! why=");
+    helps(
+        &format!("{store}fi; fi; }}; store_next; [ -s access/next.new/rules ]"),
+        (
+            "access=access Q_RULES=drop",
+            "install the package nftables",
+            &["stand_in bin/nft :"],
+        ),
+    );
+    let script = include_str!("../../scripts/other_firewalls.sh");
+    let open = part(script, "opened=", "    note \"$firewall is active, and now");
+    let refuses =
+        "Q_PORT=51820 Q_INSIDE=quorate0; mkdir -p etc/ufw; echo ENABLED=yes >etc/ufw/ufw.conf
+        touch added; stand_in bin/ufw 'case $2 in added) cat added ;; */udp) exit 1 ;; esac'";
+    helps(
+        &format!("{open}}}; open_other_firewall"),
+        (
+            refuses,
+            "`ufw allow 51820/udp`: add one like it yourself",
+            &["echo ufw allow 51820/udp >added"],
+        ),
+    );
 }

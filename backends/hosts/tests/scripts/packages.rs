@@ -17,7 +17,7 @@ const SCRIPT: &str = concat!(
 const APT: &str = r#"#!/bin/sh
 case " $* " in
 *" update "*) exec /usr/bin/apt-get "$@" ;;
-*) exec /usr/bin/apt-get --simulate "$@" >>"$SANDBOX/done" ;;
+*) /usr/bin/apt-get --simulate "$@" >>"$SANDBOX/done" || { cat "$SANDBOX/done"; exit 100; } ;;
 esac
 "#;
 
@@ -158,9 +158,16 @@ fn packages_script_uses_only_uploaded_packages() {
         "{output}"
     );
     assert!(output.contains("add them to its debs/"), "{output}");
-    let add = "sed -i s/quorate-tool/0ad/ quorate-tool/DEBIAN/control
-        dpkg-deb --build quorate-tool debs/0ad.deb >&2
-        tar -cf - debs | tee opt/packages.tar | sha256sum | cut -d ' ' -f 1";
-    let done = install(sandbox, "quorate-tool 0ad", &shell(sandbox, add));
+    let add = |name: &str, needs: &str| {
+        let pack = format!(
+            "sed -i '/^Package/s/ .*/ {name}/; /^Depends/s/ .*/ {needs}/' quorate-tool/DEBIAN/control
+            dpkg-deb --build quorate-tool debs/{name}.deb >&2
+            tar -cf - debs | tee opt/packages.tar | sha256sum | cut -d ' ' -f 1"
+        );
+        install(sandbox, "quorate-tool 0ad", &shell(sandbox, &pack))
+    };
+    let lacks = format!("{:?}", add("0ad", "0ad-data"));
+    assert!(lacks.contains("with their dependencies"), "{lacks}");
+    let done = add("0ad-data", "dpkg");
     assert!(done.status.success() && done.stdout.is_empty(), "{done:?}");
 }

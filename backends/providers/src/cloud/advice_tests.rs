@@ -94,7 +94,8 @@ impl User {
     }
 
     /// `NAME=VALUE` changes a setting, `NAME=` removes it, and `~/PATH=TEXT` writes a file. `quota=N` gives an
-    /// empty account a limit of machines. `run` runs the first command that `advice` quotes.
+    /// empty account a limit of machines, and `fault=JSON` begins a fault of the cloud.
+    /// `run` runs the first command that `advice` quotes.
     async fn take(&mut self, steps: &str, advice: &str) {
         let steps = steps.split(' ').flat_map(|step| {
             let group = definitions().find(|(name, _)| step.strip_prefix('+') == Some(name));
@@ -103,6 +104,10 @@ impl User {
         for step in steps {
             match step.split_once('=') {
                 Some(("quota", limit)) => self.cloud = cloud(self.vendor, limit.parse().ok()).await,
+                Some(("fault", json)) => {
+                    let fault = serde_json::from_str(&self.expand(json)).unwrap();
+                    self.cloud.begin(fault);
+                }
                 Some((name, "")) => drop(self.settings.remove(name)),
                 Some((name, value)) => match name.strip_prefix("~/") {
                     Some(file) => self.write(file, &self.expand(value)),
@@ -245,7 +250,12 @@ impl User {
         let request = client.request(method, format!("{}{path}", self.cloud.endpoint()));
         let answer = request.bearer_auth(TOKEN).json(body).send().await.unwrap();
         self.cloud.skip(Span::from_secs(600));
-        answer.error_for_status().unwrap().json().await.unwrap()
+        answer
+            .error_for_status()
+            .unwrap()
+            .json()
+            .await
+            .unwrap_or_default()
     }
 }
 
@@ -411,5 +421,46 @@ async fn advice_on_account_settings_helps() {
         assert!(said.contains(advice), "{said}");
         assert!(user.cloud.end(setting));
         assert_eq!(command().await, Ok(()), "{code}");
+    }
+}
+
+#[tokio::test]
+async fn advice_replaces_a_machine_that_cannot_change() {
+    let mut user = User::new(CloudVendor::Hetzner, "hetzner").await;
+    user.take("apply type=cx33", "").await;
+    let (adapter, machine) = (user.open().unwrap(), user.resources().pop().unwrap());
+    let said = user
+        .call(&*adapter, Verb::Update, &machine)
+        .await
+        .unwrap_err();
+    assert!(said.contains("apply, and add it again"), "{said}");
+    for verb in [Verb::Delete, Verb::Create, Verb::Update] {
+        assert_eq!(user.call(&*adapter, verb, &machine).await, Ok(()), "{verb}");
+    }
+}
+
+#[tokio::test]
+async fn advice_deletes_a_group_with_unseen_contents_at_azure() {
+    for extends_role in [true, false] {
+        let user = User::new(CloudVendor::Azure, "azure").await;
+        user.apply().await.unwrap();
+        let name = "shop-network-p-westeurope";
+        let group = user.expand(&format!(
+            "/subscriptions/<subscription>/resourcegroups/{name}"
+        ));
+        let path = format!("{group}/providers/microsoft.authorization/permissions");
+        let fault = json!({"do": "provider.api-error", "requests": {"path": path},
+            "status": 403, "code": "AuthorizationFailed"});
+        let narrow_role = user.cloud.begin(from_value(fault).unwrap());
+        let said = user.destroy().await.unwrap_err();
+        if extends_role {
+            assert!(said.contains("add `*/read` to their role"), "{said}");
+            assert!(user.cloud.end(narrow_role));
+        } else {
+            assert!(said.contains(&format!("delete --name {name}`")), "{said}");
+            let path = format!("{group}?api-version=1");
+            user.request(Method::DELETE, &path, &Value::Null).await;
+        }
+        assert_eq!(user.destroy().await, Ok(()));
     }
 }

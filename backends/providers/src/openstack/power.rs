@@ -23,7 +23,8 @@ const STARTING: [&str; 8] = [
 /// How the names of tasks begin after which it does not.
 const STOPPING: [&str; 4] = ["powering-off", "pausing", "suspending", "shelving"];
 
-const IN_RESCUE: &str = "it is in rescue mode; run `openstack server unrescue` to leave that mode";
+const IN_RESCUE: &str =
+    "it is in rescue mode; run `openstack server unrescue <name>` to leave that mode";
 
 /// The status and the task. An error after the server has run, such as that of a migration, leaves its
 /// disks as they are.

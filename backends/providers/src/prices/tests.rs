@@ -6,9 +6,11 @@ mod google;
 
 use super::*;
 use crate::Secret;
-use crate::fake_server::{FakeHttpServer, FakeReaction};
+use crate::fake_server::{FakeHttpServer, FakeReaction, ReceivedRequest};
 use crate::openapi::{plain, read, resolved, specs_folder, violations};
 use serde_json::{Value, json};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 fn instance(kind: &str, secret: &str) -> ProviderInstance {
     let provider = serde_json::from_value(json!({"name": "p", "type": kind})).unwrap();
@@ -46,6 +48,27 @@ async fn ask(instance: &ProviderInstance, url: String, question: &PriceQuestion)
         format!("{name} {price:.4} {currency}/{disks_per}")
     });
     machines.chain(disks).collect()
+}
+
+/// The vendor refuses until the user has granted the access that `advice` names.
+async fn assert_access_helps(
+    instance: &ProviderInstance,
+    question: &PriceQuestion,
+    advice: &str,
+    answer: fn(&ReceivedRequest) -> FakeReaction,
+) {
+    let granted = Arc::new(AtomicBool::new(false));
+    let access = Arc::clone(&granted);
+    let server = FakeHttpServer::start(move |request| match access.load(Ordering::SeqCst) {
+        true => answer(request),
+        false => FakeReaction::json(403, &json!({})),
+    });
+    let server = server.await;
+    let refused = list_prices(instance, Some(server.url()), question).await;
+    let problem = refused.unwrap_err();
+    assert!(problem.fix.contains(advice), "{problem:?}");
+    granted.store(true, Ordering::SeqCst);
+    assert_eq!(ask(instance, server.url(), question).await.len(), 1);
 }
 
 fn hetzner_pricing() -> Value {

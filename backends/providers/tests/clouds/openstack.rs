@@ -47,6 +47,11 @@ async fn preflight_counts_new_machines() {
     FIXTURE.preflight_counts_new_machines().await;
 }
 
+#[tokio::test]
+async fn advice_ends_the_rescue_mode() {
+    FIXTURE.advice_ends_the_rescue_mode().await;
+}
+
 /// Twelve machines at once have a port and a floating address each, and share one key pair.
 #[tokio::test(flavor = "multi_thread")]
 async fn machines_made_at_once_share_one_key_pair() {

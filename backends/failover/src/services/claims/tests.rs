@@ -163,3 +163,19 @@ fn a_reserved_port_goes_only_to_its_service_also_if_another_one_has_it() {
     let why = "TCP port 443 of the load balancer edge is reserved for the Service gateway/web";
     assert_eq!(refusals, &[why]);
 }
+
+#[test]
+fn advice_to_allocate_node_ports_helps() {
+    let (edge, mut all) = ([balancer("edge")], [service(1, &[80], json!({}))]);
+    let without = json!({"allocateLoadBalancerNodePorts": false, "ports": [{"port": 80}]});
+    let allocated = all[0].spec.replace(from_value(without).unwrap());
+    round(&mut all, &edge, &[1]);
+    let said = &conditions(&all[0]).next().unwrap().message;
+    assert!(
+        said.ends_with("remove allocateLoadBalancerNodePorts"),
+        "{said}"
+    );
+    all[0].spec = allocated;
+    round(&mut all, &edge, &[1]);
+    assert_eq!(ports(&all[0]), [80]);
+}

@@ -1,7 +1,6 @@
 //! AWS: products of the Price List API, and the spot prices of EC2.
 
 use super::*;
-use crate::fake_server::ReceivedRequest;
 use std::process::Command;
 
 fn product(unit: &str, dollars: &str) -> String {
@@ -168,4 +167,14 @@ fn assert_spot_history(ec2: &Value, form: &str) {
     }
     assert!(has("DescribeSpotPriceHistoryResult", "spotPriceHistorySet"));
     assert!(SPOT.iter().all(|name| has("SpotPrice", name)));
+}
+
+#[tokio::test]
+async fn advice_on_permissions_helps() {
+    let instance = instance(
+        "aws",
+        r#"{"AccessKeyId": "id", "SecretAccessKey": "s3cr3t"}"#,
+    );
+    let question = question("eu-west-1", &["m7i.large"], &[]);
+    assert_access_helps(&instance, &question, "pricing:GetProducts", answer).await;
 }

@@ -2,7 +2,6 @@
 
 use super::*;
 use crate::discovery::{Discovery, Exchange};
-use crate::fake_server::ReceivedRequest;
 
 fn sku(description: &str, usage: &str, region: &str, nanos: u64) -> Value {
     let price = json!({"currencyCode": "USD", "units": (nanos / 1_000_000_000).to_string(),
@@ -126,4 +125,17 @@ async fn google_prices_match_the_description() {
             assert_eq!(document.answer_mistakes(Exchange { body, ..sent }), [""; 0]);
         }
     }
+}
+
+#[tokio::test]
+async fn advice_to_enable_the_api_helps() {
+    let token = r#"{"type": "access_token", "token": "s3cr3t", "project_id": "lab"}"#;
+    let question = question("here", &[], &[Some("pd-balanced")]);
+    assert_access_helps(
+        &instance("gcp", token),
+        &question,
+        "enable cloudbilling",
+        |request| FakeReaction::json(200, &answer(request).unwrap()),
+    )
+    .await;
 }

@@ -11,6 +11,9 @@ fn take_refuses_a_store_that_ignores_conditions() {
         let error = taken.map(drop).unwrap_err().to_string();
         assert!(error.contains("ignores `If-None-Match`"), "{error}");
         assert!(world.list("log/").await.unwrap().is_empty());
+        world.lock().ignores_conditions = false;
+        let taken = new_log(&world).take("a", &holder("a"), IfHeld::Force).await;
+        taken.map(drop).unwrap();
     });
 }
 
