@@ -9,7 +9,7 @@ use crate::plan::lists::by_reason;
 use crate::terminal;
 use quorate_engine::manifest::Role;
 use quorate_engine::resource::{Kind, ResourceId};
-use quorate_engine::seam::{ClusterView, NodeView};
+use quorate_engine::seam::{ClusterView, ErrorClass, NodeView};
 use quorate_engine::topology::Node;
 use quorate_report::{PageTable, count_text};
 use std::collections::BTreeSet;
@@ -18,6 +18,9 @@ use std::collections::BTreeSet;
 type Problem = (&'static str, String);
 
 const UNREACHABLE: &str = "unreachable";
+
+/// The machine responds, but the login, its host key or `sudo` fails.
+const NO_ACCESS: &str = "no access";
 
 /// The cause is said once, for the provider or for Kubernetes.
 fn unknown() -> Problem {
@@ -54,6 +57,10 @@ pub(super) fn note(notes: &mut Notes, status: &Status, full: bool) {
     }
     if found.iter().any(|it| it.0 == UNREACHABLE) {
         let fix = "check that each unreachable machine is up and accepts your SSH login from here";
+        notes.fixes.push(fix.to_owned());
+    }
+    if found.iter().any(|it| it.0 == NO_ACCESS) {
+        let fix = "check that each machine accepts your SSH login from here";
         notes.fixes.push(fix.to_owned());
     }
     // One lost machine gives all others a problem with the mesh, which must not displace its cause.
@@ -136,6 +143,9 @@ fn problems(status: &Status, machine: &StatusRow) -> Vec<Problem> {
     match seen.machines.get(id) {
         Some(Ok(_)) => {}
         _ if is_away => return vec![("not running", machine.seen.clone())],
+        Some(Err(error)) if error.class == ErrorClass::Auth => {
+            return vec![(NO_ACCESS, error.to_string())];
+        }
         Some(Err(error)) => return vec![(UNREACHABLE, format!("{UNREACHABLE}: {error}"))],
         None => return vec![unknown()],
     }

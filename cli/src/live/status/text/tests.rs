@@ -93,6 +93,17 @@ fn problems_come_first_and_are_said_once() {
 }
 
 #[test]
+fn machine_that_refuses_the_login_is_not_unreachable() {
+    let text = shown(|seen, [_, worker]| {
+        let refusal = ApiError::new(ErrorClass::Auth, "the login is refused");
+        seen.machines.insert(worker.id.clone(), Err(refusal));
+    });
+    assert_eq!(states(&text)[..2], ["no access", "ok"], "{text}");
+    assert!(text.contains("accepts your SSH login"), "{text}");
+    assert!(!text.contains("unreachable"), "{text}");
+}
+
+#[test]
 fn stopped_machine_is_named_by_its_provider_and_not_by_ssh() {
     let text = shown(|seen, [_, worker]| {
         seen.machines.insert(worker.id.clone(), Err(silence()));
