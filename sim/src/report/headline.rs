@@ -2,7 +2,7 @@
 
 use super::summary::own_scenarios;
 use super::{ChaosCampaign, FailureImpact, ScenarioRuns, plain};
-use crate::outcome::Verdict;
+use crate::outcome::{RunOutcome, Verdict};
 use quorate_report::count_text;
 use std::collections::BTreeSet;
 
@@ -44,11 +44,23 @@ fn doubts(all: &[&ScenarioRuns]) -> Vec<String> {
             count_text(count, "inconclusive run")
         ));
     }
+    if let count @ 1.. = runs().filter(|run| skipped_all_faults(run)).count() {
+        let runs = count_text(count, "run");
+        texts.push(format!("No fault could be injected in {runs}."));
+    }
     let mut expectations = runs().flat_map(|run| &run.expectations);
     if expectations.any(|it| it.verdict == Verdict::Skipped) {
         texts.push("Some expectations were skipped.".to_owned());
     }
     texts
+}
+
+/// A drill has a check for each fault that it skips. A run that was read from JSON has no series.
+fn skipped_all_faults(run: &RunOutcome) -> bool {
+    let mut checks = run.expectations.iter();
+    checks.any(|it| it.verdict == Verdict::Skipped && it.name.ends_with(" is injected"))
+        && !run.series.phases.is_empty()
+        && run.series.faults.is_empty()
 }
 
 fn failed_count(all: &[&ScenarioRuns]) -> usize {
