@@ -50,6 +50,17 @@ fn dump_gets_verdicts_and_exit_codes() {
 }
 
 #[test]
+fn advice_to_ignore_the_named_workloads_helps() {
+    let mut args = vec!["chaos", DUMP];
+    ends(&args, 1, "use `--ignore NAMESPACE/NAME`");
+    for workload in ["shop/orders", "policy/admission"] {
+        ends(&args, 1, &format!("Deployment {workload} loses all"));
+        args.extend(["--ignore", workload]);
+    }
+    ends(&args, 0, "9 survived");
+}
+
+#[test]
 fn flags_that_cannot_apply_are_refused() {
     ends(&["chaos", DUMP, "--swarm", "3"], 64, "`--swarm` needs");
     ends(&["chaos", GOOD, "--rto", "1m"], 64, "spec.resilience");

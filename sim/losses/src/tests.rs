@@ -333,3 +333,33 @@ fn opening_names_a_workload_once_for_its_node_and_its_zone() {
     assert_eq!(opening.answers[1].figure, "Does not recover");
     assert_eq!(opening.steps.len(), 1);
 }
+
+fn advises(found: &Assessment, words: &str) -> bool {
+    let width = quorate_report::terminal::Width::Unlimited;
+    quorate_report::terminal::summary(&summary(found, "dump"), width).contains(words)
+}
+
+#[test]
+fn advice_to_add_or_spread_replicas_helps() {
+    let on = |nodes: &[&str]| {
+        let stays = json!({"tolerations": [{"operator": "Exists"}]});
+        let pods = nodes.iter().map(|node| pod("web", node, stays.clone()));
+        cluster(&Vec::from_iter(pods))
+    };
+    assert!(advises(&on(&["a1"]), "Add replicas"));
+    assert!(advises(&on(&["a1", "a2"]), "or spread them"));
+    assert_eq!(on(&["a1", "b1"]).verdict, Holds);
+}
+
+#[test]
+fn advice_to_spread_the_control_plane_helps() {
+    let on = |names: [&str; 3]| {
+        let mut all = names.map(node);
+        for member in &mut all {
+            member["metadata"]["labels"]["node-role.kubernetes.io/etcd"] = "".into();
+        }
+        cluster(&all)
+    };
+    assert!(advises(&on(["a3", "a4", "b2"]), "spread the control plane"));
+    assert_eq!(on(["a3", "b2", "c1"]).verdict, Holds);
+}

@@ -163,7 +163,8 @@ pub(super) fn advice(fault: &ApiError) -> &'static str {
         ErrorClass::Invalid => "change the manifest as the message says",
         ErrorClass::NotFound => "find out who or what deleted it",
         ErrorClass::Refused => {
-            "a guard blocked the step: bring back the etcd members or the volume replicas that the message names"
+            "a guard blocked the step: do what the message says, or bring back the etcd members or \
+             the replicas that it names"
         }
     }
 }

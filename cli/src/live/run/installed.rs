@@ -37,7 +37,7 @@ pub(super) enum StandbyError {
     Task(#[from] serde_json::Error),
     #[error("nothing was applied from this state")]
     NothingApplied,
-    #[error("{0}, so this standby waits for the next `quorate apply`")]
+    #[error("{0}, so this standby waits for the next `{command}`", command = .0.awaited_command())]
     Waits(#[from] WaitReason),
 }
 
@@ -56,6 +56,18 @@ pub(super) enum WaitReason {
     /// This reason stops only changes.
     #[error("the last change was stopped")]
     Stopped,
+}
+
+impl WaitReason {
+    fn awaited_command(&self) -> &'static str {
+        match self {
+            // An `apply` would complete the cluster without its data.
+            Self::Recovering => RECOVER_COMMAND,
+            Self::OtherRelease(_) | Self::NoStandbys | Self::Destroying | Self::Stopped => {
+                "quorate apply"
+            }
+        }
+    }
 }
 
 pub(crate) fn run(args: &StandbyArgs) -> Exit {

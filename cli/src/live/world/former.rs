@@ -160,6 +160,24 @@ mod tests {
     }
 
     #[test]
+    fn previous_name_keeps_the_records_of_a_renamed_provider() {
+        let text = include_str!("../../../../scenarios/manifests/three-clouds.yaml");
+        let load = |text: &str| quorate_engine::manifest::load(text.as_bytes(), None).manifest;
+        let former = [load(text).unwrap()];
+        let journal = JournalState {
+            created: quorate_engine::graph::record_ids(&former[0]).collect(),
+            ..JournalState::default()
+        };
+        let problems = |name: &str| {
+            let text = text.replace("provider: cf", "provider: ns");
+            let renamed = load(&text.replace("name: cf", name)).unwrap();
+            abandoned_names(&renamed, &former, &journal)
+        };
+        assert!(problems("name: ns")[0].fix.contains("`previousName: cf`"));
+        assert!(problems("name: ns\n      previousName: cf").is_empty());
+    }
+
+    #[test]
     fn former_names_are_those_that_still_exist() {
         let manifest = |zone: &str| -> Manifest {
             let dns = json!({"provider": "ns", "zone": zone, "hostname": "www",

@@ -28,6 +28,19 @@ again --force
 quorate destroy shop.yaml --yes --agent key.pub
 [ "$(instances)" = 0 ]
 
+rm -r .quorate/shop machines/shop_a_1
+at_cloud "$(pool a 2)"
+apply --state lost-too
+touch machines/shop_a_2/locked
+refused 'or delete it' quorate adopt shop.yaml
+id=$(cloud GET /_quorate/things | jq -r '.things[] | select(.kind == "instance" and .name == "shop-a-2") | .id')
+cloud POST / "Action=TerminateInstances&Version=2016-11-15&InstanceId.1=$(printf i-%017x "$id")"
+again
+rm -r machines/shop_a_2
+apply
+[ "$(instances)" = 2 ]
+quorate destroy shop.yaml --yes --agent key.pub
+
 # The machine of the test has a random name, so all logins are refused.
 printf '#!/bin/sh\nwhile [ "$1" != -E ]; do shift; done\necho "Permission denied (publickey)." >"$2"\nexit 255\n' >bin/ssh
 fault 'api-error, status: 400, code: OperationNotPermitted, requests: { path: /TerminateInstances }'

@@ -40,3 +40,20 @@ says 'Standbys wait' status
 apply --state "$state"
 says shop status
 [[ $message != *'Standbys wait'* ]]
+
+fault 'api-error, status: 400, code: OperationNotPermitted, requests: { path: /TerminateInstances }'
+start OperationNotPermitted quorate destroy shop.yaml --yes --agent key.pub --state "$state"
+stop || [ $? = 130 ]
+end_faults
+refused 'was started for the cluster, so this standby waits' quorate standby --check --state "$state"
+apply --state "$state"
+again
+
+# What an interrupted `recover` leaves in the state.
+quorate state export --state "$state" \
+  | sed '/"command":/s/apply/recover/; /"ending":/s/Converged/Cancelled/' >recovery.json
+quorate state import recovery.json --state "$state" --force
+refused "waits for the next \`quorate recover" "${last[@]}"
+# This stands for the apply with which `recover` ends. ci/lab/recovery runs the whole command.
+apply --state "$state"
+again

@@ -1,8 +1,8 @@
-//! Follows the advice about volumes: changes the observation as the user would, and asks the planner.
+//! Follows the advice about volumes and etcd: changes the observation as the user would, and asks the planner.
 
 use super::*;
 use quorate_engine::resource::ResourceId;
-use quorate_engine::seam::ClusterView;
+use quorate_engine::seam::{ClusterView, Verb};
 use serde_json::json;
 
 const WORKER: &str = "shop/workers/1";
@@ -92,4 +92,26 @@ fn apply_moves_the_monitor_that_the_status_names() {
     assert!(plans(&status, "update shop/workers/1/monitor"));
     cluster(&mut status).data = serde_json::from_value(data([2, 3, 4], None)).unwrap();
     assert!(!says(&status, "Ceph does not survive"));
+}
+
+#[test]
+fn apply_replaces_a_failed_member_where_restore_refuses() {
+    let status = changed(|seen, [lost, _]| {
+        seen.machines.remove(&lost.id);
+        for list in seen.providers.values_mut().flatten() {
+            list.retain(|it| it.id != lost.id);
+        }
+        let cluster = seen.cluster.as_mut().unwrap().as_mut().unwrap();
+        for member in &mut cluster.members {
+            member.healthy = member.machine != lost.id;
+        }
+        for node in &mut cluster.nodes {
+            node.ready = node.machine != lost.id;
+        }
+    });
+    assert!(says(&status, "etcd: 2/3"));
+    let steps = plan(&status.desired, &status.seen).steps;
+    for verb in [Verb::RemoveMember, Verb::AddLearner, Verb::Promote] {
+        assert!(steps.iter().any(|it| it.verb == verb), "{verb:?}");
+    }
 }
