@@ -93,16 +93,18 @@ mod tests {
 
     #[tokio::test]
     async fn load_balancer_lives_while_one_of_its_ports_accepts_connections() {
-        let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
-        let port = listener.local_addr().unwrap().port();
+        // Closed first and open later: a child process of another test can keep a dropped listener open.
+        let socket = tokio::net::TcpSocket::new_v4().unwrap();
+        socket.bind(([127, 0, 0, 1], 0).into()).unwrap();
+        let port = socket.local_addr().unwrap().port();
         let forward = json!({"role": "web/https", "api": false, "port": port, "target_port": 1, "backends": [], "check": {}});
         let forwards = vec![from_value(forward).unwrap()];
         let spec = ResourceSpec::LoadBalancer { forwards };
         let mut call = crate::tests::call(Verb::Read, Some(spec), Kind::LoadBalancer, &[]);
         call.addresses = vec![(call.target.machine(), std::net::Ipv4Addr::LOCALHOST)];
-        assert_eq!(health_check(&call).await, Ok(Reply::Done));
-        drop(listener);
         assert_eq!(health_check(&call).await, Ok(Reply::Absent));
+        let _listener = socket.listen(1).unwrap();
+        assert_eq!(health_check(&call).await, Ok(Reply::Done));
     }
 
     #[test]
