@@ -4,7 +4,7 @@ use super::PlanningReport;
 use crate::objectives::least_available;
 use crate::price::missing_sentence;
 use quorate_report::{
-    PageAnswer, PageBlock, PageSection, PageTable, Summary, count_text, first_blocks,
+    PageBlock, PageSection, PageTable, Summary, count_text, first_blocks,
 };
 
 impl PlanningReport {
