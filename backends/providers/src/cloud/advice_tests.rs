@@ -448,7 +448,7 @@ async fn advice_deletes_a_group_with_unseen_contents_at_azure() {
         let group = user.expand(&format!(
             "/subscriptions/<subscription>/resourcegroups/{name}"
         ));
-        let path = format!("{group}/providers/microsoft.authorization/permissions");
+        let path = format!("{group}/providers/Microsoft.Authorization/permissions");
         let fault = json!({"do": "provider.api-error", "requests": {"path": path},
             "status": 403, "code": "AuthorizationFailed"});
         let narrow_role = user.cloud.begin(from_value(fault).unwrap());
