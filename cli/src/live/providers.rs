@@ -13,9 +13,9 @@ use serde_json::{Value, json};
 
 /// Explains the words of the table.
 const LEGEND: &str = "
-built: `quorate apply` can create it
-planned: supported only in plans, simulations and reports
-named: like planned, but the manifest must specify the size of its machines (`capacity`)
+full: `quorate apply` can provision it
+plan only: supported in offline plans, simulations and reports
+plan only*: the same, but the manifest must specify the size of its machines (`capacity`)
 ";
 
 /// Runs a `quorate providers` command.
@@ -71,9 +71,9 @@ fn list() -> String {
     let rows = kinds().into_iter().map(|(kind, support)| {
         let needs = requirements(kind, support);
         let support = match support {
-            ProviderSupport::Built => "built",
-            ProviderSupport::Planned => "planned",
-            ProviderSupport::Named => "named",
+            ProviderSupport::Built => "full",
+            ProviderSupport::Planned => "plan only",
+            ProviderSupport::Named => "plan only*",
         };
         [
             kind.to_string(),
