@@ -66,6 +66,7 @@ spec:
         out(&before),
         err(&before)
     );
+    assert!(words(out(&before)).contains("`quorate data refresh` asks the vendors"));
 
     let unconfirmed = quorate(&["data", "refresh", path, "--data", data]);
     assert_eq!(code(&unconfirmed), 130, "{}", err(&unconfirmed));

@@ -244,6 +244,29 @@ fn advice_on_rpms_helps() {
     assert_helps("install_packages socat; [ -e installed/socat.rpm ]", &cases);
 }
 
+/// A machine with apt. Each file in sources/ has what apt says against that source.
+const WITH_APT: &str = r#"image() { rm -rf sources; mkdir sources; printf %s "$1" >sources/main; }
+    stand_in bin/apt-get 'if grep -h . sources/*; then exit 100; fi; echo "$@" >asked'
+"#;
+
+#[test]
+fn advice_on_apt_sources_helps() {
+    let outdated = "The repository 'old' is not signed: v3 is not considered secure";
+    let cases: [Case<'_>; 2] = [
+        (
+            &format!("{WITH_APT}image ''; echo \"{outdated}\" >sources/old"),
+            "otherwise remove it from the machine's sources",
+            &["rm sources/old"],
+        ),
+        (
+            &format!("{WITH_APT}image 'EXPKEYSIG 1A2B'"),
+            "use a newer image",
+            &["image ''"],
+        ),
+    ];
+    assert_helps("install_packages socat; grep 'install socat' asked", &cases);
+}
+
 #[test]
 fn advice_on_resolvers_helps() {
     let trial = part(

@@ -464,3 +464,42 @@ async fn advice_deletes_a_group_with_unseen_contents_at_azure() {
         assert_eq!(user.destroy().await, Ok(()));
     }
 }
+
+#[tokio::test]
+async fn advice_on_an_unreachable_endpoint_helps() {
+    let mut user = User::new(CloudVendor::Hetzner, "hetzner").await;
+    user.stranger = FakeHttpServer::start(|_| FakeReaction::Cut).await;
+    user.take("endpoint=<stranger>", "").await;
+    let said = user.apply().await.unwrap_err();
+    assert!(said.contains("can reach the endpoint"), "{said}");
+    user.take("endpoint=<url> apply", "").await;
+}
+
+#[tokio::test]
+async fn advice_on_a_deleted_network_helps() {
+    let user = User::new(CloudVendor::Hetzner, "hetzner").await;
+    let (adapter, all) = (user.open().unwrap(), user.resources());
+    for verb in [Verb::Create, Verb::Delete] {
+        user.call(&*adapter, verb, &all[0]).await.unwrap();
+    }
+    let outcome = user.call(&*adapter, Verb::Create, &all[2]).await;
+    let said = outcome.unwrap_err();
+    assert!(said.contains("was deleted: run again"), "{said}");
+    assert_eq!(user.apply().await, Ok(()));
+}
+
+#[tokio::test]
+async fn advice_frees_the_name_of_a_placement_group() {
+    for method in [Method::PUT, Method::DELETE] {
+        let user = User::new(CloudVendor::Hetzner, "hetzner").await;
+        let group = json!({"name": "shop-w-spread1", "type": "spread"});
+        let made = user
+            .request(Method::POST, "/placement_groups", &group)
+            .await;
+        let said = user.apply().await.unwrap_err();
+        assert!(said.contains("rename or delete it"), "{said}");
+        let path = format!("/placement_groups/{}", made["placement_group"]["id"]);
+        user.request(method, &path, &json!({"name": "other"})).await;
+        assert_eq!(user.apply().await, Ok(()));
+    }
+}

@@ -146,5 +146,9 @@ mod tests {
             lines[1].contains("network partition: web/files."),
             "{lines:?}"
         );
+        // With more replicas, or after its deletion, the pool is not in the view.
+        assert!(lines[0].contains("more replicas, or delete"), "{lines:?}");
+        let followed = json!({"shared_claims": ["web/files"]});
+        assert_eq!(said([1, 2, 3], followed), lines[1..]);
     }
 }
