@@ -179,7 +179,7 @@ pub(super) fn provider_network(
         .why("each region gets one network: a /24 for up to 251 nodes, a larger one for more")
         .fix(match enough {
             Some(prefix) => format!("use a prefix of /{prefix} or shorter"),
-            None => "spread the pools over several providers".to_owned(),
+            None => "make the node pools smaller".to_owned(),
         }),
     );
 }

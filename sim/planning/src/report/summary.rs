@@ -3,9 +3,7 @@
 use super::PlanningReport;
 use crate::objectives::least_available;
 use crate::price::missing_sentence;
-use quorate_report::{
-    PageBlock, PageSection, PageTable, Summary, count_text, first_blocks,
-};
+use quorate_report::{PageBlock, PageSection, PageTable, Summary, count_text, first_blocks};
 
 impl PlanningReport {
     /// Warnings of one kind that a summary prints; the others are counted.
