@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Advice on the tables of reports.
-# shellcheck source=../common.sh
-. "${0%/*}/../common.sh"
+# shellcheck source=common.sh
+. "${0%/*}/common.sh"
 
 # mistake WORDS RIGHT WRONG [CORRECTION]: makes a mistake in the table, and corrects it.
 mistake() {

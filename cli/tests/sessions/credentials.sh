@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Advice on credentials, and on a provider that does not answer.
-# shellcheck source=../common.sh
-. "${0%/*}/../common.sh"
+# shellcheck source=common.sh
+. "${0%/*}/common.sh"
 
 at_cloud "$(pool a 1)"
 ready() { quorate providers test shop.yaml; }
