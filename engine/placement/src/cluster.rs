@@ -4,6 +4,8 @@
 //! pod takes time by the number of nodes, and not by that of pods.
 
 mod catalog;
+mod closed_nodes;
+mod divisor;
 mod filter;
 mod headroom;
 mod node_rules;

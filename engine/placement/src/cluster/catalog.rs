@@ -1,9 +1,10 @@
 //! Nodes and templates, with their names replaced by numbers. Binding a pod changes nothing here.
 
+use super::divisor::Divisor;
 use super::node_rules::{NodeFit, NodeRules};
 use super::pod_groups::PodGroups;
 use super::template::Template;
-use super::tie_break::hash_of;
+use super::tie_break::{hash_of, stride};
 use crate::node::Node;
 use crate::resources::ResourceList;
 use std::collections::BTreeMap;
@@ -19,6 +20,10 @@ pub(super) struct Catalog {
     pub(super) nodes: Vec<Arc<Node>>,
     /// The hash of each node's name.
     pub(super) hashes: Vec<u64>,
+    /// The step from one node to the next in a search through all of them.
+    pub(super) stride: usize,
+    /// The allocatable CPU and memory of each node, as scores divide by them.
+    pub(super) sizes: Vec<[Option<Divisor>; 2]>,
     pub(super) resources: Vec<Resource>,
     pub(super) keys: Vec<TopologyKey>,
     pub(super) templates: Vec<Arc<Template>>,
@@ -68,6 +73,8 @@ impl Default for Catalog {
         Self {
             nodes: Vec::new(),
             hashes: Vec::new(),
+            stride: 0,
+            sizes: Vec::new(),
             resources: resources.into(),
             keys: Vec::new(),
             templates: Vec::new(),
@@ -93,7 +100,10 @@ impl Catalog {
             set(&mut self.fits[*number], id, rules.fit(&node));
         }
         set(&mut self.hashes, id, hash_of(&node.name));
+        let size = [CPU, MEMORY].map(|it| Divisor::new(self.resources[it].allocatable[id]));
+        set(&mut self.sizes, id, size);
         set(&mut self.nodes, id, node);
+        self.stride = stride(self.nodes.len());
     }
 
     /// Keeps only the first nodes.
@@ -108,7 +118,9 @@ impl Catalog {
             fits.truncate(nodes);
         }
         self.hashes.truncate(nodes);
+        self.sizes.truncate(nodes);
         self.nodes.truncate(nodes);
+        self.stride = stride(self.nodes.len());
     }
 
     /// The number of a resource.

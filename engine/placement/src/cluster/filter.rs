@@ -100,7 +100,12 @@ impl<'a> Filter<'a> {
             Refusal::NodeAffinity
         } else if self.pods_on_ports(node) > gone.on_ports {
             Refusal::HostPort
-        } else if self.lacking(node, gone).next().is_some() {
+        } else if self
+            .pod
+            .requests
+            .iter()
+            .any(|it| self.lacks(node, *it, gone))
+        {
             Refusal::Resources
         } else if !fit.reaches_volumes {
             Refusal::VolumeAffinity
@@ -114,12 +119,14 @@ impl<'a> Filter<'a> {
     pub(super) fn explain(&self, nodes: impl Iterator<Item = usize>) -> Unschedulable {
         let (none, catalog) = (Victims::default(), &self.cluster.catalog);
         let mut counted = BTreeMap::<Reason, u32>::new();
-        let mut lacking = vec![0; catalog.resources.len()];
+        let mut lacking = vec![0_u32; catalog.resources.len()];
         for node in nodes {
             let reason = match self.refusal(node, &none) {
                 None | Some(Refusal::Deleted) => continue,
                 Some(Refusal::Resources) => {
-                    self.lacking(node, &none).for_each(|it| lacking[it] += 1);
+                    for request in &self.pod.requests {
+                        lacking[request.0] += u32::from(self.lacks(node, *request, &none));
+                    }
                     continue;
                 }
                 Some(Refusal::Cordoned) => Reason::Cordoned,
@@ -183,14 +190,12 @@ impl<'a> Filter<'a> {
         }
     }
 
-    fn lacking(&self, node: usize, gone: &Victims) -> impl Iterator<Item = usize> {
-        let lacks = move |(resource, amount): &&(usize, u64)| {
-            let freed = gone.requests.get(*resource).copied().unwrap_or(0);
-            let taken = self.cluster.requested[*resource][node].wrapping_sub(freed);
-            let all = self.cluster.catalog.resources[*resource].allocatable[node];
-            *amount > all.saturating_sub(taken)
-        };
-        self.pod.requests.iter().filter(lacks).map(|it| it.0)
+    #[inline]
+    fn lacks(&self, node: usize, (resource, amount): (usize, u64), gone: &Victims) -> bool {
+        let freed = gone.requests.get(resource).copied().unwrap_or(0);
+        let taken = self.cluster.requested[resource][node].wrapping_sub(freed);
+        let all = self.cluster.catalog.resources[resource].allocatable[node];
+        amount > all.saturating_sub(taken)
     }
 
     fn pods_on_ports(&self, node: usize) -> u32 {
@@ -218,6 +223,7 @@ impl<'a> Filter<'a> {
         })
     }
 
+    #[inline]
     fn affinity_refusal(&self, node: usize, gone: &Victims) -> Option<Refusal> {
         let is_near = |counts: &DomainCounts<'_>| {
             counts

@@ -46,7 +46,7 @@ impl Cluster {
         let filter = Filter::new(self, pod.template);
         let tie_break = TieBreak::of(self, pod, seed);
         let all = self.states.len();
-        let candidates = tie_break.order(all).filter_map(|node| {
+        let candidates = tie_break.order(self).filter_map(|node| {
             let (victims, violations) = self.victims(&filter, template.priority, node, standing)?;
             let node = NodeId(node);
             Some((Preemption { node, victims }, violations))

@@ -1,9 +1,11 @@
 //! Schedules many pods until nothing changes: by priority, with preemption and further attempts.
 
+use super::closed_nodes::{ClosedNodes, Demand};
 use super::preempt::{Standing, Standings};
 use super::{Cluster, NodeId, NodeState, Pod, TemplateId};
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 /// What became of pods.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -60,10 +62,15 @@ impl Cluster {
             .collect();
         let mut next_order = queue.len();
         let mut refused = BTreeSet::<TemplateId>::new();
+        let catalog = Arc::clone(&self.catalog);
+        let mut closed = BTreeMap::<Demand<'_>, ClosedNodes>::new();
         while let Some((_, pod)) = queue.pop_first() {
             let is_hopeless = refused.contains(&pod.template)
                 || !(tries_all || self.may_be_helped_by_others(pod.template));
-            let found = (!is_hopeless).then(|| self.node_with_victims(pod, seed, standing));
+            let found = (!is_hopeless).then(|| {
+                let demand = Demand::of(&catalog.templates[pod.template.0]);
+                self.node_with_victims(pod, seed, standing, closed.entry(demand).or_default())
+            });
             let Some((node, victims)) = found.flatten() else {
                 refused.insert(pod.template);
                 result.pending.push(pod);
@@ -72,6 +79,7 @@ impl Cluster {
             for victim in victims {
                 let is_replaced = self.pods[node.0][self.position(victim, node)].terminating;
                 self.unbind(victim, node);
+                closed.clear();
                 if is_replaced {
                     continue;
                 }
@@ -92,8 +100,9 @@ impl Cluster {
         pod: Pod,
         seed: u64,
         standing: Standings<'_>,
+        closed: &mut ClosedNodes,
     ) -> Option<(NodeId, Vec<Pod>)> {
-        if let Some(node) = self.best_node(pod, seed) {
+        if let Some(node) = self.best_open_node(pod, seed, closed) {
             return Some((node, Vec::new()));
         }
         // No kubelet ends the victims on an unreachable node.

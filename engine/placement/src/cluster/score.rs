@@ -3,6 +3,8 @@
 //! Each score is from 0 to 100. Images on nodes are not known, so they do not count.
 
 use super::catalog::{CPU, MEMORY};
+use super::closed_nodes::ClosedNodes;
+use super::divisor::Divisor;
 use super::filter::{Filter, Victims};
 use super::pod_groups::TermEffect;
 use super::template::{Template, Term};
@@ -22,15 +24,27 @@ impl Cluster {
     /// The node that the scheduler chooses for a pod, without preemption; none if no node can take it.
     #[must_use]
     pub fn best_node(&self, pod: Pod, seed: u64) -> Option<NodeId> {
-        let (filter, none) = (Filter::new(self, pod.template), Victims::default());
-        let tie_break = TieBreak::of(self, pod, seed);
+        self.best_open_node(pod, seed, &mut ClosedNodes::default())
+    }
+
+    /// The same choice, without another look at the nodes that are closed to the pod.
+    pub(super) fn best_open_node(
+        &self,
+        pod: Pod,
+        seed: u64,
+        closed: &mut ClosedNodes,
+    ) -> Option<NodeId> {
         let all = self.states.len();
-        let most = self.sample.unwrap_or(nodes_to_score(all)).min(all);
-        let feasible = tie_break
-            .order(all)
-            .filter(|node| filter.refusal(*node, &none).is_none());
-        let mut nodes = Vec::with_capacity(most);
-        nodes.extend(feasible.take(most));
+        let most = self
+            .sample
+            .unwrap_or(nodes_to_score(all))
+            .min(all - closed.count);
+        if most == 0 {
+            return None;
+        }
+        let filter = Filter::new(self, pod.template);
+        let tie_break = TieBreak::of(self, pod, seed);
+        let nodes = closed.feasible(&filter, tie_break.order(self), most);
         if nodes.len() < 2 {
             return nodes.first().copied().map(NodeId);
         }
@@ -91,22 +105,23 @@ impl Cluster {
     fn resource_scores(&self, pod: &Template, node: usize) -> i64 {
         let (mut free, mut used, mut known) = (0, [0; 2], 0);
         for resource in [CPU, MEMORY] {
-            let all = self.catalog.resources[resource].allocatable[node];
-            if all == 0 {
+            let Some(size) = self.catalog.sizes[node][resource] else {
                 continue;
-            }
+            };
+            let all = size.value;
             let scored = self.scored[node][resource].saturating_add(pod.scored[resource]);
-            free += (all.saturating_sub(scored).saturating_mul(BEST as u64) / all) as i64;
+            free += size.divide(all.saturating_sub(scored).saturating_mul(BEST as u64)) as i64;
             let requested = self.requested[resource][node];
             let requested = requested.saturating_add(pod.main_requests[resource]);
-            used[resource] = (requested.min(all).saturating_mul(1 << PLACES) / all) as i64;
+            used[resource] = size.divide(requested.min(all).saturating_mul(1 << PLACES)) as i64;
             known += 1;
         }
         let deviation = match known == 2 && pod.main_requests != [0, 0] {
             true => (used[CPU] - used[MEMORY]).abs() / 2,
             false => 0,
         };
-        free / known.max(1) + ((BEST * ((1 << PLACES) - deviation)) >> PLACES)
+        let free = if known == 2 { free / 2 } else { free };
+        free + ((BEST * ((1 << PLACES) - deviation)) >> PLACES)
     }
 
     /// Few pods in the node's domains score high; a key with many domains weighs more.
@@ -115,8 +130,12 @@ impl Cluster {
         if spreads.is_empty() {
             return;
         }
-        let mut scored: Vec<usize> = (0..nodes.len()).collect();
-        scored.retain(|at| self.has_keys(pod, &spreads[0], nodes[*at]));
+        let mut scored = Vec::with_capacity(nodes.len());
+        for (at, node) in nodes.iter().enumerate() {
+            if self.has_keys(pod, &spreads[0], *node) {
+                scored.push(at);
+            }
+        }
         let mut crowding = vec![0i64; scored.len()];
         for spread in spreads {
             let counts = self.spread_counts(spread);
@@ -133,8 +152,9 @@ impl Cluster {
         }
         let least = crowding.iter().copied().min().unwrap_or(0);
         let most = crowding.iter().copied().max().unwrap_or(0);
+        let divisor = Divisor::new(most as u64);
         for (sum, at) in crowding.iter().zip(scored) {
-            let score = (BEST * (most + least - sum)).checked_div(most);
+            let score = divisor.map(|it| it.divide((BEST * (most + least - sum)) as u64) as i64);
             scores[at] += SPREAD_WEIGHT * score.unwrap_or(BEST);
         }
     }

@@ -20,10 +20,8 @@ impl TieBreak {
     }
 
     /// Every node once, in an order whose begin is an even sample of all.
-    pub(super) fn order(self, nodes: usize) -> impl Iterator<Item = usize> {
-        let golden_section = nodes * 618 / 1_000;
-        let stride = (golden_section..).find(|stride| gcd(*stride, nodes.max(1)) == 1);
-        let stride = stride.expect("one more than the number has no common divisor with it");
+    pub(super) fn order(self, cluster: &Cluster) -> impl Iterator<Item = usize> {
+        let (nodes, stride) = (cluster.states.len(), cluster.catalog.stride);
         let mut at = (self.0 % nodes.max(1) as u64) as usize;
         (0..nodes).map(move |_| {
             at += stride;
@@ -33,6 +31,13 @@ impl TieBreak {
             at
         })
     }
+}
+
+/// A step that reaches each of so many nodes once.
+pub(super) fn stride(nodes: usize) -> usize {
+    let golden_section = nodes * 618 / 1_000;
+    let stride = (golden_section..).find(|stride| gcd(*stride, nodes.max(1)) == 1);
+    stride.expect("one more than the number has no common divisor with it")
 }
 
 /// FNV-1a.

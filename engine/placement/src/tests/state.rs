@@ -109,3 +109,30 @@ fn running_sums_change_no_decision() {
     assert!(counted.iter().any(|it| !it.preempted.is_empty()));
     assert_eq!(counted, kept);
 }
+
+#[test]
+fn node_that_refuses_one_pod_stays_open_to_different_ones() {
+    let mut cluster = cluster_with_counting_rules();
+    cluster.set_state(NodeId(0), NodeState::Unreachable);
+    let mut tied = app("tied", 1);
+    tied.node_selector = labels(&[(label::ZONE, "b")]);
+    let more = [tied, app("large", 3)].map(|it| cluster.add_template(it));
+    let templates = [more[0], more[1], TemplateId(3), TemplateId(0)];
+    let all: Vec<Pod> = (0..20)
+        .flat_map(|id| templates.map(|template| Pod { template, id }))
+        .collect();
+    let together = cluster.trial(|it| it.schedule(all.clone(), 1));
+    let singly = all.iter().flat_map(|pod| cluster.schedule([*pod], 1).bound);
+    assert!(!together.pending.is_empty());
+    assert_eq!(together.bound, singly.collect::<Vec<_>>());
+}
+
+#[test]
+fn preemption_opens_a_full_node_for_the_next_pod() {
+    let mut cluster = cluster(&["a1", "a2"]);
+    put(&mut cluster, app("batch", 4), &[0, 1]);
+    let mut web = app("web", 1);
+    web.priority = 1;
+    let scheduled = deploy(&mut cluster, web, 2);
+    assert_eq!((scheduled.bound.len(), scheduled.preempted.len()), (2, 1));
+}
