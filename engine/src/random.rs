@@ -135,8 +135,19 @@ impl SeededRng {
 
     /// Standard normal, by the inverse of Box and Muller's first coordinate.
     pub fn normal(&mut self) -> f64 {
-        let radius = libm::sqrt(-2.0 * libm::log(1.0 - self.unit()));
-        radius * libm::cos(std::f64::consts::TAU * self.unit())
+        self.normal_at_least(f64::NEG_INFINITY)
+    }
+
+    /// The larger of [`Self::normal`] and `floor`. A high floor saves most of the calculation.
+    pub fn normal_at_least(&mut self, floor: f64) -> f64 {
+        let (distance, angle) = (self.unit(), self.unit());
+        // The radius is below the floor then, because -ln(1 - x) is at most x / sqrt(1 - x).
+        let square = floor * floor;
+        if floor > 1.0 && 4.0 * distance * distance < square * square * (1.0 - distance) {
+            return floor;
+        }
+        let radius = libm::sqrt(-2.0 * libm::log(1.0 - distance));
+        (radius * libm::cos(std::f64::consts::TAU * angle)).max(floor)
     }
 
     /// Lognormal with this median and shape `sigma` (of the natural logarithm).
@@ -239,5 +250,13 @@ mod tests {
         );
         let low = (0..n).filter(|_| s.below(10) == 0).count();
         assert!((19_000..21_000).contains(&low), "below {low}");
+    }
+
+    #[test]
+    fn floor_changes_no_draw() {
+        let [mut plain, mut floored] = [1, 1].map(|it| Seed(it).stream("pod", "start"));
+        for floor in [-3.0, 0.0, 1.01, 2.0, 3.0].repeat(10_000) {
+            assert_eq!(floored.normal_at_least(floor), plain.normal().max(floor));
+        }
     }
 }

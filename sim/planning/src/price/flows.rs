@@ -27,16 +27,16 @@ pub(super) struct TrafficModel<'a> {
 }
 
 impl<'a> TrafficModel<'a> {
-    /// A design, without what is lost, for so many hours.
+    /// A design, without what is lost, for so many hours. `before` is its placement with all nodes.
     pub(super) fn of(
         design: &'a Design,
+        before: &PodPlacement,
         data: &'a PlanningData,
         lost: &'a LostParts,
         hours: f64,
     ) -> Self {
-        let before = PodPlacement::scheduled(design, &LostParts::default());
         let placement = match lost.nodes.is_empty() {
-            true => before,
+            true => before.clone(),
             false => before.after_loss(lost),
         };
         Self {

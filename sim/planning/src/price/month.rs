@@ -7,14 +7,17 @@ use super::traffic::TrafficVolumes;
 use super::{FailoverMonth, MonthPrice, PriceLine, UnknownPrice};
 use crate::data::{Currency, MONTH_HOURS, PlanningData};
 use crate::design::{Design, DomainKind, LostParts};
+use crate::placement::PodPlacement;
 use quorate_engine::manifest::NodePool;
+use std::cell::LazyCell;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// A month without failures.
 pub(crate) fn normal_month(design: &Design, data: &PlanningData, currency: Currency) -> MonthPrice {
     let sizes = bill::pool_sizes(design, |_| false, 0.0);
     let nothing = LostParts::default();
-    let whole = TrafficModel::of(design, data, &nothing, MONTH_HOURS);
+    let placed = PodPlacement::scheduled(design, &nothing);
+    let whole = TrafficModel::of(design, &placed, data, &nothing, MONTH_HOURS);
     month(design, data, currency, &sizes, &whole.flows())
 }
 
@@ -28,9 +31,10 @@ pub(super) fn dearest_failover(
     let providers = design.domains.iter().enumerate();
     let providers = providers.filter(|(_, domain)| domain.kind == DomainKind::Provider);
     let everyone = design.nodes().len();
+    let placed = LazyCell::new(|| PodPlacement::scheduled(design, &LostParts::default()));
     let mut worst: Option<FailoverMonth> = None;
     for (at, domain) in providers.filter(|(_, domain)| domain.nodes.len() < everyone) {
-        let month = failover_month(design, data, currency, (&domain.name, at), hours);
+        let month = failover_month(design, &placed, data, currency, at, hours);
         if worst
             .as_ref()
             .is_none_or(|one| month.total > one.month.total)
@@ -49,11 +53,13 @@ pub(super) fn dearest_failover(
 /// largest size.
 fn failover_month(
     design: &Design,
+    placed: &PodPlacement,
     data: &PlanningData,
     currency: Currency,
-    (provider, at): (&str, usize),
+    at: usize,
     hours: f64,
 ) -> MonthPrice {
+    let provider = design.domains[at].name.as_str();
     let bursting = |pool: &NodePool| pool.provider != provider;
     let sizes = bill::pool_sizes(design, bursting, hours);
     let grown = with_largest_pools(design, provider);
@@ -61,11 +67,12 @@ fn failover_month(
     let lost = grown.lost(&[lost_now.expect("a provider has machines at every size")]);
     let before = design.lost(&[at]);
     let nothing = LostParts::default();
-    let mut flows = TrafficModel::of(design, data, &nothing, MONTH_HOURS - hours).flows();
-    flows.merge(TrafficModel::of(&grown, data, &lost, hours).flows());
+    let mut flows = TrafficModel::of(design, placed, data, &nothing, MONTH_HOURS - hours).flows();
+    let on_grown = PodPlacement::scheduled(&grown, &nothing);
+    flows.merge(TrafficModel::of(&grown, &on_grown, data, &lost, hours).flows());
     if hours > 0.0 {
-        let whole = TrafficModel::of(design, data, &nothing, hours);
-        flows.merge(TrafficModel::of(design, data, &before, hours).rebuild(&whole));
+        let whole = TrafficModel::of(design, placed, data, &nothing, hours);
+        flows.merge(TrafficModel::of(design, placed, data, &before, hours).rebuild(&whole));
     }
     month(design, data, currency, &sizes, &flows)
 }

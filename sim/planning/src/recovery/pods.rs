@@ -107,7 +107,7 @@ pub(super) fn pod_recovery(
     let samples = gone.iter().map(|gone| {
         let mut slowest = vec![f64::NEG_INFINITY; begins.len()];
         for group in &groups {
-            slowest[*group] = rng.normal().max(slowest[*group]);
+            slowest[*group] = rng.normal_at_least(slowest[*group]);
         }
         let ready = begins.iter().zip(slowest);
         let ready = ready.map(|(begin, slowest)| *begin + start_time(slowest, &times));
