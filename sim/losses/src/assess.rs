@@ -3,7 +3,7 @@
 use crate::control_plane::timers;
 use crate::domain::{Domain, DomainKind, domains};
 use crate::drains::blocked_drains;
-use crate::judge::Judge;
+use crate::judge::{Detail, Judge};
 use crate::model::Model;
 use crate::notes::{assumptions, cautions, unknowns};
 use crate::options::LossOptions;
@@ -16,9 +16,13 @@ use std::collections::BTreeSet;
 /// Tries the loss of each node, zone, region and pool and of all spot nodes, and each pool's upgrade.
 #[must_use]
 pub fn assess(objects: &Objects, options: &LossOptions) -> Assessment {
+    assess_in(Detail::Full, objects, options)
+}
+
+pub(crate) fn assess_in(detail: Detail, objects: &Objects, options: &LossOptions) -> Assessment {
     let (model, mut cluster) = Model::of(objects);
     let (timers, invalid_flags) = timers(&model);
-    let judge = Judge::new(&model, options, timers);
+    let judge = Judge::new(&model, &mut cluster, options, timers, detail);
     let blocked_drains = blocked_drains(&model);
     let upgrades = Upgrades::new(&judge, &blocked_drains);
     let only: BTreeSet<&String> = options.only.iter().collect();
@@ -64,6 +68,7 @@ pub fn assess(objects: &Objects, options: &LossOptions) -> Assessment {
             cautions(&model, &needs.down_already, &losses),
         ]
         .concat(),
+        unmatched: needs.cautions.clone(),
         assumptions: [
             assumptions(&model, &judge.evaluator, options, is_managed),
             needs.notes.clone(),

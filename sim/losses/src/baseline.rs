@@ -10,6 +10,7 @@ mod tests;
 pub use comparison::Comparison;
 pub use file::BaselineError;
 
+use quorate_manifest::units::Percent;
 use serde::{Serialize, Serializer};
 use std::cmp::Reverse;
 use std::fmt;
@@ -36,6 +37,8 @@ pub enum Harm {
     Unknown,
     /// After this time.
     Seconds(u64),
+    /// It misses an availability objective: this share of the requests succeeds.
+    Availability(Reverse<Percent>),
     /// It does not recover, or it fails in a way that has no time.
     Never,
 }
@@ -81,16 +84,24 @@ impl Harm {
         match (self, other) {
             (Self::Never, _) | (Self::Unknown, Self::Unknown) => true,
             (Self::Seconds(limit), Self::Seconds(seconds)) => seconds <= limit,
+            (Self::Availability(_), Self::Availability(_)) => other <= self,
             _ => false,
         }
     }
 
-    /// A tenth more, rounded up, because startup times vary from one day to the next.
+    /// A tenth more time or failed requests, rounded up, because they vary from one day to the next.
     fn with_margin(self) -> Self {
         match self {
             Self::Seconds(seconds) => {
                 let step = if seconds < 300 { 5 } else { 60 };
                 Self::Seconds((seconds + seconds.div_ceil(10)).next_multiple_of(step))
+            }
+            Self::Availability(Reverse(Percent(share))) => {
+                const ALL: u64 = 1_000_000;
+                let failed = ALL.saturating_sub(share);
+                let step = if failed < 1_000 { 10 } else { 100 };
+                let limit = (failed + failed.div_ceil(10)).next_multiple_of(step);
+                Self::Availability(Reverse(Percent(ALL.saturating_sub(limit))))
             }
             other => other,
         }
@@ -103,6 +114,7 @@ impl fmt::Display for Harm {
         match *self {
             Self::Unknown => f.write_str("unknown"),
             Self::Never => f.write_str("never"),
+            Self::Availability(Reverse(share)) => write!(f, "{share}"),
             Self::Seconds(all) => match (all / 60, all % 60) {
                 (0, seconds) => write!(f, "{seconds}s"),
                 (minutes, 0) => write!(f, "{minutes}m"),

@@ -3,6 +3,7 @@
 //! The analysis of a dump and the failure table of a design both call [`Evaluator::evaluate`]. Must
 //! not know Kubernetes' objects or manifests.
 
+mod blocked;
 mod eviction;
 mod fate;
 mod growth;
@@ -12,7 +13,9 @@ mod scheduling;
 mod waits;
 
 pub use fate::{CauseKind, Fate};
-pub use input::{Behavior, Evaluator, Gate, GrowingPool, Loss, NodeShape, Replacement, VolumeMove};
+pub use input::{
+    Behavior, BlockedPod, Evaluator, Gate, GrowingPool, Loss, NodeShape, Replacement, VolumeMove,
+};
 pub use outcome::Outcome;
 
 use quorate_placement::{Cluster, Pod};
@@ -21,6 +24,8 @@ impl Evaluator {
     /// Changes the cluster as the loss does. Evicted pods stay on their lost nodes as terminating.
     pub fn evaluate(&self, cluster: &mut Cluster, loss: &Loss<'_>) -> Outcome {
         let mut outcome = Outcome::default();
+        eviction::take_away(cluster, loss);
+        self.unblock(cluster, loss, &mut outcome);
         let mut pods = self.evict(cluster, loss, &mut outcome);
         if self.gates.iter().any(|it| it.loses_all_pods(&outcome)) {
             // A pod that a webhook refuses for good is never created, so it takes no room.

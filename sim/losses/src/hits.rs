@@ -77,6 +77,11 @@ impl<'m, 'a> Subjects<'m, 'a> {
         hits
     }
 
+    /// Whether so many lost nodes may have all replicas of a volume.
+    pub(crate) fn may_lose_data(&self, nodes: usize) -> bool {
+        !self.storage_hits(nodes, &Outcome::default()).is_empty()
+    }
+
     /// The needs that may have all replicas of a volume on so many lost nodes.
     pub(crate) fn storage_hits(&self, nodes: usize, outcome: &Outcome) -> Vec<Hit> {
         let hits = self

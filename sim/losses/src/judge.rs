@@ -9,6 +9,7 @@ use crate::evaluator::{CauseKind, Evaluator, Loss, Outcome, Replacement};
 use crate::hits::{Subjects, note_other};
 use crate::model::Model;
 use crate::options::LossOptions;
+use crate::pending::add_blocked;
 use crate::result::{Hit, LossResult, LossVerdict, LostNodes};
 use crate::volumes::{attachers, strand, without_file_store};
 use crate::webhooks::{Hook, hooks};
@@ -21,19 +22,34 @@ use std::collections::{BTreeMap, BTreeSet};
 /// Among so many pods, a few random orders would cost more and rarely find that worst case.
 const MANY_PODS: usize = 2_000;
 
+/// How much of a loss's result is needed.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Detail {
+    Full,
+    /// Only the hits, without their `otherwise`.
+    Hits,
+}
+
 pub(crate) struct Judge<'m, 'a> {
     pub(crate) model: &'m Model<'a>,
     pub(crate) options: &'m LossOptions,
     pub(crate) subjects: Subjects<'m, 'a>,
     pub(crate) evaluator: Evaluator,
     pub(crate) control_plane: ControlPlane,
+    detail: Detail,
     hooks: Vec<Hook<'a>>,
     /// The pods of the cloud controller manager, if it runs in the cluster.
     cloud_controller: Option<Vec<Pod>>,
 }
 
 impl<'m, 'a> Judge<'m, 'a> {
-    pub(crate) fn new(model: &'m Model<'a>, options: &'m LossOptions, timers: Timers) -> Self {
+    pub(crate) fn new(
+        model: &'m Model<'a>,
+        cluster: &mut Cluster,
+        options: &'m LossOptions,
+        timers: Timers,
+        detail: Detail,
+    ) -> Self {
         let (mut numbers, mut zones) = (BTreeMap::new(), Vec::new());
         let zone_of = model.nodes.iter().map(|node| {
             let zone = *numbers
@@ -46,7 +62,7 @@ impl<'m, 'a> Judge<'m, 'a> {
         });
         let hooks = hooks(model);
         let (drivers, attachers): (Vec<_>, _) = attachers(model).into_iter().unzip();
-        let evaluator = Evaluator {
+        let mut evaluator = Evaluator {
             timers,
             zone_of: zone_of.collect(),
             zones,
@@ -56,13 +72,16 @@ impl<'m, 'a> Judge<'m, 'a> {
             pools: growing_pools(model),
             ordinals: ordinals(model),
             standings: standings(model),
+            blocked: Vec::new(),
         };
+        add_blocked(model, cluster, &mut evaluator);
         Self {
             model,
             options,
             subjects: Subjects::new(model, options),
             evaluator,
             control_plane: ControlPlane::of(model),
+            detail,
             hooks,
             cloud_controller: controller_pods(model, "cloud-controller-manager"),
         }
@@ -133,8 +152,14 @@ impl<'m, 'a> Judge<'m, 'a> {
                 .map(|id| model.scheduled(*id))
                 .collect();
         }
-        let has_one_result = decisive.is_none_or(|it| self.always_fit(cluster, domain, &it, &pods));
-        let mut result = self.worst_run(cluster, domain, &mut loss, has_one_result);
+        let hits_nothing = decisive.is_none() && !self.subjects.may_lose_data(domain.nodes.len());
+        let mut result = if hits_nothing && self.detail == Detail::Hits {
+            LossResult::harmless(domain, loss.seed)
+        } else {
+            let has_one_result =
+                decisive.is_none_or(|it| self.always_fit(cluster, domain, &it, &pods));
+            self.worst_run(cluster, domain, &mut loss, has_one_result)
+        };
         result.add_hits(control);
         result
     }
@@ -199,7 +224,9 @@ impl<'m, 'a> Judge<'m, 'a> {
             for node in &domain.nodes {
                 cluster.set_state(NodeId(*node), NodeState::Unreachable);
             }
-            cluster.fit_in_any_order(&Vec::from_iter(templates), &moving(lost))
+            let mut pods = moving(lost);
+            pods.extend(self.evaluator.blocked.iter().map(|it| it.pod));
+            cluster.fit_in_any_order(&Vec::from_iter(templates), &pods)
         })
     }
 
@@ -231,7 +258,7 @@ impl<'m, 'a> Judge<'m, 'a> {
             }
             worst.add_hits(run.hits);
         }
-        if other.1 != loss.deleted && !worst.hits.is_empty() {
+        if self.detail == Detail::Full && other.1 != loss.deleted && !worst.hits.is_empty() {
             (loss.deleted, loss.seed) = (other.1, worst.seed);
             note_other(&mut worst, &self.run(cluster, domain, loss).0, other.0);
         }

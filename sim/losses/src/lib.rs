@@ -20,6 +20,7 @@ mod needs;
 mod notes;
 mod options;
 mod overlay;
+mod pending;
 mod result;
 mod upgrade;
 mod volumes;

@@ -86,7 +86,7 @@ pub(crate) fn cautions(
         .collect();
     if !pools.is_empty() && losses.iter().any(|it| it.added_nodes > 0) {
         all.push(format!(
-            "Karpenter is assumed to add nodes without a limit, because the dump lacks these NodePools: {}.",
+            "It is unknown whether Karpenter may add nodes, because the dump lacks these NodePools: {}. Append the output of `kubectl get nodepools.karpenter.sh -o json`.",
             some_of(pools.into_iter(), 3)
         ));
     }

@@ -21,6 +21,9 @@ pub struct Assessment {
     pub blocked_drains: Vec<BlockedDrain>,
     /// What the input lacks, and what is down already.
     pub cautions: Vec<String>,
+    /// The cautions about patterns that match nothing.
+    #[serde(skip)]
+    pub unmatched: Vec<String>,
     /// What the input cannot say.
     pub assumptions: Vec<String>,
     /// What is not understood, with every reason for an unknown verdict that is not a hit.

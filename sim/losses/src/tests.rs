@@ -1,4 +1,5 @@
 mod cloud;
+mod order;
 mod scope;
 
 use super::LossVerdict::{DoesNotHold, Holds, NotJudged};
@@ -55,7 +56,7 @@ fn assessed_with(all: &[Value], change: impl FnOnce(&mut LossOptions)) -> Assess
         ..LossOptions::default()
     };
     change(&mut options);
-    assess(&read(all), &options)
+    crate::needs::fixture::assess_checked(&read(all), &options)
 }
 
 fn assessed(all: &[Value]) -> Assessment {

@@ -14,8 +14,10 @@ const COMMENT_ROWS: usize = 15;
 pub fn comment(answer: &Answer<'_>) -> String {
     let found = answer.found;
     if answer.check.baseline.is_unchanged() {
-        let unknown = unknown_names(found).unwrap_or_default();
-        return markdown_comment(&format!("{} {unknown}", headline(answer)), &[]);
+        let mut sentences = vec![headline(answer)];
+        sentences.extend(unknown_names(found));
+        sentences.extend_from_slice(&found.unmatched);
+        return markdown_comment(&sentences.join(" "), &[]);
     }
     let mut blocks = worst_workloads(answer, COMMENT_ROWS);
     blocks.extend(answer.check.baseline.blocks());

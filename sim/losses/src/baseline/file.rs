@@ -1,8 +1,9 @@
 //! A baseline as YAML that people edit.
 
 use super::{Baseline, Entry, GateFinding, Harm};
-use quorate_manifest::units::Duration;
+use quorate_manifest::units::{Duration, Percent};
 use quorate_manifest::yaml::{YamlNode, YamlScalar, YamlValue, parse, scalar_text};
+use std::cmp::Reverse;
 
 /// The version of the format.
 const VERSION: &str = "1";
@@ -113,11 +114,12 @@ fn entry(node: &YamlNode, lines: &[&str]) -> Result<Entry, BaselineError> {
     let harm = match required("recovery")?.as_str() {
         "never" => Harm::Never,
         "unknown" => Harm::Unknown,
-        time => match time.parse::<Duration>() {
-            Ok(time) => Harm::Seconds(time.0.as_secs()),
-            Err(_) => {
+        text => match (text.parse::<Duration>(), text.parse::<Percent>()) {
+            (Ok(time), _) => Harm::Seconds(time.0.as_secs()),
+            (_, Ok(share)) => Harm::Availability(Reverse(share)),
+            _ => {
                 let message = format!(
-                    "the `recovery` of this entry is `{time}`; write `never`, `unknown` or a time such as `15m`"
+                    "the `recovery` of this entry is `{text}`; write `never`, `unknown`, a time such as `15m` or an availability such as `99.5%`"
                 );
                 return mistake(head.line, message);
             }

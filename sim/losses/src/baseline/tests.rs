@@ -2,6 +2,7 @@
 
 use super::Harm::{Never, Seconds, Unknown};
 use super::{Baseline, GateFinding, GateScope, Harm, NOT_UNDERSTOOD};
+use std::cmp::Reverse;
 
 const ALL: GateScope = GateScope {
     is_complete: true,
@@ -23,7 +24,14 @@ fn written(findings: &[GateFinding], reason: &str) -> Baseline {
 
 #[test]
 fn only_what_is_no_worse_is_accepted() {
+    let share = |text: &str| Harm::Availability(Reverse(text.parse().unwrap()));
     for (before, now, is_accepted) in [
+        (share("98%"), share("97.8%"), true),
+        (share("98%"), share("97.79%"), false),
+        (share("99.99%"), share("99.98%"), false),
+        (share("1%"), share("0%"), true),
+        (share("98%"), Never, false),
+        (Never, share("5%"), true),
         (Seconds(700), Seconds(780), true),
         (Seconds(700), Seconds(781), false),
         (Seconds(20), Seconds(26), false),

@@ -6,7 +6,7 @@ use crate::model::Model;
 use quorate_kubernetes::{Node, NodePool, OwnerKind};
 use quorate_placement::{LabelSelector, ResourceList, label};
 use std::cmp::Reverse;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 const CAPACITY_TYPE: &str = "karpenter.sh/capacity-type";
 const ZONE_ID: &str = "topology.k8s.aws/zone-id";
@@ -160,18 +160,8 @@ pub(super) fn of_karpenter(
         shapes.retain(|it| allowed.matches(&it.node.labels));
         return shapes;
     }
-    let seen = nodes
-        .iter()
-        .flat_map(|id| varied.map(|key| (key, model.nodes[*id].placement.labels.get(key))));
-    let seen: BTreeSet<_> = seen.collect();
     for shape in &mut shapes {
-        if !varied
-            .iter()
-            .all(|key| seen.contains(&(*key, shape.node.labels.get(*key))))
-        {
-            let doubt = "it needs a node in another zone or of another capacity type, and the dump lacks the NodePool";
-            shape.doubt = Some(doubt.to_owned());
-        }
+        shape.doubt = Some("it needs a new node, and the dump lacks the NodePool".to_owned());
     }
     shapes
 }

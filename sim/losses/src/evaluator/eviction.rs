@@ -6,6 +6,7 @@ use super::outcome::{NewPod, Outcome};
 use quorate_manifest::time::Span;
 use quorate_placement::{Cluster, NodeId, NodeState, Pod};
 use quorate_rules::all_zones_down;
+use std::cell::OnceCell;
 
 /// How a pod leaves its lost node.
 #[derive(Clone, Copy)]
@@ -16,6 +17,21 @@ struct Departure {
     evicted: Span,
     /// When its object is gone. On an unreachable node, no kubelet confirms that.
     gone: Option<Span>,
+}
+
+/// Deletes the lost nodes, or makes them unreachable.
+pub(super) fn take_away(cluster: &mut Cluster, loss: &Loss<'_>) {
+    for id in loss.nodes.iter().copied().map(NodeId) {
+        if loss.is_drain || loss.deleted.contains_key(&id.0) {
+            cluster.set_state(id, NodeState::Deleted);
+        } else if cluster.state(id) == NodeState::Present {
+            cluster.set_state(id, NodeState::Unreachable);
+        }
+    }
+}
+
+fn lowest_priority(cluster: &Cluster) -> i32 {
+    cluster.templates().map(|it| it.priority).fold(0, i32::min)
 }
 
 impl Evaluator {
@@ -49,7 +65,7 @@ impl Evaluator {
         loss.nodes.iter().map(delay).collect()
     }
 
-    /// Takes the lost nodes away. Returns the pods that are replaced, in the order of their nodes.
+    /// Returns the pods that are replaced, in the order of their nodes.
     pub(super) fn evict(
         &self,
         cluster: &mut Cluster,
@@ -57,13 +73,9 @@ impl Evaluator {
         outcome: &mut Outcome,
     ) -> Vec<Pod> {
         let mut replaced = Vec::new();
+        let lowest = OnceCell::new();
         for (node, taint) in loss.nodes.iter().zip(self.taint_delays(loss)) {
             let (id, deleted) = (NodeId(*node), loss.deleted.get(node).copied());
-            if loss.is_drain || deleted.is_some() {
-                cluster.set_state(id, NodeState::Deleted);
-            } else if cluster.state(id) == NodeState::Present {
-                cluster.set_state(id, NodeState::Unreachable);
-            }
             let mut pods = cluster.pods_on(id).to_vec();
             pods.retain(|it| !it.terminating && !loss.spared.contains(&it.pod));
             for pod in pods.into_iter().map(|it| it.pod) {
@@ -75,7 +87,11 @@ impl Evaluator {
                 let (mut new, obstacle) = self.replacement(behavior, loss, departure);
                 // The first nodes of a zone can be tainted before Kubernetes stops evicting there. No pod
                 // can count on that, but a replacement with a high priority may preempt other pods.
-                if new.is_none() && taint.is_err() && cluster.template(pod.template).priority > 0 {
+                if new.is_none()
+                    && taint.is_err()
+                    && cluster.template(pod.template).priority
+                        > *lowest.get_or_init(|| lowest_priority(cluster))
+                {
                     let early = self.departure(behavior, loss, &Ok(Span::ZERO), deleted);
                     new = self.replacement(behavior, loss, early).0;
                     if new.is_some() {

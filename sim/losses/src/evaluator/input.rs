@@ -28,6 +28,17 @@ pub struct Evaluator {
     pub ordinals: BTreeMap<Pod, (usize, u32)>,
     /// The start times of pods, in seconds, and their budgets before the loss, as far as they are known.
     pub standings: BTreeMap<Pod, Standing>,
+    /// The pending pods that a loss can unblock.
+    pub blocked: Vec<BlockedPod>,
+}
+
+/// A pod that fits on no node before the loss.
+#[derive(Debug, Clone)]
+pub struct BlockedPod {
+    /// The pod. It gets no fate.
+    pub pod: Pod,
+    /// The running pods in whose place it can serve.
+    pub siblings: Vec<Pod>,
 }
 
 /// What happens to the pods of one template.
@@ -55,6 +66,17 @@ pub struct Behavior {
     pub doubt: Option<String>,
     /// The time to create a node, if each pod gets its own without the scheduler, as on Fargate.
     pub own_node: Option<Span>,
+}
+
+impl Behavior {
+    /// The fate of a pod that has a node, and should be ready at this time.
+    pub(super) fn ready_at(&self, time: Span) -> Fate {
+        match (&self.unknown_rule, &self.doubt) {
+            (Some(rule), _) => Fate::Unknown(rule.clone()),
+            (None, Some(doubt)) => Fate::Likely(time, doubt.clone()),
+            (None, None) => Fate::Back(time),
+        }
+    }
 }
 
 /// When a controller replaces a pod.

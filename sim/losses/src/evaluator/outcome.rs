@@ -18,6 +18,8 @@ pub struct Outcome {
     /// The number of nodes that were added.
     pub added_nodes: usize,
     pub(super) new_pods: BTreeMap<Pod, NewPod>,
+    /// When pods that were pending before get a node.
+    pub(super) unblocked: BTreeMap<Pod, Span>,
 }
 
 /// The replacement of a pod.
@@ -35,6 +37,8 @@ pub(super) struct NewPod {
     pub(super) lead: Span,
     /// The pool that adds its node.
     pub(super) pool: Option<usize>,
+    /// The only replacement that can have preempted the old pod.
+    pub(super) preemptor: Option<Pod>,
 }
 
 impl Outcome {
@@ -59,11 +63,6 @@ impl Outcome {
         };
         new.lead = wait + behavior.start;
         let ready = (new.created + wait).max(new.volume_free) + behavior.start;
-        let fate = match (&behavior.unknown_rule, &behavior.doubt) {
-            (Some(rule), _) => Fate::Unknown(rule.clone()),
-            (None, Some(doubt)) => Fate::Likely(ready, doubt.clone()),
-            (None, None) => Fate::Back(ready),
-        };
-        self.worsen(pod, fate);
+        self.worsen(pod, behavior.ready_at(ready));
     }
 }

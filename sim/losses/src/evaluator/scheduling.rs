@@ -27,9 +27,10 @@ impl Evaluator {
         if loss.is_ordered {
             pods.sort_by_cached_key(|pod| outcome.new_pods[pod].earliest);
         } else {
+            let delays = self.creation_delays(outcome);
             pods.sort_by_cached_key(|pod| {
                 (
-                    outcome.new_pods[pod].created,
+                    outcome.new_pods[pod].created + delays.get(pod).copied().unwrap_or_default(),
                     loss.unlucky.contains(pod),
                     shuffled(*pod, seed),
                 )
@@ -37,7 +38,7 @@ impl Evaluator {
         }
         let pods = loss.pending.iter().copied().chain(pods);
         let mut scheduled = cluster.schedule_by(pods, seed, &self.standings_after(outcome, seed));
-        let freed = self.replace_victims(&scheduled.preempted, outcome);
+        let freed = self.replace_victims(cluster, &scheduled.preempted, outcome);
         scheduled.bound.retain(|(pod, node)| {
             let behavior = &self.behaviors[pod.template.0];
             if !outcome.new_pods.contains_key(pod) {
@@ -64,6 +65,22 @@ impl Evaluator {
         outcome.scheduled = scheduled;
     }
 
+    /// How long the pods of ordered StatefulSets wait for their predecessors, if that certainly puts
+    /// them behind other pods. Those can be late, too: by one garbage collection, or by a webhook.
+    fn creation_delays(&self, outcome: &Outcome) -> BTreeMap<Pod, Span> {
+        let mut delays = BTreeMap::<Pod, Span>::new();
+        if self.gates.iter().any(|it| it.loses_all_pods(outcome)) {
+            return delays;
+        }
+        for (before, pod) in self.successions(outcome.new_pods.keys()) {
+            let behavior = &self.behaviors[before.template.0];
+            let earlier = delays.get(&before).copied().unwrap_or_default();
+            delays.insert(pod, earlier + behavior.start + behavior.min_ready);
+        }
+        delays.retain(|_, delay| *delay > self.timers.pod_gc);
+        delays
+    }
+
     /// Lost pods use up their budgets, and their replacements are the youngest pods. The seed orders
     /// pods that started in the same second.
     fn standings_after(&self, outcome: &Outcome, seed: u64) -> impl Fn(Pod) -> Standing {
@@ -78,7 +95,11 @@ impl Evaluator {
         }
         move |pod| {
             let Some(before) = self.standings.get(&pod) else {
-                return Standing::default();
+                let is_new = outcome.unblocked.contains_key(&pod);
+                return Standing {
+                    started: if is_new { u64::MAX } else { 0 },
+                    budget: None,
+                };
             };
             let is_new = outcome.new_pods.contains_key(&pod);
             let second = if is_new { u64::MAX } else { before.started };
@@ -97,21 +118,34 @@ impl Evaluator {
     /// Creates preempted pods again. Returns how long they take to leave each node.
     fn replace_victims(
         &self,
+        cluster: &Cluster,
         victims: &[(Pod, NodeId)],
         outcome: &mut Outcome,
     ) -> BTreeMap<NodeId, Span> {
         let all = || outcome.new_pods.values();
         let earliest = all().map(|it| it.earliest).min().unwrap_or(Span::ZERO);
         let last = all().map(|it| it.created).max().unwrap_or(Span::ZERO);
+        let priority = |pod: &Pod| cluster.template(pod.template).priority;
+        let lowest = victims.iter().map(|it| priority(&it.0)).min();
+        let preemptor = lowest.and_then(|lowest| {
+            let mut higher = outcome.new_pods.keys().filter(|it| priority(it) > lowest);
+            higher.next().copied().filter(|_| higher.next().is_none())
+        });
+        let unblocked = outcome.unblocked.clone();
         let mut freed = BTreeMap::new();
         for (pod, node) in victims {
             let behavior = &self.behaviors[pod.template.0];
             let after = freed.entry(*node).or_insert(Span::ZERO);
             *after = behavior.grace.max(*after);
+            if unblocked.contains_key(pod) {
+                outcome.unblocked.remove(pod);
+                continue;
+            }
             let created = last + behavior.grace;
             let new = NewPod {
                 earliest,
                 created,
+                preemptor,
                 ..NewPod::default()
             };
             outcome.new_pods.entry(*pod).or_insert(new);

@@ -7,6 +7,7 @@ use super::outcome::{NewPod, Outcome};
 use quorate_manifest::time::Span;
 use quorate_placement::Pod;
 use quorate_rules::next_retry;
+use std::collections::BTreeMap;
 
 /// Nodes that are lost together become NotReady up to one renewal of their Leases apart.
 const LEASE_SKEW: Span = Span::from_secs(10);
@@ -16,6 +17,12 @@ impl Gate {
     pub(super) fn loses_all_pods(&self, outcome: &Outcome) -> bool {
         let is_lost = |pod| outcome.fates.contains_key(pod) || outcome.new_pods.contains_key(pod);
         self.pods.as_ref().is_some_and(|it| it.iter().all(is_lost))
+    }
+
+    /// Whether this pod preempts one of its pods, and so was admitted while that still ran.
+    fn is_preempted_by(&self, pod: Pod, new_pods: &BTreeMap<Pod, NewPod>) -> bool {
+        let mut own = self.pods.iter().flatten().filter_map(|it| new_pods.get(it));
+        own.any(|it| it.preemptor == Some(pod))
     }
 
     /// When it answers again, or `None` if it never stops.
@@ -74,7 +81,8 @@ impl Evaluator {
         let mut states = states_in(outcome);
         let lost = states.iter().flatten().count();
         if lost == 0 {
-            return self.wait_for_predecessors(outcome);
+            self.wait_for_predecessors(outcome);
+            return self.stand_in(outcome);
         }
         for state in states.iter_mut().flatten() {
             *state = Fate::Never(CauseKind::Webhook, String::new());
@@ -83,7 +91,10 @@ impl Evaluator {
         for _ in 0..=lost {
             outcome.fates.clone_from(&own);
             for (pod, new) in &new_pods {
-                let webhooks = gates.iter().zip(&states);
+                let webhooks = gates
+                    .iter()
+                    .zip(&states)
+                    .filter(|it| !it.0.is_preempted_by(*pod, &new_pods));
                 let webhooks =
                     webhooks.filter_map(|(gate, state)| gate.delay(state.as_ref()?, *pod, new));
                 let autoscaler = new
@@ -105,6 +116,7 @@ impl Evaluator {
                 }
             }
             self.wait_for_predecessors(outcome);
+            self.stand_in(outcome);
             let before = std::mem::replace(&mut states, states_in(outcome));
             if before == states {
                 return;
@@ -112,15 +124,22 @@ impl Evaluator {
         }
     }
 
-    fn wait_for_predecessors(&self, outcome: &mut Outcome) {
-        let pods = outcome
-            .fates
-            .keys()
-            .filter_map(|pod| Some((*self.ordinals.get(pod)?, *pod)));
+    /// Each of these pods that is in an ordered StatefulSet, with the next of them in the same set.
+    pub(super) fn successions<'p>(&self, pods: impl Iterator<Item = &'p Pod>) -> Vec<(Pod, Pod)> {
+        let pods = pods.filter_map(|pod| Some((*self.ordinals.get(pod)?, *pod)));
         let mut pods: Vec<_> = pods.collect();
         pods.sort_unstable();
-        for (((set, _), before), ((same, _), pod)) in pods.iter().zip(pods.iter().skip(1)) {
-            if let Some(new) = outcome.new_pods.get(pod).filter(|_| set == same) {
+        let pairs = pods.iter().zip(pods.iter().skip(1));
+        pairs
+            .filter_map(|(((set, _), before), ((same, _), pod))| {
+                (set == same).then_some((*before, *pod))
+            })
+            .collect()
+    }
+
+    fn wait_for_predecessors(&self, outcome: &mut Outcome) {
+        for (before, pod) in &self.successions(outcome.fates.keys()) {
+            if let Some(new) = outcome.new_pods.get(pod) {
                 let wait = self.behaviors[before.template.0].min_ready + new.lead;
                 let fate = outcome.fates[before].clone().map_time(|ready| ready + wait);
                 outcome.worsen(*pod, fate);

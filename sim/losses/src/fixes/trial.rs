@@ -1,8 +1,9 @@
 //! Evaluates patched objects, and compares the result with that before.
 
 use super::patch::{Patch, apply};
-use crate::assess::assess;
+use crate::assess::assess_in;
 use crate::domain::DomainKind;
+use crate::judge::Detail;
 use crate::options::LossOptions;
 use crate::result::{Assessment, LossVerdict};
 use quorate_kubernetes::Objects;
@@ -41,7 +42,7 @@ impl<'a> Trials<'a> {
             ..options.clone()
         };
         // A patch for one failure must do no harm in the others.
-        let whole = (!options.only.is_empty()).then(|| assess(objects, &all));
+        let whole = (!options.only.is_empty()).then(|| assess_in(Detail::Hits, objects, &all));
         let found = whole.as_ref().unwrap_or(found);
         all.only.extend(
             found
@@ -66,7 +67,7 @@ impl<'a> Trials<'a> {
             // There are further losses now.
             self.options.only.clear();
         }
-        let state = State::of(&assess(&objects, &self.options));
+        let state = State::of(&assess_in(Detail::Hits, &objects, &self.options));
         let patches = &patches | &self.patches;
         // Two patches for one field would work only in the order in which they were tried.
         let targets: BTreeSet<_> = patches.iter().map(Patch::target).collect();

@@ -1,5 +1,7 @@
 //! Dumps for tests, written workload by workload.
 
+use crate::assess::assess_in;
+use crate::judge::Detail;
 use crate::{Assessment, Hit, LossOptions, LossVerdict, assess};
 use quorate_kubernetes::Objects;
 use quorate_placement::label;
@@ -321,8 +323,25 @@ impl Dump {
     }
 
     pub(crate) fn assess_with(&self, options: &LossOptions) -> Assessment {
-        assess(&read(&self.0), options)
+        assess_checked(&read(&self.0), options)
     }
+}
+
+/// Also checks that the shorter assessment in the trial of a patch finds the same hits.
+pub(crate) fn assess_checked(objects: &Objects, options: &LossOptions) -> Assessment {
+    let (full, short) = (
+        assess(objects, options),
+        assess_in(Detail::Hits, objects, options),
+    );
+    for loss in &full.losses {
+        let same = short.losses.iter().find(|it| it.name == loss.name).unwrap();
+        let hits = loss.hits.iter().map(|it| Hit {
+            otherwise: None,
+            ..it.clone()
+        });
+        assert_eq!(same.hits, Vec::from_iter(hits), "{}", loss.name);
+    }
+    full
 }
 
 pub(crate) fn mount(claim: &str) -> Value {

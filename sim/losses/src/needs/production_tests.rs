@@ -17,6 +17,7 @@ fn eks_with_karpenter() {
     let dump = Dump::new()
         .nodes("a0 b0 c0", "aws", "eks.amazonaws.com/nodegroup=system")
         .nodes(workers, "aws", "karpenter.sh/nodepool=default")
+        .and(object("karpenter.sh/v1/NodePool", "default", json!({})))
         .run(daemon("kube-system/aws-node"), workers)
         .run(deployment("kube-system/karpenter"), "a0 b0")
         .run(deployment("kube-system/coredns"), "a0 c0")

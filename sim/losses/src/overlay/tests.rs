@@ -88,8 +88,13 @@ fn pods_that_fit_nowhere_fail_unless_a_pool_grows() {
             .cause
             .contains("has 2 pending pods")
     );
+    let dump = Dump::new().nodes("a1 b1", "aws", "karpenter.sh/nodepool=all");
+    assert_eq!(
+        judged(&dump, &[web(6).cpu(3).0]).verdict,
+        LossVerdict::NotJudged
+    );
     let found = judged(
-        &Dump::new().nodes("a1 b1", "aws", "karpenter.sh/nodepool=all"),
+        &dump.and(object("karpenter.sh/v1/NodePool", "all", json!({}))),
         &[web(6).cpu(3).0],
     );
     assert_eq!((found.nodes, found.verdict), (6, LossVerdict::Holds));

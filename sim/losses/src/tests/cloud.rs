@@ -132,7 +132,13 @@ fn karpenter_adds_nodes_within_its_limits_and_zones() {
     );
     let found = assessed(&full(&[KARPENTER], &[]));
     assert_eq!(
-        expect(&found, "zone-a", Holds, "after 4m30s").added_nodes,
+        expect(
+            &found,
+            "zone-a",
+            NotJudged,
+            "4m30s, but it needs a new node"
+        )
+        .added_nodes,
         2
     );
     assert!(
@@ -155,7 +161,7 @@ fn lost_karpenter_has_to_recover_first() {
     let with = |cores| {
         assessed(&full(
             &[KARPENTER],
-            &[pod("karpenter", "a1", cpu(cores, 0))],
+            &[pod("karpenter", "a1", cpu(cores, 0)), node_pool(99, &[])],
         ))
     };
     expect(

@@ -226,3 +226,21 @@ fn only_pod_can_be_the_one_of_thousands_that_finds_no_room() {
         1
     );
 }
+
+#[test]
+fn comment_of_one_line_names_a_pattern_that_matches_nothing() {
+    let found = assessed_with(&complete(&[]), |it| it.ignored = vec!["kafak".to_owned()]);
+    let scope = GateScope {
+        is_complete: true,
+        has_unknowns: true,
+    };
+    let check = Check {
+        baseline: Baseline::default().compare(&[], scope),
+        ..Check::default()
+    };
+    let text = comment(&Answer::checked(&found, "dump", &[], check));
+    assert!(
+        text.lines().count() == 1 && text.contains("kafak"),
+        "{text}"
+    );
+}

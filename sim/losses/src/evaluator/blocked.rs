@@ -1,0 +1,52 @@
+//! Pods that were pending before a loss, and get a node because of it. They take room before any
+//! replacement exists, and can serve in place of lost pods.
+
+use super::input::{Evaluator, Loss};
+use super::outcome::Outcome;
+use quorate_manifest::time::Span;
+use quorate_placement::{Cluster, NodeState};
+use std::collections::BTreeSet;
+
+/// The default of the scheduler's `podMaxBackoffSeconds`.
+const LONGEST_BACKOFF: Span = Span::from_secs(10);
+
+impl Evaluator {
+    /// Binds the pods that fit as soon as the lost nodes are tainted or deleted.
+    pub(super) fn unblock(&self, cluster: &mut Cluster, loss: &Loss<'_>, outcome: &mut Outcome) {
+        if loss.is_frozen || loss.is_drain {
+            return;
+        }
+        let changed = loss.deleted.values().copied().fold(loss.noticed, Span::max);
+        let mut refused = BTreeSet::new();
+        for pod in self.blocked.iter().map(|it| it.pod) {
+            if !refused.contains(&pod.template)
+                && let Some(node) = cluster.best_node(pod, loss.seed)
+                && cluster.state(node) == NodeState::Present
+            {
+                cluster.bind(pod, node);
+                outcome.unblocked.insert(pod, changed + LONGEST_BACKOFF);
+            } else {
+                refused.insert(pod.template);
+            }
+        }
+    }
+
+    /// Each unblocked pod takes the place of the sibling that fares worst.
+    pub(super) fn stand_in(&self, outcome: &mut Outcome) {
+        for blocked in &self.blocked {
+            let lost = blocked
+                .siblings
+                .iter()
+                .filter_map(|pod| Some((outcome.fates.get(pod)?, *pod)));
+            if let Some(bound) = outcome.unblocked.get(&blocked.pod)
+                && let Some((worst, sibling)) = lost.max()
+            {
+                let behavior = &self.behaviors[sibling.template.0];
+                let fate = behavior
+                    .ready_at(*bound + behavior.start)
+                    .min(worst.clone());
+                outcome.fates.insert(sibling, fate);
+            }
+        }
+    }
+}

@@ -1,0 +1,90 @@
+//! The pending pods of a dump that a loss can unblock, because it changes their topology spread.
+
+use crate::evaluator::{Behavior, BlockedPod, Evaluator};
+use crate::model::{Model, owners};
+use quorate_kubernetes::{Name, OwnerKind, Pod};
+use quorate_placement::{self as placement, Cluster, LabelSelector, WhenUnsatisfiable};
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+/// Adds these pods and their templates, numbered after those of the model.
+pub(crate) fn add_blocked(model: &Model<'_>, cluster: &mut Cluster, evaluator: &mut Evaluator) {
+    let mut known = BTreeMap::new();
+    let pods = model
+        .objects
+        .pods
+        .iter()
+        .filter(|it| may_wait_for_spread(it.1));
+    for ((name, object), id) in pods.zip(model.pods.len()..) {
+        let first = known
+            .entry((Arc::as_ptr(&object.spec), &object.owner))
+            .or_insert_with(|| {
+                let mut spec = model.objects.resolve(&object.spec);
+                let (controller, _) = owners(model.objects, name, object);
+                spec.template.owner_selector = controller.and_then(|it| it.selector.clone());
+                evaluator.behaviors.push(Behavior {
+                    grace: spec.grace,
+                    ..Behavior::default()
+                });
+                let mut siblings = siblings(model, name, object);
+                // A pod with its own volume does not have the data of another one.
+                if !spec.claims.is_empty() || !spec.unknown_rules.is_empty() {
+                    siblings.clear();
+                }
+                let pod = placement::Pod {
+                    template: cluster.add_template(spec.template),
+                    id,
+                };
+                // If it fits already, the dump does not show what it waits for.
+                cluster
+                    .best_node(pod, 0)
+                    .is_none()
+                    .then_some(BlockedPod { pod, siblings })
+            });
+        if let Some(mut blocked) = first.clone() {
+            blocked.pod.id = id;
+            evaluator.blocked.push(blocked);
+        }
+    }
+}
+
+fn may_wait_for_spread(pod: &Pod) -> bool {
+    let mut spread = pod.spec.template.spread.iter();
+    pod.node.is_none()
+        && pod.unplaced.is_none()
+        && !(pod.has_ended || pod.is_terminating)
+        && spread.any(|it| it.when_unsatisfiable == WhenUnsatisfiable::DoNotSchedule)
+}
+
+/// The ready pods of the same controller that no Service or budget selects without this pod.
+fn siblings(model: &Model<'_>, name: &Name, pod: &Pod) -> Vec<placement::Pod> {
+    let services = model
+        .objects
+        .services
+        .iter()
+        .map(|it| (it.0, &it.1.selector));
+    let budgets = model
+        .objects
+        .budgets
+        .iter()
+        .map(|it| (it.0, &it.1.selector));
+    let others: Vec<_> = services
+        .chain(budgets)
+        .filter(|it| it.0.namespace == name.namespace)
+        .filter_map(|it| it.1.as_ref())
+        .filter(|it| !it.matches(&pod.spec.template.labels))
+        .collect();
+    let mut found = model.serving(&model.select(&name.namespace, &LabelSelector::default()));
+    found.retain(|id| {
+        let sibling = &model.pods[*id];
+        sibling.object.owner == pod.owner
+            && matches!(
+                sibling.owner_kind(),
+                Some(OwnerKind::ReplicaSet | OwnerKind::StatefulSet)
+            )
+            && !others
+                .iter()
+                .any(|it| it.matches(&sibling.object.spec.template.labels))
+    });
+    found.into_iter().map(|id| model.scheduled(id)).collect()
+}

@@ -1,0 +1,87 @@
+//! Which pod comes first, as recordings of a real control plane show it.
+
+use super::cloud::in_cloud;
+use super::*;
+
+fn stateful(mut pod: Value, ordinal: u32) -> Value {
+    pod["metadata"]["name"] = format!("member-{ordinal}").into();
+    pod["metadata"]["labels"]["member"] = ordinal.to_string().into();
+    pod["metadata"]["ownerReferences"][0]["kind"] = "StatefulSet".into();
+    pod
+}
+
+/// A set that needs three pods. Its fourth pod is pending, because zone b is too full for its spread.
+fn with_pending_pod(more: &[Value]) -> Assessment {
+    let mut spec = cpu(2, 0);
+    spec["topologySpreadConstraints"] = json!([{"maxSkew": 1, "topologyKey": label::ZONE,
+        "whenUnsatisfiable": "DoNotSchedule", "labelSelector": {"matchLabels": {"app": "db"}}}]);
+    let mut pods = [(0, "a1"), (1, "b1"), (2, "a1"), (3, "")].map(|(ordinal, node)| {
+        let mut pod = stateful(pod("db", node, spec.clone()), ordinal);
+        pod["metadata"]["annotations"] = json!({"quorate.dev/needs": "3"});
+        pod
+    });
+    pods[3]["spec"] = spec;
+    pods[3]["status"] = json!({"phase": "Pending"});
+    assessed(&in_cloud(&[], &[&pods, more].concat()))
+}
+
+#[test]
+fn unblocked_pod_takes_room_and_serves_in_place_of_a_lost_one() {
+    let found = with_pending_pod(&[pod("web", "b1", cpu(1, 0))]);
+    let loss = expect(
+        &found,
+        "zone-b",
+        DoesNotHold,
+        "web/web loses its only pod: no node",
+    );
+    let db = loss.hits.iter().find(|it| it.subject.ends_with("db/db"));
+    assert_eq!(db.unwrap().back_after_seconds, Some(100));
+}
+
+#[test]
+fn unblocked_pod_does_not_serve_the_service_of_another_pod() {
+    let service = object("v1", "Service", "db", json!({"selector": {"member": "1"}}));
+    let found = with_pending_pod(&[pod("web", "b1", cpu(1, 0)), service]);
+    let mut hits = found.losses.iter().flat_map(|it| &it.hits);
+    assert!(hits.all(|it| it.back_after_seconds != Some(100)));
+}
+
+#[test]
+fn unblocked_pod_can_be_preempted() {
+    let found = with_pending_pod(&[pod("web", "b1", cpu(1, 9)), pod("api", "a2", cpu(2, 9))]);
+    expect(&found, "zone-b", DoesNotHold, "db/db keeps");
+}
+
+#[test]
+fn later_pod_of_an_ordered_set_gets_the_room_that_is_left() {
+    let member = |ordinal| {
+        let mut pod = stateful(pod("db", "a1", cpu(2, 0)), ordinal);
+        pod["metadata"]["annotations"] = json!({"quorate.dev/needs": "1"});
+        pod
+    };
+    let all = in_cloud(&[], &[member(0), member(1), pod("web", "a2", cpu(2, 0))]);
+    expect(&assessed(&all), "zone-a", Holds, "after 2m30s");
+}
+
+#[test]
+fn pod_does_not_wait_for_the_webhook_that_it_preempts() {
+    let hook = json!({"name": "h", "clientConfig": {"service": {"namespace": "gate", "name": "gate"}},
+        "rules": [{"apiGroups": [""], "operations": ["CREATE"], "resources": ["pods"]}]});
+    let found = cluster(&[
+        webhooks("Mutating", &[hook]),
+        object(
+            "v1",
+            "Service",
+            "gate",
+            json!({"selector": {"app": "gate"}}),
+        ),
+        pod("gate", "b1", cpu(2, 0)),
+        pod("web", "a1", cpu(3, 9)),
+    ]);
+    expect(
+        &found,
+        "zone-a",
+        DoesNotHold,
+        "web/web loses its only pod and recovers after 7m05s",
+    );
+}
