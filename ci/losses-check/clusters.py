@@ -92,8 +92,8 @@ def draw_workload(draw: random.Random, namespace: str, name: str, nodes: list[No
     return it
 
 
-def generate(seed: int) -> Cluster:
-    draw, name = random.Random(seed), f"s{seed}"
+def generate(seed: int, suffix: str = "") -> Cluster:
+    draw, name = random.Random(seed), f"s{seed}{suffix}"
     loss = draw.choice(["node", "zone", "zone", "pool"])
     nodes = draw_nodes(draw, name, loss)
     workloads = [draw_workload(draw, f"{name}-{('shop', 'data')[at % 2]}", f"w{at}", nodes)

@@ -24,20 +24,20 @@ TIMERS = ["--node-monitor-grace-period=30s", "--node-monitor-period=2s", "--node
 TOLERATIONS = ["--default-unreachable-toleration-seconds=60", "--default-not-ready-toleration-seconds=60"]
 CONTROLLERS = ("nodelifecycle,taint-eviction-controller,podgc,deployment,replicaset,statefulset,job,disruption,"
                "endpointslice,attachdetach,persistentvolume-binder")
+# Many clusters share these clients, so the default rate limits would let one cluster delay another.
+CLIENT = ["--kubeconfig=kubeconfig", "--leader-elect=false", "--secure-port=0", "--kube-api-qps=2000", "--kube-api-burst=2000"]
 
 
 @contextlib.contextmanager
-def running(programs: pathlib.Path) -> Iterator[Machines]:
+def running(programs: pathlib.Path, has_scheduler: bool = True) -> Iterator[Machines]:
     with ControlPlane(programs, free_port(), "ServiceAccount,StorageObjectInUseProtection") as plane:
         # With aggregator routing, the API server calls a ready endpoint of a webhook's Service, as kube-proxy would.
         plane.start_api_server(["127.0.0.1"], "--bind-address=127.0.0.1", "--service-cluster-ip-range=10.96.0.0/16",
                                "--enable-priority-and-fairness=false", "--enable-aggregator-routing=true",
                                "--authorization-mode=RBAC", "--client-ca-file=ca.crt", *TOLERATIONS)
-        # Many clusters share these clients, so the default rate limits would let one cluster delay another.
-        client = ["--kubeconfig=kubeconfig", "--leader-elect=false", "--secure-port=0", "--kube-api-qps=2000",
-                  "--kube-api-burst=2000"]
-        flags = [*client, f"--controllers={CONTROLLERS}", *TIMERS]
-        plane.start("kube-scheduler", *client)
+        flags = [*CLIENT, f"--controllers={CONTROLLERS}", *TIMERS]
+        if has_scheduler:
+            plane.start("kube-scheduler", *CLIENT)
         plane.start("kube-controller-manager", *flags)
         # The API server responds before its caches are filled and its own namespaces exist.
         time.sleep(8)

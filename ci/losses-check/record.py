@@ -25,7 +25,7 @@ STAGGER_SECONDS = 0.8
 
 def cluster_of(it: Json) -> str:
     """Empty for an object that all clusters share."""
-    found = re.match(r"(s\d+)-", it["metadata"].get("namespace") or it["metadata"]["name"])
+    found = re.match(r"(s\d+(r\d+)?)-", it["metadata"].get("namespace") or it["metadata"]["name"])
     return found[1] if found else ""
 
 
@@ -95,16 +95,21 @@ class Recording:
                 "admitted_by_webhook": admitted, "events": self.events}
 
 
-def record(machines: Machines, clusters: list[Cluster], folder: pathlib.Path) -> None:
-    def wait(seconds: float) -> None:
-        machines.sleep(seconds)
-        if machines.late:
-            raise TimeoutError(f"this computer is too busy: {len(machines.late)} healthy nodes missed their heartbeats")
+def wait(machines: Machines, seconds: float) -> None:
+    machines.sleep(seconds)
+    if machines.late:
+        raise TimeoutError(f"this computer is too busy: {len(machines.late)} healthy nodes missed their heartbeats")
 
+
+def start(machines: Machines, clusters: list[Cluster]) -> None:
     for cluster in clusters:
         add_cluster(machines, cluster)
-        wait(STAGGER_SECONDS)
+        wait(machines, STAGGER_SECONDS)
     machines.settle(35)
+
+
+def record(machines: Machines, clusters: list[Cluster], folder: pathlib.Path) -> None:
+    folder.mkdir(parents=True, exist_ok=True)
     admitted = add_webhooks(machines, clusters)
     save_dumps(machines, clusters, folder)
     print(f"{len(clusters)} clusters are running, with {len(machines.nodes)} nodes.", flush=True)
@@ -112,17 +117,18 @@ def record(machines: Machines, clusters: list[Cluster], folder: pathlib.Path) ->
     machines.observe = lambda pod: recordings[cluster_of(pod)].observe(pod) if cluster_of(pod) in recordings else None
     for cluster in clusters:
         recordings[cluster.name] = Recording(machines, cluster)
-        wait(STAGGER_SECONDS)
+        wait(machines, STAGGER_SECONDS)
     for _ in range(OBSERVED_SECONDS):
-        wait(1)
+        wait(machines, 1)
     for name, it in recordings.items():
         (folder / f"{name}.observed.json").write_text(json.dumps(it.result(admitted[name]), indent=1))
 
 
 def main(programs: str, folder: str, first: str, count: str) -> None:
-    pathlib.Path(folder).mkdir(parents=True, exist_ok=True)
+    clusters = [generate(int(first) + at) for at in range(int(count))]
     with running(pathlib.Path(programs)) as machines:
-        record(machines, [generate(int(first) + at) for at in range(int(count))], pathlib.Path(folder))
+        start(machines, clusters)
+        record(machines, clusters, pathlib.Path(folder))
 
 
 if __name__ == "__main__":

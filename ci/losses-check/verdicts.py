@@ -9,7 +9,7 @@ Usage: verdicts.py QUORATE FOLDER
   *Unknown*: `not-judged`, whatever happened.
 - *Time error*: (predicted - observed) / observed, for each workload that has a recovery time on both sides.
 
-The check passes if no cluster is a false pass, at most 2% of all clusters are false alarms, at most 5% are unknown,
+The check passes if no cluster or workload is a false pass, at most 2% of all clusters are false alarms, at most 5% are unknown,
 95% of the times are within 20%, no time is more than 20% too short, and all budgets agree with the Eviction API.
 """
 
@@ -67,12 +67,27 @@ def features(observed: Json) -> list[str]:
     return [name for name, is_there in found.items() if is_there]
 
 
+def recoveries(observed: Json) -> tuple[dict[str, float], list[str]]:
+    """The observed time of each workload, and the workloads that are left out."""
+    needs = {f"{it['kind']} {it['namespace']}/{it['name']}": it["needed"] for it in observed["cluster"]["workloads"]}
+    ignored = [it for it in needs if observed["ready_before"][it] < needs[it]]
+    return {it: recovery(observed["ready"][it], needs[it]) for it in needs if it not in ignored}, ignored
+
+
+def predicted_seconds(loss: Json, subject: str) -> float:
+    seconds = next((it.get("back_after_seconds") for it in loss["hits"] if it["subject"] == subject), 0)
+    return math.inf if seconds is None else seconds
+
+
+def is_too_short(predicted: float, observed: float, recorded_seconds: float) -> bool:
+    """Also true for an outage that was not predicted, and for a recovery that never came."""
+    return predicted < 0.8 * min(observed, recorded_seconds)
+
+
 def compare(quorate: str, file: pathlib.Path, figures: Figures) -> None:
     observed = json.loads(file.read_text())
     cluster = observed["cluster"]
-    needs = {f"{it['kind']} {it['namespace']}/{it['name']}": it["needed"] for it in cluster["workloads"]}
-    ignored = [it for it in needs if observed["ready_before"][it] < needs[it]]
-    times = {it: recovery(observed["ready"][it], needs[it]) for it in needs if it not in ignored}
+    times, ignored = recoveries(observed)
     answer = predict(quorate, file.parent, cluster, ignored)
     (loss,) = answer["losses"]
     outcome = OUTCOMES[loss["verdict"], max(times.values(), default=0) <= cluster["rto_seconds"]]
@@ -86,6 +101,7 @@ def compare(quorate: str, file: pathlib.Path, figures: Figures) -> None:
         hit: Json = next((it for it in loss["hits"] if it["subject"] == subject), {"verdict": "holds"})
         outcome, error = OUTCOMES[hit["verdict"], seconds <= cluster["rto_seconds"]], 0.0
         figures.workloads[outcome] += 1
+        figures.workloads["too short"] += is_too_short(predicted_seconds(loss, subject), seconds, observed["observed_seconds"])
         has_time, recovered = bool(hit.get("back_after_seconds")), 0 < seconds < math.inf
         if has_time and recovered:
             error = hit["back_after_seconds"] / seconds - 1
@@ -108,11 +124,11 @@ def report(figures: Figures) -> bool:
     print(f"times: {close} of {len(errors)} within 20%; median {statistics.median(errors):+.1%}, "
           f"from {min(errors):+.1%} to {max(errors):+.1%}")
     unknown = clusters["unknown, survived"] + clusters["unknown, did not survive"]
-    goals = {"no false pass": clusters["false pass"] == 0,
+    goals = {"no false pass": clusters["false pass"] + figures.workloads["false pass"] == 0,
              "at most 2% false alarms": clusters["false alarm"] <= 0.02 * clusters.total(),
              "at most 5% unknown": unknown <= 0.05 * clusters.total(),
              "95% of the times within 20%": close >= 0.95 * len(errors),
-             "no time more than 20% too short": min(errors) >= -0.2,
+             "no time more than 20% too short": figures.workloads["too short"] == 0,
              "all budgets agree": figures.budgets["differ"] == 0}
     for goal, is_met in goals.items():
         print(f"{'ok' if is_met else 'FAILED'}: {goal}")
