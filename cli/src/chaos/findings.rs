@@ -1,9 +1,11 @@
 //! The problems of a failed run, under names that stay the same from one commit to the next.
 
+use quorate_engine::units::Percent;
 use quorate_losses::{GateFinding, Harm};
 use quorate_sim::outcome::{ExpectationOutcome, MeasureUnit, RunOutcome, Verdict};
 use quorate_sim::report::ScenarioRuns;
 use quorate_sim::shrink::without_bound;
+use std::cmp::Reverse;
 
 /// An outage can be measured from this long after the start of its phase.
 const ONSET_MS: u64 = 15_000;
@@ -59,6 +61,10 @@ fn of_expectation(missed: &ExpectationOutcome, watched_ms: Option<u64>) -> (Stri
     match (missed.unit, missed.value) {
         (MeasureUnit::Ms, Some(ms)) if watched_ms.is_none_or(|it| ms + ONSET_MS < it) => {
             (name.to_owned(), seconds(ms))
+        }
+        // Under an upper bound, a lower share is not worse.
+        (MeasureUnit::Share, Some(share)) if !missed.name.contains(" <= ") => {
+            (name.to_owned(), Harm::Availability(Reverse(Percent(share))))
         }
         (MeasureUnit::Count, Some(count)) => (format!("{name}: {count}"), Harm::Never),
         _ => (name.to_owned(), Harm::Never),
