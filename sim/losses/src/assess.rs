@@ -5,11 +5,12 @@ use crate::domain::{Domain, DomainKind, domains};
 use crate::drains::blocked_drains;
 use crate::judge::{Detail, Judge};
 use crate::model::Model;
-use crate::notes::{assumptions, cautions, unknowns};
+use crate::notes::{about_rate_limits, assumptions, cautions, unknowns};
 use crate::options::LossOptions;
 use crate::result::{Assessment, LossResult, LossVerdict, NodePlace, NotUnderstood};
 use crate::upgrade::Upgrades;
 use quorate_kubernetes::Objects;
+use quorate_placement::NodeId;
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
@@ -27,6 +28,7 @@ pub(crate) fn assess_in(detail: Detail, objects: &Objects, options: &LossOptions
     let upgrades = Upgrades::new(&judge, &blocked_drains);
     let only: BTreeSet<&String> = options.only.iter().collect();
     let (mut losses, mut unknowns) = (Vec::new(), [unknowns(&model), invalid_flags].concat());
+    let mut most_lost_pods = 0;
     for kind in DomainKind::ALL {
         let all = domains(&model, kind);
         unknowns.extend(untried(kind, &all, options));
@@ -35,6 +37,10 @@ pub(crate) fn assess_in(detail: Detail, objects: &Objects, options: &LossOptions
             .filter(|it| only.is_empty() || only.contains(&it.name()))
         {
             let required = is_required(domain, &all, options);
+            if required && kind != DomainKind::Upgrade {
+                let pods = |node: &usize| cluster.pods_on(NodeId(*node)).len();
+                most_lost_pods = most_lost_pods.max(domain.nodes.iter().map(pods).sum());
+            }
             let result = match kind {
                 DomainKind::Upgrade => upgrades.of(&mut cluster, domain),
                 // The loss of the only region, zone or pool says nothing.
@@ -66,6 +72,7 @@ pub(crate) fn assess_in(detail: Detail, objects: &Objects, options: &LossOptions
         cautions: [
             needs.cautions.clone(),
             cautions(&model, &needs.down_already, &losses),
+            Vec::from_iter(about_rate_limits(most_lost_pods)),
         ]
         .concat(),
         unmatched: needs.cautions.clone(),
