@@ -3,6 +3,7 @@
 //! The world places the pods, and the other two start from that placement.
 
 mod dump;
+mod race;
 mod random_cluster;
 
 use crate::objects::design_with;
@@ -16,16 +17,21 @@ use quorate_planning::failures::impact::ImpactLevel;
 use quorate_planning::recovery::Elections;
 use quorate_sim::run::{PreparedScenario, StartedWorld, find_outcome};
 use quorate_sim::scenario::ScenarioMeasure;
-use random_cluster::{random_objects, random_pools};
+use race::{Race, is_outranked};
+use random_cluster::{add_priorities, add_volumes, random_objects, random_pools};
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};
 
 const CLUSTERS: u64 = 20;
 
 /// In these, the load of other nodes pushes a majority, or both pods of a webhook, into one domain.
-const CROWDED: [u64; 2] = [101, 179];
+/// They get no priorities or volumes.
+const CROWDED: [u64; 4] = [101, 173, 179, 506];
 
-/// Whatever comes back by itself is back by then.
+/// In this one, an early taint lets a pod of the default priority preempt one of a negative priority.
+const PREEMPTED_EARLY: u64 = 310;
+
+/// Whatever comes back by itself is back by then. A run is longer by the time until a preemption.
 const RTO: Span = Span::from_secs(18 * 60);
 
 /// One loss, as each of the three ways names it.
@@ -59,7 +65,7 @@ impl NamedLoss {
         let scenario = json!({
             "apiVersion": "quorate.dev/v1", "kind": "Scenario", "name": "loss", "manifest": "m",
             "orchestrator": {"heals": false}, "expect": Vec::from_iter(expect),
-            "phases": [{"name": "lost", "for": "20m", "faults": [{"do": "node.destroy", "where": self.in_world}]}],
+            "phases": [{"name": "lost", "for": "25m", "faults": [{"do": "node.destroy", "where": self.in_world}]}],
         });
         let manifests = BTreeMap::from([("m".to_owned(), (*design.manifest).clone())]);
         PreparedScenario::new(
@@ -106,17 +112,24 @@ struct Verdicts {
     /// The table of a user, who does not say where the pods are.
     unpinned_table: ImpactLevel,
     down_in_world: Span,
+    race: Race,
+    /// A lost pod has a higher priority, and needs the room of one of its pods.
+    is_outranked: bool,
 }
 
 impl Verdicts {
+    /// Whether the race can have spared this workload: an early taint evicts pods that would stay, and a
+    /// node without a taint keeps the pods that would preempt it.
+    fn may_win_the_race(&self) -> bool {
+        self.dump.as_ref().is_some_and(|hit| match self.race {
+            Race::None => false,
+            Race::NoTaint => self.is_outranked,
+            Race::EarlyTaint => self.is_outranked || hit.cause_kind == CauseKind::NotEvicted,
+        })
+    }
+
     fn agree(&self) -> bool {
-        // A node that is noticed before the others is tainted while its zone still looks healthy. The
-        // dump and the table do not count on that.
-        let needs_luck = self
-            .dump
-            .iter()
-            .any(|it| it.cause_kind == CauseKind::NotEvicted);
-        let survives = self.down_in_world <= if needs_luck { Span::ZERO } else { RTO };
+        let survives = self.down_in_world <= RTO && !self.may_win_the_race();
         let dump_agrees = match &self.dump {
             None => self.down_in_world == Span::ZERO,
             Some(hit) if survives => {
@@ -125,22 +138,47 @@ impl Verdicts {
             }
             Some(hit) => hit.verdict == LossVerdict::DoesNotHold,
         };
-        dump_agrees && survives == (self.table != ImpactLevel::Down)
+        dump_agrees
+            && survives == (self.table != ImpactLevel::Down)
+            && (survives || self.unpinned_table == ImpactLevel::Down)
     }
 }
 
+/// After an early taint, the cluster runs with other seeds until there is none.
 fn verdicts(number: u64) -> Vec<Verdicts> {
     let mut rng = Seed(number).stream("three ways", "cluster");
     let pools = random_pools(&mut rng);
-    let objects = random_objects(
-        &mut rng,
-        pools.iter().filter_map(|it| it["count"].as_u64()).sum(),
-    );
+    let workers = pools.iter().filter_map(|it| it["count"].as_u64()).sum();
+    let mut objects = random_objects(&mut rng, workers);
+    if !CROWDED.contains(&number) {
+        if rng.chance(0.5) {
+            add_priorities(&mut rng, workers, &mut objects);
+        }
+        if rng.chance(0.5) {
+            add_volumes(&mut objects);
+        }
+    }
     let design = design_with(&pools, &objects);
+    let mut all = Vec::new();
+    for seed in number..number + 100 {
+        let run = verdicts_with_seed(&design, &objects, seed);
+        let is_last = run.iter().all(|it| it.race != Race::EarlyTaint);
+        all.extend(run.into_iter().map(|it| Verdicts {
+            case: format!("cluster {number}, {}", it.case),
+            ..it
+        }));
+        if is_last {
+            return all;
+        }
+    }
+    panic!("cluster {number} has an early taint with each seed");
+}
+
+fn verdicts_with_seed(design: &Design, objects: &[Value], seed: u64) -> Vec<Verdicts> {
     let losses = [NamedLoss::of_pool("one"), NamedLoss::of_first_node("two")];
-    let world = losses[0].scenario(&design).start(number);
-    let pinned = pinned(&design, &world);
-    let tables = [&pinned, &design]
+    let world = losses[0].scenario(design).start(seed);
+    let pinned = pinned(design, &world);
+    let tables = [&pinned, design]
         .map(|it| failure_table_for_search(it, Seed(1), &mut Elections::default(), &mut |_, _| ()));
     let only = losses.iter().map(|it| it.in_dump.clone()).collect();
     let options = LossOptions {
@@ -148,14 +186,16 @@ fn verdicts(number: u64) -> Vec<Verdicts> {
         only,
         ..LossOptions::default()
     };
-    let assessment = assess(&dump::dump(&pinned, &objects), &options);
+    let assessment = assess(&dump::dump(&pinned, objects), &options);
     let mut all = Vec::new();
     for loss in losses {
-        let prepared = loss.scenario(&design);
+        let prepared = loss.scenario(design);
         let run = prepared.run_in(world.clone());
         let domain = design
             .domain(loss.in_table.0, &loss.in_table.1)
             .expect("a domain");
+        let noticed = run.notes.iter().filter(|it| it.text.ends_with(" NotReady"));
+        let race = Race::of(design, domain, &Vec::from_iter(noticed.map(|it| it.at)));
         let rows = tables
             .each_ref()
             .map(|it| it.row_of(&design.domains[domain]).expect("a row"));
@@ -170,7 +210,9 @@ fn verdicts(number: u64) -> Vec<Verdicts> {
                 Some(name),
             );
             all.push(Verdicts {
-                case: format!("cluster {number}, {}, {name}", loss.in_dump),
+                case: format!("seed {seed}, {}, {name}", loss.in_dump),
+                race,
+                is_outranked: is_outranked(&pinned, domain, at),
                 dump: hits.iter().find(|it| it.subject.ends_with(name)).cloned(),
                 table: rows[0].impact.workloads[at].level,
                 unpinned_table: rows[1].impact.workloads[at].level,
@@ -185,17 +227,16 @@ fn verdicts(number: u64) -> Vec<Verdicts> {
 fn dump_table_and_world_agree_on_random_manifests() {
     let all: Vec<Verdicts> = numbers(CLUSTERS)
         .chain(CROWDED)
+        .chain([PREEMPTED_EARLY])
         .flat_map(verdicts)
         .collect();
     let differing = all.iter().filter(|it| !it.agree());
     let differing: BTreeMap<_, _> = differing.map(|it| (&it.case, it)).collect();
     assert!(differing.is_empty(), "{differing:#?}");
-    // The table samples the placements that the scheduler may choose, so it can miss a rare one.
-    let missed = all
-        .iter()
-        .filter(|it| it.table == ImpactLevel::Down && it.unpinned_table != ImpactLevel::Down);
-    let missed: Vec<_> = missed.collect();
-    assert!(missed.len() <= all.len() / 1_000, "{missed:#?}");
+    assert!(
+        all.iter()
+            .any(|it| it.is_outranked && it.down_in_world > RTO)
+    );
     let fatal = all.iter().filter(|it| it.down_in_world > RTO).count();
     assert!(
         (10..90).contains(&(fatal * 100 / all.len())),
@@ -217,6 +258,7 @@ fn dump_table_and_world_agree_on_random_manifests() {
         CauseKind::NodeNotDeleted,
         CauseKind::Unschedulable,
         CauseKind::Webhook,
+        CauseKind::VolumeLost,
     ] {
         assert!(causes.contains(&cause), "no outage has the cause {cause:?}");
     }

@@ -30,6 +30,11 @@ pub(super) fn dump(design: &Design, objects: &[Value]) -> Objects {
         for ((_, number), node) in design.kept.pods.range((at, 0)..(at + 1, 0)) {
             let mut spec = owner["spec"]["template"]["spec"].clone();
             spec["nodeName"] = all[*node]["metadata"]["name"].clone();
+            if owner["spec"]["volumeClaimTemplates"].is_array() {
+                let claim = json!({"claimName": format!("data-{name}-{number}")});
+                spec["volumes"] = json!([{"name": "data", "persistentVolumeClaim": claim}]);
+            }
+            all.extend(local_volume(name, &spec).into_iter().flatten());
             all.push(json!({"apiVersion": "v1", "kind": "Pod", "spec": spec,
                 "metadata": {"name": format!("{name}-{number}"), "namespace": name,
                     "labels": {"app": name}, "ownerReferences": references_to(&owner)},
@@ -37,11 +42,28 @@ pub(super) fn dump(design: &Design, objects: &[Value]) -> Objects {
         }
     }
     all.push(webhook_configuration("Mutating", &[]));
-    all.extend_from_slice(objects);
+    let others = objects
+        .iter()
+        .filter(|it| it["kind"] != "PersistentVolumeClaim");
+    all.extend(others.cloned());
     let mut dump = Objects::default();
     dump.read(&mut json!(all).to_string().as_bytes())
         .expect("a dump");
     dump
+}
+
+/// The claim of a pod, bound to a volume on the pod's node.
+fn local_volume(namespace: &str, pod: &Value) -> Option<[Value; 2]> {
+    let name = pod["volumes"][0]["persistentVolumeClaim"]["claimName"].as_str()?;
+    let on_node = json!({"key": label::HOSTNAME, "operator": "In", "values": [pod["nodeName"]]});
+    Some([
+        json!({"apiVersion": "v1", "kind": "PersistentVolumeClaim",
+            "metadata": {"name": name, "namespace": namespace},
+            "spec": {"accessModes": ["ReadWriteOnce"], "volumeName": name}, "status": {"phase": "Bound"}}),
+        json!({"apiVersion": "v1", "kind": "PersistentVolume", "metadata": {"name": name},
+            "spec": {"accessModes": ["ReadWriteOnce"], "local": {"path": "/data"},
+                "nodeAffinity": {"required": {"nodeSelectorTerms": [{"matchExpressions": [on_node]}]}}}}),
+    ])
 }
 
 fn references_to(owner: &Value) -> Value {

@@ -2,7 +2,7 @@
 
 use crate::objects::{controller, object, pool, selector, webhook};
 use quorate_engine::placement::label;
-use quorate_engine::random::SeededRng;
+use quorate_engine::random::{SeededRng, shuffle};
 use serde_json::{Value, json};
 
 const WORKLOADS: [&str; 5] = ["policy", "large", "web", "cart", "store"];
@@ -58,6 +58,52 @@ pub(super) fn random_objects(rng: &mut SeededRng, workers: u64) -> Vec<Value> {
         objects.push(workload);
     }
     objects
+}
+
+/// Gives the workloads priorities. `rival` takes the nodes that `large` leaves free, so one of the two
+/// preempts the other after a loss.
+pub(super) fn add_priorities(rng: &mut SeededRng, workers: u64, objects: &mut Vec<Value>) {
+    let large = workload_named(objects, "large")["spec"]["replicas"].as_u64();
+    let free = workers - large.expect("a number");
+    let mut names = WORKLOADS.to_vec();
+    if free > 0 {
+        objects.push(controller("Deployment", "rival", free, "2500m"));
+        objects.extend(random_budget(rng, "rival", free));
+        names.push("rival");
+    }
+    let mut values = [-5, 0, 10, 100, 1_000, 10_000];
+    shuffle(&mut values, rng);
+    for (name, value) in names.into_iter().zip(values) {
+        workload_named(objects, name)["spec"]["template"]["spec"]["priorityClassName"] =
+            name.into();
+        objects.push(
+            json!({"apiVersion": "scheduling.k8s.io/v1", "kind": "PriorityClass",
+            "metadata": {"name": name}, "value": value}),
+        );
+    }
+}
+
+/// Gives local volumes to `store`, and to `cart` if it has one pod.
+pub(super) fn add_volumes(objects: &mut Vec<Value>) {
+    let spec =
+        json!({"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}});
+    workload_named(objects, "store")["spec"]["volumeClaimTemplates"] =
+        json!([{"metadata": {"name": "data"}, "spec": spec}]);
+    let cart = &mut workload_named(objects, "cart")["spec"];
+    if cart["replicas"] == 1 {
+        cart["template"]["spec"]["volumes"] =
+            json!([{"name": "data", "persistentVolumeClaim": {"claimName": "cart"}}]);
+        objects.push(object("v1", "PersistentVolumeClaim", "cart", &spec));
+    }
+}
+
+fn workload_named<'a>(objects: &'a mut [Value], name: &str) -> &'a mut Value {
+    let mut workloads = objects
+        .iter_mut()
+        .filter(|it| it["apiVersion"] == "apps/v1");
+    workloads
+        .find(|it| it["metadata"]["name"] == name)
+        .expect("a workload")
 }
 
 fn add_rules(rng: &mut SeededRng, name: &str, replicas: u64, pod: &mut Value) {
