@@ -8,7 +8,7 @@ use crate::exit::Exit;
 use crate::input::{CheckedInput, IncludedFile, include, load_again};
 use crate::new_files::{NewFileError, write_new};
 use crate::terminal;
-use quorate_engine::manifest::Manifest;
+use quorate_manifest::manifest::Manifest;
 use quorate_planning::advice::{PatchOperation, apply};
 use quorate_planning::report::PlanningReport;
 use std::collections::BTreeSet;

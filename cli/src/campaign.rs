@@ -3,8 +3,8 @@
 mod schedule;
 
 use crate::scenario_world::{RunnableScenario, ScenarioRunner};
-use quorate_sim::outcome::{RunOutcome, RunSeries, Verdict};
-use quorate_sim::report::{ScenarioRuns, seeds_to_show};
+use quorate_chaos::outcome::{RunOutcome, RunSeries, Verdict};
+use quorate_chaos::report::{ScenarioRuns, seeds_to_show};
 use schedule::{RunPlace, RunSchedule};
 use std::sync::Mutex;
 
@@ -141,7 +141,7 @@ pub(crate) fn run_all(
 #[cfg(test)]
 pub(crate) mod tests {
     use super::*;
-    use quorate_engine::time::Span;
+    use quorate_manifest::time::Span;
     use std::sync::atomic::{AtomicU64, Ordering};
 
     /// A run that fails for every third seed.

@@ -1,8 +1,8 @@
 //! A run in which the program panics has found a bug: it is one failing run, not the end of all others.
 
-use quorate_engine::random::hash_name;
-use quorate_sim::outcome::{RunOutcome, RunSeries, Verdict};
-use quorate_sim::run::check;
+use quorate_chaos::outcome::{RunOutcome, RunSeries, Verdict};
+use quorate_chaos::run::check;
+use quorate_model::random::hash_name;
 use std::cell::Cell;
 use std::panic::{self, AssertUnwindSafe};
 use std::sync::Once;

@@ -23,11 +23,12 @@ use crate::shrink;
 use crate::swarm::{self, SearchedManifest};
 use crate::{suite, terminal};
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
+use quorate_chaos::outcome::RunOutcome;
+use quorate_chaos::report::ChaosCampaign;
+use quorate_chaos::swarm::SwarmCorpus;
 #[cfg(feature = "reports")]
-use quorate_engine::manifest::Manifest;
-use quorate_sim::outcome::RunOutcome;
-use quorate_sim::report::{ChaosCampaign, plain};
-use quorate_sim::swarm::SwarmCorpus;
+use quorate_manifest::manifest::Manifest;
+use quorate_manifest::text::plain;
 use reports::CampaignReports;
 #[cfg(feature = "reports")]
 use std::sync::Arc;
@@ -198,7 +199,7 @@ pub(crate) mod tests {
     use crate::args::{Command, CommandLine};
     use crate::campaign::tests::prepared;
     use clap::Parser as _;
-    use quorate_sim::outcome::Verdict;
+    use quorate_chaos::outcome::Verdict;
 
     pub(crate) fn args(line: &str) -> ChaosArgs {
         match CommandLine::parse_from(line.split(' ')).command {

@@ -6,9 +6,9 @@ pub(crate) use repeated::RepeatedFinding;
 
 use crate::input::CheckedInput;
 use annotate_snippets::{AnnotationKind, Group, Level, Origin, Renderer, Snippet};
-use quorate_engine::diagnostic::{Diagnostic, Severity};
-use quorate_engine::text::count_text;
-use quorate_sim::report::plain;
+use quorate_manifest::diagnostic::{Diagnostic, Severity};
+use quorate_manifest::text::count_text;
+use quorate_manifest::text::plain;
 use serde::Serialize;
 use std::fmt;
 
@@ -147,7 +147,7 @@ fn shown_line<'a>(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use quorate_engine::diagnostic::{Finding, Path, TextSpan};
+    use quorate_manifest::diagnostic::{Finding, Path, TextSpan};
 
     fn checked(text: &str, wanted: &str) -> CheckedInput {
         let start = text.find(wanted).unwrap();

@@ -5,8 +5,8 @@ use crate::args::ExamplesArgs;
 use crate::exit::Exit;
 use crate::new_files::write_new;
 use crate::terminal;
-use quorate_report::PageTable;
-use quorate_sim::report::shell_word;
+use quorate_chaos::report::shell_word;
+use quorate_pages::PageTable;
 use std::path::{Path, PathBuf};
 
 /// The path of an example, by which scenarios refer to manifests, and its text.
@@ -79,7 +79,7 @@ fn list() -> String {
     let rows = EXAMPLES.iter();
     let rows = rows.map(|(path, text)| [(*path).to_owned(), first_sentence(text)]);
     let table = PageTable::of_words(["example", "what it shows"], rows);
-    let table = quorate_report::terminal::table(&table, terminal::list_width());
+    let table = quorate_pages::terminal::table(&table, terminal::list_width());
     format!("{table}\nTo write them to a directory, run: quorate examples DIR\n")
 }
 

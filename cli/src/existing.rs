@@ -10,10 +10,10 @@ use crate::exit::Exit;
 use crate::gate::Gate;
 use crate::terminal;
 use output::{VERSION, export_metrics, html, json, sarif_report, write};
-use quorate_losses::{
+use quorate_impact::{
     Answer, Assessment, Check, LossOptions, LossVerdict, PageUse, assess, fixes, page, summary,
 };
-use quorate_report::{Page, Summary};
+use quorate_pages::{Page, Summary};
 use source::{Source, read, refuse};
 use std::ops::RangeInclusive;
 
@@ -67,9 +67,9 @@ fn judge(args: &ChaosArgs, source: &Source) -> Result<Exit, Exit> {
         &args.existing,
         &[
             (&args.json, &|| json(&answer)),
-            (&args.junit, &|| quorate_losses::junit(&answer)),
+            (&args.junit, &|| quorate_impact::junit(&answer)),
             (&args.html, &|| html(&answer)),
-            (&args.md, &|| quorate_losses::comment(&answer)),
+            (&args.md, &|| quorate_impact::comment(&answer)),
             (&args.sarif, &|| sarif_report(&answer, &source.objects)),
         ],
     )?;
@@ -112,7 +112,7 @@ fn describe(args: &ReportArgs, source: &Source) -> Result<Exit, Exit> {
         Some(id) => crate::report::section_text(&page(PageUse::Terminal), id)?,
     };
     if let Some(folder) = &args.csv {
-        let mut sheets = quorate_report::csv(&page(PageUse::Sheets)).into_iter();
+        let mut sheets = quorate_pages::csv(&page(PageUse::Sheets)).into_iter();
         let written = std::fs::create_dir_all(folder).and_then(|()| {
             sheets.try_for_each(|(name, text)| std::fs::write(folder.join(name), text))
         });
@@ -124,7 +124,7 @@ fn describe(args: &ReportArgs, source: &Source) -> Result<Exit, Exit> {
         &[
             (&args.json, &|| json(&answer)),
             (&args.html, &|| html(&answer)),
-            (&args.md, &|| quorate_report::markdown(&page(PageUse::Web))),
+            (&args.md, &|| quorate_pages::markdown(&page(PageUse::Web))),
         ],
     )?;
     export_metrics(&answer, &args.existing)?;
@@ -140,8 +140,8 @@ fn describe(args: &ReportArgs, source: &Source) -> Result<Exit, Exit> {
 /// The summary of a report; with `full`, its verdict and all its sections.
 pub(crate) fn printed(summary: &Summary, page: &Page, full: bool) -> String {
     match full {
-        true => quorate_report::terminal::whole(&summary.verdict, page, terminal::width()),
-        false => quorate_report::terminal::summary(summary, terminal::width()),
+        true => quorate_pages::terminal::whole(&summary.verdict, page, terminal::width()),
+        false => quorate_pages::terminal::summary(summary, terminal::width()),
     }
 }
 

@@ -1,6 +1,6 @@
 //! The exit codes, on which shell scripts may rely.
 
-use quorate_sim::outcome::Verdict;
+use quorate_chaos::outcome::Verdict;
 use std::process::ExitCode;
 
 /// How the program ends.

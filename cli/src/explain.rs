@@ -10,9 +10,9 @@ use crate::args::ExplainArgs;
 use crate::exit::Exit;
 use crate::{input, terminal};
 use field::Field;
-use quorate_engine::diagnostic::nearest;
-use quorate_report::plain;
-use quorate_report::terminal::Width;
+use quorate_manifest::diagnostic::nearest;
+use quorate_manifest::text::plain;
+use quorate_pages::terminal::Width;
 
 /// The format whose paths need no prefix.
 const MANIFEST: &str = "manifest";
@@ -54,7 +54,7 @@ pub(crate) fn run(args: &ExplainArgs) -> Exit {
 /// The file formats, each as a field with the name that begins its paths. The manifest is first.
 pub(crate) fn formats() -> Vec<Field> {
     vec![
-        Field::of_schema(MANIFEST, &quorate_engine::manifest::schema_of_manifest()),
+        Field::of_schema(MANIFEST, &quorate_manifest::manifest::schema_of_manifest()),
         Field::of_schema("scenario", &input::schema_of_scenario()),
         #[cfg(feature = "live")]
         Field::of_schema("dns", &quorate_dns::config::json_schema()),

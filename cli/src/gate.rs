@@ -3,8 +3,8 @@
 use crate::args::GateArgs;
 use crate::exit::Exit;
 use crate::{input, terminal};
-use quorate_losses::{Baseline, Comparison, GateFinding, GateScope};
-use quorate_report::plain;
+use quorate_impact::{Baseline, Comparison, GateFinding, GateScope};
+use quorate_manifest::text::plain;
 use std::path::Path;
 
 /// The flags that decide what fails a check, with the baseline that they name.

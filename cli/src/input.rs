@@ -24,8 +24,8 @@ pub(crate) use scenario::{ScenarioInput, schema_of_scenario};
 use crate::measured_data::MeasuredData;
 use file::{bytes_up_to, read};
 use manifest::manifest_of;
-use quorate_engine::diagnostic::{Diagnostic, Finding, Severity, TextSpan};
-use quorate_engine::manifest::Loaded;
+use quorate_manifest::diagnostic::{Diagnostic, Finding, Severity, TextSpan};
+use quorate_manifest::manifest::Loaded;
 use scenario::{directory, is_scenario, scenario_of};
 use std::path::Path;
 

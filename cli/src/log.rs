@@ -20,9 +20,9 @@ const OURS: [&str; 8] = [
     "quorate_dns",
     "quorate_drill",
     "quorate_hosts",
-    "quorate_live",
+    "quorate_driver",
     "quorate_mesh",
-    "quorate_objects",
+    "quorate_bucket",
     "quorate_providers",
 ];
 

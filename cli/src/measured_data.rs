@@ -3,9 +3,9 @@
 //! The rows become part of the manifest, so that planner, simulator and journal use the same ones.
 
 use crate::input::{self, CheckedInput};
-use quorate_engine::catalog::{BadRow, place_pair, read_distances};
-use quorate_engine::diagnostic::{Diagnostic, Finding, Path as Place, TextSpan};
-use quorate_engine::manifest::{Distance, Manifest};
+use quorate_manifest::diagnostic::{Diagnostic, Finding, Path as Place, TextSpan};
+use quorate_manifest::manifest::{Distance, Manifest};
+use quorate_model::catalog::{BadRow, place_pair, read_distances};
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
@@ -100,7 +100,7 @@ fn diagnostic(text: &str, row: &BadRow) -> Diagnostic {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use quorate_engine::catalog::COLUMNS;
+    use quorate_model::catalog::COLUMNS;
 
     #[test]
     fn bad_rows_are_shown_where_they_stand() {

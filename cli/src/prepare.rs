@@ -7,7 +7,7 @@ use crate::input::{self, ChaosInput, CheckedInput};
 use crate::measured_data::MeasuredData;
 use crate::scenario_world::{self, RunnableScenario};
 use crate::{suite, terminal};
-use quorate_engine::diagnostic::{Finding, Path as Place};
+use quorate_manifest::diagnostic::{Finding, Path as Place};
 use std::path::{Path, PathBuf};
 
 /// Files to play, and how.

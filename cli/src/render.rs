@@ -5,7 +5,7 @@ use crate::exit::Exit;
 use crate::input::{self, ManifestPurpose};
 use crate::measured_data::MeasuredData;
 use crate::{diagnostics, terminal};
-use quorate_engine::yaml::{decode, document_text};
+use quorate_manifest::yaml::{decode, document_text};
 
 /// Prints the merged document also if it has errors: it may show where they come from.
 pub(crate) fn run(args: &RenderArgs) -> Exit {

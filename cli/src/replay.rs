@@ -8,9 +8,9 @@ use crate::input::CheckedInput;
 use crate::prepare::{ChaosFiles, measured_data, prepare, refuse};
 use crate::swarm::read_manifest;
 use crate::terminal;
-use quorate_sim::outcome::RunOutcome;
-use quorate_sim::report::timeline;
-use quorate_sim::swarm::SwarmSeed;
+use quorate_chaos::outcome::RunOutcome;
+use quorate_chaos::report::timeline;
+use quorate_chaos::swarm::SwarmSeed;
 use std::path::Path;
 
 /// Repeats one seed or the decisions of real runs, and prints what happened.

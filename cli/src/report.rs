@@ -11,13 +11,13 @@ use crate::input;
 use crate::measured_data::{MeasuredData, rtt_file};
 use crate::terminal;
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
-use quorate_engine::manifest::Manifest;
+use quorate_manifest::manifest::Manifest;
+use quorate_pages::{Page, PageSection, Summary};
 use quorate_planning::change::{ChangeForecast, forecast_change};
 use quorate_planning::compare;
 use quorate_planning::report::{
     PlanningReport, ReportDocument, ReportOptions, report, report_after_change,
 };
-use quorate_report::{Page, PageSection, Summary};
 use std::path::Path;
 use std::sync::Arc;
 
@@ -80,7 +80,7 @@ fn report_options(args: &Args) -> Result<Exit, Exit> {
         ([(file, manifest)], [report]) => {
             crate::opening::report_html(&page, report, (file.as_str(), manifest), measured(args))
         }
-        _ => quorate_report::html(&page),
+        _ => quorate_pages::html(&page),
     };
     write_reports(args, &page, &document, &html)?;
     if let Some(path) = &args.write_advice {
@@ -106,7 +106,7 @@ fn exit_code(
     let irreversible = change.map_or(0, |change| change.irreversible_steps().count());
     let is_forbidden = args.fail_on_irreversible && irreversible > 0;
     if is_forbidden {
-        let steps = quorate_report::count_text(irreversible, "step");
+        let steps = quorate_manifest::text::count_text(irreversible, "step");
         terminal::error(&format!("{steps} of the change cannot be undone"));
     }
     if !met || !sound || is_forbidden {
@@ -115,7 +115,7 @@ fn exit_code(
     let designs = manifests.iter().skip(usize::from(args.change));
     let unknown: usize = designs.map(|(_, it)| it.spec.unknowns().len()).sum();
     if args.fail_on_unknown && unknown > 0 {
-        let inputs = quorate_report::count_text(unknown, "unknown input");
+        let inputs = quorate_manifest::text::count_text(unknown, "unknown input");
         terminal::error(&format!("the check fails because of {inputs}"));
         return Exit::Invalid;
     }
@@ -240,7 +240,7 @@ fn write_reports(
     let mut stdout_used = false;
     let forms: [(_, ReportForm<'_>); 4] = [
         (&args.html, html),
-        (&args.md, &|| quorate_report::markdown(page)),
+        (&args.md, &|| quorate_pages::markdown(page)),
         (&args.comment, &|| comment(document)),
         (&args.json, &json),
     ];
@@ -254,7 +254,7 @@ fn write_reports(
         }
     }
     if let Some(directory) = &args.csv {
-        for (name, text) in quorate_report::csv(page) {
+        for (name, text) in quorate_pages::csv(page) {
             write(&directory.join(name), &text)?;
         }
     }
@@ -272,8 +272,7 @@ fn write_reports(
 /// One complete section, with its tables.
 pub(crate) fn section_text(page: &Page, id: &str) -> Result<String, Exit> {
     let found = page.sections.iter().find(|section| section.id == id);
-    let text =
-        |section: &PageSection| quorate_report::terminal::section(section, terminal::width());
+    let text = |section: &PageSection| quorate_pages::terminal::section(section, terminal::width());
     found.map(text).ok_or_else(|| {
         let ids: Vec<&str> = page.sections.iter().map(|section| &*section.id).collect();
         refused(&format!(

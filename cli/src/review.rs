@@ -15,7 +15,7 @@ use crate::input::CheckedInput;
 use crate::{prepare, terminal};
 #[cfg(feature = "reports")]
 use designs::ReviewedDesigns;
-use quorate_report::{PageBlock, markdown_comment};
+use quorate_pages::{PageBlock, markdown_comment};
 use std::collections::BTreeMap;
 use std::path::Path;
 

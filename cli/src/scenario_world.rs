@@ -3,13 +3,13 @@
 #[cfg(feature = "live")]
 use crate::input::CheckedInput;
 use crate::input::ScenarioInput;
+use quorate_chaos::outcome::RunOutcome;
+use quorate_chaos::run::PreparedScenario;
+use quorate_chaos::suite::FailureDemand;
 #[cfg(feature = "live")]
-use quorate_engine::diagnostic::in_order;
-use quorate_engine::manifest::Manifest;
-use quorate_engine::random::hash_name;
-use quorate_sim::outcome::RunOutcome;
-use quorate_sim::run::PreparedScenario;
-use quorate_sim::suite::FailureDemand;
+use quorate_manifest::diagnostic::in_order;
+use quorate_manifest::manifest::Manifest;
+use quorate_model::random::hash_name;
 #[cfg(feature = "live")]
 use quorate_wire::WireScenario;
 #[cfg(feature = "reports")]

@@ -4,8 +4,8 @@ use crate::args::{SchemaArgs, SchemaSubject};
 use crate::exit::Exit;
 use crate::input;
 use crate::terminal;
-use quorate_engine::document::with_aliases;
-use quorate_engine::manifest::schema_of_manifest;
+use quorate_manifest::document::with_aliases;
+use quorate_manifest::manifest::schema_of_manifest;
 
 /// Prints a schema.
 pub(crate) fn run(args: &SchemaArgs) -> Exit {

@@ -7,11 +7,12 @@ use crate::chaos::{bar, jobs};
 use crate::scenario_world::RunnableScenario;
 use crate::terminal;
 use indicatif::ProgressBar;
-use quorate_sim::outcome::RunOutcome;
-use quorate_sim::report::{ChaosCampaign, plain};
-use quorate_sim::shrink::{
+use quorate_chaos::outcome::RunOutcome;
+use quorate_chaos::report::ChaosCampaign;
+use quorate_chaos::shrink::{
     FailingRun, FailureKind, MOST_SHRUNK, ShrunkFailure, shrink as shrink_run,
 };
+use quorate_manifest::text::plain;
 use std::fs;
 use std::path::Path;
 use trials::Trials;

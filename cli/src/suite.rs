@@ -18,10 +18,10 @@ pub(crate) use table::compare_with_tables;
 
 use crate::input::{CheckedInput, ManifestInput};
 use crate::scenario_world::{RunnableScenario, fingerprint};
-use quorate_engine::diagnostic::{Finding, Path, nearest};
-use quorate_engine::manifest::Manifest;
-use quorate_sim::run::{PreparedScenario, validate};
-use quorate_sim::suite::{SuiteFailure, left_out, suite};
+use quorate_chaos::run::{PreparedScenario, validate};
+use quorate_chaos::suite::{SuiteFailure, left_out, suite};
+use quorate_manifest::diagnostic::{Finding, Path, nearest};
+use quorate_manifest::manifest::Manifest;
 use quorate_validate::limits::TOO_LARGE;
 use std::collections::BTreeMap;
 use std::sync::Arc;

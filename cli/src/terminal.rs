@@ -1,8 +1,8 @@
 //! Prints text. A closed pipe ends the program without a message, and only terminals get colour.
 
 use crate::exit::{CLOSED, UNWRITABLE};
-use quorate_report::plain;
-use quorate_report::terminal::Width;
+use quorate_manifest::text::plain;
+use quorate_pages::terminal::Width;
 use std::fmt::Display;
 use std::io::{self, IsTerminal as _, Write};
 use std::path::Path;

@@ -60,10 +60,10 @@ fn line_for_editors_names_a_schema_that_accepts_the_manifest() {
         .strip_prefix("# yaml-language-server: $schema=")
         .unwrap();
     let schema = jsonschema::validator_for(&serde_json::from_str(&read(named)).unwrap()).unwrap();
-    let root = quorate_engine::yaml::parse(written.as_bytes())
+    let root = quorate_manifest::yaml::parse(written.as_bytes())
         .documents
         .remove(0);
-    let mut manifest: Value = quorate_engine::yaml::decode(&root).unwrap();
+    let mut manifest: Value = quorate_manifest::yaml::decode(&root).unwrap();
     assert!(schema.is_valid(&manifest));
     manifest["spce"] = Value::Null;
     assert!(!schema.is_valid(&manifest));

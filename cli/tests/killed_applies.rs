@@ -8,8 +8,8 @@ pub(crate) mod clouds;
 
 use crate::simulated_cluster::text;
 use clouds::SimulatedClouds;
-use quorate_engine::random::Seed;
-use quorate_engine::time::Span;
+use quorate_manifest::time::Span;
+use quorate_model::random::Seed;
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::{BufRead as _, BufReader};
 use std::process::{Command, Stdio};

@@ -1,7 +1,7 @@
 //! Providers that this version can only plan and simulate are named wherever users look first.
 
 use crate::simulated_cluster::{SimulatedCluster, TOKEN, manifest, text};
-use quorate_engine::manifest::{ProviderKind, schema_of_manifest};
+use quorate_manifest::manifest::{ProviderKind, schema_of_manifest};
 use serde_json::Value;
 use std::collections::BTreeSet;
 use std::path::Path;

@@ -4,7 +4,7 @@
 //! Prints one row for each number. Nothing is timed; the seed is fixed, so the output is, too.
 
 use quorate_bench::is_quick;
-use quorate_sim::etcd::comparison::{election_table, fig16_table, slow_disk_table};
+use quorate_world::etcd::comparison::{election_table, fig16_table, slow_disk_table};
 
 const SEED: u64 = 1;
 const TRIALS: usize = 10_000;

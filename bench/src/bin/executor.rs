@@ -7,17 +7,18 @@
 //! end.
 
 use quorate_bench::{is_quick, median};
-use quorate_engine::exec::{
-    AdapterLimits, Executor, ExecutorInput, ExecutorSetup, QuorumRules, RunLimits,
-};
-use quorate_engine::journal::{JournalEntry, JournalState};
-use quorate_engine::mesh::MeshKey;
-use quorate_engine::plan::{Plan, Step, deadline, expected_duration, reversibility};
-use quorate_engine::quorum::{EtcdVersion, Policy};
-use quorate_engine::random::Seed;
-use quorate_engine::resource::{Kind, MachineAccess, Resource, ResourceId, ResourceSpec};
-use quorate_engine::seam::{AdapterId, Call, CallId, Effect, MachineReport, Reply, Verb};
-use quorate_engine::time::{Span, Time};
+use quorate_manifest::time::{Span, Time};
+use quorate_model::call::AdapterLimits;
+use quorate_model::call::{AdapterId, Call, CallId, MachineReport, Reply, Verb};
+use quorate_model::etcd_version::EtcdVersion;
+use quorate_model::mesh::MeshKey;
+use quorate_model::random::Seed;
+use quorate_model::resource::{Kind, MachineAccess, Resource, ResourceId, ResourceSpec};
+use quorate_reconcile::exec::{Executor, ExecutorInput, ExecutorSetup, QuorumRules, RunLimits};
+use quorate_reconcile::journal::{JournalEntry, JournalState};
+use quorate_reconcile::plan::{Plan, Step, deadline, expected_duration, reversibility};
+use quorate_reconcile::quorum::Policy;
+use quorate_reconcile::seam::Effect;
 use std::collections::BTreeMap;
 use std::fs::File;
 use std::io::{self, BufRead as _, BufReader, Write as _};

@@ -5,9 +5,9 @@
 //! link of the trace's hash chain, as in the product. There are no faults and no other protocol.
 
 use quorate_bench::measure::{self, BenchRequest, HeartbeatCounts, PERIOD};
-use quorate_engine::random::{Seed, SeededRng};
-use quorate_engine::time::{Span, Time};
-use quorate_sim::kernel::{HashChain, SimQueue};
+use quorate_manifest::time::{Span, Time};
+use quorate_model::random::{Seed, SeededRng};
+use quorate_world::kernel::{HashChain, SimQueue};
 use std::process::ExitCode;
 use std::time::Duration;
 

@@ -4,13 +4,13 @@
 //! Arguments: seconds, pods, requests that a pod answers in a second, the clients' timeout in milliseconds,
 //! and loads in per cent. Prints JSON.
 
-use quorate_engine::engine::Mode;
-use quorate_engine::manifest::{Manifest, load};
-use quorate_engine::random::Seed;
-use quorate_engine::time::{Span, Time};
-use quorate_engine::units::Rate;
-use quorate_sim::traffic::{PopulationSettings, RequestStats};
-use quorate_sim::world::{ClientSite, SimWorld, WorldSettings};
+use quorate_manifest::manifest::{Manifest, load};
+use quorate_manifest::time::{Span, Time};
+use quorate_manifest::units::Rate;
+use quorate_model::random::Seed;
+use quorate_reconcile::engine::Mode;
+use quorate_world::traffic::{PopulationSettings, RequestStats};
+use quorate_world::world::{ClientSite, SimWorld, WorldSettings};
 use serde_json::{Value, json};
 use std::sync::Arc;
 

@@ -5,12 +5,12 @@
 //! every event is a link of the hash chain, as in `quorate chaos`.
 
 use quorate_bench::{is_quick, median, time_on_core};
-use quorate_engine::engine::Mode;
-use quorate_engine::manifest::load;
-use quorate_engine::random::Seed;
-use quorate_engine::time::{Span, Time};
-use quorate_sim::traffic::{ClientOs, PopulationSettings, RequestKind};
-use quorate_sim::world::{ClientSite, SimWorld, WorldSettings};
+use quorate_manifest::manifest::load;
+use quorate_manifest::time::{Span, Time};
+use quorate_model::random::Seed;
+use quorate_reconcile::engine::Mode;
+use quorate_world::traffic::{ClientOs, PopulationSettings, RequestKind};
+use quorate_world::world::{ClientSite, SimWorld, WorldSettings};
 use std::sync::Arc;
 use std::time::Instant;
 

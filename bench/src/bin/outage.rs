@@ -6,10 +6,10 @@
 //! its workloads, with ten pods a worker.
 
 use quorate_bench::{clusters, peak_rss_bytes, time_on_core};
-use quorate_engine::manifest::Manifest;
-use quorate_sim::outcome::Verdict;
-use quorate_sim::run::PreparedScenario;
-use quorate_sim::scenario::Scenario;
+use quorate_chaos::outcome::Verdict;
+use quorate_chaos::run::PreparedScenario;
+use quorate_chaos::scenario::Scenario;
+use quorate_manifest::manifest::Manifest;
 use serde_json::json;
 use std::collections::BTreeMap;
 use std::process::ExitCode;

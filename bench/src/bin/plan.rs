@@ -6,14 +6,14 @@
 //! all of them. Parsing the manifest is not measured.
 
 use quorate_bench::{clusters, is_quick, median, peak_rss_bytes};
-use quorate_engine::check::check;
-use quorate_engine::engine::etcd_version;
-use quorate_engine::graph::Desired;
-use quorate_engine::manifest::{Manifest, Role};
-use quorate_engine::observation::Observation;
-use quorate_engine::plan::{Plan, plan};
-use quorate_engine::quorum::Policy;
-use quorate_engine::topology::{Topology, TopologyInputs};
+use quorate_manifest::manifest::{Manifest, Role};
+use quorate_model::etcd_version::etcd_version;
+use quorate_model::graph::Desired;
+use quorate_model::observation::Observation;
+use quorate_model::topology::{Topology, TopologyInputs};
+use quorate_reconcile::check::check;
+use quorate_reconcile::plan::{Plan, plan};
+use quorate_reconcile::quorum::Policy;
 use std::process::ExitCode;
 use std::sync::Arc;
 use std::time::{Duration, Instant};

@@ -4,9 +4,9 @@
 //! model of Jones 1986). Prints nanoseconds for such a pair.
 
 use quorate_bench::is_quick;
-use quorate_engine::random::{Seed, SeededRng};
-use quorate_engine::time::{Span, Time};
-use quorate_sim::kernel::SimQueue;
+use quorate_manifest::time::{Span, Time};
+use quorate_model::random::{Seed, SeededRng};
+use quorate_world::kernel::SimQueue;
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
 use std::time::{Duration, Instant};

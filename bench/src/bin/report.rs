@@ -5,7 +5,7 @@
 //! clouds, workers in all of them, ten pods a worker.
 
 use quorate_bench::{clusters, median, peak_rss_bytes};
-use quorate_engine::manifest::{Manifest, load};
+use quorate_manifest::manifest::{Manifest, load};
 use quorate_planning::data::{DataDate, PlanningData};
 use quorate_planning::report::{ReportOptions, report};
 use serde_json::json;

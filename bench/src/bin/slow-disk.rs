@@ -4,9 +4,9 @@
 //! leader or of all. Says so where etcd or strace is missing.
 
 use quorate_bench::is_quick;
-use quorate_sim::etcd::comparison::known_results::{MeasuredSlowDisk, SLOW_DISKS};
-use quorate_sim::etcd::comparison::quantile;
-use quorate_sim::etcd::comparison::table::writes_on;
+use quorate_world::etcd::comparison::known_results::{MeasuredSlowDisk, SLOW_DISKS};
+use quorate_world::etcd::comparison::quantile;
+use quorate_world::etcd::comparison::table::writes_on;
 use serde_json::{Value, json};
 use std::fs;
 use std::io::{Read as _, Write as _};

@@ -2,9 +2,9 @@
 //!
 //! The patch is about a manifest with all its defaults, so fields on its path may be missing in the text.
 
-use quorate_engine::document::resolve_aliases;
-use quorate_engine::manifest::Manifest;
-use quorate_engine::yaml::{YamlEntry, YamlNode, YamlValue, document_text, in_line, parse};
+use quorate_manifest::document::resolve_aliases;
+use quorate_manifest::manifest::Manifest;
+use quorate_manifest::yaml::{YamlEntry, YamlNode, YamlValue, document_text, in_line, parse};
 use quorate_planning::advice::PatchOperation;
 use serde_json::{Value, json};
 use std::ops::Range;

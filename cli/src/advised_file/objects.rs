@@ -1,8 +1,8 @@
 //! Advice for a workload that was read from an object: it is a change of that object.
 
-use quorate_engine::manifest::{Manifest, WorkloadObject};
-use quorate_engine::placement::SpreadConstraint;
-use quorate_engine::scheduling::pod_template;
+use quorate_manifest::manifest::{Manifest, WorkloadObject};
+use quorate_model::scheduling::pod_template;
+use quorate_placement::SpreadConstraint;
 use quorate_planning::advice::PatchOperation;
 use serde_json::{Value, json};
 use std::sync::Arc;

@@ -4,9 +4,9 @@
 
 use super::edit::edited;
 use crate::input::{IncludedFile, load_again};
-use quorate_engine::document::resolve_aliases;
-use quorate_engine::manifest::Manifest;
-use quorate_engine::yaml::{decode, parse};
+use quorate_manifest::document::resolve_aliases;
+use quorate_manifest::manifest::Manifest;
+use quorate_manifest::yaml::{decode, parse};
 use quorate_planning::advice::PatchOperation;
 use serde_json::{Value, json};
 

@@ -2,7 +2,7 @@
 
 use super::{ExistingArgs, GateArgs, SearchArgs, ShardArgs};
 use clap::{Args, ValueEnum};
-use quorate_sim::swarm::SwarmSeed;
+use quorate_chaos::swarm::SwarmSeed;
 use std::path::PathBuf;
 
 // The world in which a scenario runs: only models, or the real name server with load balancers and

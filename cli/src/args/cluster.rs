@@ -2,7 +2,7 @@
 
 use super::{ClusterArgs, LiveArgs, StateDirArgs};
 use clap::{ArgGroup, Args};
-use quorate_engine::units::Duration;
+use quorate_manifest::units::Duration;
 use std::net::SocketAddr;
 use std::path::PathBuf;
 
@@ -60,7 +60,7 @@ pub(crate) struct RunArgs {
     /// Replace a provisioned machine that is unreachable for this many seconds; it
     /// is restarted after half that time
     #[arg(long = "repair-timeout", visible_alias = "patience", value_name = "SECONDS",
-          default_value_t = quorate_engine::manifest::DEFAULT_PATIENCE_S,
+          default_value_t = quorate_manifest::manifest::DEFAULT_PATIENCE_S,
           value_parser = clap::value_parser!(u64).range(30..=604_800))]
     pub(crate) patience: u64,
     /// Seconds of notice before applying a manifest change that removes machines or DNS records

@@ -1,8 +1,8 @@
 //! Arguments of `quorate chaos` and `quorate report` for a cluster that exists.
 
 use clap::Args;
-use quorate_engine::units::Duration;
-use quorate_losses::{DomainKind, LostNodes};
+use quorate_impact::{DomainKind, LostNodes};
+use quorate_manifest::units::Duration;
 use std::path::PathBuf;
 
 #[derive(Debug, Args)]

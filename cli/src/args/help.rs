@@ -3,7 +3,7 @@
 use super::CommandLine;
 use super::default_manifest::{self, DEFAULT_MANIFEST};
 use clap::{Command, CommandFactory as _};
-use quorate_report::terminal::wrapped;
+use quorate_pages::terminal::wrapped;
 use std::fmt::Write as _;
 
 /// All commands of a complete build, under their headings.

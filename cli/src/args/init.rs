@@ -2,7 +2,7 @@
 
 use super::DEFAULT_MANIFEST;
 use clap::{Args, ValueEnum};
-use quorate_engine::units::Money;
+use quorate_manifest::units::Money;
 use std::path::PathBuf;
 
 // Where a starter manifest gets machines: the types that `quorate apply` can build on, except OpenStack,

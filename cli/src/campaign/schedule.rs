@@ -7,8 +7,8 @@
 
 use super::ScenarioSeeds;
 use crate::scenario_world::ScenarioRunner;
-use quorate_sim::outcome::RunOutcome;
-use quorate_sim::run::StartedWorld;
+use quorate_chaos::outcome::RunOutcome;
+use quorate_chaos::run::StartedWorld;
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::{Arc, OnceLock};
 
@@ -121,9 +121,9 @@ fn start_alike(one: &dyn ScenarioRunner, other: &dyn ScenarioRunner) -> bool {
 mod tests {
     use super::*;
     use crate::campaign::run_all;
-    use quorate_engine::manifest;
-    use quorate_sim::run::PreparedScenario;
-    use quorate_sim::suite::suite;
+    use quorate_chaos::run::PreparedScenario;
+    use quorate_chaos::suite::suite;
+    use quorate_manifest::manifest;
 
     const THREE_CLOUDS: &str = include_str!("../../../scenarios/manifests/three-clouds.yaml");
 

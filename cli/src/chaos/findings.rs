@@ -1,10 +1,10 @@
 //! The problems of a failed run, under names that stay the same from one commit to the next.
 
-use quorate_engine::units::Percent;
-use quorate_losses::{GateFinding, Harm};
-use quorate_sim::outcome::{ExpectationOutcome, MeasureUnit, RunOutcome, Verdict};
-use quorate_sim::report::ScenarioRuns;
-use quorate_sim::shrink::without_bound;
+use quorate_chaos::outcome::{ExpectationOutcome, MeasureUnit, RunOutcome, Verdict};
+use quorate_chaos::report::ScenarioRuns;
+use quorate_chaos::shrink::without_bound;
+use quorate_impact::{GateFinding, Harm};
+use quorate_manifest::units::Percent;
 use std::cmp::Reverse;
 
 /// An outage can be measured from this long after the start of its phase.

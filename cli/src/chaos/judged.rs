@@ -4,10 +4,10 @@ use super::findings::{of_run, workload_subject};
 use crate::args::ChaosArgs;
 use crate::exit::Exit;
 use crate::gate::Gate;
-use quorate_losses::{Comparison, GateFinding, Harm, NOT_UNDERSTOOD};
-use quorate_report::count_text;
-use quorate_sim::outcome::{RunCause, RunOutcome, Verdict};
-use quorate_sim::report::{CampaignGate, ChaosCampaign};
+use quorate_chaos::outcome::{RunCause, RunOutcome, Verdict};
+use quorate_chaos::report::{CampaignGate, ChaosCampaign};
+use quorate_impact::{Comparison, GateFinding, Harm, NOT_UNDERSTOOD};
+use quorate_manifest::text::count_text;
 use std::collections::BTreeSet;
 
 /// A campaign with the decisions of its gate.

@@ -8,7 +8,7 @@ use crate::measured_data::rtt_file;
 use crate::prepare::{measured_data, refuse};
 use crate::terminal;
 use clap::ValueEnum as _;
-use quorate_engine::yaml::document_text;
+use quorate_manifest::yaml::document_text;
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use std::path::{Component, Path};
@@ -196,7 +196,7 @@ fn arguments(args: &ChaosArgs) -> Vec<String> {
 mod tests {
     use super::*;
     use crate::chaos::tests::args;
-    use quorate_engine::yaml;
+    use quorate_manifest::yaml;
 
     #[test]
     fn job_has_every_file_where_the_command_looks_for_it() {

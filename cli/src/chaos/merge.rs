@@ -5,8 +5,8 @@ use crate::input::{self, ChaosInput, CheckedInput, TextError};
 use crate::prepare::measured_data;
 use crate::scenario_world::fingerprint;
 use crate::terminal;
-use quorate_engine::diagnostic::{Finding, Path as Place};
-use quorate_sim::report::{ChaosCampaign, InvalidReport, UnfitShards, merge, read_report};
+use quorate_chaos::report::{ChaosCampaign, InvalidReport, UnfitShards, merge, read_report};
+use quorate_manifest::diagnostic::{Finding, Path as Place};
 use std::path::{Path, PathBuf};
 
 /// Why the reports of shards do not become one.

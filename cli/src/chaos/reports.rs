@@ -6,8 +6,9 @@ use crate::args::ChaosArgs;
 use crate::exit::Exit;
 use crate::review::Review;
 use crate::terminal;
-use quorate_report::{Page, PageBlock, PageSection};
-use quorate_sim::report::{ChaosCampaign, gated_summary, json, junit, page, plain, summary};
+use quorate_chaos::report::{ChaosCampaign, gated_summary, json, junit, page, summary};
+use quorate_manifest::text::plain;
+use quorate_pages::{Page, PageBlock, PageSection};
 use std::fs::File;
 use std::io::Write as _;
 use std::path::{Path, PathBuf};
@@ -131,14 +132,14 @@ fn html(args: &ChaosArgs, source: &CampaignSource, judged: &JudgedCampaign) -> S
     let (page, campaign) = (judged_page(judged), &judged.campaign);
     match source {
         CampaignSource::Scenarios(all) => crate::opening::chaos_html(page, args, all, campaign),
-        CampaignSource::Search(..) | CampaignSource::Shards(_) => quorate_report::html(&page),
+        CampaignSource::Search(..) | CampaignSource::Shards(_) => quorate_pages::html(&page),
     }
 }
 
 /// The page.
 #[cfg(not(feature = "reports"))]
 fn html(_: &ChaosArgs, _: &CampaignSource, judged: &JudgedCampaign) -> String {
-    quorate_report::html(&judged_page(judged))
+    quorate_pages::html(&judged_page(judged))
 }
 
 /// Prints that a report cannot be written, and returns the exit code for that.

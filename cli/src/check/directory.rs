@@ -1,7 +1,7 @@
 //! Finds Quorate's files in a directory and its subdirectories.
 
 use crate::input;
-use quorate_engine::yaml;
+use quorate_manifest::yaml;
 use std::fs;
 use std::path::{Path, PathBuf};
 

@@ -2,8 +2,8 @@
 
 use crate::diagnostics::RepeatedFinding;
 use crate::input::CheckedInput;
-use quorate_engine::diagnostic::Severity;
-use quorate_engine::text::count_text;
+use quorate_manifest::diagnostic::Severity;
+use quorate_manifest::text::count_text;
 
 const SCREEN_LINES: usize = 30;
 const SCREEN_COLUMNS: usize = 100;

@@ -3,8 +3,8 @@
 use crate::exit::Exit;
 use crate::input::FileError;
 use crate::terminal;
+use quorate_manifest::text::{count_text, plain};
 use quorate_planning::data::{DataError, DataTable};
-use quorate_report::{count_text, plain};
 use std::io;
 use std::path::PathBuf;
 

@@ -8,12 +8,12 @@ use crate::exit::Exit;
 use crate::live::prices::ask_vendor;
 use crate::read_manifest::read_manifest;
 use crate::terminal;
-use quorate_engine::catalog::normal_name;
-use quorate_engine::manifest::{Manifest, Provider, ProviderKind};
+use quorate_manifest::manifest::{Manifest, Provider, ProviderKind};
+use quorate_manifest::text::plain;
+use quorate_model::catalog::normal_name;
 use quorate_planning::data::{DataRow, DataTable, DataTables, OtherPrice, PlanningData};
 use quorate_planning::price::pool_disks;
 use quorate_providers::prices::{DiskItem, ListedPrices, MachineItem, PriceQuestion};
-use quorate_report::plain;
 
 pub(super) fn refresh(args: &DataRefreshArgs) -> Result<Exit, TablesError> {
     let manifest = match read_manifest(&args.file, args.cluster.as_deref(), None) {

@@ -4,8 +4,9 @@ use super::{TablesError, files, today};
 use crate::args::DataShowArgs;
 use crate::exit::Exit;
 use crate::terminal;
+use quorate_manifest::text::count_text;
+use quorate_pages::{PageTable, TableCell, TableColumn};
 use quorate_planning::data::{AgedRow, DataRow, DataTable, DataTables, STALE_DAYS};
-use quorate_report::{PageTable, TableCell, TableColumn, count_text};
 use serde_json::{Map, Value, json};
 use std::fmt::Write as _;
 
@@ -41,7 +42,7 @@ pub(super) fn overview(tables: &DataTables, stale: &[AgedRow]) -> String {
     }
     let titles = ["table", "rows", "yours", "unchecked", "old", "newest"];
     let lines = PageTable::of_words(titles, lines).with_numbers(&[1, 2, 3, 4]);
-    let mut out = quorate_report::terminal::table(&lines, terminal::width());
+    let mut out = quorate_pages::terminal::table(&lines, terminal::width());
     let _ = writeln!(
         out,
         "\nold: prices and rates older than {STALE_DAYS} days; unchecked: without a source"
@@ -108,7 +109,7 @@ fn readable_table(table: DataTable, rows: &[&DataRow]) -> String {
         let cells = columns.iter().map(|at| TableCell::text(&row.cells[*at]));
         shown.push(cells.collect());
     }
-    let text = quorate_report::terminal::table(&shown, terminal::list_width());
+    let text = quorate_pages::terminal::table(&shown, terminal::list_width());
     let count = count_text(rows.len(), "row");
     format!("{text}\n{count} of {}\n", table.file())
 }

@@ -3,8 +3,8 @@
 
 use super::TablesError;
 use crate::input;
+use quorate_manifest::text::plain;
 use quorate_planning::data::{DataError, DataTables, FileUse, decode, table_names};
-use quorate_report::plain;
 use std::io;
 use std::path::Path;
 

@@ -6,11 +6,11 @@ use crate::args::DataUpdateArgs;
 use crate::exit::Exit;
 use crate::input;
 use crate::terminal;
-use quorate_engine::manifest::ProviderKind;
+use quorate_manifest::manifest::ProviderKind;
+use quorate_manifest::text::{count_text, plain};
 use quorate_planning::data::{
     DataDate, DataRow, DataTable, DataTables, RowChange, VendorList, decode, vendor_rows,
 };
-use quorate_report::{count_text, plain};
 use serde_json::json;
 use std::collections::BTreeMap;
 use std::fmt::Write as _;

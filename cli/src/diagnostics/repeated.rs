@@ -3,8 +3,8 @@
 use super::{group, renderer};
 use crate::input::CheckedInput;
 use annotate_snippets::Level;
-use quorate_engine::diagnostic::{Diagnostic, Severity};
-use quorate_report::plain;
+use quorate_manifest::diagnostic::{Diagnostic, Severity};
+use quorate_manifest::text::plain;
 use std::collections::BTreeMap;
 
 /// Up to so many errors with the same fix are each shown with their line.

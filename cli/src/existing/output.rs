@@ -6,10 +6,10 @@ use crate::exit::Exit;
 use crate::live::existing::push_metrics;
 use crate::review::sarif::{SarifResult, sarif};
 use crate::terminal;
-use quorate_engine::diagnostic::{Diagnostic, Finding, Path, TextSpan};
+use quorate_impact::{Answer, LossVerdict, PageUse, opening, page};
 use quorate_kubernetes::Objects;
-use quorate_losses::{Answer, LossVerdict, PageUse, opening, page};
-use quorate_report::html_with_opening;
+use quorate_manifest::diagnostic::{Diagnostic, Finding, Path, TextSpan};
+use quorate_pages::html_with_opening;
 use serde_json::json;
 use std::path::PathBuf;
 use std::time::UNIX_EPOCH;
@@ -41,7 +41,7 @@ pub(super) fn write(
 
 pub(super) fn export_metrics(answer: &Answer<'_>, args: &ExistingArgs) -> Result<(), Exit> {
     let now = UNIX_EPOCH.elapsed().unwrap_or_default().as_secs();
-    let text = || quorate_losses::metrics(answer, now);
+    let text = || quorate_impact::metrics(answer, now);
     match &args.metrics {
         Some(file) if file.as_os_str() == "-" => terminal::print(&text()),
         Some(file) => crate::gate::replace(file, &text())?,

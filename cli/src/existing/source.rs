@@ -5,9 +5,9 @@ use crate::exit::Exit;
 #[cfg(feature = "live")]
 use crate::live::existing::objects as list;
 use crate::{input, terminal};
+use quorate_impact::Overlaid;
 use quorate_kubernetes::software::Requirements;
 use quorate_kubernetes::{Kind, Objects};
-use quorate_losses::Overlaid;
 use std::fmt::Display;
 use std::path::PathBuf;
 
@@ -66,7 +66,7 @@ pub(super) fn read(
     if !args.overlay.is_empty() {
         let change = input::overlay(&args.overlay, args.overlay_namespace.as_deref(), &objects);
         changes =
-            quorate_losses::overlay(&mut objects, change.map_err(|error| refuse(error, bad))?);
+            quorate_impact::overlay(&mut objects, change.map_err(|error| refuse(error, bad))?);
     }
     Ok(Some(Source {
         name,

@@ -1,6 +1,6 @@
 //! The fields of a file format as a tree, read from its JSON Schema. Knows nothing of how they are shown.
 
-use quorate_engine::document::ALIAS;
+use quorate_manifest::document::ALIAS;
 use serde_json::Value;
 
 /// A field of a file, or the whole file.

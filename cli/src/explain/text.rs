@@ -2,7 +2,7 @@
 
 use super::field::Field;
 use super::findings::FindingMeaning;
-use quorate_report::terminal::wrapped;
+use quorate_pages::terminal::wrapped;
 
 pub(super) fn of_finding(finding: &FindingMeaning, columns: usize) -> String {
     let meaning = paragraph(finding.meaning, 2, columns);

@@ -1,9 +1,9 @@
 //! Asks until an answer is right, and reads answers as people type them.
 
 use clap::ValueEnum;
-use quorate_engine::catalog;
-use quorate_engine::manifest::ProviderKind;
-use quorate_engine::units::UnitError;
+use quorate_manifest::manifest::ProviderKind;
+use quorate_manifest::units::UnitError;
+use quorate_model::catalog;
 use std::net::IpAddr;
 
 /// Shows a text, and returns the line that is typed then; none without a terminal, or at its end.

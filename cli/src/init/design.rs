@@ -3,10 +3,10 @@
 use super::answers::each_once;
 use super::places::StarterPlace;
 use crate::args::StarterSize;
-use quorate_engine::manifest::ProviderKind;
-use quorate_engine::quorum::quorum;
-use quorate_engine::units::Money;
-use quorate_report::terminal::wrapped;
+use quorate_manifest::manifest::ProviderKind;
+use quorate_manifest::quorum::quorum;
+use quorate_manifest::units::Money;
+use quorate_pages::terminal::wrapped;
 
 /// Monthly prices of the user's own machines, if the user states none. They are placeholders, not a vendor's prices.
 pub(super) const ASSUMED_HOST_PRICE: &str = "50 EUR";

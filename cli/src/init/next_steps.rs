@@ -5,9 +5,9 @@ use super::answers::each_once;
 use super::design::{ASSUMED_HOST_PRICE, ASSUMED_LIBVIRT_PRICE, StarterCluster};
 use super::places::credentials;
 use crate::args::{DEFAULT_MANIFEST, InitArgs};
-use quorate_engine::manifest::ProviderKind;
-use quorate_report::terminal::wrapped;
-use quorate_sim::report::shell_word;
+use quorate_chaos::report::shell_word;
+use quorate_manifest::manifest::ProviderKind;
+use quorate_pages::terminal::wrapped;
 use std::path::Path;
 
 /// A command, its purpose, and whether this build has it.

@@ -1,7 +1,7 @@
 //! Where a starter cluster has machines, and what each provider calls them.
 
 use crate::args::{StarterDns, StarterProvider, StarterSize};
-use quorate_engine::manifest::ProviderKind;
+use quorate_manifest::manifest::ProviderKind;
 
 /// Hetzner's types, by size.
 const HETZNER_CHEAP: [&str; 3] = ["cx23", "cx33", "cx43"];

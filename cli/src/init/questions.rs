@@ -4,8 +4,8 @@ use super::answers::{self, AnswerError, Ask, each_once, until_right, value, word
 use super::design::{StarterCluster, control_hosts};
 use super::places::{StarterPlace, usual_at};
 use crate::args::{InitArgs, StarterDns, StarterProvider, StarterSize};
-use quorate_engine::manifest::ProviderKind;
-use quorate_engine::units::Money;
+use quorate_manifest::manifest::ProviderKind;
+use quorate_manifest::units::Money;
 
 /// The newest release that the lab has passed with the current code: see `docs/test-results/lab-cluster.md`.
 const TESTED_KUBERNETES: &str = "1.36.8";

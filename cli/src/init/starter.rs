@@ -3,8 +3,8 @@
 use super::design::{ASSUMED_HOST_PRICE, ASSUMED_LIBVIRT_PRICE, StarterCluster};
 use super::places::{StarterPlace, credentials};
 use crate::args::StarterSize;
-use quorate_engine::manifest::ProviderKind;
-use quorate_engine::yaml::scalar_text;
+use quorate_manifest::manifest::ProviderKind;
+use quorate_manifest::yaml::scalar_text;
 use std::fmt::Write as _;
 
 /// The longest name of a pool.

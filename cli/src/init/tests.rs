@@ -4,8 +4,8 @@ use super::design::StarterCluster;
 use super::{name_of, questions, wrapped};
 use crate::args::{Command, CommandLine};
 use clap::Parser as _;
-use quorate_engine::diagnostic::Severity;
-use quorate_engine::manifest::{self, Manifest, ProviderKind};
+use quorate_manifest::diagnostic::Severity;
+use quorate_manifest::manifest::{self, Manifest, ProviderKind};
 use std::path::Path;
 
 /// The cluster, and the questions that were asked. None of the answers is left over.
@@ -133,7 +133,7 @@ fn starter_with_a_zone_has_no_warning_in_any_region() {
     use ProviderKind::{Aws, Azure, Digitalocean, Gcp, Hetzner};
     let clouds = [Hetzner, Digitalocean, Aws, Gcp, Azure];
     for cloud in clouds {
-        for region in quorate_engine::catalog::regions(cloud) {
+        for region in quorate_model::catalog::regions(cloud) {
             assert_eq!(
                 super::answers::region(&clouds, region.name).unwrap().0,
                 cloud

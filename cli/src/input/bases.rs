@@ -4,7 +4,7 @@ use super::file::read;
 use super::object_files::IncludedFile;
 use super::scenario::directory;
 use quorate_claudie::Claudie;
-use quorate_engine::manifest::{Loaded, ManifestSources, UnreadableFile, load_from};
+use quorate_manifest::manifest::{Loaded, ManifestSources, UnreadableFile, load_from};
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 

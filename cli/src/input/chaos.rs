@@ -5,7 +5,7 @@ use super::manifest::{ManifestPurpose, manifest_of};
 use super::scenario::{directory, scenario_of};
 use super::{CheckedInput, ManifestInput, ScenarioInput};
 use crate::measured_data::MeasuredData;
-use quorate_engine::yaml::{self, YamlNode};
+use quorate_manifest::yaml::{self, YamlNode};
 use std::path::Path;
 
 /// A file that can be played.

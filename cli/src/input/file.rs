@@ -3,9 +3,9 @@
 //! Every file has a size limit, so that a very large or endless file cannot exhaust the memory.
 
 use super::CheckedInput;
-use quorate_engine::diagnostic::{Finding, Path as Place};
-use quorate_engine::text::to_utf8;
-use quorate_engine::yaml;
+use quorate_manifest::diagnostic::{Finding, Path as Place};
+use quorate_manifest::text::to_utf8;
+use quorate_manifest::yaml;
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::fs::File;

@@ -5,9 +5,9 @@ use super::object_files::{include, read_all};
 use super::scenario::directory;
 use super::{CheckedInput, without_adapter};
 use crate::measured_data::MeasuredData;
-use quorate_engine::diagnostic::{Finding, Severity};
-use quorate_engine::manifest::{Manifest, Resilience};
 use quorate_kubernetes::at_object;
+use quorate_manifest::diagnostic::{Finding, Severity};
+use quorate_manifest::manifest::{Manifest, Resilience};
 use quorate_validate::validate;
 use std::path::Path;
 

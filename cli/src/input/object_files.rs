@@ -2,9 +2,9 @@
 
 use super::bases::below;
 use super::file::{FileError, bytes_up_to};
-use quorate_engine::diagnostic::{Finding, Path as Place};
-use quorate_engine::manifest::Manifest;
 use quorate_kubernetes::{ObjectFile, import};
+use quorate_manifest::diagnostic::{Finding, Path as Place};
+use quorate_manifest::manifest::Manifest;
 use std::collections::BTreeSet;
 use std::io;
 use std::path::{Path, PathBuf};

@@ -2,8 +2,8 @@
 
 use super::file::read_up_to;
 use super::{BYTE_ORDER_MARK, CheckedInput, OBSERVED_BYTES};
-use quorate_engine::diagnostic::{Diagnostic, Finding, Path as Place, TextSpan};
-use quorate_engine::observation::Observation;
+use quorate_manifest::diagnostic::{Diagnostic, Finding, Path as Place, TextSpan};
+use quorate_model::observation::Observation;
 use serde::Deserialize;
 use serde::de::IgnoredAny;
 use std::path::Path;

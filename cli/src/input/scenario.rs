@@ -4,11 +4,11 @@ use super::CheckedInput;
 use super::file::read;
 use super::manifest::{ManifestPurpose, manifest_of};
 use crate::measured_data::MeasuredData;
-use quorate_engine::diagnostic::{Finding, Path as Place, in_order};
-use quorate_engine::document::{self, Document};
-use quorate_engine::manifest::Manifest;
-use quorate_engine::yaml;
-use quorate_sim::scenario::Scenario;
+use quorate_chaos::scenario::Scenario;
+use quorate_manifest::diagnostic::{Finding, Path as Place, in_order};
+use quorate_manifest::document::{self, Document};
+use quorate_manifest::manifest::Manifest;
+use quorate_manifest::yaml;
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
@@ -79,7 +79,7 @@ pub(super) fn scenario_of(
         }
     }
     if let Some(manifest) = manifests.get(&document.value.manifest) {
-        let findings = quorate_sim::run::validate(&document.value, manifest);
+        let findings = quorate_chaos::run::validate(&document.value, manifest);
         own.extend(findings.into_iter().map(|finding| document.locate(finding)));
     }
     checked.insert(0, CheckedInput::new(name.clone(), bytes, in_order(own)));

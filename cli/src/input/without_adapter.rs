@@ -2,8 +2,8 @@
 //!
 //! No rule of validation: such a manifest is good, and scenarios and reports need no adapter.
 
-use quorate_engine::diagnostic::{Finding, Path};
-use quorate_engine::manifest::{Manifest, ProviderKind};
+use quorate_manifest::diagnostic::{Finding, Path};
+use quorate_manifest::manifest::{Manifest, ProviderKind};
 
 /// None if the whole cluster can be built.
 pub(super) fn notice(manifest: &Manifest) -> Option<Finding> {

@@ -10,12 +10,12 @@ use crate::live::runtime;
 use crate::live::world::{self, LiveWorld};
 use crate::read_manifest::read_manifest_of;
 use crate::terminal;
-use quorate_engine::journal::{JournalEntry, JournalState};
-use quorate_engine::observation::Observation;
-use quorate_engine::topology::static_hosts;
-use quorate_live::StateStore;
+use quorate_driver::StateStore;
+use quorate_manifest::text::plain;
+use quorate_model::observation::Observation;
+use quorate_model::topology::static_hosts;
 use quorate_providers::PreflightProblem;
-use quorate_sim::report::plain;
+use quorate_reconcile::journal::{JournalEntry, JournalState};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use tokio::task::JoinSet;
@@ -252,8 +252,8 @@ fn unreachable(seen: &Observation) -> Vec<PreflightProblem> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use quorate_engine::resource::ResourceId;
-    use quorate_engine::seam::{ApiError, ErrorClass, MachineReport};
+    use quorate_model::call::{ApiError, ErrorClass, MachineReport};
+    use quorate_model::resource::ResourceId;
 
     #[test]
     fn choose_cluster_takes_one_and_asks_about_several() {

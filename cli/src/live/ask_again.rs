@@ -3,8 +3,8 @@
 //!
 //! The engine repeats its own calls. Adapters never repeat anything.
 
-use quorate_engine::resource::Resource;
-use quorate_engine::seam::{ApiError, ErrorClass};
+use quorate_model::call::{ApiError, ErrorClass};
+use quorate_model::resource::Resource;
 use quorate_providers::{Owner, PreflightProblem, ProviderAdapter};
 use std::sync::Arc;
 use std::time::Duration;
@@ -51,7 +51,7 @@ pub(super) async fn owners(adapter: &dyn ProviderAdapter) -> Result<Vec<Owner>, 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use quorate_engine::seam::{Call, CallResult};
+    use quorate_model::call::{Call, CallResult};
     use quorate_providers::BoxFuture;
     use std::future::ready;
     use std::sync::atomic::{AtomicU32, Ordering};

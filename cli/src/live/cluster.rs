@@ -8,11 +8,11 @@ use crate::live::{private_file, refuse, runtime, snapshot_folder};
 use crate::read_manifest::read_manifest_of;
 use crate::terminal;
 use quorate_cluster::{ClusterAdapter, SnapshotDir, StoredSnapshot, UserCertificate};
-use quorate_engine::manifest::{EtcdBackup, Manifest};
-use quorate_engine::seam::ApiError;
+use quorate_driver::StateStore;
 use quorate_hosts::SshRunner;
-use quorate_live::StateStore;
-use quorate_sim::report::plain;
+use quorate_manifest::manifest::{EtcdBackup, Manifest};
+use quorate_manifest::text::plain;
+use quorate_model::call::ApiError;
 use std::net::Ipv4Addr;
 use std::sync::Arc;
 use std::time::Duration;
@@ -194,7 +194,7 @@ fn listed_json(list: &[StoredSnapshot]) -> String {
 struct ClusterCommand {
     manifest: Arc<Manifest>,
     cluster: Arc<ClusterAdapter<SshRunner>>,
-    addresses: Vec<(quorate_engine::resource::ResourceId, Ipv4Addr)>,
+    addresses: Vec<(quorate_model::resource::ResourceId, Ipv4Addr)>,
     uid: u64,
     local_dir: std::path::PathBuf,
     keep: usize,

@@ -10,7 +10,7 @@ use quorate_dns::serve::{
     DnsServerError, DnsServerEvent, DnsServerHandle, DnsServerSettings, EventHandler, ZoneSource,
     serve as begin,
 };
-use quorate_sim::report::plain;
+use quorate_manifest::text::plain;
 use serde_json::json;
 use std::io::{self, Write as _};
 use std::sync::Arc;

@@ -6,7 +6,7 @@ use crate::exit::Exit;
 use crate::terminal;
 use quorate_cluster::{ClusterListing, KubeconfigSearch, ListingError};
 use quorate_kubernetes::{Kind, Objects, Unknown, UnknownReason};
-use quorate_report::plain;
+use quorate_manifest::text::plain;
 use std::collections::BTreeSet;
 
 /// It has the maximum size of each node group. Most clusters do not have it.

@@ -4,7 +4,7 @@ use super::runtime::block_on;
 use crate::args::FailoverCommand;
 use crate::exit::Exit;
 use crate::terminal;
-use quorate_sim::report::plain;
+use quorate_manifest::text::plain;
 
 /// Runs a command of the agent.
 pub(crate) fn run(command: &FailoverCommand) -> Exit {

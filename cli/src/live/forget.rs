@@ -8,12 +8,12 @@ use crate::live::observe::require_current_state;
 use crate::live::refuse;
 use crate::live::world::{self, LiveWorld};
 use crate::terminal;
-use quorate_engine::engine::{ForgetRefusal, forget_machine};
-use quorate_engine::journal::{JournalEntry, JournalState};
-use quorate_engine::observation::Observation;
-use quorate_engine::resource::ResourceId;
-use quorate_live::{StateStore, StoreError, unix_ms};
-use quorate_sim::report::plain;
+use quorate_driver::{StateStore, StoreError, unix_ms};
+use quorate_manifest::text::plain;
+use quorate_model::observation::Observation;
+use quorate_model::resource::ResourceId;
+use quorate_reconcile::engine::{ForgetRefusal, forget_machine};
+use quorate_reconcile::journal::{JournalEntry, JournalState};
 use std::sync::Arc;
 
 /// Forgets a machine, or only its host key.

@@ -13,12 +13,12 @@ use crate::live::{refuse, runtime};
 use crate::measured_data::{MeasuredData, rtt_file};
 use crate::read_manifest::read_manifest;
 use crate::terminal;
-use quorate_engine::manifest::{Distance, Manifest, ProviderKind};
-use quorate_engine::mesh::MeshPeer;
-use quorate_engine::resource::ResourceId;
-use quorate_engine::time::Span;
-use quorate_live::{StateStore, StoreError};
-use quorate_report::plain;
+use quorate_driver::{StateStore, StoreError};
+use quorate_manifest::manifest::{Distance, Manifest, ProviderKind};
+use quorate_manifest::text::plain;
+use quorate_manifest::time::Span;
+use quorate_model::mesh::MeshPeer;
+use quorate_model::resource::ResourceId;
 use report::{file, rows, table};
 use samples::sampled;
 use std::collections::BTreeMap;
@@ -139,9 +139,9 @@ fn nodes(manifest: &Manifest, peers: &[MeshPeer]) -> Vec<MeasuredNode> {
 mod tests {
     use super::samples::RttReplies;
     use super::*;
-    use quorate_engine::catalog::{csv_line, read_distances};
-    use quorate_engine::manifest::Place;
-    use quorate_engine::units::Duration;
+    use quorate_manifest::manifest::Place;
+    use quorate_manifest::units::Duration;
+    use quorate_model::catalog::{csv_line, read_distances};
 
     fn at(region: &str) -> MeasuredPlace {
         (ProviderKind::Hetzner, region.to_owned())

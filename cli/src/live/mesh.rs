@@ -5,8 +5,8 @@ mod rotate;
 use crate::args::{MeshCommand, MeshRunArgs};
 use crate::exit::Exit;
 use crate::terminal;
+use quorate_manifest::text::plain;
 use quorate_mesh::agent::{self, AgentSettings};
-use quorate_sim::report::plain;
 use std::num::NonZeroUsize;
 
 /// Runs a command of the mesh.

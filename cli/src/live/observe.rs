@@ -8,11 +8,11 @@ use crate::args::LiveArgs;
 use crate::exit::Exit;
 use crate::live::refuse;
 use crate::terminal;
-use quorate_engine::engine::{Engine, StateMismatch};
-use quorate_engine::manifest::Manifest;
-use quorate_engine::seam::{ApiError, ErrorClass};
-use quorate_live::DriveError;
+use quorate_driver::DriveError;
+use quorate_manifest::manifest::Manifest;
+use quorate_model::call::{ApiError, ErrorClass};
 use quorate_providers::PreflightProblem;
+use quorate_reconcile::engine::{Engine, StateMismatch};
 use std::sync::Arc;
 
 /// How often the world is observed while another process changes it.

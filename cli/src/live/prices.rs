@@ -3,7 +3,7 @@
 use super::runtime::until_stopped;
 use super::world::{print_problems, provider_token};
 use crate::exit::Exit;
-use quorate_engine::manifest::Provider;
+use quorate_manifest::manifest::Provider;
 use quorate_providers::prices::{ListedPrices, PriceQuestion, list_prices};
 use quorate_providers::{ProviderInstance, UserEnvironment};
 

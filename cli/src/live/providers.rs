@@ -6,9 +6,9 @@ mod trial;
 use crate::args::{ProvidersArgs, ProvidersCommand};
 use crate::exit::Exit;
 use crate::terminal;
-use quorate_engine::manifest::ProviderKind;
+use quorate_manifest::manifest::ProviderKind;
+use quorate_pages::PageTable;
 use quorate_providers::{ProviderRequirements, ProviderSupport};
-use quorate_report::PageTable;
 use serde_json::{Value, json};
 
 /// Explains the words of the table.
@@ -83,5 +83,5 @@ fn list() -> String {
         ]
     });
     let table = PageTable::of_words(["type", "support", "credentials", "permissions"], rows);
-    quorate_report::terminal::table(&table, terminal::width()) + LEGEND
+    quorate_pages::terminal::table(&table, terminal::width()) + LEGEND
 }

@@ -18,14 +18,14 @@ use crate::terminal;
 use choice::CopyWish;
 use error::RecoverError;
 use quorate_backup::{BackupBucket, BackupCopy, OpenedBackup};
+use quorate_bucket::BucketUrl;
 use quorate_cluster::{
     ClusterAuthorities, EncryptionKeys, RestoreProgress, StoredSnapshot, check_keys,
 };
-use quorate_engine::journal::JournalState;
-use quorate_engine::manifest::Manifest;
-use quorate_live::{StoreError, make_private_dir};
-use quorate_objects::BucketUrl;
-use quorate_sim::report::plain;
+use quorate_driver::{StoreError, make_private_dir};
+use quorate_manifest::manifest::Manifest;
+use quorate_manifest::text::plain;
+use quorate_reconcile::journal::JournalState;
 use serde::{Deserialize, Serialize};
 use std::path::{Path, PathBuf};
 use std::time::SystemTime;

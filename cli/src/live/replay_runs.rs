@@ -3,8 +3,8 @@
 
 use crate::exit::Exit;
 use crate::terminal;
-use quorate_live::{ReplayVerdict, StateStore, replay};
-use quorate_sim::report::plain;
+use quorate_driver::{ReplayVerdict, StateStore, replay};
+use quorate_manifest::text::plain;
 use std::path::Path;
 
 /// Replays all runs of a state, and prints the first `most` lines of their decisions.

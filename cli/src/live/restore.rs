@@ -20,12 +20,11 @@ use crate::live::world::{self, LiveWorld};
 use crate::live::{refuse, runtime};
 use crate::read_manifest::read_manifest_of;
 use crate::terminal;
-use quorate_cluster::{
-    ClusterAdapter, EncryptionKeys, EtcdRestoreSource, RESTORE_DIR, RestoreProgress,
-};
-use quorate_engine::manifest::{Manifest, Role, StorageEngine};
-use quorate_engine::resource::ResourceId;
-use quorate_live::StateStore;
+use quorate_cluster::{ClusterAdapter, EncryptionKeys, RESTORE_DIR, RestoreProgress};
+use quorate_driver::StateStore;
+use quorate_manifest::manifest::{Manifest, Role, StorageEngine};
+use quorate_model::resource::ResourceId;
+use quorate_node::EtcdRestoreSource;
 use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
 use std::path::PathBuf;

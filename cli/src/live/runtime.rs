@@ -3,7 +3,7 @@
 use crate::exit::Exit;
 use crate::terminal;
 use nix::sys::signal::{SigSet, Signal};
-use quorate_live::{StopRequests, process_signals};
+use quorate_driver::{StopRequests, process_signals};
 use std::sync::Once;
 use std::thread;
 use std::time::Duration;

@@ -6,9 +6,10 @@ use crate::exit::Exit;
 use crate::input::{self, TextError};
 use crate::live::{refuse, world};
 use crate::terminal;
-use quorate_engine::journal::{JournalEntry, JournalState};
-use quorate_live::{StateDocument, StateStore, StoreError};
-use quorate_report::{PageTable, plain};
+use quorate_driver::{StateDocument, StateStore, StoreError};
+use quorate_manifest::text::plain;
+use quorate_pages::PageTable;
+use quorate_reconcile::journal::{JournalEntry, JournalState};
 use serde_json::json;
 use std::error::Error;
 use std::fmt::Write as _;
@@ -72,7 +73,7 @@ fn show(dir: &Path, as_json: bool) -> Result<String, StoreError> {
         [run.id.to_string(), run.command.clone(), ending.to_owned()]
     });
     let table = PageTable::of_words(["run", "command", "result"], rows).with_numbers(&[0]);
-    out.push_str(&quorate_report::terminal::table(
+    out.push_str(&quorate_pages::terminal::table(
         &table,
         terminal::list_width(),
     ));
@@ -89,7 +90,7 @@ fn show(dir: &Path, as_json: bool) -> Result<String, StoreError> {
     });
     let titles = ["machine", "provider", "public address", "mesh address"];
     let table = PageTable::of_words(titles, rows);
-    let table = quorate_report::terminal::table(&table, terminal::list_width());
+    let table = quorate_pages::terminal::table(&table, terminal::list_width());
     let _ = write!(out, "\n{table}");
     out.push_str(&forgotten(&journal));
     Ok(out)
@@ -117,7 +118,7 @@ fn forgotten(journal: &[JournalEntry]) -> String {
     if table.rows.is_empty() {
         return String::new();
     }
-    let text = quorate_report::terminal::table(&table, terminal::list_width());
+    let text = quorate_pages::terminal::table(&table, terminal::list_width());
     format!("\n{text}")
 }
 

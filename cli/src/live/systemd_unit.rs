@@ -2,7 +2,7 @@
 
 use crate::exit::Exit;
 use crate::terminal;
-use quorate_objects::BucketUrl;
+use quorate_bucket::BucketUrl;
 use std::path::Path;
 
 /// Prints a unit that runs this program with these arguments. `service` has more lines for its

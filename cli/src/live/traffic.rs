@@ -11,8 +11,8 @@ use crate::exit::Exit;
 use crate::input::{IncludedFile, load_again, load_files};
 use crate::live::refuse;
 use crate::terminal;
+use quorate_manifest::text::plain;
 use quorate_planning::advice::PatchOperation;
-use quorate_report::plain;
 use std::fs;
 use std::io::{self, Write as _};
 

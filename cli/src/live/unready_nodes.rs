@@ -1,8 +1,8 @@
 //! Names the nodes that Kubernetes reports as not ready. A plan may have no step for them: nodes of
 //! a new cluster wait for the pods of its network plugin.
 
-use quorate_engine::observation::Observation;
-use quorate_report::plain;
+use quorate_manifest::text::plain;
+use quorate_model::observation::Observation;
 
 /// More names would hide the message.
 const MOST_NAMES: usize = 10;
@@ -31,8 +31,8 @@ pub(super) fn text(seen: &Observation) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use quorate_engine::resource::ResourceId;
-    use quorate_engine::seam::{ClusterView, NodeView};
+    use quorate_model::call::{ClusterView, NodeView};
+    use quorate_model::resource::ResourceId;
 
     #[test]
     fn only_unready_nodes_are_named() {

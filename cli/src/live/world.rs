@@ -23,26 +23,25 @@ use crate::live::snapshot_folder;
 use crate::terminal;
 use adapters::adapters_for;
 use former::initial_manifest;
+use quorate_bucket::BucketUrl;
 use quorate_cluster::{ClusterAdapter, KnownCluster, SnapshotDir};
-use quorate_engine::engine::{
-    Engine, Mode, Safeguards, Task, changed_fixed_settings, etcd_version,
-};
-use quorate_engine::exec::{QuorumRules, RunLimits};
-use quorate_engine::journal::{JournalEntry, JournalState};
-use quorate_engine::manifest::{Manifest, SnapshotSchedule};
-use quorate_engine::mesh::MeshPeer;
-use quorate_engine::quorum::Policy;
-use quorate_engine::random::Seed;
-use quorate_engine::resource::ResourceId;
-use quorate_engine::seam::AdapterId;
-use quorate_engine::time::Span;
-use quorate_hosts::MachineAdapter;
-use quorate_live::{
+use quorate_driver::{
     Adapters, DriveError, SilentObserver, StateStore, StoreError, make_private_dir, random_u64,
 };
-use quorate_objects::BucketUrl;
+use quorate_hosts::MachineAdapter;
+use quorate_manifest::manifest::{Manifest, SnapshotSchedule};
+use quorate_manifest::text::plain;
+use quorate_manifest::time::Span;
+use quorate_model::call::AdapterId;
+use quorate_model::etcd_version::etcd_version;
+use quorate_model::mesh::MeshPeer;
+use quorate_model::random::Seed;
+use quorate_model::resource::ResourceId;
 use quorate_providers::{NoteHandler, PreflightProblem, ProviderAdapter};
-use quorate_sim::report::plain;
+use quorate_reconcile::engine::{Engine, Mode, Safeguards, Task, changed_fixed_settings};
+use quorate_reconcile::exec::{QuorumRules, RunLimits};
+use quorate_reconcile::journal::{JournalEntry, JournalState};
+use quorate_reconcile::quorum::Policy;
 use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
 use std::path::{Path, PathBuf};
@@ -274,7 +273,7 @@ impl LiveWorld {
     pub(crate) async fn observe(&self) -> Result<Engine, DriveError> {
         let task = self.task(Mode::Observe, None, false);
         let ended =
-            quorate_live::observe(task, &self.journal, &self.ports, &mut SilentObserver).await;
+            quorate_driver::observe(task, &self.journal, &self.ports, &mut SilentObserver).await;
         let engine = ended?.engine;
         if let Some(seen) = engine.observation() {
             self.logins.accept(seen);

@@ -2,10 +2,10 @@
 
 use super::lists::{first_names, grouped, item};
 use super::table::reason;
-use quorate_engine::plan::{Reversibility, Step, WaitCondition};
-use quorate_engine::seam::Verb;
-use quorate_report::count_text;
-use quorate_report::terminal::Width;
+use quorate_manifest::text::count_text;
+use quorate_model::call::Verb;
+use quorate_pages::terminal::Width;
+use quorate_reconcile::plan::{Reversibility, Step, WaitCondition};
 use std::fmt::Write as _;
 
 const IRREVERSIBLE: &str = " (irreversible)";

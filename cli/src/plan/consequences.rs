@@ -1,10 +1,10 @@
 //! What a plan means for its cluster, as far as the state of the cluster can say.
 
-use quorate_engine::engine::earlier_states;
-use quorate_engine::graph::Desired;
-use quorate_engine::manifest::Manifest;
-use quorate_engine::observation::Observation;
-use quorate_engine::plan::{Plan, PlanOverview, name_differences};
+use quorate_manifest::manifest::Manifest;
+use quorate_model::graph::Desired;
+use quorate_model::observation::Observation;
+use quorate_reconcile::engine::earlier_states;
+use quorate_reconcile::plan::{Plan, PlanOverview, name_differences};
 use std::sync::Arc;
 
 /// What stands before the steps of a plan.

@@ -2,8 +2,8 @@
 //! from a step that must only end.
 
 use super::ShownPlan;
-use quorate_engine::plan::{Reversibility, Step};
-use quorate_sim::report::plain;
+use quorate_manifest::text::plain;
+use quorate_reconcile::plan::{Reversibility, Step};
 use std::fmt::Write as _;
 
 /// The plan in the DOT language.

@@ -1,13 +1,13 @@
 //! A plan for programs. Durations are in milliseconds, indices count from 0.
 
 use super::{PlanSource, PlanTotals, ShownPlan};
-use quorate_engine::copies::DataTolerance;
-use quorate_engine::plan::{
+use quorate_model::call::{AdapterId, BlockingBudget, CertificateReport, Verb};
+use quorate_model::resource::{Kind, Resource};
+use quorate_reconcile::copies::DataTolerance;
+use quorate_reconcile::plan::{
     DataEffect, HeldResource, PlanOverview, Reversibility, Step, WaitCondition,
 };
-use quorate_engine::quorum::FailureTolerance;
-use quorate_engine::resource::{Kind, Resource};
-use quorate_engine::seam::{AdapterId, BlockingBudget, CertificateReport, Verb};
+use quorate_reconcile::quorum::FailureTolerance;
 use serde::Serialize;
 use std::collections::BTreeMap;
 

@@ -1,8 +1,8 @@
 //! Lists for people: equal texts are printed once, and what is left out is counted.
 
-use quorate_engine::plan::HeldResource;
-use quorate_report::plain;
-use quorate_report::terminal::{Width, wrapped};
+use quorate_manifest::text::plain;
+use quorate_pages::terminal::{Width, wrapped};
+use quorate_reconcile::plan::HeldResource;
 use std::collections::BTreeMap;
 
 /// Number of names in front of a reason that they share.

@@ -1,11 +1,11 @@
 //! Sample plans for the tests of the output formats.
 
 use super::{Plan, PlanSource, ShownPlan, Verb};
-use quorate_engine::copies::{DataTolerance, Disruption};
-use quorate_engine::plan::{DataEffect, HeldResource, Reversibility, Step};
-use quorate_engine::quorum::{FailureTolerance, MemberChange};
-use quorate_engine::resource::{Kind, ResourceId};
-use quorate_engine::seam::{AdapterId, BlockingBudget, BudgetCause};
+use quorate_model::call::{AdapterId, BlockingBudget, BudgetCause};
+use quorate_model::resource::{Kind, ResourceId};
+use quorate_reconcile::copies::{DataTolerance, Disruption};
+use quorate_reconcile::plan::{DataEffect, HeldResource, Reversibility, Step};
+use quorate_reconcile::quorum::{FailureTolerance, MemberChange};
 
 pub(super) fn step(verb: Verb, id: &str, kind: Kind, after: &[u32], settled: &[u32]) -> Step {
     Step {
@@ -17,9 +17,9 @@ pub(super) fn step(verb: Verb, id: &str, kind: Kind, after: &[u32], settled: &[u
         reason: "absent".to_owned(),
         after: after.to_vec(),
         settled: settled.to_vec(),
-        reversible: quorate_engine::plan::reversibility(verb, kind),
-        expected: quorate_engine::plan::expected_duration(verb, kind),
-        deadline: quorate_engine::plan::deadline(verb, kind),
+        reversible: quorate_reconcile::plan::reversibility(verb, kind),
+        expected: quorate_reconcile::plan::expected_duration(verb, kind),
+        deadline: quorate_reconcile::plan::deadline(verb, kind),
         change: None,
         tolerance: None,
         until: None,

@@ -4,12 +4,12 @@ use super::{ShownPlan, refused};
 use crate::args::PlanArgs as Args;
 use crate::exit::Exit;
 use crate::terminal;
-use quorate_engine::check::Problem;
-use quorate_engine::engine::Preview;
-use quorate_engine::manifest::Manifest;
-use quorate_engine::observation::Observation;
-use quorate_engine::plan::Plan;
-use quorate_sim::report::plain;
+use quorate_manifest::manifest::Manifest;
+use quorate_manifest::text::plain;
+use quorate_model::observation::Observation;
+use quorate_reconcile::check::Problem;
+use quorate_reconcile::engine::Preview;
+use quorate_reconcile::plan::Plan;
 use std::sync::Arc;
 
 /// The state of the world from which a plan starts.
@@ -77,7 +77,7 @@ pub(super) fn from_world(args: &Args, manifest: &Arc<Manifest>) -> Result<PlanIn
         crate::live::world::print_problems(&world.refusals);
         return Err(Exit::Failed);
     }
-    let preview = engine.preview(quorate_engine::engine::Mode::Apply);
+    let preview = engine.preview(quorate_reconcile::engine::Mode::Apply);
     let preview = preview.map_err(|full| refused(&full.to_string()))?;
     refuse_fixed_settings(&preview)?;
     let seen = engine.observation().expect("the world was observed");

@@ -1,9 +1,10 @@
 //! The steps of a plan as a table: one line for each step, then the totals.
 
 use super::PlanTotals;
-use quorate_engine::plan::{Plan, Step};
-use quorate_report::terminal::Width;
-use quorate_report::{PageTable, count_text};
+use quorate_manifest::text::count_text;
+use quorate_pages::PageTable;
+use quorate_pages::terminal::Width;
+use quorate_reconcile::plan::{Plan, Step};
 use std::fmt::Write as _;
 
 /// Number of disruption budgets beside a drain that are shown without `--full`.
@@ -37,7 +38,7 @@ pub(super) fn table(plan: &Plan, width: Width) -> String {
         PageTable::of_words(without_last(HEAD), rows.map(without_last))
     };
     let table = table.with_numbers(&[0, 6]);
-    let mut out = quorate_report::terminal::table(&table, width);
+    let mut out = quorate_pages::terminal::table(&table, width);
     totals(&mut out, plan);
     out
 }

@@ -2,10 +2,10 @@
 
 use super::lists::{item, unchanged};
 use super::{PlanSource, ShownPlan, by_node, table};
-use quorate_engine::plan::{HeldResource, Reversibility, Step, critical_path};
-use quorate_engine::seam::{CertificateReport, Verb};
-use quorate_report::terminal::Width;
-use quorate_report::{count_text, plain};
+use quorate_manifest::text::{count_text, plain};
+use quorate_model::call::{CertificateReport, Verb};
+use quorate_pages::terminal::Width;
+use quorate_reconcile::plan::{HeldResource, Reversibility, Step, critical_path};
 use std::fmt::Write as _;
 
 /// Number of different reasons in one section that are shown without `--full`.
@@ -195,7 +195,7 @@ fn harm_to_data(out: &mut String, steps: &[Step]) {
 mod tests {
     use super::super::sample;
     use super::*;
-    use quorate_engine::resource::ResourceId;
+    use quorate_model::resource::ResourceId;
 
     #[test]
     fn verdict_comes_first_and_each_reason_is_printed_once() {

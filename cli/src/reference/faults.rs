@@ -2,8 +2,8 @@
 
 use super::{assert_page, fields, format_of, in_repository, row, table_head};
 use crate::explain::field::Field;
-use quorate_engine::{document, manifest};
-use quorate_sim::scenario::Scenario;
+use quorate_chaos::scenario::Scenario;
+use quorate_manifest::{document, manifest};
 
 const MANIFEST: &str = "scenarios/manifests/maintained.yaml";
 
@@ -94,7 +94,7 @@ fn examples_of_faults_are_valid() {
         );
         let read = document::read::<Scenario>(text.as_bytes(), &[]);
         let scenario = read.unwrap_or_else(|found| panic!("{line}: {found:#?}"));
-        let found = quorate_sim::run::validate(&scenario.value, &cluster);
+        let found = quorate_chaos::run::validate(&scenario.value, &cluster);
         assert!(found.is_empty(), "{line}: {found:#?}");
     }
 }

@@ -3,15 +3,15 @@
 use super::sarif::SarifResult;
 use crate::chaos::JudgedCampaign;
 use crate::input::{CheckedInput, include};
-use quorate_engine::diagnostic::{Diagnostic, Finding, Path, Severity, TextSpan};
-use quorate_engine::document;
+use quorate_chaos::outcome::RunOutcome;
+use quorate_chaos::report::{ChaosCampaign, ScenarioRuns, failure_cause};
+use quorate_chaos::run::expectation_of;
+use quorate_chaos::scenario::Scenario;
+use quorate_chaos::shrink::FailureKind;
+use quorate_chaos::suite::failed_part;
 use quorate_kubernetes::workload_at;
-use quorate_sim::outcome::RunOutcome;
-use quorate_sim::report::{ChaosCampaign, ScenarioRuns, failure_cause};
-use quorate_sim::run::expectation_of;
-use quorate_sim::scenario::Scenario;
-use quorate_sim::shrink::FailureKind;
-use quorate_sim::suite::failed_part;
+use quorate_manifest::diagnostic::{Diagnostic, Finding, Path, Severity, TextSpan};
+use quorate_manifest::document;
 use std::sync::Arc;
 
 /// The errors of files that cannot run.
@@ -184,8 +184,8 @@ fn finding(code: &'static str, place: &Path, suite: &ScenarioRuns, run: &RunOutc
 mod tests {
     use super::*;
     use crate::campaign::tests::run;
-    use quorate_sim::outcome::Verdict;
-    use quorate_sim::run::check;
+    use quorate_chaos::outcome::Verdict;
+    use quorate_chaos::run::check;
 
     const MANIFEST: &str = include_str!("../../../scenarios/manifests/three-clouds.yaml");
 

@@ -2,8 +2,8 @@
 
 use crate::chaos::JudgedCampaign;
 use crate::exit::Exit;
-use quorate_report::PageBlock;
-use quorate_sim::report::{EarlierResult, review_blocks, unknown_blocks};
+use quorate_chaos::report::{EarlierResult, review_blocks, unknown_blocks};
+use quorate_pages::PageBlock;
 use std::collections::BTreeMap;
 
 /// What follows the verdict. Results that equal the baseline are not repeated. `before` returns the results of

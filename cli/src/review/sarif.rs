@@ -1,9 +1,9 @@
 //! Findings as SARIF 2.1.0, the format in which code hosts take results of checks.
 
 use crate::input::STDIN_NAME;
-use quorate_engine::diagnostic::{Diagnostic, Severity};
-use quorate_engine::random::hash_name;
-use quorate_report::plain;
+use quorate_manifest::diagnostic::{Diagnostic, Severity};
+use quorate_manifest::text::plain;
+use quorate_model::random::hash_name;
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -102,7 +102,7 @@ fn uri(path: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use quorate_engine::diagnostic::{Finding, Path, TextSpan};
+    use quorate_manifest::diagnostic::{Finding, Path, TextSpan};
 
     fn found(file: &str, line: usize, message: &str) -> SarifResult {
         let finding = Finding::error("failure-not-survived", &Path::root(), message);

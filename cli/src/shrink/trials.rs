@@ -2,8 +2,8 @@
 //! of threads.
 
 use crate::caught;
-use quorate_sim::run::{PreparedScenario, StartedWorld};
-use quorate_sim::shrink::{FailingRun, FailureKind};
+use quorate_chaos::run::{PreparedScenario, StartedWorld};
+use quorate_chaos::shrink::{FailingRun, FailureKind};
 use std::thread;
 
 /// Trials of one failure.

@@ -9,14 +9,15 @@ use crate::data;
 use crate::exit::Exit;
 use crate::input::CheckedInput;
 use crate::scenario_world::RunnableScenario;
-use quorate_engine::manifest::Manifest;
+use quorate_chaos::outcome::{RunOutcome, Verdict};
+use quorate_chaos::report::{ChaosCampaign, ScenarioRuns};
+use quorate_manifest::manifest::Manifest;
+use quorate_manifest::text::count_text;
+use quorate_manifest::text::plain;
 use quorate_planning::advice::{
     CandidateChange, FailurePlayer, SuiteTrial, longer_changes, single_changes,
 };
 use quorate_planning::data::PlanningData;
-use quorate_report::count_text;
-use quorate_sim::outcome::{RunOutcome, Verdict};
-use quorate_sim::report::{ChaosCampaign, ScenarioRuns, plain};
 use std::cell::OnceCell;
 use std::fmt::Write as _;
 use std::sync::Arc;

@@ -1,11 +1,11 @@
 //! Plays failures of a suite again with another manifest.
 
 use crate::campaign::{ScenarioSeeds, run_all, without_notes};
-use quorate_engine::manifest::Manifest;
+use quorate_chaos::outcome::RunOutcome;
+use quorate_chaos::report::ScenarioRuns;
+use quorate_chaos::run::PreparedScenario;
+use quorate_manifest::manifest::Manifest;
 use quorate_planning::advice::SuiteTrial;
-use quorate_sim::outcome::RunOutcome;
-use quorate_sim::report::ScenarioRuns;
-use quorate_sim::run::PreparedScenario;
 use std::sync::Arc;
 
 /// Whether each failure holds with all its seeds.

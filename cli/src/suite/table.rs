@@ -1,8 +1,8 @@
 //! Compares the runs of standard suites with the failure tables of their manifests.
 
 use crate::scenario_world::RunnableScenario;
+use quorate_chaos::outcome::RunOutcome;
 use quorate_planning::suite_check::SuiteCheck;
-use quorate_sim::outcome::RunOutcome;
 use std::collections::BTreeMap;
 
 /// Adds what the tables say to the runs of each scenario.

@@ -2,8 +2,8 @@
 
 use crate::exit::Exit;
 use crate::terminal;
-use quorate_sim::sometimes::Sometimes;
-use quorate_sim::swarm::{SwarmCorpus, SwarmSeed};
+use quorate_chaos::swarm::{SwarmCorpus, SwarmSeed};
+use quorate_world::sometimes::Sometimes;
 use std::collections::BTreeSet;
 use std::fs;
 use std::io::{self, ErrorKind};

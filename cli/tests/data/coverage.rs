@@ -1,8 +1,8 @@
 //! The machines that Quorate itself suggests have prices.
 
 use super::{code, err, quorate};
-use quorate_engine::catalog;
-use quorate_engine::manifest::{Manifest, ProviderKind, load};
+use quorate_manifest::manifest::{Manifest, ProviderKind, load};
+use quorate_model::catalog;
 use quorate_planning::data::PlanningData;
 use std::collections::BTreeSet;
 use std::fs;

@@ -13,7 +13,7 @@ fn measured_round_trips_override_the_included_ones() {
         "{}",
         out(&missing)
     );
-    let header = quorate_engine::catalog::COLUMNS;
+    let header = quorate_model::catalog::COLUMNS;
     let write = |rows: &str| {
         std::fs::write(folder.path().join("rtt.csv"), format!("{header}\n{rows}\n")).unwrap();
     };

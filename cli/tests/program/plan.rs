@@ -1,8 +1,8 @@
 //! `quorate plan`, without a cluster.
 
 use super::{BROKEN, GOOD, code, err, out, quorate, with_input};
-use quorate_engine::observation::Observation;
-use quorate_engine::seam::{ApiError, ErrorClass};
+use quorate_model::call::{ApiError, ErrorClass};
+use quorate_model::observation::Observation;
 
 #[test]
 fn plan_from_nothing_exits_with_2() {

@@ -6,7 +6,7 @@ use crate::stream::RawObject;
 use quorate_placement::{LabelSelector, Labels, Protocol};
 use serde::Deserialize;
 
-pub use quorate_rules::{BudgetRule, PodAmount};
+pub use quorate_manifest::manifest::{BudgetRule, PodAmount};
 
 /// A Service.
 #[derive(Debug, Clone, PartialEq, Eq)]

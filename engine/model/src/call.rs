@@ -27,7 +27,7 @@ pub use views::{
 
 use crate::mesh::PeerTable;
 use crate::resource::{Kind, Resource, ResourceId};
-use crate::time::Span;
+use quorate_manifest::time::Span;
 use serde::{Deserialize, Serialize};
 use std::fmt;
 use std::net::Ipv4Addr;
@@ -232,7 +232,7 @@ pub enum Reply {
     Cluster(ClusterView),
     /// How long ago a machine had its last WireGuard handshake with each peer. It answers [`Verb::Read`] on a machine.
     /// The same verb on a [`Kind::LoadBalancer`] is a health check: [`Self::Done`] if it passes, else [`Self::Absent`].
-    Handshakes(Vec<(crate::mesh::MeshKey, crate::time::Span)>),
+    Handshakes(Vec<(crate::mesh::MeshKey, quorate_manifest::time::Span)>),
 }
 
 impl Reply {

@@ -24,8 +24,8 @@ pub use retired::successor;
 pub use rtt::{BETWEEN_ZONES, Rtt, RttSource, UNKNOWN_PLACE, WITHIN_ZONE, rtt};
 pub use zones::ZoneSpread;
 
-use crate::manifest::{ProviderKind, Resources};
-use crate::units::{Bytes, Cpu};
+use quorate_manifest::manifest::{ProviderKind, Resources};
+use quorate_manifest::units::{Bytes, Cpu};
 use std::collections::BTreeMap;
 use std::sync::LazyLock;
 

@@ -2,7 +2,7 @@
 //!
 //! Does not know how they get there.
 
-use crate::manifest::{Kubernetes, Manifest};
+use quorate_manifest::manifest::{Kubernetes, Manifest};
 
 /// The minor release of Kubernetes since which nodes can prefer their own pod of a service
 /// (kubernetes/enhancements#3015). 1.34 has it switched on, too, so an upgrade to 1.35 can use it

@@ -13,10 +13,10 @@ mod tests;
 pub use area::{LostServices, OutageArea, SupportService};
 pub use hubs::{MeshHub, mesh_hubs};
 
-use quorate_engine::catalog::normal_name;
-use quorate_engine::copies::list_names;
-use quorate_engine::manifest::{Cluster, Domain, ProviderKind};
-use quorate_engine::topology::{Node, Topology};
+use crate::catalog::normal_name;
+use crate::topology::{Node, Topology};
+use quorate_manifest::manifest::{Cluster, Domain, ProviderKind};
+use quorate_manifest::text::list_names;
 use schemars::JsonSchema;
 use serde::Serialize;
 use std::collections::{BTreeMap, BTreeSet};

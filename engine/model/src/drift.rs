@@ -96,9 +96,9 @@ fn rules(
 mod tests {
     use super::*;
     use crate::call::MachineState;
-    use crate::manifest::Role;
     use crate::resource::{Kind, OpenPort, ResourceId, RolePorts};
-    use crate::units::PortRange;
+    use quorate_manifest::manifest::Role;
+    use quorate_manifest::units::PortRange;
 
     #[test]
     fn drift_compares_only_fields_the_provider_shows() {

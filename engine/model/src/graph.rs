@@ -23,12 +23,12 @@ pub use networks::{
 };
 pub use subnets::{RegionDemand, machines_in, region_ranges};
 
-use crate::manifest::StorageEngine;
 use crate::resource::{Resource, ResourceId};
 use crate::topology::Topology;
 use builder::GraphBuilder;
 use petgraph::Direction;
 use petgraph::graph::{DiGraph, NodeIndex};
+use quorate_manifest::manifest::StorageEngine;
 use std::collections::BTreeMap;
 use std::sync::{Arc, OnceLock};
 

@@ -15,8 +15,8 @@ use crate::call::{
 };
 use crate::mesh::PeerTable;
 use crate::resource::{Kind, ResourceId};
-use crate::time::Span;
 use ipnet::Ipv4Net;
+use quorate_manifest::time::Span;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::Ipv4Addr;

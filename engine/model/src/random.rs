@@ -5,7 +5,7 @@
 //! with the same seed. Floating point goes through `libm`, so that results are equal on every
 //! machine.
 
-use crate::time::Span;
+use quorate_manifest::time::Span;
 use rand::{Rng, TryRng};
 use std::convert::Infallible;
 

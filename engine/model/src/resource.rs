@@ -18,8 +18,8 @@ pub use rules::{ANYWHERE, FirewallRules, is_inside};
 pub use settings::NodeSettings;
 pub use spec::ResourceSpec;
 
-use crate::manifest::{BackendCheck, Protocol, Taint};
 use ipnet::Ipv4Net;
+use quorate_manifest::manifest::{BackendCheck, Protocol, Taint};
 use serde::{Deserialize, Serialize};
 use std::net::Ipv4Addr;
 

@@ -3,9 +3,9 @@
 //!
 //! Does not know what a release consists of.
 
-use crate::manifest::{Domain, Manifest, Role, StorageEngine};
 use crate::resource::LocalVolumes;
-use crate::time::Span;
+use quorate_manifest::manifest::{Domain, Manifest, Role, StorageEngine};
+use quorate_manifest::time::Span;
 use std::ops::RangeInclusive;
 
 /// Releases that work, each with its minor versions of Kubernetes.

@@ -7,8 +7,8 @@
 //! simulator both use the result.
 
 use crate::catalog::{self, Distances};
-use crate::manifest::{EtcdSettings, Manifest, Role};
-use crate::time::Span;
+use quorate_manifest::manifest::{EtcdSettings, Manifest, Role};
+use quorate_manifest::time::Span;
 use std::collections::BTreeMap;
 
 /// etcd's default heartbeat interval (`embed/config.go`).

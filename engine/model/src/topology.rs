@@ -12,11 +12,13 @@ pub(crate) mod tests;
 pub(crate) use nodes::{FreeSite, free_sites};
 pub use nodes::{static_host, static_hosts};
 
-use crate::manifest::{Domain, LoadBalancer, Manifest, NodePool, ProviderKind, Resources, Role};
 use crate::resource::ResourceId;
 use addresses::AddressAllocator;
 use ipnet::Ipv4Net;
 use nodes::PoolPlace;
+use quorate_manifest::manifest::{
+    Domain, LoadBalancer, Manifest, NodePool, ProviderKind, Resources, Role,
+};
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::Ipv4Addr;
 use std::sync::Arc;

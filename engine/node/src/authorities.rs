@@ -9,8 +9,8 @@ use crate::paths::{self, AUTHORITY_STAGE as STAGE, NEXT_AUTHORITIES as NEXT};
 use crate::static_pod::Component;
 use crate::step::{ApiRequest, ApiRoute, ClientCertificate, KubeadmCommand, NodeStep};
 use crate::{api, kubeadm, kubelet, pem, proxy};
-use quorate_engine::resource::AuthorityStep;
-use quorate_engine::seam::ErrorClass;
+use quorate_model::call::ErrorClass;
+use quorate_model::resource::AuthorityStep;
 
 /// Paths below kubeadm's folder of certificates, each with its PEM.
 pub type AuthorityFiles<'a> = [(&'a str, &'a str)];

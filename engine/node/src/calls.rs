@@ -15,11 +15,11 @@ use crate::config::{KubeadmConfig, LocalValues, NodeRegistration, ServerFile};
 use crate::node::{Node, NodeResult, NodeRole, mark_node, node_name};
 use crate::step::Pending;
 use crate::{certificates, control_plane, init, worker};
-use quorate_engine::graph::pool_node_metadata;
-use quorate_engine::manifest::{Manifest, NodePool, Role};
-use quorate_engine::resource::{Kind, NodeMetadata, ResourceId, ResourceSpec};
-use quorate_engine::seam::{ApiError, Call, CallResult, ErrorClass, Reply, Verb};
-use quorate_engine::time::Span;
+use quorate_manifest::manifest::{Manifest, NodePool, Role};
+use quorate_manifest::time::Span;
+use quorate_model::call::{ApiError, Call, CallResult, ErrorClass, Reply, Verb};
+use quorate_model::graph::pool_node_metadata;
+use quorate_model::resource::{Kind, NodeMetadata, ResourceId, ResourceSpec};
 use std::net::Ipv4Addr;
 
 /// How long a procedure may take: init and join, and all other changes. That is less than the engine waits (600 s and

@@ -6,7 +6,7 @@ use crate::node::{Finished, Node, NodeResult, Turn};
 use crate::static_pod::Component;
 use crate::step::KubeadmCommand;
 use crate::{api, kubeadm, paths, pods, proxy};
-use quorate_engine::seam::IdempotencyKey;
+use quorate_model::call::IdempotencyKey;
 
 /// The pods that read their certificates only when they start. Those of one list restart together.
 pub(crate) const READERS: [&[Component]; 2] = [

@@ -12,10 +12,10 @@ pub use server_files::{KEY_FILE, ServerFile};
 
 use crate::release::KubernetesRelease;
 use document::{merged, new_document, to_text};
-use quorate_engine::engine::etcd_version;
-use quorate_engine::graph::{api_name, certificate_names};
-use quorate_engine::manifest::{Kubernetes, Manifest, Packages, Taint};
-use quorate_engine::seam::{ApiError, ErrorClass};
+use quorate_manifest::manifest::{Kubernetes, Manifest, Packages, Taint};
+use quorate_model::call::{ApiError, ErrorClass};
+use quorate_model::etcd_version::etcd_version;
+use quorate_model::graph::{api_name, certificate_names};
 use serde_json::{Map, Value, json};
 use std::fmt;
 

@@ -7,7 +7,7 @@ use crate::step::{ApiRoute, NodeStep};
 use crate::{
     api, certificates, init, join, kubeadm, kubelet, paths, pem, pods, proxy, settings, upgrade,
 };
-use quorate_engine::seam::ErrorClass;
+use quorate_model::call::ErrorClass;
 
 /// Updates a control plane to the manifest: release, settings, and the names in its certificate. `files` are those
 /// that its API server reads.

@@ -8,7 +8,7 @@ use crate::kubeconfig::Kubeconfig;
 use crate::node::{Finished, Node, NodeResult, NodeRole, Turn};
 use crate::step::{ApiRoute, ClientCertificate, KubeadmCommand};
 use crate::{encryption, join, kubeadm, paths, pem};
-use quorate_engine::seam::ErrorClass;
+use quorate_model::call::ErrorClass;
 
 /// More files than an API server reads, and more bytes than one of them has.
 const MAX_FILES: usize = 16;

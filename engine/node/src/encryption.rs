@@ -7,7 +7,7 @@ use crate::static_pod::Component;
 use crate::step::{ApiRequest, ApiRoute, NodeStep};
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
-use quorate_engine::seam::ErrorClass;
+use quorate_model::call::ErrorClass;
 use sha2::{Digest as _, Sha256};
 
 const TITLE: &str = "set up encryption at rest";

@@ -6,7 +6,7 @@ use crate::node::{Finished, Node, NodeResult, NodeRole, Turn, first_lines};
 use crate::static_pod::Component;
 use crate::step::{KubeadmCommand, NodeStep};
 use crate::{api, kubeadm, kubelet, paths, proxy, settings};
-use quorate_engine::seam::ErrorClass;
+use quorate_model::call::ErrorClass;
 
 /// The mark of an init that has not ended.
 pub(crate) const BEGUN: &str = "init";

@@ -7,8 +7,8 @@ use crate::node::{Finished, Node, NodeResult, NodeRole, Turn};
 use crate::static_pod::Component;
 use crate::step::{ApiObject, ApiRoute, KubeadmCommand, NodeStep};
 use crate::{api, kubeadm, kubelet, paths, pem, settings, worker};
-use quorate_engine::graph::API_PROXY_PORT;
-use quorate_engine::seam::ErrorClass;
+use quorate_model::call::ErrorClass;
+use quorate_model::graph::API_PROXY_PORT;
 use serde_json::json;
 
 /// The mark of a join that has not ended.

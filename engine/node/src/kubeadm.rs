@@ -9,7 +9,7 @@ use crate::node::{Node, NodeResult, first_lines};
 use crate::paths;
 use crate::static_pod::Component;
 use crate::step::{KubeadmCommand, KubeadmRun, NodeAnswer, NodeStep};
-use quorate_engine::seam::ErrorClass;
+use quorate_model::call::ErrorClass;
 
 /// Checks that the release of the manifest is installed.
 pub(crate) async fn check_programs(node: &mut Node<'_>) -> NodeResult {

@@ -5,9 +5,9 @@ use crate::files::FileChange;
 use crate::node::{Node, NodeResult, last_error};
 use crate::step::{ApiObject, ApiRequest, ApiRoute, KubeadmCommand, NodeStep};
 use crate::{kubeadm, paths};
-use quorate_engine::manifest::CniName;
-use quorate_engine::seam::ErrorClass;
-use quorate_engine::time::Span;
+use quorate_manifest::manifest::CniName;
+use quorate_manifest::time::Span;
+use quorate_model::call::ErrorClass;
 use serde::Deserialize;
 
 /// How long a restarted kubelet may need to report, in seconds.

@@ -7,10 +7,10 @@ use crate::files::{FileChange, NodeFiles};
 use crate::paths;
 use crate::static_pod::{Component, StaticPod};
 use crate::step::{NodeAnswer, NodeDriver, NodeStep};
-use quorate_engine::manifest::Manifest;
-use quorate_engine::resource::ResourceId;
-use quorate_engine::seam::{ApiError, ErrorClass};
-use quorate_engine::time::{Span, Time};
+use quorate_manifest::manifest::Manifest;
+use quorate_manifest::time::{Span, Time};
+use quorate_model::call::{ApiError, ErrorClass};
+use quorate_model::resource::ResourceId;
 
 /// Between two looks at something that is awaited.
 const POLL: Span = Span::from_ms(500);

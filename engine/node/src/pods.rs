@@ -6,9 +6,9 @@ use crate::node::{Node, NodeResult, last_error};
 use crate::static_pod::{Component, MARK, StaticPod};
 use crate::step::{ApiObject, ApiRoute, NodeStep};
 use crate::{paths, proxy};
-use quorate_engine::random::hash_name;
-use quorate_engine::seam::ErrorClass;
-use quorate_engine::time::{Span, Time};
+use quorate_manifest::time::{Span, Time};
+use quorate_model::call::ErrorClass;
+use quorate_model::random::hash_name;
 use serde::Deserialize;
 use serde::de::IgnoredAny;
 

@@ -6,7 +6,7 @@ use crate::node::{Finished, Node, NodeResult};
 use crate::paths;
 use crate::static_pod::Component;
 use crate::step::{ApiRequest, ApiRoute, NodeStep};
-use quorate_engine::time::Span;
+use quorate_manifest::time::Span;
 use serde_json::{Value, json};
 
 /// An API server returns to the proxy by itself after this time, which is longer than a call lasts.

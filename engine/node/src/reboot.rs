@@ -6,7 +6,7 @@ use crate::files::FileChange;
 use crate::node::{Finished, Node, NodeResult};
 use crate::paths::{self, REBOOTING};
 use crate::step::{NodeStep, SystemStep};
-use quorate_engine::seam::ErrorClass;
+use quorate_model::call::ErrorClass;
 
 /// The second word of the mark, between the boot and a digest of the packages before the updates.
 const INSTALLS: &str = "installs";

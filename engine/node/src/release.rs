@@ -1,6 +1,6 @@
 //! All differences between releases of Kubernetes that matter for kubeadm and its configuration.
 
-use quorate_engine::seam::{ApiError, ErrorClass};
+use quorate_model::call::{ApiError, ErrorClass};
 use serde_json::{Value, json};
 
 /// A release of Kubernetes.

@@ -9,8 +9,8 @@ use crate::node::{Finished, Node, NodeResult, first_lines};
 use crate::paths;
 use crate::static_pod::Component;
 use crate::step::{EtcdStep, NodeAnswer, NodeStep};
-use quorate_engine::seam::ErrorClass;
-use quorate_engine::time::Time;
+use quorate_manifest::time::Time;
+use quorate_model::call::ErrorClass;
 use serde::Deserialize;
 use std::path::PathBuf;
 

@@ -7,7 +7,7 @@ use crate::node::{Node, NodeResult, NodeRole};
 use crate::static_pod::Component;
 use crate::step::KubeadmCommand;
 use crate::{encryption, kubeadm, kubelet, paths, pods, proxy};
-use quorate_engine::resource::NodeSettings;
+use quorate_model::resource::NodeSettings;
 
 /// The annotation of kubeadm's ConfigMap with a hash of the settings that the cluster has.
 const CLUSTER_MARK: &str = "quorate.dev/settings";

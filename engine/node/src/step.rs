@@ -2,8 +2,8 @@
 
 use crate::files::{FileChange, NodeFiles};
 use crate::static_pod::Component;
-use quorate_engine::seam::ApiError;
-use quorate_engine::time::{Span, Time};
+use quorate_manifest::time::{Span, Time};
+use quorate_model::call::ApiError;
 use serde_json::Value;
 use std::path::PathBuf;
 use std::pin::Pin;

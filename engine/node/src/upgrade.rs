@@ -7,7 +7,7 @@ use crate::node::{Node, NodeResult};
 use crate::static_pod::{Component, image_tag};
 use crate::step::{ApiRequest, ApiRoute, KubeadmCommand, NodeStep};
 use crate::{kubeadm, kubelet, paths, proxy};
-use quorate_engine::seam::ErrorClass;
+use quorate_model::call::ErrorClass;
 
 /// The first patch release of etcd 3.5 from which 3.6 is safe. 3.6 reads data about members that 3.5 writes but does
 /// not use. Before this one, all members that joined as learners stay learners in these data, and 3.6 does not start

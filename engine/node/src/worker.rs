@@ -5,9 +5,9 @@ use crate::node::{Finished, Node, NodeResult, Turn};
 use crate::static_pod::Component;
 use crate::step::KubeadmCommand;
 use crate::{kubeadm, kubelet, paths, settings};
-use quorate_engine::placement::label::{REGION, ZONE};
-use quorate_engine::resource::NodeMetadata;
-use quorate_engine::seam::ErrorClass;
+use quorate_model::call::ErrorClass;
+use quorate_model::resource::NodeMetadata;
+use quorate_placement::label::{REGION, ZONE};
 
 /// Updates the release of a worker and the settings of its kubelet. Leaves a control plane alone, which has its own
 /// procedure. `place` has the values of its labels for region and zone.

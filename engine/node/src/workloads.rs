@@ -7,8 +7,8 @@ use crate::node::{Finished, Node, NodeResult, Turn};
 use crate::pem;
 use crate::step::{ApiObject, ApiRequest, ApiRoute, NodeStep};
 use old_pods::{OldPods, WORKLOADS};
-use quorate_engine::seam::ErrorClass;
-use quorate_engine::time::{Span, Time};
+use quorate_manifest::time::{Span, Time};
+use quorate_model::call::ErrorClass;
 use serde_json::json;
 
 /// The annotation of kubeadm's ConfigMap that says since when pods restart for a mark: `MARK-SECONDS`, and

@@ -15,11 +15,12 @@ mod taints;
 mod upgrades;
 mod writers;
 
-use crate::call::{AdapterId, NodeView, Verb};
-use crate::observation::Observation;
 use crate::plan::{Plan, Step, WaitCondition};
-use crate::quorum::{EtcdVersion, Policy};
-use crate::resource::{Kind, ResourceId};
+use crate::quorum::Policy;
+use quorate_model::call::{AdapterId, NodeView, Verb};
+use quorate_model::etcd_version::EtcdVersion;
+use quorate_model::observation::Observation;
+use quorate_model::resource::{Kind, ResourceId};
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 

@@ -3,11 +3,11 @@
 //!
 //! Sees events and effects only: neither the engine's state nor how a driver carries effects out.
 
-use crate::call::{Call, CallId, IdempotencyKey, Verb};
 use crate::journal::JournalEntry;
-use crate::resource::ResourceId;
 use crate::seam::{Effect, Event, Notice};
-use crate::time::{Span, Time};
+use quorate_manifest::time::{Span, Time};
+use quorate_model::call::{Call, CallId, IdempotencyKey, Verb};
+use quorate_model::resource::ResourceId;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Events that an engine may need within [`BUDGET_PERIOD`] without converging. It needs a few for

@@ -17,9 +17,9 @@ pub use refusal::{CopyRefusal, DatabaseRefusal, describe_volume, list_names};
 pub use rules::Accepted;
 pub use tolerance::DataTolerance;
 
-use crate::call::{ClusterView, CopyState, DataView, VolumeSystem, VolumeView};
-use crate::observation::Observation;
-use crate::resource::ResourceId;
+use quorate_model::call::{ClusterView, CopyState, DataView, VolumeSystem, VolumeView};
+use quorate_model::observation::Observation;
+use quorate_model::resource::ResourceId;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -54,18 +54,18 @@ pub use task::{Mode, Safeguards, Task};
 #[cfg(test)]
 mod tests;
 
-use crate::call::{ApiError, CallId, Verb};
 use crate::exec::{Executor, ExecutorInput};
-use crate::graph::Desired;
 use crate::journal::{JournalEntry, JournalState};
-use crate::manifest::Manifest;
-use crate::observation::Observation;
 use crate::plan::Plan;
-use crate::quorum::EtcdVersion;
-use crate::resource::ResourceId;
 use crate::seam::{Effect, EngineExit, Event};
-use crate::time::{Span, Time};
 use observe::ObservationRun;
+use quorate_manifest::manifest::Manifest;
+use quorate_manifest::time::{Span, Time};
+use quorate_model::call::{ApiError, CallId, Verb};
+use quorate_model::etcd_version::EtcdVersion;
+use quorate_model::graph::Desired;
+use quorate_model::observation::Observation;
+use quorate_model::resource::ResourceId;
 use resolve::ResolvedCluster;
 use scale::Scaling;
 use silence::SilentMachines;

@@ -10,9 +10,9 @@ mod state;
 pub use protection::Protection;
 pub use state::{InvalidEntry, JournalState};
 
-use crate::call::{ApiError, ClusterCa, IdempotencyKey, Verb};
-use crate::mesh::MeshPeer;
-use crate::resource::ResourceId;
+use quorate_model::call::{ApiError, ClusterCa, IdempotencyKey, Verb};
+use quorate_model::mesh::MeshPeer;
+use quorate_model::resource::ResourceId;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 use std::net::Ipv4Addr;

@@ -7,7 +7,6 @@
 mod change;
 mod refusal;
 mod rules;
-mod version;
 
 #[cfg(test)]
 mod tests;
@@ -18,7 +17,7 @@ pub use refusal::MembershipRefusal;
 pub use rules::{ConnectionState, MemberConnection, etcd_allows, etcd_rules_allow};
 pub use version::{AddRule, EtcdVersion, InvalidEtcdVersion};
 
-use crate::call::MemberView;
+use quorate_model::call::MemberView;
 use serde::{Deserialize, Serialize};
 
 /// What we require beyond etcd's rules.

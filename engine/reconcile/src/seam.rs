@@ -16,10 +16,10 @@
 //!    engine that always asks to be woken at once never hangs a run.
 //! 5. After a crash the journal is all there is: a new engine made from it goes on.
 
-pub use crate::call::*;
+pub use quorate_model::call::*;
 
 use crate::journal::JournalEntry;
-use crate::time::{Span, Time};
+use quorate_manifest::time::{Span, Time};
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 

@@ -12,7 +12,7 @@ mod vendors;
 use super::view::{ManifestView, with_paths};
 use ipnet::Ipv4Net;
 use overlaps::{hosts, overlap};
-use quorate_engine::diagnostic::{Finding, Path};
+use quorate_manifest::diagnostic::{Finding, Path};
 use sizes::{bridge, mesh, pods, provider_network, services};
 
 struct AddressRange {

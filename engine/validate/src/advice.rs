@@ -6,7 +6,7 @@
 
 use super::rule_cases::{RuleCase, all_cases, case, edit, shipped_manifest};
 use super::validate;
-use quorate_engine::diagnostic::{Finding, Severity};
+use quorate_manifest::diagnostic::{Finding, Severity};
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
 

@@ -3,8 +3,8 @@
 //! An amount of 0 is checked where it stands.
 
 use super::view::{ManifestView, error_or_warning, with_paths};
-use quorate_engine::diagnostic::{Finding, Path};
-use quorate_engine::units::Bytes;
+use quorate_manifest::diagnostic::{Finding, Path};
+use quorate_manifest::units::Bytes;
 
 /// Fewer bytes than this are no machine's memory or disk.
 const BYTES_MIN: u64 = 1_000_000;
@@ -69,8 +69,8 @@ pub(crate) mod tests {
     #[test]
     fn fix_has_the_number_with_a_unit() {
         let mut found = Vec::new();
-        let path = quorate_engine::diagnostic::Path::root().field("memory");
-        super::unit(&path, quorate_engine::units::Bytes(64), true, &mut found);
+        let path = quorate_manifest::diagnostic::Path::root().field("memory");
+        super::unit(&path, quorate_manifest::units::Bytes(64), true, &mut found);
         assert_eq!(found[0].message, "`64` is only 64 bytes");
         assert_eq!(found[0].fix, "add the unit: `64Gi` or `64Mi`");
     }

@@ -1,9 +1,9 @@
 //! PodDisruptionBudgets that let no drain finish.
 
 use super::view::{ManifestView, with_paths};
-use quorate_engine::diagnostic::{Finding, Path};
-use quorate_engine::manifest::Workload;
-use quorate_engine::text::count_text;
+use quorate_manifest::diagnostic::{Finding, Path};
+use quorate_manifest::manifest::Workload;
+use quorate_manifest::text::count_text;
 use quorate_rules::{BudgetStatus, EvictionRefusal, PodHealth, design_budgets, eviction_refusal};
 
 const STUCK: &str =

@@ -1,9 +1,9 @@
 //! Names inside the cluster: whether they depend on one machine.
 
 use super::view::ManifestView;
-use quorate_engine::cluster_dns::is_on_each_node;
-use quorate_engine::diagnostic::Finding;
-use quorate_engine::manifest::Kubernetes;
+use quorate_manifest::diagnostic::Finding;
+use quorate_manifest::manifest::Kubernetes;
+use quorate_model::cluster_dns::is_on_each_node;
 
 pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
     let kubernetes = view.spec.kubernetes.as_ref();

@@ -9,8 +9,8 @@ pub(crate) mod tests;
 mod volumes;
 
 use super::view::ManifestView;
-use quorate_engine::diagnostic::Finding;
-use quorate_engine::manifest::Kubernetes;
+use quorate_manifest::diagnostic::Finding;
+use quorate_manifest::manifest::Kubernetes;
 
 pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
     let Some(kubernetes) = &view.spec.kubernetes else {

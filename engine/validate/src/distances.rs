@@ -3,9 +3,9 @@
 //! Places without a pool are allowed: one file of measurements serves many manifests.
 
 use super::view::{ManifestView, with_paths};
-use quorate_engine::catalog::place_pair;
-use quorate_engine::diagnostic::Finding;
-use quorate_engine::time::Span;
+use quorate_manifest::diagnostic::Finding;
+use quorate_manifest::time::Span;
+use quorate_model::catalog::place_pair;
 use std::collections::BTreeSet;
 
 pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {

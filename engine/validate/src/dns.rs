@@ -2,10 +2,10 @@
 //! both a zone and its load balancers.
 
 use super::view::{ManifestView, provider_names, with_paths};
-use quorate_engine::diagnostic::{Finding, Path};
-use quorate_engine::manifest::{Dns, Domain, ProviderKind};
-use quorate_engine::time::Span;
-use quorate_engine::units::Duration;
+use quorate_manifest::diagnostic::{Finding, Path};
+use quorate_manifest::manifest::{Dns, Domain, ProviderKind};
+use quorate_manifest::time::Span;
+use quorate_manifest::units::Duration;
 
 /// The longest TTL that makes sense for addresses that may die; RFC 8767 caps caches at a week.
 const TTL_MAX: Span = Span::from_secs(7 * 86_400);

@@ -1,7 +1,7 @@
 //! The proxy of machines: an address that their programs can use, without a secret.
 
 use super::view::{ManifestView, with_paths};
-use quorate_engine::diagnostic::Finding;
+use quorate_manifest::diagnostic::Finding;
 
 pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
     let (egress, path) = (&view.spec.egress, view.spec_path("egress"));

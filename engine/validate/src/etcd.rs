@@ -6,14 +6,14 @@
 mod snapshots;
 
 use super::view::ManifestView;
-use quorate_engine::diagnostic::{Finding, Path};
-use quorate_engine::manifest::{Domain, EtcdSettings, Kubernetes};
-use quorate_engine::quorum::{AddRule, EtcdVersion};
-use quorate_engine::time::Span;
-use quorate_engine::timing::{
+use quorate_manifest::diagnostic::{Finding, Path};
+use quorate_manifest::manifest::{Domain, EtcdSettings, Kubernetes};
+use quorate_manifest::time::Span;
+use quorate_manifest::units::Duration;
+use quorate_model::etcd_version::{AddRule, EtcdVersion};
+use quorate_model::timing::{
     ELECTION_MAX, EtcdTiming, HEARTBEATS_PER_ELECTION, ROUND_TRIPS_PER_ELECTION, timing_for,
 };
-use quorate_engine::units::Duration;
 
 /// The newest minor whose rules for changes of members are known.
 const NEWEST_KNOWN: (u16, u16) = (3, 7);
@@ -211,9 +211,9 @@ fn version(view: ManifestView<'_>, kubernetes: &Kubernetes, path: &Path, found: 
 #[cfg(test)]
 pub(crate) mod tests {
     use crate::rule_cases::{RuleCase, assert_codes, case, shipped_manifest};
-    use quorate_engine::manifest::{Distance, Place, ProviderKind};
-    use quorate_engine::time::Span;
-    use quorate_engine::units::Duration;
+    use quorate_manifest::manifest::{Distance, Place, ProviderKind};
+    use quorate_manifest::time::Span;
+    use quorate_manifest::units::Duration;
     use serde_json::json;
 
     const ETCD: &str = "/spec/kubernetes/etcd";

@@ -1,8 +1,8 @@
 //! Failover agents that could not do their work.
 
 use super::view::{ManifestView, with_paths};
-use quorate_engine::diagnostic::Finding;
-use quorate_engine::manifest::{Manifest, Role};
+use quorate_manifest::diagnostic::Finding;
+use quorate_manifest::manifest::{Manifest, Role};
 
 /// Each witness pings every machine five times a second, and each agent that misses one asks all witnesses.
 pub const MOST_FAILOVER_MACHINES: u64 = 250;

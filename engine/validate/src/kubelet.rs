@@ -3,7 +3,7 @@
 //! Knows only common fields.
 
 use super::view::ManifestView;
-use quorate_engine::diagnostic::{Finding, Path};
+use quorate_manifest::diagnostic::{Finding, Path};
 use serde_json::Value;
 use std::collections::BTreeMap;
 

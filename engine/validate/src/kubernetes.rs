@@ -1,9 +1,9 @@
 //! The Kubernetes version: its form and whether it is supported. Without Kubernetes: what needs it.
 
 use super::view::ManifestView;
-use quorate_engine::diagnostic::Finding;
-use quorate_engine::manifest::Packages;
-use quorate_engine::quorum::EtcdVersion;
+use quorate_manifest::diagnostic::Finding;
+use quorate_manifest::manifest::Packages;
+use quorate_model::etcd_version::EtcdVersion;
 
 /// Minor versions whose kubeadm flow this release knows: the three that upstream supports
 /// (kubernetes.io, "Version Skew Policy", since August 2026).
@@ -226,7 +226,7 @@ pub(crate) mod tests {
     use super::version_parts;
     use crate::rule_cases::{RuleCase, assert_codes, case, shipped_manifest};
     use crate::validate;
-    use quorate_engine::diagnostic::Severity;
+    use quorate_manifest::diagnostic::Severity;
     use serde_json::{Value, json};
 
     pub(crate) fn cases() -> Vec<RuleCase> {
@@ -340,7 +340,7 @@ pub(crate) mod tests {
         })
     }
 
-    fn found(document: Value) -> Vec<quorate_engine::diagnostic::Finding> {
+    fn found(document: Value) -> Vec<quorate_manifest::diagnostic::Finding> {
         validate(&serde_json::from_value(document).expect("a manifest"))
     }
 

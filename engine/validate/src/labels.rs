@@ -2,8 +2,8 @@
 
 use super::names::{LABEL_MAX, is_label};
 use super::view::{ManifestView, with_paths};
-use quorate_engine::diagnostic::{Finding, Path};
-use quorate_engine::manifest::NodePool;
+use quorate_manifest::diagnostic::{Finding, Path};
+use quorate_manifest::manifest::NodePool;
 use std::collections::{BTreeMap, BTreeSet};
 
 pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {

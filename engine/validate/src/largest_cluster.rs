@@ -1,9 +1,9 @@
 //! The cluster with every pool at its largest size, for questions to the scheduler. Reports nothing.
 
 use super::view::ManifestView;
-use quorate_engine::manifest::{NodePool, Role, Workload};
-use quorate_engine::placement::{Cluster, NodeId, NodeState, Pod, PodTemplate, TemplateId};
-use quorate_engine::scheduling::{NodeSite, pod_template, pool_node};
+use quorate_manifest::manifest::{NodePool, Role, Workload};
+use quorate_model::scheduling::{NodeSite, pod_template, pool_node};
+use quorate_placement::{Cluster, NodeId, NodeState, Pod, PodTemplate, TemplateId};
 use std::num::NonZeroUsize;
 
 /// Kubernetes supports so many nodes and pods (kubernetes.io, "Considerations for large clusters").

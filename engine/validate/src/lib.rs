@@ -13,7 +13,6 @@ mod control_plane;
 mod distances;
 mod dns;
 mod dns_names;
-pub mod domains;
 mod egress;
 mod etcd;
 mod failover;
@@ -56,9 +55,9 @@ mod workloads;
 
 pub use failover::{MOST_FAILOVER_MACHINES, failover_hint, volumes_hint};
 
-use quorate_engine::diagnostic::Finding;
-use quorate_engine::manifest::Manifest;
-use quorate_engine::text::plain;
+use quorate_manifest::diagnostic::Finding;
+use quorate_manifest::manifest::Manifest;
+use quorate_manifest::text::plain;
 
 /// Every code that [`validate`] may give, by rule, in the order in which the rules run.
 pub const CODES: &[&str] = &[

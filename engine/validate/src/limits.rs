@@ -2,10 +2,10 @@
 //! them would overflow, exhaust the memory or never end. The rules for scenarios use the same limits.
 
 use super::view::{ManifestView, with_paths};
-use quorate_engine::diagnostic::{Finding, Path};
-use quorate_engine::manifest::Resources;
-use quorate_engine::time::Span;
-use quorate_engine::units::{Bytes, Cpu, Duration, Rate};
+use quorate_manifest::diagnostic::{Finding, Path};
+use quorate_manifest::manifest::Resources;
+use quorate_manifest::time::Span;
+use quorate_manifest::units::{Bytes, Cpu, Duration, Rate};
 use std::fmt::Display;
 
 /// The code of a value above its limit.

@@ -1,8 +1,8 @@
 //! Load balancers: their pools, their targets, and whether clients have access after one loss.
 
 use super::view::{ManifestView, domain_name, error_or_warning, with_paths};
-use quorate_engine::diagnostic::{Finding, Path};
-use quorate_engine::manifest::{Domain, LbKind, LbRole, LoadBalancer, NodePool, Role};
+use quorate_manifest::diagnostic::{Finding, Path};
+use quorate_manifest::manifest::{Domain, LbKind, LbRole, LoadBalancer, NodePool, Role};
 
 pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
     if view.spec.kubernetes.is_none() {

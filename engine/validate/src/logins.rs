@@ -1,7 +1,7 @@
 //! Logins to machines: the keys that may log in, and the keys by which hosts are recognised.
 
 use super::view::{ManifestView, with_paths};
-use quorate_engine::diagnostic::{Finding, Path};
+use quorate_manifest::diagnostic::{Finding, Path};
 
 /// The beginnings of all key types that OpenSSH knows.
 const KEY_TYPES: [&str; 4] = ["ssh-", "ecdsa-sha2-", "sk-ssh-", "sk-ecdsa-"];

@@ -3,9 +3,9 @@
 //! A type that is not in the catalogue may still exist, so it gives a warning and never an error.
 
 use super::view::{ManifestView, suggest_name, with_paths};
-use quorate_engine::catalog;
-use quorate_engine::diagnostic::{Finding, Path};
-use quorate_engine::manifest::{NodePool, ProviderKind, Role};
+use quorate_manifest::diagnostic::{Finding, Path};
+use quorate_manifest::manifest::{NodePool, ProviderKind, Role};
+use quorate_model::catalog;
 
 pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
     for (path, pool) in view.pools() {

@@ -1,9 +1,9 @@
 //! The maintenance window: it opens for some time, and names each day once.
 
 use super::view::{ManifestView, with_paths};
-use quorate_engine::diagnostic::Finding;
-use quorate_engine::manifest::MaintenanceWindow;
-use quorate_engine::time::Span;
+use quorate_manifest::diagnostic::Finding;
+use quorate_manifest::manifest::MaintenanceWindow;
+use quorate_manifest::time::Span;
 use std::collections::BTreeSet;
 
 pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {

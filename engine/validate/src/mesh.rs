@@ -3,9 +3,9 @@
 //! Addresses, ports and MTU of the mesh have rules of their own in this crate.
 
 use super::view::{ManifestView, error_or_warning};
-use quorate_engine::diagnostic::Finding;
-use quorate_engine::manifest::{Domain, Role};
-use quorate_engine::time::Span;
+use quorate_manifest::diagnostic::Finding;
+use quorate_manifest::manifest::{Domain, Role};
+use quorate_manifest::time::Span;
 
 /// WireGuard counts keepalives in 16 bits of seconds.
 const KEEPALIVE_MAX: Span = Span::from_secs(65_535);

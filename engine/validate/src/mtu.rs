@@ -1,10 +1,10 @@
 //! Fixed MTUs: whether packets of the mesh fit the networks below it, and those of pods the mesh.
 
 use super::view::ManifestView;
-use quorate_engine::catalog::{path_mtu, public_mtu};
-use quorate_engine::diagnostic::Finding;
-use quorate_engine::graph::MESH_OVERHEAD;
-use quorate_engine::manifest::{CniName, Mtu, Role};
+use quorate_manifest::diagnostic::Finding;
+use quorate_manifest::manifest::{CniName, Mtu, Role};
+use quorate_model::catalog::{path_mtu, public_mtu};
+use quorate_model::graph::MESH_OVERHEAD;
 
 /// VXLAN's overhead over IPv4, which all three plugins use by default (RFC 7348).
 const VXLAN_OVERHEAD: u16 = 50;

@@ -3,8 +3,8 @@
 use super::dns_names::dns_name;
 use super::names::unique_names;
 use super::view::{ManifestView, with_paths};
-use quorate_engine::diagnostic::{Finding, Path};
-use quorate_engine::manifest::{Provider, ProviderKind};
+use quorate_manifest::diagnostic::{Finding, Path};
+use quorate_manifest::manifest::{Provider, ProviderKind};
 
 pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
     for (path, provider) in with_paths(view.spec_path("providers"), &view.spec.providers) {

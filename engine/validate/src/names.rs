@@ -4,7 +4,7 @@
 //! `labels` what nodes get.
 
 use super::view::{ManifestView, with_paths};
-use quorate_engine::diagnostic::{Finding, Path};
+use quorate_manifest::diagnostic::{Finding, Path};
 use std::collections::BTreeSet;
 use std::net::Ipv4Addr;
 

@@ -1,8 +1,8 @@
 //! What workloads call for their answers: names that exist, and no circle.
 
 use super::view::{ManifestView, suggest_name, with_paths};
-use quorate_engine::diagnostic::{Finding, Path};
-use quorate_engine::manifest::{Workload, WorkloadNeed};
+use quorate_manifest::diagnostic::{Finding, Path};
+use quorate_manifest::manifest::{Workload, WorkloadNeed};
 use std::collections::BTreeSet;
 
 pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {

@@ -1,8 +1,8 @@
 //! The place of `quorate run`, and the providers of buckets.
 
 use super::view::{ManifestView, suggest_name, with_paths};
-use quorate_engine::diagnostic::{Finding, Path};
-use quorate_engine::manifest::{Domain, Role};
+use quorate_manifest::diagnostic::{Finding, Path};
+use quorate_manifest::manifest::{Domain, Role};
 
 pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
     standbys(view, found);

@@ -7,8 +7,8 @@ mod size;
 pub(crate) mod tests;
 
 use super::view::{ManifestView, with_paths};
-use quorate_engine::diagnostic::{Finding, Path};
-use quorate_engine::manifest::{NodePool, ProviderKind, Role};
+use quorate_manifest::diagnostic::{Finding, Path};
+use quorate_manifest::manifest::{NodePool, ProviderKind, Role};
 use size::size;
 use std::collections::BTreeSet;
 

@@ -1,9 +1,9 @@
 //! Ports: in range, and used by one program only on each node.
 
 use super::view::{ManifestView, with_paths};
-use quorate_engine::diagnostic::{Finding, Path};
-use quorate_engine::graph::{FAILOVER_PORT, SERVICES_PORT, component_ports};
-use quorate_engine::manifest::{Kubernetes, LbKind, LbRole, NodePool, Protocol, Role};
+use quorate_manifest::diagnostic::{Finding, Path};
+use quorate_manifest::manifest::{Kubernetes, LbKind, LbRole, NodePool, Protocol, Role};
+use quorate_model::graph::{FAILOVER_PORT, SERVICES_PORT, component_ports};
 use std::collections::BTreeMap;
 
 /// Where kubeadm's API servers listen.

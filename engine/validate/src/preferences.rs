@@ -2,8 +2,8 @@
 
 use super::largest_cluster::LargestCluster;
 use super::view::{ManifestView, with_paths};
-use quorate_engine::diagnostic::Finding;
-use quorate_engine::manifest::Workload;
+use quorate_manifest::diagnostic::Finding;
+use quorate_manifest::manifest::Workload;
 
 pub(super) fn validate(
     view: ManifestView<'_>,

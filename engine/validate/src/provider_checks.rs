@@ -1,9 +1,9 @@
 //! Health checks of names that the DNS provider makes itself: where they exist, and their limits.
 
 use super::view::ManifestView;
-use quorate_engine::diagnostic::{Finding, Path};
-use quorate_engine::manifest::{Dns, ProviderKind};
-use quorate_engine::time::Span;
+use quorate_manifest::diagnostic::{Finding, Path};
+use quorate_manifest::manifest::{Dns, ProviderKind};
+use quorate_manifest::time::Span;
 
 /// Route 53's `RequestInterval`.
 const INTERVALS: [Span; 2] = [Span::from_secs(10), Span::from_secs(30)];

@@ -1,9 +1,9 @@
 //! Providers: what each can do, where it is reached, and its credentials.
 
 use super::view::{ManifestView, with_paths};
-use quorate_engine::catalog;
-use quorate_engine::diagnostic::{Finding, Path};
-use quorate_engine::manifest::{Credentials, Provider, ProviderKind};
+use quorate_manifest::diagnostic::{Finding, Path};
+use quorate_manifest::manifest::{Credentials, Provider, ProviderKind};
+use quorate_model::catalog;
 
 pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
     for (path, provider) in with_paths(view.spec_path("providers"), &view.spec.providers) {

@@ -6,9 +6,9 @@
 
 use super::domains::{DomainKind, FailureDomain, NodePlace, domains_of};
 use super::view::{ManifestView, domain_name, error_or_warning, join_with_and};
-use quorate_engine::diagnostic::{Finding, Path};
-use quorate_engine::manifest::{Domain, Role};
-use quorate_engine::quorum::quorum;
+use quorate_manifest::diagnostic::{Finding, Path};
+use quorate_manifest::manifest::{Domain, Role};
+use quorate_manifest::quorum::quorum;
 use std::collections::BTreeMap;
 
 /// etcd's documentation, "FAQ": more members than seven cost write latency and buy nothing.

@@ -1,8 +1,8 @@
 //! References by name: each must name something that is declared. Reports unused parts, too.
 
 use super::view::{ManifestView, provider_names, suggest_name, with_paths};
-use quorate_engine::diagnostic::{Finding, Path};
-use quorate_engine::manifest::{LbKind, Role};
+use quorate_manifest::diagnostic::{Finding, Path};
+use quorate_manifest::manifest::{LbKind, Role};
 
 pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
     let spec = view.spec;

@@ -3,9 +3,9 @@
 //! A name that is not in the catalogue may still exist, so it gives a warning and never an error.
 
 use super::view::{ManifestView, join_with_and, suggest_name, with_paths};
-use quorate_engine::catalog;
-use quorate_engine::diagnostic::{Finding, Path};
-use quorate_engine::manifest::{NodePool, ProviderKind};
+use quorate_manifest::diagnostic::{Finding, Path};
+use quorate_manifest::manifest::{NodePool, ProviderKind};
+use quorate_model::catalog;
 use std::collections::BTreeMap;
 
 /// How a region is written, and where first.

@@ -1,8 +1,8 @@
 //! Limits of repair that call every failure an outage, or none.
 
 use super::view::ManifestView;
-use quorate_engine::diagnostic::Finding;
-use quorate_engine::manifest::Repair;
+use quorate_manifest::diagnostic::Finding;
+use quorate_manifest::manifest::Repair;
 
 pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
     let repair = &view.spec.repair;

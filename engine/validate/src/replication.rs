@@ -2,8 +2,8 @@
 //! allow.
 
 use super::view::{ManifestView, with_paths};
-use quorate_engine::diagnostic::{Finding, Path};
-use quorate_engine::manifest::Workload;
+use quorate_manifest::diagnostic::{Finding, Path};
+use quorate_manifest::manifest::Workload;
 
 pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
     let resilience = &view.spec.resilience;

@@ -1,8 +1,8 @@
 //! Mistakes made on purpose: the shipped manifest, one edit, and the codes that must be found.
 
 use super::{CODES, validate};
-use quorate_engine::diagnostic::Severity;
-use quorate_engine::manifest::{Manifest, load};
+use quorate_manifest::diagnostic::Severity;
+use quorate_manifest::manifest::{Manifest, load};
 use serde_json::Value;
 use std::collections::BTreeSet;
 

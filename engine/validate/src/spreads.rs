@@ -5,10 +5,10 @@
 
 use super::largest_cluster::LargestCluster;
 use super::view::{ManifestView, domain_name, with_paths};
-use quorate_engine::diagnostic::{Finding, Path};
-use quorate_engine::manifest::{Spread, WhenUnsatisfiable, Workload};
-use quorate_engine::placement::{self, InclusionPolicy};
-use quorate_engine::scheduling::{pod_template, spread_key};
+use quorate_manifest::diagnostic::{Finding, Path};
+use quorate_manifest::manifest::{Spread, WhenUnsatisfiable, Workload};
+use quorate_model::scheduling::{pod_template, spread_key};
+use quorate_placement::{self, InclusionPolicy};
 use std::collections::BTreeSet;
 
 /// More than this each month is more than 100 times as much after a year.

@@ -7,11 +7,11 @@ pub(crate) mod sizes;
 pub(crate) mod workers;
 
 use super::view::{ManifestView, domain_name};
-use quorate_engine::diagnostic::Finding;
-use quorate_engine::manifest::{Kubernetes, Role, Storage, StorageEngine, Workload};
-use quorate_engine::storage::release;
-use quorate_engine::time::Span;
-use quorate_engine::timing::longest_round_trip;
+use quorate_manifest::diagnostic::Finding;
+use quorate_manifest::manifest::{Kubernetes, Role, Storage, StorageEngine, Workload};
+use quorate_manifest::time::Span;
+use quorate_model::storage::release;
+use quorate_model::timing::longest_round_trip;
 
 /// Above it, mounts of Longhorn volumes were seen to fail (Claudie's documentation on clusters
 /// that span clouds).

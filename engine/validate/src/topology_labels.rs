@@ -3,8 +3,8 @@
 //! All findings are warnings: Rook goes on if the cluster has OSDs already.
 
 use super::view::ManifestView;
-use quorate_engine::diagnostic::{Finding, Path};
-use quorate_engine::manifest::{Domain, NodePool, Role, Storage, StorageEngine};
+use quorate_manifest::diagnostic::{Finding, Path};
+use quorate_manifest::manifest::{Domain, NodePool, Role, Storage, StorageEngine};
 use quorate_rules::{Timers, ZoneHealth};
 use std::collections::{BTreeMap, BTreeSet};
 

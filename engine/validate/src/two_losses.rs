@@ -2,9 +2,9 @@
 //! that. `quorate report` judges everything else.
 
 use super::view::{ManifestView, domain_name};
-use quorate_engine::diagnostic::Finding;
-use quorate_engine::manifest::{Domain, Role};
-use quorate_engine::quorum::quorum;
+use quorate_manifest::diagnostic::Finding;
+use quorate_manifest::manifest::{Domain, Role};
+use quorate_manifest::quorum::quorum;
 
 pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
     let Some(domain) = view.spec.resilience.survive_two else {

@@ -2,11 +2,11 @@
 //!
 //! Reports nothing. An unknown name gives `None`, and `references` reports it.
 
-use quorate_engine::catalog::{self, ZoneSpread};
-use quorate_engine::diagnostic::{Finding, Path, Severity};
-use quorate_engine::manifest::{
+use quorate_manifest::diagnostic::{Finding, Path, Severity};
+use quorate_manifest::manifest::{
     Cluster, Domain, Manifest, NodePool, Provider, ProviderKind, Resources, Role,
 };
+use quorate_model::catalog::{self, ZoneSpread};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// A manifest with its lookups.
@@ -219,7 +219,7 @@ pub(super) fn suggest_name<'a>(
     declare: &str,
 ) -> String {
     let known: Vec<&str> = known.into_iter().collect();
-    if let Some(near) = quorate_engine::diagnostic::nearest(wanted, known.iter().copied()) {
+    if let Some(near) = quorate_manifest::diagnostic::nearest(wanted, known.iter().copied()) {
         return format!("write `{near}` if you mean that one; otherwise {declare}");
     }
     match known.len() {

@@ -3,7 +3,7 @@
 //! Does not know which claims exist. A pool that the manifest lacks may still have machines.
 
 use super::view::{ManifestView, with_paths};
-use quorate_engine::diagnostic::{Finding, Path, nearest};
+use quorate_manifest::diagnostic::{Finding, Path, nearest};
 
 const FORMS: &str = "write a machine like `workers/2`, a PersistentVolumeClaim like `shop/data-db-0`, a prefix \
      like `shop/cache-*`, or the name of a PersistentVolume or a Ceph pool";

@@ -1,10 +1,10 @@
 //! The fields by which a workload chooses its nodes: tolerations, priority, extended resources.
 
 use super::view::{ManifestView, with_paths};
-use quorate_engine::diagnostic::{Finding, Path};
-use quorate_engine::manifest::{TolerationOperator, Workload};
-use quorate_engine::placement::Cluster;
-use quorate_engine::scheduling::{NodeSite, pod_template, pool_node};
+use quorate_manifest::diagnostic::{Finding, Path};
+use quorate_manifest::manifest::{TolerationOperator, Workload};
+use quorate_model::scheduling::{NodeSite, pod_template, pool_node};
+use quorate_placement::Cluster;
 use std::collections::BTreeMap;
 
 /// Higher priorities are those of Kubernetes' own classes.

@@ -3,10 +3,10 @@
 
 use super::largest_cluster::LargestCluster;
 use super::view::{ManifestView, error_or_warning, provider_names, with_paths};
-use quorate_engine::diagnostic::{Finding, Path};
-use quorate_engine::manifest::{Domain, Resources, Role, Workload};
-use quorate_engine::placement::{NodeState, ResourceList, TemplateId};
-use quorate_engine::scheduling::pod_template;
+use quorate_manifest::diagnostic::{Finding, Path};
+use quorate_manifest::manifest::{Domain, Resources, Role, Workload};
+use quorate_model::scheduling::pod_template;
+use quorate_placement::{NodeState, ResourceList, TemplateId};
 use std::cmp::Reverse;
 
 pub(super) fn validate(

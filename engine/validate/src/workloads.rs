@@ -2,10 +2,10 @@
 
 use super::largest_cluster::LargestCluster;
 use super::view::{ManifestView, domain_name, error_or_warning, with_paths};
-use quorate_engine::diagnostic::{Finding, Path};
-use quorate_engine::manifest::{Domain, NodePool, PodsNeeded, Role, Workload};
-use quorate_engine::text::count_text;
-use quorate_engine::units::Duration;
+use quorate_manifest::diagnostic::{Finding, Path};
+use quorate_manifest::manifest::{Domain, NodePool, PodsNeeded, Role, Workload};
+use quorate_manifest::text::count_text;
+use quorate_manifest::units::Duration;
 use quorate_rules::Timers;
 
 pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {

@@ -5,10 +5,10 @@ mod diagnosis;
 pub use diagnosis::{AffectedWorkload, LossAftermath, RunCause, RunDiagnosis};
 pub use quorate_world::timeline::{TimelineNote, TimelineTrack};
 
-use crate::recording::RunRecording;
-use crate::sometimes::Sometimes;
-use quorate_engine::quorum::quorum;
-use quorate_engine::time::{Span, Time};
+use quorate_manifest::quorum::quorum;
+use quorate_manifest::time::{Span, Time};
+use quorate_world::recording::RunRecording;
+use quorate_world::sometimes::Sometimes;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 use std::fmt;
@@ -118,7 +118,7 @@ impl RunOutcome {
 
 /// A span in whole milliseconds.
 mod span_ms {
-    use quorate_engine::time::Span;
+    use quorate_manifest::time::Span;
     use serde::{Deserialize as _, Deserializer, Serializer};
 
     pub(super) fn serialize<S: Serializer>(span: &Span, serializer: S) -> Result<S::Ok, S::Error> {
@@ -134,7 +134,7 @@ mod span_ms {
 /// An instant in whole milliseconds since the start.
 mod time_ms {
     use super::span_ms;
-    use quorate_engine::time::{Span, Time};
+    use quorate_manifest::time::{Span, Time};
     use serde::{Deserializer, Serializer};
 
     pub(super) fn serialize<S: Serializer>(time: &Time, serializer: S) -> Result<S::Ok, S::Error> {

@@ -31,7 +31,7 @@ pub use gate::CampaignGate;
 pub use headline::headline;
 pub use merge::{InvalidReport, UnfitShards, merge, read_report};
 pub use page::page;
-pub use quorate_report::plain;
+pub use quorate_manifest::text::plain;
 pub use review::{EarlierResult, review_blocks, unknown_blocks};
 pub use search::never_reached;
 pub use shard::{CampaignShard, InvalidShard};
@@ -46,7 +46,7 @@ pub use timeline::{GOLDEN_LINES, timeline};
 use crate::outcome::{MeasureUnit, RunOutcome, Verdict};
 use crate::shrink::{FailureKind, ShrunkFailure};
 use crate::suite::FailureDemand;
-use quorate_engine::time::Span;
+use quorate_manifest::time::Span;
 
 /// All runs of one command.
 #[derive(Debug, Clone, PartialEq, Default)]

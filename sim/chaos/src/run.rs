@@ -33,7 +33,7 @@ pub(crate) use validate::{can_be_simulated, is_valid_with};
 use crate::outcome::RunOutcome;
 use crate::scenario::Scenario;
 use model::{ModelRun, StartSettings};
-use quorate_engine::manifest::Manifest;
+use quorate_manifest::manifest::Manifest;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
@@ -82,7 +82,7 @@ impl PreparedScenario {
         }
     }
 
-    /// The same, whose runs have a [recording](crate::recording) in their series. Nothing else differs.
+    /// The same, whose runs have a [recording](quorate_world::recording) in their series. Nothing else differs.
     #[must_use]
     pub fn recorded(self) -> Self {
         Self {

@@ -18,8 +18,8 @@ pub use written::{ShrunkFailure, ShrunkFile};
 
 use crate::run::{can_be_simulated, validate};
 use crate::scenario::Scenario;
-use quorate_engine::diagnostic::Severity;
-use quorate_engine::manifest::Manifest;
+use quorate_manifest::diagnostic::Severity;
+use quorate_manifest::manifest::Manifest;
 use std::collections::BTreeMap;
 
 /// Failures that are cut down, for each scenario: more would take too long.

@@ -28,12 +28,12 @@ pub(crate) use storage::can_move_replicas;
 
 use crate::scenario::Scenario;
 use objectives::Objectives;
-use quorate_engine::engine::settled_inputs;
-use quorate_engine::manifest::Manifest;
-use quorate_engine::time::Span;
-use quorate_engine::topology::{MeshFull, Topology};
-use quorate_engine::yaml::document_text;
-use quorate_validate::domains::failure_domains;
+use quorate_manifest::manifest::Manifest;
+use quorate_manifest::time::Span;
+use quorate_manifest::yaml::document_text;
+use quorate_model::domains::failure_domains;
+use quorate_model::topology::{MeshFull, Topology};
+use quorate_reconcile::engine::settled_inputs;
 use scenario::ScenarioParts;
 use serde_json::{Map, Value};
 use std::sync::Arc;

@@ -7,7 +7,7 @@ use crate::model::{Model, USUAL_START};
 use crate::options::LossOptions;
 use crate::result::{LossResult, LostNodes, NotUnderstood};
 use quorate_kubernetes::{Kind, Node};
-use quorate_report::count_text;
+use quorate_manifest::text::count_text;
 use std::collections::BTreeSet;
 
 /// `a, b and 3 more`.

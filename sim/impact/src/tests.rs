@@ -319,17 +319,17 @@ fn names_stay_text_in_every_output() {
     let page = page(&Answer::new(&found, "dump"), "1", PageUse::Web);
     for text in [
         junit(&Answer::new(&found, "dump")),
-        quorate_report::html_with_opening(&page, &opening(&Answer::new(&found, "dump"))),
-        quorate_report::markdown(&page),
+        quorate_pages::html_with_opening(&page, &opening(&Answer::new(&found, "dump"))),
+        quorate_pages::markdown(&page),
     ] {
         assert!(
             !text.replace("\\<", "").contains("<b>\u{fffd}") && !text.contains('\u{1b}'),
             "{text}"
         );
     }
-    let text = quorate_report::terminal::summary(
+    let text = quorate_pages::terminal::summary(
         &summary(&Answer::new(&found, "dump")),
-        quorate_report::terminal::Width::Unlimited,
+        quorate_pages::terminal::Width::Unlimited,
     );
     assert!(text.contains("<b>\u{fffd}") && !text.contains('\u{1b}'));
 }
@@ -359,8 +359,8 @@ fn opening_names_a_workload_once_for_its_node_and_its_zone() {
 }
 
 fn advises(found: &Assessment, words: &str) -> bool {
-    let width = quorate_report::terminal::Width::Unlimited;
-    quorate_report::terminal::summary(&summary(&Answer::new(found, "dump")), width).contains(words)
+    let width = quorate_pages::terminal::Width::Unlimited;
+    quorate_pages::terminal::summary(&summary(&Answer::new(found, "dump")), width).contains(words)
 }
 
 #[test]

@@ -1,7 +1,7 @@
 //! What a node needs of the rest of the world, and what it reports to it.
 
 use crate::api::ClusterObjects;
-use quorate_engine::time::{Span, Time};
+use quorate_manifest::time::{Span, Time};
 use quorate_node::{ApiRoute, Component};
 
 /// The rest of the world, as one node sees it.

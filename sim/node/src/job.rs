@@ -3,8 +3,8 @@
 use crate::env::{Membership, NodeEffect, NodeEnv};
 use crate::kubeadm::{KubeadmJob, KubeadmPhase};
 use crate::node::SimNode;
-use quorate_engine::seam::{ApiError, ErrorClass};
-use quorate_engine::time::{Span, Time};
+use quorate_manifest::time::{Span, Time};
+use quorate_model::call::{ApiError, ErrorClass};
 use quorate_node::{ApiRequest, ApiRoute, Component, FileChange, NodeAnswer, NodeStep, SystemStep};
 use std::collections::VecDeque;
 use std::sync::Arc;

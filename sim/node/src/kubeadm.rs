@@ -9,7 +9,7 @@ pub(crate) use pods::images;
 
 use crate::env::NodeEffect;
 use crate::job::{Awaited, Phase};
-use quorate_engine::time::Span;
+use quorate_manifest::time::Span;
 use quorate_node::{ApiRoute, Component, KubeadmCommand, KubeadmRun};
 use serde_json::Value;
 use std::sync::Arc;

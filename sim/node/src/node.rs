@@ -3,8 +3,8 @@
 use crate::env::{NodeEffect, NodeEnv};
 use crate::job::{Job, Outcome, Phase};
 use crate::processes::Processes;
-use quorate_engine::resource::ProxyBackend;
-use quorate_engine::time::Time;
+use quorate_manifest::time::Time;
+use quorate_model::resource::ProxyBackend;
 use quorate_node::{FileChange, NodeAnswer, NodeFiles, NodeResult, NodeStep, paths};
 use std::collections::BTreeMap;
 

@@ -2,10 +2,10 @@
 //!
 //! A future cannot be cloned. But a procedure depends only on its answers, so a clone plays them again.
 
-use quorate_engine::manifest::Manifest;
-use quorate_engine::resource::{NodeMetadata, ResourceId};
-use quorate_engine::seam::{ApiError, Call, CallResult, ErrorClass, MemberView, Reply};
-use quorate_engine::time::{Span, Time};
+use quorate_manifest::manifest::Manifest;
+use quorate_manifest::time::{Span, Time};
+use quorate_model::call::{ApiError, Call, CallResult, ErrorClass, MemberView, Reply};
+use quorate_model::resource::{NodeMetadata, ResourceId};
 use quorate_node::{
     ClusterDriver, ClusterStep, IssuedCertificate, Node, NodeAnswer, NodeDriver, NodeResult,
     NodeStep, Pending, RestoreStep, SHORT_PATIENCE, ServingControlPlane,

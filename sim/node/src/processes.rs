@@ -3,7 +3,7 @@
 use crate::env::{Membership, NodeEffect, NodeEnv, PodEnd};
 use crate::node::SimNode;
 use crate::steps::{DATABASE, LOG, RESTORED};
-use quorate_engine::time::{Span, Time};
+use quorate_manifest::time::{Span, Time};
 use quorate_node::{Component, StaticPod, paths};
 use std::collections::BTreeMap;
 

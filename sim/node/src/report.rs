@@ -2,8 +2,8 @@
 
 use crate::node::{REBOOT_REQUIRED, SimNode};
 use crate::pki::{authority_names, signer};
-use quorate_engine::resource::{Kind, NodeSettings};
-use quorate_engine::seam::AuthorityStage;
+use quorate_model::call::AuthorityStage;
+use quorate_model::resource::{Kind, NodeSettings};
 use quorate_node::paths;
 
 /// The parts that kubeadm sets up, each with its mark and the file without which it does not work.

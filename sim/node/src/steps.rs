@@ -7,8 +7,8 @@ use crate::node::{Failsafe, REBOOT_REQUIRED, SimNode};
 use crate::processes::time_text;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
-use quorate_engine::random::{hash_name, mix};
-use quorate_engine::time::Span;
+use quorate_manifest::time::Span;
+use quorate_model::random::{hash_name, mix};
 use quorate_node::{ApiRequest, Component, EtcdStep, FileChange, NodeStep, SystemStep, paths};
 
 /// The files of a member's data, below its folder.

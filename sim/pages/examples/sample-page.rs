@@ -1,5 +1,5 @@
 //! Prints the page of a report made by hand, to be looked at and checked in a browser:
-//! `cargo run -p quorate-report --example sample-page > page.html`.
+//! `cargo run -p quorate-pages --example sample-page > page.html`.
 
 #[path = "../tests/page/sample/mod.rs"]
 mod sample;
@@ -8,6 +8,6 @@ fn main() {
     let opening = sample::opening(str::to_owned);
     print!(
         "{}",
-        quorate_report::html_with_opening(&sample::page(), &opening)
+        quorate_pages::html_with_opening(&sample::page(), &opening)
     );
 }

@@ -15,8 +15,9 @@ mod table;
 
 use crate::opening::PageOpening;
 use crate::page::{Page, PageBlock, PageSection, Tone};
-use crate::text::{plain, plain_lines};
+use crate::text::plain_lines;
 use maud::{DOCTYPE, Markup, PreEscaped, html};
+use quorate_manifest::text::plain;
 
 const STYLE: &str = concat!(
     include_str!("html/page.css"),

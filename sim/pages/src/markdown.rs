@@ -7,7 +7,8 @@ use crate::page::{
     TableColumn,
 };
 use crate::terminal::cell_text;
-use crate::text::{plain, plain_lines};
+use crate::text::plain_lines;
+use quorate_manifest::text::plain;
 use std::fmt::Write as _;
 
 /// The whole report. Ends with a line break.

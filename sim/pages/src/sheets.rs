@@ -12,7 +12,7 @@
 //! stay as they are, negative ones too.
 
 use crate::page::{Page, PageTable, TableCell, TableColumn};
-use crate::text::plain;
+use quorate_manifest::text::plain;
 
 /// The name and the text of each file: of tables as they are called, of charts with `-chart`.
 ///

@@ -11,8 +11,9 @@ pub use wrap::wrapped;
 
 use crate::page::{Page, PageBlock, PageSection, PageTable, TableCell};
 use crate::summary::Summary;
-use crate::text::{plain, plain_lines};
+use crate::text::plain_lines;
 use layout::written;
+use quorate_manifest::text::plain;
 use std::fmt::Write as _;
 
 /// Columns of a paragraph, at most: longer lines are hard to read.

@@ -24,7 +24,7 @@ use crate::design::Design;
 use crate::objectives::ObjectiveResult;
 use crate::report::ReportProgress;
 use crate::simulated_losses::SimulatedLoss;
-use quorate_engine::manifest::Manifest;
+use quorate_manifest::manifest::Manifest;
 use schemars::JsonSchema;
 use search::{CandidateDesign, DesignSearch};
 use serde::Serialize;

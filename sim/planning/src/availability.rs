@@ -31,11 +31,12 @@ pub use subjects::SubjectKind;
 pub use workload_losses::workload_losses;
 
 use crate::data::PlanningData;
-use crate::design::{Design, DomainKind};
+use crate::design::Design;
 use crate::reliability::{
     DiagramForest, FailureEvent, FailureEventId, FailureFormula, SolverLimits,
 };
 use assumed_values::AssumedValues;
+use quorate_model::domains::DomainKind;
 use rates::FailureClasses;
 use study::AvailabilityStudy;
 use subjects::DesignFormulas;

@@ -18,10 +18,11 @@ pub use growth::{FACTOR_MAX_PERCENT, Growth, GrowthLimit, MONTHS_MAX};
 pub use headroom::{Headroom, LargestPod};
 pub use traffic::TrafficShortfall;
 
-use crate::design::{Design, DomainKind};
+use crate::design::Design;
 use crate::placement::SchedulerInput;
-use quorate_engine::topology::MeshFull;
-use quorate_report::PageSection;
+use quorate_model::domains::DomainKind;
+use quorate_model::topology::MeshFull;
+use quorate_pages::PageSection;
 use schemars::JsonSchema;
 use serde::Serialize;
 

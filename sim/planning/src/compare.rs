@@ -12,7 +12,7 @@ use crate::failures::impact::ImpactLevel;
 use crate::failures::{LossRow, duration_text, loss_name, name_cell};
 use crate::price::{missing_in_either, missing_sentence};
 use crate::report::PlanningReport;
-use quorate_report::{PageBlock, PageSection, PageTable, TableCell, TableColumn, Tone};
+use quorate_pages::{PageBlock, PageSection, PageTable, TableCell, TableColumn, Tone};
 use std::collections::BTreeSet;
 
 /// The section that compares two reports.

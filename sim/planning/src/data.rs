@@ -28,8 +28,8 @@ pub use table::{DataError, DataRow, DataTable};
 pub use tables::{DataTables, RowChange};
 pub use vendor::{VendorList, vendor_rows};
 
-use quorate_engine::catalog::normal_name;
-use quorate_engine::manifest::ProviderKind;
+use quorate_manifest::manifest::ProviderKind;
+use quorate_model::catalog::normal_name;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::fmt;

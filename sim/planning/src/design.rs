@@ -5,13 +5,13 @@
 mod daemon_sets;
 mod entry_points;
 
-pub use quorate_validate::domains::{DomainKind, FailureDomain};
+pub use quorate_model::domains::{DomainKind, FailureDomain};
 
-use quorate_engine::catalog::Distances;
-use quorate_engine::engine::settled_inputs;
-use quorate_engine::manifest::{Manifest, Role};
-use quorate_engine::topology::{MeshFull, Node, Topology, TopologyInputs};
-use quorate_validate::domains::{LostServices, MeshHub, failure_domains, mesh_hubs};
+use quorate_manifest::manifest::{Manifest, Role};
+use quorate_model::catalog::Distances;
+use quorate_model::domains::{LostServices, MeshHub, failure_domains, mesh_hubs};
+use quorate_model::topology::{MeshFull, Node, Topology, TopologyInputs};
+use quorate_reconcile::engine::settled_inputs;
 use serde::Serialize;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;

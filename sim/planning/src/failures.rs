@@ -20,11 +20,11 @@ mod volume_impact;
 pub use any_two::AnyTwoLosses;
 pub use evaluate::{failure_table, failure_table_for_search};
 
-use crate::design::{DomainKind, FailureDomain};
 use crate::placement::RemainingMonitors;
 use crate::recovery::LossRecovery;
 use impact::{EntryPointImpact, ImpactLevel, RemainingQuorum};
-use quorate_engine::manifest::Replication;
+use quorate_manifest::manifest::Replication;
+use quorate_model::domains::{DomainKind, FailureDomain};
 use schemars::JsonSchema;
 use serde::Serialize;
 

@@ -8,12 +8,13 @@ mod two_losses;
 pub(crate) use recovery::longest_recovery;
 
 use crate::availability::{Availability, AvailabilitySubject, SubjectKind};
-use crate::design::{Design, DomainKind};
+use crate::design::Design;
 use crate::failures::impact::ImpactLevel;
 use crate::failures::{ClusterImpact, FailureTable, LossRow, parts_down};
 use crate::recovery::LostEtcdData;
 use crate::reliability::YEAR_MINUTES;
-use quorate_engine::manifest::Domain;
+use quorate_manifest::manifest::Domain;
+use quorate_model::domains::DomainKind;
 use schemars::JsonSchema;
 use serde::Serialize;
 

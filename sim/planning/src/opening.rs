@@ -17,9 +17,10 @@ use crate::data::PlanningData;
 use crate::design::Design;
 use crate::price::{PriceOptions, price};
 use crate::unknowns;
-use quorate_engine::manifest::Manifest;
-use quorate_report::{PageAnswer, PageOpening, Tone, count_text};
-use quorate_sim::recording::SUCCESS_WINDOW_S;
+use quorate_manifest::manifest::Manifest;
+use quorate_manifest::text::count_text;
+use quorate_pages::{PageAnswer, PageOpening, Tone};
+use quorate_world::recording::SUCCESS_WINDOW_S;
 use std::sync::Arc;
 
 /// The first question.

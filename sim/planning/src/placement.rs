@@ -33,9 +33,9 @@ pub use taint_order::TaintOrder;
 pub use volumes::{PlacedVolume, VolumeCopies, VolumeRebuild, VolumeState};
 
 use crate::design::{Design, LostParts};
-use quorate_engine::placement::{Cluster, NodeId, NodeState, Pod, TemplateId};
-use quorate_engine::topology::MeshFull;
-use quorate_losses::evaluator::Evaluator;
+use quorate_impact::evaluator::Evaluator;
+use quorate_model::topology::MeshFull;
+use quorate_placement::{Cluster, NodeId, NodeState, Pod, TemplateId};
 use schemars::JsonSchema;
 use serde::Serialize;
 use std::cmp::Reverse;

@@ -15,8 +15,8 @@ pub use leader::Elections;
 
 use crate::design::{Design, LostParts};
 use crate::placement::TaintOrder;
-use quorate_engine::random::Seed;
-use quorate_engine::time::Span;
+use quorate_manifest::time::Span;
+use quorate_model::random::Seed;
 use schemars::JsonSchema;
 use serde::Serialize;
 

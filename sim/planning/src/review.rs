@@ -2,14 +2,15 @@
 //! fail, and what a month costs.
 
 use crate::data::{Currency, PlanningData};
-use crate::design::{Design, DomainKind};
+use crate::design::Design;
 use crate::price::{
     MonthPrice, PriceOptions, missing_in_either, missing_sentence, price, price_cell,
 };
-use quorate_engine::manifest::{Manifest, Role};
-use quorate_engine::quorum::quorum;
-use quorate_engine::topology::MeshFull;
-use quorate_report::{PageBlock, PageSection, PageTable, TableCell, TableColumn, Tone};
+use quorate_manifest::manifest::{Manifest, Role};
+use quorate_manifest::quorum::quorum;
+use quorate_model::domains::DomainKind;
+use quorate_model::topology::MeshFull;
+use quorate_pages::{PageBlock, PageSection, PageTable, TableCell, TableColumn, Tone};
 use std::sync::Arc;
 
 /// A design by the figures of its review.
@@ -143,8 +144,8 @@ fn count(count: usize) -> TableCell {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use quorate_engine::manifest::load;
-    use quorate_report::terminal::cell_text;
+    use quorate_manifest::manifest::load;
+    use quorate_pages::terminal::cell_text;
 
     const TWO: &str = include_str!("../../../scenarios/manifests/two-providers.yaml");
     const THREE: &str = include_str!("../../../scenarios/manifests/three-clouds.yaml");

@@ -7,16 +7,17 @@
 mod answers;
 mod volumes;
 
-use crate::design::{Design, DomainKind, FailureDomain};
+use crate::design::Design;
 use crate::failures::LossRow;
 use crate::failures::impact::ImpactLevel;
 use answers::expected_answers;
-use quorate_engine::manifest::{LbKind, Manifest, NodePool};
-use quorate_report::count_text;
-use quorate_sim::outcome::{RunOutcome, Verdict};
-use quorate_sim::run::{PreparedScenario, StartedWorld, find_outcome};
-use quorate_sim::scenario::{Scenario, ScenarioMeasure};
-use quorate_sim::suite::outage_faults;
+use quorate_chaos::outcome::{RunOutcome, Verdict};
+use quorate_chaos::run::{PreparedScenario, StartedWorld, find_outcome};
+use quorate_chaos::scenario::{Scenario, ScenarioMeasure};
+use quorate_chaos::suite::outage_faults;
+use quorate_manifest::manifest::{LbKind, Manifest, NodePool};
+use quorate_manifest::text::count_text;
+use quorate_model::domains::{DomainKind, FailureDomain};
 use schemars::JsonSchema;
 use serde::Serialize;
 use serde_json::{Value, json};
@@ -90,7 +91,7 @@ pub fn simulate_loss(
     seen.compare(row, is_uncertain(manifest, domain, &row.impact));
     let cost = run.series.costs.first();
     let felt = cost.and_then(|cost| cost.clients.iter().find(|felt| felt.of == API));
-    let seconds = |span: quorate_engine::time::Span| span.0 as f64 / 1e9;
+    let seconds = |span: quorate_manifest::time::Span| span.0 as f64 / 1e9;
     SimulatedLoss {
         leader_s: cost.and_then(|cost| cost.election).map(seconds),
         write_s: felt.and_then(|felt| felt.first_success).map(seconds),

@@ -4,17 +4,18 @@
 //! Compares only what is down for good, not times. Leaves out what depends on where pods and copies happened
 //! to be.
 
-use crate::design::{Design, FailureDomain};
+use crate::design::Design;
 use crate::failures::impact::{EntryPointImpact, ImpactLevel};
 use crate::failures::{ClusterImpact, FailureTable, failure_table_for_search};
 use crate::recovery::Elections;
-use quorate_engine::manifest::{Manifest, Resilience};
-use quorate_engine::random::Seed;
-use quorate_engine::topology::MeshFull;
-use quorate_sim::obstacle::ObstacleKind;
-use quorate_sim::outcome::{LossAftermath, RunOutcome, Verdict};
-use quorate_sim::run::check;
-use quorate_sim::suite::FailureDemand;
+use quorate_chaos::outcome::{LossAftermath, RunOutcome, Verdict};
+use quorate_chaos::run::check;
+use quorate_chaos::suite::FailureDemand;
+use quorate_manifest::manifest::{Manifest, Resilience};
+use quorate_model::domains::FailureDomain;
+use quorate_model::random::Seed;
+use quorate_model::topology::MeshFull;
+use quorate_world::obstacle::ObstacleKind;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 

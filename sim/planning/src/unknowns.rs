@@ -1,7 +1,8 @@
 //! How reports name the parts of a manifest's input that Quorate does not understand.
 
-use quorate_engine::manifest::Manifest;
-use quorate_report::{PageTable, TableCell, TableColumn, count_text};
+use quorate_manifest::manifest::Manifest;
+use quorate_manifest::text::count_text;
+use quorate_pages::{PageTable, TableCell, TableColumn};
 
 /// One statement for each, beginning with those that can change a verdict.
 pub(crate) fn cautions(manifest: &Manifest) -> Vec<String> {

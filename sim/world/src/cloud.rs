@@ -30,11 +30,11 @@ pub use resources::MachinePower;
 pub use truth::{CallerResult, OwnedResource};
 
 use faults::CloudFaults;
-use quorate_engine::manifest::ProviderKind;
-use quorate_engine::random::{Seed, SeededRng, hash_name, mix};
-use quorate_engine::resource::{Kind, ResourceId};
-use quorate_engine::seam::{AdapterId, ApiError, Call, CallId, CallResult, ErrorClass, Verb};
-use quorate_engine::time::{Span, Time};
+use quorate_manifest::manifest::ProviderKind;
+use quorate_manifest::time::{Span, Time};
+use quorate_model::call::{AdapterId, ApiError, Call, CallId, CallResult, ErrorClass, Verb};
+use quorate_model::random::{Seed, SeededRng, hash_name, mix};
+use quorate_model::resource::{Kind, ResourceId};
 use resources::SimResources;
 use std::collections::BTreeMap;
 use std::sync::Arc;

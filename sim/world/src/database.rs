@@ -10,9 +10,9 @@
 //! "Streaming Replication Protocol") and then releases the lock. This switchover loses nothing. Must not know
 //! pods, machines or networks.
 
-use quorate_engine::manifest::{Replication, Workload};
-use quorate_engine::time::{Span, Time};
-use quorate_engine::units::Rate;
+use quorate_manifest::manifest::{Replication, Workload};
+use quorate_manifest::time::{Span, Time};
+use quorate_manifest::units::Rate;
 
 /// How long a pod may take to end: Kubernetes' default of `terminationGracePeriodSeconds`.
 const GRACE_PERIOD: Span = Span::from_secs(30);

@@ -21,7 +21,7 @@
 //! - Its codecs need `protoc` at build time: `prost-codec` needs an installed one,
 //!   `protobuf-codec` brings a binary for common platforms. Tests accept that, a product does not.
 //!
-//! So it serves as a test oracle. `sim/tests/world/raft_oracle.rs` feeds the same schedules of ticks,
+//! So it serves as a test oracle. `sim/chaos/tests/world/raft_oracle.rs` feeds the same schedules of ticks,
 //! deliveries, losses, slow disks, crashes, proposals, changes of membership and transfers to
 //! raft-rs nodes and to ours, with our timeouts set in both. It compares each message, and the state
 //! of the member after each of 800,000 steps (2.4 million in the ignored test). Snapshots are not in

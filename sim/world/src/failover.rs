@@ -5,10 +5,10 @@
 //! waiting for a tick. Must not know pods, nor how the network carries a packet.
 
 use crate::ids::EndpointId;
-use quorate_engine::time::{Span, Time};
 use quorate_failover::{
     AgentReport, AgentSettings, DETECTION_TICKS, FailoverAgent, MachineState, TICK_MS,
 };
+use quorate_manifest::time::{Span, Time};
 use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
 

@@ -6,8 +6,8 @@ mod target;
 
 pub use target::{FaultTarget, TargetCandidate, TargetPick, retain_places};
 
-use quorate_engine::manifest::Role;
-use quorate_engine::units::{Duration, Percent, Rate};
+use quorate_manifest::manifest::Role;
+use quorate_manifest::units::{Duration, Percent, Rate};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::num::NonZeroU32;

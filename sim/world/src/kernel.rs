@@ -7,7 +7,7 @@ mod queue;
 
 pub use queue::SimQueue;
 
-use quorate_engine::random::mix;
+use quorate_model::random::mix;
 
 /// The hash chain of a run: equal if and only if the same events happened in the same order.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

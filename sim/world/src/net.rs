@@ -17,10 +17,10 @@ pub use flow::FlowLimits;
 use crate::ids::EndpointId;
 use faults::{FaultyLinks, NetFaults};
 use paths::PathLengths;
-use quorate_engine::catalog::Distances;
-use quorate_engine::manifest::ProviderKind;
-use quorate_engine::random::{Seed, SeededRng, below, hash_name, mix};
-use quorate_engine::time::{Span, Time};
+use quorate_manifest::manifest::ProviderKind;
+use quorate_manifest::time::{Span, Time};
+use quorate_model::catalog::Distances;
+use quorate_model::random::{Seed, SeededRng, below, hash_name, mix};
 use std::collections::BTreeMap;
 
 /// The place of an endpoint.

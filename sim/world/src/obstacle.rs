@@ -1,7 +1,7 @@
 //! What keeps a cluster from its work for a while. Verdicts and their causes are made of these values.
 
-use quorate_engine::diagnostic::Path;
-use quorate_engine::time::{Span, Time};
+use quorate_manifest::diagnostic::Path;
+use quorate_manifest::time::{Span, Time};
 
 /// What does not work.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]

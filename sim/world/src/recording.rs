@@ -4,7 +4,7 @@
 
 use crate::ids::EndpointId;
 use crate::kube::PodProgress;
-use quorate_engine::seam::CopyState;
+use quorate_model::call::CopyState;
 use std::collections::BTreeMap;
 use std::ops::Range;
 

@@ -16,8 +16,8 @@ pub use env::{ContainerState, ReadState, RequestRoute, ServingEnv, ServingEvent,
 
 use crate::ids::EndpointId;
 use queue::PodQueue;
-use quorate_engine::random::mix;
-use quorate_engine::time::{Span, Time};
+use quorate_manifest::time::{Span, Time};
+use quorate_model::random::mix;
 
 /// The mean time that a pod works on a request, unless it answers fewer than that allows.
 pub const WORK: Span = Span::from_ms(10);

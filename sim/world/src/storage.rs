@@ -29,8 +29,8 @@ pub use replicas::COMPARED;
 
 use ceph::SimCeph;
 use nodes::StorageNodes;
-use quorate_engine::manifest::{DataSet, Domain, StorageEngine};
-use quorate_engine::time::Span;
+use quorate_manifest::manifest::{DataSet, Domain, StorageEngine};
+use quorate_manifest::time::Span;
 use replicas::ReplicaSet;
 use std::collections::BTreeMap;
 use volumes::{Backing, ClaimTemplate, SimVolume};

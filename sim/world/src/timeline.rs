@@ -1,6 +1,6 @@
 //! The lines in which a world tells what happens in it.
 
-use quorate_engine::time::{Span, Time};
+use quorate_manifest::time::{Span, Time};
 use serde::Serialize;
 use std::fmt;
 

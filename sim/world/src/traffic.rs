@@ -47,8 +47,8 @@ use clients::PopulationState;
 use dns::SimDns;
 use journey::RequestJourney;
 use load_balancer::LoadBalancerSet;
-use quorate_engine::random::Seed;
-use quorate_engine::time::{Span, Time};
+use quorate_manifest::time::{Span, Time};
+use quorate_model::random::Seed;
 use resolver::ResolverGroups;
 use std::collections::VecDeque;
 

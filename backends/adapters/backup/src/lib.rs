@@ -11,7 +11,7 @@ mod seal;
 pub use copy::BackupCopy;
 pub use seal::{OpenedBackup, Recipients, SecretFile};
 
-use quorate_objects::{BucketUrl, ObjectError, ObjectStore as _, S3Bucket};
+use quorate_bucket::{BucketUrl, ObjectError, ObjectStore as _, S3Bucket};
 use std::io;
 use std::path::{Path, PathBuf};
 

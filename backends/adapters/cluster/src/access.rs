@@ -23,10 +23,10 @@ pub(crate) use route::ControlPlaneRoute;
 
 use crate::etcd::{EtcdGateway, HealthySince, MemberStatus, SnapshotDir};
 use crate::node::NodeTurns;
-use quorate_engine::manifest::{Manifest, Role};
-use quorate_engine::resource::ResourceId;
-use quorate_engine::seam::{ApiError, ClusterNetwork, ErrorClass, Verb};
 use quorate_hosts::{JobOutput, JobRunner, MachineAdapter, MachineJob, SshTunnel};
+use quorate_manifest::manifest::{Manifest, Role};
+use quorate_model::call::{ApiError, ClusterNetwork, ErrorClass, Verb};
+use quorate_model::resource::ResourceId;
 use route::MACHINE_TIMEOUT;
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::{Ipv4Addr, SocketAddrV4};

@@ -31,7 +31,7 @@ fn entries(directory: &Path) -> impl Iterator<Item = PathBuf> + use<> {
 
 /// The directory of each version of Kubernetes.
 fn versions() -> Vec<PathBuf> {
-    let lock = include_str!("../../../Cargo.lock");
+    let lock = include_str!("../../../../Cargo.lock");
     let version = between(lock, "name = \"k8s-openapi\"\nversion = \"", '"').unwrap();
     let home = option_env!("CARGO_HOME").map(PathBuf::from);
     let home = home.unwrap_or_else(|| std::env::home_dir().unwrap().join(".cargo"));

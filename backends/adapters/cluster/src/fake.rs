@@ -13,14 +13,14 @@ pub(crate) use exec::FakeProgram;
 use crate::ClusterAccess;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
-use quorate_engine::manifest::{Manifest, load};
-use quorate_engine::mesh::PeerTable;
-use quorate_engine::resource::{Kind, ResourceId};
-use quorate_engine::seam::{AdapterId, ApiError, Call, ErrorClass, IdempotencyKey, Verb};
 use quorate_hosts::{
     HostKeyStore, JobOutput, JobRunner, MachineAdapter, MachineJob, MachineSettings,
     SshDestination, SshTimeouts, SshTunnel,
 };
+use quorate_manifest::manifest::{Manifest, load};
+use quorate_model::call::{AdapterId, ApiError, Call, ErrorClass, IdempotencyKey, Verb};
+use quorate_model::mesh::PeerTable;
+use quorate_model::resource::{Kind, ResourceId};
 use serde_json::json;
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::{Ipv4Addr, SocketAddr, SocketAddrV4};

@@ -11,10 +11,10 @@ pub use user::{InvalidUser, UserCertificate};
 use crate::access::ClientCredentials;
 use crate::node::{calendar, duration};
 use crate::{ClusterAccess, ClusterAdapter};
-use quorate_engine::resource::{NodeMetadata, ResourceId};
-use quorate_engine::seam::{ApiError, Call, CallResult, ErrorClass, MemberView, Verb};
-use quorate_engine::time::{Span, Time};
 use quorate_hosts::JobRunner;
+use quorate_manifest::time::{Span, Time};
+use quorate_model::call::{ApiError, Call, CallResult, ErrorClass, MemberView, Verb};
+use quorate_model::resource::{NodeMetadata, ResourceId};
 use quorate_node::{
     ClusterDriver, ClusterStep, IssuedCertificate, Node, NodeResult, Pending, ServingControlPlane,
 };

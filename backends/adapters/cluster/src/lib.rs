@@ -34,10 +34,10 @@ pub use quorate_node::{
     EtcdRestoreSource, RestoreAction, RestoreStep, brings_images, node_name, restore_plan,
 };
 
-use quorate_engine::manifest::Manifest;
-use quorate_engine::resource::{Kind, ResourceId, ResourceSpec};
-use quorate_engine::seam::{ApiError, Call, CallResult, ErrorClass, Reply, Verb};
 use quorate_hosts::{JobRunner, MachineAdapter, SshRunner};
+use quorate_manifest::manifest::Manifest;
+use quorate_model::call::{ApiError, Call, CallResult, ErrorClass, Reply, Verb};
+use quorate_model::resource::{Kind, ResourceId, ResourceSpec};
 use quorate_node::SHORT_PATIENCE;
 use std::net::Ipv4Addr;
 use std::sync::Arc;

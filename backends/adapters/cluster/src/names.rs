@@ -1,6 +1,6 @@
 //! The names of machines in Kubernetes and etcd.
 
-use quorate_engine::resource::ResourceId;
+use quorate_model::resource::ResourceId;
 pub(crate) use quorate_node::node_name;
 
 /// The machine of a node; none if the node's name is not one that Quorate gives.

@@ -7,10 +7,10 @@ mod script;
 
 use crate::ClusterAccess;
 use crate::access::PublicAddresses;
-use quorate_engine::resource::ResourceId;
-use quorate_engine::seam::{ApiError, ErrorClass};
-use quorate_engine::time::{Span, Time};
 use quorate_hosts::{JobRunner, MachineAdapter};
+use quorate_manifest::time::{Span, Time};
+use quorate_model::call::{ApiError, ErrorClass};
+use quorate_model::resource::ResourceId;
 use quorate_node::{Node, NodeAnswer, NodeDriver, NodeStep, Pending, SystemStep, paths};
 use script::StepScript;
 use std::collections::BTreeMap;

@@ -35,9 +35,9 @@ use crate::access::{PublicAddresses, with_timeout};
 use apply::REQUEST_TIMEOUT;
 use k8s_openapi::api::core::v1::ConfigMap;
 use kube::Api;
-use quorate_engine::resource::ResourceSpec;
-use quorate_engine::seam::{ApiError, Call, CallResult, Reply};
 use quorate_hosts::JobRunner;
+use quorate_model::call::{ApiError, Call, CallResult, Reply};
+use quorate_model::resource::ResourceSpec;
 use serde_json::json;
 
 impl<R: JobRunner> ClusterAccess<R> {

@@ -27,12 +27,12 @@ use kube::api::ListParams;
 use kube::{Client, ResourceExt as _};
 use longhorn::Longhorn;
 use places::Places;
-use quorate_engine::manifest::{Role, StorageEngine};
-use quorate_engine::resource::ResourceId;
-use quorate_engine::seam::{
+use quorate_hosts::JobRunner;
+use quorate_manifest::manifest::{Role, StorageEngine};
+use quorate_model::call::{
     ApiError, Call, CallResult, DataView, ErrorClass, Reply, StorageNodeView, Verb,
 };
-use quorate_hosts::JobRunner;
+use quorate_model::resource::ResourceId;
 use requests::Requests;
 use std::time::Duration;
 

@@ -3,8 +3,8 @@
 use crate::config::parse_fqdn;
 use crate::name_error::NameError;
 use hickory_proto::rr::Name;
-use quorate_engine::resource::{Kind, Resource, ResourceSpec};
-use quorate_engine::seam::{ApiError, Call, ErrorClass, MachineState, ProviderResource, Verb};
+use quorate_model::call::{ApiError, Call, ErrorClass, MachineState, ProviderResource, Verb};
+use quorate_model::resource::{Kind, Resource, ResourceSpec};
 use quorate_providers::Owner;
 use quorate_providers::labels::OwnershipLabels;
 use std::collections::{BTreeMap, BTreeSet};
@@ -41,7 +41,7 @@ pub(crate) struct WantedRecordSet {
     pub(crate) name: Name,
     pub(crate) ttl_s: u32,
     pub(crate) addresses: Vec<Ipv4Addr>,
-    pub(crate) check: Option<quorate_engine::manifest::DnsCheck>,
+    pub(crate) check: Option<quorate_manifest::manifest::DnsCheck>,
     pub(crate) labels: OwnershipLabels,
 }
 

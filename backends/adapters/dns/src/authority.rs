@@ -9,7 +9,7 @@ use crate::health::{CheckTarget, HealthChange, HealthTracker, HealthVote, Target
 use crate::limit::Allowance;
 use crate::message::{AnswerTable, ServedZones, slip};
 use crate::zone::DnsZones;
-use quorate_engine::time::Time;
+use quorate_manifest::time::Time;
 use std::collections::BTreeSet;
 use std::net::SocketAddr;
 use std::sync::Arc;

@@ -1,7 +1,7 @@
 //! Health checks: how an address is asked. The asking itself is in `serve`.
 
-use quorate_engine::time::Span;
-use quorate_engine::units::Duration;
+use quorate_manifest::time::Span;
+use quorate_manifest::units::Duration;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::fmt;

@@ -6,7 +6,7 @@
 
 pub use crate::check::CheckTarget;
 
-use quorate_engine::time::Time;
+use quorate_manifest::time::Time;
 use serde::Serialize;
 use std::collections::BTreeMap;
 

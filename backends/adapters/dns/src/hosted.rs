@@ -37,8 +37,8 @@ pub use text::{quoted, unquoted};
 pub use zones::ClusterZones;
 
 use crate::check::CheckTarget;
-use quorate_engine::manifest::ProviderKind;
-use quorate_engine::seam::{ApiError, ErrorClass};
+use quorate_manifest::manifest::ProviderKind;
+use quorate_model::call::{ApiError, ErrorClass};
 use quorate_providers::{PreflightProblem, ProviderAdapter, ProviderInstance, UserEnvironment};
 use std::sync::Arc;
 

@@ -4,8 +4,8 @@
 //! sent truncated, so that real clients retry over TCP. The table has a fixed size. Takes time as
 //! an argument.
 
-use quorate_engine::random::mix;
-use quorate_engine::time::{Span, Time};
+use quorate_manifest::time::{Span, Time};
+use quorate_model::random::mix;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::net::IpAddr;

@@ -1,8 +1,8 @@
 //! Why a record set cannot have its name, and how to fix that.
 
 use crate::adapter::{OWNER_PREFIX, invalid};
-use quorate_engine::resource::Kind;
-use quorate_engine::seam::ApiError;
+use quorate_model::call::ApiError;
+use quorate_model::resource::Kind;
 use quorate_providers::PreflightProblem;
 
 /// A mistake in the manifest. No change at the provider helps.

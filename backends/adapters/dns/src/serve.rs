@@ -23,7 +23,7 @@ pub(crate) use probe::HealthProber;
 use crate::config::{self, DnsConfig};
 use crate::health::HealthChange;
 use crate::net::{KernelNetwork, NetworkStack, StreamListener as _};
-use quorate_engine::diagnostic::Diagnostic;
+use quorate_manifest::diagnostic::Diagnostic;
 use serde::Serialize;
 use state::DnsServerState;
 use std::io;
@@ -210,7 +210,7 @@ pub async fn serve_on<N: NetworkStack>(
     tell: EventHandler,
 ) -> Result<DnsServerHandle, DnsServerError> {
     let zones = config::build(&file).map_err(|findings| {
-        let said = |f: &quorate_engine::diagnostic::Finding| {
+        let said = |f: &quorate_manifest::diagnostic::Finding| {
             format!("{}: {}: {}", f.path, f.message, f.fix)
         };
         DnsServerError::Wrong(findings.iter().map(said).collect())

@@ -6,9 +6,9 @@ use crate::scripts::{
     TELL_FAILOVER, UPLOAD_AGENT,
 };
 use crate::{JobOutput, JobRunner, LIMIT, MachineAdapter, MachineJob, PREPARE_LIMIT};
-use quorate_engine::graph::FAILOVER_PORT;
-use quorate_engine::resource::{ResourceId, ResourceSpec};
-use quorate_engine::seam::{ApiError, CallResult, ErrorClass, Reply};
+use quorate_model::call::{ApiError, CallResult, ErrorClass, Reply};
+use quorate_model::graph::FAILOVER_PORT;
+use quorate_model::resource::{ResourceId, ResourceSpec};
 use sha2::{Digest, Sha256};
 use std::net::Ipv4Addr;
 use std::path::Path;
@@ -151,7 +151,7 @@ fn file_digest(path: &Path) -> Result<String, ApiError> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use quorate_engine::resource::AgentDuties;
+    use quorate_model::resource::AgentDuties;
 
     #[test]
     fn only_a_witness_gets_avoided_machines_and_it_keeps_its_other_settings() {

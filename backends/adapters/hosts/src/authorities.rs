@@ -2,8 +2,8 @@
 
 use crate::certificates::decoded;
 use crate::x509::CertificateFields;
-use quorate_engine::seam::{AuthorityReport, AuthorityStage, CertificateReport};
-use quorate_engine::units::Date;
+use quorate_manifest::units::Date;
+use quorate_model::call::{AuthorityReport, AuthorityStage, CertificateReport};
 use std::time::{SystemTime, UNIX_EPOCH};
 
 /// The authorities that sign certificates on a control plane. Workers only have that of Kubernetes.
@@ -56,7 +56,7 @@ mod tests {
     use crate::x509::tests::certificate;
     use base64::Engine as _;
     use base64::engine::general_purpose::STANDARD;
-    use quorate_engine::seam::CertificateAge;
+    use quorate_model::call::CertificateAge;
     use std::time::Duration;
 
     const DAY: u64 = 86_400;

@@ -5,7 +5,7 @@
 use crate::x509::CertificateFields;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
-use quorate_engine::seam::{CertificateAge, CertificateReport};
+use quorate_model::call::{CertificateAge, CertificateReport};
 use std::time::{SystemTime, UNIX_EPOCH};
 
 /// kubeadm has eleven certificates with less than 2 kB each.

@@ -1,7 +1,7 @@
 //! Which containerd fits a release of Kubernetes. `scripts/container_runtime.sh` compares it with the
 //! one on a machine.
 
-use quorate_engine::manifest::major_minor;
+use quorate_manifest::manifest::major_minor;
 
 /// The oldest tested version of each series of containerd, by minor version of Kubernetes 1. From
 /// the table "Kubernetes Support" in containerd's `RELEASES.md` of 2.4.3. Newer releases of

@@ -1,6 +1,6 @@
 //! How a machine is reached over ssh: address, port, user and key.
 
-use quorate_engine::resource::ResourceId;
+use quorate_model::resource::ResourceId;
 use std::fmt;
 use std::net::Ipv4Addr;
 use std::path::PathBuf;

@@ -3,8 +3,8 @@
 //! Makes text from a spec. Does not know how it is loaded. The ports of ssh are `$ssh`, because only
 //! the machine knows them.
 
-use quorate_engine::manifest::{CniName, Protocol};
-use quorate_engine::resource::{MachineAccess, PacketFilter};
+use quorate_manifest::manifest::{CniName, Protocol};
+use quorate_model::resource::{MachineAccess, PacketFilter};
 use std::fmt::Write as _;
 
 /// Interfaces of pods, by network plugin: Quorate's own bridge, Flannel, Calico, Cilium.
@@ -132,7 +132,7 @@ fn accept(protocol: Protocol, ports: &str, from: &[impl ToString]) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use quorate_engine::resource::{ClusterPorts, OpenPort};
+    use quorate_model::resource::{ClusterPorts, OpenPort};
 
     #[test]
     fn filter_rules_open_what_the_spec_opens() {

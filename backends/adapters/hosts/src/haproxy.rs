@@ -15,9 +15,9 @@ mod api_proxy;
 pub(crate) use api_proxy::{api_proxy, hosts_lines};
 
 use ipnet::IpNet;
-use quorate_engine::manifest::BackendCheck;
-use quorate_engine::resource::{ForwardedPort, ProxyBackend};
-use quorate_engine::time::Span;
+use quorate_manifest::manifest::BackendCheck;
+use quorate_manifest::time::Span;
+use quorate_model::resource::{ForwardedPort, ProxyBackend};
 use serde::{Deserialize, Serialize};
 use std::fmt::Write as _;
 

@@ -6,9 +6,9 @@ use crate::job::JobRunner;
 use crate::links;
 use crate::routes::{Detours, parse_detour};
 use crate::{LIMIT, MachineAdapter, MachineJob};
-use quorate_engine::mesh::MeshPeer;
-use quorate_engine::resource::ResourceId;
-use quorate_engine::seam::ApiError;
+use quorate_model::call::ApiError;
+use quorate_model::mesh::MeshPeer;
+use quorate_model::resource::ResourceId;
 use std::net::Ipv4Addr;
 use std::time::Duration;
 
@@ -108,7 +108,7 @@ fn peer_health(peer: &MeshPeer, all: &[&MeshPeer], output: &str) -> LinkHealth {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use quorate_engine::mesh::MeshKey;
+    use quorate_model::mesh::MeshKey;
 
     fn peer(n: u8) -> MeshPeer {
         MeshPeer {

@@ -4,7 +4,7 @@
 //! it is stored.
 
 use crate::destination::SshDestination;
-use quorate_engine::resource::ResourceId;
+use quorate_model::resource::ResourceId;
 use ssh_key::{HashAlg, PublicKey};
 use std::collections::BTreeMap;
 use std::io;

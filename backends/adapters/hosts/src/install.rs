@@ -11,11 +11,11 @@ use crate::scripts::{
 use crate::{
     JobRunner, LIMIT, MachineAdapter, MachineJob, PREPARE_LIMIT, haproxy, links, unsupported_call,
 };
-use quorate_engine::graph::internal_api_name;
-use quorate_engine::manifest::Egress;
-use quorate_engine::mesh::{links_fingerprint, tunnels};
-use quorate_engine::resource::{ForwardedPort, Kind, ResourceSpec};
-use quorate_engine::seam::{ApiError, Call, CallResult, ErrorClass, Reply};
+use quorate_manifest::manifest::Egress;
+use quorate_model::call::{ApiError, Call, CallResult, ErrorClass, Reply};
+use quorate_model::graph::internal_api_name;
+use quorate_model::mesh::{links_fingerprint, tunnels};
+use quorate_model::resource::{ForwardedPort, Kind, ResourceSpec};
 use std::time::Duration;
 
 /// A reset stops every pod, and waits for HAProxy to close its connections.

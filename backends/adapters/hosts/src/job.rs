@@ -3,8 +3,8 @@
 //! Makes the text for the shell. Does not know how that reaches a machine.
 
 use crate::destination::SshDestination;
-use quorate_engine::resource::ResourceId;
-use quorate_engine::seam::ApiError;
+use quorate_model::call::ApiError;
+use quorate_model::resource::ResourceId;
 use std::future::Future;
 use std::net::SocketAddrV4;
 use std::os::unix::fs::PermissionsExt as _;

@@ -11,9 +11,9 @@ use crate::scripts::{
     RELEASE, RUNTIME,
 };
 use crate::{JobRunner, MachineJob, PREPARE_LIMIT, job, upload};
-use quorate_engine::manifest::Egress;
-use quorate_engine::resource::PodBridge;
-use quorate_engine::seam::{ApiError, ErrorClass};
+use quorate_manifest::manifest::Egress;
+use quorate_model::call::{ApiError, ErrorClass};
+use quorate_model::resource::PodBridge;
 
 /// Settings that are the same for all nodes.
 pub(crate) struct ReleaseSettings {

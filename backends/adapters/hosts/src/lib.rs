@@ -1,7 +1,7 @@
 //! The adapter for machines: prepares them over ssh, joins them to the mesh, installs HAProxy, and
 //! observes what is installed.
 //!
-//! It answers the engine's calls for [`AdapterId::Machines`](quorate_engine::seam::AdapterId), one
+//! It answers the engine's calls for [`AdapterId::Machines`](quorate_model::call::AdapterId), one
 //! request and one answer each. The work on a machine is done by POSIX sh scripts in `scripts/`.
 //! This crate chooses the script and its arguments, and interprets the output. The engine decides
 //! when to call and what to do about an error.
@@ -57,10 +57,10 @@ pub use x509::CertificateFields;
 use kubernetes::ReleaseSettings;
 use machine::RemoteMachine;
 use package_source::PackageSource;
-use quorate_engine::manifest::{CniName, Maintenance, Packages};
-use quorate_engine::resource::{Kind, ResourceId};
-use quorate_engine::seam::{ApiError, Call, CallResult, ErrorClass, Reply, Verb};
-use quorate_engine::units::Date;
+use quorate_manifest::manifest::{CniName, Maintenance, Packages};
+use quorate_manifest::units::Date;
+use quorate_model::call::{ApiError, Call, CallResult, ErrorClass, Reply, Verb};
+use quorate_model::resource::{Kind, ResourceId};
 use scripts::{ACCESS, FAILOVER_LIB, HAPROXY_LIB, PROBE, UPDATES};
 use std::net::{Ipv4Addr, SocketAddrV4};
 use std::path::{Path, PathBuf};

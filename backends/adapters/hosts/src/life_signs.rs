@@ -3,10 +3,10 @@
 use crate::job::JobRunner;
 use crate::machine::RemoteMachine;
 use crate::{LIMIT, MachineJob, links};
-use quorate_engine::mesh::MeshKey;
-use quorate_engine::resource::ResourceSpec;
-use quorate_engine::seam::{ApiError, Call, CallResult, ErrorClass, Reply};
-use quorate_engine::time::Span;
+use quorate_manifest::time::Span;
+use quorate_model::call::{ApiError, Call, CallResult, ErrorClass, Reply};
+use quorate_model::mesh::MeshKey;
+use quorate_model::resource::ResourceSpec;
 use std::io::{self, ErrorKind};
 use std::time::Duration;
 use tokio::net::TcpStream;
@@ -76,8 +76,8 @@ fn failed_connection(error: &io::Error) -> CallResult {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use quorate_engine::resource::Kind;
-    use quorate_engine::seam::Verb;
+    use quorate_model::call::Verb;
+    use quorate_model::resource::Kind;
     use serde_json::{from_value, json};
 
     #[test]

@@ -3,8 +3,8 @@
 //! The first line has fingerprints. Each other line has a peer: public key, endpoint or `-`,
 //! seconds between keepalives or `off`, and the addresses behind it.
 
-use quorate_engine::mesh::MeshTunnel;
-use quorate_engine::random::hash_name;
+use quorate_model::mesh::MeshTunnel;
+use quorate_model::random::hash_name;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// A peer without its endpoint, which WireGuard updates itself.
@@ -108,8 +108,8 @@ pub(crate) fn parse_live_peer(line: &str) -> Option<LivePeer> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use quorate_engine::mesh::MeshKey;
-    use quorate_engine::resource::ResourceId;
+    use quorate_model::mesh::MeshKey;
+    use quorate_model::resource::ResourceId;
 
     fn tunnels() -> Vec<MeshTunnel> {
         let tunnel = |n: u8, endpoint: Option<&str>, allowed: &[&str]| MeshTunnel {

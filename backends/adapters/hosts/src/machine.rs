@@ -2,8 +2,8 @@
 
 use crate::packages::PackageTar;
 use crate::{JobOutput, JobRunner, MachineJob, SshDestination};
-use quorate_engine::resource::ResourceId;
-use quorate_engine::seam::{ApiError, StateSerial};
+use quorate_model::call::{ApiError, StateSerial};
+use quorate_model::resource::ResourceId;
 use std::sync::{Mutex, PoisonError};
 
 /// One machine and how to reach it.

@@ -2,9 +2,9 @@
 
 use crate::scripts::{MAINTAIN, PACKAGES, UPDATES};
 use crate::{JobRunner, LIMIT, MachineAdapter, MachineJob, PREPARE_LIMIT};
-use quorate_engine::manifest::{Maintenance, SystemUpdates};
-use quorate_engine::resource::ResourceId;
-use quorate_engine::seam::{ApiError, MaintenanceReport};
+use quorate_manifest::manifest::{Maintenance, SystemUpdates};
+use quorate_model::call::{ApiError, MaintenanceReport};
+use quorate_model::resource::ResourceId;
 use std::net::Ipv4Addr;
 use std::time::{SystemTime, UNIX_EPOCH};
 

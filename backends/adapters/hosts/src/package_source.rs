@@ -5,8 +5,8 @@ mod key_expiry;
 
 use crate::packages::PackageTar;
 pub use check::SourceCheck;
-use quorate_engine::manifest::{PackageArchive, PackageRepository, Packages, ReleaseBinaries};
-use quorate_engine::seam::ApiError;
+use quorate_manifest::manifest::{PackageArchive, PackageRepository, Packages, ReleaseBinaries};
+use quorate_model::call::ApiError;
 use std::path::Path;
 
 /// The package repository of the project, with a folder for each minor version: `v1.35/deb/`,

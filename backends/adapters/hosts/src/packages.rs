@@ -10,7 +10,7 @@ pub(crate) mod files;
 use files::{PackageFiles, runs_on_control_planes_only};
 use flate2::Compression;
 use flate2::write::GzEncoder;
-use quorate_engine::seam::{ApiError, ErrorClass};
+use quorate_model::call::{ApiError, ErrorClass};
 use std::io::{self, BufWriter};
 use std::path::{Path, PathBuf};
 use tempfile::NamedTempFile;

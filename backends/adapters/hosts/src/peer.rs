@@ -11,10 +11,10 @@ use crate::scripts::{
     SET_ACCESS,
 };
 use crate::{JobRunner, LIMIT, MachineAdapter, MachineJob, job};
-use quorate_engine::manifest::CniName;
-use quorate_engine::mesh::MeshKey;
-use quorate_engine::resource::{Kind, PacketFilter, ResourceSpec};
-use quorate_engine::seam::{ApiError, CallResult, ErrorClass, MachineReport, Reply};
+use quorate_manifest::manifest::CniName;
+use quorate_model::call::{ApiError, CallResult, ErrorClass, MachineReport, Reply};
+use quorate_model::mesh::MeshKey;
+use quorate_model::resource::{Kind, PacketFilter, ResourceSpec};
 use std::time::Duration;
 
 /// The job that sets up a peer.

@@ -4,8 +4,8 @@
 
 use crate::links::{self, LivePeer};
 use crate::routes::{MeshRoutes, parse_detour};
-use quorate_engine::resource::{Kind, NodeSettings};
-use quorate_engine::seam::{MachineReport, StateSerial};
+use quorate_model::call::{MachineReport, StateSerial};
+use quorate_model::resource::{Kind, NodeSettings};
 use std::collections::BTreeMap;
 
 /// More settings than a manifest has, and longer lines than it leads to, are not from Quorate.

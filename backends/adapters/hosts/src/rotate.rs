@@ -13,9 +13,9 @@ mod step;
 
 pub use step::{RotationAction, RotationAnswer, RotationEnd, RotationStep};
 
-use quorate_engine::mesh::MeshKey;
-use quorate_engine::resource::ResourceId;
-use quorate_engine::seam::ApiError;
+use quorate_model::call::ApiError;
+use quorate_model::mesh::MeshKey;
+use quorate_model::resource::ResourceId;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 

@@ -95,8 +95,8 @@ impl MeshRoutes {
 mod tests {
     use super::*;
     use crate::links::write_links;
-    use quorate_engine::mesh::{MeshKey, MeshPeer, PeerTable, tunnels};
-    use quorate_engine::resource::ResourceId;
+    use quorate_model::mesh::{MeshKey, MeshPeer, PeerTable, tunnels};
+    use quorate_model::resource::ResourceId;
 
     #[test]
     fn a_detour_moves_a_machine_with_its_pods() {

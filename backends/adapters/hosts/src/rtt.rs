@@ -4,9 +4,9 @@
 
 use crate::job::JobRunner;
 use crate::{MachineAdapter, MachineJob};
-use quorate_engine::resource::ResourceId;
-use quorate_engine::seam::ApiError;
-use quorate_engine::time::Span;
+use quorate_manifest::time::Span;
+use quorate_model::call::ApiError;
+use quorate_model::resource::ResourceId;
 use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
 use std::time::Duration;

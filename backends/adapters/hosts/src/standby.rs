@@ -5,7 +5,7 @@ use crate::scripts::{INSTALL_STANDBY, STANDBY_LIB};
 use crate::{JobRunner, MachineAdapter, MachineJob, PREPARE_LIMIT};
 use flate2::Compression;
 use flate2::write::GzEncoder;
-use quorate_engine::seam::{ApiError, CallResult, ErrorClass, Reply};
+use quorate_model::call::{ApiError, CallResult, ErrorClass, Reply};
 use sha2::{Digest, Sha256};
 use std::fs;
 use std::io::{self, Write as _};

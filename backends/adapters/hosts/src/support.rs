@@ -4,8 +4,8 @@
 
 use crate::scripts::LOGS;
 use crate::{MachineAdapter, MachineJob, SshDestination};
-use quorate_engine::resource::ResourceId;
-use quorate_engine::seam::ApiError;
+use quorate_model::call::ApiError;
+use quorate_model::resource::ResourceId;
 use std::process::ExitStatus;
 use std::time::Duration;
 

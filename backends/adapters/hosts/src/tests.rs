@@ -6,9 +6,9 @@ mod scripted_runner;
 
 use super::*;
 use crate::scripts::{ISCSI, MARK_PREPARED, RBD};
-use quorate_engine::mesh::{MachineAddresses as At, MeshKey, MeshPeer};
-use quorate_engine::resource::{Kind, MachineAccess, PodBridge, Resource, ResourceSpec};
-use quorate_engine::seam::{AdapterId, IdempotencyKey as CallKey};
+use quorate_model::call::{AdapterId, IdempotencyKey as CallKey};
+use quorate_model::mesh::{MachineAddresses as At, MeshKey, MeshPeer};
+use quorate_model::resource::{Kind, MachineAccess, PodBridge, Resource, ResourceSpec};
 use scripted_runner::{argument, hosts};
 
 pub(crate) fn call(verb: Verb, spec: Option<ResourceSpec>, kind: Kind, peers: &[MeshPeer]) -> Call {
@@ -55,7 +55,7 @@ fn kubernetes(version: &str) -> ResourceSpec {
             mtu: 1420,
         }),
         iscsi: false,
-        egress: quorate_engine::manifest::Egress::default(),
+        egress: quorate_manifest::manifest::Egress::default(),
     }
 }
 
@@ -78,7 +78,7 @@ async fn call_sends_the_owner_and_whether_the_job_changes_anything() {
         plane: false,
         pods: None,
         iscsi: false,
-        egress: quorate_engine::manifest::Egress::default(),
+        egress: quorate_manifest::manifest::Egress::default(),
     };
     let links = ResourceSpec::Links { keepalive_s: 25 };
     let balancer = ResourceSpec::LoadBalancer {

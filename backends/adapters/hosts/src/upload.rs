@@ -7,7 +7,7 @@ use crate::machine::RemoteMachine;
 use crate::packages::PackageTar;
 use crate::scripts::UPLOAD_PACKAGES;
 use crate::{JobOutput, JobRunner, MachineJob};
-use quorate_engine::seam::{ApiError, ErrorClass};
+use quorate_model::call::{ApiError, ErrorClass};
 use std::time::Duration;
 
 /// A release with its images has about 500 MB, which takes this long at 5 Mb/s.

@@ -59,10 +59,10 @@ use crate::{BoxFuture, Owner, PreflightProblem, ProviderAdapter, ProviderInstanc
 use choices::SoldOutChoices;
 use machine_reads::MachineReads;
 use offered_zones::number_in_pool;
-use quorate_engine::exec::AdapterLimits;
-use quorate_engine::resource::{Kind, Resource};
-use quorate_engine::seam::{ApiError, Call, CallResult, ErrorClass, Verb};
-use quorate_engine::time::Span;
+use quorate_manifest::time::Span;
+use quorate_model::call::AdapterLimits;
+use quorate_model::call::{ApiError, Call, CallResult, ErrorClass, Verb};
+use quorate_model::resource::{Kind, Resource};
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 use std::collections::BTreeSet;

@@ -12,12 +12,12 @@ mod refusals;
 mod tests;
 
 use crate::{BoxFuture, Owner, ProviderAdapter};
-use quorate_engine::mesh::PeerTable;
-use quorate_engine::resource::{Resource, ResourceId};
-use quorate_engine::seam::{
+use quorate_model::call::{
     AdapterId, Call, CallResult, ErrorClass, IdempotencyKey, MachineState, ProviderResource, Reply,
     Verb,
 };
+use quorate_model::mesh::PeerTable;
+use quorate_model::resource::{Resource, ResourceId};
 use std::net::Ipv4Addr;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -155,7 +155,7 @@ impl ConformanceRun<'_> {
             adapter: self.sample.lane.clone(),
             verb: Verb::List,
             target: self.sample.cluster.clone(),
-            kind: quorate_engine::resource::Kind::Machine,
+            kind: quorate_model::resource::Kind::Machine,
             resource: None,
             key,
             addresses: Vec::new(),

@@ -31,7 +31,7 @@ pub use typed::{FieldError, Identified, Named, from_text, or_empty, typed, typed
 
 use crate::{PreflightProblem, Secret};
 use endpoint::{check_endpoint, is_loopback};
-use quorate_engine::seam::{ApiError, ErrorClass};
+use quorate_model::call::{ApiError, ErrorClass};
 use request::owned;
 use reqwest::header::{ACCEPT, HeaderMap, HeaderValue};
 use reqwest::redirect::Policy;

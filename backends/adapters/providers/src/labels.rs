@@ -9,9 +9,9 @@ pub use region::{firewall_id, network_id, part_of_network, region_of};
 pub use word::{decode_word, encode_word};
 
 use crate::Owner;
-use quorate_engine::manifest::Role;
-use quorate_engine::resource::{Kind, ResourceId};
-use quorate_engine::seam::IdempotencyKey;
+use quorate_manifest::manifest::Role;
+use quorate_model::call::IdempotencyKey;
+use quorate_model::resource::{Kind, ResourceId};
 use serde::de::DeserializeOwned;
 use std::collections::BTreeMap;
 

@@ -39,10 +39,10 @@ pub use requirements::{ProviderRequirements, ProviderSupport};
 pub use secret::Secret;
 pub use ssh_address::SshAddress;
 
-use quorate_engine::exec::AdapterLimits;
-use quorate_engine::manifest;
-use quorate_engine::resource::Resource;
-use quorate_engine::seam::{Call, CallResult};
+use quorate_manifest::manifest;
+use quorate_model::call::AdapterLimits;
+use quorate_model::call::{Call, CallResult};
+use quorate_model::resource::Resource;
 use std::collections::BTreeSet;
 use std::future::Future;
 use std::pin::Pin;
@@ -141,11 +141,11 @@ pub trait ProviderAdapter: Send + Sync {
     -> BoxFuture<'a, Vec<PreflightProblem>>;
 
     /// All clusters that have resources there. Used to adopt a cluster whose state was lost.
-    fn owners(&self) -> BoxFuture<'_, Result<Vec<Owner>, quorate_engine::seam::ApiError>>;
+    fn owners(&self) -> BoxFuture<'_, Result<Vec<Owner>, quorate_model::call::ApiError>>;
 
     /// The account, project or subscription of the login, such as `project shop`. It stays the same when the account is
     /// renamed. None if the API does not tell it.
-    fn account(&self) -> BoxFuture<'_, Result<Option<String>, quorate_engine::seam::ApiError>> {
+    fn account(&self) -> BoxFuture<'_, Result<Option<String>, quorate_model::call::ApiError>> {
         Box::pin(std::future::ready(Ok(None)))
     }
 

@@ -57,10 +57,10 @@ mod xdr;
 pub use containers::{ContainerHost, ContainerInterface, ContainerOrder};
 
 use crate::{BoxFuture, Owner, PreflightProblem, ProviderAdapter, ProviderInstance, xml};
-use quorate_engine::exec::AdapterLimits;
-use quorate_engine::resource::{Kind, Resource, ResourceId};
-use quorate_engine::seam::{ApiError, Call, CallResult, ErrorClass, Verb};
-use quorate_engine::time::Span;
+use quorate_manifest::time::Span;
+use quorate_model::call::AdapterLimits;
+use quorate_model::call::{ApiError, Call, CallResult, ErrorClass, Verb};
+use quorate_model::resource::{Kind, Resource, ResourceId};
 use rpc::RpcError;
 use session::HypervisorSession;
 use std::collections::BTreeMap;

@@ -6,7 +6,7 @@ use crate::{
     LibvirtAdapter, PreflightProblem, ProviderAdapter, ProviderInstance, Secret, UserEnvironment,
     aws, azure, digitalocean, google, hetzner, openstack,
 };
-use quorate_engine::manifest::{Provider, ProviderKind};
+use quorate_manifest::manifest::{Provider, ProviderKind};
 use std::sync::Arc;
 
 /// An adapter, or why there is none.

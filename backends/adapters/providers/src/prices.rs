@@ -7,8 +7,8 @@
 mod tests;
 
 use crate::{PreflightProblem, ProviderInstance, aws, azure, digitalocean, google, hetzner};
-use quorate_engine::manifest::ProviderKind;
-use quorate_engine::seam::{ApiError, ErrorClass};
+use quorate_manifest::manifest::ProviderKind;
+use quorate_model::call::{ApiError, ErrorClass};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// A machine type in a region.
@@ -25,7 +25,7 @@ pub struct MachineItem {
 pub struct DiskItem {
     /// The region, by its name in the API.
     pub region: String,
-    /// As [`quorate_engine::catalog::billed_disk_type`] names it.
+    /// As [`quorate_model::catalog::billed_disk_type`] names it.
     pub disk_type: Option<String>,
 }
 

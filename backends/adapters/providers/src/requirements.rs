@@ -1,8 +1,8 @@
 //! What this version can do with each type of provider, and what it needs there. For people: no adapter
 //! reads it.
 
-use quorate_engine::catalog;
-use quorate_engine::manifest::ProviderKind;
+use quorate_manifest::manifest::ProviderKind;
+use quorate_model::catalog;
 use serde::Serialize;
 
 /// How much of a provider this version covers.

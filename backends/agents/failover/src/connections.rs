@@ -6,7 +6,7 @@
 mod tracked;
 
 use crate::system::{ErrorLog, list, run};
-use quorate_engine::graph::API_PORT;
+use quorate_model::graph::API_PORT;
 use std::collections::BTreeSet;
 use std::convert::Infallible;
 use std::io;

@@ -50,7 +50,7 @@ async fn undo_in_cluster() -> std::io::Result<()> {
         .iter()
         .filter(|it| **it != settings.address)
     {
-        let port = quorate_engine::graph::FAILOVER_PORT;
+        let port = quorate_model::graph::FAILOVER_PORT;
         if reports::ask::<reports::Report>(*witness, port)
             .await
             .is_some()

@@ -11,9 +11,9 @@ mod udp;
 
 use crate::reports;
 use crate::system::{ErrorLog, Stored};
-use quorate_engine::graph::SERVICES_PORT;
-use quorate_engine::manifest::Protocol;
 use quorate_hosts::ServiceOptions;
+use quorate_manifest::manifest::Protocol;
+use quorate_model::graph::SERVICES_PORT;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::convert::Infallible;

@@ -1,7 +1,7 @@
 //! What a witness knows of all machines, and how the witnesses share their work without a leader.
 
-use quorate_engine::random::hash_name;
 use quorate_failover::MachineState;
+use quorate_model::random::hash_name;
 use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
 use std::time::Duration;

@@ -1,8 +1,8 @@
 //! Files and programs of the machine, and the agent's log.
 
-use quorate_engine::resource::AgentDuties;
 use quorate_failover::AgentSettings;
 use quorate_hosts::MeshRoutes;
+use quorate_model::resource::AgentDuties;
 use std::io;
 use std::process::Stdio;
 use std::time::Duration;

@@ -14,7 +14,7 @@ use crate::keys::PrivateKey;
 pub use crate::peer::ClockReading;
 use crate::peer::{DeviceIdentity, TunnelPeer};
 use crate::uapi::{DeviceView, PeerView};
-use quorate_engine::mesh::MeshKey;
+use quorate_model::mesh::MeshKey;
 use std::collections::{BTreeMap, HashMap};
 use std::sync::{Arc, Mutex, MutexGuard};
 

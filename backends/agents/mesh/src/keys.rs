@@ -4,7 +4,7 @@
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
-use quorate_engine::mesh::MeshKey;
+use quorate_model::mesh::MeshKey;
 use std::fmt;
 use std::str::FromStr;
 use x25519_dalek::{PublicKey, StaticSecret};

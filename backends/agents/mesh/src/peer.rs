@@ -13,7 +13,7 @@ use crate::packets::PacketBatch;
 use boringtun::noise::rate_limiter::RateLimiter;
 use boringtun::noise::{Packet, Tunn, TunnResult};
 use boringtun::x25519::{PublicKey, StaticSecret};
-use quorate_engine::mesh::MeshKey;
+use quorate_model::mesh::MeshKey;
 use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Duration;

@@ -7,7 +7,7 @@
 
 use crate::keys::{PresharedKey, PrivateKey};
 use ipnet::IpNet;
-use quorate_engine::mesh::MeshKey;
+use quorate_model::mesh::MeshKey;
 use std::fmt::Write;
 use std::net::SocketAddr;
 use std::time::Duration;

@@ -2,11 +2,11 @@
 
 use ipnet::IpNet;
 use proptest::prelude::*;
-use quorate_engine::mesh::MeshKey;
 use quorate_mesh::keys::{PresharedKey, PrivateKey};
 use quorate_mesh::uapi::{
     DeviceChange, DeviceView, PeerChange, PeerView, UapiError, UapiRequest, answer, parse,
 };
+use quorate_model::mesh::MeshKey;
 use std::time::Duration;
 
 const ONE: &str = "0101010101010101010101010101010101010101010101010101010101010101";

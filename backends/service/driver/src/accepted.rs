@@ -3,8 +3,8 @@
 use crate::lock::LockHolder;
 use crate::store::{RunRecord, StateStore, StoreError};
 use crate::trace::TaskForm;
-use quorate_engine::engine::{Acceptance, RecordedRun, last_accepted};
-use quorate_engine::seam::EngineExit;
+use quorate_reconcile::engine::{Acceptance, RecordedRun, last_accepted};
+use quorate_reconcile::seam::EngineExit;
 
 impl StateStore {
     /// The last run whose manifest was accepted. The runs of standbys do not count, because standbys take their

@@ -35,11 +35,12 @@ use crate::store::{StateStore, StoreError};
 use crate::trace::TaskForm;
 use clock::EngineClock;
 use event_loop::LiveDriver;
-use quorate_engine::contract::NoProgress;
-use quorate_engine::engine::{Engine, Mode, Task};
-use quorate_engine::journal::JournalEntry;
-use quorate_engine::manifest::ProviderKind;
-use quorate_engine::seam::{AdapterId, EngineExit};
+use quorate_manifest::manifest::ProviderKind;
+use quorate_model::call::AdapterId;
+use quorate_reconcile::contract::NoProgress;
+use quorate_reconcile::engine::{Engine, Mode, Task};
+use quorate_reconcile::journal::JournalEntry;
+use quorate_reconcile::seam::EngineExit;
 use recorder::RunRecorder;
 use tokio::sync::mpsc;
 

@@ -8,9 +8,10 @@ mod overdue;
 pub use overdue::OverdueStep;
 
 use crate::driver::{RunNews, RunObserver, RunningCall};
-use quorate_engine::plan::{Plan, Step};
-use quorate_engine::seam::{ApiError, Call, Notice};
-use quorate_engine::time::{Span, Time};
+use quorate_manifest::time::{Span, Time};
+use quorate_model::call::{ApiError, Call};
+use quorate_reconcile::plan::{Plan, Step};
+use quorate_reconcile::seam::Notice;
 
 /// The state of a step.
 #[derive(Debug, Clone, PartialEq)]

@@ -17,7 +17,7 @@ use crate::lock::LockHolder;
 use crate::store::random_u64;
 use lease::boot_clock;
 use log::SharedLog;
-use quorate_objects::{BucketUrl, ObjectError, ObjectStore, S3Bucket};
+use quorate_bucket::{BucketUrl, ObjectError, ObjectStore, S3Bucket};
 use std::fs;
 use std::io;
 use std::panic::resume_unwind;

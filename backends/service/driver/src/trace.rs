@@ -11,9 +11,10 @@ pub use replay::{ReplayDifference, ReplayResult, ReplayVerdict, replay};
 pub(crate) use task::TaskForm;
 
 use crate::store::{MAX_TRACE_BYTES, TraceLine};
-use quorate_engine::random::hash_name;
-use quorate_engine::seam::{CallId, CallResult, Effect, Event};
-use quorate_engine::time::Time;
+use quorate_manifest::time::Time;
+use quorate_model::call::{CallId, CallResult};
+use quorate_model::random::hash_name;
+use quorate_reconcile::seam::{Effect, Event};
 use serde::{Deserialize, Serialize};
 
 /// An event as a trace stores it.
@@ -157,7 +158,7 @@ fn effect_lines(effects: &[Effect]) -> Vec<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use quorate_engine::seam::{ApiError, ErrorClass};
+    use quorate_model::call::{ApiError, ErrorClass};
 
     #[test]
     fn trace_ends_at_its_limit() {

@@ -1,8 +1,8 @@
 //! What a drill does to one machine, and what undoes it. Data only: an injector carries it out.
 
-use quorate_engine::resource::ResourceId;
-use quorate_engine::time::Span;
-use quorate_sim::scenario::FaultProcess;
+use quorate_manifest::time::Span;
+use quorate_model::resource::ResourceId;
+use quorate_world::fault::FaultProcess;
 use serde::{Deserialize, Serialize};
 use std::net::Ipv4Addr;
 

@@ -1,7 +1,7 @@
 //! Why an action on a machine or on a process was not carried out, or not undone.
 
 use crate::undo_list::UndoListError;
-use quorate_engine::seam::ApiError;
+use quorate_model::call::ApiError;
 use std::io;
 use std::process::ExitStatus;
 use std::time::Duration;

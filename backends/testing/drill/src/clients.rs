@@ -5,9 +5,9 @@
 //! shows the one that fails. If the name does not resolve on this host, each request tries the addresses
 //! in a random order, as round-robin DNS returns them.
 
-use quorate_engine::random::{Seed, shuffle};
-use quorate_engine::time::{Span, Time};
-use quorate_sim::traffic::{RequestError, RetrySettings};
+use quorate_manifest::time::{Span, Time};
+use quorate_model::random::{Seed, shuffle};
+use quorate_world::traffic::{RequestError, RetrySettings};
 use std::future::Future;
 use std::net::SocketAddr;
 use std::sync::{Arc, Mutex, PoisonError};

@@ -4,7 +4,7 @@
 
 use crate::clients::{DrillPopulation, DrillRequestKind, RequestSender};
 use crate::http::{AdminCredentials, KubeApiRequest, connect, exchange};
-use quorate_sim::traffic::RequestError;
+use quorate_world::traffic::RequestError;
 use std::collections::BTreeSet;
 use std::net::SocketAddr;
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};

@@ -3,10 +3,10 @@
 use crate::cluster_api::ClusterApi;
 use crate::http::{KubeApiRequest, TlsError, tls_config};
 use crate::observer::{ClusterObserver, ObservedMember};
-use quorate_engine::manifest::Workload;
-use quorate_engine::resource::ResourceId;
-use quorate_engine::seam::ApiError;
 use quorate_hosts::{JobRunner, MachineAdapter, MachineJob, SshRunner, SshTunnel};
+use quorate_manifest::manifest::Workload;
+use quorate_model::call::ApiError;
+use quorate_model::resource::ResourceId;
 use std::collections::BTreeMap;
 use std::net::{Ipv4Addr, SocketAddrV4};
 use std::sync::Arc;

@@ -3,14 +3,15 @@
 
 use crate::clients::{DrillPopulation, DrillRequest, DrillRequestKind};
 use crate::observer::DrillObservations;
-use quorate_engine::random::hash_name;
-use quorate_engine::time::{Span, Time};
-use quorate_sim::outcome::{ExpectationOutcome, RunOutcome, TimelineNote, TimelineTrack, Verdict};
-use quorate_sim::run::{
+use quorate_chaos::outcome::{ExpectationOutcome, RunOutcome, Verdict};
+use quorate_chaos::run::{
     ClientEvidence, InjectedFault, RunEvidence, RunFacts, SkippedFault, check, conclude, validity,
 };
-use quorate_sim::scenario::{Expectation, Scenario, ScenarioMeasure};
-use quorate_sim::traffic::RequestStats;
+use quorate_chaos::scenario::{Expectation, Scenario, ScenarioMeasure};
+use quorate_manifest::time::{Span, Time};
+use quorate_model::random::hash_name;
+use quorate_world::timeline::{TimelineNote, TimelineTrack};
+use quorate_world::traffic::RequestStats;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 

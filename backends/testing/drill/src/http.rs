@@ -6,7 +6,7 @@ mod credentials;
 
 pub use credentials::{AdminCredentials, CredentialsError, KubeconfigError, TlsError, tls_config};
 
-use quorate_sim::traffic::RequestError;
+use quorate_world::traffic::RequestError;
 use std::collections::BTreeMap;
 use std::io;
 use std::net::SocketAddr;

@@ -11,10 +11,10 @@ use crate::action::{DrillAction, LocalDomain, MachineNetwork, UndoAction};
 use crate::action_error::ActionError;
 use crate::injector::{FaultInjector, InjectError};
 use host_process::signal;
-use quorate_engine::resource::ResourceId;
-use quorate_engine::seam::{ApiError, ErrorClass};
 use quorate_hosts::{JobRunner, MachineAdapter, MachineJob, SshRunner};
-use quorate_sim::scenario::FaultProcess;
+use quorate_model::call::{ApiError, ErrorClass};
+use quorate_model::resource::ResourceId;
+use quorate_world::fault::FaultProcess;
 use scripts::{
     BLOCK, DELAY, FIND_PROCESS, KILL_PROCESS, LEFTOVERS, PAUSE_PROCESS, PROCESS_RUNS,
     RESUME_PROCESS, UNBLOCK, UNDELAY, job, nft_rules, process_job, run_in_container, words,

@@ -5,11 +5,11 @@
 
 use crate::clients::DrillClock;
 use crate::targets::DrillTargets;
-use quorate_engine::manifest::{Role, Workload};
-use quorate_engine::quorum::quorum;
-use quorate_engine::resource::ResourceId;
-use quorate_engine::time::{Span, Time};
-use quorate_sim::scenario::Scenario;
+use quorate_chaos::scenario::Scenario;
+use quorate_manifest::manifest::{Role, Workload};
+use quorate_manifest::quorum::quorum;
+use quorate_manifest::time::{Span, Time};
+use quorate_model::resource::ResourceId;
 use std::collections::BTreeMap;
 use std::future::Future;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};

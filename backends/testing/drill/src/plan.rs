@@ -6,10 +6,10 @@ mod processes;
 
 use crate::action::{BlockedTraffic, DrillAction, HostProcess, MachineNetwork};
 use crate::targets::{DrillMachine, DrillTargets};
-use quorate_engine::random::SeededRng;
-use quorate_engine::resource::ResourceId;
-use quorate_engine::time::Span;
-use quorate_sim::scenario::{Fault, FaultTarget, FaultVerb};
+use quorate_manifest::time::Span;
+use quorate_model::random::SeededRng;
+use quorate_model::resource::ResourceId;
+use quorate_world::fault::{Fault, FaultTarget, FaultVerb};
 
 /// Blocks, delays and pauses end by themselves this long after they should have been undone.
 const EXPIRY_MARGIN: Span = Span::from_secs(30);

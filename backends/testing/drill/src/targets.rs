@@ -2,11 +2,11 @@
 //! Must not know faults.
 
 use crate::action::LocalDomain;
-use quorate_engine::manifest::{LoadBalancer, Manifest, Role};
-use quorate_engine::random::SeededRng;
-use quorate_engine::resource::ResourceId;
-use quorate_engine::topology::Topology;
-use quorate_sim::scenario::{FaultTarget, TargetCandidate};
+use quorate_manifest::manifest::{LoadBalancer, Manifest, Role};
+use quorate_model::random::SeededRng;
+use quorate_model::resource::ResourceId;
+use quorate_model::topology::Topology;
+use quorate_world::fault::{FaultTarget, TargetCandidate};
 use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
 
@@ -60,7 +60,7 @@ impl DrillTargets {
         domain: impl Fn(&ResourceId, &str) -> Option<LocalDomain>,
     ) -> Self {
         let pools = &topology.manifest.spec.node_pools;
-        let member = |node: &quorate_engine::topology::Node| {
+        let member = |node: &quorate_model::topology::Node| {
             let (public, private) = addresses.get(&node.id).copied().unwrap_or_default();
             let given = node.existing.as_ref().and_then(|text| text.parse().ok());
             DrillMachine {
@@ -165,7 +165,7 @@ fn label(machine: &ResourceId) -> String {
 /// If a provider is libvirt on this host: the URI of its driver, and whether its machines are containers.
 #[must_use]
 pub fn local_libvirt(manifest: &Manifest, provider: &str) -> Option<(String, bool)> {
-    use quorate_engine::manifest::ProviderKind;
+    use quorate_manifest::manifest::ProviderKind;
     let found = manifest
         .spec
         .providers
@@ -196,8 +196,8 @@ pub fn local_libvirt(manifest: &Manifest, provider: &str) -> Option<(String, boo
 #[cfg(test)]
 pub(crate) mod tests {
     use super::*;
-    use quorate_engine::random::Seed;
-    use quorate_sim::scenario::TargetPick;
+    use quorate_model::random::Seed;
+    use quorate_world::fault::TargetPick;
 
     pub(crate) fn machine(id: &str, provider: &str, roles: &[Role], last: u8) -> DrillMachine {
         let id = ResourceId::new(id);
@@ -318,7 +318,7 @@ pub(crate) mod tests {
                  providers: [{{ name: a, type: libvirt, endpoint: \"{endpoint}\" }}]\n  \
                  nodePools: []\n"
             );
-            let loaded = quorate_engine::manifest::load(text.as_bytes(), None);
+            let loaded = quorate_manifest::manifest::load(text.as_bytes(), None);
             let manifest = loaded.manifest.expect("it is read");
             let found = local_libvirt(&manifest, "a");
             let expected = expected.map(|(uri, lxc)| (uri.to_owned(), lxc));

@@ -2,7 +2,7 @@
 
 use crate::cluster_api::ClusterApi;
 use crate::http::KubeApiRequest;
-use quorate_engine::manifest::Workload;
+use quorate_manifest::manifest::Workload;
 use serde_json::Value;
 
 /// How many of the pods that a workload should have are not ready. None if the API does not answer,

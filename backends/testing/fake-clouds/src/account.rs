@@ -8,10 +8,12 @@ use crate::clock::ScaledCalendar;
 use crate::faults::{VendorFault, VendorFaultTarget, VendorFaultVerb, VendorFaults};
 use crate::wire::{RequestFaults, VendorAnswer, VendorRequest};
 use ipnet::Ipv4Net;
-use quorate_engine::manifest::ProviderKind;
-use quorate_engine::random::{Seed, SeededRng, hash_name, mix};
-use quorate_engine::time::{Span, Time};
-use quorate_sim::cloud::{CountedRequests, ProviderProfile, RequestBucket, RequestLimit, profile};
+use quorate_manifest::manifest::ProviderKind;
+use quorate_manifest::time::{Span, Time};
+use quorate_model::random::{Seed, SeededRng, hash_name, mix};
+use quorate_world::cloud::{
+    CountedRequests, ProviderProfile, RequestBucket, RequestLimit, profile,
+};
 use serde_json::Value;
 use std::collections::BTreeMap;
 use std::net::Ipv4Addr;

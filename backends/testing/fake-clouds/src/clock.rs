@@ -4,7 +4,7 @@
 //! to write it for clients.
 
 use jiff::Timestamp;
-use quorate_engine::time::{Span, Time};
+use quorate_manifest::time::{Span, Time};
 use std::sync::Mutex;
 use std::time::{Duration, Instant, SystemTime};
 

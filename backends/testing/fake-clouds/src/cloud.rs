@@ -7,9 +7,9 @@ use crate::faults::{VendorFaultTarget, VendorFaultVerb, VendorFaults};
 use crate::machines::SimulatedMachine;
 use crate::wire::{RequestFaults, VendorAnswer, VendorRequest};
 use crate::{FakeCloudObject, FakeCloudSettings, LoggedEnd, LoggedRequest};
-use quorate_engine::random::{Seed, hash_name, mix};
-use quorate_engine::time::{Span, Time};
-use quorate_sim::cloud::ProviderProfile;
+use quorate_manifest::time::{Span, Time};
+use quorate_model::random::{Seed, hash_name, mix};
+use quorate_world::cloud::ProviderProfile;
 use std::collections::BTreeMap;
 
 /// The model of one vendor's API.

@@ -9,9 +9,9 @@ mod tests;
 
 pub(crate) use active::{VendorFaultTarget, VendorFaults};
 
-use quorate_engine::diagnostic::Diagnostic;
-use quorate_engine::document;
-use quorate_engine::units::{Duration, Percent, Rate};
+use quorate_manifest::diagnostic::Diagnostic;
+use quorate_manifest::document;
+use quorate_manifest::units::{Duration, Percent, Rate};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 

@@ -1,7 +1,7 @@
 //! Fake clouds: local servers that speak the vendors' APIs, for tests and rehearsals.
 //!
 //! Adapters and the vendors' own clients use them as they use the real clouds. Their delays come
-//! from the profiles of [`quorate_sim::cloud`], their answers follow the vendors' documentation.
+//! from the profiles of [`quorate_world::cloud`], their answers follow the vendors' documentation.
 //! Each vendor's model is a state machine without a clock; this crate adds a socket, a clock of any
 //! speed, and faults with the names that scenarios use.
 //!
@@ -35,7 +35,7 @@ pub use machines::{MachineHost, MachineTask, PrivateAddress, SimulatedMachine};
 pub use server::{FakeCloud, serve, serve_with_machines};
 
 use ipnet::Ipv4Net;
-use quorate_engine::time::{Span, Time};
+use quorate_manifest::time::{Span, Time};
 use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
 

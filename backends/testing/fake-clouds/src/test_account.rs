@@ -5,8 +5,8 @@ use crate::clock::ScaledCalendar;
 use crate::cloud::{VendorModel, new_vendor_model};
 use crate::faults::VendorFaults;
 use crate::wire::{RequestFaults, VendorAnswer, VendorRequest};
-use quorate_engine::random::Seed;
-use quorate_engine::time::{Span, Time};
+use quorate_manifest::time::{Span, Time};
+use quorate_model::random::Seed;
 use serde_json::Value;
 
 pub(crate) struct VendorTestAccount {

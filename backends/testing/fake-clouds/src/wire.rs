@@ -2,7 +2,7 @@
 //!
 //! Knows no socket.
 
-use quorate_engine::time::Span;
+use quorate_manifest::time::Span;
 use serde_json::Value;
 use std::collections::BTreeMap;
 

@@ -4,9 +4,9 @@
 use crate::load_balancer::{ANSWER, REQUEST};
 use crate::log::{WireLog, WireRequest, now};
 use crate::resolver::WireResolvers;
-use quorate_engine::random::{Seed, SeededRng, shuffle};
-use quorate_engine::time::Span;
-use quorate_sim::traffic::{ClientOs, RequestError};
+use quorate_manifest::time::Span;
+use quorate_model::random::{Seed, SeededRng, shuffle};
+use quorate_world::traffic::{ClientOs, RequestError};
 use std::io::ErrorKind;
 use std::net::{Ipv4Addr, SocketAddr};
 use std::sync::Arc;

@@ -4,12 +4,12 @@ use crate::hosts::WireHosts;
 use crate::log::WireLogEntries;
 use crate::run::WARM_UP;
 use crate::run::setup::TICK;
-use quorate_engine::random::Seed;
-use quorate_engine::time::{Span, Time};
-use quorate_sim::outcome::RunOutcome;
-use quorate_sim::run::{self, ClientEvidence, RunEvidence, RunFacts, unsteady, validity};
-use quorate_sim::scenario::{Scenario, ScenarioMeasure};
-use quorate_sim::traffic::RequestStats;
+use quorate_chaos::outcome::RunOutcome;
+use quorate_chaos::run::{self, ClientEvidence, RunEvidence, RunFacts, unsteady, validity};
+use quorate_chaos::scenario::{Scenario, ScenarioMeasure};
+use quorate_manifest::time::{Span, Time};
+use quorate_model::random::Seed;
+use quorate_world::traffic::RequestStats;
 
 /// Completes the evidence by what hosts logged.
 pub(crate) fn conclude(
@@ -48,7 +48,7 @@ fn clients(
     evidence: &RunEvidence,
     log: &WireLogEntries,
 ) -> Vec<ClientEvidence> {
-    let population = |clients: &quorate_sim::scenario::Clients| {
+    let population = |clients: &quorate_chaos::scenario::Clients| {
         let mut requests = RequestStats::default();
         for fault in &evidence.injected {
             requests.mark(fault.from);

@@ -4,14 +4,17 @@
 //! for each population. Must not know sockets or time.
 
 use crate::supported::unsupported;
+use quorate_chaos::scenario::Scenario;
 use quorate_dns::check::{CheckProtocol, HealthCheck};
 use quorate_dns::config::{DnsConfig, RecordKind, RecordSetConfig, ZoneConfig};
-use quorate_engine::diagnostic::{Finding, Path};
-use quorate_engine::manifest::{self, Dns, DnsCheck, LbKind, LbRole, LoadBalancer, Manifest, Role};
-use quorate_engine::random::SeededRng;
-use quorate_engine::resource::ResourceId;
-use quorate_engine::topology::{Node, Topology, TopologyInputs};
-use quorate_sim::scenario::{FaultTarget, Scenario, TargetCandidate};
+use quorate_manifest::diagnostic::{Finding, Path};
+use quorate_manifest::manifest::{
+    self, Dns, DnsCheck, LbKind, LbRole, LoadBalancer, Manifest, Role,
+};
+use quorate_model::random::SeededRng;
+use quorate_model::resource::ResourceId;
+use quorate_model::topology::{Node, Topology, TopologyInputs};
+use quorate_world::fault::{FaultTarget, TargetCandidate};
 use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
 use std::sync::Arc;

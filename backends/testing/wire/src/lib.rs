@@ -2,7 +2,7 @@
 //!
 //! Hosts of turmoil play a scenario: name servers run the code of `quorate dns serve` over
 //! [`net::WireNetwork`] instead of the kernel's sockets, load balancers accept connections, and clients
-//! send DNS queries and connect to one address after the other. Verdicts come from `quorate_sim::run`.
+//! send DNS queries and connect to one address after the other. Verdicts come from `quorate_chaos::run`.
 //!
 //! This world has no orchestrator, no etcd and no Kubernetes; no TLS and no HTTP; and no packet loss,
 //! because turmoil breaks a connection where TCP would send again. [`find_unsupported`] refuses
@@ -26,9 +26,9 @@ mod supported;
 
 pub use supported::find_unsupported;
 
-use quorate_engine::manifest::Manifest;
-use quorate_sim::outcome::RunOutcome;
-use quorate_sim::scenario::Scenario;
+use quorate_chaos::outcome::RunOutcome;
+use quorate_chaos::scenario::Scenario;
+use quorate_manifest::manifest::Manifest;
 use std::sync::Arc;
 
 /// A scenario that this world supports, ready to run.

@@ -2,11 +2,11 @@
 //!
 //! One thread runs all hosts in turn, so the order is a function of the seed.
 
-use quorate_engine::random::hash_name;
-use quorate_engine::time::Time;
-use quorate_sim::kernel::HashChain;
-use quorate_sim::outcome::{TimelineNote, TimelineTrack};
-use quorate_sim::traffic::RequestError;
+use quorate_manifest::time::Time;
+use quorate_model::random::hash_name;
+use quorate_world::kernel::HashChain;
+use quorate_world::timeline::{TimelineNote, TimelineTrack};
+use quorate_world::traffic::RequestError;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 /// A request that has ended.

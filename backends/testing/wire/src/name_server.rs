@@ -5,7 +5,7 @@ use crate::net::WireNetwork;
 use quorate_dns::config::DnsConfig;
 use quorate_dns::health::HealthChange;
 use quorate_dns::serve::{DnsServerEvent, ListenSettings, serve_on};
-use quorate_sim::outcome::TimelineTrack;
+use quorate_world::timeline::TimelineTrack;
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::sync::Arc;

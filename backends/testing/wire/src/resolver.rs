@@ -6,9 +6,9 @@
 use crate::log::{WireLog, now};
 use hickory_proto::op::{Edns, Message, MessageType, OpCode, Query, ResponseCode};
 use hickory_proto::rr::{Name, RData, RecordType};
-use quorate_engine::random::{Seed, SeededRng};
-use quorate_engine::time::{Span, Time};
-use quorate_sim::traffic::ResolverSettings;
+use quorate_manifest::time::{Span, Time};
+use quorate_model::random::{Seed, SeededRng};
+use quorate_world::traffic::ResolverSettings;
 use std::net::{Ipv4Addr, SocketAddr};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;

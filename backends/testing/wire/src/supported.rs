@@ -1,17 +1,16 @@
 //! Whether this world supports a scenario, and what is missing if not.
 
 use crate::hosts::WireHosts;
-use quorate_engine::diagnostic::{Finding, Path};
-use quorate_engine::manifest::Manifest;
-use quorate_sim::scenario::{
-    Clients, Fault, FaultVerb, ProviderPlane, Scenario, ScenarioPhase, ScenarioStart, TargetPick,
-};
+use quorate_chaos::scenario::{Clients, Scenario, ScenarioPhase, ScenarioStart};
+use quorate_manifest::diagnostic::{Finding, Path};
+use quorate_manifest::manifest::Manifest;
+use quorate_world::fault::{Fault, FaultVerb, ProviderPlane, TargetPick};
 
 /// The code of all findings.
 const CODE: &str = "not-on-the-wire";
 
 /// What a scenario needs and this world lacks, each with its place. Validate the scenario itself
-/// before, by [`quorate_sim::run::validate`].
+/// before, by [`quorate_chaos::run::validate`].
 #[must_use]
 pub fn find_unsupported(scenario: &Scenario, manifest: &Manifest) -> Vec<Finding> {
     let root = Path::root();

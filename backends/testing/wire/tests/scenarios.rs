@@ -1,11 +1,11 @@
 //! Scenarios on the wire: what clients feel of each fault, that a seed gives one run, and that the
 //! model and the real name server agree.
 
-use quorate_engine::document;
-use quorate_engine::manifest::{self, Manifest};
-use quorate_engine::time::{Span, Time};
-use quorate_sim::outcome::{RunOutcome, Verdict};
-use quorate_sim::scenario::{Scenario, ScenarioStart};
+use quorate_chaos::outcome::{RunOutcome, Verdict};
+use quorate_chaos::scenario::{Scenario, ScenarioStart};
+use quorate_manifest::document;
+use quorate_manifest::manifest::{self, Manifest};
+use quorate_manifest::time::{Span, Time};
 use quorate_wire::{WireScenario, find_unsupported};
 use std::collections::BTreeMap;
 
@@ -165,7 +165,8 @@ fn model_and_wire_agree_on_a_killed_load_balancer() {
         );
         let scenario = scenario(clients, &phases, expect);
         let fault = Span::from_secs(at_s);
-        let model = quorate_sim::run::PreparedScenario::new(scenario.clone(), &manifests).run(seed);
+        let model =
+            quorate_chaos::run::PreparedScenario::new(scenario.clone(), &manifests).run(seed);
         let wire = on_the_wire(&scenario, seed);
         let drops = "DNS removes lb-gcp/1 from shop.example.com";
         let of_model = (left(&model, drops, fault).as_ms(), failed(&model));
@@ -255,7 +256,7 @@ fn find_unsupported_names_each_reason() {
     let mut many = scenario("rate: 20/s", &fault(""), expect);
     let one = many.clients[0].clone();
     many.clients = (0..9)
-        .map(|n| quorate_sim::scenario::Clients {
+        .map(|n| quorate_chaos::scenario::Clients {
             name: format!("c{n}"),
             ..one.clone()
         })

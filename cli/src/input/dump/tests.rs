@@ -90,7 +90,7 @@ fn several_files_are_one_dump_unless_one_is_something_else() {
 #[test]
 fn saved_dump_gets_the_same_assessment() {
     let assessment = |objects: &Objects| {
-        let found = quorate_losses::assess(objects, &quorate_losses::LossOptions::default());
+        let found = quorate_impact::assess(objects, &quorate_impact::LossOptions::default());
         let text = serde_json::to_string_pretty(&found).unwrap();
         let lines = text.lines().filter(|it| !it.contains("\"line\":"));
         lines.collect::<String>()

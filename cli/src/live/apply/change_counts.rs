@@ -1,11 +1,11 @@
 //! Counts what a run created, changed and deleted, and collects notes about machines, for its
 //! summary.
 
-use quorate_engine::journal::JournalEntry;
-use quorate_engine::resource::{Kind, ResourceId};
-use quorate_engine::seam::Verb;
-use quorate_live::RunNews;
-use quorate_sim::report::plain;
+use quorate_driver::RunNews;
+use quorate_manifest::text::plain;
+use quorate_model::call::Verb;
+use quorate_model::resource::{Kind, ResourceId};
+use quorate_reconcile::journal::JournalEntry;
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
@@ -150,10 +150,10 @@ fn count(kind: Kind, count: usize) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use quorate_engine::mesh::PeerTable;
-    use quorate_engine::seam::{AdapterId, Call, CallId, CallResult, IdempotencyKey, Reply};
-    use quorate_engine::time::{Span, Time};
-    use quorate_live::RunningCall;
+    use quorate_driver::RunningCall;
+    use quorate_manifest::time::{Span, Time};
+    use quorate_model::call::{AdapterId, Call, CallId, CallResult, IdempotencyKey, Reply};
+    use quorate_model::mesh::PeerTable;
     use std::sync::Arc;
 
     fn counts_of(
@@ -196,8 +196,8 @@ mod tests {
     fn summary_counts_by_kind_and_lists_each_note_once() {
         let mut counts = ChangeCounts::default();
         let swap = Ok(Reply::Done.with_notes(vec!["swap stays on".to_owned()]));
-        let fault = quorate_engine::seam::ErrorClass::Quota;
-        let fault = Err(quorate_engine::seam::ApiError::new(fault, "full"));
+        let fault = quorate_model::call::ErrorClass::Quota;
+        let fault = Err(quorate_model::call::ApiError::new(fault, "full"));
         for (verb, target, kind, outcome) in [
             (Verb::Create, "shop/w/1", Kind::Machine, &Ok(Reply::Done)),
             (Verb::Create, "shop/w/2", Kind::Machine, &fault),

@@ -6,9 +6,9 @@ use crate::live::observe;
 use crate::live::world::{self, LiveWorld};
 use crate::plan;
 use crate::terminal;
-use quorate_engine::engine::{Engine, Mode, Preview};
+use quorate_manifest::text::plain;
 use quorate_providers::PreflightProblem;
-use quorate_sim::report::plain;
+use quorate_reconcile::engine::{Engine, Mode, Preview};
 
 /// Observes, shows the plan and asks for confirmation. Returns the fingerprint of the plan if no
 /// other plan may be executed. After an error the command ends, and nothing was changed.

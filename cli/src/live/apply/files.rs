@@ -2,13 +2,13 @@
 
 use crate::live::world::LiveWorld;
 use crate::terminal;
-use quorate_engine::manifest::Packages;
-use quorate_engine::plan::{Plan, Step};
-use quorate_engine::resource::{Kind, ResourceSpec};
-use quorate_engine::seam::Verb;
 use quorate_hosts::SourceCheck;
+use quorate_manifest::manifest::Packages;
+use quorate_manifest::text::plain;
+use quorate_model::call::Verb;
+use quorate_model::resource::{Kind, ResourceSpec};
 use quorate_providers::PreflightProblem;
-use quorate_report::plain;
+use quorate_reconcile::plan::{Plan, Step};
 use std::path::Path;
 
 /// Problems with the files that the plan needs.

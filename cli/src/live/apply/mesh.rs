@@ -4,10 +4,10 @@
 use crate::live::status::mesh::{self, MeshStatus};
 use crate::live::world::LiveWorld;
 use crate::terminal;
-use quorate_engine::engine::Mode;
-use quorate_engine::seam::EngineExit;
-use quorate_live::{DriveError, RunResult, StopRequests};
-use quorate_sim::report::plain;
+use quorate_driver::{DriveError, RunResult, StopRequests};
+use quorate_manifest::text::plain;
+use quorate_reconcile::engine::Mode;
+use quorate_reconcile::seam::EngineExit;
 use std::fmt::Write as _;
 use std::time::Duration;
 
@@ -68,7 +68,7 @@ pub(super) fn warnings(views: &[MeshStatus], port: u16) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use quorate_engine::resource::ResourceId;
+    use quorate_model::resource::ResourceId;
 
     #[test]
     fn warnings_have_a_line_per_machine_and_one_fix() {

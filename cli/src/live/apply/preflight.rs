@@ -3,10 +3,10 @@
 use super::files;
 use crate::live::ask_again;
 use crate::live::world::LiveWorld;
-use quorate_engine::engine::{Engine, Preview};
-use quorate_engine::resource::{Kind, Resource};
-use quorate_engine::seam::Verb;
+use quorate_model::call::Verb;
+use quorate_model::resource::{Kind, Resource};
 use quorate_providers::PreflightProblem;
+use quorate_reconcile::engine::{Engine, Preview};
 use std::sync::Arc;
 
 /// Problems that can be found before the first change.

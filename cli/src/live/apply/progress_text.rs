@@ -2,9 +2,9 @@
 //!
 //! Depends only on the progress and a time. Knows no terminal.
 
-use quorate_engine::time::{Span, Time};
-use quorate_live::{OverdueStep, PlanProgress, StepProgress};
-use quorate_sim::report::plain;
+use quorate_driver::{OverdueStep, PlanProgress, StepProgress};
+use quorate_manifest::text::plain;
+use quorate_manifest::time::{Span, Time};
 use std::fmt::Write as _;
 
 /// How many running calls are named. Further ones are only counted.
@@ -119,14 +119,15 @@ fn waiting_steps(board: &PlanProgress, now: Time) -> Vec<(String, String)> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use quorate_engine::engine::resolve_desired;
-    use quorate_engine::manifest::load;
-    use quorate_engine::mesh::PeerTable;
-    use quorate_engine::observation::Observation;
-    use quorate_engine::plan::plan;
-    use quorate_engine::seam::{ApiError, Call, CallId, ErrorClass, IdempotencyKey, Notice};
-    use quorate_engine::topology::TopologyInputs;
-    use quorate_live::{RunNews, RunObserver as _, RunningCall};
+    use quorate_driver::{RunNews, RunObserver as _, RunningCall};
+    use quorate_manifest::manifest::load;
+    use quorate_model::call::{ApiError, Call, CallId, ErrorClass, IdempotencyKey};
+    use quorate_model::mesh::PeerTable;
+    use quorate_model::observation::Observation;
+    use quorate_model::topology::TopologyInputs;
+    use quorate_reconcile::engine::resolve_desired;
+    use quorate_reconcile::plan::plan;
+    use quorate_reconcile::seam::Notice;
     use std::sync::Arc;
 
     const MANIFEST: &str = "

@@ -3,13 +3,13 @@
 
 use crate::live::world::LiveWorld;
 use quorate_cluster::ClusterAuthorities;
-use quorate_engine::engine::Task;
-use quorate_engine::journal::JournalState;
-use quorate_engine::seam::Verb;
-use quorate_live::{
+use quorate_driver::{
     Adapter, Adapters, DriveError, RunObserver, RunResult, StateStore, StopRequest, StopRequests,
     drive,
 };
+use quorate_model::call::Verb;
+use quorate_reconcile::engine::Task;
+use quorate_reconcile::journal::JournalState;
 use std::sync::Arc;
 use tokio::sync::mpsc::{UnboundedSender, unbounded_channel};
 

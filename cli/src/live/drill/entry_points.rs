@@ -3,12 +3,12 @@
 
 use super::error::DrillError;
 use super::round_trips::MeasuredRoundTrips;
+use quorate_chaos::run::client_retries;
+use quorate_chaos::scenario::{ClientRequest, Clients, Scenario};
 use quorate_drill::clients::{DrillPopulation, DrillRequestKind};
 use quorate_drill::targets::{DrillMachine, DrillTargets};
-use quorate_engine::manifest::{LbKind, LbRole, LoadBalancer, Manifest};
-use quorate_engine::time::Span;
-use quorate_sim::run::client_retries;
-use quorate_sim::scenario::{ClientRequest, Clients, Scenario};
+use quorate_manifest::manifest::{LbKind, LbRole, LoadBalancer, Manifest};
+use quorate_manifest::time::Span;
 use std::net::{IpAddr, SocketAddr};
 use std::time::Duration;
 
@@ -84,12 +84,12 @@ pub(super) fn scenario_for_simulator(
         clients.caches = false;
         clients.near = None;
         if let Some(here) = paths.here {
-            clients.rtt = Some(quorate_engine::units::Duration(here));
+            clients.rtt = Some(quorate_manifest::units::Duration(here));
         }
         if let Some(request) = paths.request {
             // One round trip each for the connection, for TLS and for the request.
             let way = clients.round_trip().times(3);
-            let work = quorate_engine::units::Duration(Span(request.0.saturating_sub(way.0)));
+            let work = quorate_manifest::units::Duration(Span(request.0.saturating_sub(way.0)));
             // The measured time includes that of the pod.
             match entry_point(manifest, &clients.through).map(|(_, role)| role.kind) {
                 Some(LbKind::Ingress) => mirrored.pod_work = Some(work),
@@ -126,7 +126,7 @@ pub(super) fn api(manifest: &Manifest, targets: &DrillTargets) -> Vec<SocketAddr
         .map(|(_, address)| address)
         .collect();
     if all.is_empty() {
-        let planes = targets.with_role(quorate_engine::manifest::Role::ControlPlane);
+        let planes = targets.with_role(quorate_manifest::manifest::Role::ControlPlane);
         all.extend(planes.filter_map(|m| Some(SocketAddr::new(IpAddr::V4(m.public?), 6443))));
     }
     all

@@ -4,7 +4,7 @@ use super::error::{DrillError, MachineTrouble};
 use super::prepare::PreparedDrill;
 use quorate_drill::cluster_observer::SshObserver;
 use quorate_drill::observer::ClusterObserver as _;
-use quorate_engine::resource::ResourceId;
+use quorate_model::resource::ResourceId;
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 

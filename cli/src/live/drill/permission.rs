@@ -6,7 +6,7 @@ use crate::args::{DrillArgs as Args, DrillPermission};
 use crate::input;
 use quorate_drill::machines::owned;
 use quorate_drill::targets::DrillMachine;
-use quorate_engine::resource::ResourceId;
+use quorate_model::resource::ResourceId;
 use std::collections::BTreeSet;
 
 /// Machines that the drill may not use.

@@ -6,10 +6,10 @@ use crate::live::world::{self, LiveWorld};
 use quorate_drill::action::LocalDomain;
 use quorate_drill::machines::MachineInjector;
 use quorate_drill::targets::{DrillTargets, KnownAddresses, local_libvirt};
-use quorate_engine::journal::JournalState;
-use quorate_engine::manifest::Manifest;
-use quorate_engine::topology::{Topology, TopologyInputs};
-use quorate_live::StateStore;
+use quorate_driver::StateStore;
+use quorate_manifest::manifest::Manifest;
+use quorate_model::topology::{Topology, TopologyInputs};
+use quorate_reconcile::journal::JournalState;
 use std::path::PathBuf;
 use std::sync::Arc;
 

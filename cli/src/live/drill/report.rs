@@ -8,12 +8,14 @@ use crate::exit::Exit;
 use crate::input::ScenarioInput;
 use crate::scenario_world;
 use crate::terminal;
-use quorate_engine::engine::etcd_version;
-use quorate_engine::topology::{Topology, TopologyInputs};
-use quorate_sim::outcome::{RunOutcome, RunSeries};
-use quorate_sim::report::predicted_times::{PredictedTime, predicted_times};
-use quorate_sim::report::{ChaosCampaign, ScenarioRuns, json, junit, page, seeds_to_show, summary};
-use quorate_sim::run::PreparedScenario;
+use quorate_chaos::outcome::{RunOutcome, RunSeries};
+use quorate_chaos::report::predicted_times::{PredictedTime, predicted_times};
+use quorate_chaos::report::{
+    ChaosCampaign, ScenarioRuns, json, junit, page, seeds_to_show, summary,
+};
+use quorate_chaos::run::PreparedScenario;
+use quorate_model::etcd_version::etcd_version;
+use quorate_model::topology::{Topology, TopologyInputs};
 use std::fs::File;
 use std::io::Write as _;
 use std::path::PathBuf;
@@ -59,7 +61,7 @@ impl DrillReportFiles {
         let texts = [
             (self.json, json::json(&campaign)),
             (self.junit, junit::junit(&campaign)),
-            (self.html, quorate_report::html(&page(&campaign, "Drill"))),
+            (self.html, quorate_pages::html(&page(&campaign, "Drill"))),
         ];
         for (file, text) in texts {
             if let Some((path, mut file)) = file {
@@ -123,7 +125,7 @@ pub(super) fn predict(
     let Ok(topology) = Topology::resolve(&manifest, &TopologyInputs::default()) else {
         return Vec::new();
     };
-    let label = |node: &quorate_engine::topology::Node| {
+    let label = |node: &quorate_model::topology::Node| {
         let (_, rest) = node.id.as_str().split_once('/')?;
         Some(rest.to_owned())
     };

@@ -1,10 +1,10 @@
 //! Measures round trips before a drill. The prediction needs them, and the catalogue does not have
 //! those of a lab.
 
+use quorate_chaos::scenario::RoundTrip;
 use quorate_drill::targets::{DrillMachine, DrillTargets};
-use quorate_engine::time::Span;
 use quorate_hosts::{MachineAdapter, MachineJob};
-use quorate_sim::scenario::RoundTrip;
+use quorate_manifest::time::Span;
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::time::{Duration, Instant};
@@ -36,7 +36,7 @@ pub(super) async fn measure_round_trips(
             if let Some(rtt) = ping(hosts, from, to).await {
                 between.push(RoundTrip {
                     between: [(*near).to_owned(), (*far).to_owned()],
-                    rtt: quorate_engine::units::Duration(rtt),
+                    rtt: quorate_manifest::units::Duration(rtt),
                 });
             }
         }

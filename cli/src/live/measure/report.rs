@@ -3,11 +3,11 @@
 use super::samples::RttReplies;
 use super::{MeasuredPlace, RttSamples};
 use crate::terminal;
-use quorate_engine::catalog::{COLUMNS, csv_line, place_pair, rtt};
-use quorate_engine::manifest::{Distance, Place};
-use quorate_engine::time::Span;
-use quorate_engine::units::Duration;
-use quorate_report::PageTable;
+use quorate_manifest::manifest::{Distance, Place};
+use quorate_manifest::time::Span;
+use quorate_manifest::units::Duration;
+use quorate_model::catalog::{COLUMNS, csv_line, place_pair, rtt};
+use quorate_pages::PageTable;
 use std::collections::BTreeMap;
 
 /// The sample at a quantile, which is given in thousandths.
@@ -69,7 +69,7 @@ pub(super) fn table(rows: &[Distance], found: &mut RttReplies) -> String {
     let table = PageTable::of_words(titles, lines).with_numbers(&[1, 2, 3, 4, 5]);
     let mut text = match table.rows.is_empty() {
         true => String::new(),
-        false => quorate_report::terminal::table(&table, terminal::list_width()),
+        false => quorate_pages::terminal::table(&table, terminal::list_width()),
     };
     for (from, to, came) in &found.lost {
         text.push_str(&format!(

@@ -7,16 +7,17 @@ use crate::live::runtime;
 use crate::live::world::{self, Logins, OpenedProviders};
 use crate::read_manifest::read_manifest_of;
 use crate::terminal;
-use quorate_engine::engine::resolve_desired;
-use quorate_engine::manifest::Manifest;
-use quorate_engine::mesh::PeerTable;
-use quorate_engine::observation::Observation;
-use quorate_engine::resource::{Kind, Resource, ResourceId};
-use quorate_engine::seam::{AdapterId, Call, IdempotencyKey, Reply, Verb};
-use quorate_engine::topology::{MeshFull, TopologyInputs, static_hosts};
 use quorate_hosts::MachineAdapter;
+use quorate_manifest::manifest::Manifest;
+use quorate_manifest::text::{count_text, plain};
+use quorate_model::call::{AdapterId, Call, IdempotencyKey, Reply, Verb};
+use quorate_model::mesh::PeerTable;
+use quorate_model::observation::Observation;
+use quorate_model::resource::{Kind, Resource, ResourceId};
+use quorate_model::topology::{MeshFull, TopologyInputs, static_hosts};
+use quorate_pages::PageTable;
 use quorate_providers::{PreflightProblem, ProviderAdapter};
-use quorate_report::{PageTable, count_text, plain};
+use quorate_reconcile::engine::resolve_desired;
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -206,5 +207,5 @@ fn summary(manifest: &Manifest, logins: &Logins, found: &FoundProblems) -> Strin
         [provider.name.clone(), provider.kind.to_string(), result]
     });
     let table = PageTable::of_words(["provider", "type", "result"], rows);
-    quorate_report::terminal::table(&table, terminal::width()) + &logins.text()
+    quorate_pages::terminal::table(&table, terminal::width()) + &logins.text()
 }

@@ -3,9 +3,9 @@
 use super::choice::CopyChoiceError;
 use crate::live::restore::RestoreError;
 use quorate_backup::BackupError;
+use quorate_bucket::InvalidBucketUrl;
 use quorate_cluster::EncryptionKeys;
-use quorate_live::StoreError;
-use quorate_objects::InvalidBucketUrl;
+use quorate_driver::StoreError;
 use std::io;
 use std::path::PathBuf;
 

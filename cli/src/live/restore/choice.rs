@@ -9,8 +9,9 @@ mod tests;
 
 pub(super) use refusal::RestoreRefusal;
 
-use quorate_cluster::{EtcdRestoreSource, StoredSnapshot, SurveyedMachine, SurvivingMember};
-use quorate_engine::resource::ResourceId;
+use quorate_cluster::{StoredSnapshot, SurveyedMachine, SurvivingMember};
+use quorate_model::resource::ResourceId;
+use quorate_node::EtcdRestoreSource;
 
 /// The data that are left.
 pub(super) struct RestoreSources<'a> {

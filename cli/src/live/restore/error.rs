@@ -1,10 +1,11 @@
 //! Why a restore does not begin, or stops.
 
 use super::choice::RestoreRefusal;
-use quorate_cluster::{EncryptionKeys, RestoreStep};
-use quorate_engine::resource::ResourceId;
-use quorate_engine::seam::ApiError;
-use quorate_live::StoreError;
+use quorate_cluster::EncryptionKeys;
+use quorate_driver::StoreError;
+use quorate_model::call::ApiError;
+use quorate_model::resource::ResourceId;
+use quorate_node::RestoreStep;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::time::Duration;

@@ -2,8 +2,9 @@
 //! which it is restored.
 
 use super::{RestoreContext, RestoreError, say};
-use quorate_cluster::{EncryptionKeys, EtcdRestoreSource, RestoreProgress, RestoredKeys};
-use quorate_engine::resource::ResourceId;
+use quorate_cluster::{EncryptionKeys, RestoreProgress, RestoredKeys};
+use quorate_model::resource::ResourceId;
+use quorate_node::EtcdRestoreSource;
 use std::path::Path;
 
 /// Reads the file of an old control plane.

@@ -1,10 +1,11 @@
 //! Carries out the steps of a restore, and waits until the API is served again.
 
 use super::{RestoreContext, RestoreError, say};
-use quorate_cluster::{RestoreProgress, RestoreStep};
-use quorate_engine::resource::ResourceId;
-use quorate_engine::seam::{ApiError, ErrorClass};
-use quorate_sim::report::plain;
+use quorate_cluster::RestoreProgress;
+use quorate_manifest::text::plain;
+use quorate_model::call::{ApiError, ErrorClass};
+use quorate_model::resource::ResourceId;
+use quorate_node::RestoreStep;
 use std::net::Ipv4Addr;
 use std::time::Duration;
 

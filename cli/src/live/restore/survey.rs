@@ -4,9 +4,9 @@ use super::choice::{RestoreRequest, RestoreSources, choose};
 use super::{RestoreContext, RestoreError, say};
 use crate::args::EtcdRestoreArgs;
 use quorate_cluster::{RestoreProgress, SnapshotDir, StoredSnapshot, SurveyedMachine};
-use quorate_engine::resource::ResourceId;
-use quorate_live::random_u64;
-use quorate_sim::report::plain;
+use quorate_driver::random_u64;
+use quorate_manifest::text::plain;
+use quorate_model::resource::ResourceId;
 use std::path::Path;
 
 impl RestoreContext {

@@ -8,12 +8,12 @@ use crate::args::RunArgs;
 use crate::live::world::{self, LiveWorld};
 use crate::live::{adopt, apply};
 use crate::terminal;
-use quorate_engine::engine::{Mode, Removals};
-use quorate_engine::journal::JournalState;
-use quorate_engine::manifest::Manifest;
-use quorate_engine::time::Span;
-use quorate_live::StateStore;
+use quorate_driver::StateStore;
+use quorate_manifest::manifest::Manifest;
+use quorate_manifest::time::Span;
 use quorate_providers::PreflightProblem;
+use quorate_reconcile::engine::{Mode, Removals};
+use quorate_reconcile::journal::JournalState;
 use std::sync::Arc;
 
 type Opened = Result<LiveWorld, Vec<PreflightProblem>>;

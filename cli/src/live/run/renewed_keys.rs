@@ -2,7 +2,7 @@
 //! and the service runs for months.
 
 use crate::live::world::provider_secrets;
-use quorate_engine::manifest::Manifest;
+use quorate_manifest::manifest::Manifest;
 use quorate_providers::Secret;
 use std::collections::BTreeMap;
 use std::time::Duration;

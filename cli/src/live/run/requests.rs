@@ -2,9 +2,9 @@
 
 use crate::args::ClusterArgs;
 use crate::input::all_bytes;
-use quorate_engine::engine::SettlingFile;
-use quorate_engine::time::{Span, Time};
-use quorate_live::{StopRequest, process_signals};
+use quorate_driver::{StopRequest, process_signals};
+use quorate_manifest::time::{Span, Time};
+use quorate_reconcile::engine::SettlingFile;
 use std::time::Duration;
 use tokio::signal::unix::{Signal, SignalKind, signal};
 use tokio::sync::mpsc::UnboundedSender;

@@ -8,10 +8,10 @@ use crate::live::snapshot_folder;
 use crate::live::world::{self, LiveWorld};
 use crate::terminal;
 use quorate_cluster::SnapshotDir;
-use quorate_engine::manifest::SnapshotSchedule;
-use quorate_engine::resource::ResourceId;
-use quorate_live::StateStore;
-use quorate_sim::report::plain;
+use quorate_driver::StateStore;
+use quorate_manifest::manifest::SnapshotSchedule;
+use quorate_manifest::text::plain;
+use quorate_model::resource::ResourceId;
 use std::net::Ipv4Addr;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant, SystemTime};
@@ -162,8 +162,8 @@ fn is_due(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use quorate_engine::time::Span;
-    use quorate_engine::units::Duration as Wanted;
+    use quorate_manifest::time::Span;
+    use quorate_manifest::units::Duration as Wanted;
 
     #[test]
     fn is_due_when_the_last_snapshot_is_old_enough() {

@@ -3,10 +3,10 @@
 use super::notes::Notes;
 use crate::calendar;
 use crate::terminal;
-use quorate_engine::observation::Observation;
-use quorate_engine::resource::ResourceId;
-use quorate_engine::seam::{AuthorityStage, CertificateAge, CertificateReport};
-use quorate_report::PageTable;
+use quorate_model::call::{AuthorityStage, CertificateAge, CertificateReport};
+use quorate_model::observation::Observation;
+use quorate_model::resource::ResourceId;
+use quorate_pages::PageTable;
 use serde::Serialize;
 
 /// The certificates of one control plane.
@@ -81,7 +81,7 @@ pub(super) fn text(views: &[CertificateStatus]) -> String {
         ]
     });
     let table = PageTable::of_words(["certificates", "expire", "renewal"], rows);
-    let text = quorate_report::terminal::table(&table, terminal::list_width());
+    let text = quorate_pages::terminal::table(&table, terminal::list_width());
     format!("{text}\n")
 }
 
@@ -104,7 +104,7 @@ pub(super) fn authorities(seen: &Observation) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use quorate_engine::seam::{AuthorityReport, MachineReport};
+    use quorate_model::call::{AuthorityReport, MachineReport};
 
     #[test]
     fn authorities_have_the_end_of_the_first_one() {

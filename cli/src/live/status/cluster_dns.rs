@@ -1,7 +1,7 @@
 //! Which nodes answer names inside the cluster.
 
 use super::notes::Notes;
-use quorate_engine::observation::Observation;
+use quorate_model::observation::Observation;
 
 /// Adds the state of CoreDNS, unless the cluster has none, or was not observed.
 pub(super) fn note(notes: &mut Notes, seen: &Observation) {
@@ -24,8 +24,8 @@ pub(super) fn note(notes: &mut Notes, seen: &Observation) {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use quorate_engine::resource::ResourceId;
-    use quorate_engine::seam::{ClusterDns, ClusterView, NodeView};
+    use quorate_model::call::{ClusterDns, ClusterView, NodeView};
+    use quorate_model::resource::ResourceId;
 
     #[test]
     fn nodes_without_cluster_dns_are_named() {

@@ -1,12 +1,13 @@
 //! The failure tolerance of etcd and of the data, and what the storage is doing.
 
 use super::notes::Notes;
-use quorate_engine::copies::{Copies, describe_volume, list_names};
-use quorate_engine::observation::Observation;
-use quorate_engine::quorum::FailureTolerance;
-use quorate_engine::resource::ResourceId;
-use quorate_engine::seam::{DataView, VolumeSystem};
-use quorate_report::plain;
+use quorate_manifest::text::list_names;
+use quorate_manifest::text::plain;
+use quorate_model::call::{DataView, VolumeSystem};
+use quorate_model::observation::Observation;
+use quorate_model::resource::ResourceId;
+use quorate_reconcile::copies::{Copies, describe_volume};
+use quorate_reconcile::quorum::FailureTolerance;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Adds nothing if the cluster was not observed.

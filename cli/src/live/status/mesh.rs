@@ -3,12 +3,12 @@
 use super::notes::Notes;
 use crate::live::world::LiveWorld;
 use crate::terminal;
-use quorate_engine::graph::mesh_mtu;
-use quorate_engine::mesh::MeshPeer;
-use quorate_engine::observation::Observation;
-use quorate_engine::resource::ResourceId;
 use quorate_hosts::LinkHealth;
-use quorate_report::PageTable;
+use quorate_model::graph::mesh_mtu;
+use quorate_model::mesh::MeshPeer;
+use quorate_model::observation::Observation;
+use quorate_model::resource::ResourceId;
+use quorate_pages::PageTable;
 use serde::Serialize;
 use std::time::Duration;
 
@@ -121,7 +121,7 @@ pub(super) fn text(views: &[MeshStatus]) -> String {
     });
     let titles = ["mesh", "reaches", "slowest", "oldest handshake", "problems"];
     let table = PageTable::of_words(titles, rows).with_numbers(&[1, 2, 3]);
-    let text = quorate_report::terminal::table(&table, terminal::list_width());
+    let text = quorate_pages::terminal::table(&table, terminal::list_width());
     format!("{text}\n")
 }
 

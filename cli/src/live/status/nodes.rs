@@ -7,11 +7,12 @@ use super::notes::Notes;
 use super::resources::{StatusRow, UNOBSERVED};
 use crate::plan::lists::by_reason;
 use crate::terminal;
-use quorate_engine::manifest::Role;
-use quorate_engine::resource::{Kind, ResourceId};
-use quorate_engine::seam::{ClusterView, ErrorClass, NodeView};
-use quorate_engine::topology::Node;
-use quorate_report::{PageTable, count_text};
+use quorate_manifest::manifest::Role;
+use quorate_manifest::text::count_text;
+use quorate_model::call::{ClusterView, ErrorClass, NodeView};
+use quorate_model::resource::{Kind, ResourceId};
+use quorate_model::topology::Node;
+use quorate_pages::PageTable;
 use std::collections::BTreeSet;
 
 /// What is wrong with a node: in a word or two for its line, and in full.
@@ -97,7 +98,7 @@ pub(super) fn table(status: &Status) -> String {
     });
     let titles = ["node", "state", "role", "provider", "address", "Kubernetes"];
     let table = PageTable::of_words(titles, rows);
-    let table = quorate_report::terminal::table(&table, terminal::list_width());
+    let table = quorate_pages::terminal::table(&table, terminal::list_width());
     format!("{table}\n")
 }
 

@@ -1,7 +1,7 @@
 //! What `status` has to say, sorted by urgency, and how it is cut to one screen.
 
 use crate::plan::lists::item;
-use quorate_report::terminal::{Width, wrapped};
+use quorate_pages::terminal::{Width, wrapped};
 use std::fmt::Write as _;
 
 /// The width at which lines are counted.

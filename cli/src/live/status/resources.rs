@@ -1,12 +1,12 @@
 //! The state of each resource, and how it differs from the manifest.
 
 use crate::terminal;
-use quorate_engine::drift::{Drift, drift};
-use quorate_engine::graph::Desired;
-use quorate_engine::observation::{Observation, ProviderView};
-use quorate_engine::resource::{Kind, Resource, ResourceId};
-use quorate_engine::seam::MachineState;
-use quorate_report::PageTable;
+use quorate_model::call::MachineState;
+use quorate_model::drift::{Drift, drift};
+use quorate_model::graph::Desired;
+use quorate_model::observation::{Observation, ProviderView};
+use quorate_model::resource::{Kind, Resource, ResourceId};
+use quorate_pages::PageTable;
 use serde::Serialize;
 use std::collections::BTreeMap;
 
@@ -157,7 +157,7 @@ pub(super) fn text(rows: &[StatusRow]) -> String {
         std::iter::once(first).chain(drift)
     });
     let table = PageTable::of_words(["resource", "kind", "state"], lines);
-    let text = quorate_report::terminal::table(&table, terminal::list_width());
+    let text = quorate_pages::terminal::table(&table, terminal::list_width());
     format!("{text}\n")
 }
 
@@ -167,7 +167,7 @@ mod tests {
 
     #[test]
     fn a_silent_provider_does_not_mean_that_machines_are_gone() {
-        use quorate_engine::seam::{ApiError, ErrorClass};
+        use quorate_model::call::{ApiError, ErrorClass};
         let spec = serde_json::json!({"kind": "host", "kubernetes": ""});
         let host = Resource {
             id: ResourceId::new("shop/w/1/host"),

@@ -1,6 +1,6 @@
 //! What the autoscaler leaves as it is.
 
-use quorate_engine::engine::ScalingStatus;
+use quorate_reconcile::engine::ScalingStatus;
 
 /// A line for each workload that no pool can help, and for each idle node that stays.
 pub(super) fn lines(status: &ScalingStatus) -> Vec<String> {

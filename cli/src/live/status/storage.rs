@@ -1,11 +1,11 @@
 //! Risks of the replicated storage that the number of copies does not show.
 
 use super::notes::Notes;
-use quorate_engine::copies::list_names;
-use quorate_engine::manifest::{Domain, Role, StorageEngine};
-use quorate_engine::seam::{CopyState, DataView, VolumeSystem};
-use quorate_engine::storage::MONITOR_REST;
-use quorate_engine::topology::Topology;
+use quorate_manifest::manifest::{Domain, Role, StorageEngine};
+use quorate_manifest::text::list_names;
+use quorate_model::call::{CopyState, DataView, VolumeSystem};
+use quorate_model::storage::MONITOR_REST;
+use quorate_model::topology::Topology;
 use std::collections::BTreeSet;
 
 /// Adds nothing without replicated storage.
@@ -96,8 +96,8 @@ fn crowded_monitors(topology: &Topology, data: &DataView) -> Option<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use quorate_engine::manifest::load;
-    use quorate_engine::topology::TopologyInputs;
+    use quorate_manifest::manifest::load;
+    use quorate_model::topology::TopologyInputs;
     use serde_json::{Value, json};
     use std::sync::Arc;
 

@@ -4,9 +4,9 @@ use super::notes::Notes;
 use super::{Status, certificates, cluster_dns, data, mesh, nodes, resources, scaling, storage};
 use crate::live::unready_nodes;
 use crate::plan::lists::{item, unchanged};
-use quorate_engine::quorum::FailureTolerance;
-use quorate_report::terminal::Width;
-use quorate_report::{count_text, plain};
+use quorate_manifest::text::{count_text, plain};
+use quorate_pages::terminal::Width;
+use quorate_reconcile::quorum::FailureTolerance;
 use std::fmt::Write as _;
 
 /// What the command line asks for. With either table, nothing else is left out.

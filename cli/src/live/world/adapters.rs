@@ -6,13 +6,13 @@ use quorate_cluster::ClusterAdapter;
 use quorate_dns::builtin::{Builtin, checks_at, health_checks};
 use quorate_dns::hosted::{self, ClusterZones};
 use quorate_dns::rfc2136::Rfc2136;
-use quorate_engine::journal::JournalState;
-use quorate_engine::manifest::{Dns, Manifest, Provider, ProviderKind};
+use quorate_driver::{Adapter, Adapters, Inventory};
 use quorate_hosts::{MachineAdapter, SshRunner};
-use quorate_live::{Adapter, Adapters, Inventory};
+use quorate_manifest::manifest::{Dns, Manifest, Provider, ProviderKind};
 use quorate_providers::{
     Owner, PreflightProblem, ProviderAdapter, ProviderInstance, UserEnvironment,
 };
+use quorate_reconcile::journal::JournalState;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 

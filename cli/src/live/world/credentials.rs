@@ -2,8 +2,8 @@
 //!
 //! Only the adapter that needs a secret gets it.
 
-use quorate_engine::manifest::{Credentials, Manifest, Provider, Ssh};
 use quorate_hosts::SshIdentity;
+use quorate_manifest::manifest::{Credentials, Manifest, Provider, Ssh};
 use quorate_providers::{PreflightProblem, Secret, UserEnvironment};
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};

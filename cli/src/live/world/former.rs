@@ -1,11 +1,11 @@
 //! Manifests of earlier runs, from the state.
 
-use quorate_engine::graph::record_id;
-use quorate_engine::journal::{JournalEntry, JournalState};
-use quorate_engine::manifest::{Dns, Manifest, ProviderKind};
-use quorate_engine::seam::Verb;
-use quorate_live::{RunRecord, StateStore, StoreError};
+use quorate_driver::{RunRecord, StateStore, StoreError};
+use quorate_manifest::manifest::{Dns, Manifest, ProviderKind};
+use quorate_model::call::Verb;
+use quorate_model::graph::record_id;
 use quorate_providers::PreflightProblem;
+use quorate_reconcile::journal::{JournalEntry, JournalState};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
@@ -138,17 +138,17 @@ fn manifest_of(run: &RunRecord) -> serde_json::Result<Manifest> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use quorate_engine::resource::ResourceId;
+    use quorate_model::resource::ResourceId;
     use serde_json::json;
 
     #[test]
     fn a_provider_with_dns_records_cannot_become_static() {
         let text = include_str!("../../../../scenarios/manifests/three-clouds.yaml");
-        let old = quorate_engine::manifest::load(text.as_bytes(), None)
+        let old = quorate_manifest::manifest::load(text.as_bytes(), None)
             .manifest
             .unwrap();
         let journal = JournalState {
-            created: quorate_engine::graph::record_ids(&old).collect(),
+            created: quorate_model::graph::record_ids(&old).collect(),
             ..JournalState::default()
         };
         let (mut new, former) = (old.clone(), [old]);
@@ -162,10 +162,10 @@ mod tests {
     #[test]
     fn previous_name_keeps_the_records_of_a_renamed_provider() {
         let text = include_str!("../../../../scenarios/manifests/three-clouds.yaml");
-        let load = |text: &str| quorate_engine::manifest::load(text.as_bytes(), None).manifest;
+        let load = |text: &str| quorate_manifest::manifest::load(text.as_bytes(), None).manifest;
         let former = [load(text).unwrap()];
         let journal = JournalState {
-            created: quorate_engine::graph::record_ids(&former[0]).collect(),
+            created: quorate_model::graph::record_ids(&former[0]).collect(),
             ..JournalState::default()
         };
         let problems = |name: &str| {

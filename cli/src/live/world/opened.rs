@@ -4,13 +4,13 @@
 use super::adapters::{OpenedAdapters, abandoned_providers, open_adapters};
 use super::former::{abandoned_names, former_manifests, former_names};
 use super::{Logins, problem, ssh_access};
-use quorate_engine::journal::{JournalEntry, JournalState};
-use quorate_engine::manifest::{Manifest, Role, StorageEngine};
-use quorate_hosts::{MachineAdapter, MachineSettings, SshTimeouts, StandbySetup};
-use quorate_live::{
+use quorate_driver::{
     Accounts, Inventory, LockHolder, PROGRAM, PinnedKeys, StateStore, StoreError, random_u64,
 };
+use quorate_hosts::{MachineAdapter, MachineSettings, SshTimeouts, StandbySetup};
+use quorate_manifest::manifest::{Manifest, Role, StorageEngine};
 use quorate_providers::PreflightProblem;
+use quorate_reconcile::journal::{JournalEntry, JournalState};
 use std::path::Path;
 use std::sync::Arc;
 
@@ -101,7 +101,7 @@ impl OpenedProviders {
 /// None if the manifest has no standbys, or the state is in no bucket.
 fn standby_setup(manifest: &Manifest, store: &StateStore) -> Option<StandbySetup> {
     let standbys = manifest.spec.standbys.as_ref()?;
-    let state = quorate_objects::BucketUrl::parse(store.place().to_str()?).ok()?;
+    let state = quorate_bucket::BucketUrl::parse(store.place().to_str()?).ok()?;
     // A standby passes its own home on.
     let is_standby = store.command() == LockHolder::STANDBY;
     let home = super::credentials::expanded(if is_standby { "." } else { &standbys.home });

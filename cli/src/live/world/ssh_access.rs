@@ -2,13 +2,13 @@
 //! their provider lists.
 
 use super::credentials::key;
-use quorate_engine::manifest::Manifest;
-use quorate_engine::resource::ResourceId;
-use quorate_engine::topology::static_hosts;
+use quorate_driver::{Inventory, PinnedKeys};
 use quorate_hosts::{
     HostKeyStore, SshDestination, SshDestinations, SshIdentity, keys_known_to_user,
 };
-use quorate_live::{Inventory, PinnedKeys};
+use quorate_manifest::manifest::Manifest;
+use quorate_model::resource::ResourceId;
+use quorate_model::topology::static_hosts;
 use quorate_providers::PreflightProblem;
 use std::collections::BTreeMap;
 use std::io;
@@ -132,7 +132,7 @@ impl HostKeyStore for StoredHostKeys {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use quorate_engine::manifest::load;
+    use quorate_manifest::manifest::load;
 
     #[test]
     fn host_key_of_the_manifest_precedes_the_pinned_one() {

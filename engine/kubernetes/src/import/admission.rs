@@ -5,7 +5,7 @@ use super::source::Source;
 use super::unknown::not_understood;
 use crate::objects::Objects;
 use crate::webhook::Webhook;
-use quorate_engine::manifest::{Manifest, WorkloadWebhook};
+use quorate_manifest::manifest::{Manifest, WorkloadWebhook};
 
 /// A webhook that fails closed and runs in the cluster.
 pub(super) struct ClusterWebhook<'a> {

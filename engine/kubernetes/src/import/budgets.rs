@@ -7,9 +7,9 @@ use crate::metadata::Name;
 use crate::objects::Objects;
 use crate::service::Budget;
 use crate::software::{is_requirement, recognize, traits};
-use quorate_engine::exec::RunLimits;
-use quorate_engine::manifest::WorkloadBudget;
-use quorate_engine::units::Duration;
+use quorate_manifest::manifest::WorkloadBudget;
+use quorate_manifest::units::Duration;
+use quorate_reconcile::exec::RunLimits;
 
 /// A PodDisruptionBudget that selects the pods of a controller.
 pub(super) struct SourceBudget<'a> {

@@ -3,8 +3,8 @@
 use super::found::ImportFindings;
 use super::source::Source;
 use super::unknown::not_understood;
-use quorate_engine::manifest::{Manifest, Resources, Role, Workload};
-use quorate_engine::scheduling::{LOWEST_PRIORITY_TO_GROW, NodeSite, pool_node};
+use quorate_manifest::manifest::{Manifest, Resources, Role, Workload};
+use quorate_model::scheduling::{LOWEST_PRIORITY_TO_GROW, NodeSite, pool_node};
 use quorate_placement::{
     Cluster, LabelSelector, PodAffinityTerm, PodTemplate, ResourceList, TaintEffect, Toleration,
     label,

@@ -2,8 +2,8 @@
 
 use super::found::entry_path;
 use super::source::Source;
-use quorate_engine::diagnostic::Finding;
-use quorate_engine::manifest::{Resources, Workload};
+use quorate_manifest::diagnostic::Finding;
+use quorate_manifest::manifest::{Resources, Workload};
 
 /// Replaces an entry by the workload of its object, with what the entry adds.
 pub(super) fn add_to(

@@ -1,8 +1,8 @@
 //! Collects the findings of an import, and among them the input that is not understood.
 
 use crate::objects::Objects;
-use quorate_engine::diagnostic::{Finding, Path};
-use quorate_engine::manifest::UnknownInput;
+use quorate_manifest::diagnostic::{Finding, Path};
+use quorate_manifest::manifest::UnknownInput;
 
 /// The codes of the findings for which `--fail-on-unknown` fails.
 pub const UNKNOWN_CODES: [&str; 6] = [

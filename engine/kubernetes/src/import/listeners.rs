@@ -5,7 +5,7 @@ use super::services::is_backend;
 use super::source::Source;
 use crate::metadata::Name;
 use crate::{Service, ServicePort, ServiceType};
-use quorate_engine::manifest::{LbKind, LbRole, Manifest};
+use quorate_manifest::manifest::{LbKind, LbRole, Manifest};
 use quorate_placement::Protocol;
 
 const CLASS_PREFIX: &str = "quorate.dev/";

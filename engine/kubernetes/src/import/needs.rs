@@ -4,10 +4,10 @@ use super::found::{ImportFindings, sources_path};
 use super::source::Source;
 use super::unknown::not_understood;
 use crate::software::{Declared, Needed, is_stateful, traits};
-use quorate_engine::diagnostic::Finding;
-use quorate_engine::manifest::{Manifest, PodsNeeded, Workload};
-use quorate_engine::time::Span;
-use quorate_engine::units::Duration;
+use quorate_manifest::diagnostic::Finding;
+use quorate_manifest::manifest::{Manifest, PodsNeeded, Workload};
+use quorate_manifest::time::Span;
+use quorate_manifest::units::Duration;
 use quorate_rules::Timers;
 
 /// The objective of a manifest without `resilience.rto`.

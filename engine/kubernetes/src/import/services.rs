@@ -6,7 +6,7 @@ use super::unknown::is_described;
 use crate::metadata::{Name, OwnerKind};
 use crate::service::Service;
 use crate::software::is_role_label;
-use quorate_engine::manifest::Manifest;
+use quorate_manifest::manifest::Manifest;
 use std::collections::BTreeMap;
 
 /// Whether a Service selects some pod of a controller, also by labels that pods only get at run time.

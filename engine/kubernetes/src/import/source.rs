@@ -3,7 +3,7 @@
 use crate::controller::{Autoscaler, Controller};
 use crate::metadata::{Name, Owner, OwnerKind};
 use crate::objects::Objects;
-use quorate_engine::manifest::{Workload, WorkloadNeed};
+use quorate_manifest::manifest::{Workload, WorkloadNeed};
 use quorate_placement::LabelSelector;
 use std::collections::BTreeMap;
 

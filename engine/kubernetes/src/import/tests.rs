@@ -3,10 +3,10 @@
 mod charts;
 
 use super::*;
-use quorate_engine::document::shortest;
-use quorate_engine::manifest::{Domain, load};
-use quorate_engine::scheduling::{NodeSite, pool_node};
-use quorate_engine::yaml::document_text;
+use quorate_manifest::document::shortest;
+use quorate_manifest::manifest::{Domain, load};
+use quorate_manifest::yaml::document_text;
+use quorate_model::scheduling::{NodeSite, pool_node};
 use serde_json::{Value, json};
 
 const CLUSTER: &str = include_str!("../../../../scenarios/objects/cluster.yaml");

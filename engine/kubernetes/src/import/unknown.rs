@@ -4,8 +4,8 @@ use super::found::{ImportFindings, warning};
 use super::source::{Source, has_controller, is_referenced};
 use crate::metadata::Name;
 use crate::{Unknown, UnknownReason};
-use quorate_engine::diagnostic::Finding;
-use quorate_engine::manifest::Manifest;
+use quorate_manifest::diagnostic::Finding;
+use quorate_manifest::manifest::Manifest;
 
 const DESCRIBE: &str = "describe its pods in `workloads`, under the name of the object";
 

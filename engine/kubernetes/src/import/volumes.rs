@@ -3,8 +3,8 @@
 use super::source::Source;
 use crate::objects::Objects;
 use crate::volume::Claim;
-use quorate_engine::manifest::{DataSet, Manifest, Role, StorageEngine};
-use quorate_engine::units::Bytes;
+use quorate_manifest::manifest::{DataSet, Manifest, Role, StorageEngine};
+use quorate_manifest::units::Bytes;
 
 /// Whether this is Longhorn's class for the provider that has all worker nodes. It then equals the default class.
 fn is_on_all_workers(manifest: &Manifest, class: &str) -> bool {

@@ -7,12 +7,12 @@ use super::{needs, volumes};
 use crate::objects::Objects;
 use crate::pod_spec::PodSpec;
 use crate::software::traits;
-use quorate_engine::manifest::{
+use quorate_manifest::manifest::{
     Domain, Manifest, Resources, Spread, WhenUnsatisfiable, Workload, WorkloadObject,
 };
-use quorate_engine::scheduling::{spread_key, storage_key};
-use quorate_engine::time::Span;
-use quorate_engine::units::{Bytes, Cpu, Duration};
+use quorate_manifest::time::Span;
+use quorate_manifest::units::{Bytes, Cpu, Duration};
+use quorate_model::scheduling::{spread_key, storage_key};
 use quorate_placement::{self as placement, PodTemplate, ResourceList};
 use quorate_rules::unreachable_toleration;
 use std::collections::BTreeMap;

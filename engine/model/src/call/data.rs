@@ -3,8 +3,8 @@
 //! Longhorn, Ceph and volumes on one node are told in the same terms, so one rule guards them all.
 
 use super::DatabaseView;
-use crate::manifest::StorageEngine;
 use crate::resource::ResourceId;
+use quorate_manifest::manifest::StorageEngine;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -3,10 +3,10 @@
 use super::{
     AuthorityReport, BlockingBudget, CertificateReport, ClusterCa, DataView, PodsView, StateSerial,
 };
-use crate::manifest::{CniName, Kubernetes};
 use crate::mesh::MeshKey;
 use crate::resource::{Kind, NodeSettings, ResourceId};
 use ipnet::Ipv4Net;
+use quorate_manifest::manifest::{CniName, Kubernetes};
 use quorate_placement::Taint;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;

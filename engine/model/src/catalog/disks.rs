@@ -1,6 +1,6 @@
 //! The disks that machines are created with. Adapters order them, and reports price them.
 
-use crate::manifest::ProviderKind;
+use quorate_manifest::manifest::ProviderKind;
 
 /// The smallest root disk at AWS, in GiB. Images bring 8, which the images of Kubernetes alone almost fill.
 pub const AWS_BOOT_GIB: u64 = 40;

@@ -3,7 +3,7 @@
 //! The estimate is a line through the measured rows; a test fits the line again and compares.
 
 use super::Region;
-use crate::time::Span;
+use quorate_manifest::time::Span;
 
 /// The Earth's mean radius in km (IUGG).
 const EARTH_RADIUS_KM: f64 = 6_371.0;

@@ -2,7 +2,7 @@
 
 use super::normal_name;
 use super::rtt::{Rtt, RttPair, RttSource, rtt, usual_jitter};
-use crate::manifest::{Distance, ProviderKind};
+use quorate_manifest::manifest::{Distance, ProviderKind};
 use std::collections::BTreeMap;
 
 /// Round trips between places: measured ones first, then the catalogue's.
@@ -61,8 +61,8 @@ pub fn place_pair(row: &Distance) -> ((ProviderKind, String), (ProviderKind, Str
 mod tests {
     use super::*;
     use crate::catalog::{COLUMNS, read_distances};
-    use crate::time::Span;
     use ProviderKind::{Aws, Azure, Hetzner, Static};
+    use quorate_manifest::time::Span;
 
     #[test]
     fn measured_rows_override_the_catalog() {

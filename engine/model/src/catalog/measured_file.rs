@@ -7,10 +7,10 @@ mod header;
 mod row;
 
 use super::place_pair;
-use crate::manifest::Distance;
-use crate::time::Span;
 use fields::{fields, quoted};
 use header::Header;
+use quorate_manifest::manifest::Distance;
+use quorate_manifest::time::Span;
 use row::row;
 use std::collections::BTreeMap;
 use std::fmt;

@@ -1,8 +1,8 @@
 //! What vendors do not allow of networks: too many machines, and ranges that they use themselves.
 
 use super::normal_name;
-use crate::manifest::ProviderKind;
 use ipnet::Ipv4Net;
+use quorate_manifest::manifest::ProviderKind;
 
 /// Ranges that DigitalOcean uses itself in every region ("Plan your VPC network").
 const DIGITALOCEAN_RESERVED: [&str; 4] = [

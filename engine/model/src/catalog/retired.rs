@@ -1,7 +1,7 @@
 //! Machine types that providers no longer sell, each with its successor.
 
 use super::{normal_name, rows};
-use crate::manifest::ProviderKind;
+use quorate_manifest::manifest::ProviderKind;
 use std::sync::LazyLock;
 
 /// A row of `retired.csv`.

@@ -2,7 +2,7 @@
 //!
 //! The files are compiled in, so a bad row is a bug in Quorate and panics.
 
-use crate::manifest::ProviderKind;
+use quorate_manifest::manifest::ProviderKind;
 use serde::Deserialize;
 use serde::de::IntoDeserializer;
 use serde::de::value::{Error, StrDeserializer};

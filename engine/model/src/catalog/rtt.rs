@@ -3,8 +3,8 @@
 //! Knows nothing of load or faults: the simulated network adds them.
 
 use super::{distance, normal_name, region, rows};
-use crate::manifest::ProviderKind;
-use crate::time::Span;
+use quorate_manifest::manifest::ProviderKind;
+use quorate_manifest::time::Span;
 use std::collections::BTreeMap;
 use std::sync::LazyLock;
 

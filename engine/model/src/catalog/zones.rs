@@ -4,7 +4,7 @@
 //! machine moves: a machine stays in the zone in which it was made.
 
 use super::{region, rows};
-use crate::manifest::ProviderKind;
+use quorate_manifest::manifest::ProviderKind;
 use std::collections::BTreeMap;
 use std::sync::LazyLock;
 

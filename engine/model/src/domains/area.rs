@@ -1,7 +1,7 @@
 //! Parts of providers, and what a cluster has there beside nodes and names.
 
-use quorate_engine::catalog::normal_name;
-use quorate_engine::manifest::{Cluster, OrchestratorPlace};
+use crate::catalog::normal_name;
+use quorate_manifest::manifest::{Cluster, OrchestratorPlace};
 use std::collections::BTreeSet;
 use std::fmt;
 

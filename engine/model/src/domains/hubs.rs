@@ -1,7 +1,7 @@
 //! Nodes that others depend on to reach each other.
 
-use quorate_engine::mesh::{MeshKey, MeshPeer, PeerTable, tunnels};
-use quorate_engine::topology::{Node, Topology};
+use crate::mesh::{MeshKey, MeshPeer, PeerTable, tunnels};
+use crate::topology::{Node, Topology};
 use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
 

@@ -1,9 +1,9 @@
 //! What is lost with each domain of the cluster on three clouds, after small changes.
 
 use super::*;
-use crate::rule_cases::shipped_manifest;
-use quorate_engine::manifest::Manifest;
-use quorate_engine::topology::TopologyInputs;
+use crate::topology::TopologyInputs;
+use quorate_manifest::manifest::Manifest;
+use quorate_validate::rule_cases::shipped_manifest;
 use serde_json::json;
 use std::sync::Arc;
 

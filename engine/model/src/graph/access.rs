@@ -2,10 +2,10 @@
 
 use super::API_PORT;
 use super::cluster_ports::cluster_ports;
-use crate::manifest::{Firewall, LbKind, Manifest, NodePool, Protocol, Role};
 use crate::resource::{MachineAccess, OpenPort, PacketFilter, ResourceSpec, RolePorts};
 use crate::topology::{Node, Topology};
-use crate::units::PortRange;
+use quorate_manifest::manifest::{Firewall, LbKind, Manifest, NodePool, Protocol, Role};
+use quorate_manifest::units::PortRange;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// What a node's machine lets in besides the mesh, and who may log in.

@@ -5,10 +5,10 @@
 
 use super::API_PORT;
 use super::access::has_api_balancer;
-use crate::manifest::Protocol::{Tcp, Udp};
-use crate::manifest::{CniName, Kubernetes, Manifest, NodePool, Protocol, Role};
 use crate::resource::ClusterPorts;
-use crate::units::PortRange;
+use quorate_manifest::manifest::Protocol::{Tcp, Udp};
+use quorate_manifest::manifest::{CniName, Kubernetes, Manifest, NodePool, Protocol, Role};
+use quorate_manifest::units::PortRange;
 
 /// What answers, and the first and the last of its ports.
 type PortRow = (&'static str, Protocol, u16, u16);

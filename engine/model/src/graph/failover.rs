@@ -2,10 +2,10 @@
 
 use super::builder::GraphBuilder;
 use super::load_balancing::{entry_nodes, roles_on};
-use crate::manifest::{NodeTimers, Role};
 use crate::random::hash_name;
 use crate::resource::{AgentDuties, ResourceSpec, ServiceBalancer};
 use crate::topology::{Node, Topology};
+use quorate_manifest::manifest::{NodeTimers, Role};
 use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
 

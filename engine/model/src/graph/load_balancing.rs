@@ -2,9 +2,9 @@
 
 use super::builder::GraphBuilder;
 use super::{API_PORT, record_id};
-use crate::manifest::{LbKind, LbRole, LoadBalancer, Role};
 use crate::resource::{ForwardedPort, ProxyBackend, ResourceSpec};
 use crate::topology::{Node, Topology};
+use quorate_manifest::manifest::{LbKind, LbRole, LoadBalancer, Role};
 
 impl GraphBuilder<'_> {
     /// Adds a record set for each name that leads to a load balancer.

@@ -1,9 +1,9 @@
 //! The spec of a node's machine, from its pool.
 
 use super::has_longhorn;
-use crate::manifest::Role;
 use crate::resource::{CreationOptions, ResourceSpec};
 use crate::topology::{Node, Topology};
+use quorate_manifest::manifest::Role;
 
 const GIB: u64 = 1 << 30;
 

@@ -1,8 +1,8 @@
 //! Labels, annotations and taints of Kubernetes nodes.
 
-use crate::manifest::{NodePool, Role, Taint, TaintEffect};
 use crate::resource::NodeMetadata;
 use crate::topology::{Node, Topology};
+use quorate_manifest::manifest::{NodePool, Role, Taint, TaintEffect};
 
 /// The taint that kubeadm gives to control planes.
 const CONTROL_PLANE_TAINT: &str = "node-role.kubernetes.io/control-plane";

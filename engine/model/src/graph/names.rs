@@ -1,7 +1,7 @@
 //! The names of the Kubernetes API, those in its certificates, and the ids of record sets.
 
-use crate::manifest::{Dns, Kubernetes, LbKind, Manifest};
 use crate::resource::ResourceId;
+use quorate_manifest::manifest::{Dns, Kubernetes, LbKind, Manifest};
 use std::collections::BTreeSet;
 
 /// The id of a record set: that of its provider and its whole name.

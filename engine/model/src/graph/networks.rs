@@ -4,10 +4,10 @@ use super::access::region_firewall;
 use super::builder::GraphBuilder;
 use super::subnets::{RegionDemand, machines_in, region_ranges};
 use crate::catalog;
-use crate::manifest::{Manifest, Mtu};
 use crate::resource::{ResourceId, ResourceSpec};
 use crate::topology::Topology;
 use ipnet::Ipv4Net;
+use quorate_manifest::manifest::{Manifest, Mtu};
 use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
 

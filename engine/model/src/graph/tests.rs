@@ -1,8 +1,8 @@
 use super::*;
-use crate::manifest::Manifest;
 use crate::resource::ResourceSpec;
 use crate::topology::TopologyInputs;
 use crate::topology::tests::manifest;
+use quorate_manifest::manifest::Manifest;
 use serde_json::json;
 
 fn desired(pools: &[(&str, &str, u32, &[&str])]) -> Desired {

@@ -8,11 +8,11 @@ use crate::call::{
     ProviderResource,
 };
 use crate::graph::Desired;
-use crate::manifest::{ProviderKind, Role};
 use crate::mesh::{MachineAddresses, MeshKey, MeshPeer, PeerTable, links_fingerprint};
 use crate::resource::{Kind, Resource, ResourceId};
 use crate::scheduling::evicting_taints;
 use crate::topology::{Node, Topology};
+use quorate_manifest::manifest::{ProviderKind, Role};
 use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
 

@@ -6,9 +6,9 @@ use crate::call::{
     CopyState, CopyView, DataView, DatabaseView, ReplicaState, ReplicaView, StorageNodeView,
     VolumeSystem, VolumeView,
 };
-use crate::manifest::{CEPH_MONITORS, Domain, NodePool, Role, Storage, StorageEngine};
-use crate::quorum::quorum;
 use crate::topology::{Node, Topology};
+use quorate_manifest::manifest::{CEPH_MONITORS, Domain, NodePool, Role, Storage, StorageEngine};
+use quorate_manifest::quorum::quorum;
 use std::collections::BTreeSet;
 
 /// So many pods of a workload get a volume. A manifest may ask for millions.

@@ -2,9 +2,9 @@
 
 use super::Observation;
 use crate::call::{NodePods, PodGroup, PodsView};
-use crate::manifest::Role;
 use crate::scheduling::{pod_template, topology_node};
 use crate::topology::{Node, Topology};
+use quorate_manifest::manifest::Role;
 use quorate_placement::{Cluster, NodeSelector, Pod, PodTemplate, label};
 use std::sync::Arc;
 

@@ -2,9 +2,9 @@
 //!
 //! Does not know how a provider or a machine filters packets.
 
-use crate::manifest::{Protocol, Role};
-use crate::units::PortRange;
 use ipnet::Ipv4Net;
+use quorate_manifest::manifest::{Protocol, Role};
+use quorate_manifest::units::PortRange;
 use serde::{Deserialize, Serialize};
 
 /// The port of ssh, unless the manifest names another one.

@@ -4,8 +4,8 @@
 //! Does not know how a vendor writes a rule.
 
 use super::{OpenPort, ResourceSpec};
-use crate::manifest::Role;
 use ipnet::IpNet;
+use quorate_manifest::manifest::Role;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;

@@ -2,8 +2,8 @@
 //!
 //! Does not know what a setting means.
 
-use crate::manifest::{ExtraArgs, Kubernetes};
 use crate::random::hash_name;
+use quorate_manifest::manifest::{ExtraArgs, Kubernetes};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};

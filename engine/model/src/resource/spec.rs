@@ -4,10 +4,10 @@ use super::{
     AgentDuties, CreationOptions, ForwardedPort, Kind, LocalVolumes, MachineAccess, NodeMetadata,
     NodeSettings, OpenPort, PodBridge, ProxyBackend, ResourceId, RolePorts,
 };
-use crate::manifest::{DnsCheck, Domain, Egress, Role, StorageEngine};
 use crate::random::{hash_name, mix};
-use crate::units::PortRange;
 use ipnet::Ipv4Net;
+use quorate_manifest::manifest::{DnsCheck, Domain, Egress, Role, StorageEngine};
+use quorate_manifest::units::PortRange;
 use serde::{Deserialize, Serialize};
 use std::borrow::Cow;
 use std::collections::BTreeMap;

@@ -1,7 +1,7 @@
 //! What the pods of workloads may request on a machine.
 
-use crate::manifest::{Manifest, NodePool, Resources};
-use crate::units::{Bytes, Cpu};
+use quorate_manifest::manifest::{Manifest, NodePool, Resources};
+use quorate_manifest::units::{Bytes, Cpu};
 use quorate_placement::ResourceList;
 use serde_json::Value;
 

@@ -1,6 +1,6 @@
 //! The labels by which pods and copies of volumes are spread.
 
-use crate::manifest::{Domain, Manifest, StorageEngine};
+use quorate_manifest::manifest::{Domain, Manifest, StorageEngine};
 use quorate_placement::Labels;
 use quorate_placement::label::{HOSTNAME, REGION, ZONE};
 

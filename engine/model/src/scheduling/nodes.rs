@@ -4,9 +4,9 @@ use super::allocatable::{allocatable, ephemeral_storage};
 use super::labels::{WORKER, with_storage_labels};
 use super::taints::placement_taints;
 use crate::graph::pool_node_metadata;
-use crate::manifest::{Manifest, NodePool, ProviderKind, Resources, Role};
 use crate::resource::NodeMetadata;
 use crate::{catalog, topology};
+use quorate_manifest::manifest::{Manifest, NodePool, ProviderKind, Resources, Role};
 use quorate_placement::{Cluster, Labels, Node, PodTemplate, ResourceList, label};
 
 /// What sets a node apart from the others of its pool.

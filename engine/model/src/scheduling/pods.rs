@@ -1,7 +1,7 @@
 //! The pods of a workload: near their data if possible, and never all in one place.
 
 use super::labels::{NAME, PROVIDER, spread_key};
-use crate::manifest::{
+use quorate_manifest::manifest::{
     self, Domain, Kubernetes, Manifest, Spread, TolerationOperator, WhenUnsatisfiable, Workload,
 };
 use quorate_placement::{

@@ -2,8 +2,8 @@
 
 use super::pods::taint_effect;
 use crate::call::Call;
-use crate::manifest::{self, Manifest};
 use crate::resource::ResourceSpec;
+use quorate_manifest::manifest::{self, Manifest};
 use quorate_placement::{Taint, TaintEffect};
 
 /// All of these taints.

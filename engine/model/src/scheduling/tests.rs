@@ -1,7 +1,7 @@
 //! Nodes and pods of a manifest, as the scheduler gets them.
 
 use super::*;
-use crate::manifest::Manifest;
+use quorate_manifest::manifest::Manifest;
 use quorate_placement::{Cluster, Node, ResourceList, label};
 use serde_json::{Value, json};
 

@@ -1,8 +1,8 @@
 //! Mesh addresses: every node gets one, and keeps it.
 
 use super::{MeshFull, TopologyInputs};
-use crate::manifest::Manifest;
 use crate::resource::ResourceId;
+use quorate_manifest::manifest::Manifest;
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::Ipv4Addr;
 

@@ -4,8 +4,8 @@ use super::addresses::AddressAllocator;
 use super::numbers::numbers;
 use super::{MeshFull, Node, TopologyInputs};
 use crate::catalog::{self, ZoneSpread};
-use crate::manifest::{Manifest, NodePool, Provider, Resources, StaticHost};
 use crate::resource::ResourceId;
+use quorate_manifest::manifest::{Manifest, NodePool, Provider, Resources, StaticHost};
 use std::collections::BTreeSet;
 
 /// No region has more zones. The first numbers of a pool go round all that it uses.

@@ -36,7 +36,7 @@ pub(crate) fn with_data(engine: Option<&str>, pools: &[(&str, u32)]) -> Manifest
     let mut manifest = Manifest::clone(&manifest(&all));
     let storage = engine.map(|engine| json!({"engine": engine, "replicas": 3, "spread": "node"}));
     manifest.spec.storage = storage.map(|storage| serde_json::from_value(storage).unwrap());
-    manifest.spec.providers[0].kind = crate::manifest::ProviderKind::Aws;
+    manifest.spec.providers[0].kind = quorate_manifest::manifest::ProviderKind::Aws;
     for pool in &mut manifest.spec.node_pools {
         pool.disks = serde_json::from_value(json!([{"size": "200Gi"}])).unwrap();
     }
@@ -105,6 +105,9 @@ fn resolve_reports_a_full_mesh() {
     );
     let mut wider = manifest.clone();
     wider.spec.mesh.cidr = "10.0.0.0/29".parse().unwrap();
-    assert_eq!(crate::engine::changed_fixed_settings(&manifest, &wider), []);
+    assert_eq!(
+        quorate_reconcile::engine::changed_fixed_settings(&manifest, &wider),
+        []
+    );
     Topology::resolve(&Arc::new(wider), &TopologyInputs::default()).unwrap();
 }

@@ -8,8 +8,8 @@ use crate::encryption::sha256;
 use crate::node::{NodeResult, node_name};
 use crate::step::ClientCertificate;
 use crate::workloads::restart_workloads;
-use quorate_engine::resource::{AuthorityStep, Kind};
-use quorate_engine::seam::{CallResult, Reply};
+use quorate_model::call::{CallResult, Reply};
+use quorate_model::resource::{AuthorityStep, Kind};
 
 /// The certificate of Kubernetes' authority.
 const KUBERNETES: &str = "ca.crt";

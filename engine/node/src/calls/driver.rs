@@ -4,9 +4,9 @@ use crate::credentials::IssuedCertificate;
 use crate::init::InitialAuthorities;
 use crate::node::{Node, NodeResult};
 use crate::step::Pending;
-use quorate_engine::resource::{NodeMetadata, ResourceId};
-use quorate_engine::seam::MemberView;
-use quorate_engine::time::{Span, Time};
+use quorate_manifest::time::{Span, Time};
+use quorate_model::call::MemberView;
+use quorate_model::resource::{NodeMetadata, ResourceId};
 
 /// The cluster as the orchestrator reaches it, for one call. "The node" is that of the call's machine.
 pub trait ClusterDriver: Sync {

@@ -5,8 +5,8 @@ use crate::config::{JoinCredentials, NodeRegistration};
 use crate::credentials::invite;
 use crate::join::{JoinState, join, join_state};
 use crate::node::{NodeResult, NodeRole, node_name};
-use quorate_engine::seam::{ApiError, CallResult, ErrorClass, MemberView, Reply};
-use quorate_engine::time::Span;
+use quorate_manifest::time::Span;
+use quorate_model::call::{ApiError, CallResult, ErrorClass, MemberView, Reply};
 use std::net::Ipv4Addr;
 
 impl NodeCall<'_> {

@@ -6,10 +6,10 @@ use crate::config::{KubeadmConfig, ServerFile};
 use crate::encryption::{NodeKeys, mark_keys, read_keys, rewrite_secrets, sha256, write_keys};
 use crate::key_file::{EncryptionKey, KeyFile, KeyFileState, KeyStep, next_step};
 use crate::node::NodeResult;
-use quorate_engine::manifest::EncryptionProvider;
-use quorate_engine::resource::ResourceId;
-use quorate_engine::seam::{ApiError, ErrorClass};
-use quorate_engine::time::{Span, Time};
+use quorate_manifest::manifest::EncryptionProvider;
+use quorate_manifest::time::{Span, Time};
+use quorate_model::call::{ApiError, ErrorClass};
+use quorate_model::resource::ResourceId;
 
 /// How long API servers may take to use other keys, and all Secrets to be written again. An API server looks at its
 /// file once a minute, and two changes may be needed.

@@ -5,9 +5,9 @@
 use super::{ClusterStep, NodeCall, SHORT_PATIENCE};
 use crate::node::NodeResult;
 use crate::reboot::{MaintenanceStage, begin_maintenance, end_maintenance, maintenance_stage};
-use quorate_engine::manifest::SystemUpdates;
-use quorate_engine::seam::{ApiError, CallResult, ErrorClass, Reply};
-use quorate_engine::time::{Span, Time};
+use quorate_manifest::manifest::SystemUpdates;
+use quorate_manifest::time::{Span, Time};
+use quorate_model::call::{ApiError, CallResult, ErrorClass, Reply};
 
 /// Updates may take as long as the first installation of packages.
 const UPDATE_PATIENCE: Span = Span::from_secs(660);

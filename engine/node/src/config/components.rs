@@ -4,7 +4,7 @@
 use super::server_files::ServerFile;
 use super::{KubeadmConfig, SHUTDOWN_DELAY, WATCH_GRACE_PERIOD};
 use crate::paths::{KEYS, SERVER_FILES, SIGNER};
-use quorate_engine::manifest::{CniName, EncryptionProvider, ExtraArgs, ExtraVolume, Oidc};
+use quorate_manifest::manifest::{CniName, EncryptionProvider, ExtraArgs, ExtraVolume, Oidc};
 use serde_json::{Map, Value, json};
 
 /// The folder of the audit log.

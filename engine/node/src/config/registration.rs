@@ -1,7 +1,7 @@
 //! How a node registers: its labels, its taints and the arguments of its kubelet.
 
 use super::{KubeadmConfig, NodeRegistration};
-use quorate_engine::manifest::{Taint, TaintEffect};
+use quorate_manifest::manifest::{Taint, TaintEffect};
 use serde_json::{Map, Value, json};
 
 impl KubeadmConfig<'_> {

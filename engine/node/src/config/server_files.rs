@@ -2,8 +2,8 @@
 
 use super::KubeadmConfig;
 use crate::paths::SERVER_FILES;
-use quorate_engine::manifest::{Audit, PodSecurity};
-use quorate_engine::random::hash_name;
+use quorate_manifest::manifest::{Audit, PodSecurity};
+use quorate_model::random::hash_name;
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
 use std::fmt;

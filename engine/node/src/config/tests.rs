@@ -2,10 +2,10 @@
 
 use super::registration::may_label_itself;
 use super::*;
-use quorate_engine::graph::Desired;
-use quorate_engine::manifest::{TaintEffect, load};
-use quorate_engine::resource::ResourceSpec;
-use quorate_engine::topology::{Topology, TopologyInputs};
+use quorate_manifest::manifest::{TaintEffect, load};
+use quorate_model::graph::Desired;
+use quorate_model::resource::ResourceSpec;
+use quorate_model::topology::{Topology, TopologyInputs};
 use std::sync::Arc;
 
 const MANIFEST: &str = "

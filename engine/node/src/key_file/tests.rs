@@ -28,10 +28,10 @@ fn key_file_reads_what_it_writes() {
             .unwrap();
         let text = file.to_string();
         assert_eq!(KeyFile::parse(&text), Some(file));
-        let read = quorate_engine::yaml::parse(text.as_bytes());
+        let read = quorate_manifest::yaml::parse(text.as_bytes());
         assert!(read.diagnostics.is_empty(), "{text}");
         let decoded: serde_json::Value =
-            quorate_engine::yaml::decode(&read.documents[0]).expect("it is YAML");
+            quorate_manifest::yaml::decode(&read.documents[0]).expect("it is YAML");
         let providers = decoded["resources"][0]["providers"].as_array().unwrap();
         assert_eq!(providers.len(), 2, "{text}");
         let encrypting = usize::from(in_clear);

@@ -2,7 +2,7 @@
 
 use crate::node::first_lines;
 use crate::step::KubeadmCommand;
-use quorate_engine::seam::ErrorClass;
+use quorate_model::call::ErrorClass;
 use std::collections::BTreeSet;
 
 /// At the end, 1.34.0 and 1.34.1 look for a node with the machine's host name, which may be another one (kubeadm's

@@ -3,8 +3,8 @@
 
 use super::{EtcdPaths, RestoreAction, restore};
 use crate::node::{Node, NodeResult};
-use quorate_engine::resource::ResourceId;
-use quorate_engine::time::Span;
+use quorate_manifest::time::Span;
+use quorate_model::resource::ResourceId;
 use serde::{Deserialize, Serialize};
 use std::fmt;
 use std::net::Ipv4Addr;

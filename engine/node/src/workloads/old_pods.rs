@@ -1,6 +1,6 @@
 //! The pods that have started before the cluster gave a new certificate authority to pods, and what to say about them.
 
-use quorate_engine::units::Date;
+use quorate_manifest::units::Date;
 
 /// The kinds whose pods Quorate restarts.
 pub(super) const WORKLOADS: [&str; 4] = ["Deployment", "ReplicaSet", "DaemonSet", "StatefulSet"];

@@ -1,10 +1,10 @@
 //! The check of new certificate authorities: any two nodes trust each other at any time.
 
 use super::PlanCheck;
-use crate::call::{ApiError, AuthorityStage, MachineReport, Verb};
 use crate::plan::Step;
 use crate::quorum::MemberChange;
-use crate::resource::{AuthorityStep, Kind, ResourceId};
+use quorate_model::call::{ApiError, AuthorityStage, MachineReport, Verb};
+use quorate_model::resource::{AuthorityStep, Kind, ResourceId};
 
 type MachineResult = Result<MachineReport, ApiError>;
 

@@ -2,11 +2,11 @@
 //! steps before it leave.
 
 use super::PlanCheck;
-use crate::call::Verb;
 use crate::copies::{Copies, Disruption};
-use crate::manifest::Role;
 use crate::plan::{Step, WaitCondition};
-use crate::resource::{Kind, ResourceSpec};
+use quorate_manifest::manifest::Role;
+use quorate_model::call::Verb;
+use quorate_model::resource::{Kind, ResourceSpec};
 
 impl PlanCheck<'_> {
     /// Follows the plan. Steps on machines with copies have to wait for each other, so their order in the plan

@@ -1,9 +1,10 @@
 //! The check of etcd's membership: the quorum guard allows each change in its turn.
 
 use super::{PlanCheck, Problem};
-use crate::call::{MemberView, Verb};
-use crate::quorum::{EtcdVersion, MemberChange, MembershipRefusal, Policy, allow_change};
-use crate::resource::ResourceId;
+use crate::quorum::{MemberChange, MembershipRefusal, Policy, allow_change};
+use quorate_model::call::{MemberView, Verb};
+use quorate_model::etcd_version::EtcdVersion;
+use quorate_model::resource::ResourceId;
 
 impl PlanCheck<'_> {
     /// Membership changes come one after the other, and each leaves a quorum.

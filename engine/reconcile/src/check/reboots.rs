@@ -2,9 +2,9 @@
 //! quorum guard.
 
 use super::{PlanCheck, node_id};
-use crate::call::Verb;
 use crate::plan::Step;
 use crate::quorum::MemberChange;
+use quorate_model::call::Verb;
 
 impl PlanCheck<'_> {
     /// A machine that works reboots only after its drain. One whose maintenance has begun was drained

@@ -1,8 +1,8 @@
 //! The check of renewals: with its new certificates an API server restarts.
 
 use super::PlanCheck;
-use crate::call::{CertificateAge, Verb};
 use crate::plan::Step;
+use quorate_model::call::{CertificateAge, Verb};
 
 impl PlanCheck<'_> {
     /// Certificates are renewed on one machine after the other. While the cluster does not answer,

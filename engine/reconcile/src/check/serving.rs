@@ -5,10 +5,10 @@
 //! success.
 
 use super::PlanCheck;
-use crate::call::{NodeView, Verb};
-use crate::drift::closed_ports;
 use crate::plan::Step;
-use crate::resource::{ForwardedPort, Kind, ProxyBackend, ResourceId, ResourceSpec};
+use quorate_model::call::{NodeView, Verb};
+use quorate_model::drift::closed_ports;
+use quorate_model::resource::{ForwardedPort, Kind, ProxyBackend, ResourceId, ResourceSpec};
 
 impl PlanCheck<'_> {
     /// The rules for one step.

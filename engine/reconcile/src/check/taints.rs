@@ -1,10 +1,10 @@
 //! Taints that evict: pods move away before their node gets one.
 
 use super::PlanCheck;
-use crate::call::Verb;
 use crate::plan::Step;
-use crate::resource::ResourceSpec;
-use crate::scheduling::evicting_taints;
+use quorate_model::call::Verb;
+use quorate_model::resource::ResourceSpec;
+use quorate_model::scheduling::evicting_taints;
 
 impl PlanCheck<'_> {
     /// A ready node is drained before an update that gives it a NoExecute taint which it does not have.

@@ -1,11 +1,11 @@
 //! The check finds broken plans, and no problems in the planner's own ones.
 
 use super::*;
-use crate::graph::Desired;
-use crate::manifest::{self, Manifest};
 use crate::plan::plan;
-use crate::topology::{Topology, TopologyInputs};
 use carry_out::carry_out;
+use quorate_manifest::manifest::{self, Manifest};
+use quorate_model::graph::Desired;
+use quorate_model::topology::{Topology, TopologyInputs};
 use std::sync::Arc;
 
 mod authorities;
@@ -21,7 +21,7 @@ mod surge;
 mod timing;
 mod upgrades;
 
-const THREE_CLOUDS: &str = include_str!("../../../scenarios/manifests/three-clouds.yaml");
+const THREE_CLOUDS: &str = include_str!("../../../../scenarios/manifests/three-clouds.yaml");
 
 fn three_clouds() -> Arc<Manifest> {
     let loaded = manifest::load(THREE_CLOUDS.as_bytes(), None);
@@ -201,7 +201,8 @@ fn check_reports_a_broken_plan() {
         observed.history.initialised = true
     });
     assert_problem("which did not respond", |_, observed| {
-        let error = crate::call::ApiError::new(crate::call::ErrorClass::Retryable, "503");
+        let error =
+            quorate_model::call::ApiError::new(quorate_model::call::ErrorClass::Retryable, "503");
         observed.providers.insert("htz".to_owned(), Err(error));
     });
     assert_problem("still a learner", |plan, _| {

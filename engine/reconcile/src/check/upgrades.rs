@@ -1,10 +1,10 @@
 //! Upgrades of nodes: pods move away before a kubelet gets another minor version.
 
 use super::{PlanCheck, node_id};
-use crate::call::Verb;
-use crate::manifest::major_minor;
 use crate::plan::Step;
-use crate::resource::ResourceSpec;
+use quorate_manifest::manifest::major_minor;
+use quorate_model::call::Verb;
+use quorate_model::resource::ResourceSpec;
 
 impl PlanCheck<'_> {
     /// A node that works is drained before the update that brings it another minor version.

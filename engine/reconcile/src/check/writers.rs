@@ -1,9 +1,9 @@
 //! The check that no step gives a volume a second writer.
 
 use super::PlanCheck;
-use crate::call::Verb;
 use crate::plan::{Step, WaitCondition};
-use crate::resource::Kind;
+use quorate_model::call::Verb;
+use quorate_model::resource::Kind;
 
 impl PlanCheck<'_> {
     /// Volumes are detached, and a Node with writers is deleted, only after its machine is gone, is reset, or was off

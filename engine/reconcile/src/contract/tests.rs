@@ -1,8 +1,8 @@
 use super::*;
-use crate::call::{AdapterId, Reply};
-use crate::mesh::PeerTable;
-use crate::resource::Kind;
 use crate::seam::EngineExit;
+use quorate_model::call::{AdapterId, Reply};
+use quorate_model::mesh::PeerTable;
+use quorate_model::resource::Kind;
 use std::sync::Arc;
 
 fn call(id: u64, verb: Verb, deadline: u64) -> Effect {

@@ -1,7 +1,7 @@
 //! Which machines and volumes the exceptions of a manifest name.
 
-use crate::call::VolumeView;
-use crate::resource::ResourceId;
+use quorate_model::call::VolumeView;
+use quorate_model::resource::ResourceId;
 
 /// Whether one of the names is that of the machine, with or without the cluster's name before it.
 pub(super) fn names_machine(names: &[String], machine: &ResourceId) -> bool {

@@ -4,9 +4,9 @@
 use super::consent::{names_machine, names_volume};
 use super::refusal::DatabaseRefusal;
 use super::{Accepted, Copies, CopyRefusal, Disruption, Service};
-use crate::call::{DatabaseView, ReplicaState, ReplicaView, VolumeView};
-use crate::manifest::VolumeConsent;
-use crate::resource::ResourceId;
+use quorate_manifest::manifest::VolumeConsent;
+use quorate_model::call::{DatabaseView, ReplicaState, ReplicaView, VolumeView};
+use quorate_model::resource::ResourceId;
 
 /// Says whether a machine works. The cluster may show its replicas as current for a while after its end.
 type Works<'a> = &'a dyn Fn(&ResourceId) -> bool;

@@ -1,7 +1,7 @@
 //! Why the guard for copies refuses a step, in words for people.
 
-use crate::call::{ReplicaState, ReplicaView, VolumeSystem, VolumeView};
-use crate::resource::ResourceId;
+use quorate_model::call::{ReplicaState, ReplicaView, VolumeSystem, VolumeView};
+use quorate_model::resource::ResourceId;
 use std::collections::BTreeSet;
 use std::fmt;
 

@@ -3,9 +3,9 @@
 use super::consent::{names_machine, names_volume};
 use super::refusal::{CopyRefusal, describe_volume, list_names};
 use super::{Copies, Disruption, Service};
-use crate::call::{CopyState, VolumeSystem, VolumeView};
-use crate::manifest::VolumeConsent;
-use crate::resource::ResourceId;
+use quorate_manifest::manifest::VolumeConsent;
+use quorate_model::call::{CopyState, VolumeSystem, VolumeView};
+use quorate_model::resource::ResourceId;
 use std::collections::BTreeSet;
 
 /// What a step costs, because the manifest allows it. Each entry is a claim, or a volume without one.

@@ -1,10 +1,10 @@
 //! The rule for copies, case by case and against its purpose for all small volumes.
 
 use super::*;
-use crate::call::{CopyView, NodeView, StorageNodeView};
-use crate::manifest::VolumeConsent;
 use Disruption::{Destroy, Evacuate, Forget, Interrupt};
 use VolumeSystem::{Ceph, CephMonitors, Local, Longhorn};
+use quorate_manifest::manifest::VolumeConsent;
+use quorate_model::call::{CopyView, NodeView, StorageNodeView};
 
 pub(crate) fn worker(number: usize) -> ResourceId {
     ResourceId::new(format!("shop/w/{number}"))

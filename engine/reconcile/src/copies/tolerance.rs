@@ -2,7 +2,7 @@
 
 use super::Copies;
 use super::refusal::describe_volume;
-use crate::call::{CopyState, VolumeSystem, VolumeView};
+use quorate_model::call::{CopyState, VolumeSystem, VolumeView};
 use serde::{Deserialize, Serialize};
 use std::fmt;
 

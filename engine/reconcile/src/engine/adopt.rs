@@ -6,14 +6,14 @@
 //! Other entries, such as how often a resource was created, cannot be observed, and are not needed.
 
 use super::Engine;
-use crate::call::{MachineState, Verb};
-use crate::graph::{Desired, pod_subnet};
 use crate::journal::{JournalEntry, JournalState};
-use crate::manifest::CniName;
-use crate::mesh::MeshPeer;
-use crate::observation::Observation;
-use crate::resource::{Kind, ResourceId};
 use crate::seam::Effect;
+use quorate_manifest::manifest::CniName;
+use quorate_model::call::{MachineState, Verb};
+use quorate_model::graph::{Desired, pod_subnet};
+use quorate_model::mesh::MeshPeer;
+use quorate_model::observation::Observation;
+use quorate_model::resource::{Kind, ResourceId};
 use std::collections::BTreeSet;
 
 impl Engine {

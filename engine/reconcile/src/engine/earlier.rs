@@ -2,11 +2,11 @@
 //! old values can be found only this way.
 
 use super::resolve_desired;
-use crate::graph::Desired;
-use crate::manifest::Manifest;
-use crate::observation::Observation;
-use crate::resource::ResourceId;
-use crate::topology::TopologyInputs;
+use quorate_manifest::manifest::Manifest;
+use quorate_model::graph::Desired;
+use quorate_model::observation::Observation;
+use quorate_model::resource::ResourceId;
+use quorate_model::topology::TopologyInputs;
 use std::cmp::Reverse;
 use std::sync::Arc;
 

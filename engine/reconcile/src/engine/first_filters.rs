@@ -5,8 +5,8 @@
 //! manifest has a firewall.
 
 use super::{Engine, Mode};
-use crate::observation::Observation;
-use crate::resource::ResourceId;
+use quorate_model::observation::Observation;
+use quorate_model::resource::ResourceId;
 use std::collections::BTreeSet;
 
 impl Engine {

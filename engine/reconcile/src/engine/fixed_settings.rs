@@ -7,15 +7,15 @@
 use super::Engine;
 use super::decide::PlanCandidate;
 use super::renames::{renamed_cluster, renamed_name_providers, renamed_pools};
-use crate::call::ClusterNetwork;
-use crate::graph::pod_subnet;
-use crate::manifest::{CniName, Manifest, StorageEngine};
-use crate::mesh::MeshPeer;
-use crate::observation::Observation;
 use crate::plan::{HeldResource, Plan};
-use crate::resource::ResourceId;
-use crate::topology::MeshFull;
 use ipnet::Ipv4Net;
+use quorate_manifest::manifest::{CniName, Manifest, StorageEngine};
+use quorate_model::call::ClusterNetwork;
+use quorate_model::graph::pod_subnet;
+use quorate_model::mesh::MeshPeer;
+use quorate_model::observation::Observation;
+use quorate_model::resource::ResourceId;
+use quorate_model::topology::MeshFull;
 use std::fmt;
 
 /// A setting that a manifest changes, and that the living cluster has to keep.
@@ -214,8 +214,8 @@ impl Engine {
 mod tests {
     use super::*;
     use crate::engine::Preview;
-    use crate::graph::Desired;
-    use crate::topology::{Topology, TopologyInputs, tests::manifest};
+    use quorate_model::graph::Desired;
+    use quorate_model::topology::{Topology, TopologyInputs, tests::manifest};
     use std::sync::Arc;
 
     #[test]

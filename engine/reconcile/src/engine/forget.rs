@@ -3,10 +3,10 @@
 //! Decides whether it may be forgotten, from the journal and the last observation. Does not know
 //! what else is stored about the machine.
 
-use crate::call::{ApiError, ErrorClass};
 use crate::journal::{JournalEntry, JournalState};
-use crate::observation::Observation;
-use crate::resource::ResourceId;
+use quorate_model::call::{ApiError, ErrorClass};
+use quorate_model::observation::Observation;
+use quorate_model::resource::ResourceId;
 
 /// Why a machine is not forgotten.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]

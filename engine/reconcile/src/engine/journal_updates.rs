@@ -4,13 +4,13 @@
 //! Decides nothing about the cluster.
 
 use super::Engine;
-use crate::call::Verb;
-use crate::graph::Desired;
 use crate::journal::JournalEntry;
-use crate::mesh::MeshPeer;
-use crate::observation::{HostAddresses, Observation};
-use crate::resource::{Kind, ResourceId};
 use crate::seam::Effect;
+use quorate_model::call::Verb;
+use quorate_model::graph::Desired;
+use quorate_model::mesh::MeshPeer;
+use quorate_model::observation::{HostAddresses, Observation};
+use quorate_model::resource::{Kind, ResourceId};
 use std::collections::BTreeSet;
 
 impl Engine {

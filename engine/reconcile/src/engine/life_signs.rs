@@ -6,12 +6,12 @@
 
 use super::Engine;
 use super::observe::read_step;
-use crate::call::{AdapterId, CallResult, MachineState, Reply, Verb};
-use crate::mesh::MeshKey;
-use crate::observation::{LifeSign, Observation};
 use crate::plan::Step;
-use crate::resource::{Kind, ResourceId};
-use crate::time::Span;
+use quorate_manifest::time::Span;
+use quorate_model::call::{AdapterId, CallResult, MachineState, Reply, Verb};
+use quorate_model::mesh::MeshKey;
+use quorate_model::observation::{LifeSign, Observation};
+use quorate_model::resource::{Kind, ResourceId};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 

@@ -4,12 +4,12 @@
 //! Finds and names them. `withhold` decides what follows.
 
 use super::Engine;
-use crate::call::{AdapterId, ApiError, ErrorClass, StateSerial};
 use crate::journal::{JournalEntry, JournalState};
-use crate::observation::{HostAddresses, Observation};
-use crate::resource::{Kind, ResourceId};
 use crate::seam::Effect;
-use crate::topology::static_hosts;
+use quorate_model::call::{AdapterId, ApiError, ErrorClass, StateSerial};
+use quorate_model::observation::{HostAddresses, Observation};
+use quorate_model::resource::{Kind, ResourceId};
+use quorate_model::topology::static_hosts;
 use std::collections::BTreeSet;
 use std::net::Ipv4Addr;
 use std::sync::Arc;

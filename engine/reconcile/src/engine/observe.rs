@@ -6,19 +6,19 @@
 
 use super::scale::scaled_pools;
 use super::{Engine, EnginePhase, Mode};
-use crate::call::{
+use crate::exec::{Executor, ExecutorInput, ExecutorSetup};
+use crate::plan::{Plan, Reversibility, Step};
+use crate::seam::{Effect, EngineExit};
+use quorate_manifest::manifest::ProviderKind;
+use quorate_manifest::time::{Span, Time};
+use quorate_model::call::{
     AdapterId, ApiError, ErrorClass, MachineState, PodsView, ProviderResource, Reply, Verb,
 };
-use crate::exec::{Executor, ExecutorInput, ExecutorSetup};
-use crate::manifest::ProviderKind;
-use crate::mesh::MachineAddresses;
-use crate::observation::{History, Observation};
-use crate::plan::{Plan, Reversibility, Step};
-use crate::resource::{Kind, ResourceId};
-use crate::scheduling::has_evicting_taints;
-use crate::seam::{Effect, EngineExit};
-use crate::time::{Span, Time};
-use crate::topology::static_hosts;
+use quorate_model::mesh::MachineAddresses;
+use quorate_model::observation::{History, Observation};
+use quorate_model::resource::{Kind, ResourceId};
+use quorate_model::scheduling::has_evicting_taints;
+use quorate_model::topology::static_hosts;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 

@@ -6,12 +6,12 @@
 use super::{Engine, Mode, Preview, Task, etcd_version};
 use crate::exec::{QuorumRules, RunLimits};
 use crate::journal::JournalState;
-use crate::manifest::Manifest;
-use crate::observation::Observation;
 use crate::quorum::Policy;
-use crate::random::Seed;
-use crate::time::Span;
-use crate::topology::MeshFull;
+use quorate_manifest::manifest::Manifest;
+use quorate_manifest::time::Span;
+use quorate_model::observation::Observation;
+use quorate_model::random::Seed;
+use quorate_model::topology::MeshFull;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
@@ -70,15 +70,15 @@ pub(super) fn journal_behind(observed: &Observation) -> JournalState {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::graph::Desired;
     use crate::plan::Step;
-    use crate::topology::{Topology, TopologyInputs};
+    use quorate_model::graph::Desired;
+    use quorate_model::topology::{Topology, TopologyInputs};
 
-    const THREE_CLOUDS: &str = include_str!("../../../scenarios/manifests/three-clouds.yaml");
+    const THREE_CLOUDS: &str = include_str!("../../../../scenarios/manifests/three-clouds.yaml");
 
     #[test]
     fn preview_is_empty_for_a_world_as_desired() {
-        let loaded = crate::manifest::load(THREE_CLOUDS.as_bytes(), None);
+        let loaded = quorate_manifest::manifest::load(THREE_CLOUDS.as_bytes(), None);
         let manifest = Arc::new(loaded.manifest.expect("a valid manifest"));
         let topology = Topology::resolve(&manifest, &TopologyInputs::default()).unwrap();
         let observed = Observation::as_desired(&Desired::of(Arc::new(topology)));

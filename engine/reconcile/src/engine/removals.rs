@@ -7,14 +7,14 @@
 use super::Engine;
 use super::decide::PlanCandidate;
 use super::surge::surge;
-use crate::call::{MachineState, ProviderResource, Verb};
-use crate::graph::Desired;
 use crate::journal::Protection;
-use crate::observation::Observation;
 use crate::plan::Plan;
-use crate::random::mix;
-use crate::resource::{Kind, ResourceId};
-use crate::topology::TopologyInputs;
+use quorate_model::call::{MachineState, ProviderResource, Verb};
+use quorate_model::graph::Desired;
+use quorate_model::observation::Observation;
+use quorate_model::random::mix;
+use quorate_model::resource::{Kind, ResourceId};
+use quorate_model::topology::TopologyInputs;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// So many resources are named in a sentence.

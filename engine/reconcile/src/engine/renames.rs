@@ -2,11 +2,11 @@
 //! would replace machines that nobody has meant to replace.
 
 use super::fixed_settings::FixedSetting;
-use crate::graph::{Desired, record_ids};
-use crate::manifest::{Manifest, NodePool};
-use crate::observation::{HostAddresses, Observation};
-use crate::resource::ResourceId;
-use crate::topology::{Topology, TopologyInputs};
+use quorate_manifest::manifest::{Manifest, NodePool};
+use quorate_model::graph::{Desired, record_ids};
+use quorate_model::observation::{HostAddresses, Observation};
+use quorate_model::resource::ResourceId;
+use quorate_model::topology::{Topology, TopologyInputs};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
@@ -121,7 +121,7 @@ mod tests {
     use super::*;
     use crate::engine::Preview;
     use crate::plan::Step;
-    use crate::topology::tests::manifest;
+    use quorate_model::topology::tests::manifest;
 
     fn preview(living: &Manifest, change: impl FnOnce(&mut Manifest)) -> Preview {
         let topology = Topology::resolve(&Arc::new(living.clone()), &TopologyInputs::default());

@@ -4,13 +4,13 @@
 //! Used by the engine and by commands that only show a plan.
 
 use super::surge::surge;
-use crate::call::{MachineState, ProviderResource};
-use crate::graph::Desired;
-use crate::manifest::{Manifest, Role};
-use crate::observation::{Observation, ProviderView};
 use crate::quorum::{FailureTolerance, Policy};
-use crate::resource::{Kind, ResourceId};
-use crate::topology::{MeshFull, Node, Topology, TopologyInputs};
+use quorate_manifest::manifest::{Manifest, Role};
+use quorate_model::call::{MachineState, ProviderResource};
+use quorate_model::graph::Desired;
+use quorate_model::observation::{Observation, ProviderView};
+use quorate_model::resource::{Kind, ResourceId};
+use quorate_model::topology::{MeshFull, Node, Topology, TopologyInputs};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 

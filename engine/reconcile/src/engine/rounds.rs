@@ -1,11 +1,11 @@
 //! What follows a plan: another round, a pause, or the end.
 
 use super::{Engine, EnginePhase, Mode};
-use crate::call::{ApiError, ErrorClass};
 use crate::journal::JournalEntry;
 use crate::plan::Plan;
 use crate::seam::{Effect, EngineExit, Notice};
-use crate::time::{Span, Time};
+use quorate_manifest::time::{Span, Time};
+use quorate_model::call::{ApiError, ErrorClass};
 
 /// After so many rounds that leave something undone, an apply ends.
 pub(super) const ROUNDS_MAX: u32 = 4;

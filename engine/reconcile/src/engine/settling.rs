@@ -3,7 +3,7 @@
 //!
 //! Knows neither where the file is nor what it means.
 
-use crate::time::{Span, Time};
+use quorate_manifest::time::{Span, Time};
 
 /// What was read from one file over time.
 #[derive(Debug, Clone)]

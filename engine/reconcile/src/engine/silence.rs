@@ -4,12 +4,12 @@
 //! before it is replaced.
 
 use super::Task;
-use crate::call::{ErrorClass, Verb};
 use crate::exec::PlanSummary;
-use crate::observation::{LifeSign, Observation, Revival};
 use crate::plan::Plan;
-use crate::resource::ResourceId;
-use crate::time::{Span, Time};
+use quorate_manifest::time::{Span, Time};
+use quorate_model::call::{ErrorClass, Verb};
+use quorate_model::observation::{LifeSign, Observation, Revival};
+use quorate_model::resource::ResourceId;
 use std::cell::LazyCell;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -161,8 +161,8 @@ impl SilentMachines {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::graph::Desired;
-    use crate::topology::{Topology, TopologyInputs, tests::manifest};
+    use quorate_model::graph::Desired;
+    use quorate_model::topology::{Topology, TopologyInputs, tests::manifest};
     use std::sync::Arc;
 
     #[test]

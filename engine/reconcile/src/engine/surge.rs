@@ -4,11 +4,11 @@
 //! version than the manifest asks for. So a restarted engine continues the upgrade, and the extra
 //! nodes are removed once the last node has the new version.
 
-use crate::manifest::{Manifest, NodePool, Role};
-use crate::observation::Observation;
 use crate::plan::{same_version, upgrade_refusal};
-use crate::resource::ResourceId;
-use crate::topology::TopologyInputs;
+use quorate_manifest::manifest::{Manifest, NodePool, Role};
+use quorate_model::observation::Observation;
+use quorate_model::resource::ResourceId;
+use quorate_model::topology::TopologyInputs;
 use std::collections::BTreeMap;
 
 /// The number of surge nodes of each pool that has any.

@@ -1,9 +1,9 @@
 //! What an engine is to do, and when it ends.
 
 use crate::exec::RunLimits;
-use crate::manifest::Manifest;
-use crate::random::Seed;
-use crate::time::Span;
+use quorate_manifest::manifest::Manifest;
+use quorate_manifest::time::Span;
+use quorate_model::random::Seed;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 use std::sync::Arc;

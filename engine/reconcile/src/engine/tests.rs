@@ -11,11 +11,11 @@ mod test_cluster;
 mod years;
 
 use super::*;
-use crate::call::{Call, ErrorClass, Reply};
 use crate::exec::{QuorumRules, RunLimits};
 use crate::quorum::Policy;
-use crate::random::Seed;
-use crate::topology::tests::manifest;
+use quorate_model::call::{Call, ErrorClass, Reply};
+use quorate_model::random::Seed;
+use quorate_model::topology::tests::manifest;
 
 fn task(manifest: Arc<Manifest>, mode: Mode) -> Task {
     let policy = Policy {
@@ -48,7 +48,10 @@ fn handle(engine: &mut Engine, now: Time, event: Event) -> Vec<Effect> {
 }
 
 /// Runs an engine to its end, with the same answer to every call of a kind.
-fn run(engine: &mut Engine, answer: impl Fn(&Call) -> crate::call::CallResult) -> EngineExit {
+fn run(
+    engine: &mut Engine,
+    answer: impl Fn(&Call) -> quorate_model::call::CallResult,
+) -> EngineExit {
     let mut now = Time::ZERO;
     let mut effects = handle(engine, now, Event::Start);
     for _ in 0..1_000 {

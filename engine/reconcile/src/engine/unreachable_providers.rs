@@ -3,10 +3,10 @@
 //! Knows only whether a provider listed its resources.
 
 use super::{Engine, Preview};
-use crate::call::{ApiError, ErrorClass};
-use crate::observation::Observation;
 use crate::plan::{HeldResource, Plan};
-use crate::resource::{Resource, ResourceId};
+use quorate_model::call::{ApiError, ErrorClass};
+use quorate_model::observation::Observation;
+use quorate_model::resource::{Resource, ResourceId};
 use std::sync::Arc;
 
 impl Engine {

@@ -6,12 +6,12 @@
 use super::removals::names;
 use super::rounds::ROUNDS_MAX;
 use super::{Engine, Mode, Removals};
-use crate::call::{ApiError, ErrorClass};
 use crate::journal::JournalEntry;
-use crate::observation::Observation;
 use crate::plan::Plan;
 use crate::seam::{Effect, EngineExit, Notice, WithheldFor};
-use crate::time::{Span, Time};
+use quorate_manifest::time::{Span, Time};
+use quorate_model::call::{ApiError, ErrorClass};
+use quorate_model::observation::Observation;
 
 impl Engine {
     /// Compares the plan with the agreed one, and asks the safeguards. If the answer is no, the round has

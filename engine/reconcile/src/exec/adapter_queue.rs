@@ -4,8 +4,8 @@
 //! a periodic timer. Does not know what the calls are.
 
 use super::limits::{AdapterLimits, RunLimits};
-use crate::call::AdapterId;
-use crate::time::{Span, Time};
+use quorate_manifest::time::{Span, Time};
+use quorate_model::call::AdapterId;
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -3,10 +3,10 @@
 //! A spec names machines, and their addresses are known only once the machines exist. Calls carry
 //! public addresses; private ones are for the mesh.
 
-use crate::call::{AdapterId, ProviderResource};
-use crate::mesh::MachineAddresses;
 use crate::plan::Step;
-use crate::resource::{Kind, ResourceId, ResourceSpec};
+use quorate_model::call::{AdapterId, ProviderResource};
+use quorate_model::mesh::MachineAddresses;
+use quorate_model::resource::{Kind, ResourceId, ResourceSpec};
 use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
 

@@ -6,12 +6,12 @@ use super::stage::CreationDoubt::{AnswerLost, NameTaken};
 use super::stage::StepRequest::{Act, CheckMachine, Confirm, Elapse, ReadCluster};
 use super::stage::{StepRequest, StepStage};
 use super::{EventContext, Executor};
-use crate::call::{
+use crate::plan::{Step, WaitCondition};
+use quorate_manifest::time::Span;
+use quorate_model::call::{
     AdapterId, ApiError, CallResult, ErrorClass, MachineState, ProviderResource, Reply, Verb,
 };
-use crate::plan::{Step, WaitCondition};
-use crate::resource::{Kind, ResourceId, ResourceSpec};
-use crate::time::Span;
+use quorate_model::resource::{Kind, ResourceId, ResourceSpec};
 use std::collections::BTreeSet;
 
 /// How long a new machine may be shown as stopped: some providers do so before its first start.

@@ -4,10 +4,10 @@
 
 use super::stage::{CreationDoubt, StepRequest};
 use super::{EventContext, Executor};
-use crate::call::{ApiError, ClusterView, ErrorClass, ProviderResource};
 use crate::journal::JournalEntry;
 use crate::quorum::{MemberChange, allow_change};
 use crate::seam::Notice;
+use quorate_model::call::{ApiError, ClusterView, ErrorClass, ProviderResource};
 use std::sync::Arc;
 
 impl Executor {

@@ -4,12 +4,13 @@
 
 use super::stage::StepRequest;
 use super::{EventContext, Executor};
-use crate::call::{ApiError, ClusterView, ErrorClass, ReplicaState, Verb};
-use crate::copies::{Copies, Disruption, list_names};
+use crate::copies::{Copies, Disruption};
 use crate::plan::{Step, WaitCondition};
-use crate::resource::{Kind, ResourceId};
 use crate::seam::Notice;
-use crate::time::{Span, Time};
+use quorate_manifest::text::list_names;
+use quorate_manifest::time::{Span, Time};
+use quorate_model::call::{ApiError, ClusterView, ErrorClass, ReplicaState, Verb};
+use quorate_model::resource::{Kind, ResourceId};
 use std::collections::BTreeMap;
 
 /// The longest time between two questions while data move.

@@ -4,10 +4,10 @@
 
 use super::stage::StepStage;
 use super::{EventContext, Executor, StepTimer};
-use crate::call::{AdapterId, ApiError, ErrorClass};
 use crate::journal::JournalEntry;
 use crate::plan::WaitCondition;
 use crate::seam::Notice;
+use quorate_model::call::{AdapterId, ApiError, ErrorClass};
 use std::sync::Arc;
 
 /// The ways out of an evacuation that makes no progress.

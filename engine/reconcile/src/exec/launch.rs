@@ -6,13 +6,13 @@ use super::adapter_queue::AdapterQueue;
 use super::stage::StepRequest::{Act, CheckMachine, Confirm, Elapse, ReadCluster};
 use super::stage::{StepRequest, StepStage};
 use super::{EventContext, Executor};
-use crate::call::{AdapterId, Call, CallId, Verb};
 use crate::journal::JournalEntry;
-use crate::mesh::PeerTable;
 use crate::plan::Step;
-use crate::resource::{Kind, ResourceId};
 use crate::seam::Effect;
-use crate::time::Span;
+use quorate_manifest::time::Span;
+use quorate_model::call::{AdapterId, Call, CallId, Verb};
+use quorate_model::mesh::PeerTable;
+use quorate_model::resource::{Kind, ResourceId};
 use std::sync::Arc;
 
 /// How long the guard's decision holds after it read the cluster: etcd's health interval.

@@ -2,9 +2,10 @@
 //!
 //! Does not know the limits that a provider publishes: its adapter supplies them.
 
-use crate::call::{AdapterId, Verb};
-use crate::quorum::{EtcdVersion, Policy};
-use crate::time::Span;
+use crate::quorum::Policy;
+use quorate_manifest::time::Span;
+use quorate_model::call::{AdapterId, Verb};
+use quorate_model::etcd_version::EtcdVersion;
 use std::collections::BTreeMap;
 
 /// The rules for the quorum guard.

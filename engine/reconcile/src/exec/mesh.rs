@@ -3,16 +3,16 @@
 //!
 //! A machine gets its links as soon as it has its own key, from the peers that are known by then,
 //! and again when more are known. So no machine waits for one that is slow or lost. Which tunnels
-//! follow from the peers is decided in `crate::mesh`.
+//! follow from the peers is decided in `quorate_model::mesh`.
 
 use super::stage::{StepRequest, StepStage};
 use super::{EventContext, Executor};
-use crate::call::{Reply, Verb};
 use crate::journal::JournalEntry;
-use crate::mesh::MeshPeer;
 use crate::plan::WaitCondition;
-use crate::resource::{Kind, ResourceId};
-use crate::time::Span;
+use quorate_manifest::time::Span;
+use quorate_model::call::{Reply, Verb};
+use quorate_model::mesh::MeshPeer;
+use quorate_model::resource::{Kind, ResourceId};
 
 /// How long changes are gathered before links are updated. Machines that are created together join
 /// the mesh at about the same time.

@@ -4,12 +4,12 @@
 
 use super::stage::StepRequest;
 use super::{EventContext, Executor};
-use crate::call::{AdapterId, ApiError, CallResult, ErrorClass, MachineState, Reply, Verb};
 use crate::plan::Step;
-use crate::random::mix;
-use crate::resource::Kind;
 use crate::seam::Notice;
-use crate::time::{Span, Time};
+use quorate_manifest::time::{Span, Time};
+use quorate_model::call::{AdapterId, ApiError, CallResult, ErrorClass, MachineState, Reply, Verb};
+use quorate_model::random::mix;
+use quorate_model::resource::Kind;
 
 /// How long a step in the cluster waits out errors after an earlier one has used up its time. Such steps come one
 /// after the other and mostly wait for the same cause, which only the next plan can repair.

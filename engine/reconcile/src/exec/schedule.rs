@@ -5,11 +5,11 @@
 use super::adapter_queue::QueuePosition;
 use super::stage::{CreationDoubt, StepRequest, StepStage};
 use super::{EventContext, Executor, StepTimer};
-use crate::call::{AdapterId, Verb};
 use crate::journal::JournalEntry;
 use crate::plan::{Step, WaitCondition};
 use crate::seam::Notice;
-use crate::time::{Span, Time};
+use quorate_manifest::time::{Span, Time};
+use quorate_model::call::{AdapterId, Verb};
 use std::cmp::Reverse;
 
 impl Executor {

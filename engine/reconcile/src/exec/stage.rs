@@ -3,9 +3,9 @@
 //! Does not know why a stage changes: the executor decides that, and is held to these rules.
 
 use super::data::DataWait;
-use crate::call::ApiError;
-use crate::random::SeededRng;
-use crate::time::{Span, Time};
+use quorate_manifest::time::{Span, Time};
+use quorate_model::call::ApiError;
+use quorate_model::random::SeededRng;
 
 /// What a step asks an adapter, or waits for.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

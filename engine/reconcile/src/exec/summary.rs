@@ -1,6 +1,6 @@
 //! The result of a plan, for the engine and for people.
 
-use crate::call::{ApiError, Reply};
+use quorate_model::call::{ApiError, Reply};
 use std::fmt;
 
 /// The result of a plan.
@@ -51,7 +51,7 @@ impl fmt::Display for PlanSummary {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::call::ErrorClass;
+    use quorate_model::call::ErrorClass;
 
     #[test]
     fn summary_is_displayed() {

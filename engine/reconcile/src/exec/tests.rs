@@ -7,14 +7,16 @@ mod mesh;
 mod properties;
 mod world;
 
-use crate::call::{AdapterId, CallId, Verb};
-use crate::exec::{AdapterLimits, Executor, ExecutorSetup, QuorumRules, RunLimits};
+use crate::exec::{Executor, ExecutorSetup, QuorumRules, RunLimits};
 use crate::journal::{JournalEntry, JournalState};
 use crate::plan::{Plan, Reversibility, Step};
-use crate::quorum::{EtcdVersion, Policy};
-use crate::random::Seed;
-use crate::resource::{Kind, ResourceId};
-use crate::time::Span;
+use crate::quorum::Policy;
+use quorate_manifest::time::Span;
+use quorate_model::call::AdapterLimits;
+use quorate_model::call::{AdapterId, CallId, Verb};
+use quorate_model::etcd_version::EtcdVersion;
+use quorate_model::random::Seed;
+use quorate_model::resource::{Kind, ResourceId};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 

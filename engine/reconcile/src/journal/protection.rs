@@ -1,8 +1,8 @@
 //! What `protect` in manifests has said so far. A manifest that lacks the field lifts nothing: it may be
 //! cut off, or from another branch.
 
-use crate::manifest::Manifest;
-use crate::resource::ResourceId;
+use quorate_manifest::manifest::Manifest;
+use quorate_model::resource::ResourceId;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 

@@ -4,9 +4,9 @@ mod calls;
 mod serials;
 
 use super::{JournalEntry, Protection};
-use crate::call::{ClusterCa, Verb};
-use crate::mesh::{MeshPeer, PeerTable};
-use crate::resource::ResourceId;
+use quorate_model::call::{ClusterCa, Verb};
+use quorate_model::mesh::{MeshPeer, PeerTable};
+use quorate_model::resource::ResourceId;
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::Ipv4Addr;
 

@@ -3,9 +3,9 @@
 mod ca;
 
 use super::*;
-use crate::call::ErrorClass;
-use crate::mesh::MeshPeer;
-use crate::resource::ResourceId;
+use quorate_model::call::ErrorClass;
+use quorate_model::mesh::MeshPeer;
+use quorate_model::resource::ResourceId;
 use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
 
@@ -179,7 +179,7 @@ fn apply_refuses_another_mesh_address() {
 fn peer(last: u8) -> MeshPeer {
     MeshPeer {
         machine: machine(),
-        key: crate::mesh::MeshKey([7; 32]),
+        key: quorate_model::mesh::MeshKey([7; 32]),
         address: Ipv4Addr::new(10, 0, 0, last),
         port: 51_820,
         underlay: "a".to_owned(),
@@ -202,7 +202,7 @@ fn removed_peer_keeps_its_mesh_address() {
     let mut state = fresh();
     state.apply(&allocated());
     state.apply(&JournalEntry::PeerUpdated { peer: peer(1) });
-    assert_eq!(state.peers, crate::mesh::PeerTable::from([peer(1)]));
+    assert_eq!(state.peers, quorate_model::mesh::PeerTable::from([peer(1)]));
     state.apply(&JournalEntry::PeerRemoved { machine: machine() });
     assert!(state.peers.is_empty());
     assert_eq!(state.addresses.len(), 1);

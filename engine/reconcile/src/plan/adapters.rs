@@ -1,9 +1,9 @@
 //! What follows from a step's verb and kind: the adapter that carries it out, and the change of etcd's
 //! membership that it makes.
 
-use crate::call::{AdapterId, Verb};
 use crate::quorum::MemberChange;
-use crate::resource::{Kind, ResourceId};
+use quorate_model::call::{AdapterId, Verb};
+use quorate_model::resource::{Kind, ResourceId};
 
 /// The adapter that carries out a step.
 pub(super) fn adapter_of(kind: Kind, verb: Verb, provider: &str) -> AdapterId {

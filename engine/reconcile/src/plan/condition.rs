@@ -7,14 +7,14 @@
 mod repairs;
 
 use super::index::{ObservationIndex, unreachable_provider};
-use crate::call::MachineState;
 use crate::copies::Copies;
-use crate::graph::Desired;
-use crate::manifest::Role;
-use crate::observation::{LifeSign, Observation, ProviderView, Revival};
 use crate::quorum::FailureTolerance;
-use crate::resource::ResourceId;
-use crate::topology::Node;
+use quorate_manifest::manifest::Role;
+use quorate_model::call::MachineState;
+use quorate_model::graph::Desired;
+use quorate_model::observation::{LifeSign, Observation, ProviderView, Revival};
+use quorate_model::resource::ResourceId;
+use quorate_model::topology::Node;
 use repairs::{Outages, is_spot, limit_repairs, reason_to_keep_copies};
 use std::collections::BTreeMap;
 

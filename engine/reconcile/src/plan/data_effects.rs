@@ -1,12 +1,12 @@
 //! What each step of a plan does to the copies of data, for the executor's guard and for people.
 
 use super::{DataEffect, Plan, Step, WaitCondition};
-use crate::call::Verb;
 use crate::copies::{Copies, Disruption};
-use crate::graph::Desired;
-use crate::observation::Observation;
 use crate::plan::index::ObservationIndex;
-use crate::resource::{Kind, ResourceId};
+use quorate_model::call::Verb;
+use quorate_model::graph::Desired;
+use quorate_model::observation::Observation;
+use quorate_model::resource::{Kind, ResourceId};
 use std::collections::BTreeSet;
 
 /// Marks the steps that have to ask the guard for copies, and notes what they leave.

@@ -5,9 +5,9 @@
 
 use super::draft::{PlanDraft, StepRef};
 use super::{Plan, WaitCondition};
-use crate::call::Verb;
-use crate::observation::Observation;
-use crate::resource::{Kind, ResourceId};
+use quorate_model::call::Verb;
+use quorate_model::observation::Observation;
+use quorate_model::resource::{Kind, ResourceId};
 use std::collections::{BTreeMap, BTreeSet};
 
 const WHY: &str = "the cluster is being destroyed";
@@ -110,7 +110,9 @@ fn reset_host(draft: &mut PlanDraft, observed: &Observation, machine: &ResourceI
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::call::{ApiError, ErrorClass, MachineReport, MachineState, ProviderResource};
+    use quorate_model::call::{
+        ApiError, ErrorClass, MachineReport, MachineState, ProviderResource,
+    };
 
     fn thing(id: &str, kind: Kind) -> ProviderResource {
         ProviderResource {

@@ -1,10 +1,10 @@
 //! Says of each update which fields it changes, with their old and new values.
 
 use super::{Plan, Step};
-use crate::call::Verb;
-use crate::graph::Desired;
-use crate::observation::Observation;
-use crate::resource::{Kind, ResourceSpec};
+use quorate_model::call::Verb;
+use quorate_model::graph::Desired;
+use quorate_model::observation::Observation;
+use quorate_model::resource::{Kind, ResourceSpec};
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
 

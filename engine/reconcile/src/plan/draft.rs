@@ -5,13 +5,13 @@
 use super::adapters::{adapter_of, member_change};
 use super::durations::{deadline, expected_duration, reversibility};
 use super::{HeldResource, Plan, Step, WaitCondition};
-use crate::call::{AdapterId, Verb};
 use crate::quorum::{FailureTolerance, MemberChange};
-use crate::resource::{AuthorityStep, Kind, Resource, ResourceId};
-use crate::time::Span;
 use petgraph::Direction;
 use petgraph::graph::{DiGraph, EdgeIndex, NodeIndex};
 use petgraph::visit::EdgeRef as _;
+use quorate_manifest::time::Span;
+use quorate_model::call::{AdapterId, Verb};
+use quorate_model::resource::{AuthorityStep, Kind, Resource, ResourceId};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 

@@ -4,9 +4,9 @@
 //! first; no step waits because of them.
 
 use super::{Reversibility, Step};
-use crate::call::Verb;
-use crate::resource::Kind;
-use crate::time::Span;
+use quorate_manifest::time::Span;
+use quorate_model::call::Verb;
+use quorate_model::resource::Kind;
 
 /// The usual duration of a step.
 #[must_use]

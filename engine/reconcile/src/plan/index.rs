@@ -3,9 +3,9 @@
 //!
 //! Does not know what is desired.
 
-use crate::call::{ApiError, NodeView, ProviderResource};
-use crate::observation::{HostAddresses, Observation, ProviderView};
-use crate::resource::ResourceId;
+use quorate_model::call::{ApiError, NodeView, ProviderResource};
+use quorate_model::observation::{HostAddresses, Observation, ProviderView};
+use quorate_model::resource::ResourceId;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The resources that one provider lists, or its error.
@@ -87,8 +87,8 @@ fn listed(list: &Result<Vec<ProviderResource>, ApiError>) -> ProviderList<'_> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::call::{ErrorClass, MachineState};
-    use crate::resource::Kind;
+    use quorate_model::call::{ErrorClass, MachineState};
+    use quorate_model::resource::Kind;
 
     fn machine(id: &str, provider_id: &str) -> ProviderResource {
         ProviderResource {

@@ -1,11 +1,11 @@
 //! What a person has to know of a plan before its steps: machines, data, and what cannot be undone.
 
 use super::{Plan, Reversibility, Step};
-use crate::call::Verb;
-use crate::copies::list_names;
-use crate::graph::Desired;
-use crate::observation::Observation;
-use crate::resource::{Kind, ResourceId, ResourceSpec};
+use quorate_manifest::text::list_names;
+use quorate_model::call::Verb;
+use quorate_model::graph::Desired;
+use quorate_model::observation::Observation;
+use quorate_model::resource::{Kind, ResourceId, ResourceSpec};
 use serde::Serialize;
 use std::collections::{BTreeMap, BTreeSet};
 

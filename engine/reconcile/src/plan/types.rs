@@ -1,12 +1,12 @@
 //! A plan and its steps. Acyclic by construction: a step depends only on steps before it.
 
-use crate::call::{AdapterId, BlockingBudget, Verb};
 use crate::copies::{DataTolerance, Disruption};
-use crate::manifest::VolumeConsent;
 use crate::quorum::{FailureTolerance, MemberChange};
-use crate::random::{hash_name, mix};
-use crate::resource::{Kind, Resource, ResourceId};
-use crate::time::Span;
+use quorate_manifest::manifest::VolumeConsent;
+use quorate_manifest::time::Span;
+use quorate_model::call::{AdapterId, BlockingBudget, Verb};
+use quorate_model::random::{hash_name, mix};
+use quorate_model::resource::{Kind, Resource, ResourceId};
 use serde::{Deserialize, Serialize};
 use std::fmt;
 use std::sync::Arc;

@@ -2,8 +2,8 @@
 //!
 //! Counts only. Whether a change may be made is decided in [`super::allow_change`].
 
-use crate::call::MemberView;
-use crate::resource::ResourceId;
+use quorate_model::call::MemberView;
+use quorate_model::resource::ResourceId;
 use serde::{Deserialize, Serialize};
 use std::fmt;
 

@@ -1,7 +1,7 @@
 //! Why a membership change is refused, with the numbers and a remedy.
 
 use super::EtcdVersion;
-use crate::resource::ResourceId;
+use quorate_model::resource::ResourceId;
 
 /// Why a change of etcd's membership must not be made now.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]

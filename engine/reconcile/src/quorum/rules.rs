@@ -6,8 +6,8 @@
 //! (its log must reach 90 % of the leader's) is only known to the leader and not judged here.
 
 use super::{AddRule, EtcdVersion, MemberChange, MembershipRefusal, quorum};
-use crate::call::MemberView;
-use crate::resource::ResourceId;
+use quorate_model::call::MemberView;
+use quorate_model::resource::ResourceId;
 
 /// How the deciding member is connected to another one.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]

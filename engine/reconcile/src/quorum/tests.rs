@@ -1,8 +1,8 @@
 //! The quorum guard against a table of etcd's rules, and against random histories.
 
 use super::*;
-use crate::resource::ResourceId;
 use proptest::prelude::*;
+use quorate_model::resource::ResourceId;
 
 const OLD: EtcdVersion = EtcdVersion::new(3, 5, 29);
 const NEW: EtcdVersion = EtcdVersion::new(3, 5, 30);

@@ -1,8 +1,8 @@
 //! The range of pod addresses of each node: Kubernetes can hand it out, and it has room for the node's pods.
 
 use crate::view::ManifestView;
-use quorate_engine::diagnostic::Finding;
-use quorate_engine::manifest::{CniName, Kubernetes};
+use quorate_manifest::diagnostic::Finding;
+use quorate_manifest::manifest::{CniName, Kubernetes};
 
 /// The prefix of the pod range that each node is given by kubeadm's default.
 pub(super) const POD_PREFIX: u8 = 24;

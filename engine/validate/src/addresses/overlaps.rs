@@ -4,7 +4,7 @@ use super::AddressRange;
 use super::sizes::SERVICE_PREFIX_MIN;
 use crate::view::{ManifestView, with_paths};
 use ipnet::Ipv4Net;
-use quorate_engine::diagnostic::Finding;
+use quorate_manifest::diagnostic::Finding;
 use std::net::Ipv4Addr;
 
 /// A free range of about the same size, inside 10.0.0.0/8.

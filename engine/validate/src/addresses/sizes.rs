@@ -3,9 +3,9 @@
 use super::node_ranges::{POD_PREFIX, node_prefix};
 use crate::view::ManifestView;
 use ipnet::Ipv4Net;
-use quorate_engine::diagnostic::{Finding, Path};
-use quorate_engine::graph::{PROVIDER_NETWORK, RegionDemand, most_machines, region_ranges};
-use quorate_engine::manifest::{CniName, Provider, Role};
+use quorate_manifest::diagnostic::{Finding, Path};
+use quorate_manifest::manifest::{CniName, Provider, Role};
+use quorate_model::graph::{PROVIDER_NETWORK, RegionDemand, most_machines, region_ranges};
 use std::net::Ipv4Addr;
 
 /// The largest private range, 10.0.0.0/8.

@@ -5,9 +5,9 @@ use super::overlaps::free_range;
 use super::sizes::{prefix_for, usable_addresses};
 use crate::rule_cases::{RuleCase, assert_codes, case, shipped_manifest};
 use ipnet::Ipv4Net;
-use quorate_engine::diagnostic::Path;
-use quorate_engine::engine::changed_fixed_settings;
-use quorate_engine::manifest::CniName;
+use quorate_manifest::diagnostic::Path;
+use quorate_manifest::manifest::CniName;
+use quorate_reconcile::engine::changed_fixed_settings;
 use serde_json::{Value, json};
 use std::net::Ipv4Addr;
 

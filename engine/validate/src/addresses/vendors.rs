@@ -3,10 +3,10 @@
 use super::overlaps::nets_overlap;
 use crate::view::{ManifestView, with_paths};
 use ipnet::Ipv4Net;
-use quorate_engine::catalog;
-use quorate_engine::diagnostic::{Finding, Path};
-use quorate_engine::graph::{PROVIDER_NETWORK, RegionDemand, most_machines, region_ranges};
-use quorate_engine::manifest::{Provider, ProviderKind};
+use quorate_manifest::diagnostic::{Finding, Path};
+use quorate_manifest::manifest::{Provider, ProviderKind};
+use quorate_model::catalog;
+use quorate_model::graph::{PROVIDER_NETWORK, RegionDemand, most_machines, region_ranges};
 use std::collections::BTreeMap;
 
 pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {

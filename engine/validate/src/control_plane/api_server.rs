@@ -1,8 +1,8 @@
 //! Fields that only the API server has: audit, encryption and logins.
 
 use super::arguments::argument_path;
-use quorate_engine::diagnostic::{Finding, Path};
-use quorate_engine::manifest::{ApiServer, Kubernetes, Oidc};
+use quorate_manifest::diagnostic::{Finding, Path};
+use quorate_manifest::manifest::{ApiServer, Kubernetes, Oidc};
 
 pub(super) fn validate(kubernetes: &Kubernetes, path: &Path, found: &mut Vec<Finding>) {
     let server = &kubernetes.api_server;

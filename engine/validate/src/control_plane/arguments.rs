@@ -1,8 +1,8 @@
 //! Arguments of the components: those that other parts of the cluster set, and how they are written.
 
 use super::removed;
-use quorate_engine::diagnostic::{Finding, Path};
-use quorate_engine::manifest::{ExtraArgs, Kubernetes};
+use quorate_manifest::diagnostic::{Finding, Path};
+use quorate_manifest::manifest::{ExtraArgs, Kubernetes};
 
 /// Arguments that follow from other parts of the manifest: component, argument, and what to set.
 const OWNED: [(&str, &str, &str); 9] = [

@@ -1,7 +1,7 @@
 //! Folders and files of a machine that a component gets.
 
-use quorate_engine::diagnostic::{Finding, Path};
-use quorate_engine::manifest::ExtraVolume;
+use quorate_manifest::diagnostic::{Finding, Path};
+use quorate_manifest::manifest::ExtraVolume;
 use std::collections::BTreeSet;
 
 pub(super) fn validate(volumes: &[ExtraVolume], path: &Path, found: &mut Vec<Finding>) {

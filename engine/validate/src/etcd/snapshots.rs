@@ -1,8 +1,8 @@
 //! Snapshots of etcd and their copies: often enough, not too often, kept, and encrypted.
 
-use quorate_engine::diagnostic::{Finding, Path};
-use quorate_engine::manifest::{EtcdBackup, EtcdSettings, SnapshotSchedule};
-use quorate_engine::time::Span;
+use quorate_manifest::diagnostic::{Finding, Path};
+use quorate_manifest::manifest::{EtcdBackup, EtcdSettings, SnapshotSchedule};
+use quorate_manifest::time::Span;
 
 /// More frequent snapshots would keep etcd's disks busy all the time.
 const SNAPSHOT_INTERVAL_MIN: Span = Span::from_secs(60);

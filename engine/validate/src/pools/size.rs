@@ -1,8 +1,8 @@
 //! The number of nodes in a pool: given once, possible, and fixed where it must be.
 
 use crate::limits::NODES_MAX;
-use quorate_engine::diagnostic::{Finding, Path};
-use quorate_engine::manifest::{NodePool, Role};
+use quorate_manifest::diagnostic::{Finding, Path};
+use quorate_manifest::manifest::{NodePool, Role};
 
 pub(super) fn size(path: &Path, pool: &NodePool, found: &mut Vec<Finding>) {
     let hosts = !pool.hosts.is_empty();

@@ -1,8 +1,8 @@
 //! What only Ceph needs: empty disks, and a quorum of its monitors.
 
 use crate::view::{ManifestView, domain_name, error_or_warning, join_with_and};
-use quorate_engine::diagnostic::Finding;
-use quorate_engine::manifest::{CEPH_MONITORS, Domain, Storage, StorageEngine};
+use quorate_manifest::diagnostic::Finding;
+use quorate_manifest::manifest::{CEPH_MONITORS, Domain, Storage, StorageEngine};
 
 pub(super) fn validate(view: ManifestView<'_>, storage: &Storage, found: &mut Vec<Finding>) {
     if storage.engine != StorageEngine::RookCeph {

@@ -1,8 +1,8 @@
 //! Whether the data of workloads have a second copy: in the storage, or in a database's other pods.
 
 use crate::view::{ManifestView, domain_name, error_or_warning, with_paths};
-use quorate_engine::diagnostic::Finding;
-use quorate_engine::manifest::{Domain, Spread, WhenUnsatisfiable, Workload};
+use quorate_manifest::diagnostic::Finding;
+use quorate_manifest::manifest::{Domain, Spread, WhenUnsatisfiable, Workload};
 
 pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
     let storage = view.spec.storage.as_ref();

@@ -4,9 +4,9 @@
 
 use super::is_too_few;
 use crate::view::{ManifestView, domain_name, error_or_warning, with_paths};
-use quorate_engine::diagnostic::{Finding, Path};
-use quorate_engine::manifest::{DiskRoom, Domain, NodePool, StorageEngine, Workload, copies_fit};
-use quorate_engine::units::Bytes;
+use quorate_manifest::diagnostic::{Finding, Path};
+use quorate_manifest::manifest::{DiskRoom, Domain, NodePool, StorageEngine, Workload, copies_fit};
+use quorate_manifest::units::Bytes;
 use std::collections::BTreeMap;
 
 const FIX: &str = "give worker nodes larger `disks` (at AWS, Azure, Google Cloud and OpenStack), or a machine \

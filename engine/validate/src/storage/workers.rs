@@ -2,9 +2,9 @@
 
 use super::is_too_few;
 use crate::view::{ManifestView, domain_name, error_or_warning, join_with_and};
-use quorate_engine::diagnostic::Finding;
-use quorate_engine::manifest::{Domain, NodePool, Role, Storage, Workload};
-use quorate_engine::text::count_text;
+use quorate_manifest::diagnostic::Finding;
+use quorate_manifest::manifest::{Domain, NodePool, Role, Storage, Workload};
+use quorate_manifest::text::count_text;
 
 pub(super) fn taints(view: ManifestView<'_>, storage: &Storage, found: &mut Vec<Finding>) {
     let workers = || view.pools_with_role(Role::Worker);

@@ -1,7 +1,7 @@
 //! What explains the verdict of a run.
 
-use crate::obstacle::ObstacleKind;
-use quorate_engine::manifest::UnknownInput;
+use quorate_manifest::manifest::UnknownInput;
+use quorate_world::obstacle::ObstacleKind;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 

@@ -133,7 +133,7 @@ mod tests {
     use super::*;
     use crate::report::sample;
     use crate::suite::FailureDemand;
-    use quorate_engine::time::Span;
+    use quorate_manifest::time::Span;
 
     #[test]
     fn failure_does_not_hold_after_a_miss_that_fails_no_run() {

@@ -5,9 +5,10 @@ use super::headline::of_failures;
 use super::tables::cause_lines;
 use super::{ChaosCampaign, ScenarioRuns, plain, value_text};
 use crate::outcome::{MeasureUnit, RunOutcome, Verdict};
-use quorate_engine::time::Span;
-use quorate_report::terminal::{Width, table, wrapped};
-use quorate_report::{PageBlock, PageSection, PageTable, TableCell, TableColumn, Tone, count_text};
+use quorate_manifest::text::count_text;
+use quorate_manifest::time::Span;
+use quorate_pages::terminal::{Width, table, wrapped};
+use quorate_pages::{PageBlock, PageSection, PageTable, TableCell, TableColumn, Tone};
 use std::fmt::Write as _;
 
 /// The failures of one manifest, the worst first.

@@ -3,7 +3,7 @@
 use super::summary::own_scenarios;
 use super::{ChaosCampaign, FailureImpact, ScenarioRuns, plain};
 use crate::outcome::{RunOutcome, Verdict};
-use quorate_report::count_text;
+use quorate_manifest::text::count_text;
 use std::collections::BTreeSet;
 
 /// The verdict in whole sentences. Those about what failed come first.

@@ -5,8 +5,8 @@ use super::statistics::ScenarioStatistics;
 use super::{CampaignShard, ChaosCampaign, FailureImpact, ScenarioRuns, never_reached};
 use crate::outcome::{RunOutcome, Verdict};
 use crate::shrink::ShrunkFailure;
-use crate::sometimes::Sometimes;
-use quorate_engine::manifest::UnknownInput;
+use quorate_manifest::manifest::UnknownInput;
+use quorate_world::sometimes::Sometimes;
 use serde::Serialize;
 
 #[derive(Serialize)]

@@ -3,9 +3,9 @@
 use super::{CampaignShard, ChaosCampaign, ScenarioRuns};
 use crate::outcome::RunOutcome;
 use crate::shrink::{MOST_SHRUNK, ShrunkFailure};
-use crate::sometimes::Sometimes;
 use crate::suite::FailureDemand;
-use quorate_engine::time::Span;
+use quorate_manifest::time::Span;
+use quorate_world::sometimes::Sometimes;
 use serde::Deserialize;
 use std::collections::BTreeSet;
 
@@ -209,7 +209,7 @@ mod tests {
     use crate::outcome::Verdict;
     use crate::report::{json, sample, summary};
     use crate::shrink::{FailureKind, ShrunkFile};
-    use quorate_report::terminal::Width;
+    use quorate_pages::terminal::Width;
 
     /// A campaign of all kinds of scenarios.
     fn campaign() -> ChaosCampaign {

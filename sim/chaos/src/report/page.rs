@@ -8,9 +8,9 @@ use super::summary::verdicts;
 use super::tables::{self, verdict_tone};
 use super::{ChaosCampaign, FailureImpact, ScenarioRuns, json, search, timeline};
 use crate::outcome::RunOutcome;
-use quorate_report::{
+use quorate_manifest::text::count_text;
+use quorate_pages::{
     ChartDrawing, Page, PageBlock, PageChart, PageSection, PageTable, TableCell, TableColumn,
-    count_text,
 };
 use quorate_world::timeline::long_span;
 
@@ -156,14 +156,14 @@ mod tests {
     #[test]
     fn page_of_a_campaign() {
         let page = page(&sample::campaign(), "Chaos campaign");
-        let text = quorate_report::markdown(&page);
+        let text = quorate_pages::markdown(&page);
         insta::assert_snapshot!(text);
     }
 
     #[test]
     fn page_is_sound_and_escapes_hostile_names() {
-        let own = quorate_report::html(&page(&sample::campaign(), "Chaos campaign"));
-        let hostile = quorate_report::html(&page(&sample::hostile(), "Chaos campaign"));
+        let own = quorate_pages::html(&page(&sample::campaign(), "Chaos campaign"));
+        let hostile = quorate_pages::html(&page(&sample::hostile(), "Chaos campaign"));
         assert_eq!(own.matches("<script").count(), 1);
         assert_eq!(hostile.matches("<script").count(), 1);
         assert!(hostile.contains("&lt;script&gt;"));

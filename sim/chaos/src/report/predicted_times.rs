@@ -5,7 +5,8 @@ mod noticed;
 pub use noticed::NoticedRatios;
 
 use crate::outcome::{FaultCost, RunOutcome};
-use crate::scenario::{Fault, Scenario};
+use crate::scenario::Scenario;
+use quorate_world::fault::Fault;
 use serde::Serialize;
 use std::collections::BTreeMap;
 
@@ -268,7 +269,7 @@ impl PredictedTime {
 mod tests {
     use super::*;
     use crate::outcome::{ClientImpact, RunSeries, Verdict};
-    use quorate_engine::time::Span;
+    use quorate_manifest::time::Span;
 
     fn run(election: Option<u64>, clean: u64) -> RunOutcome {
         let cost = FaultCost {

@@ -4,7 +4,7 @@ use super::tables::cause_lines;
 use super::{ChaosCampaign, FailureImpact, ScenarioRuns};
 use crate::outcome::{RunOutcome, Verdict};
 use crate::shrink::FailureKind;
-use quorate_report::count_text;
+use quorate_manifest::text::count_text;
 use std::cmp::Reverse;
 
 /// A failure, a scenario or a search, with a run that shows what went wrong.

@@ -8,7 +8,7 @@ use super::search::never_happened;
 use super::summary::{own_scenarios, verdicts};
 use super::tables::{failure_cause, verdict_cell};
 use super::{CampaignGate, ChaosCampaign, ScenarioStatistics};
-use quorate_report::{PageBlock, PageSection, PageTable, TableCell, TableColumn, Tone};
+use quorate_pages::{PageBlock, PageSection, PageTable, TableCell, TableColumn, Tone};
 use std::collections::BTreeMap;
 
 /// Problems that are shown outside the details.
@@ -155,8 +155,8 @@ mod tests {
     use crate::outcome::Verdict;
     use crate::report::sample;
     use crate::suite::FailureDemand;
-    use quorate_engine::time::Span;
-    use quorate_report::markdown_comment;
+    use quorate_manifest::time::Span;
+    use quorate_pages::markdown_comment;
 
     #[test]
     fn comment_shows_regressions_first_and_folds_the_rest() {

@@ -2,9 +2,9 @@
 
 use super::value_text;
 use crate::outcome::{MeasureUnit, RunSeries, SuccessSeries, TimelineBar};
-use quorate_engine::quorum::quorum;
-use quorate_engine::time::Time;
-use quorate_report::{ChartBar, ChartColour, ChartLevel, ChartRow, ChartTimeline, ChartTrack};
+use quorate_manifest::quorum::quorum;
+use quorate_manifest::time::Time;
+use quorate_pages::{ChartBar, ChartColour, ChartLevel, ChartRow, ChartTimeline, ChartTrack};
 
 /// Faults with a row of their own; the others share one.
 const FAULT_ROWS: usize = 10;

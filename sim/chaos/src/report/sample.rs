@@ -3,9 +3,10 @@
 use super::{ChaosCampaign, ScenarioRuns};
 use crate::outcome::{
     ClientRecovery, ExpectationOutcome, MeasureUnit, RunOutcome, RunSeries, SuccessSeries,
-    TimelineBar, TimelineNote, TimelineTrack, Verdict,
+    TimelineBar, Verdict,
 };
-use quorate_engine::time::{Span, Time};
+use quorate_manifest::time::{Span, Time};
+use quorate_world::timeline::{TimelineNote, TimelineTrack};
 use std::collections::BTreeSet;
 
 fn at(secs: u64) -> Time {

@@ -3,8 +3,9 @@
 use super::{ChaosCampaign, ScenarioRuns, failure_cause, plain, shell_word};
 use crate::outcome::RunOutcome;
 use crate::shrink::{FailureKind, ShrunkFailure};
-use crate::sometimes::Sometimes;
-use quorate_report::{PageBlock, count_text};
+use quorate_manifest::text::count_text;
+use quorate_pages::PageBlock;
+use quorate_world::sometimes::Sometimes;
 use std::collections::BTreeSet;
 use std::fmt::Write as _;
 
@@ -115,7 +116,7 @@ mod tests {
     use crate::outcome::Verdict;
     use crate::report::{sample, summary};
     use crate::shrink::ShrunkFile;
-    use quorate_report::terminal::Width;
+    use quorate_pages::terminal::Width;
 
     #[test]
     fn search_says_how_runs_fail_and_what_never_happened() {

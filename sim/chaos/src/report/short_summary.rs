@@ -7,7 +7,7 @@ use super::failures::{NOT_REQUIRED, OUR_ERRORS, REQUIRED};
 use super::problems::{CampaignProblem, problems};
 use super::{CampaignGate, ChaosCampaign, ScenarioRuns, search, unknown};
 use crate::outcome::Verdict;
-use quorate_report::terminal::Width;
+use quorate_pages::terminal::Width;
 use screen::{ListEntry, SummaryList, SummaryScreen};
 use std::collections::BTreeSet;
 

@@ -5,8 +5,9 @@ use super::headline::headline;
 use super::statistics::ScenarioStatistics;
 use super::tables::{self, cause_lines, failure_cause};
 use super::{ChaosCampaign, ScenarioRuns, plain, search, unknown};
-use quorate_report::terminal::{Width, table};
-use quorate_report::{PageTable, count_text};
+use quorate_manifest::text::count_text;
+use quorate_pages::PageTable;
+use quorate_pages::terminal::{Width, table};
 use std::fmt::Write as _;
 
 /// Failing seeds that are listed; the others are counted.

@@ -4,7 +4,7 @@ use super::predicted_times::{PredictedTime, PredictionAgreement};
 use super::statistics::{ExpectationStatistics, RecoveryStatistics, ValueDistribution};
 use super::{ScenarioRuns, value_text};
 use crate::outcome::{ExpectationOutcome, MeasureUnit, RunOutcome, Verdict};
-use quorate_report::{PageTable, TableCell, TableColumn, Tone};
+use quorate_pages::{PageTable, TableCell, TableColumn, Tone};
 
 /// A verdict, with its tone.
 pub(super) fn verdict_cell(verdict: Verdict) -> TableCell {

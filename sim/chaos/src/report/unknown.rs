@@ -2,8 +2,9 @@
 
 use super::ChaosCampaign;
 use crate::outcome::RunDiagnosis;
-use quorate_engine::manifest::UnknownInput;
-use quorate_report::{PageBlock, PageSection, count_text};
+use quorate_manifest::manifest::UnknownInput;
+use quorate_manifest::text::count_text;
+use quorate_pages::{PageBlock, PageSection};
 use std::collections::BTreeSet;
 
 pub(super) const NOT_TESTED: &str = "Not tested";

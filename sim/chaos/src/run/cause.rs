@@ -7,12 +7,13 @@ mod sentence;
 
 use super::evaluate::{bound, expectation_of, interval};
 use super::evidence::{PlayedPhase, RunEvidence};
-use crate::obstacle::{ObstacleEpisode, ObstacleKind, spec_path};
-use crate::outcome::{MeasureUnit, RunCause, RunOutcome, TimelineTrack, Verdict};
+use crate::outcome::{MeasureUnit, RunCause, RunOutcome, Verdict};
 use crate::scenario::{Expectation, PhaseGoal, Scenario, ScenarioMeasure};
-use crate::traffic::stats::CALM;
-use quorate_engine::manifest::Cluster;
-use quorate_engine::time::{Span, Time};
+use quorate_manifest::manifest::Cluster;
+use quorate_manifest::time::{Span, Time};
+use quorate_world::obstacle::{ObstacleEpisode, ObstacleKind, spec_path};
+use quorate_world::timeline::TimelineTrack;
+use quorate_world::traffic::stats::CALM;
 use std::cmp::Reverse;
 
 /// A run with all that it was made of.

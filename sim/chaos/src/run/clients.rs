@@ -1,7 +1,7 @@
 //! Operating systems and retries of clients, as the traffic model names them.
 
 use crate::scenario::{Clients, OperatingSystem};
-use crate::traffic::{ClientOs, RetrySettings};
+use quorate_world::traffic::{ClientOs, RetrySettings};
 
 /// The systems of a population with their weights: Linux if the scenario names none.
 #[must_use]

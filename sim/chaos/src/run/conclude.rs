@@ -3,11 +3,10 @@
 use super::evaluate::evaluate;
 use super::evidence::RunEvidence;
 use super::series::{client_requests, recoveries, series};
-use crate::outcome::{
-    ExpectationOutcome, MeasureUnit, RunDiagnosis, RunOutcome, TimelineNote, Verdict,
-};
+use crate::outcome::{ExpectationOutcome, MeasureUnit, RunDiagnosis, RunOutcome, Verdict};
 use crate::scenario::Scenario;
-use quorate_engine::time::{Span, Time};
+use quorate_manifest::time::{Span, Time};
+use quorate_world::timeline::TimelineNote;
 
 /// What a world reports of a run beside its evidence.
 #[derive(Debug, Default)]

@@ -4,7 +4,7 @@ use super::evaluate::failures_after;
 use super::evidence::{ClientEvidence, InjectedFault, RunEvidence};
 use crate::outcome::{ClientImpact, FaultCost};
 use crate::scenario::Scenario;
-use quorate_engine::time::{Span, Time};
+use quorate_manifest::time::{Span, Time};
 
 /// An observer outside the cluster may see a leader stop this long before the fault counts as begun:
 /// its requests and the command that injects the fault are not one instant.

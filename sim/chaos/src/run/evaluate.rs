@@ -14,7 +14,7 @@ use crate::outcome::{ExpectationOutcome, MeasureUnit, RunOutcome, Verdict};
 use crate::report::value_text;
 use crate::scenario::{Expectation, ExpectedAmount, Scenario, ScenarioMeasure};
 use measured_value::MeasuredValue;
-use quorate_engine::units::{Duration, Percent};
+use quorate_manifest::units::{Duration, Percent};
 
 pub(super) use client_measures::failures_after;
 pub(super) use measures::interval;

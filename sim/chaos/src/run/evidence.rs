@@ -4,12 +4,13 @@
 //! same rules as a simulated run. Must not know any world.
 
 use super::share::{ShareResult, judge_share};
-use crate::database::DatabaseHistory;
-use crate::obstacle::ObstacleEpisode;
-use crate::scenario::{Fault, Scenario};
-use crate::sometimes::Sometimes;
-use crate::traffic::RequestStats;
-use quorate_engine::time::{Span, Time};
+use crate::scenario::Scenario;
+use quorate_manifest::time::{Span, Time};
+use quorate_world::database::DatabaseHistory;
+use quorate_world::fault::Fault;
+use quorate_world::obstacle::ObstacleEpisode;
+use quorate_world::sometimes::Sometimes;
+use quorate_world::traffic::RequestStats;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// A fault that was injected.
@@ -109,7 +110,7 @@ pub struct RunEvidence {
     /// When the orchestrator found nothing to do.
     pub converged: Vec<Time>,
     /// Why it was not done, in order of beginning.
-    pub waits: Vec<crate::world::OrchestratorWait>,
+    pub waits: Vec<quorate_world::world::OrchestratorWait>,
     /// When the scenario made a change.
     pub changes: Vec<Time>,
     /// Codes of findings about the manifest.

@@ -1,8 +1,8 @@
 //! The outages of workloads in a run, across its phases.
 
 use super::evidence::RunEvidence;
-use crate::obstacle::ObstacleKind;
-use quorate_engine::time::{Span, Time};
+use quorate_manifest::time::{Span, Time};
+use quorate_world::obstacle::ObstacleKind;
 use std::collections::BTreeMap;
 
 /// A time in which a workload was down without a break.

@@ -5,8 +5,8 @@ use super::evaluate::failures_after;
 use super::evidence::{ClientEvidence, RunEvidence};
 use crate::outcome::{ClientRecovery, ClientRequests, RunSeries, SuccessSeries, TimelineBar};
 use crate::scenario::Scenario;
-use crate::traffic::SecondCounts;
-use quorate_engine::time::{Span, Time};
+use quorate_manifest::time::{Span, Time};
+use quorate_world::traffic::SecondCounts;
 
 /// How long each fault made requests of each population fail.
 pub(super) fn recoveries(evidence: &RunEvidence) -> Vec<ClientRecovery> {

@@ -8,9 +8,10 @@ mod lasting;
 mod skips;
 
 use super::evidence::{InjectedFault, PlayedPhase};
-use crate::scenario::{Fault, FaultCondition, Scenario, ScenarioChange, ScenarioPhase};
-use quorate_engine::random::{Seed, SeededRng};
-use quorate_engine::time::{Span, Time};
+use crate::scenario::{Scenario, ScenarioChange, ScenarioPhase};
+use quorate_manifest::time::{Span, Time};
+use quorate_model::random::{Seed, SeededRng};
+use quorate_world::fault::{Fault, FaultCondition};
 use std::collections::VecDeque;
 
 /// How often a condition is checked.

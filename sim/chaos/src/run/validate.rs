@@ -16,8 +16,8 @@ pub(crate) use manifest::{can_be_simulated, is_valid_with};
 
 use super::evaluate::bound;
 use crate::scenario::{Expectation, Scenario, ScenarioMeasure, ScenarioStart};
-use quorate_engine::diagnostic::{Finding, Path, nearest};
-use quorate_engine::manifest::Manifest;
+use quorate_manifest::diagnostic::{Finding, Path, nearest};
+use quorate_manifest::manifest::Manifest;
 use std::collections::BTreeSet;
 
 /// All findings, each with its place.

@@ -1,7 +1,7 @@
 //! Changes on purpose.
 
 use super::clients::is_false;
-use quorate_engine::units::Duration;
+use quorate_manifest::units::Duration;
 use quorate_world::world::EtcdRestore;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};

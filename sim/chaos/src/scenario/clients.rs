@@ -1,9 +1,9 @@
 //! Clients of a scenario.
 
 use super::retries::ClientRetries;
-use quorate_engine::manifest::Place;
-use quorate_engine::time::Span;
-use quorate_engine::units::{Duration, Percent, Rate};
+use quorate_manifest::manifest::Place;
+use quorate_manifest::time::Span;
+use quorate_manifest::units::{Duration, Percent, Rate};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;

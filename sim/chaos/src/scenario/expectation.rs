@@ -1,7 +1,7 @@
 //! What a scenario expects, and what can be measured.
 
 use super::clients::{default_true, is_true};
-use quorate_engine::units::Percent;
+use quorate_manifest::units::Percent;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 

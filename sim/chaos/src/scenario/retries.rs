@@ -1,7 +1,7 @@
 //! What clients do after a request has failed.
 
-use quorate_engine::time::Span;
-use quorate_engine::units::Duration;
+use quorate_manifest::time::Span;
+use quorate_manifest::units::Duration;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 

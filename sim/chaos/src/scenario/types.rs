@@ -3,9 +3,9 @@
 use super::change::ScenarioChange;
 use super::clients::{Clients, is_false};
 use super::expectation::Expectation;
-use quorate_engine::manifest::ApiVersion;
-use quorate_engine::time::Span;
-use quorate_engine::units::Duration;
+use quorate_manifest::manifest::ApiVersion;
+use quorate_manifest::time::Span;
+use quorate_manifest::units::Duration;
 use quorate_world::fault::Fault;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -206,7 +206,7 @@ mod tests {
     fn repair_timeout_is_another_name_for_patience() {
         let text = "{apiVersion: quorate.dev/v1, kind: Scenario, name: s, manifest: m, phases: [], \
                     expect: [], orchestrator: {repairTimeout: 7m}}";
-        let read = quorate_engine::document::read::<Scenario>(text.as_bytes(), &[]);
+        let read = quorate_manifest::document::read::<Scenario>(text.as_bytes(), &[]);
         let timeout = read.ok().map(|it| it.value.orchestrator.patience);
         assert_eq!(timeout, Some(Duration(Span::from_secs(420))));
     }

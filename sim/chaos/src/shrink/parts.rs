@@ -2,7 +2,8 @@
 //! Failure-Inducing Input", 2002).
 
 use super::{FailingRun, Shrinker};
-use crate::scenario::{Scenario, retain_places};
+use crate::scenario::Scenario;
+use quorate_world::fault::retain_places;
 
 /// A fault or a change of a scenario.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

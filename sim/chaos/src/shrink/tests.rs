@@ -2,13 +2,13 @@
 
 use super::*;
 use crate::outcome::{RunOutcome, Verdict};
-use crate::scenario::{FaultProcess, FaultVerb};
-use quorate_engine::manifest::{self, Role};
-use quorate_engine::time::Span;
-use quorate_engine::{document, units};
+use quorate_manifest::manifest::{self, Role};
+use quorate_manifest::time::Span;
+use quorate_manifest::{document, units};
+use quorate_world::fault::{FaultProcess, FaultVerb};
 use serde_json::{Value, json};
 
-const THREE_CLOUDS: &str = include_str!("../../../scenarios/manifests/three-clouds.yaml");
+const THREE_CLOUDS: &str = include_str!("../../../../scenarios/manifests/three-clouds.yaml");
 
 /// Twelve faults and a change: killed etcd and a lost answer of aws are what matters.
 const SCENARIO: &str = "

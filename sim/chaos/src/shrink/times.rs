@@ -2,8 +2,8 @@
 
 use super::{FailingRun, FailureKind};
 use crate::scenario::Scenario;
-use quorate_engine::time::Span;
-use quorate_engine::units::Duration;
+use quorate_manifest::time::Span;
+use quorate_manifest::units::Duration;
 
 /// A time of a scenario.
 #[derive(Clone, Copy)]

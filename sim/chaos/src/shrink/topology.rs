@@ -4,7 +4,7 @@
 //! there every role keeps as many nodes as it takes to lose one, and every load balancer a name.
 
 use super::{FailingRun, FailureKind};
-use quorate_engine::manifest::{Cluster, NodePool, Role};
+use quorate_manifest::manifest::{Cluster, NodePool, Role};
 use std::collections::BTreeSet;
 
 /// The run with a smaller cluster, in each way that is left.

@@ -2,9 +2,9 @@
 
 use super::{FailingRun, FailureKind};
 use crate::scenario::ScenarioPhase;
-use quorate_engine::document::shortest;
-use quorate_engine::random::hash_name;
-use quorate_engine::yaml::document_text;
+use quorate_manifest::document::shortest;
+use quorate_manifest::yaml::document_text;
+use quorate_model::random::hash_name;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 

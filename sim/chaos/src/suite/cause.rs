@@ -2,10 +2,11 @@
 //! no better one.
 
 use super::suite;
-use crate::obstacle::spec_path;
-use crate::scenario::{FaultVerb, ScenarioPhase};
-use quorate_engine::diagnostic::Path;
-use quorate_engine::manifest::{Manifest, NodePool};
+use crate::scenario::ScenarioPhase;
+use quorate_manifest::diagnostic::Path;
+use quorate_manifest::manifest::{Manifest, NodePool};
+use quorate_world::fault::FaultVerb;
+use quorate_world::obstacle::spec_path;
 use std::sync::Arc;
 
 /// What fails or changes in a failure of a valid manifest's suite; the whole `spec` if nothing smaller does.
@@ -69,9 +70,9 @@ fn pool(manifest: &Manifest, phase: &ScenarioPhase) -> Option<Path> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use quorate_engine::manifest::load;
+    use quorate_manifest::manifest::load;
 
-    const THREE_CLOUDS: &str = include_str!("../../../scenarios/manifests/three-clouds.yaml");
+    const THREE_CLOUDS: &str = include_str!("../../../../scenarios/manifests/three-clouds.yaml");
 
     #[test]
     fn failed_part_is_what_the_failure_hits() {

@@ -1,7 +1,7 @@
 //! Clients of the workloads, of the Kubernetes API, and of the other entry points.
 
-use quorate_engine::manifest::{Cluster, LbKind, LbRole, Manifest, Role, Traffic, Workload};
-use quorate_engine::units::Rate;
+use quorate_manifest::manifest::{Cluster, LbKind, LbRole, Manifest, Role, Traffic, Workload};
+use quorate_manifest::units::Rate;
 use serde_json::{Value, json};
 
 /// Requests a second of all workloads together. More would say no more, and take longer to simulate.
@@ -114,8 +114,8 @@ mod tests {
 
     #[test]
     fn users_send_all_requests_that_reach_pods_with_a_limit() {
-        let text = include_str!("../../../scenarios/manifests/busy-pods.yaml");
-        let loaded = quorate_engine::manifest::load(text.as_bytes(), None);
+        let text = include_str!("../../../../scenarios/manifests/busy-pods.yaml");
+        let loaded = quorate_manifest::manifest::load(text.as_bytes(), None);
         let mut manifest = loaded.manifest.unwrap();
         let rates = |manifest: &Manifest| {
             let clients = clients_with_load(manifest);

@@ -3,9 +3,9 @@
 
 use super::objectives::Objectives;
 use super::scenario::{Failure, FailureCourse};
-use quorate_engine::manifest::{NodePool, Role};
-use quorate_engine::topology::Topology;
-use quorate_validate::domains::{DomainKind, FailureDomain, OutageArea};
+use quorate_manifest::manifest::{NodePool, Role};
+use quorate_model::domains::{DomainKind, FailureDomain, OutageArea};
+use quorate_model::topology::Topology;
 use serde_json::{Value, json};
 
 /// A name for the command line and for files: lower-case letters, digits and hyphens.

@@ -1,8 +1,8 @@
 //! The leader of etcd fails, in each way that its followers notice differently.
 
 use super::scenario::{Failure, FailureCourse};
-use quorate_engine::manifest::Role;
-use quorate_engine::topology::Topology;
+use quorate_manifest::manifest::Role;
+use quorate_model::topology::Topology;
 use serde_json::{Value, json};
 
 /// A way to fail.

@@ -2,7 +2,7 @@
 
 use super::storage::why_data_stay;
 use super::{settled_topology, suite};
-use quorate_engine::manifest::{Manifest, NodePool, Role};
+use quorate_manifest::manifest::{Manifest, NodePool, Role};
 use std::sync::Arc;
 
 const EXISTING: &str = "Quorate cannot replace existing hosts";

@@ -1,8 +1,8 @@
 //! What `resilience` allows users to notice, with a value for everything that it leaves open.
 
-use quorate_engine::manifest::{Domain, Resilience};
-use quorate_engine::time::Span;
-use quorate_engine::units::Percent;
+use quorate_manifest::manifest::{Domain, Resilience};
+use quorate_manifest::time::Span;
+use quorate_manifest::units::Percent;
 
 /// Without an objective: Kubernetes gives up a lost node's pods after some six minutes.
 const USUAL_RTO: Span = Span::from_secs(600);

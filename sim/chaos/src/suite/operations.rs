@@ -1,8 +1,8 @@
 //! What the orchestrator does on purpose or to repair, and its own death in the middle of it.
 
 use super::scenario::{Failure, FailureCourse};
-use quorate_engine::manifest::{Kubernetes, Manifest, NodePool, Role};
-use quorate_engine::topology::Topology;
+use quorate_manifest::manifest::{Kubernetes, Manifest, NodePool, Role};
+use quorate_model::topology::Topology;
 use serde_json::{Value, json};
 
 pub(super) fn failures(topology: &Topology) -> Vec<Failure> {

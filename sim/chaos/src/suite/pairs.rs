@@ -2,9 +2,9 @@
 
 use super::domains::{outage_faults, short_name};
 use super::scenario::{Failure, FailureCourse};
-use quorate_engine::manifest::{Domain, Role};
-use quorate_engine::topology::Topology;
-use quorate_validate::domains::{DomainKind, FailureDomain};
+use quorate_manifest::manifest::{Domain, Role};
+use quorate_model::domains::{DomainKind, FailureDomain};
+use quorate_model::topology::Topology;
 use serde_json::{Value, json};
 
 pub(super) fn failures(topology: &Topology, domains: &[FailureDomain]) -> Vec<Failure> {

@@ -1,7 +1,7 @@
 //! Two providers do not reach each other, while a third one reaches both. No objective is about that.
 
 use super::scenario::{Failure, FailureCourse};
-use quorate_validate::domains::{DomainKind, FailureDomain};
+use quorate_model::domains::{DomainKind, FailureDomain};
 use serde_json::json;
 
 pub(super) fn failures(domains: &[FailureDomain]) -> Vec<Failure> {

@@ -1,7 +1,7 @@
 //! A provider's API fails while a pool of the provider grows, and its machines keep running.
 
 use super::scenario::{Failure, FailureCourse};
-use quorate_engine::manifest::{Manifest, NodePool, ProviderKind, Role};
+use quorate_manifest::manifest::{Manifest, NodePool, ProviderKind, Role};
 use serde_json::{Value, json};
 
 /// How long the API fails.

@@ -2,7 +2,7 @@
 
 use super::scenario::{Failure, FailureCourse};
 use super::storage::leaving_time;
-use quorate_engine::manifest::{Cluster, NodePool, Role, Workload};
+use quorate_manifest::manifest::{Cluster, NodePool, Role, Workload};
 use serde_json::{Value, json};
 
 pub(super) fn failures(cluster: &Cluster) -> Vec<Failure> {

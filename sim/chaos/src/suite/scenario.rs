@@ -4,9 +4,9 @@ use super::clients::users_of;
 use super::objectives::Objectives;
 use super::{FailureDemand, SuiteFailure};
 use crate::run::longer_caching;
-use quorate_engine::manifest::{Cluster, DEFAULT_PATIENCE_S, Workload};
-use quorate_engine::time::Span;
-use quorate_engine::units::{Duration, Percent};
+use quorate_manifest::manifest::{Cluster, DEFAULT_PATIENCE_S, Workload};
+use quorate_manifest::time::Span;
+use quorate_manifest::units::{Duration, Percent};
 use serde_json::{Map, Value, json};
 
 /// Clients may notice a failure so late: the shortest time to watch them.

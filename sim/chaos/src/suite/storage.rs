@@ -2,11 +2,11 @@
 
 use super::domains::short_name;
 use super::scenario::{Failure, FailureCourse};
-use crate::obstacle::some_names;
-use crate::storage::{COMPARED, COPY_RATE};
-use quorate_engine::manifest::{Cluster, NodePool, Role, Workload};
-use quorate_engine::time::Span;
-use quorate_engine::topology::Topology;
+use quorate_manifest::manifest::{Cluster, NodePool, Role, Workload};
+use quorate_manifest::time::Span;
+use quorate_model::topology::Topology;
+use quorate_world::obstacle::some_names;
+use quorate_world::storage::{COMPARED, COPY_RATE};
 use serde_json::{Value, json};
 
 /// Data that take longer to copy are not moved: a run of days says no more, and takes minutes.

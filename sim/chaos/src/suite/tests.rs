@@ -2,14 +2,14 @@
 
 use super::*;
 use crate::run::validate;
-use quorate_engine::document;
-use quorate_engine::manifest::{self, Domain, Resilience};
+use quorate_manifest::document;
+use quorate_manifest::manifest::{self, Domain, Resilience};
 use std::collections::BTreeSet;
 
-const THREE_CLOUDS: &str = include_str!("../../../scenarios/manifests/three-clouds.yaml");
-const FIVE_MEMBERS: &str = include_str!("../../../scenarios/manifests/five-members.yaml");
-const THREE_SWITCHES: &str = include_str!("../../../scenarios/manifests/three-switches.yaml");
-const TWO_PROVIDERS: &str = include_str!("../../../scenarios/manifests/two-providers.yaml");
+const THREE_CLOUDS: &str = include_str!("../../../../scenarios/manifests/three-clouds.yaml");
+const FIVE_MEMBERS: &str = include_str!("../../../../scenarios/manifests/five-members.yaml");
+const THREE_SWITCHES: &str = include_str!("../../../../scenarios/manifests/three-switches.yaml");
+const TWO_PROVIDERS: &str = include_str!("../../../../scenarios/manifests/two-providers.yaml");
 
 fn cluster(text: &str) -> Manifest {
     let loaded = manifest::load(text.as_bytes(), None);
@@ -147,7 +147,7 @@ fn text_is_written_as_people_write_scenarios() {
 #[test]
 fn upgrade_may_interrupt_users_of_a_database_and_loses_none_of_its_writes() {
     let failures = suite_of(cluster(include_str!(
-        "../../../scenarios/manifests/two-coasts.yaml"
+        "../../../../scenarios/manifests/two-coasts.yaml"
     )));
     let expected = |name: &str| -> Vec<String> {
         let failure = failures

@@ -7,8 +7,8 @@ use super::{
     CHANGING_WORLDS, DATABASE_WORLDS, MOMENT_WORLDS, OPERATOR_WORLDS, PROCEDURE_WORLDS,
     STORAGE_WORLDS, SwarmCorpus, SwarmSeed,
 };
-use crate::sometimes::Sometimes;
-use quorate_engine::random::Seed;
+use quorate_model::random::Seed;
+use quorate_world::sometimes::Sometimes;
 use std::collections::BTreeSet;
 
 /// Runs of one block: most of the time of a single run would go into its world.

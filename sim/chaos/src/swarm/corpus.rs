@@ -1,7 +1,7 @@
 //! Runs that reached something new: the search varies them.
 
 use super::SwarmSeed;
-use crate::sometimes::Sometimes;
+use quorate_world::sometimes::Sometimes;
 use std::collections::BTreeSet;
 
 /// Seeds of runs that reached something new, and all that was reached.

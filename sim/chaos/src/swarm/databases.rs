@@ -5,10 +5,10 @@ use super::routines::{OLD, Routine};
 use super::storage::{self, MOVING, created_pools};
 use crate::run::can_be_simulated;
 use crate::suite::can_move_replicas;
-use quorate_engine::manifest::{Manifest, Role};
-use quorate_engine::random::{Seed, SeededRng};
-use quorate_engine::time::Span;
-use quorate_engine::units::Duration;
+use quorate_manifest::manifest::{Manifest, Role};
+use quorate_manifest::time::Span;
+use quorate_manifest::units::Duration;
+use quorate_model::random::{Seed, SeededRng};
 use serde_json::json;
 
 /// The manifest without replicated storage, and with a database in place of all other data. A manifest without a

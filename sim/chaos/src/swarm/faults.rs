@@ -4,12 +4,12 @@
 use super::mistakes::{broken_login, command, credentials, wrong_manifest};
 use super::storage::{lost_worker, sick_worker, silent_workers};
 use super::{SwarmWorld, aims_at_storage, has_operator, is_changing};
-use crate::scenario::Fault;
-use quorate_engine::manifest::{ProviderKind, Role};
-use quorate_engine::random::SeededRng;
-use quorate_engine::time::Span;
-use quorate_engine::topology::Node;
-use quorate_engine::units::{Duration, Percent};
+use quorate_manifest::manifest::{ProviderKind, Role};
+use quorate_manifest::time::Span;
+use quorate_manifest::units::{Duration, Percent};
+use quorate_model::random::SeededRng;
+use quorate_model::topology::Node;
+use quorate_world::fault::Fault;
 use serde_json::{Value, json};
 
 /// Draws a fault without its times; none if the cluster has nothing that it could hit.

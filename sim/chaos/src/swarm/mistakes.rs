@@ -2,7 +2,7 @@
 
 use super::faults::FaultDraws;
 use crate::run::can_be_simulated;
-use quorate_engine::manifest::{Manifest, Role, Standbys};
+use quorate_manifest::manifest::{Manifest, Role, Standbys};
 use serde_json::{Value, json};
 
 /// The manifest with standbys on its control plane nodes, and without `protect`: then only the notice stands between

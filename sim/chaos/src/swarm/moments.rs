@@ -5,10 +5,10 @@ use super::SwarmWorld;
 use super::faults::FaultDraws;
 use super::rest::can_lose_a_member;
 use super::routines::Routine;
-use crate::scenario::{Fault, FaultCondition};
-use quorate_engine::random::SeededRng;
-use quorate_engine::time::Span;
-use quorate_engine::units::Duration;
+use quorate_manifest::time::Span;
+use quorate_manifest::units::Duration;
+use quorate_model::random::SeededRng;
+use quorate_world::fault::{Fault, FaultCondition};
 use serde_json::{Value, json};
 
 /// The faults of a moment begin within this time.

@@ -7,8 +7,8 @@ use super::topology::{other_quorum, pick};
 use crate::run::can_be_simulated;
 use crate::scenario::ScenarioChange;
 use crate::suite::next_patch;
-use quorate_engine::manifest::{Manifest, Role, major_minor};
-use quorate_engine::random::{Seed, SeededRng};
+use quorate_manifest::manifest::{Manifest, Role, major_minor};
+use quorate_model::random::{Seed, SeededRng};
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 

@@ -10,13 +10,14 @@ use super::{
     is_changing, moments, moves_databases, procedures,
 };
 use crate::run::validate;
-use crate::scenario::{Fault, FaultCondition, Scenario, ScenarioChange, retain_places};
+use crate::scenario::{Scenario, ScenarioChange};
 use crate::suite::next_patch;
-use quorate_engine::diagnostic::{Path, Severity};
-use quorate_engine::manifest::{NodePool, Role};
-use quorate_engine::random::{Seed, SeededRng};
-use quorate_engine::time::Span;
-use quorate_engine::units::Duration;
+use quorate_manifest::diagnostic::{Path, Severity};
+use quorate_manifest::manifest::{NodePool, Role};
+use quorate_manifest::time::Span;
+use quorate_manifest::units::Duration;
+use quorate_model::random::{Seed, SeededRng};
+use quorate_world::fault::{Fault, FaultCondition, retain_places};
 use serde_json::{Value, json};
 
 /// The phase in which everything works again.

@@ -6,10 +6,10 @@ use super::faults::FaultDraws;
 use super::moments::optional;
 use super::routines::Routine;
 use crate::run::can_be_simulated;
-use crate::scenario::Fault;
-use quorate_engine::manifest::Manifest;
-use quorate_engine::random::SeededRng;
-use quorate_engine::time::Span;
+use quorate_manifest::manifest::Manifest;
+use quorate_manifest::time::Span;
+use quorate_model::random::SeededRng;
+use quorate_world::fault::Fault;
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 

@@ -4,12 +4,12 @@
 
 use super::SwarmWorld;
 use crate::run::is_valid_with;
-use crate::scenario::{Fault, FaultVerb, ProviderPlane};
-use quorate_engine::manifest::{Domain, Manifest, Resilience, Role};
-use quorate_engine::random::SeededRng;
-use quorate_engine::time::Span;
-use quorate_engine::topology::Node;
-use quorate_engine::units::Duration;
+use quorate_manifest::manifest::{Domain, Manifest, Resilience, Role};
+use quorate_manifest::time::Span;
+use quorate_manifest::units::Duration;
+use quorate_model::random::SeededRng;
+use quorate_model::topology::Node;
+use quorate_world::fault::{Fault, FaultVerb, ProviderPlane};
 use serde_json::json;
 
 /// It breaks before the orchestrator has given up anything else. Otherwise the members that it removed

@@ -6,10 +6,10 @@ use super::operations::next_versions;
 use super::procedures::ENCRYPTION;
 use crate::run::can_be_simulated;
 use crate::scenario::ScenarioChange;
-use quorate_engine::manifest::{Manifest, Role};
-use quorate_engine::random::SeededRng;
-use quorate_engine::time::Span;
-use quorate_engine::units::{Date, Duration};
+use quorate_manifest::manifest::{Manifest, Role};
+use quorate_manifest::time::Span;
+use quorate_manifest::units::{Date, Duration};
+use quorate_model::random::SeededRng;
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 

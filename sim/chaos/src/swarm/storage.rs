@@ -6,12 +6,14 @@ use super::SwarmWorld;
 use super::faults::FaultDraws;
 use super::operations::next_versions;
 use super::routines::{FIRST_HOST_LEAVES, OLD, OPEN_WINDOW, Routine};
-use crate::scenario::{Fault, FaultVerb};
-use quorate_engine::manifest::{CEPH_MONITORS, Manifest, NodePool, Role, StorageEngine, Workload};
-use quorate_engine::random::SeededRng;
-use quorate_engine::time::Span;
-use quorate_engine::topology::{Topology, TopologyInputs};
-use quorate_engine::units::Duration;
+use quorate_manifest::manifest::{
+    CEPH_MONITORS, Manifest, NodePool, Role, StorageEngine, Workload,
+};
+use quorate_manifest::time::Span;
+use quorate_manifest::units::Duration;
+use quorate_model::random::SeededRng;
+use quorate_model::topology::{Topology, TopologyInputs};
+use quorate_world::fault::{Fault, FaultVerb};
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
 use std::sync::Arc;

@@ -2,15 +2,16 @@
 
 use super::*;
 use crate::run::validate;
-use crate::scenario::{FaultVerb, ScenarioStart};
-use quorate_engine::manifest::{self, Role};
+use crate::scenario::ScenarioStart;
+use quorate_manifest::manifest::{self, Role};
+use quorate_world::fault::FaultVerb;
 use std::collections::BTreeSet;
 
 const MANIFESTS: [&str; 4] = [
-    include_str!("../../../scenarios/manifests/three-clouds.yaml"),
-    include_str!("../../../scenarios/manifests/five-members.yaml"),
-    include_str!("../../../scenarios/manifests/three-switches.yaml"),
-    include_str!("../../../scenarios/manifests/two-providers.yaml"),
+    include_str!("../../../../scenarios/manifests/three-clouds.yaml"),
+    include_str!("../../../../scenarios/manifests/five-members.yaml"),
+    include_str!("../../../../scenarios/manifests/three-switches.yaml"),
+    include_str!("../../../../scenarios/manifests/two-providers.yaml"),
 ];
 
 fn world(text: &str, number: u64) -> SwarmWorld {

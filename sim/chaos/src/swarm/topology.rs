@@ -3,9 +3,9 @@
 use super::is_changing;
 use super::storage::{has_room_for_copies, keeps_replicas_apart, with_small_volumes};
 use crate::run::can_be_simulated;
-use quorate_engine::manifest::{Manifest, NodePool, Role, major_minor};
-use quorate_engine::quorum::EtcdVersion;
-use quorate_engine::random::{Seed, SeededRng, shuffle};
+use quorate_manifest::manifest::{Manifest, NodePool, Role, major_minor};
+use quorate_model::etcd_version::EtcdVersion;
+use quorate_model::random::{Seed, SeededRng, shuffle};
 
 /// Changes a manifest, or leaves it as it is where the change does not fit.
 type Variation = fn(&mut Manifest, &mut SeededRng);
@@ -133,10 +133,10 @@ fn extra_nodes_in_upgrades(manifest: &mut Manifest, _: &mut SeededRng) {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use quorate_engine::manifest;
+    use quorate_manifest::manifest;
     use std::collections::BTreeSet;
 
-    const THREE_CLOUDS: &str = include_str!("../../../scenarios/manifests/three-clouds.yaml");
+    const THREE_CLOUDS: &str = include_str!("../../../../scenarios/manifests/three-clouds.yaml");
 
     #[test]
     fn variations_are_small_valid_and_many() {

@@ -1,16 +1,16 @@
 //! Three clouds with API faults, for tests in which the orchestrator dies.
 
 use crate::few_heartbeats::with_few_heartbeats;
-use quorate_engine::engine::Mode;
-use quorate_engine::manifest::{self, Manifest};
-use quorate_engine::random::Seed;
-use quorate_engine::time::{Span, Time};
-use quorate_sim::scenario::Fault;
-use quorate_sim::world::{AppliedFault, SimWorld, WorldSettings};
+use quorate_manifest::manifest::{self, Manifest};
+use quorate_manifest::time::{Span, Time};
+use quorate_model::random::Seed;
+use quorate_reconcile::engine::Mode;
+use quorate_world::fault::Fault;
+use quorate_world::world::{AppliedFault, SimWorld, WorldSettings};
 use std::collections::BTreeSet;
 use std::sync::{Arc, LazyLock};
 
-const THREE_CLOUDS: &str = include_str!("../../../scenarios/manifests/three-clouds.yaml");
+const THREE_CLOUDS: &str = include_str!("../../../../scenarios/manifests/three-clouds.yaml");
 
 /// The faults of every provider.
 const API_FAULTS: [&str; 3] = [

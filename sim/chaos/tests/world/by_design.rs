@@ -2,14 +2,14 @@
 //! tries.
 
 use crate::started;
-use quorate_engine::document;
-use quorate_engine::manifest;
-use quorate_sim::outcome::{RunOutcome, Verdict};
-use quorate_sim::run::PreparedScenario;
-use quorate_sim::scenario::Scenario;
+use quorate_chaos::outcome::{RunOutcome, Verdict};
+use quorate_chaos::run::PreparedScenario;
+use quorate_chaos::scenario::Scenario;
+use quorate_manifest::document;
+use quorate_manifest::manifest;
 use std::collections::BTreeMap;
 
-const CLUSTER: &str = include_str!("../../../scenarios/manifests/three-switches.yaml");
+const CLUSTER: &str = include_str!("../../../../scenarios/manifests/three-switches.yaml");
 
 const WRITERS: &str = "{name: writers, through: edge/api, rate: 10/s, asks: write, caches: false,
                         connectTimeout: 500ms, timeout: 1500ms}";

@@ -2,8 +2,8 @@
 
 use crate::data::cluster;
 use crate::passing::passing_runs;
-use quorate_engine::manifest::Manifest;
-use quorate_sim::outcome::RunOutcome;
+use quorate_chaos::outcome::RunOutcome;
+use quorate_manifest::manifest::Manifest;
 
 fn play(manifest: Manifest, phases: &str) -> RunOutcome {
     let scenario = format!(

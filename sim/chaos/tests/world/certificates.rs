@@ -2,14 +2,14 @@
 //! those that ended while it was away or by a fault.
 
 use crate::api_faults;
-use quorate_engine::engine::Mode;
-use quorate_engine::quorum::quorum;
-use quorate_engine::random::Seed;
-use quorate_engine::resource::ResourceId;
-use quorate_engine::seam::CertificateAge;
-use quorate_engine::time::Span;
-use quorate_sim::scenario::Fault;
-use quorate_sim::world::{AppliedFault, SimWorld};
+use quorate_manifest::quorum::quorum;
+use quorate_manifest::time::Span;
+use quorate_model::call::CertificateAge;
+use quorate_model::random::Seed;
+use quorate_model::resource::ResourceId;
+use quorate_reconcile::engine::Mode;
+use quorate_world::fault::Fault;
+use quorate_world::world::{AppliedFault, SimWorld};
 use std::collections::{BTreeMap, BTreeSet};
 
 const LIFE: Span = Span::from_secs(3_600);

@@ -1,11 +1,11 @@
 //! Clients near a region: how long their requests take, and which faults hit them.
 
 use crate::started;
-use quorate_engine::document;
-use quorate_engine::manifest::{self, Manifest};
-use quorate_sim::outcome::Verdict;
-use quorate_sim::run::{PreparedScenario, validate};
-use quorate_sim::scenario::Scenario;
+use quorate_chaos::outcome::Verdict;
+use quorate_chaos::run::{PreparedScenario, validate};
+use quorate_chaos::scenario::Scenario;
+use quorate_manifest::document;
+use quorate_manifest::manifest::{self, Manifest};
 use std::collections::BTreeMap;
 
 /// Most load balancers and workers are in Virginia, the others in Frankfurt.

@@ -6,13 +6,13 @@
 //! machine. These tests also compare with the true state of the simulated clouds.
 
 use crate::api_faults::{self, LIMIT, fork_before};
-use quorate_engine::engine::Mode;
-use quorate_engine::journal::{JournalEntry, JournalState};
-use quorate_engine::resource::ResourceId;
-use quorate_engine::seam::Verb;
-use quorate_engine::time::Span;
-use quorate_sim::cloud::CallerResult;
-use quorate_sim::world::{AppliedFault, CrashPoint, SimWorld};
+use quorate_manifest::time::Span;
+use quorate_model::call::Verb;
+use quorate_model::resource::ResourceId;
+use quorate_reconcile::engine::Mode;
+use quorate_reconcile::journal::{JournalEntry, JournalState};
+use quorate_world::cloud::CallerResult;
+use quorate_world::world::{AppliedFault, CrashPoint, SimWorld};
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::Ipv4Addr;
 

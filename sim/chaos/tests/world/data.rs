@@ -3,10 +3,10 @@
 mod databases;
 
 use crate::passing::passing_runs;
-use quorate_engine::manifest::{self, Manifest};
-use quorate_sim::outcome::RunOutcome;
+use quorate_chaos::outcome::RunOutcome;
+use quorate_manifest::manifest::{self, Manifest};
 
-const CEPH: &str = include_str!("../../../scenarios/manifests/ceph-zones.yaml");
+const CEPH: &str = include_str!("../../../../scenarios/manifests/ceph-zones.yaml");
 
 const STORAGE: &str = "storage: { engine: rook-ceph, replicas: 3, spread: zone }";
 

@@ -1,10 +1,10 @@
 //! The standard suite tells designs that cannot keep their data from those that can.
 
 use crate::data::{LOCAL, LONGHORN, cluster};
-use quorate_engine::manifest::{Domain, Manifest};
-use quorate_sim::outcome::Verdict;
-use quorate_sim::run::PreparedScenario;
-use quorate_sim::suite::suite;
+use quorate_chaos::outcome::Verdict;
+use quorate_chaos::run::PreparedScenario;
+use quorate_chaos::suite::suite;
+use quorate_manifest::manifest::{Domain, Manifest};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 

@@ -3,11 +3,11 @@
 //! complete cluster and for one that is partly built. Afterwards the cluster can be built again.
 
 use crate::api_faults::{self, LIMIT, fork_before};
-use quorate_engine::engine::Mode;
-use quorate_engine::journal::{JournalEntry, JournalState};
-use quorate_engine::seam::EngineExit;
-use quorate_engine::time::Time;
-use quorate_sim::world::{AppliedFault, CrashPoint, SimWorld};
+use quorate_manifest::time::Time;
+use quorate_reconcile::engine::Mode;
+use quorate_reconcile::journal::{JournalEntry, JournalState};
+use quorate_reconcile::seam::EngineExit;
+use quorate_world::world::{AppliedFault, CrashPoint, SimWorld};
 use std::collections::BTreeSet;
 
 /// How often a destruction that was not complete is repeated.

@@ -2,14 +2,14 @@
 //!
 //! `ci/determinism` compares all scenarios in two processes. Must not know what a scenario expects.
 
-use quorate_engine::document;
-use quorate_engine::manifest::{self, Manifest};
-use quorate_engine::time::Span;
-use quorate_engine::units::Duration;
-use quorate_sim::outcome::RunOutcome;
-use quorate_sim::run::PreparedScenario;
-use quorate_sim::scenario::Scenario;
-use quorate_sim::suite::{SuiteFailure, suite};
+use quorate_chaos::outcome::RunOutcome;
+use quorate_chaos::run::PreparedScenario;
+use quorate_chaos::scenario::Scenario;
+use quorate_chaos::suite::{SuiteFailure, suite};
+use quorate_manifest::document;
+use quorate_manifest::manifest::{self, Manifest};
+use quorate_manifest::time::Span;
+use quorate_manifest::units::Duration;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 use std::sync::Arc;

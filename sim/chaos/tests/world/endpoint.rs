@@ -5,11 +5,11 @@
 //! only the leadership moves.
 
 use crate::passing::passing_runs;
-use quorate_engine::manifest::{self, Manifest};
-use quorate_sim::outcome::RunOutcome;
+use quorate_chaos::outcome::RunOutcome;
+use quorate_manifest::manifest::{self, Manifest};
 use std::collections::BTreeSet;
 
-const AFTER: &str = include_str!("../../../scenarios/manifests/three-clouds.yaml");
+const AFTER: &str = include_str!("../../../../scenarios/manifests/three-clouds.yaml");
 
 const SCENARIO: &str = "
 apiVersion: quorate.dev/v1

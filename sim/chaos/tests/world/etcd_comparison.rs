@@ -1,17 +1,17 @@
 //! The etcd model against the Raft paper, computed tables and a real etcd, within the tolerances
 //! that these comparisons allow.
 
-use quorate_engine::time::Span;
-use quorate_sim::etcd::comparison::election::{
+use quorate_manifest::time::Span;
+use quorate_world::etcd::comparison::election::{
     ElectionSetting, LeaderLosses, SampleSummary, leader_losses,
 };
-use quorate_sim::etcd::comparison::fig16::{TimeoutRange, fig16};
-use quorate_sim::etcd::comparison::known_results::{
+use quorate_world::etcd::comparison::fig16::{TimeoutRange, fig16};
+use quorate_world::etcd::comparison::known_results::{
     COMPUTED, ComputedLoss, MEASURED, MODELLED, SLOW_DISKS,
 };
-use quorate_sim::etcd::comparison::table::writes_on;
-use quorate_sim::etcd::comparison::{election_table, fig16_table, quantile};
-use quorate_sim::etcd::version::{EtcdOptions, EtcdRelease};
+use quorate_world::etcd::comparison::table::writes_on;
+use quorate_world::etcd::comparison::{election_table, fig16_table, quantile};
+use quorate_world::etcd::version::{EtcdOptions, EtcdRelease};
 use std::sync::OnceLock;
 
 const MINUTE: Span = Span::from_secs(60);

@@ -2,15 +2,15 @@
 
 use crate::processes::{felt, secs};
 use crate::started;
-use quorate_engine::document;
-use quorate_engine::manifest;
-use quorate_engine::time::Span;
-use quorate_sim::outcome::RunOutcome;
-use quorate_sim::run::PreparedScenario;
-use quorate_sim::scenario::Scenario;
+use quorate_chaos::outcome::RunOutcome;
+use quorate_chaos::run::PreparedScenario;
+use quorate_chaos::scenario::Scenario;
+use quorate_manifest::document;
+use quorate_manifest::manifest;
+use quorate_manifest::time::Span;
 use std::collections::{BTreeMap, BTreeSet};
 
-const THREE_CLOUDS: &str = include_str!("../../../scenarios/manifests/three-clouds.yaml");
+const THREE_CLOUDS: &str = include_str!("../../../../scenarios/manifests/three-clouds.yaml");
 
 const PARTITION: &str = "do: net.partition, between: [{provider: htz}, {provider: rack}]";
 const RACK_LOST: &str = "do: net.partition, where: {provider: rack}";

@@ -3,18 +3,19 @@
 //! nothing is refused.
 
 use crate::processes::{cluster, felt, played, scenario, secs};
-use quorate_engine::engine::Mode;
-use quorate_engine::manifest;
-use quorate_engine::random::Seed;
-use quorate_engine::time::Span;
-use quorate_engine::units::Duration;
-use quorate_sim::run::{PreparedScenario, validate};
-use quorate_sim::scenario::{ClientRequest, Fault};
-use quorate_sim::world::{SimWorld, WorldSettings};
+use quorate_chaos::run::{PreparedScenario, validate};
+use quorate_chaos::scenario::ClientRequest;
+use quorate_manifest::manifest;
+use quorate_manifest::time::Span;
+use quorate_manifest::units::Duration;
+use quorate_model::random::Seed;
+use quorate_reconcile::engine::Mode;
+use quorate_world::fault::Fault;
+use quorate_world::world::{SimWorld, WorldSettings};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-const THREE_CLOUDS: &str = include_str!("../../../scenarios/manifests/three-clouds.yaml");
+const THREE_CLOUDS: &str = include_str!("../../../../scenarios/manifests/three-clouds.yaml");
 
 #[test]
 fn frozen_leader_leaves_no_leader_from_the_freeze_to_the_election() {

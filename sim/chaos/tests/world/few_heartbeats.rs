@@ -1,7 +1,7 @@
 //! Clusters with few heartbeats of etcd, for tests in which only the orchestrator and providers matter:
 //! heartbeats are nine of ten events of a cluster at rest.
 
-use quorate_engine::manifest::Manifest;
+use quorate_manifest::manifest::Manifest;
 
 /// The same cluster with a third of the heartbeats; elections take three times as long.
 pub(crate) fn with_few_heartbeats(mut manifest: Manifest) -> Manifest {

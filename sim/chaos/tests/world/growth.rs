@@ -2,7 +2,7 @@
 //! it has joined, and costs nobody a request.
 
 use crate::passing::passing_runs;
-use quorate_engine::manifest;
+use quorate_manifest::manifest;
 
 const CLUSTER: &str = "
 apiVersion: quorate.dev/v1

@@ -2,13 +2,13 @@
 //! that replicate late.
 
 use crate::started;
-use quorate_engine::document;
-use quorate_engine::manifest;
-use quorate_sim::run::PreparedScenario;
-use quorate_sim::scenario::Scenario;
+use quorate_chaos::run::PreparedScenario;
+use quorate_chaos::scenario::Scenario;
+use quorate_manifest::document;
+use quorate_manifest::manifest;
 use std::collections::BTreeMap;
 
-const CLUSTER: &str = include_str!("../../../scenarios/manifests/three-clouds.yaml");
+const CLUSTER: &str = include_str!("../../../../scenarios/manifests/three-clouds.yaml");
 
 /// The line of the shop in the manifest, and of its database.
 const WEB: &str = "traffic: { rate: 40/s, through: web/https }";

@@ -1,15 +1,15 @@
 //! The orchestrator's journal is lost while the cluster runs. A new journal from its observation
 //! leads to an empty plan, and every node keeps its address.
 
-use quorate_engine::engine::Mode;
-use quorate_engine::journal::{JournalEntry, JournalState};
-use quorate_engine::manifest;
-use quorate_engine::random::Seed;
-use quorate_engine::time::{Span, Time};
-use quorate_sim::world::{SimWorld, WorldSettings};
+use quorate_manifest::manifest;
+use quorate_manifest::time::{Span, Time};
+use quorate_model::random::Seed;
+use quorate_reconcile::engine::Mode;
+use quorate_reconcile::journal::{JournalEntry, JournalState};
+use quorate_world::world::{SimWorld, WorldSettings};
 use std::sync::Arc;
 
-const THREE_CLOUDS: &str = include_str!("../../../scenarios/manifests/three-clouds.yaml");
+const THREE_CLOUDS: &str = include_str!("../../../../scenarios/manifests/three-clouds.yaml");
 
 const LIMIT: Time = Time(8 * 3_600 * 1_000_000_000);
 

@@ -2,14 +2,14 @@
 //! that are cut off.
 
 use crate::processes::{cluster, felt, played, scenario, secs};
-use quorate_engine::document;
-use quorate_engine::manifest;
-use quorate_engine::time::{Span, Time};
-use quorate_sim::run::{PreparedScenario, validate};
-use quorate_sim::scenario::Scenario;
+use quorate_chaos::run::{PreparedScenario, validate};
+use quorate_chaos::scenario::Scenario;
+use quorate_manifest::document;
+use quorate_manifest::manifest;
+use quorate_manifest::time::{Span, Time};
 use std::collections::BTreeMap;
 
-const THREE_CLOUDS: &str = include_str!("../../../scenarios/manifests/three-clouds.yaml");
+const THREE_CLOUDS: &str = include_str!("../../../../scenarios/manifests/three-clouds.yaml");
 
 #[test]
 fn leader_with_a_slow_disk_leads_until_no_heartbeat_leaves() {

@@ -1,17 +1,17 @@
 //! Every machine asks for a reboot: they get it one by one, once, and only in the maintenance window.
 
-use quorate_engine::engine::Mode;
-use quorate_engine::manifest::{self, Maintenance, MaintenanceWindow, SystemUpdates};
-use quorate_engine::quorum::quorum;
-use quorate_engine::random::Seed;
-use quorate_engine::resource::ResourceId;
-use quorate_engine::seam::EngineExit;
-use quorate_engine::time::{Span, Time};
-use quorate_engine::topology::{Topology, TopologyInputs};
-use quorate_sim::world::{CrashPoint, SimWorld, WorldSettings};
+use quorate_manifest::manifest::{self, Maintenance, MaintenanceWindow, SystemUpdates};
+use quorate_manifest::quorum::quorum;
+use quorate_manifest::time::{Span, Time};
+use quorate_model::random::Seed;
+use quorate_model::resource::ResourceId;
+use quorate_model::topology::{Topology, TopologyInputs};
+use quorate_reconcile::engine::Mode;
+use quorate_reconcile::seam::EngineExit;
+use quorate_world::world::{CrashPoint, SimWorld, WorldSettings};
 use std::sync::Arc;
 
-const THREE_CLOUDS: &str = include_str!("../../../scenarios/manifests/three-clouds.yaml");
+const THREE_CLOUDS: &str = include_str!("../../../../scenarios/manifests/three-clouds.yaml");
 
 const KEEP: Mode = Mode::Keep {
     interval: Span::from_secs(30),

@@ -3,9 +3,9 @@
 //! The old records have to stay until resolvers ask the new name servers.
 
 use crate::passing::passing_runs;
-use quorate_engine::manifest::{self, Manifest};
+use quorate_manifest::manifest::{self, Manifest};
 
-const BEFORE: &str = include_str!("../../../scenarios/manifests/three-clouds.yaml");
+const BEFORE: &str = include_str!("../../../../scenarios/manifests/three-clouds.yaml");
 
 const SCENARIO: &str = "
 apiVersion: quorate.dev/v1

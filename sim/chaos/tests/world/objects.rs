@@ -1,9 +1,9 @@
 //! The standard suite obeys the webhooks, budgets and majorities of imported workloads.
 
-use quorate_engine::manifest::{self, Manifest};
-use quorate_sim::outcome::{RunOutcome, Verdict};
-use quorate_sim::run::PreparedScenario;
-use quorate_sim::suite::{left_out, suite};
+use quorate_chaos::outcome::{RunOutcome, Verdict};
+use quorate_chaos::run::PreparedScenario;
+use quorate_chaos::suite::{left_out, suite};
+use quorate_manifest::manifest::{self, Manifest};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 

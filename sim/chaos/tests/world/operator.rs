@@ -1,13 +1,13 @@
 //! An operator's mistakes and broken logins cost no machine, and what they really mean is still carried out.
 
 use crate::started;
-use quorate_engine::{document, manifest};
-use quorate_sim::outcome::Verdict;
-use quorate_sim::run::PreparedScenario;
-use quorate_sim::scenario::Scenario;
+use quorate_chaos::outcome::Verdict;
+use quorate_chaos::run::PreparedScenario;
+use quorate_chaos::scenario::Scenario;
+use quorate_manifest::{document, manifest};
 use std::collections::BTreeMap;
 
-const CLUSTER: &str = include_str!("../../../ci/operator-mistakes.yaml");
+const CLUSTER: &str = include_str!("../../../../ci/operator-mistakes.yaml");
 
 /// The timeline of a run with these faults, which has to pass.
 fn timeline(faults: &str) -> String {

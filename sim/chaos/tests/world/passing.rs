@@ -1,10 +1,10 @@
 //! Plays a scenario that has to pass.
 
-use quorate_engine::document;
-use quorate_engine::manifest::Manifest;
-use quorate_sim::outcome::{RunOutcome, Verdict};
-use quorate_sim::run::PreparedScenario;
-use quorate_sim::scenario::Scenario;
+use quorate_chaos::outcome::{RunOutcome, Verdict};
+use quorate_chaos::run::PreparedScenario;
+use quorate_chaos::scenario::Scenario;
+use quorate_manifest::document;
+use quorate_manifest::manifest::Manifest;
 use std::collections::BTreeMap;
 
 /// The runs of seeds 1 to `seeds`, all of which pass.

@@ -2,19 +2,19 @@
 //! go on writing.
 
 use crate::started;
-use quorate_engine::document;
-use quorate_engine::engine::Mode;
-use quorate_engine::manifest::{self, Manifest};
-use quorate_engine::random::Seed;
-use quorate_engine::time::{Span, Time};
-use quorate_sim::outcome::{RunOutcome, Verdict};
-use quorate_sim::run::PreparedScenario;
-use quorate_sim::scenario::Scenario;
-use quorate_sim::world::{SimWorld, WorldSettings};
+use quorate_chaos::outcome::{RunOutcome, Verdict};
+use quorate_chaos::run::PreparedScenario;
+use quorate_chaos::scenario::Scenario;
+use quorate_manifest::document;
+use quorate_manifest::manifest::{self, Manifest};
+use quorate_manifest::time::{Span, Time};
+use quorate_model::random::Seed;
+use quorate_reconcile::engine::Mode;
+use quorate_world::world::{SimWorld, WorldSettings};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-const THREE_CLOUDS: &str = include_str!("../../../scenarios/manifests/three-clouds.yaml");
+const THREE_CLOUDS: &str = include_str!("../../../../scenarios/manifests/three-clouds.yaml");
 
 const UPGRADE: &str = "changes: [{upgrade: 1.36.1}], faults: [";
 const RESTORE: &str =

@@ -2,16 +2,16 @@
 //! process faults that a scenario must not contain.
 
 use crate::started;
-use quorate_engine::document;
-use quorate_engine::manifest::{self, Manifest};
-use quorate_engine::time::Span;
-use quorate_engine::units::Duration;
-use quorate_sim::outcome::{ClientImpact, FaultCost, RunOutcome};
-use quorate_sim::run::{PreparedScenario, validate};
-use quorate_sim::scenario::Scenario;
+use quorate_chaos::outcome::{ClientImpact, FaultCost, RunOutcome};
+use quorate_chaos::run::{PreparedScenario, validate};
+use quorate_chaos::scenario::Scenario;
+use quorate_manifest::document;
+use quorate_manifest::manifest::{self, Manifest};
+use quorate_manifest::time::Span;
+use quorate_manifest::units::Duration;
 use std::collections::BTreeMap;
 
-const CLUSTER: &str = include_str!("../../../scenarios/manifests/three-switches.yaml");
+const CLUSTER: &str = include_str!("../../../../scenarios/manifests/three-switches.yaml");
 
 pub(crate) fn cluster() -> Manifest {
     let loaded = manifest::load(CLUSTER.as_bytes(), None);
@@ -74,7 +74,7 @@ fn killed_etcd_member_restarts_with_growing_back_off() {
     let killed: Vec<_> = notes.filter(|note| note.text == label).collect();
     assert_eq!(killed.len(), 4, "every 75 s in four minutes");
     // Requests fail from the time of its death.
-    let back = |after: quorate_engine::time::Time| {
+    let back = |after: quorate_manifest::time::Time| {
         let quorum = run.series.quorum.iter();
         let mut later = quorum.filter(|(at, ..)| *at >= after);
         let missed = later.find(|(_, voters, healthy)| voters != healthy);

@@ -1,20 +1,21 @@
 //! Quiet time is skipped, and what has a date happens on it all the same.
 
 use crate::api_faults;
-use quorate_engine::engine::Mode;
-use quorate_engine::resource::ResourceId;
-use quorate_engine::seam::{AuthorityStage, CertificateAge};
-use quorate_engine::time::{Span, Time};
-use quorate_engine::units::Duration;
-use quorate_engine::{document, manifest};
-use quorate_sim::outcome::{TimelineTrack, Verdict};
-use quorate_sim::run::PreparedScenario;
-use quorate_sim::scenario::{ExpectedAmount, Scenario};
-use quorate_sim::world::SimWorld;
+use quorate_chaos::outcome::Verdict;
+use quorate_chaos::run::PreparedScenario;
+use quorate_chaos::scenario::{ExpectedAmount, Scenario};
+use quorate_manifest::time::{Span, Time};
+use quorate_manifest::units::Duration;
+use quorate_manifest::{document, manifest};
+use quorate_model::call::{AuthorityStage, CertificateAge};
+use quorate_model::resource::ResourceId;
+use quorate_reconcile::engine::Mode;
+use quorate_world::timeline::TimelineTrack;
+use quorate_world::world::SimWorld;
 use std::collections::{BTreeMap, BTreeSet};
 
-const TEN_YEARS: &str = include_str!("../../../scenarios/ten-years.yaml");
-const MAINTAINED: &str = include_str!("../../../scenarios/manifests/maintained.yaml");
+const TEN_YEARS: &str = include_str!("../../../../scenarios/ten-years.yaml");
+const MAINTAINED: &str = include_str!("../../../../scenarios/manifests/maintained.yaml");
 
 const HOUR: Span = Span::from_secs(3_600);
 const DAY: Span = Span::from_secs(86_400);

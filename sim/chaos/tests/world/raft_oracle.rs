@@ -8,12 +8,12 @@
 
 mod raft_rs;
 
-use quorate_engine::random::{Seed, SeededRng};
-use quorate_sim::etcd::log::{EntryPayload, EntryTree, WriteId};
-use quorate_sim::etcd::member_id::{ConfigChange, MemberConfig, MemberId, MemberSet};
-use quorate_sim::etcd::message::RaftMessage;
-use quorate_sim::etcd::raft::{DurableState, RaftMember, RaftRole, RaftSettings};
-use quorate_sim::etcd::version::RaftTimers;
+use quorate_model::random::{Seed, SeededRng};
+use quorate_world::etcd::log::{EntryPayload, EntryTree, WriteId};
+use quorate_world::etcd::member_id::{ConfigChange, MemberConfig, MemberId, MemberSet};
+use quorate_world::etcd::message::RaftMessage;
+use quorate_world::etcd::raft::{DurableState, RaftMember, RaftRole, RaftSettings};
+use quorate_world::etcd::version::RaftTimers;
 use raft_rs::RaftRsMember;
 use std::collections::VecDeque;
 

@@ -2,16 +2,16 @@
 //! cluster, and the run says how many acknowledged writes are gone.
 
 use crate::started;
-use quorate_engine::document;
-use quorate_engine::manifest::{self, Manifest};
-use quorate_engine::time::Span;
-use quorate_engine::units::Duration;
-use quorate_sim::outcome::{ExpectationOutcome, RunOutcome, Verdict};
-use quorate_sim::run::PreparedScenario;
-use quorate_sim::scenario::Scenario;
+use quorate_chaos::outcome::{ExpectationOutcome, RunOutcome, Verdict};
+use quorate_chaos::run::PreparedScenario;
+use quorate_chaos::scenario::Scenario;
+use quorate_manifest::document;
+use quorate_manifest::manifest::{self, Manifest};
+use quorate_manifest::time::Span;
+use quorate_manifest::units::Duration;
 use std::collections::BTreeMap;
 
-const THREE_CLOUDS: &str = include_str!("../../../scenarios/manifests/three-clouds.yaml");
+const THREE_CLOUDS: &str = include_str!("../../../../scenarios/manifests/three-clouds.yaml");
 
 const TWO_LOST: &str = "{do: node.destroy, where: {pool: control-htz}},
                         {do: node.destroy, where: {pool: control-aws}}";

@@ -2,16 +2,16 @@
 //! only where the manifest takes something away.
 
 use crate::few_heartbeats::with_few_heartbeats;
-use quorate_engine::engine::{Mode, Safeguards};
-use quorate_engine::journal::JournalEntry;
-use quorate_engine::manifest::{self, Manifest};
-use quorate_engine::random::Seed;
-use quorate_engine::time::Span;
-use quorate_sim::world::{SimWorld, WorldSettings};
+use quorate_manifest::manifest::{self, Manifest};
+use quorate_manifest::time::Span;
+use quorate_model::random::Seed;
+use quorate_reconcile::engine::{Mode, Safeguards};
+use quorate_reconcile::journal::JournalEntry;
+use quorate_world::world::{SimWorld, WorldSettings};
 use std::sync::Arc;
 
-const THREE_CLOUDS: &str = include_str!("../../../scenarios/manifests/three-clouds.yaml");
-const UPGRADED: &str = include_str!("../../../scenarios/manifests/upgrade-to.yaml");
+const THREE_CLOUDS: &str = include_str!("../../../../scenarios/manifests/three-clouds.yaml");
+const UPGRADED: &str = include_str!("../../../../scenarios/manifests/upgrade-to.yaml");
 
 fn manifest(text: &str) -> Manifest {
     let loaded = manifest::load(text.as_bytes(), None);

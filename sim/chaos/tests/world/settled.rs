@@ -2,9 +2,9 @@
 
 use crate::objects::cluster;
 use crate::passing::passing_runs;
-use quorate_engine::engine::settled_inputs;
-use quorate_engine::manifest::Manifest;
-use quorate_sim::suite::suite;
+use quorate_chaos::suite::suite;
+use quorate_manifest::manifest::Manifest;
+use quorate_reconcile::engine::settled_inputs;
 
 /// A node has room for three of these pods.
 const WEB: &str = "{ name: web, replicas: 10, requests: { cpu: 1, memory: 1Gi } }";

@@ -1,8 +1,8 @@
 //! Runs in copies of started worlds. Building the cluster takes most of a run, so scenarios that start alike
 //! share the world in which they begin, whichever test they are from.
 
-use quorate_sim::outcome::RunOutcome;
-use quorate_sim::run::{PreparedScenario, StartedWorld};
+use quorate_chaos::outcome::RunOutcome;
+use quorate_chaos::run::{PreparedScenario, StartedWorld};
 use std::sync::{Arc, Mutex, OnceLock};
 
 /// A world that is built by the first run that needs it.

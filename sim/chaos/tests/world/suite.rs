@@ -2,14 +2,14 @@
 //! than it must.
 
 use crate::started;
-use quorate_engine::manifest;
-use quorate_engine::time::Span;
-use quorate_sim::run::PreparedScenario;
-use quorate_sim::suite::{SuiteFailure, suite};
+use quorate_chaos::run::PreparedScenario;
+use quorate_chaos::suite::{SuiteFailure, suite};
+use quorate_manifest::manifest;
+use quorate_manifest::time::Span;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-const THREE_CLOUDS: &str = include_str!("../../../scenarios/manifests/three-clouds.yaml");
+const THREE_CLOUDS: &str = include_str!("../../../../scenarios/manifests/three-clouds.yaml");
 
 /// One failure of each course and kind.
 const PLAYED: [&str; 8] = [

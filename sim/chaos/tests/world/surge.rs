@@ -2,16 +2,16 @@
 //! allowed, never fewer ready ones than usual, and at the end exactly the usual ones.
 
 use crate::few_heartbeats::with_few_heartbeats;
-use quorate_engine::engine::Mode;
-use quorate_engine::manifest::{self, Manifest, Role};
-use quorate_engine::random::Seed;
-use quorate_engine::time::{Span, Time};
-use quorate_sim::world::{SimWorld, WorldSettings};
+use quorate_manifest::manifest::{self, Manifest, Role};
+use quorate_manifest::time::{Span, Time};
+use quorate_model::random::Seed;
+use quorate_reconcile::engine::Mode;
+use quorate_world::world::{SimWorld, WorldSettings};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-const OLD: &str = include_str!("../../../scenarios/manifests/three-clouds.yaml");
-const NEW: &str = include_str!("../../../scenarios/manifests/upgrade-to.yaml");
+const OLD: &str = include_str!("../../../../scenarios/manifests/three-clouds.yaml");
+const NEW: &str = include_str!("../../../../scenarios/manifests/upgrade-to.yaml");
 
 /// How often the pools are counted: machines exist for minutes.
 const INTERVAL: Span = Span::from_secs(1);

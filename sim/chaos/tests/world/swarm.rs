@@ -1,13 +1,13 @@
 //! The search finds nothing in a cluster on three clouds, and its runs reach rare states.
 
 use crate::data;
-use quorate_engine::manifest::{self, Manifest};
-use quorate_sim::run::PreparedScenario;
-use quorate_sim::swarm::{SwarmBlock, SwarmCorpus, SwarmSeed, SwarmWorld};
+use quorate_chaos::run::PreparedScenario;
+use quorate_chaos::swarm::{SwarmBlock, SwarmCorpus, SwarmSeed, SwarmWorld};
+use quorate_manifest::manifest::{self, Manifest};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-const THREE_CLOUDS: &str = include_str!("../../../scenarios/manifests/three-clouds.yaml");
+const THREE_CLOUDS: &str = include_str!("../../../../scenarios/manifests/three-clouds.yaml");
 
 /// Blocks of the search, and the runs of each that are made here.
 const BLOCKS: u64 = 8;

@@ -1,7 +1,7 @@
 //! A pool that runs pods gets a NoExecute taint.
 
 use crate::passing::passing_runs;
-use quorate_engine::manifest::{self, Manifest};
+use quorate_manifest::manifest::{self, Manifest};
 
 const TAINT: &str = "{ key: dedicated, value: batch, effect: NoExecute }";
 const WEB: &str = "{ name: web, replicas: 6, requests: { cpu: 500m, memory: 512Mi }, traffic: { rate: 20/s, through: front/https } }";

@@ -4,7 +4,7 @@ use super::Answer;
 use super::page::{assumptions, baseline, fix_blocks, shorten, unknowns};
 use super::summary::worst_workloads;
 use super::words::{cautions, headline, remedy, size, tally, unknown_names};
-use quorate_report::{PageBlock, PageSection, markdown_comment};
+use quorate_pages::{PageBlock, PageSection, markdown_comment};
 
 /// The most rows of a table, and the most fixes.
 const COMMENT_ROWS: usize = 15;

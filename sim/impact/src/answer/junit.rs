@@ -5,7 +5,7 @@ use crate::baseline::NOT_UNDERSTOOD;
 use crate::domain::DomainKind;
 use crate::result::{LossResult, LossVerdict};
 use quick_xml::escape::escape;
-use quorate_report::plain;
+use quorate_manifest::text::plain;
 
 const FAILURE: &str = "failure";
 const ERROR: &str = "error";

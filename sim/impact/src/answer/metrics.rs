@@ -2,7 +2,7 @@
 
 use super::{Answer, Impact};
 use crate::result::LossVerdict;
-use quorate_report::plain;
+use quorate_manifest::text::plain;
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
 

@@ -6,8 +6,9 @@ use super::picture::runs;
 use super::words::{cautions, other_case, remedy, tone};
 use crate::domain::DomainKind;
 use crate::result::{Assessment, LossVerdict, OtherResult};
+use quorate_manifest::text::count_text;
 use quorate_manifest::time::Span;
-use quorate_report::{FirstStep, PageAnswer, PageOpening, TableCell, Tone, count_text};
+use quorate_pages::{FirstStep, PageAnswer, PageOpening, TableCell, Tone};
 use std::cmp::Reverse;
 
 /// The most workloads under "Do this first".

@@ -6,7 +6,8 @@ use super::words::{headline, size, tally, tone, unknown_names};
 use super::{Answer, WorkloadAnswer};
 use crate::notes::some_of;
 use crate::result::Assessment;
-use quorate_report::{Page, PageBlock, PageSection, PageTable, Tone, count_text};
+use quorate_manifest::text::count_text;
+use quorate_pages::{Page, PageBlock, PageSection, PageTable, Tone};
 
 /// The most rows of a table, and the most fixes on a web page.
 const PAGE_ROWS: usize = 200;

@@ -7,9 +7,8 @@ use super::words::{recovery, short};
 use crate::domain::DomainKind;
 use crate::result::{Assessment, Hit, LossResult, LossVerdict};
 use boxes::{Boxes, boxes};
-use quorate_report::{
-    ItemLook, ItemShape, PictureItem, PictureRun, PictureSlot, TableCell, count_text,
-};
+use quorate_manifest::text::count_text;
+use quorate_pages::{ItemLook, ItemShape, PictureItem, PictureRun, PictureSlot, TableCell};
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 

@@ -6,8 +6,9 @@ use super::words::{cautions, headline, remedy, short, size, tally};
 use super::{Answer, WorkloadAnswer};
 use crate::notes::some_of;
 use crate::result::LossVerdict;
-use quorate_report::terminal::{self, Width};
-use quorate_report::{PageBlock, Summary, count_text, first_blocks};
+use quorate_manifest::text::count_text;
+use quorate_pages::terminal::{self, Width};
+use quorate_pages::{PageBlock, Summary, first_blocks};
 use std::collections::BTreeSet;
 
 /// The screen that a summary fits.

@@ -7,7 +7,7 @@ use crate::domain::DomainKind;
 use crate::notes::some_of;
 use crate::result::{Assessment, LossResult, LossVerdict, LostNodes};
 use quorate_manifest::time::Span;
-use quorate_report::{PageBlock, PageTable, TableCell, TableColumn, Tone};
+use quorate_pages::{PageBlock, PageTable, TableCell, TableColumn, Tone};
 use std::collections::BTreeMap;
 
 /// A row of the table by workload.

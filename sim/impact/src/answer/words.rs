@@ -5,8 +5,9 @@ use super::{Answer, Impact, WorkloadAnswer};
 use crate::control_plane::CONTROL_PLANE;
 use crate::notes::some_of;
 use crate::result::{Assessment, LossResult, LossVerdict, OtherResult};
+use quorate_manifest::text::count_text;
 use quorate_manifest::time::Span;
-use quorate_report::{Tone, count_text};
+use quorate_pages::Tone;
 
 pub(super) fn tone(verdict: LossVerdict) -> Tone {
     match verdict {

@@ -2,7 +2,8 @@
 
 use super::{Baseline, Entry, GateFinding, GateScope, Harm, NOT_UNDERSTOOD, worst_of};
 use crate::notes::some_of;
-use quorate_report::{PageBlock, PageTable, count_text, markdown_comment};
+use quorate_manifest::text::count_text;
+use quorate_pages::{PageBlock, PageTable, markdown_comment};
 use serde::Serialize;
 use std::collections::BTreeSet;
 

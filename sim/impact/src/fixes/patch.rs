@@ -1,7 +1,8 @@
 //! A patch as kubectl takes it. A trial applies the same text that users see.
 
 use crate::overlay::{ControllerKey, roll_out};
-use quorate_kubernetes::{BudgetRule, Controller, Kind, Name, Objects, pod_from_json};
+use quorate_kubernetes::{Controller, Kind, Name, Objects, pod_from_json};
+use quorate_manifest::manifest::BudgetRule;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::Value;

@@ -3,10 +3,10 @@
 use crate::interruptions::{interrupted, survives_interruptions};
 use crate::model::Machine;
 use crate::procedures::*;
-use quorate_engine::manifest::Manifest;
-use quorate_engine::resource::AuthorityStep;
-use quorate_engine::seam::ErrorClass::Busy;
-use quorate_engine::time::Span;
+use quorate_manifest::manifest::Manifest;
+use quorate_manifest::time::Span;
+use quorate_model::call::ErrorClass::Busy;
+use quorate_model::resource::AuthorityStep;
 use quorate_node::{IssuedCertificate, Kubeconfig, NodeResult, NodeRole, paths};
 use quorate_node_model::authorities_pem;
 

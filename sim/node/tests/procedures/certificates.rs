@@ -3,8 +3,8 @@
 use crate::interruptions::survives_interruptions;
 use crate::model::Machine;
 use crate::procedures::*;
-use quorate_engine::seam::{ErrorClass, IdempotencyKey};
-use quorate_engine::time::Span;
+use quorate_manifest::time::Span;
+use quorate_model::call::{ErrorClass, IdempotencyKey};
 use quorate_node::{KubeadmCommand, NodeResult, paths};
 use serde_json::json;
 

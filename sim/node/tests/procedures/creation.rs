@@ -4,8 +4,8 @@ use crate::interruptions::survives_interruptions;
 use crate::model::Machine;
 use crate::procedures::*;
 use crate::surroundings::Surroundings;
-use quorate_engine::seam::ErrorClass::{Busy, Exists, Invalid, Retryable};
-use quorate_engine::time::Span;
+use quorate_manifest::time::Span;
+use quorate_model::call::ErrorClass::{Busy, Exists, Invalid, Retryable};
 use quorate_node::{
     ClientCertificate, Component, KubeadmCommand, KubeadmRun, NodeRole, NodeStep, paths,
 };
@@ -14,7 +14,7 @@ use serde_json::json;
 
 const PROXY: &str = "https://127.0.0.1:7443";
 
-fn first_machine(manifest: &quorate_engine::manifest::Manifest) -> Machine {
+fn first_machine(manifest: &quorate_manifest::manifest::Manifest) -> Machine {
     prepared(manifest, Surroundings::default())
 }
 

@@ -3,7 +3,7 @@
 
 use crate::interruptions::{assert_state, state};
 use crate::procedures::*;
-use quorate_engine::seam::IdempotencyKey;
+use quorate_model::call::IdempotencyKey;
 
 const API_SERVER: &str = "/etc/kubernetes/manifests/kube-apiserver.yaml";
 

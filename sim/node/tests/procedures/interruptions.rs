@@ -1,8 +1,8 @@
 //! Interrupts a procedure before each change that it makes, and compares the end with that of an undisturbed run.
 
 use crate::model::{Interruption, Machine};
-use quorate_engine::seam::ErrorClass;
-use quorate_engine::time::Span;
+use quorate_manifest::time::Span;
+use quorate_model::call::ErrorClass;
 use quorate_node::{Kubeconfig, NodeResult, StaticPod, paths};
 use std::collections::BTreeMap;
 

@@ -1,9 +1,9 @@
 //! One simulated node alone, with a driver that can be interrupted before any change.
 
 use crate::surroundings::Surroundings;
-use quorate_engine::resource::{ProxyBackend, ResourceId};
-use quorate_engine::seam::{ApiError, ErrorClass};
-use quorate_engine::time::Span;
+use quorate_manifest::time::Span;
+use quorate_model::call::{ApiError, ErrorClass};
+use quorate_model::resource::{ProxyBackend, ResourceId};
 use quorate_node::{
     ApiRequest, ApiRoute, FileChange, KubeadmCommand, NodeAnswer, NodeDriver, NodeResult, NodeStep,
     Pending,

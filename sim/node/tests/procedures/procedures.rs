@@ -2,8 +2,8 @@
 
 use crate::model::Machine;
 use crate::surroundings::Surroundings;
-use quorate_engine::manifest::{Manifest, load};
-use quorate_engine::resource::ResourceId;
+use quorate_manifest::manifest::{Manifest, load};
+use quorate_model::resource::ResourceId;
 use quorate_node::{
     Finished, JoinCredentials, JoinState, KubeadmConfig, LocalValues, Node, NodeRegistration,
     NodeResult, NodeRole, ServerFile,
@@ -187,7 +187,7 @@ pub(crate) fn worker(manifest: &Manifest) -> Machine {
 #[track_caller]
 pub(crate) fn assert_fails<T>(
     result: NodeResult<T>,
-    class: quorate_engine::seam::ErrorClass,
+    class: quorate_model::call::ErrorClass,
     words: &str,
 ) {
     let error = result.err().expect("it fails");

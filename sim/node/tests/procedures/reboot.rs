@@ -3,7 +3,7 @@
 use crate::interruptions::interrupted;
 use crate::model::Machine;
 use crate::procedures::*;
-use quorate_engine::time::Span;
+use quorate_manifest::time::Span;
 use quorate_node::{MaintenanceStage, NodeResult, paths};
 
 fn stage(machine: &mut Machine) -> MaintenanceStage {

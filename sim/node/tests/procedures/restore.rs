@@ -3,7 +3,7 @@
 use crate::interruptions::{assert_state, interrupted, resume, state};
 use crate::model::Machine;
 use crate::procedures::*;
-use quorate_engine::seam::ErrorClass::{Busy, Retryable};
+use quorate_model::call::ErrorClass::{Busy, Retryable};
 use quorate_node::RestoreAction::{CopyDisk, MoveAside, Prepare, Replace, Start, Stop, Upload};
 use quorate_node::{Component, EtcdPaths, NodeResult, RestoreAction, paths};
 

@@ -3,9 +3,9 @@
 use crate::interruptions::*;
 use crate::model::Machine;
 use crate::procedures::*;
-use quorate_engine::manifest::Manifest;
-use quorate_engine::seam::ErrorClass::Invalid;
-use quorate_engine::time::Span;
+use quorate_manifest::manifest::Manifest;
+use quorate_manifest::time::Span;
+use quorate_model::call::ErrorClass::Invalid;
 use quorate_node::{Component, KeySource, NodeResult, paths};
 use serde_json::json;
 

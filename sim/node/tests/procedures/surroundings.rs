@@ -1,6 +1,6 @@
 //! The rest of the cluster, for one node: it agrees to everything at once, and keeps a list of what was done.
 
-use quorate_engine::time::{Span, Time};
+use quorate_manifest::time::{Span, Time};
 use quorate_node::{ApiRequest, ApiRoute, Component, KubeadmCommand, NodeStep, paths};
 use quorate_node_model::{ClusterObjects, Membership, NodeEffect, NodeEnv, PodEnd, SimNode};
 use std::collections::BTreeMap;

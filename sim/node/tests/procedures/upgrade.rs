@@ -2,8 +2,8 @@
 
 use crate::interruptions::survives_interruptions;
 use crate::procedures::*;
-use quorate_engine::resource::AuthorityStep;
-use quorate_engine::seam::ErrorClass::{Invalid, Retryable};
+use quorate_model::call::ErrorClass::{Invalid, Retryable};
+use quorate_model::resource::AuthorityStep;
 use quorate_node::{Component, KubeadmCommand, paths};
 use quorate_node_model::authorities_pem;
 

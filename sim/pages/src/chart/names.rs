@@ -1,7 +1,7 @@
 //! Names that fit beside what they name, and still tell one from the other.
 
 use super::LETTER;
-use crate::text::plain;
+use quorate_manifest::text::plain;
 use std::collections::BTreeMap;
 
 /// Fewer letters than this could not show where names differ.

@@ -6,8 +6,8 @@
 use super::axis::ChartAxis;
 use super::{Picture, px, shade, short_names, text_width};
 use crate::page::{ChartBar, ChartColour, ChartLevel, ChartRow, ChartTimeline, ChartTrack};
-use crate::text::plain;
 use maud::{Markup, html};
+use quorate_manifest::text::plain;
 
 const WIDTH: f64 = 1_040.0;
 

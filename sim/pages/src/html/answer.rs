@@ -3,8 +3,8 @@
 use super::table::{tone_class, toned};
 use crate::opening::{PageAnswer, PageOpening};
 use crate::page::Tone;
-use crate::text::plain;
 use maud::{Markup, html};
+use quorate_manifest::text::plain;
 
 /// The section.
 pub(super) fn answer(opening: &PageOpening) -> Markup {

@@ -2,8 +2,8 @@
 //! there; what is not there at first is hidden. So the script only shows and hides, and handles no names.
 
 use crate::opening::{ItemLook, ItemShape, PictureItem, PictureRun, PictureSlot};
-use crate::text::plain;
 use maud::{Markup, html};
+use quorate_manifest::text::plain;
 use std::collections::BTreeMap;
 
 /// An item with its times: the run, the first second, and the second after the last.

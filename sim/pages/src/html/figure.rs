@@ -5,8 +5,8 @@ use super::table::table;
 use crate::chart;
 use crate::number::{amount, number};
 use crate::page::{ChartDrawing, ChartRow, PageChart};
-use crate::text::{count_text, plain};
 use maud::{Markup, html};
+use quorate_manifest::text::{count_text, plain};
 
 /// Named in a description; the others are counted, and all are in the data.
 const NAMED: usize = 8;

@@ -4,8 +4,8 @@
 //! as nine. Names of kinds are the caller's.
 
 use crate::page::MapPlace;
-use crate::text::plain;
 use maud::{Markup, html};
+use quorate_manifest::text::plain;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Up to so many equal innermost places are drawn one by one; on a large map, one.

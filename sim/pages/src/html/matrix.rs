@@ -2,8 +2,8 @@
 
 use super::table::{linked, toned};
 use crate::page::{PageTable, TableCell, Tone};
-use crate::text::plain;
 use maud::{Markup, html};
+use quorate_manifest::text::plain;
 
 /// `words`: for good, warning and bad. Columns without any tone are only among the texts.
 pub(super) fn matrix(table: &PageTable, id: &str, words: [&str; 3]) -> Markup {

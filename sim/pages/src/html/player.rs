@@ -7,8 +7,8 @@ use super::cluster::ClusterPicture;
 use super::success::{share_text, steps_text, strip};
 use super::table::toned;
 use crate::opening::{PageOpening, PictureRun, PictureSlot};
-use crate::text::plain;
 use maud::{Markup, html};
+use quorate_manifest::text::plain;
 
 /// Both sections. The opening has a run.
 pub(super) fn player(opening: &PageOpening) -> Markup {

@@ -1,8 +1,8 @@
 //! Tables of the page, which `sort.js` makes sortable, and text with addresses as links.
 
 use crate::page::{PageTable, TableCell, Tone};
-use crate::text::plain;
 use maud::{Markup, html};
+use quorate_manifest::text::plain;
 
 /// Tables of so many rows are kept on one sheet of paper.
 const SHORT: usize = 14;

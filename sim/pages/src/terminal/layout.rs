@@ -4,7 +4,7 @@
 use super::cell_text;
 use super::wrap::{longest_word, wrapped};
 use crate::page::PageTable;
-use crate::text::plain;
+use quorate_manifest::text::plain;
 use std::fmt::Write as _;
 use unicode_width::UnicodeWidthStr;
 

@@ -1,7 +1,7 @@
 //! The sample with hostile names and texts.
 
 use crate::sample;
-use quorate_report::{ChartDrawing, ChartTrack, MapPlace, Page, PageBlock, TableCell};
+use quorate_pages::{ChartDrawing, ChartTrack, MapPlace, Page, PageBlock, TableCell};
 
 /// A formula, a tag, Markdown, a terminal's commands, a change of direction.
 pub(crate) const NAME: &str =

@@ -4,7 +4,7 @@ mod hostile;
 mod opening;
 mod sample;
 
-use quorate_report::{
+use quorate_pages::{
     self as page, Page, PageBlock, PageSection, PageTable, TableCell, TableColumn,
 };
 use std::collections::BTreeSet;

@@ -1,7 +1,7 @@
 //! The opening of a page, and tables that are read at a glance.
 
 use crate::{attribute, hostile, sample, with};
-use quorate_report::{PageTable, Tone, html, html_with_opening, markdown};
+use quorate_pages::{PageTable, Tone, html, html_with_opening, markdown};
 
 fn page(text: fn(&str) -> String) -> String {
     html_with_opening(&sample::page(), &sample::opening(text))

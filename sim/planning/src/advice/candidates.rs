@@ -6,7 +6,7 @@ use super::search::{CandidateDesign, DesignSearch, rank};
 use super::{DesignFigures, PatchOperation, SearchLimits, apply};
 use crate::data::{Currency, PlanningData};
 use crate::design::Design;
-use quorate_engine::manifest::{Domain, Manifest};
+use quorate_manifest::manifest::{Domain, Manifest};
 use std::sync::Arc;
 
 /// So many changes of several steps are offered: the others differ from them only in price.
@@ -94,7 +94,7 @@ pub fn longer_changes(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use quorate_engine::manifest::load;
+    use quorate_manifest::manifest::load;
 
     const TWO: &str = include_str!("../../../../scenarios/manifests/two-providers.yaml");
     const THREE: &str = include_str!("../../../../scenarios/manifests/three-clouds.yaml");

@@ -1,6 +1,6 @@
 //! What changes of a manifest do, in words. Several changes of one part are told as one.
 
-use quorate_engine::manifest::Role;
+use quorate_manifest::manifest::Role;
 
 /// A part of a design, and what happens to it.
 #[derive(Debug, Clone, PartialEq, Eq)]

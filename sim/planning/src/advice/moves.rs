@@ -21,7 +21,7 @@ use crate::data::PlanningData;
 use control_planes::control_planes;
 use new_names::new_names;
 use node_counts::{load_balancers, workers};
-use quorate_engine::manifest::Manifest;
+use quorate_manifest::manifest::Manifest;
 use regions::places;
 use serde_json::Value;
 use settings::{dns_names, storage, workloads};

@@ -1,6 +1,6 @@
 //! The operations of JSON Patch (RFC 6902) that changes of manifests need. The schema of reports has only these.
 
-use quorate_engine::manifest::Manifest;
+use quorate_manifest::manifest::Manifest;
 use schemars::JsonSchema;
 use serde::Serialize;
 use serde_json::Value;

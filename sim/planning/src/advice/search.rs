@@ -8,17 +8,18 @@ use super::{DesignFigures, Proposal, SearchLimits, apply};
 use crate::availability::{self, Availability, SubjectKind, availability};
 use crate::change;
 use crate::data::PlanningData;
-use crate::design::{Design, DomainKind};
+use crate::design::Design;
 use crate::failures::failure_table_for_search;
 use crate::objectives::{self, ObjectiveResult};
 use crate::price::{MonthPrice, PriceOptions, normal_month};
 use crate::recovery::Elections;
 use crate::report::ReportProgress;
 use crate::simulated_losses::{IntactCluster, SimulatedLoss, simulate_loss};
-use quorate_engine::diagnostic::Severity;
-use quorate_engine::manifest::{Domain, Manifest};
-use quorate_engine::random::{Seed, hash_name};
-use quorate_report::count_text;
+use quorate_manifest::diagnostic::Severity;
+use quorate_manifest::manifest::{Domain, Manifest};
+use quorate_manifest::text::count_text;
+use quorate_model::domains::DomainKind;
+use quorate_model::random::{Seed, hash_name};
 use quorate_validate::validate;
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -329,7 +330,7 @@ fn is_valid(manifest: &Manifest) -> bool {
 /// The same manifest without objectives: the search has to consider designs that miss them.
 fn without_objectives(manifest: &Manifest) -> Manifest {
     let mut bare = manifest.clone();
-    bare.spec.resilience = quorate_engine::manifest::Resilience::default();
+    bare.spec.resilience = quorate_manifest::manifest::Resilience::default();
     bare
 }
 

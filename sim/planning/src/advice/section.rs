@@ -3,7 +3,7 @@
 use super::{Advice, DesignFigures, Proposal};
 use crate::opening::capitalised;
 use crate::price::price_cell;
-use quorate_report::{
+use quorate_pages::{
     ChartDrawing, PageBlock, PageChart, PageSection, PageTable, TableCell, TableColumn, Tone,
 };
 

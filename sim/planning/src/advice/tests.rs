@@ -4,7 +4,7 @@ use super::search::{is_better, rank};
 use super::*;
 use crate::price::PriceOptions;
 use crate::recovery::Elections;
-use quorate_engine::manifest::load;
+use quorate_manifest::manifest::load;
 use std::collections::BTreeSet;
 
 const THREE_CLOUDS: &str = include_str!("../../../../scenarios/manifests/three-clouds.yaml");

@@ -1,8 +1,8 @@
 //! Tries a changed manifest against the standard suite, so that no advice mends one failure and breaks another.
 
-use quorate_engine::manifest::Manifest;
-use quorate_sim::run::{PreparedScenario, StartedWorld};
-use quorate_sim::suite::suite;
+use quorate_chaos::run::{PreparedScenario, StartedWorld};
+use quorate_chaos::suite::suite;
+use quorate_manifest::manifest::Manifest;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
@@ -122,7 +122,7 @@ pub(super) fn one_after_another(failures: &[(&PreparedScenario, &[u64])]) -> Vec
 #[cfg(test)]
 mod tests {
     use super::*;
-    use quorate_engine::manifest::load;
+    use quorate_manifest::manifest::load;
 
     const THREE_CLOUDS: &str = include_str!("../../../../scenarios/manifests/three-clouds.yaml");
 

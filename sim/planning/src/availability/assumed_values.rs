@@ -4,7 +4,7 @@
 //! the 95th percentile. Shares are at most 1.
 
 use crate::data::{Assumption, PlanningData};
-use quorate_engine::random::{Seed, hash_name};
+use quorate_model::random::{Seed, hash_name};
 use std::collections::BTreeMap;
 
 /// The 95th percentile of the standard normal distribution.

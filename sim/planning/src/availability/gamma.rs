@@ -3,7 +3,7 @@
 //! The incomplete gamma function is by the series and the continued fraction of Numerical Recipes;
 //! random values are by Marsaglia and Tsang (2000).
 
-use quorate_engine::random::SeededRng;
+use quorate_model::random::SeededRng;
 use std::collections::BTreeMap;
 use std::sync::{Mutex, PoisonError};
 
@@ -134,7 +134,7 @@ fn lower_incomplete_gamma(a: f64, x: f64) -> f64 {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use quorate_engine::random::Seed;
+    use quorate_model::random::Seed;
 
     #[test]
     fn quantile_matches_published_tables() {

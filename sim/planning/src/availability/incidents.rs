@@ -7,7 +7,7 @@
 
 use super::assumed_values::AssumedValues;
 use crate::data::{Incident, PlanningData};
-use crate::design::DomainKind;
+use quorate_model::domains::DomainKind;
 use std::collections::BTreeMap;
 
 /// The outages of a kind of domain at a provider, and the time in which they were counted.

@@ -2,7 +2,7 @@
 
 use super::subjects::SubjectFormula;
 use crate::reliability::FailureFormula;
-use quorate_engine::manifest::{Workload, WorkloadNeed};
+use quorate_manifest::manifest::{Workload, WorkloadNeed};
 
 /// The subjects of all workloads, from the formulas that say when each has too few pods of its own.
 pub(super) fn with_needs(

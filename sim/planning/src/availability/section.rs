@@ -6,7 +6,7 @@ mod sensitivity;
 
 use super::{Availability, AvailabilitySubject, SubjectKind};
 pub(crate) use figures::minutes;
-use quorate_report::{PageBlock, PageSection};
+use quorate_pages::{PageBlock, PageSection};
 use sensitivity::{sensitivity_table, tornado_chart};
 use std::collections::BTreeSet;
 

@@ -7,7 +7,7 @@ use crate::design::Design;
 use crate::reliability::{
     DiagramForest, DiagramTooLarge, FailureEvent, FailureEventId, YEAR_MINUTES,
 };
-use quorate_engine::random::Seed;
+use quorate_model::random::Seed;
 
 /// Limit of the effort for all sets of assumptions together, in visits of diagram nodes.
 const SAMPLED_VISITS: usize = 40_000_000;

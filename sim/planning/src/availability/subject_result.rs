@@ -3,10 +3,10 @@
 use super::study::{AvailabilityStudy, FEWEST_SAMPLES};
 use super::subjects::SubjectFormula;
 use super::{AvailabilityClaim, AvailabilitySubject, DowntimeCause, DowntimeRange, NamedCutSet};
-use crate::design::DomainKind;
 use crate::reliability::simulation::simulate_outages;
 use crate::reliability::{FailureEventId, FailureSystem, SolverResult, YEAR_MINUTES};
-use quorate_engine::random::Seed;
+use quorate_model::domains::DomainKind;
+use quorate_model::random::Seed;
 use std::collections::BTreeMap;
 
 /// Limit of the effort for the simulated outages of one subject, in the size of its formula.

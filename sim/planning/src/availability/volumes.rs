@@ -1,11 +1,11 @@
 //! When the volumes of a workload are down, and its pods with them, each as a formula.
 
 use super::subjects::{DesignFormulas, SubjectFormula, SubjectKind};
-use crate::design::DomainKind;
 use crate::placement::{PlacedVolume, VolumeCopies};
 use crate::reliability::FailureFormula;
-use quorate_engine::manifest::{CEPH_MONITORS, Domain, Storage, Workload};
-use quorate_engine::quorum::quorum;
+use quorate_manifest::manifest::{CEPH_MONITORS, Domain, Storage, Workload};
+use quorate_manifest::quorum::quorum;
+use quorate_model::domains::DomainKind;
 use std::collections::BTreeSet;
 
 impl DesignFormulas<'_> {

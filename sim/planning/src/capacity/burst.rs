@@ -5,15 +5,15 @@ use super::growth::growth;
 use super::headroom::more_pods;
 use crate::design::{Design, LostParts};
 use crate::placement::{PodPlacement, SchedulerInput, at_maximum};
-use quorate_engine::manifest::Role;
-use quorate_engine::placement::ResourceList;
-use quorate_engine::plan::expected_duration;
-use quorate_engine::resource::Kind;
-use quorate_engine::scheduling::allocatable;
-use quorate_engine::seam::Verb;
-use quorate_engine::topology::MeshFull;
-use quorate_sim::cloud::{containers, profile};
-use quorate_sim::kube::KubeSettings;
+use quorate_manifest::manifest::Role;
+use quorate_model::call::Verb;
+use quorate_model::resource::Kind;
+use quorate_model::scheduling::allocatable;
+use quorate_model::topology::MeshFull;
+use quorate_placement::ResourceList;
+use quorate_reconcile::plan::expected_duration;
+use quorate_world::cloud::{containers, profile};
+use quorate_world::kube::KubeSettings;
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -88,7 +88,7 @@ fn pools(design: &Design) -> Vec<GrowingPool> {
         let known = design.nodes().iter().find(|node| node.pool == at);
         let by_type = || {
             let name = pool.machine_type.as_deref()?;
-            quorate_engine::catalog::machine(provider.kind, name)
+            quorate_model::catalog::machine(provider.kind, name)
         };
         let machine = known.and_then(|node| node.capacity).or(pool.capacity);
         let each = allocatable(&design.manifest, machine.or_else(by_type));

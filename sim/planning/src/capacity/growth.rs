@@ -6,7 +6,7 @@
 use super::{KINDS, NamedLoss, without, worker_domains};
 use crate::design::{Design, LostParts};
 use crate::placement::{LossTrial, PodPlacement, SchedulerInput};
-use quorate_engine::manifest::Workload;
+use quorate_manifest::manifest::Workload;
 use schemars::JsonSchema;
 use serde::Serialize;
 use std::collections::BTreeMap;

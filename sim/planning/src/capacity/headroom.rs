@@ -3,9 +3,10 @@
 use super::node_losses::NodeLosses;
 use super::traffic::{TrafficShortfall, shortfalls};
 use super::{NamedLoss, without, worker_domains};
-use crate::design::{Design, DomainKind, LostParts};
+use crate::design::{Design, LostParts};
 use crate::placement::{FreeRoom, PackingResult, PodPlacement, SchedulerInput};
-use quorate_engine::manifest::Domain;
+use quorate_manifest::manifest::Domain;
+use quorate_model::domains::DomainKind;
 use schemars::JsonSchema;
 use serde::Serialize;
 use std::collections::BTreeMap;

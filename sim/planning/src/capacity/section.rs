@@ -2,11 +2,11 @@
 
 use super::traffic;
 use super::{Burst, Capacity, Growth, GrowthLimit, Headroom, LargestPod};
-use crate::design::DomainKind;
 use crate::placement::PackingResult;
-use quorate_report::{
+use quorate_manifest::text::count_text;
+use quorate_model::domains::DomainKind;
+use quorate_pages::{
     ChartDrawing, PageBlock, PageChart, PageSection, PageTable, TableCell, TableColumn, Tone,
-    count_text,
 };
 
 /// With more nodes than this, only the one whose loss hurts most is shown.

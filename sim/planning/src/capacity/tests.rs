@@ -5,7 +5,7 @@ use crate::design::LostParts;
 use crate::placement::tests::{PoolOf, any_design, design};
 use crate::placement::{PackingResult, PodPlacement};
 use proptest::prelude::*;
-use quorate_engine::manifest::Autoscale;
+use quorate_manifest::manifest::Autoscale;
 use serde_json::{Value, json};
 use std::sync::Arc;
 

@@ -4,7 +4,7 @@ use super::Headroom;
 use super::section::name;
 use crate::design::Design;
 use crate::placement::PodPlacement;
-use quorate_report::{PageTable, TableCell, TableColumn, Tone};
+use quorate_pages::{PageTable, TableCell, TableColumn, Tone};
 use schemars::JsonSchema;
 use serde::Serialize;
 

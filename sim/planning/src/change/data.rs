@@ -1,8 +1,8 @@
 //! What a change does to data: their failure tolerance, what is lost or stays, and how long copies move.
 
 use super::plan_risk::minutes;
-use quorate_engine::copies::DataTolerance;
-use quorate_engine::plan::{DataEffect, HeldResource, Plan, WaitCondition};
+use quorate_reconcile::copies::DataTolerance;
+use quorate_reconcile::plan::{DataEffect, HeldResource, Plan, WaitCondition};
 use schemars::JsonSchema;
 use serde::Serialize;
 use std::collections::BTreeSet;

@@ -3,8 +3,9 @@
 use super::DataForecast;
 use super::section::minutes;
 use crate::failures::duration_text;
-use quorate_engine::copies::list_names;
-use quorate_report::{PageBlock, TableCell, Tone, count_text};
+use quorate_manifest::text::count_text;
+use quorate_manifest::text::list_names;
+use quorate_pages::{PageBlock, TableCell, Tone};
 
 impl DataForecast {
     /// Sentences for the lead, the worst first, each with a space before it.

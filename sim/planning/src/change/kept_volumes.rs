@@ -4,9 +4,9 @@
 use super::planned::planned_change;
 use crate::design::{Design, KeptVolumes, LostParts};
 use crate::placement::PodPlacement;
-use quorate_engine::copies::list_names;
-use quorate_engine::manifest::{Manifest, Role, Workload};
-use quorate_engine::topology::{MeshFull, Node};
+use quorate_manifest::manifest::{Manifest, Role, Workload};
+use quorate_manifest::text::list_names;
+use quorate_model::topology::{MeshFull, Node};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 

@@ -1,13 +1,15 @@
 //! etcd's members along the steps of a plan: how many may fail, and the risk that too many do.
 
 use super::{ForecastStep, VolumeTolerance};
-use crate::design::{Design, DomainKind};
-use quorate_engine::manifest::Role;
-use quorate_engine::plan::{Plan, Step, WaitCondition};
-use quorate_engine::quorum::{MemberChange, quorum};
-use quorate_engine::resource::ResourceId;
-use quorate_engine::seam::Verb;
-use quorate_engine::time::Span;
+use crate::design::Design;
+use quorate_manifest::manifest::Role;
+use quorate_manifest::quorum::quorum;
+use quorate_manifest::time::Span;
+use quorate_model::call::Verb;
+use quorate_model::domains::DomainKind;
+use quorate_model::resource::ResourceId;
+use quorate_reconcile::plan::{Plan, Step, WaitCondition};
+use quorate_reconcile::quorum::MemberChange;
 use std::collections::{BTreeMap, BTreeSet};
 
 const YEAR_MINUTES: f64 = crate::reliability::YEAR_MINUTES;
@@ -235,9 +237,9 @@ fn fatal_failures_per_year(
 mod tests {
     use super::*;
     use crate::placement::tests::design;
-    use quorate_engine::plan::Reversibility;
-    use quorate_engine::resource::Kind;
-    use quorate_engine::seam::AdapterId;
+    use quorate_model::call::AdapterId;
+    use quorate_model::resource::Kind;
+    use quorate_reconcile::plan::Reversibility;
     use serde_json::{Value, json};
 
     fn step(seconds: u64, after: &[u32], change: Option<MemberChange>) -> Step {

@@ -4,13 +4,13 @@
 //! cluster from their state.
 
 use crate::design::Design;
-use quorate_engine::engine::{FixedSetting, Preview, changed_fixed_settings};
-use quorate_engine::graph::Desired;
-use quorate_engine::manifest::Manifest;
-use quorate_engine::observation::Observation;
-use quorate_engine::plan::{Plan, PlanOverview, name_differences};
-use quorate_engine::scheduling::has_evicting_taints;
-use quorate_engine::topology::{MeshFull, Topology};
+use quorate_manifest::manifest::Manifest;
+use quorate_model::graph::Desired;
+use quorate_model::observation::Observation;
+use quorate_model::scheduling::has_evicting_taints;
+use quorate_model::topology::{MeshFull, Topology};
+use quorate_reconcile::engine::{FixedSetting, Preview, changed_fixed_settings};
+use quorate_reconcile::plan::{Plan, PlanOverview, name_differences};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 

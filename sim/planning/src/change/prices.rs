@@ -5,7 +5,7 @@ use crate::design::Design;
 use crate::price::{
     MonthPrice, PriceOptions, missing_in_either, missing_sentence, normal_month, price_cell,
 };
-use quorate_engine::manifest::Manifest;
+use quorate_manifest::manifest::Manifest;
 use std::sync::Arc;
 
 /// The words for two manifests. None if a mesh has fewer addresses than there are nodes.

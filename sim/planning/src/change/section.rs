@@ -4,7 +4,8 @@ use super::data_section::machines;
 use super::{ChangeForecast, ForecastStep, SimulatedChange, prices};
 use crate::failures::{duration_text, recovery_cell};
 use crate::price::{missing_sentence, price_cell};
-use quorate_report::{PageBlock, PageSection, PageTable, TableCell, TableColumn, Tone, count_text};
+use quorate_manifest::text::count_text;
+use quorate_pages::{PageBlock, PageSection, PageTable, TableCell, TableColumn, Tone};
 
 /// The first steps are shown, and as many irreversible ones after them; `quorate plan` shows all.
 const SHOWN: usize = 60;

@@ -2,11 +2,11 @@
 
 use crate::recovery::RecoveryTimes;
 use crate::report::ReportProgress;
-use quorate_engine::manifest::{LbKind, Manifest};
-use quorate_engine::time::Span;
-use quorate_sim::outcome::{RunOutcome, Verdict};
-use quorate_sim::run::{PreparedScenario, find_outcome};
-use quorate_sim::scenario::{Scenario, ScenarioMeasure};
+use quorate_chaos::outcome::{RunOutcome, Verdict};
+use quorate_chaos::run::{PreparedScenario, find_outcome};
+use quorate_chaos::scenario::{Scenario, ScenarioMeasure};
+use quorate_manifest::manifest::{LbKind, Manifest};
+use quorate_manifest::time::Span;
 use schemars::JsonSchema;
 use serde::Serialize;
 use serde_json::{Value, json};

@@ -4,7 +4,8 @@ use super::ChangeForecast;
 use crate::compare::{differences, headline_table};
 use crate::price::missing_sentence;
 use crate::report::PlanningReport;
-use quorate_report::{PageBlock, Summary, count_text, first_blocks, markdown_comment};
+use quorate_manifest::text::count_text;
+use quorate_pages::{PageBlock, Summary, first_blocks, markdown_comment};
 
 /// Reasons of one kind that are printed; the others are counted.
 const REASONS: usize = 3;

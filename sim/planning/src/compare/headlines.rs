@@ -4,7 +4,7 @@ use crate::availability::minutes_text;
 use crate::objectives::least_available;
 use crate::price::{missing_in_either, missing_sentence};
 use crate::report::PlanningReport;
-use quorate_report::{PageBlock, PageTable, Summary, TableCell, TableColumn};
+use quorate_pages::{PageBlock, PageTable, Summary, TableCell, TableColumn};
 
 /// What `quorate report` prints for two manifests.
 #[must_use]

@@ -147,7 +147,7 @@ impl super::OtherPrice {
     }
 }
 
-fn shown(provider: quorate_engine::manifest::ProviderKind, rest: &[Option<&str>]) -> String {
+fn shown(provider: quorate_manifest::manifest::ProviderKind, rest: &[Option<&str>]) -> String {
     let mut text = word(&provider);
     for part in rest.iter().flatten() {
         text.push(' ');

@@ -1,7 +1,7 @@
 //! The text of a data file. Spreadsheets write UTF-8, UTF-16 or the code page of their country.
 
 use super::DataError;
-use quorate_engine::text::to_utf8;
+use quorate_manifest::text::to_utf8;
 
 /// How ZIP archives (`.xlsx`, `.ods`) and old workbooks (`.xls`) begin.
 const WORKBOOKS: [&[u8]; 2] = [b"PK\x03\x04", b"\xd0\xcf\x11\xe0"];

@@ -4,8 +4,8 @@
 //! when it is first asked for. `data/README.md` of this crate describes their file.
 
 use super::{DataRow, DataTable, MachinePrice, values};
-use quorate_engine::catalog::normal_name;
-use quorate_engine::manifest::ProviderKind;
+use quorate_manifest::manifest::ProviderKind;
+use quorate_model::catalog::normal_name;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{LazyLock, OnceLock};
 

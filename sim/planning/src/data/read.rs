@@ -3,7 +3,7 @@
 
 use super::local_format::in_common_format;
 use super::{DataError, DataRow, DataTable};
-use quorate_report::count_text;
+use quorate_manifest::text::count_text;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// What separates columns. Of two that fit a header equally well, the later one counts.

@@ -15,7 +15,7 @@ const OF_TIME: [(&str, f64); 2] = [("hour", MONTH_HOURS), ("month", 1.0)];
 fn machine(cells: &mut RowReader<'_>) -> MachinePrice {
     let factor = cells.per(&OF_TIME);
     MachinePrice {
-        provider: cells.word("provider", quorate_engine::manifest::ProviderKind::Static),
+        provider: cells.word("provider", quorate_manifest::manifest::ProviderKind::Static),
         region: cells.some("region"),
         machine_type: cells.text("machine_type"),
         monthly: cells.number("price") * factor,
@@ -55,7 +55,7 @@ fn egress(cells: &mut RowReader<'_>) -> EgressPrice {
         );
     }
     EgressPrice {
-        provider: cells.word("provider", quorate_engine::manifest::ProviderKind::Static),
+        provider: cells.word("provider", quorate_manifest::manifest::ProviderKind::Static),
         from: cells.some("from"),
         to,
         to_region,
@@ -85,7 +85,7 @@ fn other(cells: &mut RowReader<'_>) -> OtherPrice {
         BilledItem::Disk => cells.per(&[("GB-month", 1.0), ("GiB-month", 1.0 / GIB)]),
     };
     OtherPrice {
-        provider: cells.word("provider", quorate_engine::manifest::ProviderKind::Static),
+        provider: cells.word("provider", quorate_manifest::manifest::ProviderKind::Static),
         region: cells.some("region"),
         item,
         disk_type,

@@ -5,8 +5,8 @@
 
 use super::age::word;
 use super::{DataRow, DataTable, DataTables};
-use quorate_engine::catalog;
-use quorate_engine::manifest::ProviderKind;
+use quorate_manifest::manifest::ProviderKind;
+use quorate_model::catalog;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// A price list with its source.

@@ -1,9 +1,9 @@
 //! The number of pods that DaemonSets have on the nodes of a design.
 
-use quorate_engine::manifest::{Manifest, Role, Workload};
-use quorate_engine::placement::Cluster;
-use quorate_engine::scheduling::{pod_template, topology_node};
-use quorate_engine::topology::Topology;
+use quorate_manifest::manifest::{Manifest, Role, Workload};
+use quorate_model::scheduling::{pod_template, topology_node};
+use quorate_model::topology::Topology;
+use quorate_placement::Cluster;
 use std::sync::Arc;
 
 /// The topology's manifest, in which each DaemonSet has one replica for each node that it runs on.

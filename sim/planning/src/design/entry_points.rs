@@ -2,8 +2,8 @@
 //! availability count the same ones.
 
 use super::{Design, LostParts};
-use quorate_engine::graph::detour_hubs;
-use quorate_engine::manifest::{LbKind, LbRole, LoadBalancer, Role};
+use quorate_manifest::manifest::{LbKind, LbRole, LoadBalancer, Role};
+use quorate_model::graph::detour_hubs;
 
 impl Design {
     /// The nodes of a load balancer whose addresses clients know: all of them through a DNS name.

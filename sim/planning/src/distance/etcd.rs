@@ -8,10 +8,11 @@
 use super::Latency;
 use super::regions::{ProviderRegion, round_trip};
 use crate::data::PlanningData;
-use crate::design::{Design, DomainKind, LostParts};
-use quorate_engine::manifest::{LbKind, Role};
-use quorate_engine::quorum::quorum;
-use quorate_engine::topology::Node;
+use crate::design::{Design, LostParts};
+use quorate_manifest::manifest::{LbKind, Role};
+use quorate_manifest::quorum::quorum;
+use quorate_model::domains::DomainKind;
+use quorate_model::topology::Node;
 use schemars::JsonSchema;
 use serde::Serialize;
 use std::collections::BTreeSet;

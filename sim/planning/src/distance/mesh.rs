@@ -6,7 +6,7 @@ use super::Latency;
 use super::regions::{ProviderRegion, region_round_trip};
 use crate::data::PlanningData;
 use crate::design::Design;
-use quorate_sim::net::FlowLimits;
+use quorate_world::net::FlowLimits;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 

@@ -2,9 +2,9 @@
 
 use super::Latency;
 use crate::design::Design;
-use quorate_engine::catalog::{self, Rtt, RttSource};
-use quorate_engine::manifest::ProviderKind;
-use quorate_engine::topology::Node;
+use quorate_manifest::manifest::ProviderKind;
+use quorate_model::catalog::{self, Rtt, RttSource};
+use quorate_model::topology::Node;
 use std::collections::BTreeSet;
 
 /// A region of a provider.

@@ -1,7 +1,7 @@
 //! Latency and throughput as a section of a report.
 
 use super::{DistanceCosts, EtcdLatency, FlowLimit, Latency};
-use quorate_report::{PageBlock, PageSection, PageTable, TableCell, TableColumn, Tone};
+use quorate_pages::{PageBlock, PageSection, PageTable, TableCell, TableColumn, Tone};
 
 /// The recommended limit between etcd members, in ms (Red Hat, OpenShift 4.20 documentation).
 const PEERS_MS: f64 = 50.0;

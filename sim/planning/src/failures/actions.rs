@@ -5,8 +5,8 @@ use super::impact::{EntryPointImpact, ImpactLevel};
 use crate::design::{Design, LostParts};
 use crate::placement::RemainingMonitors;
 use crate::recovery::{LostEtcdData, RestoreSource};
-use quorate_engine::manifest::Role;
-use quorate_report::count_text;
+use quorate_manifest::manifest::Role;
+use quorate_manifest::text::count_text;
 
 /// What people have to do while the loss lasts.
 pub(super) fn required_actions(

@@ -6,7 +6,8 @@
 use super::impact::ImpactLevel;
 use super::loss::{LossAnalysis, named};
 use super::{LossRow, loss_name};
-use crate::design::{Design, DomainKind};
+use crate::design::Design;
+use quorate_model::domains::DomainKind;
 use schemars::JsonSchema;
 use serde::Serialize;
 

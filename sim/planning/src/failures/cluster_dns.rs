@@ -7,9 +7,9 @@ use super::impact::{ImpactLevel, remaining_quorum};
 use crate::design::{Design, LostParts};
 use crate::placement::{PodPlacement, TaintOrder};
 use crate::recovery::{DisplacedPod, InterruptedWorkload};
-use quorate_engine::cluster_dns::is_on_each_node;
-use quorate_engine::manifest::Role;
-use quorate_sim::kube::KubeSettings;
+use quorate_manifest::manifest::Role;
+use quorate_model::cluster_dns::is_on_each_node;
+use quorate_world::kube::KubeSettings;
 
 /// Whether names are answered once pods have moved; none without Kubernetes.
 pub(super) fn cluster_dns_impact(

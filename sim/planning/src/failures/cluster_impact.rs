@@ -6,7 +6,7 @@ use super::volume_impact::volume_impacts;
 use super::{ClusterImpact, WorkloadImpact};
 use crate::design::{Design, LostParts};
 use crate::placement::{Aftermath, PodPlacement};
-use quorate_engine::manifest::{Workload, WorkloadNeed};
+use quorate_manifest::manifest::{Workload, WorkloadNeed};
 
 /// The impact of a loss, over all orders in which pods may be placed again.
 pub(super) fn cluster_impact(

@@ -6,7 +6,7 @@
 
 use crate::design::{Design, LostParts};
 use crate::placement::{Luck, OtherPlaces, PodPlacement, VolumeCopies};
-use quorate_engine::manifest::Role;
+use quorate_manifest::manifest::Role;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// A node's copies of a workload's volumes.
@@ -100,7 +100,7 @@ mod tests {
     use crate::placement::tests::{any_design, design};
     use crate::recovery::Elections;
     use proptest::prelude::*;
-    use quorate_engine::random::Seed;
+    use quorate_model::random::Seed;
     use serde_json::{Value, json};
 
     /// Otherwise each of a thousand nodes would be evaluated.

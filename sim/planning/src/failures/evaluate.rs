@@ -4,9 +4,10 @@ use super::any_two::any_two_losses;
 use super::equal_losses::equal_losses;
 use super::loss::{LossAnalysis, TableScope};
 use super::{FailureTable, LossRow, pairs};
-use crate::design::{Design, DomainKind};
+use crate::design::Design;
 use crate::recovery::Elections;
-use quorate_engine::random::Seed;
+use quorate_model::domains::DomainKind;
+use quorate_model::random::Seed;
 use std::collections::BTreeMap;
 
 /// Makes the table. `progress` is told how many of how many losses are evaluated.

@@ -4,8 +4,8 @@
 //! although resolvers keep them for one TTL.
 
 use crate::design::{Design, LostParts};
-use quorate_engine::manifest::{LbKind, LoadBalancer, Role};
-use quorate_engine::quorum::quorum;
+use quorate_manifest::manifest::{LbKind, LoadBalancer, Role};
+use quorate_manifest::quorum::quorum;
 use schemars::JsonSchema;
 use serde::Serialize;
 

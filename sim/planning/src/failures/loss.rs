@@ -11,10 +11,10 @@ use crate::recovery::{
     DisplacedPod, Elections, InterruptedWorkload, LossRecovery, LostPrimary, PodLosses,
     PromotingOperator, recovery,
 };
-use quorate_engine::manifest::Workload;
-use quorate_engine::random::Seed;
-use quorate_sim::database::operator_takeover;
-use quorate_sim::kube::KubeSettings;
+use quorate_manifest::manifest::Workload;
+use quorate_model::random::Seed;
+use quorate_world::database::operator_takeover;
+use quorate_world::kube::KubeSettings;
 use std::collections::BTreeMap;
 
 /// How much of a table is made. Recovery times take longer than all the rest.

@@ -1,7 +1,7 @@
 //! How reports call a loss.
 
 use super::NamedDomain;
-use quorate_report::TableCell;
+use quorate_pages::TableCell;
 
 /// A name as people read it. JSON and CSV keep `DNS service`, by which programs select.
 pub(crate) fn shown_name(name: &str) -> String {
@@ -53,7 +53,7 @@ fn any_of(names: &[String]) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::design::DomainKind;
+    use quorate_model::domains::DomainKind;
 
     #[test]
     fn loss_name_has_the_first_and_the_last_node_by_number() {

@@ -5,9 +5,10 @@
 
 use super::loss::LossAnalysis;
 use super::{ClusterImpact, LossRow};
-use crate::design::{Design, DomainKind};
+use crate::design::Design;
 use crate::failures::impact::{ImpactLevel, RemainingQuorum};
 use crate::placement::RemainingMonitors;
+use quorate_model::domains::DomainKind;
 
 /// At most so many pairs are evaluated, the largest domains first.
 const MOST: usize = 2_000;
@@ -60,7 +61,7 @@ pub(super) fn pairs_with_more_impact(
 /// Zones and regions with all nodes of their provider are left out: the provider stands for them.
 fn is_candidate(design: &Design, at: usize, impact: &ClusterImpact, whole: &ClusterImpact) -> bool {
     let domain = &design.domains[at];
-    let same = |other: &crate::design::FailureDomain| {
+    let same = |other: &quorate_model::domains::FailureDomain| {
         other.kind < domain.kind && other.takes_the_same(domain)
     };
     if domain.kind != DomainKind::Node && design.domains[..at].iter().any(same) {
@@ -89,7 +90,8 @@ fn are_comparable(design: &Design, a: usize, b: usize) -> bool {
 
 fn are_disjoint(design: &Design, a: usize, b: usize) -> bool {
     let (a, b) = (&design.domains[a], &design.domains[b]);
-    let within = |small: &crate::design::FailureDomain, large: &crate::design::FailureDomain| {
+    let within = |small: &quorate_model::domains::FailureDomain,
+                  large: &quorate_model::domains::FailureDomain| {
         small.nodes.is_subset(&large.nodes) && small.dns.is_subset(&large.dns)
     };
     !within(a, b) && !within(b, a)

@@ -2,10 +2,11 @@
 
 use super::impact::EntryPointImpact;
 use super::{LossRow, loss_name, name_cell};
-use crate::design::DomainKind;
 use crate::recovery::{LostEtcdData, RecoveryTimes, RestoreSource};
-use quorate_engine::manifest::Replication;
-use quorate_report::{PageTable, TableCell, TableColumn, Tone, count_text};
+use quorate_manifest::manifest::Replication;
+use quorate_manifest::text::count_text;
+use quorate_model::domains::DomainKind;
+use quorate_pages::{PageTable, TableCell, TableColumn, Tone};
 
 /// A row for each loss.
 pub(super) fn recovery_table(rows: &[LossRow]) -> PageTable {

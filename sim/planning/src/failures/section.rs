@@ -7,7 +7,7 @@ use super::{
     shown_name,
 };
 use crate::placement::RemainingMonitors;
-use quorate_report::{PageBlock, PageSection, PageTable, TableCell, TableColumn, Tone};
+use quorate_pages::{PageBlock, PageSection, PageTable, TableCell, TableColumn, Tone};
 
 impl From<ImpactLevel> for Tone {
     fn from(level: ImpactLevel) -> Self {

@@ -3,7 +3,7 @@
 use super::VolumeImpact;
 use super::impact::ImpactLevel;
 use crate::placement::{RemainingMonitors, VolumeState};
-use quorate_engine::manifest::Workload;
+use quorate_manifest::manifest::Workload;
 
 impl RemainingMonitors {
     /// Whether Ceph works, in the worst case.

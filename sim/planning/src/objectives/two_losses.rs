@@ -49,7 +49,7 @@ pub(super) fn two_losses_result(losses: &AnyTwoLosses) -> ObjectiveResult {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::design::DomainKind;
+    use quorate_model::domains::DomainKind;
 
     fn losses(pairs: usize, evaluated: usize, fatal: usize) -> ObjectiveResult {
         let names = (1..=fatal).map(|number| format!("pair {number}"));

@@ -3,7 +3,8 @@
 use super::some_of;
 use crate::data::PlanningData;
 use crate::price::{DesignPrice, PriceGroup, price_cell};
-use quorate_report::{PageAnswer, Tone, count_text};
+use quorate_manifest::text::count_text;
+use quorate_pages::{PageAnswer, Tone};
 
 /// The total, with what it lacks and its largest part. None: the tables could not be read.
 pub(crate) fn cost_answer(priced: Option<(&DesignPrice, &PlanningData)>) -> PageAnswer {

@@ -1,12 +1,12 @@
 //! A recording as the items of the picture: the place, the look and the words of each fact.
 
-use quorate_engine::manifest::Manifest;
-use quorate_engine::seam::CopyState;
-use quorate_report::ItemLook::{self, Lost, Moved, Unknown, Waits, Works};
-use quorate_report::{ItemShape, PictureItem, PictureSlot};
-use quorate_sim::ids::EndpointId;
-use quorate_sim::kube::PodProgress;
-use quorate_sim::recording::{ClusterFact, MachineState, MemberState, RecordedPod, RunRecording};
+use quorate_manifest::manifest::Manifest;
+use quorate_model::call::CopyState;
+use quorate_pages::ItemLook::{self, Lost, Moved, Unknown, Waits, Works};
+use quorate_pages::{ItemShape, PictureItem, PictureSlot};
+use quorate_world::ids::EndpointId;
+use quorate_world::kube::PodProgress;
+use quorate_world::recording::{ClusterFact, MachineState, MemberState, RecordedPod, RunRecording};
 use std::ops::Range;
 
 /// How an item is, and the same in words.

@@ -3,13 +3,15 @@
 use super::items::{items, line};
 use crate::failures::duration_text;
 use crate::unknowns;
-use quorate_engine::manifest::Manifest;
-use quorate_engine::time::{Span, Time};
-use quorate_engine::units::Duration;
-use quorate_report::{ItemLook, PictureRun, PictureSlot, TableCell, Tone, count_text};
-use quorate_sim::outcome::{RunOutcome, TimelineNote, TimelineTrack, Verdict};
-use quorate_sim::recording::{ClusterFact, RunRecording};
-use quorate_sim::report::{FailureImpact, ScenarioRuns, failure_cause};
+use quorate_chaos::outcome::{RunOutcome, Verdict};
+use quorate_chaos::report::{FailureImpact, ScenarioRuns, failure_cause};
+use quorate_manifest::manifest::Manifest;
+use quorate_manifest::text::count_text;
+use quorate_manifest::time::{Span, Time};
+use quorate_manifest::units::Duration;
+use quorate_pages::{ItemLook, PictureRun, PictureSlot, TableCell, Tone};
+use quorate_world::recording::{ClusterFact, RunRecording};
+use quorate_world::timeline::{TimelineNote, TimelineTrack};
 use std::cmp::Reverse;
 
 /// Groups of users that a run shows: those with the most failed requests.

@@ -1,9 +1,9 @@
 //! What to do first: from the findings of validation, and from the parts of the manifest that causes of runs name.
 
 use super::{RecordedFailure, capitalised, sentence, some_of};
-use quorate_engine::diagnostic::{Finding, Severity};
-use quorate_engine::manifest::Manifest;
-use quorate_report::FirstStep;
+use quorate_manifest::diagnostic::{Finding, Severity};
+use quorate_manifest::manifest::Manifest;
+use quorate_pages::FirstStep;
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
 

@@ -2,8 +2,8 @@
 
 use super::{PodPlacement, SEED};
 use crate::design::LostParts;
-use quorate_engine::placement::{Pod, TemplateId};
-use quorate_losses::evaluator::{CauseKind, Fate, Loss, Outcome};
+use quorate_impact::evaluator::{CauseKind, Fate, Loss, Outcome};
+use quorate_placement::{Pod, TemplateId};
 
 /// What a loss has done to a placement.
 pub(crate) struct Aftermath {

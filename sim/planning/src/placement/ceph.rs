@@ -7,8 +7,8 @@
 use super::SchedulerInput;
 use super::input::SchedulerNode;
 use crate::design::LostParts;
-use quorate_engine::manifest::{CEPH_MONITORS, Storage, StorageEngine, copies_fit};
-use quorate_engine::quorum::quorum;
+use quorate_manifest::manifest::{CEPH_MONITORS, Storage, StorageEngine, copies_fit};
+use quorate_manifest::quorum::quorum;
 use schemars::JsonSchema;
 use serde::Serialize;
 use std::collections::BTreeMap;

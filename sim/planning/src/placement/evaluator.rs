@@ -2,11 +2,11 @@
 
 use super::PodPlacement;
 use crate::design::Design;
-use quorate_engine::manifest::{Cluster, Role, Workload};
-use quorate_engine::placement::TemplateId;
-use quorate_losses::evaluator::{Behavior, Evaluator, Gate, Replacement, VolumeMove};
+use quorate_impact::evaluator::{Behavior, Evaluator, Gate, Replacement, VolumeMove};
+use quorate_manifest::manifest::{Cluster, Role, Workload};
+use quorate_placement::TemplateId;
 use quorate_rules::ZoneHealth;
-use quorate_sim::kube::KubeSettings;
+use quorate_world::kube::KubeSettings;
 use std::collections::BTreeMap;
 
 /// How the cluster reacts by itself: no Node is deleted, and no pool grows.

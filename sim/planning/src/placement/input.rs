@@ -2,9 +2,9 @@
 //! requests.
 
 use crate::design::Design;
-use quorate_engine::manifest::{Domain, Role, Spread, Storage, WhenUnsatisfiable, Workload};
-use quorate_engine::placement::{self, Cluster, NodeState, ResourceList, TemplateId};
-use quorate_engine::scheduling::{pod_template, spreads, topology_node};
+use quorate_manifest::manifest::{Domain, Role, Spread, Storage, WhenUnsatisfiable, Workload};
+use quorate_model::scheduling::{pod_template, spreads, topology_node};
+use quorate_placement::{self, Cluster, NodeState, ResourceList, TemplateId};
 use std::collections::BTreeMap;
 use std::num::NonZeroUsize;
 use std::sync::Arc;

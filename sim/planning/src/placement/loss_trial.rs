@@ -3,7 +3,7 @@
 //! Does the same as [`PodPlacement::rescheduled`] on one copy of the scheduler's state, and undoes it.
 
 use super::{FreeRoom, PodPlacement, SEED};
-use quorate_engine::placement::{Cluster, NodeId, NodeState, Pod};
+use quorate_placement::{Cluster, NodeId, NodeState, Pod};
 use std::collections::BTreeSet;
 
 /// Tests losses on a placement without pending pods.

@@ -8,7 +8,7 @@
 
 use super::{PodPlacement, SEED, VolumeCopies};
 use crate::design::{Design, LostParts};
-use quorate_engine::placement::{Cluster, NodeId, Pod, TemplateId};
+use quorate_placement::{Cluster, NodeId, Pod, TemplateId};
 use std::cell::OnceCell;
 use std::collections::{BTreeMap, BTreeSet};
 

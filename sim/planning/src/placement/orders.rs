@@ -5,8 +5,8 @@
 
 use super::{Aftermath, PodPlacement};
 use crate::design::LostParts;
-use quorate_engine::placement::{NodeId, NodeState, Pod};
-use quorate_losses::evaluator::{Loss, Outcome};
+use quorate_impact::evaluator::{Loss, Outcome};
+use quorate_placement::{NodeId, NodeState, Pod};
 use std::collections::BTreeSet;
 
 /// For up to so many nodes all orders are tried.

@@ -7,8 +7,8 @@
 use super::input::SchedulerInput;
 use super::{FreeRoom, PodPlacement};
 use crate::design::{Design, LostParts};
-use quorate_engine::manifest::Spread;
-use quorate_engine::placement::{NodeId, TemplateId};
+use quorate_manifest::manifest::Spread;
+use quorate_placement::{NodeId, TemplateId};
 use schemars::JsonSchema;
 use serde::Serialize;
 use std::collections::{BTreeMap, BTreeSet};

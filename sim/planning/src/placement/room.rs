@@ -1,7 +1,7 @@
 //! Free room on nodes, read from the scheduler's state by the numbers of a design.
 
 use super::SchedulerInput;
-use quorate_engine::placement::{Cluster, NodeId, NodeState, ResourceList, TemplateId};
+use quorate_placement::{Cluster, NodeId, NodeState, ResourceList, TemplateId};
 
 /// A view of the scheduler's state.
 #[derive(Debug, Clone, Copy)]

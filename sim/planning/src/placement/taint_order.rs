@@ -2,8 +2,8 @@
 
 use super::PodPlacement;
 use crate::design::LostParts;
-use quorate_engine::random::{SeededRng, shuffle};
-use quorate_engine::time::Span;
+use quorate_manifest::time::Span;
+use quorate_model::random::{SeededRng, shuffle};
 use std::collections::BTreeMap;
 
 /// The times from NotReady until the taints, for the lost nodes that get one.

@@ -8,7 +8,7 @@ mod tight;
 pub(crate) use loops::any_design;
 
 use super::*;
-use quorate_engine::manifest::{Manifest, Role};
+use quorate_manifest::manifest::{Manifest, Role};
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
 
@@ -156,7 +156,7 @@ fn at_maximum_places_pending_pods() {
     let manifest = Arc::make_mut(&mut design.manifest);
     let pool = &mut manifest.spec.node_pools[1];
     pool.count = None;
-    pool.autoscale = Some(quorate_engine::manifest::Autoscale { min: 1, max: 3 });
+    pool.autoscale = Some(quorate_manifest::manifest::Autoscale { min: 1, max: 3 });
     let small = Design::with_pool_sizes(&design.manifest, BTreeMap::new()).expect("room");
     assert_eq!(
         PodPlacement::scheduled(&small, &LostParts::default()).pending(),

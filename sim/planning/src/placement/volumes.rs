@@ -6,7 +6,7 @@
 
 use super::copy_nodes::CopyNodes;
 use super::{PodPlacement, RemainingMonitors, SchedulerInput};
-use quorate_engine::manifest::{Domain, StorageEngine};
+use quorate_manifest::manifest::{Domain, StorageEngine};
 use schemars::JsonSchema;
 use serde::Serialize;
 

@@ -5,8 +5,8 @@ use crate::data::{
     BilledItem, Currency, MONTH_HOURS, MachinePrice, OtherPrice, PlanningData, word,
 };
 use crate::design::Design;
-use quorate_engine::manifest::{Manifest, NodePool, ProviderKind, Role};
-use quorate_engine::units::MoneyCurrency;
+use quorate_manifest::manifest::{Manifest, NodePool, ProviderKind, Role};
+use quorate_manifest::units::MoneyCurrency;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The items that have been added so far.

@@ -3,8 +3,8 @@
 use super::bill::{MonthlyBill, is_own_hardware};
 use super::{PriceGroup, PriceLine};
 use crate::data::{BilledItem, GIB, OtherPrice, PlanningData, word};
-use quorate_engine::catalog::billed_disk_type;
-use quorate_engine::manifest::{NodePool, ProviderKind};
+use quorate_manifest::manifest::{NodePool, ProviderKind};
+use quorate_model::catalog::billed_disk_type;
 use std::collections::BTreeMap;
 
 /// A disk of each machine of a pool.

@@ -9,9 +9,9 @@ use super::zone::ProviderZone;
 use crate::data::PlanningData;
 use crate::design::{Design, LostParts};
 use crate::placement::PodPlacement;
-use quorate_engine::manifest::{Role, Workload};
-use quorate_engine::timing::EtcdTiming;
-use quorate_engine::topology::{Node, Topology};
+use quorate_manifest::manifest::{Role, Workload};
+use quorate_model::timing::EtcdTiming;
+use quorate_model::topology::{Node, Topology};
 
 /// A machine with pods of a workload: its id, its zone, and its share of these pods.
 pub(super) type PodMachine<'a> = (&'a str, ProviderZone, f64);

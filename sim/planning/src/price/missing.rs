@@ -1,7 +1,7 @@
 //! The words for what a total, or the difference of two, leaves out.
 
 use super::{MonthPrice, UnknownPrice};
-use quorate_report::count_text;
+use quorate_manifest::text::count_text;
 use std::collections::BTreeSet;
 
 /// Machine types are all named; of other items at most so many.

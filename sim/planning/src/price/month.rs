@@ -6,9 +6,10 @@ use super::tariff;
 use super::traffic::TrafficVolumes;
 use super::{FailoverMonth, MonthPrice, PriceLine, UnknownPrice};
 use crate::data::{Currency, MONTH_HOURS, PlanningData};
-use crate::design::{Design, DomainKind, LostParts};
+use crate::design::{Design, LostParts};
 use crate::placement::PodPlacement;
-use quorate_engine::manifest::NodePool;
+use quorate_manifest::manifest::NodePool;
+use quorate_model::domains::DomainKind;
 use std::cell::LazyCell;
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -3,8 +3,8 @@
 use super::flows::{PodMachine, TrafficModel};
 use super::traffic::{TrafficPurpose, TrafficVolumes};
 use super::zone::ProviderZone;
-use quorate_engine::manifest::{DataSet, Domain, Role, StorageEngine, Workload};
-use quorate_engine::resource::ResourceId;
+use quorate_manifest::manifest::{DataSet, Domain, Role, StorageEngine, Workload};
+use quorate_model::resource::ResourceId;
 use std::collections::BTreeMap;
 
 /// Shares by zone.

@@ -3,7 +3,7 @@
 use super::missing::{missing_sentence, missing_text};
 use super::{DesignPrice, MonthPrice, PriceGroup, PriceLine};
 use crate::data::{Currency, MONTH_HOURS, PlanningData};
-use quorate_report::{
+use quorate_pages::{
     ChartDrawing, PageBlock, PageChart, PageSection, PageTable, TableCell, TableColumn,
 };
 use std::collections::{BTreeMap, BTreeSet};

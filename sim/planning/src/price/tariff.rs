@@ -4,7 +4,7 @@ use super::traffic::{TrafficRoute, TrafficVolumes};
 use super::{PriceGroup, PriceLine, UnknownPrice};
 use crate::data::{Currency, EgressDestination, EgressPrice, PlanningData, TierMeter, UsedRow};
 use crate::design::Design;
-use quorate_engine::manifest::{Manifest, ProviderKind};
+use quorate_manifest::manifest::{Manifest, ProviderKind};
 use schemars::JsonSchema;
 use serde::Serialize;
 use std::collections::{BTreeMap, BTreeSet};

@@ -1,9 +1,9 @@
 //! Zones, and how bills name the traffic between them.
 
 use crate::data::EgressDestination;
-use quorate_engine::catalog;
-use quorate_engine::manifest::ProviderKind;
-use quorate_engine::topology::Node;
+use quorate_manifest::manifest::ProviderKind;
+use quorate_model::catalog;
+use quorate_model::topology::Node;
 
 /// A zone of a provider.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]

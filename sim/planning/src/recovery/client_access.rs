@@ -3,10 +3,10 @@
 use super::{LOSSES, RecoveryTimes};
 use crate::design::{Design, LostParts};
 use crate::failures::impact::{EntryPointImpact, ImpactLevel, api_impact, ingress_impact};
-use quorate_engine::manifest::{BackendCheck, Dns, LbKind, LoadBalancer};
-use quorate_engine::random::{Seed, SeededRng, shuffle};
-use quorate_engine::time::Span;
-use quorate_sim::traffic::{ForwardSettings, PopulationSettings, ResolverSettings};
+use quorate_manifest::manifest::{BackendCheck, Dns, LbKind, LoadBalancer};
+use quorate_manifest::time::Span;
+use quorate_model::random::{Seed, SeededRng, shuffle};
+use quorate_world::traffic::{ForwardSettings, PopulationSettings, ResolverSettings};
 
 /// Until the first write through the API's entry point succeeds: a client waits for its timeout at
 /// each dead address, the load balancer for its own at each dead server, and all wait for a leader.

@@ -4,8 +4,8 @@ use super::leader::{FSYNC, median_one_way};
 use super::{LOSSES, RecoveryTimes};
 use crate::design::{Design, LostParts};
 use crate::failures::impact::{ImpactLevel, remaining_quorum};
-use quorate_engine::random::Seed;
-use quorate_engine::time::Span;
+use quorate_manifest::time::Span;
+use quorate_model::random::Seed;
 use schemars::JsonSchema;
 use serde::Serialize;
 

@@ -2,13 +2,13 @@
 
 use crate::design::{Design, LostParts};
 use crate::failures::impact::{ImpactLevel, remaining_quorum};
-use quorate_engine::manifest::Role;
-use quorate_engine::quorum::EtcdVersion;
-use quorate_engine::random::{Seed, SeededRng};
-use quorate_engine::time::Span;
-use quorate_engine::timing::EtcdTiming;
-use quorate_sim::etcd::comparison::election::{ElectionSetting, leader_losses};
-use quorate_sim::etcd::{EtcdOptions, EtcdRelease};
+use quorate_manifest::manifest::Role;
+use quorate_manifest::time::Span;
+use quorate_model::etcd_version::EtcdVersion;
+use quorate_model::random::{Seed, SeededRng};
+use quorate_model::timing::EtcdTiming;
+use quorate_world::etcd::comparison::election::{ElectionSetting, leader_losses};
+use quorate_world::etcd::{EtcdOptions, EtcdRelease};
 use std::collections::BTreeMap;
 
 /// Simulated losses of a leader for each setting; later draws are from their results.

@@ -5,12 +5,12 @@ use super::{DisplacedPod, InterruptedWorkload, LOSSES, RecoveryTimes};
 use crate::design::{Design, LostParts};
 use crate::failures::impact::{ImpactLevel, remaining_quorum};
 use crate::placement::TaintOrder;
-use quorate_engine::manifest::Role;
-use quorate_engine::random::Seed;
-use quorate_engine::time::Span;
-use quorate_losses::evaluator::Fate;
-use quorate_sim::failover::DETECTION;
-use quorate_sim::kube::KubeSettings;
+use quorate_impact::evaluator::Fate;
+use quorate_manifest::manifest::Role;
+use quorate_manifest::time::Span;
+use quorate_model::random::Seed;
+use quorate_world::failover::DETECTION;
+use quorate_world::kube::KubeSettings;
 use std::collections::BTreeMap;
 
 /// Until the witnesses count a silent machine as gone.

@@ -3,7 +3,7 @@
 //! Two hash tables with open addressing, hashed by the engine's own [`mix`]. They are never
 //! iterated, so no result depends on their order. Does not know what a diagram means.
 
-use quorate_engine::random::mix;
+use quorate_model::random::mix;
 
 /// The number of a node. The first two are the ends of every diagram.
 pub(super) type DiagramRef = u32;

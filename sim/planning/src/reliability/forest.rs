@@ -6,7 +6,7 @@
 use super::arena::{DiagramNode, DiagramRef, ONE};
 use super::diagram::DiagramBuilder;
 use super::{FailureEventId, FailureFormula};
-use quorate_engine::random::SeededRng;
+use quorate_model::random::SeededRng;
 
 /// The diagram of a formula has more nodes, or takes more steps, than the budget allows.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]

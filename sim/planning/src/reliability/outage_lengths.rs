@@ -1,6 +1,6 @@
 //! Distributions of outage lengths around their mean.
 
-use quorate_engine::random::SeededRng;
+use quorate_model::random::SeededRng;
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -101,7 +101,7 @@ fn pick(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use quorate_engine::random::Seed;
+    use quorate_model::random::Seed;
 
     #[test]
     fn draw_and_rest_have_the_given_mean() {

@@ -13,7 +13,7 @@ pub use outages::{SamplingMethod, SimulatedOutages, simulate_outages};
 
 use super::outage_lengths::exponential;
 use super::{FailureEvent, FailureFormula, YEAR_MINUTES};
-use quorate_engine::random::{Seed, SeededRng};
+use quorate_model::random::{Seed, SeededRng};
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
 

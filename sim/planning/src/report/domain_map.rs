@@ -1,8 +1,9 @@
 //! The map of failure domains.
 
-use crate::design::{Design, DomainKind};
-use quorate_engine::manifest::Role;
-use quorate_report::MapPlace;
+use crate::design::Design;
+use quorate_manifest::manifest::Role;
+use quorate_model::domains::DomainKind;
+use quorate_pages::MapPlace;
 use std::collections::BTreeMap;
 
 /// Providers, regions and zones with their nodes.

@@ -3,7 +3,7 @@
 
 use super::PlanningReport;
 use crate::availability::minutes_text;
-use crate::design::{Design, DomainKind};
+use crate::design::Design;
 use crate::failures::impact::ImpactLevel;
 use crate::failures::{LossRow, duration_text, loss_name, parts_down, shown_name};
 use crate::objectives::{least_available, longest_recovery};
@@ -13,9 +13,10 @@ use crate::opening::{
 };
 use crate::suite_check::lost_domain;
 use crate::unknowns;
-use quorate_engine::manifest::{Domain, Manifest};
-use quorate_report::{FirstStep, PageAnswer, PageOpening, TableCell, Tone};
-use quorate_sim::suite::{SuiteFailure, suite};
+use quorate_chaos::suite::{SuiteFailure, suite};
+use quorate_manifest::manifest::{Domain, Manifest};
+use quorate_model::domains::DomainKind;
+use quorate_pages::{FirstStep, PageAnswer, PageOpening, TableCell, Tone};
 use std::sync::Arc;
 
 /// How the names of the suite's failures begin that lose one failure domain.

@@ -6,7 +6,7 @@ use crate::data::SourceEvidence;
 use crate::objectives::ObjectiveResult;
 use crate::simulated_losses::SimulatedLoss;
 use crate::unknowns;
-use quorate_report::{
+use quorate_pages::{
     ChartDrawing, PageBlock, PageChart, PageSection, PageTable, TableCell, TableColumn, Tone,
 };
 

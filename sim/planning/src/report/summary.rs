@@ -4,7 +4,8 @@ use super::PlanningReport;
 use crate::objectives::least_available;
 use crate::price::missing_sentence;
 use crate::unknowns;
-use quorate_report::{PageBlock, PageSection, PageTable, Summary, count_text, first_blocks};
+use quorate_manifest::text::count_text;
+use quorate_pages::{PageBlock, PageSection, PageTable, Summary, first_blocks};
 
 impl PlanningReport {
     /// Warnings of one kind that a summary prints; the others are counted.

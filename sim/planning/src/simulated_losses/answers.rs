@@ -2,7 +2,7 @@
 
 use crate::failures::impact::ImpactLevel;
 use crate::failures::{ClusterImpact, WorkloadImpact};
-use quorate_engine::manifest::{Workload, WorkloadNeed};
+use quorate_manifest::manifest::{Workload, WorkloadNeed};
 
 /// Whether a workload answers, and the share of good requests that shows it, in millionths. `None` if
 /// that depends on the order in which nodes are found dead.

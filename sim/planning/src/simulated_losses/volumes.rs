@@ -1,9 +1,10 @@
 //! Losses after which the table cannot say whether volumes work, so that a simulation may differ.
 
-use crate::design::{Design, FailureDomain};
+use crate::design::Design;
 use crate::failures::ClusterImpact;
 use crate::placement::RemainingMonitors;
-use quorate_engine::manifest::{Manifest, StorageEngine, Workload};
+use quorate_manifest::manifest::{Manifest, StorageEngine, Workload};
+use quorate_model::domains::FailureDomain;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 

@@ -1,15 +1,16 @@
 //! Availability of whole designs, compared with calculations by hand.
 
 use crate::tables::{data, incident, with};
-use quorate_engine::manifest::{Manifest, load};
+use quorate_manifest::manifest::{Manifest, load};
+use quorate_model::domains::DomainKind;
+use quorate_pages::PageTable;
 use quorate_planning::availability::{
     Availability, AvailabilityOptions, AvailabilitySubject, SubjectKind, availability,
     failure_events,
 };
 use quorate_planning::data::PlanningData;
-use quorate_planning::design::{Design, DomainKind};
+use quorate_planning::design::Design;
 use quorate_planning::reliability::{FailureEventId, FailureFormula, YEAR_MINUTES};
-use quorate_report::PageTable;
 use serde_json::json;
 use std::sync::Arc;
 

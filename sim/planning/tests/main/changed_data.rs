@@ -1,14 +1,15 @@
 //! What the forecast of a change says about data.
 
 use crate::changes::{figure, forecast};
-use quorate_engine::manifest::{Manifest, Workload};
-use quorate_engine::random::Seed;
+use quorate_manifest::manifest::{Manifest, Workload};
+use quorate_model::domains::DomainKind;
+use quorate_model::random::Seed;
+use quorate_pages::PageBlock;
 use quorate_planning::change::forecast_change;
 use quorate_planning::data::{DataDate, PlanningData};
-use quorate_planning::design::{Design, DomainKind};
+use quorate_planning::design::Design;
 use quorate_planning::failures::failure_table;
 use quorate_planning::report::{ReportOptions, report, report_after_change};
-use quorate_report::PageBlock;
 use serde_json::{Value, json};
 use std::sync::Arc;
 

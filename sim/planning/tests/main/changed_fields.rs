@@ -4,14 +4,14 @@
 mod edits;
 
 use edits::{Edit, Replacement, Schema, edited, with_companions};
-use quorate_engine::diagnostic::Severity;
-use quorate_engine::manifest::{self, Manifest, schema_of_manifest};
-use quorate_engine::random::Seed;
-use quorate_engine::topology::static_hosts;
+use quorate_chaos::outcome::Verdict;
+use quorate_chaos::run::PreparedScenario;
+use quorate_manifest::diagnostic::Severity;
+use quorate_manifest::manifest::{self, Manifest, schema_of_manifest};
+use quorate_model::random::Seed;
+use quorate_model::topology::static_hosts;
 use quorate_planning::change::forecast_change;
 use quorate_planning::data::PlanningData;
-use quorate_sim::outcome::Verdict;
-use quorate_sim::run::PreparedScenario;
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use std::slice::from_ref;

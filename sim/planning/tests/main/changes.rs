@@ -1,19 +1,21 @@
 //! The forecast of a change has the steps that `quorate plan` shows.
 
 use crate::random_manifest::{numbers, random_manifest};
-use quorate_engine::engine::{Engine, Mode, Preview, Task, etcd_version};
-use quorate_engine::exec::{QuorumRules, RunLimits};
-use quorate_engine::graph::Desired;
-use quorate_engine::journal::JournalEntry;
-use quorate_engine::manifest::Manifest;
-use quorate_engine::observation::Observation;
-use quorate_engine::quorum::Policy;
-use quorate_engine::random::Seed;
-use quorate_engine::seam::{AdapterId, Call, Effect, EngineExit, Event, Reply, Verb};
-use quorate_engine::time::{Span, Time};
-use quorate_engine::topology::{Topology, TopologyInputs};
+use quorate_manifest::manifest::Manifest;
+use quorate_manifest::time::{Span, Time};
+use quorate_model::call::{AdapterId, Call, Reply, Verb};
+use quorate_model::etcd_version::etcd_version;
+use quorate_model::graph::Desired;
+use quorate_model::observation::Observation;
+use quorate_model::random::Seed;
+use quorate_model::topology::{Topology, TopologyInputs};
 use quorate_planning::change::{ChangeForecast, SimulatedChange, forecast_change};
 use quorate_planning::data::PlanningData;
+use quorate_reconcile::engine::{Engine, Mode, Preview, Task};
+use quorate_reconcile::exec::{QuorumRules, RunLimits};
+use quorate_reconcile::journal::JournalEntry;
+use quorate_reconcile::quorum::Policy;
+use quorate_reconcile::seam::{Effect, EngineExit, Event};
 use serde_json::json;
 use std::collections::BTreeSet;
 use std::sync::{Arc, LazyLock};
@@ -130,7 +132,7 @@ fn forecast_has_the_steps_of_the_plan_for_random_manifests() {
         let topology = quorate_planning::design::Design::of(&old).unwrap().topology;
         let earlier = [Desired::of(Arc::new(topology))];
         let observed = Observation::as_desired(&earlier[0]);
-        quorate_engine::plan::name_differences(&mut preview.plan, &earlier, &observed);
+        quorate_reconcile::plan::name_differences(&mut preview.plan, &earlier, &observed);
         let changes = preview.plan.steps.iter();
         let changes = changes.filter(|step| !matches!(step.verb, Verb::Await | Verb::Read));
         let mut planned: Vec<_> = changes

@@ -2,9 +2,10 @@
 //! table.
 
 use crate::random_tables::{is_short, losses_of, random_tables};
-use quorate_engine::diagnostic::{Finding, Severity};
-use quorate_engine::manifest::{Domain, Resilience, Role};
-use quorate_planning::design::{Design, DomainKind};
+use quorate_manifest::diagnostic::{Finding, Severity};
+use quorate_manifest::manifest::{Domain, Resilience, Role};
+use quorate_model::domains::DomainKind;
+use quorate_planning::design::Design;
 use quorate_planning::failures::ClusterImpact;
 use quorate_planning::failures::impact::{ImpactLevel, RemainingQuorum};
 use std::collections::BTreeSet;

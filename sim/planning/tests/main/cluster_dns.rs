@@ -1,8 +1,8 @@
 //! Names inside the cluster are answered after each loss of a provider.
 
 use crate::small_cluster::small_cluster;
-use quorate_engine::random::Seed;
-use quorate_planning::design::DomainKind;
+use quorate_model::domains::DomainKind;
+use quorate_model::random::Seed;
 use quorate_planning::failures::failure_table;
 use quorate_planning::failures::impact::ImpactLevel;
 use serde_json::json;

@@ -1,11 +1,11 @@
 //! Latencies of a known cluster, compared with calculations by hand.
 
-use quorate_engine::manifest::load;
+use quorate_manifest::manifest::load;
+use quorate_pages::PageTable;
 use quorate_planning::data::PlanningData;
 use quorate_planning::design::Design;
 use quorate_planning::distance::{DistanceCosts, FlowLimit, distance};
-use quorate_report::PageTable;
-use quorate_sim::net::FlowLimits;
+use quorate_world::net::FlowLimits;
 use std::sync::Arc;
 
 const THREE_CLOUDS: &str = include_str!("../../../../scenarios/manifests/three-clouds.yaml");

@@ -4,9 +4,10 @@
 use crate::availability::{few, only};
 use crate::random_manifest::numbers;
 use crate::random_tables::{losses_of, random_tables};
-use quorate_engine::manifest::{Domain, Resilience};
+use quorate_manifest::manifest::{Domain, Resilience};
+use quorate_model::domains::DomainKind;
 use quorate_planning::availability::{AvailabilityOptions, availability, workload_losses};
-use quorate_planning::design::{Design, DomainKind};
+use quorate_planning::design::Design;
 use quorate_planning::failures::ClusterImpact;
 use quorate_planning::failures::impact::ImpactLevel;
 use quorate_planning::objectives::{availability_objective, loss_objectives};

@@ -1,10 +1,11 @@
 //! What a report makes of the objects in `workloadsFrom`.
 
 use crate::objects::{controller, design_with, object, pool, webhook};
-use quorate_engine::random::Seed;
+use quorate_model::domains::DomainKind;
+use quorate_model::random::Seed;
 use quorate_planning::capacity::{GrowthLimit, capacity};
 use quorate_planning::data::{DataDate, PlanningData};
-use quorate_planning::design::{Design, DomainKind, LostParts};
+use quorate_planning::design::{Design, LostParts};
 use quorate_planning::failures::impact::ImpactLevel;
 use quorate_planning::failures::{LossRow, failure_table};
 use quorate_planning::placement::{PackingResult, PodPlacement};

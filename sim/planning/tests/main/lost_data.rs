@@ -3,9 +3,9 @@
 
 use crate::availability::{few, only, subject};
 use crate::small_cluster::small_cluster;
-use quorate_engine::random::Seed;
+use quorate_model::domains::DomainKind;
+use quorate_model::random::Seed;
 use quorate_planning::availability::{SubjectKind, availability};
-use quorate_planning::design::DomainKind;
 use quorate_planning::failures::impact::ImpactLevel;
 use quorate_planning::failures::{LossRow, failure_table};
 use serde_json::{Value, json};

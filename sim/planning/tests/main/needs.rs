@@ -2,9 +2,10 @@
 
 use crate::availability::{few, only, subject};
 use crate::small_cluster::small_cluster;
-use quorate_engine::random::Seed;
+use quorate_model::domains::DomainKind;
+use quorate_model::random::Seed;
 use quorate_planning::availability::{SubjectKind, availability};
-use quorate_planning::design::{Design, DomainKind};
+use quorate_planning::design::Design;
 use quorate_planning::failures::failure_table;
 use quorate_planning::failures::impact::ImpactLevel;
 use quorate_planning::objectives::loss_objectives;

@@ -1,7 +1,7 @@
 //! Objectives of small clusters: which are met, and by which part they are judged.
 
 use crate::small_cluster::small_cluster;
-use quorate_engine::random::Seed;
+use quorate_model::random::Seed;
 use quorate_planning::failures::{failure_table, failure_table_for_search};
 use quorate_planning::objectives::{ObjectiveResult, loss_objectives};
 use quorate_planning::recovery::Elections;

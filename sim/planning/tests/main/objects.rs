@@ -1,8 +1,8 @@
 //! Kubernetes objects, and designs that import them. Each workload has a namespace of its own name.
 
-use quorate_engine::diagnostic::Severity;
-use quorate_engine::manifest::Manifest;
 use quorate_kubernetes::{ObjectFile, import};
+use quorate_manifest::diagnostic::Severity;
+use quorate_manifest::manifest::Manifest;
 use quorate_planning::design::Design;
 use serde_json::{Value, json};
 use std::sync::Arc;

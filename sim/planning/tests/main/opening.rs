@@ -1,12 +1,12 @@
 //! The opening of a web page: recordings, the picture that is made of them, and the answers.
 
 use crate::suite_runs::{failures, prepared, shop, single, web};
-use quorate_engine::manifest::Manifest;
+use quorate_chaos::report::ScenarioRuns;
+use quorate_manifest::manifest::Manifest;
+use quorate_pages::{ItemLook, PageOpening, PictureRun, PictureSlot, Tone};
 use quorate_planning::data::{DataDate, PlanningData};
 use quorate_planning::opening::{RecordedFailure, suite_opening};
 use quorate_planning::report::{PlanningReport, ReportOptions, report};
-use quorate_report::{ItemLook, PageOpening, PictureRun, PictureSlot, Tone};
-use quorate_sim::report::ScenarioRuns;
 use serde_json::{Value, json};
 use std::sync::Arc;
 

@@ -1,8 +1,8 @@
 //! What the built-in prices cover, how disks are priced, and the names of what has no price.
 
-use quorate_engine::catalog;
-use quorate_engine::manifest::ProviderKind::{Aws, Azure, Digitalocean, Gcp, Hetzner};
-use quorate_engine::manifest::load;
+use quorate_manifest::manifest::ProviderKind::{Aws, Azure, Digitalocean, Gcp, Hetzner};
+use quorate_manifest::manifest::load;
+use quorate_model::catalog;
 use quorate_planning::data::{BilledItem, DataTable, DataTables, MAIN_REGIONS, PlanningData};
 use quorate_planning::design::Design;
 use quorate_planning::price::{MonthPrice, PriceGroup, PriceOptions, price};

@@ -1,11 +1,11 @@
 //! The price of a whole cluster, with known and unknown prices.
 
 use crate::small_cluster::small_cluster;
-use quorate_engine::manifest::{Manifest, load};
+use quorate_manifest::manifest::{Manifest, load};
+use quorate_pages::{PageBlock, Tone};
 use quorate_planning::data::{Currency, DataDate, PlanningData};
 use quorate_planning::design::Design;
 use quorate_planning::price::{DesignPrice, PriceGroup, PriceOptions, TrafficPurpose, price};
-use quorate_report::{PageBlock, Tone};
 use serde_json::json;
 use std::sync::Arc;
 

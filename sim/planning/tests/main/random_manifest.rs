@@ -3,9 +3,9 @@
 //!
 //! `QUORATE_MANIFESTS=2000 cargo test -p quorate-planning --test main random_manifests` takes so many.
 
-use quorate_engine::diagnostic::{Finding, Severity};
-use quorate_engine::manifest::Manifest;
-use quorate_engine::random::{Seed, SeededRng};
+use quorate_manifest::diagnostic::{Finding, Severity};
+use quorate_manifest::manifest::Manifest;
+use quorate_model::random::{Seed, SeededRng};
 use serde_json::{Value, json};
 use std::ops::RangeInclusive;
 

@@ -1,9 +1,10 @@
 //! Failure tables of random manifests. They are made once for all tests that compare them.
 
 use crate::random_manifest::{numbers, random_manifest};
-use quorate_engine::manifest::Domain;
-use quorate_engine::random::Seed;
-use quorate_planning::design::{Design, DomainKind};
+use quorate_manifest::manifest::Domain;
+use quorate_model::domains::DomainKind;
+use quorate_model::random::Seed;
+use quorate_planning::design::Design;
 use quorate_planning::failures::{
     ClusterImpact, FailureTable, WorkloadImpact, failure_table_for_search,
 };

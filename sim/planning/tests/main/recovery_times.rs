@@ -2,8 +2,9 @@
 
 use crate::random_manifest::{drawn, numbers, random_manifest};
 use crate::random_tables::is_short;
-use quorate_engine::random::Seed;
-use quorate_planning::design::{Design, FailureDomain};
+use quorate_model::domains::FailureDomain;
+use quorate_model::random::Seed;
+use quorate_planning::design::Design;
 use quorate_planning::failures::failure_table_for_search;
 use quorate_planning::recovery::Elections;
 use quorate_planning::simulated_losses::{IntactCluster, simulate_loss};

@@ -3,9 +3,10 @@
 
 use crate::random_manifest::{drawn, numbers, random_manifest, random_manifest_with_data};
 use crate::random_tables::{is_short, random_tables};
-use quorate_engine::manifest::{Manifest, Role};
-use quorate_engine::random::Seed;
-use quorate_planning::design::{Design, DomainKind, FailureDomain};
+use quorate_manifest::manifest::{Manifest, Role};
+use quorate_model::domains::{DomainKind, FailureDomain};
+use quorate_model::random::Seed;
+use quorate_planning::design::Design;
 use quorate_planning::failures::failure_table_for_search;
 use quorate_planning::recovery::Elections;
 use quorate_planning::simulated_losses::{IntactCluster, simulate_loss};

@@ -1,6 +1,6 @@
 //! A small cluster: an API server at each of three clouds, two workers and two load balancers.
 
-use quorate_engine::manifest::Manifest;
+use quorate_manifest::manifest::Manifest;
 use quorate_planning::design::Design;
 use serde_json::{Value, json};
 use std::sync::Arc;

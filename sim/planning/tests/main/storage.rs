@@ -2,11 +2,12 @@
 //! so does the simulated world.
 
 use crate::small_cluster::small_cluster;
-use quorate_engine::diagnostic::Severity;
-use quorate_engine::random::Seed;
+use quorate_manifest::diagnostic::Severity;
+use quorate_model::domains::DomainKind;
+use quorate_model::random::Seed;
 use quorate_planning::availability::{SubjectKind, availability, workload_losses};
 use quorate_planning::data::PlanningData;
-use quorate_planning::design::{Design, DomainKind};
+use quorate_planning::design::Design;
 use quorate_planning::failures::impact::ImpactLevel;
 use quorate_planning::failures::{FailureTable, LossRow, failure_table};
 use quorate_planning::objectives::loss_objectives;

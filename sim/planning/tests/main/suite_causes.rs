@@ -1,12 +1,14 @@
 //! What runs say about pods: causes that follow `needs`, lines of the timeline, and faults that aim at them.
 
 use crate::suite_runs::{assert_cause, played, shop, single, web};
-use quorate_engine::manifest::Manifest;
-use quorate_report::terminal::Width;
-use quorate_sim::outcome::RunOutcome;
-use quorate_sim::report::{ChaosCampaign, ScenarioRuns, json, junit, page, review_blocks, summary};
-use quorate_sim::run::PreparedScenario;
-use quorate_sim::suite::FailureDemand;
+use quorate_chaos::outcome::RunOutcome;
+use quorate_chaos::report::{
+    ChaosCampaign, ScenarioRuns, json, junit, page, review_blocks, summary,
+};
+use quorate_chaos::run::PreparedScenario;
+use quorate_chaos::suite::FailureDemand;
+use quorate_manifest::manifest::Manifest;
+use quorate_pages::terminal::Width;
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 
@@ -55,8 +57,8 @@ fn cause_follows_needs_and_stands_in_every_report() {
     };
     for report in [
         summary(&campaign, Width::Columns(100)),
-        quorate_report::html(&page(&campaign, "Chaos campaign")),
-        quorate_report::markdown_comment(
+        quorate_pages::html(&page(&campaign, "Chaos campaign")),
+        quorate_pages::markdown_comment(
             "",
             &review_blocks(&campaign, &Default::default(), &BTreeMap::new()),
         ),

@@ -2,9 +2,9 @@
 
 use crate::random_manifest::{drawn, numbers, random_manifest, random_manifest_with_data};
 use crate::suite_runs::{failures, played, prepared, shop};
+use quorate_chaos::outcome::Verdict;
+use quorate_chaos::suite::SuiteFailure;
 use quorate_planning::suite_check::SuiteCheck;
-use quorate_sim::outcome::Verdict;
-use quorate_sim::suite::SuiteFailure;
 use serde_json::json;
 
 const MANIFESTS: u64 = 30;

@@ -1,11 +1,11 @@
 //! Failures of the standard suite for small changes of one cluster, played and compared with its table.
 
 use crate::small_cluster::small_cluster;
-use quorate_engine::manifest::Manifest;
+use quorate_chaos::outcome::RunOutcome;
+use quorate_chaos::run::PreparedScenario;
+use quorate_chaos::suite::{SuiteFailure, suite};
+use quorate_manifest::manifest::Manifest;
 use quorate_planning::suite_check::SuiteCheck;
-use quorate_sim::outcome::RunOutcome;
-use quorate_sim::run::PreparedScenario;
-use quorate_sim::suite::{SuiteFailure, suite};
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use std::sync::Arc;

@@ -1,13 +1,14 @@
 //! Designs that look well to their clients or in a short run, and do not survive; and one that does.
 
 use crate::suite_runs::{assert_cause, failures, played, shop, single, web};
-use quorate_engine::manifest::Manifest;
-use quorate_engine::random::Seed;
-use quorate_planning::design::{Design, DomainKind};
+use quorate_chaos::outcome::Verdict;
+use quorate_manifest::manifest::Manifest;
+use quorate_model::domains::DomainKind;
+use quorate_model::random::Seed;
+use quorate_planning::design::Design;
 use quorate_planning::failures::impact::ImpactLevel;
 use quorate_planning::failures::{LossRow, failure_table};
 use quorate_planning::recovery::RestoreSource;
-use quorate_sim::outcome::Verdict;
 use serde_json::{Value, json};
 
 fn list(value: &mut Value) -> &mut Vec<Value> {
@@ -233,7 +234,7 @@ fn snapshots_are_lost_with_the_orchestrator_and_the_bucket() {
 fn a_partition_that_retries_hide_from_clients_holds_only_with_detours() {
     let text = include_str!("../../../../scenarios/manifests/three-clouds.yaml");
     for (more, holds) in [("", false), ("  failover: {}\n", true)] {
-        let loaded = quorate_engine::manifest::load(format!("{text}{more}").as_bytes(), None);
+        let loaded = quorate_manifest::manifest::load(format!("{text}{more}").as_bytes(), None);
         let cut = played(&loaded.manifest.unwrap(), "partition-aws-and-htz");
         assert_eq!(cut.missed().is_none(), holds, "{more}");
     }

@@ -1,6 +1,6 @@
 //! The worked examples of `docs/reference/price-examples.md`: the calculated prices equal those on the page.
 
-use quorate_engine::manifest::load;
+use quorate_manifest::manifest::load;
 use quorate_planning::data::{Currency, PlanningData};
 use quorate_planning::design::Design;
 use quorate_planning::price::{DesignPrice, MonthPrice, PriceOptions, price};

@@ -11,8 +11,8 @@ mod records;
 use super::faults::{ApiOutage, CloudFault, ResourcePlace};
 use super::resources::{SimResource, SimResources, cluster};
 use super::{CONNECT_TIMEOUT, CloudEnv, CloudEvent, SimCloud};
-use quorate_engine::seam::{AdapterId, ApiError, Call, CallResult, ErrorClass, Reply, Verb};
-use quorate_engine::time::Span;
+use quorate_manifest::time::Span;
+use quorate_model::call::{AdapterId, ApiError, Call, CallResult, ErrorClass, Reply, Verb};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 

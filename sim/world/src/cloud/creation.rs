@@ -7,13 +7,13 @@ use super::faults::{CloudFault, ResourcePlace};
 use super::profile::{Idempotency, ProviderProfile};
 use super::resources::{ResourceLife, SimResource, provider_id};
 use super::{CloudEnv, CloudEvent, CloudNote, SimCloud};
-use quorate_engine::manifest::ProviderKind;
-use quorate_engine::resource::{Kind, Resource};
-use quorate_engine::seam::{
+use quorate_manifest::manifest::ProviderKind;
+use quorate_manifest::time::Span;
+use quorate_model::call::{
     ApiError, Call, CallResult, ErrorClass, IdempotencyKey, MachineState, ProviderResource, Reply,
     Verb,
 };
-use quorate_engine::time::Span;
+use quorate_model::resource::{Kind, Resource};
 use std::sync::Arc;
 
 impl SimCloud {

@@ -1,9 +1,9 @@
 //! What the clouds need of the rest of the world, and what they report to it.
 
 use super::{CloudFault, FaultScope};
-use quorate_engine::resource::{Kind, Resource, ResourceId};
-use quorate_engine::seam::{Call, CallId, CallResult, MachineReport};
-use quorate_engine::time::{Span, Time};
+use quorate_manifest::time::{Span, Time};
+use quorate_model::call::{Call, CallId, CallResult, MachineReport};
+use quorate_model::resource::{Kind, Resource, ResourceId};
 use std::fmt;
 use std::net::Ipv4Addr;
 use std::sync::Arc;

@@ -3,8 +3,8 @@
 //! Must not know scenarios: those decide when a fault begins and ends.
 
 use super::limit::{CountedRequests, RequestLimit};
-use quorate_engine::resource::ResourceSpec;
-use quorate_engine::time::Span;
+use quorate_manifest::time::Span;
+use quorate_model::resource::ResourceSpec;
 use std::collections::BTreeMap;
 use std::fmt;
 

@@ -3,7 +3,7 @@
 //! It is the generic cell rate algorithm (ITU-T I.371, annex A): one instant instead of a level and
 //! a clock, so that no rounding adds up. Must not know requests or callers.
 
-use quorate_engine::time::{Span, Time};
+use quorate_manifest::time::{Span, Time};
 
 /// Which requests a limit counts.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]

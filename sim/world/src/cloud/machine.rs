@@ -8,9 +8,9 @@ mod power;
 use super::faults::ResourcePlace;
 use super::resources::{MachinePower, MachineRuntime, ResourceLife, SimResource, provider_id};
 use super::{CloudEffect, CloudEnv, CloudEvent, SimAccount, SimCloud};
-use quorate_engine::random::SeededRng;
-use quorate_engine::resource::{Kind, Resource, ResourceId, ResourceSpec};
-use quorate_engine::time::Span;
+use quorate_manifest::time::Span;
+use quorate_model::random::SeededRng;
+use quorate_model::resource::{Kind, Resource, ResourceId, ResourceSpec};
 use std::net::Ipv4Addr;
 use std::sync::Arc;
 

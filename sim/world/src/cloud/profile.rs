@@ -4,9 +4,9 @@
 //! Prices, regions and machine types are in the engine's catalogue, not here.
 
 use super::limit::{CountedRequests, RequestLimit};
-use quorate_engine::manifest::{Provider, ProviderKind};
-use quorate_engine::random::SeededRng;
-use quorate_engine::time::Span;
+use quorate_manifest::manifest::{Provider, ProviderKind};
+use quorate_manifest::time::Span;
+use quorate_model::random::SeededRng;
 
 /// What a provider does when the same resource is created again.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -3,11 +3,11 @@
 //!
 //! Must not know requests or the rules of a provider.
 
-use quorate_engine::mesh::{MeshKey, PeerTable, links_fingerprint};
-use quorate_engine::random::{hash_name, mix};
-use quorate_engine::resource::{Kind, Resource, ResourceId, ResourceSpec};
-use quorate_engine::seam::{Call, IdempotencyKey, MachineState, ProviderResource};
-use quorate_engine::time::Time;
+use quorate_manifest::time::Time;
+use quorate_model::call::{Call, IdempotencyKey, MachineState, ProviderResource};
+use quorate_model::mesh::{MeshKey, PeerTable, links_fingerprint};
+use quorate_model::random::{hash_name, mix};
+use quorate_model::resource::{Kind, Resource, ResourceId, ResourceSpec};
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::Ipv4Addr;
 use std::sync::Arc;
@@ -97,7 +97,7 @@ pub(super) struct MachineRuntime {
     /// Components that a request is installing or removing, with the number of the request.
     pub(super) locks: BTreeMap<ResourceId, u64>,
     /// The state that changed it last.
-    pub(super) serial: Option<quorate_engine::seam::StateSerial>,
+    pub(super) serial: Option<quorate_model::call::StateSerial>,
 }
 
 /// A resource that exists or has existed.

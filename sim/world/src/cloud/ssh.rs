@@ -6,9 +6,9 @@
 use super::profile::LognormalTime;
 use super::resources::{InstalledResource, MachinePower, MachineRuntime};
 use super::{CONNECT_TIMEOUT, CloudEffect, CloudEnv, CloudEvent, SimCloud, SshFault};
-use quorate_engine::resource::{Kind, ResourceId, ResourceSpec};
-use quorate_engine::seam::{ApiError, Call, CallResult, ErrorClass, MachineReport, Reply, Verb};
-use quorate_engine::time::Span;
+use quorate_manifest::time::Span;
+use quorate_model::call::{ApiError, Call, CallResult, ErrorClass, MachineReport, Reply, Verb};
+use quorate_model::resource::{Kind, ResourceId, ResourceSpec};
 use std::sync::Arc;
 
 /// One-way trips before a command runs: TCP, key exchange, authentication and channel take five

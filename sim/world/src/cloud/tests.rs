@@ -8,17 +8,17 @@ mod providers;
 
 use super::{CloudEffect, CloudEnv, CloudEvent, CloudNote, SimAccount, SimCloud};
 use crate::kernel::SimQueue;
-use quorate_engine::manifest::{ProviderKind, Role};
-use quorate_engine::mesh::PeerTable;
-use quorate_engine::random::{Seed, hash_name};
-use quorate_engine::resource::{
-    MachineAccess, NodeMetadata, NodeSettings, Resource, ResourceId, ResourceSpec,
-};
-use quorate_engine::seam::{
+use quorate_manifest::manifest::{ProviderKind, Role};
+use quorate_manifest::time::{Span, Time};
+use quorate_model::call::{
     AdapterId, ApiError, Call, CallId, CallResult, ErrorClass, IdempotencyKey, MachineState,
     ProviderResource, Reply, Verb,
 };
-use quorate_engine::time::{Span, Time};
+use quorate_model::mesh::PeerTable;
+use quorate_model::random::{Seed, hash_name};
+use quorate_model::resource::{
+    MachineAccess, NodeMetadata, NodeSettings, Resource, ResourceId, ResourceSpec,
+};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
@@ -144,7 +144,7 @@ fn os(machine: &Resource) -> Arc<Resource> {
         plane: false,
         pods: None,
         iscsi: false,
-        egress: quorate_engine::manifest::Egress::default(),
+        egress: quorate_manifest::manifest::Egress::default(),
     };
     on(machine, "host", spec)
 }

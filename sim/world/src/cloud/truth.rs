@@ -4,9 +4,9 @@
 
 use super::SimCloud;
 use super::resources::SimResource;
-use quorate_engine::resource::{Kind, ResourceId};
-use quorate_engine::seam::{AdapterId, ErrorClass, ProviderResource, Verb};
-use quorate_engine::time::{Span, Time};
+use quorate_manifest::time::{Span, Time};
+use quorate_model::call::{AdapterId, ErrorClass, ProviderResource, Verb};
+use quorate_model::resource::{Kind, ResourceId};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// How a request ended for its caller.

@@ -25,8 +25,8 @@ use super::raft::{RaftMember, RaftRole, RaftSettings};
 use super::safety::{SafetyObserver, SafetyViolation};
 use super::version::EtcdOptions;
 use process::{MemberProcess, MemberRunState};
-use quorate_engine::random::Seed;
-use quorate_engine::time::Time;
+use quorate_manifest::time::Time;
+use quorate_model::random::Seed;
 use streams::PeerStreams;
 
 /// The state of a member.

@@ -6,7 +6,7 @@
 //! reads and writes), and a system-call trace of etcd 3.4.23: two `fdatasync` for each commit,
 //! beside one for each write to the log. Must not know why a disk is slow.
 
-use quorate_engine::time::{Span, Time};
+use quorate_manifest::time::{Span, Time};
 
 /// `defaultBatchInterval`: the timer starts again at the end of a commit.
 const INTERVAL: Span = Span::from_ms(100);

@@ -26,7 +26,7 @@ use super::message::{RaftMessage, RaftMessageBody};
 use super::progress::FollowerProgress;
 use super::version::RaftTimers;
 use election::CampaignReason;
-use quorate_engine::random::SeededRng;
+use quorate_model::random::SeededRng;
 
 /// The role of a member in its term.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

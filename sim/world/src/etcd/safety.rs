@@ -7,7 +7,7 @@
 use super::log::{EntryTree, LogIndex, Term};
 use super::member_id::MemberId;
 use super::raft::RaftMember;
-use quorate_engine::time::Time;
+use quorate_manifest::time::Time;
 use std::collections::{BTreeMap, VecDeque};
 
 /// A broken guarantee.

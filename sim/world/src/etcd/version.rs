@@ -3,7 +3,7 @@
 //! Sources: etcd CHANGELOG-3.4, -3.5 and -3.6; `embed/config.go`. Must not know the membership
 //! rules of a version ([`super::MembershipRules`]).
 
-use quorate_engine::time::Span;
+use quorate_manifest::time::Span;
 
 /// A release of etcd 3.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]

@@ -1,9 +1,9 @@
 //! Which machines a fault hits: the same target and seed mean the same machines in every world.
 
-use quorate_engine::catalog::{self, normal_name};
-use quorate_engine::manifest::{Manifest, ProviderKind, Role};
-use quorate_engine::quorum::quorum;
-use quorate_engine::random::{SeededRng, shuffle};
+use quorate_manifest::manifest::{Manifest, ProviderKind, Role};
+use quorate_manifest::quorum::quorum;
+use quorate_model::catalog::{self, normal_name};
+use quorate_model::random::{SeededRng, shuffle};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;

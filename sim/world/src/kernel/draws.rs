@@ -1,7 +1,7 @@
 //! Random draws for what happens a hundred thousand times in a run.
 
-use quorate_engine::random::below;
-use quorate_engine::time::Span;
+use quorate_manifest::time::Span;
+use quorate_model::random::below;
 use std::sync::LazyLock;
 
 /// The item that these random bits choose; none of an empty list.

@@ -7,7 +7,7 @@
 
 mod wheel;
 
-use quorate_engine::time::{Span, Time};
+use quorate_manifest::time::{Span, Time};
 use wheel::TimingWheel;
 
 /// An event with a shorter delay is due soon: messages, writes to disks, ticks of etcd, steps of requests.

@@ -3,8 +3,8 @@
 
 use super::workload::{WorkloadCounts, WorkloadId};
 use super::{KubeEnv, KubeEvent, SimKube};
-use quorate_engine::manifest::WorkloadWebhook;
-use quorate_engine::time::Time;
+use quorate_manifest::manifest::WorkloadWebhook;
+use quorate_manifest::time::Time;
 use quorate_rules::retry_delay;
 
 /// The last attempt of a controller whose pods are refused.

@@ -4,8 +4,8 @@ use super::SimKube;
 use super::pod::{PodId, PodPhase};
 use super::workload::WorkloadId;
 use crate::ids::EndpointId;
-use quorate_engine::manifest::WorkloadBudget;
-use quorate_engine::seam::{BlockingBudget, BudgetCause};
+use quorate_manifest::manifest::WorkloadBudget;
+use quorate_model::call::{BlockingBudget, BudgetCause};
 use quorate_rules::{BudgetStatus, EvictionRefusal, PodHealth, eviction_refusal};
 use std::collections::BTreeSet;
 

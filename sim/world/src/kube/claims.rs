@@ -6,7 +6,7 @@ use super::pod::{PodId, PodPhase};
 use super::workload::WorkloadId;
 use super::{KubeEnv, SimKube};
 use crate::ids::EndpointId;
-use quorate_engine::placement::{Node, NodeSelector, NodeSelectorTerm, Operator, Requirement};
+use quorate_placement::{Node, NodeSelector, NodeSelectorTerm, Operator, Requirement};
 
 /// What the volumes of a workload mean for its pods.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]

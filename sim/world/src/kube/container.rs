@@ -4,7 +4,7 @@ use super::pod::{PodId, PodPhase};
 use super::workload::WorkloadId;
 use super::{KubeEnv, KubeEvent, SimKube};
 use crate::ids::EndpointId;
-use quorate_engine::quorum::quorum;
+use quorate_manifest::quorum::quorum;
 
 /// A container that runs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -8,8 +8,8 @@ use super::election::ElectedComponent;
 use super::pod::PodId;
 use super::{ApiCaller, KubeEnv, KubeEvent, SimKube};
 use crate::ids::EndpointId;
-use quorate_engine::placement::Taint;
-use quorate_engine::time::Time;
+use quorate_manifest::time::Time;
+use quorate_placement::Taint;
 
 /// How a drain ended.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -7,7 +7,7 @@
 use super::lifecycle::EvictionTaint;
 use super::{ApiCaller, KubeEnv, KubeEvent, KubeNote, KubeSettings, SimKube};
 use crate::ids::EndpointId;
-use quorate_engine::time::{Span, Time};
+use quorate_manifest::time::{Span, Time};
 
 /// A component that elects a leader among the control planes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]

@@ -2,7 +2,7 @@
 
 use super::{DrainOutcome, ElectedComponent, PodId, WorkloadId, ZoneState};
 use crate::ids::EndpointId;
-use quorate_engine::time::{Span, Time};
+use quorate_manifest::time::{Span, Time};
 
 /// A caller of the API server.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]

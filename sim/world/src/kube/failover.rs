@@ -4,8 +4,8 @@ use super::endpoints::EndpointTable;
 use super::pod::PodId;
 use super::{ApiCaller, KubeEnv, KubeEvent, SimKube};
 use crate::ids::EndpointId;
-use quorate_engine::placement::TaintEffect;
 use quorate_failover::{MachineState, SeenNode, ServiceEndpoint, nodes_to_evict, pods_to_withdraw};
+use quorate_placement::TaintEffect;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 

@@ -5,7 +5,7 @@ use super::node::NodeState;
 use super::pod::{PodId, PodPhase};
 use super::{ApiCaller, KubeEnv, KubeEvent, KubeNote, SimKube};
 use crate::ids::EndpointId;
-use quorate_engine::time::{Span, Time};
+use quorate_manifest::time::{Span, Time};
 use std::sync::Arc;
 
 /// The processor time of a renewal: one small request to the API. An estimate, not measured.

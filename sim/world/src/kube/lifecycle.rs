@@ -12,7 +12,7 @@ use super::pod::PodId;
 use super::workload::WorkloadId;
 use super::{KubeEnv, KubeEvent, KubeNote, KubeSettings, SimKube};
 use crate::ids::EndpointId;
-use quorate_engine::time::{Span, Time};
+use quorate_manifest::time::{Span, Time};
 use quorate_rules::{ZoneDisruption, ZoneHealth, all_zones_down};
 use std::collections::VecDeque;
 

@@ -8,9 +8,9 @@ use super::lifecycle::EvictionTaint as Evicting;
 use super::pod::PodId;
 use super::{KubeEnv, KubeEvent, SimKube};
 use crate::ids::EndpointId;
-use quorate_engine::placement::{Node, NodeId, ResourceList, TaintEffect};
-use quorate_engine::random::SeededRng;
-use quorate_engine::time::{Span, Time};
+use quorate_manifest::time::{Span, Time};
+use quorate_model::random::SeededRng;
+use quorate_placement::{Node, NodeId, ResourceList, TaintEffect};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 

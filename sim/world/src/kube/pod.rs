@@ -5,8 +5,8 @@
 use super::workload::WorkloadId;
 use super::{KubeEnv, SimKube};
 use crate::ids::EndpointId;
-use quorate_engine::placement::TemplateId;
-use quorate_engine::time::Time;
+use quorate_manifest::time::Time;
+use quorate_placement::TemplateId;
 
 /// The number of a pod, in order of creation from 1.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]

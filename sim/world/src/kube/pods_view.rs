@@ -3,10 +3,10 @@
 use super::pod::PodState;
 use super::{SimKube, VolumeClass};
 use crate::ids::EndpointId;
-use quorate_engine::placement::{Labels, NodeSelector, PodTemplate, label};
-use quorate_engine::resource::ResourceId;
-use quorate_engine::scheduling::PodFacts;
-use quorate_engine::seam::{NodePods, PodGroup, PodsView};
+use quorate_model::call::{NodePods, PodGroup, PodsView};
+use quorate_model::resource::ResourceId;
+use quorate_model::scheduling::PodFacts;
+use quorate_placement::{Labels, NodeSelector, PodTemplate, label};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 

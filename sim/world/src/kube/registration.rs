@@ -5,8 +5,8 @@ use super::lifecycle::EvictionTaint as Evicting;
 use super::node::{NodeSpec, NodeState};
 use super::{KubeEnv, KubeEvent, SimKube};
 use crate::ids::EndpointId;
-use quorate_engine::placement::{self, NodeId};
-use quorate_engine::time::{Span, Time};
+use quorate_manifest::time::{Span, Time};
+use quorate_placement::{self, NodeId};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 

@@ -6,10 +6,8 @@
 use super::pod::PodId;
 use super::{KubeEnv, KubeNote, SimKube};
 use crate::ids::EndpointId;
-use quorate_engine::placement::{
-    Cluster, NodeId, NodeState, Pod, Taint, TaintEffect, WhenUnsatisfiable,
-};
 use quorate_failover::LOST_TAINT;
+use quorate_placement::{Cluster, NodeId, NodeState, Pod, Taint, TaintEffect, WhenUnsatisfiable};
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -200,14 +198,14 @@ impl super::node::NodeState {
         };
         scheduler.set_state(self.id, state);
         if scheduler.node(self.id).unschedulable != self.cordoned {
-            let mut node = quorate_engine::placement::Node::clone(scheduler.node(self.id));
+            let mut node = quorate_placement::Node::clone(scheduler.node(self.id));
             node.unschedulable = self.cordoned;
             scheduler.update_node(self.id, node);
         }
         let Some(renewed) = self.tainted_as_lost else {
             return;
         };
-        let mut node = quorate_engine::placement::Node::clone(scheduler.node(self.id));
+        let mut node = quorate_placement::Node::clone(scheduler.node(self.id));
         node.taints.retain(|it| it.key != LOST_TAINT);
         if renewed == self.renewed {
             node.taints

@@ -2,8 +2,8 @@
 //!
 //! Must not know how the loops use them.
 
-use quorate_engine::manifest::{Manifest, NodeTimers};
-use quorate_engine::time::Span;
+use quorate_manifest::manifest::{Manifest, NodeTimers};
+use quorate_manifest::time::Span;
 use quorate_rules::Timers;
 
 /// The settings of the control loops. [`KubeSettings::of_minor`] has the defaults of a version.

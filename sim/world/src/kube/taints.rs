@@ -7,8 +7,8 @@ use super::election::ElectedComponent;
 use super::pod::PodId;
 use super::{KubeEnv, KubeEvent, SimKube};
 use crate::ids::EndpointId;
-use quorate_engine::placement::{Taint, TaintEffect};
-use quorate_engine::time::Span;
+use quorate_manifest::time::Span;
+use quorate_placement::{Taint, TaintEffect};
 
 impl SimKube {
     /// The NoExecute taints that a node was given.

@@ -12,9 +12,9 @@ mod taints;
 use super::*;
 use crate::ids::EndpointId;
 use crate::kernel::{HashChain, SimQueue};
-use quorate_engine::placement::{Node, ResourceList, Taint, TaintEffect, label};
-use quorate_engine::scheduling::PROVIDER;
-use quorate_engine::time::Time;
+use quorate_manifest::time::Time;
+use quorate_model::scheduling::PROVIDER;
+use quorate_placement::{Node, ResourceList, Taint, TaintEffect, label};
 use serde_json::{Value, json};
 
 /// An environment in which everything works unless a test breaks it.
@@ -101,7 +101,7 @@ fn spec_with(name: &str, replicas: u32, mut fields: Value) -> WorkloadSpec {
         "apiVersion": "quorate.dev/v1", "kind": "Cluster", "metadata": {"name": "shop"},
         "spec": {"providers": [], "nodePools": [], "workloads": [fields]},
     }));
-    let manifest: quorate_engine::manifest::Manifest = manifest.expect("a manifest");
+    let manifest: quorate_manifest::manifest::Manifest = manifest.expect("a manifest");
     WorkloadSpec::of(&manifest, &manifest.spec.workloads[0])
 }
 
@@ -228,10 +228,7 @@ fn same_seed_gives_the_same_kube_run() {
         fixture.run(secs(100));
         let mut chain = HashChain::default();
         for (at, note) in &fixture.env.notes {
-            chain.add(
-                quorate_engine::random::hash_name(&format!("{note:?}")),
-                at.0,
-            );
+            chain.add(quorate_model::random::hash_name(&format!("{note:?}")), at.0);
         }
         (chain.hash(), fixture.events)
     };

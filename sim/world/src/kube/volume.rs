@@ -8,7 +8,7 @@ use super::pod::{PodId, PodPhase, PodState};
 use super::workload::{WorkloadId, WorkloadState};
 use super::{KubeEnv, KubeEvent, KubeNote, SimKube};
 use crate::ids::EndpointId;
-use quorate_engine::time::Span;
+use quorate_manifest::time::Span;
 
 #[derive(Debug, Clone, Default)]
 pub(super) struct PodVolume {

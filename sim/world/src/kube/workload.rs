@@ -5,12 +5,12 @@ use super::pod::PodId;
 use super::volume::PodVolume;
 use super::{KubeEnv, SimKube, VolumeClass};
 use crate::ids::EndpointId;
-use quorate_engine::manifest::{
+use quorate_manifest::manifest::{
     Manifest, Workload, WorkloadBudget, WorkloadWebhook, disruption_budget,
 };
-use quorate_engine::placement::{PodTemplate, Requirement, TemplateId};
-use quorate_engine::scheduling::pod_template;
-use quorate_engine::time::{Span, Time};
+use quorate_manifest::time::{Span, Time};
+use quorate_model::scheduling::pod_template;
+use quorate_placement::{PodTemplate, Requirement, TemplateId};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The number of a workload, in order of deployment from 0.

@@ -3,7 +3,7 @@
 
 use super::SimNet;
 use crate::ids::EndpointId;
-use quorate_engine::time::{Span, Time};
+use quorate_manifest::time::{Span, Time};
 
 /// The endpoints that a packet passes, and how many they are.
 type Way = ([EndpointId; 3], usize);

@@ -5,7 +5,7 @@
 
 use super::NetEndpoint;
 use super::mesh::REJECT_AFTER;
-use quorate_engine::time::{Span, Time};
+use quorate_manifest::time::{Span, Time};
 
 /// The effect of a fault on a link, in one direction.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -3,7 +3,7 @@
 //! The smaller of what a mesh agent sends in one flow, and one TCP window for each round trip
 //! (RFC 7323, 1.1). Packet loss makes it less. Must not know who sends what.
 
-use quorate_engine::time::Span;
+use quorate_manifest::time::Span;
 
 /// The limits of a flow.
 #[derive(Debug, Clone, Copy, PartialEq)]

@@ -2,7 +2,7 @@
 
 use super::SimNet;
 use crate::ids::EndpointId;
-use quorate_engine::time::{Span, Time};
+use quorate_manifest::time::{Span, Time};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The hubs of all such pairs.

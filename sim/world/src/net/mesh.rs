@@ -5,8 +5,8 @@
 //! repeat every 5 s (`REKEY_TIMEOUT`, plus up to a third of a second of jitter); a peer behind NAT
 //! can only dial out. Timers: WireGuard paper, section 6.
 
-use quorate_engine::random::{Seed, mix};
-use quorate_engine::time::Span;
+use quorate_manifest::time::Span;
+use quorate_model::random::{Seed, mix};
 
 /// `REJECT_AFTER_TIME`.
 pub(super) const REJECT_AFTER: Span = Span::from_secs(180);

@@ -4,8 +4,8 @@
 //! places. Must not know faults, nor what is sent.
 
 use super::{EndpointPlace, NetEndpoint};
-use quorate_engine::catalog::{self, Distances};
-use quorate_engine::time::Span;
+use quorate_manifest::time::Span;
+use quorate_model::catalog::{self, Distances};
 use std::collections::BTreeMap;
 
 /// A path in one direction.

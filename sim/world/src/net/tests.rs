@@ -2,7 +2,7 @@
 
 use super::*;
 use crate::ids::EndpointId;
-use quorate_engine::catalog;
+use quorate_model::catalog;
 
 /// The endpoints of [`net`], and the next one.
 const A: EndpointId = EndpointId(0);

@@ -2,7 +2,7 @@
 
 use super::ServingNeed;
 use crate::ids::EndpointId;
-use quorate_engine::time::{Span, Time};
+use quorate_manifest::time::{Span, Time};
 
 /// A pod with its running container.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -4,7 +4,7 @@
 //! meanwhile.
 
 use super::WORK;
-use quorate_engine::time::{Span, Time};
+use quorate_manifest::time::{Span, Time};
 
 /// More connections than this do not wait: `SOMAXCONN` since Linux 5.4 (`include/linux/socket.h`). Some
 /// servers allow fewer.
@@ -43,7 +43,7 @@ impl PodQueue {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use quorate_engine::random::Seed;
+    use quorate_model::random::Seed;
 
     const TURN: Span = Span::from_ms(20);
 

@@ -10,10 +10,10 @@ use super::replicas::ReplicaSet;
 use super::{SimStorage, StorageEnv, StorageNote, VolumeUse};
 use crate::ids::EndpointId;
 use operator::Operator;
-use quorate_engine::call::StorageDetails;
-use quorate_engine::manifest::StorageEngine;
-use quorate_engine::resource::ResourceId;
-use quorate_engine::time::{Span, Time};
+use quorate_manifest::manifest::StorageEngine;
+use quorate_manifest::time::{Span, Time};
+use quorate_model::call::StorageDetails;
+use quorate_model::resource::ResourceId;
 
 /// The name of the pool.
 pub(super) const POOL: &str = "replicated";

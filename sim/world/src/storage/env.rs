@@ -1,7 +1,7 @@
 //! What the storage needs of the rest of the world, and what it reports to it.
 
 use crate::ids::EndpointId;
-use quorate_engine::time::{Span, Time};
+use quorate_manifest::time::{Span, Time};
 
 /// What the storage needs of the rest of the world.
 pub trait StorageEnv {

@@ -4,7 +4,7 @@ use super::nodes::StorageNodes;
 use super::replicas::{Replica, ReplicaSet};
 use super::{Backing, SimStorage, StorageNote, VolumeId, VolumeUse};
 use crate::ids::EndpointId;
-use quorate_engine::resource::ResourceId;
+use quorate_model::resource::ResourceId;
 
 impl SimStorage {
     /// The name of the machine to which a volume is bound, if it is a local one.

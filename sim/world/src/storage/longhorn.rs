@@ -4,7 +4,7 @@ use super::nodes::StorageNodes;
 use super::replicas::{Replica, ReplicaSet};
 use super::{StorageEnv, StorageNote, VolumeUse};
 use crate::ids::EndpointId;
-use quorate_engine::time::Span;
+use quorate_manifest::time::Span;
 
 /// `engine-replica-timeout`: so long writes wait for a replica.
 pub(super) const TIMEOUT: Span = Span::from_secs(8);

@@ -4,8 +4,8 @@
 use super::ceph::POOL;
 use super::{Backing, SimStorage, SimVolume, VolumeId};
 use crate::ids::EndpointId;
-use quorate_engine::resource::ResourceId;
-use quorate_engine::time::Time;
+use quorate_manifest::time::Time;
+use quorate_model::resource::ResourceId;
 
 /// Who takes a disk away.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

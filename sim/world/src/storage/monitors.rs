@@ -3,9 +3,9 @@
 
 use super::nodes::StorageNodes;
 use super::{StorageEnv, StorageNote};
-use quorate_engine::quorum::quorum;
-use quorate_engine::storage::{MONITOR_REST, monitor_to_move};
-use quorate_engine::time::{Span, Time};
+use quorate_manifest::quorum::quorum;
+use quorate_manifest::time::{Span, Time};
+use quorate_model::storage::{MONITOR_REST, monitor_to_move};
 
 /// The number of monitors.
 pub(super) const MONITORS: usize = 3;

@@ -5,10 +5,10 @@
 use super::replicas::ReplicaSet;
 use super::{INTERVAL, NodeCondition, SimStorage, StorageEnv};
 use crate::ids::EndpointId;
-use quorate_engine::manifest::{Domain, StorageEngine};
-use quorate_engine::random::{hash_name, mix};
-use quorate_engine::resource::ResourceId;
-use quorate_engine::time::Time;
+use quorate_manifest::manifest::{Domain, StorageEngine};
+use quorate_manifest::time::Time;
+use quorate_model::random::{hash_name, mix};
+use quorate_model::resource::ResourceId;
 use std::ops::{Index, IndexMut};
 
 /// The bytes that copies write to the disk of one machine in a second: the baseline of AWS's gp3.

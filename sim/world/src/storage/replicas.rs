@@ -5,8 +5,8 @@ use super::nodes::StorageNodes;
 use super::{INTERVAL, StorageEnv};
 use crate::ids::EndpointId;
 use crate::net::FlowLimits;
-use quorate_engine::random::mix;
-use quorate_engine::time::{Span, Time};
+use quorate_manifest::time::{Span, Time};
+use quorate_model::random::mix;
 use std::collections::BTreeSet;
 
 /// A copy that is away for so long is made anew elsewhere: Longhorn's `replica-replenishment-wait-interval`,

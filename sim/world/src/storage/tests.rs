@@ -5,10 +5,10 @@ mod longhorn;
 
 use super::*;
 use crate::ids::EndpointId;
-use quorate_engine::call::{CopyState, DataView, VolumeSystem};
-use quorate_engine::resource::ResourceId;
-use quorate_engine::time::Time;
-use quorate_engine::units::Bytes;
+use quorate_manifest::time::Time;
+use quorate_manifest::units::Bytes;
+use quorate_model::call::{CopyState, DataView, VolumeSystem};
+use quorate_model::resource::ResourceId;
 use std::collections::BTreeSet;
 
 const VOLUME: VolumeId = VolumeId {

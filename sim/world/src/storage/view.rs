@@ -6,11 +6,11 @@ use super::losses::volume_name;
 use super::monitors::MONITORS;
 use super::replicas::ReplicaSet;
 use super::{Backing, SimStorage, SimVolume, StorageEnv, VolumeId, all_sets, longhorn};
-use quorate_engine::call::{
+use quorate_manifest::time::Span;
+use quorate_model::call::{
     CopyState, CopyView, DataView, StorageNodeView, VolumeSystem, VolumeView,
 };
-use quorate_engine::resource::ResourceId;
-use quorate_engine::time::Span;
+use quorate_model::resource::ResourceId;
 use std::collections::{BTreeMap, BTreeSet};
 
 impl SimStorage {

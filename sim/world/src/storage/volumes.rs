@@ -2,8 +2,8 @@
 
 use super::replicas::ReplicaSet;
 use super::{INTERVAL, SimStorage, StorageEnv, StorageNote, VolumeUse, ceph, local, longhorn};
-use quorate_engine::manifest::{DataSet, StorageEngine};
-use quorate_engine::time::{Span, Time};
+use quorate_manifest::manifest::{DataSet, StorageEngine};
+use quorate_manifest::time::{Span, Time};
 
 /// What each pod of a workload claims.
 #[derive(Debug, Clone)]

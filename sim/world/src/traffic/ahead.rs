@@ -9,7 +9,7 @@ use crate::traffic::clients::ArrivalDraws;
 use crate::traffic::env::{TrafficEnv, TrafficEvent, UnclearPart};
 use crate::traffic::journey::RequestJourney;
 use crate::traffic::stats::{CALM, RequestStats, ServiceChange};
-use quorate_engine::time::{Span, Time};
+use quorate_manifest::time::{Span, Time};
 
 /// The most requests of a population ahead of the clock: a change wastes no more work than that.
 const MOST_AHEAD: usize = 64;

@@ -5,7 +5,7 @@
 use super::SimTraffic;
 use crate::traffic::env::{RequestId, TrafficEnv, TrafficEvent};
 use crate::traffic::stats::ServiceChange;
-use quorate_engine::time::{Span, Time};
+use quorate_manifest::time::{Span, Time};
 
 impl SimTraffic {
     /// The next step of a request comes after this time, unless its deadline ends it before.

@@ -5,7 +5,7 @@
 use crate::ids::EndpointId;
 use crate::traffic::env::BackendRef;
 use crate::traffic::forward::ForwardSettings;
-use quorate_engine::time::{Span, Time};
+use quorate_manifest::time::{Span, Time};
 
 /// A backend of a role.
 #[derive(Debug, Clone)]
@@ -293,7 +293,7 @@ impl BackendList {
 mod tests {
     use super::*;
     use crate::ids::RoleId;
-    use quorate_engine::manifest::{BackendCheck, LbKind};
+    use quorate_manifest::manifest::{BackendCheck, LbKind};
 
     /// A list with one backend, and the reference for its checks.
     fn alone(settings: ForwardSettings) -> (BackendList, BackendRef) {

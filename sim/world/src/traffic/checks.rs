@@ -11,7 +11,7 @@ use crate::traffic::env::{
     TrafficNote,
 };
 use crate::traffic::load_balancer::LoadBalancerSet;
-use quorate_engine::time::Span;
+use quorate_manifest::time::Span;
 
 /// The result of a check that has just begun.
 enum CheckResult {

@@ -10,8 +10,8 @@ use crate::traffic::connect::{ClientOs, HappyEyeballs};
 use crate::traffic::env::{RequestId, RequestKind, TrafficEnv, TrafficEvent};
 use crate::traffic::retry::RetrySettings;
 use crate::traffic::stats::RequestStats;
-use quorate_engine::random::{Seed, SeededRng, below, mix};
-use quorate_engine::time::{Span, Time};
+use quorate_manifest::time::{Span, Time};
+use quorate_model::random::{Seed, SeededRng, below, mix};
 use std::collections::VecDeque;
 
 /// How the requests of a population are distributed over time.

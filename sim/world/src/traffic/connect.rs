@@ -4,7 +4,7 @@
 //! documentation `ip-sysctl.rst` (`tcp_syn_retries` 6, `tcp_syn_linear_timeouts` 4 since 6.5). The
 //! other rows are packet captures of single devices, exact to about a second.
 
-use quorate_engine::time::Span;
+use quorate_manifest::time::Span;
 
 /// The operating system of a client; it decides how TCP connects.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]

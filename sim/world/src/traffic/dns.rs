@@ -16,9 +16,9 @@ use crate::ids::{EndpointId, RecordId, RoleId};
 use crate::traffic::env::{AddressRef, TrafficEnv, TrafficEvent, TrafficNote};
 use health::schedule_first_check;
 use planes::{ALL_UP, DnsPlanes};
-use quorate_engine::manifest::DnsCheck;
-use quorate_engine::random::Seed;
-use quorate_engine::time::{Span, Time};
+use quorate_manifest::manifest::DnsCheck;
+use quorate_manifest::time::{Span, Time};
+use quorate_model::random::Seed;
 use std::collections::BTreeMap;
 
 /// What a DNS health check tests.

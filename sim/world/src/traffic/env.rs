@@ -5,7 +5,7 @@
 
 use crate::ids::{EndpointId, RecordId, RoleId};
 use crate::traffic::stats::RequestError;
-use quorate_engine::time::{Span, Time};
+use quorate_manifest::time::{Span, Time};
 
 /// One end of a network path. The environment numbers the ends; numbers must stay small, because
 /// they are indices of arrays.

@@ -10,7 +10,7 @@ use crate::traffic::env::{
 };
 use crate::traffic::journey::{JourneyStep, RequestJourney, RequestResult};
 use crate::traffic::stats::{FailedRequest, RequestError, ServiceChange};
-use quorate_engine::time::Span;
+use quorate_manifest::time::Span;
 
 impl SimTraffic {
     /// A request begins now. Those after it are worked out as far as their way is clear.

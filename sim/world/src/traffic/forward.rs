@@ -6,8 +6,8 @@
 use crate::ids::EndpointId;
 use crate::traffic::backend::BackendList;
 use crate::traffic::env::{HealthProbe, MachineService};
-use quorate_engine::manifest::{BackendCheck, LbKind};
-use quorate_engine::time::Span;
+use quorate_manifest::manifest::{BackendCheck, LbKind};
+use quorate_manifest::time::Span;
 
 /// `tcp-ut` in the configuration of Quorate's load balancers.
 const USER_TIMEOUT: Span = Span::from_secs(10);

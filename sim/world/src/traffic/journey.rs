@@ -15,8 +15,8 @@ use crate::traffic::connect::ClientOs;
 use crate::traffic::env::{RequestId, TrafficEnv};
 use crate::traffic::resolver::AnswerId;
 use crate::traffic::stats::RequestError;
-use quorate_engine::random::mix;
-use quorate_engine::time::{Span, Time};
+use quorate_manifest::time::{Span, Time};
+use quorate_model::random::mix;
 
 /// The result of a request.
 pub(crate) type RequestResult = Result<(), RequestError>;

@@ -7,8 +7,8 @@
 use crate::ids::{EndpointId, RecordId};
 use crate::traffic::dns::{AddressList, SimDns};
 use crate::traffic::env::{PathEnd, TrafficEnv};
-use quorate_engine::random::Seed;
-use quorate_engine::time::{Span, Time};
+use quorate_manifest::time::{Span, Time};
+use quorate_model::random::Seed;
 
 /// The settings of a group of equal resolvers at one site.
 #[derive(Debug, Clone, Copy, PartialEq)]

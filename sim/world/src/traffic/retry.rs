@@ -8,7 +8,7 @@
 use super::SimTraffic;
 use crate::traffic::clients::draw;
 use crate::traffic::env::{RequestId, TrafficEnv, TrafficEvent};
-use quorate_engine::time::Span;
+use quorate_manifest::time::Span;
 
 /// No pause is longer, unless the first one is.
 const PAUSE_MAX: Span = Span::from_secs(20);

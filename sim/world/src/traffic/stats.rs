@@ -10,7 +10,7 @@ mod tests;
 use crate::traffic::connect::ClientOs;
 use hdrhistogram::Histogram;
 use latency::LatencyParts;
-use quorate_engine::time::{Span, Time};
+use quorate_manifest::time::{Span, Time};
 
 /// Why a request failed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]

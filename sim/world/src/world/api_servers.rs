@@ -7,8 +7,8 @@ use crate::etcd::SimEtcd;
 use crate::fault::FaultProcess;
 use crate::ids::EndpointId;
 use crate::kube::ApiCaller;
-use quorate_engine::resource::ResourceSpec;
-use quorate_engine::time::Time;
+use quorate_manifest::time::Time;
+use quorate_model::resource::ResourceSpec;
 
 impl SharedState {
     /// Machines with the pod of an API server.
@@ -168,8 +168,8 @@ pub(super) fn is_near(shared: &SharedState, from: EndpointId, to: EndpointId) ->
 mod tests {
     use super::*;
     use crate::world::mesh::tests::built;
-    use quorate_engine::resource::ResourceId;
-    use quorate_engine::time::Span;
+    use quorate_manifest::time::Span;
+    use quorate_model::resource::ResourceId;
     use std::sync::Arc;
 
     #[test]
@@ -177,7 +177,7 @@ mod tests {
         let mut world = built();
         let old = ResourceId::new("shop/control-htz/1");
         let old = world.shared.find(&old).unwrap();
-        let mut manifest = quorate_engine::manifest::Manifest::clone(&world.manifest);
+        let mut manifest = quorate_manifest::manifest::Manifest::clone(&world.manifest);
         let mut pools = manifest.spec.node_pools.iter_mut();
         let pool = pools.find(|pool| pool.name == "control-htz").unwrap();
         pool.machine_type = Some("cx53".to_owned());

@@ -4,8 +4,8 @@
 
 use super::shared::SharedState;
 use crate::ids::EndpointId;
-use quorate_engine::seam::{AuthorityReport, AuthorityStage, CertificateReport};
-use quorate_engine::time::{Span, Time};
+use quorate_manifest::time::{Span, Time};
+use quorate_model::call::{AuthorityReport, AuthorityStage, CertificateReport};
 use quorate_node_model::NodeTrust;
 
 /// kubeadm's default (`CACertificateValidityPeriod`).

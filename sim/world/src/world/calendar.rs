@@ -9,8 +9,8 @@ use super::monitor::WorldMonitor;
 use super::shared::SharedState;
 use super::view::WorldView;
 use crate::timeline::long_span;
-use quorate_engine::random::hash_name;
-use quorate_engine::time::{Span, Time};
+use quorate_manifest::time::{Span, Time};
+use quorate_model::random::hash_name;
 
 /// Time is skipped by a day at most: what is due without a date of its own comes a day late at the latest.
 const LONGEST_SKIP: Span = Span::from_secs(DAY_S);

@@ -9,15 +9,15 @@
 //! `transport/listener.go`). API servers verify the certificate of a client again at each request
 //! (Kubernetes, `authentication/request/x509`).
 //!
-//! Load balancers and nodes check API servers with `verify none` (`backends/hosts/src/haproxy`),
+//! Load balancers and nodes check API servers with `verify none` (`backends/adapters/hosts/src/haproxy`),
 //! and a real HAProxy 2.6 keeps a server with an expired certificate then. Kubelets and controllers
 //! hold one connection each, here until the API server restarts.
 
 use super::shared::SharedState;
 use crate::fault::FaultProcess;
 use crate::ids::EndpointId;
-use quorate_engine::seam::CertificateReport;
-use quorate_engine::time::{Span, Time};
+use quorate_manifest::time::{Span, Time};
+use quorate_model::call::CertificateReport;
 
 /// kubeadm's default (`CertificateValidityPeriod`).
 pub(super) const CERTIFICATE_LIFE: Span = Span::from_secs(365 * 86_400);

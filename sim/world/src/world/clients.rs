@@ -4,10 +4,10 @@ use super::view::WorldView;
 use crate::ids::{EndpointId, RecordId, RoleId};
 use crate::kube::WorkloadId;
 use crate::traffic::ClientTarget;
-use quorate_engine::graph::record_id;
-use quorate_engine::manifest::{Dns, LoadBalancer, Place};
-use quorate_engine::resource::ResourceId;
-use quorate_engine::time::Span;
+use quorate_manifest::manifest::{Dns, LoadBalancer, Place};
+use quorate_manifest::time::Span;
+use quorate_model::graph::record_id;
+use quorate_model::resource::ResourceId;
 
 /// A place with clients.
 #[derive(Debug, Clone)]

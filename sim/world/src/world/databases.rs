@@ -16,8 +16,8 @@ use crate::kube::{PodId, PodProgress, RunningContainer, SimKube, WorkloadId};
 use crate::net::FlowLimits;
 use crate::timeline::TimelineTrack;
 use operator::DatabaseOperator;
-use quorate_engine::manifest::Workload;
-use quorate_engine::time::{Span, Time};
+use quorate_manifest::manifest::Workload;
+use quorate_manifest::time::{Span, Time};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// How often the holder of the lock is checked.

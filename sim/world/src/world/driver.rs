@@ -1,5 +1,5 @@
 //! The driver of the engine in the simulated world. It asserts the contract of
-//! `engine/src/seam.rs`.
+//! `engine/reconcile/src/seam.rs`.
 //!
 //! An entry of the journal takes a synced write; a call starts when all entries before it are
 //! durable; each call gets one answer, at its deadline at the latest. The orchestrator can die at
@@ -18,12 +18,13 @@ pub(super) use operator::{Command, Mistake, SimOperator, without_pools};
 use super::events::WorldEvent;
 use super::shared::SharedState;
 use crate::timeline::TimelineTrack;
-use quorate_engine::contract::{Contract, EVENT_BUDGET, NoProgress};
-use quorate_engine::engine::{Engine, Mode, Task};
-use quorate_engine::journal::JournalEntry;
-use quorate_engine::manifest::Manifest;
-use quorate_engine::seam::{Call, CallId, Effect, EngineExit, Event, Verb};
-use quorate_engine::time::{Span, Time};
+use quorate_manifest::manifest::Manifest;
+use quorate_manifest::time::{Span, Time};
+use quorate_model::call::{Call, CallId, Verb};
+use quorate_reconcile::contract::{Contract, EVENT_BUDGET, NoProgress};
+use quorate_reconcile::engine::{Engine, Mode, Task};
+use quorate_reconcile::journal::JournalEntry;
+use quorate_reconcile::seam::{Effect, EngineExit, Event};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 

@@ -19,9 +19,9 @@ use crate::fault::FaultProcess;
 use crate::ids::EndpointId;
 use crate::kube::{self, ApiCaller, DrainOutcome, KubeEvent, KubeNote};
 use crate::timeline::TimelineTrack;
-use quorate_engine::resource::ResourceId;
-use quorate_engine::seam::{CallId, CallResult, MachineReport};
-use quorate_engine::time::{Span, Time};
+use quorate_manifest::time::{Span, Time};
+use quorate_model::call::{CallId, CallResult, MachineReport};
+use quorate_model::resource::ResourceId;
 
 pub(super) struct WorldEtcdEnv<'a> {
     pub(super) shared: &'a mut SharedState,

@@ -5,7 +5,7 @@ use super::WorldEvent;
 use crate::etcd::EtcdEvent;
 use crate::kube::KubeEvent;
 use crate::traffic::{RequestId, TrafficEvent};
-use quorate_engine::random::mix;
+use quorate_model::random::mix;
 
 /// A number for the hash chain: the kind of an event and what it concerns.
 #[inline(always)]

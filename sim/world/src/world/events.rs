@@ -8,8 +8,8 @@ use crate::ids::EndpointId;
 use crate::kube::{DrainOutcome, KubeEvent, KubeNote, WorkloadId};
 use crate::serving::ServingEvent;
 use crate::traffic::{RequestId, TrafficEvent, TrafficNote};
-use quorate_engine::resource::ResourceId;
-use quorate_engine::seam::{CallId, CallResult};
+use quorate_model::call::{CallId, CallResult};
+use quorate_model::resource::ResourceId;
 use quorate_node::{NodeAnswer, NodeResult};
 use quorate_node_model::NodeEffect;
 

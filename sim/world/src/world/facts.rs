@@ -10,9 +10,9 @@ use crate::obstacle::{Obstacle, ObstacleKind};
 use crate::recording::{
     ClusterFact, MachineState, MemberState, RecordedCopy, RecordedMachine, RecordedPod,
 };
-use quorate_engine::graph::record_ids;
-use quorate_engine::manifest::{Workload, WorkloadNeed};
-use quorate_engine::seam::{VolumeSystem, VolumeView};
+use quorate_manifest::manifest::{Workload, WorkloadNeed};
+use quorate_model::call::{VolumeSystem, VolumeView};
+use quorate_model::graph::record_ids;
 use std::collections::{BTreeMap, BTreeSet};
 
 impl WorldView<'_> {

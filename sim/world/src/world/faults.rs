@@ -24,9 +24,9 @@ use crate::cloud::{CloudFault, FaultScope};
 use crate::fault::{Fault, FaultProcess, FaultTarget, FaultVerb};
 use crate::ids::EndpointId;
 use crate::kube::PodId;
-use quorate_engine::random::SeededRng;
-use quorate_engine::resource::ResourceId;
-use quorate_validate::domains::OutageArea;
+use quorate_model::domains::OutageArea;
+use quorate_model::random::SeededRng;
+use quorate_model::resource::ResourceId;
 use sides::LinkFault;
 
 /// One thing that a fault does to one model.

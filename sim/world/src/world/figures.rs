@@ -2,11 +2,11 @@
 
 use super::view::WorldView;
 use crate::cloud::CallerResult;
-use quorate_engine::catalog::{normal_name, place_pair};
-use quorate_engine::engine::etcd_version;
-use quorate_engine::manifest::{Distance, Manifest, NodePool, ProviderKind};
-use quorate_engine::seam::AdapterId;
-use quorate_engine::timing::EtcdTiming;
+use quorate_manifest::manifest::{Distance, Manifest, NodePool, ProviderKind};
+use quorate_model::call::AdapterId;
+use quorate_model::catalog::{normal_name, place_pair};
+use quorate_model::etcd_version::etcd_version;
+use quorate_model::timing::EtcdTiming;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Parameters whose names begin with this were measured, not drawn.

@@ -3,8 +3,8 @@
 
 use super::shared::SharedState;
 use crate::ids::EndpointId;
-use quorate_engine::seam::MaintenanceReport;
-use quorate_engine::time::Time;
+use quorate_manifest::time::Time;
+use quorate_model::call::MaintenanceReport;
 use quorate_node_model::SimNode;
 
 /// What the operating system of a machine waits for.

@@ -4,8 +4,8 @@
 
 use super::shared::{SharedState, SimMachine};
 use crate::ids::EndpointId;
-use quorate_engine::mesh::{MeshKey, MeshTunnel, PeerTable, tunnels};
-use quorate_engine::resource::ResourceId;
+use quorate_model::mesh::{MeshKey, MeshTunnel, PeerTable, tunnels};
+use quorate_model::resource::ResourceId;
 use std::collections::BTreeSet;
 use std::net::Ipv4Addr;
 
@@ -119,10 +119,10 @@ pub(super) mod tests {
     use crate::world::SimWorld;
     use crate::world::WorldSettings;
     use crate::world::monitor::Invariant;
-    use quorate_engine::engine::Mode;
-    use quorate_engine::manifest;
-    use quorate_engine::random::Seed;
-    use quorate_engine::time::{Span, Time};
+    use quorate_manifest::manifest;
+    use quorate_manifest::time::{Span, Time};
+    use quorate_model::random::Seed;
+    use quorate_reconcile::engine::Mode;
     use std::sync::Arc;
 
     const THREE_CLOUDS: &str = include_str!("../../../../scenarios/manifests/three-clouds.yaml");

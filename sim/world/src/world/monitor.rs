@@ -14,11 +14,11 @@ use super::view::WorldView;
 use crate::etcd::SimEtcd;
 use crate::sometimes::Sometimes;
 use invariants::InvariantMemory;
-use quorate_engine::journal::JournalEntry;
-use quorate_engine::quorum::quorum;
-use quorate_engine::resource::ResourceId;
-use quorate_engine::seam::Verb;
-use quorate_engine::time::Time;
+use quorate_manifest::quorum::quorum;
+use quorate_manifest::time::Time;
+use quorate_model::call::Verb;
+use quorate_model::resource::ResourceId;
+use quorate_reconcile::journal::JournalEntry;
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::Ipv4Addr;
 

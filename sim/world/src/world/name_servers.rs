@@ -2,8 +2,8 @@
 
 use super::events::WorldEvent;
 use super::shared::{SharedState, distant_endpoint};
-use quorate_engine::manifest::Manifest;
-use quorate_engine::time::Span;
+use quorate_manifest::manifest::Manifest;
+use quorate_manifest::time::Span;
 use std::collections::BTreeMap;
 
 /// The round trip between a DNS provider (its name servers and health checkers) and any other

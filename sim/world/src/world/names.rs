@@ -6,10 +6,10 @@
 use super::roles::Roles;
 use crate::ids::RecordId;
 use crate::traffic::{DnsProbe, RecordSettings};
-use quorate_engine::graph::record_ids;
-use quorate_engine::manifest::{Dns, LbKind, Manifest};
-use quorate_engine::resource::{Resource, ResourceId, ResourceSpec};
-use quorate_engine::time::Span;
+use quorate_manifest::manifest::{Dns, LbKind, Manifest};
+use quorate_manifest::time::Span;
+use quorate_model::graph::record_ids;
+use quorate_model::resource::{Resource, ResourceId, ResourceSpec};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The record sets that exist.
@@ -128,7 +128,7 @@ mod tests {
     use super::*;
     use crate::world::SimWorld;
     use crate::world::mesh::tests::new_world;
-    use quorate_engine::engine::Mode;
+    use quorate_reconcile::engine::Mode;
     use std::sync::Arc;
 
     #[test]

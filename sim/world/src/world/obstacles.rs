@@ -9,10 +9,10 @@ use super::view::WorldView;
 use crate::ids::EndpointId;
 use crate::kube::PodProgress;
 use crate::obstacle::{Obstacle, ObstacleKind, are_lost, spec_path};
-use quorate_engine::manifest::Role;
-use quorate_engine::quorum::quorum;
-use quorate_engine::resource::ResourceId;
-use quorate_engine::text::count_text;
+use quorate_manifest::manifest::Role;
+use quorate_manifest::quorum::quorum;
+use quorate_manifest::text::count_text;
+use quorate_model::resource::ResourceId;
 use std::collections::{BTreeMap, BTreeSet};
 
 impl WorldView<'_> {
@@ -70,7 +70,7 @@ impl WorldView<'_> {
     }
 
     /// The size of the pool with this name, or of this machine's.
-    fn pool_path(&self, label: &str) -> quorate_engine::diagnostic::Path {
+    fn pool_path(&self, label: &str) -> quorate_manifest::diagnostic::Path {
         let name = label.split('/').next().unwrap_or_default();
         let mut pools = self.manifest.spec.node_pools.iter().enumerate();
         let path = spec_path("nodePools");

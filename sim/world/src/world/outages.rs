@@ -1,8 +1,8 @@
 //! Parts of providers whose machines are cut off, and whether the orchestrator is lost with them.
 
 use crate::net::EndpointPlace;
-use quorate_engine::manifest::Manifest;
-use quorate_validate::domains::{LostServices, OutageArea, SupportService};
+use quorate_manifest::manifest::Manifest;
+use quorate_model::domains::{LostServices, OutageArea, SupportService};
 
 /// What an outage does to the orchestrator, at the place that the manifest gives it.
 pub(super) enum OrchestratorLoss {

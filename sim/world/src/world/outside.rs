@@ -9,7 +9,7 @@ use super::shared::{ORCHESTRATOR, ProcessState};
 use super::view::WorldView;
 use crate::fault::FaultProcess;
 use crate::ids::{EndpointId, RoleId};
-use quorate_engine::manifest::{LbKind, LoadBalancer};
+use quorate_manifest::manifest::{LbKind, LoadBalancer};
 
 impl WorldView<'_> {
     /// Whether a write from outside would succeed now. `is_silent` tells whether the name servers of a

@@ -8,7 +8,7 @@ use super::events::WorldEvent;
 use super::shared::{ProcessState, SharedState, SimMachine};
 use crate::fault::FaultProcess;
 use crate::ids::EndpointId;
-use quorate_engine::time::{Span, Time};
+use quorate_manifest::time::{Span, Time};
 use std::collections::BTreeMap;
 
 /// From power-on to a running etcd: container runtime, kubelet, static pod. Measured on LXC
@@ -18,7 +18,7 @@ const ETCD_START: (Span, Span) = (Span::from_secs(7), Span::from_secs(12));
 /// From etcd to an API server that serves, on an ordinary processor.
 const API_START: Span = Span::from_secs(3);
 
-/// `RestartSec` of the load balancer's unit (`backends/hosts`), and HAProxy's own start.
+/// `RestartSec` of the load balancer's unit (`backends/adapters/hosts`), and HAProxy's own start.
 const HAPROXY_RESTART: (Span, Span) = (Span::from_ms(150), Span::from_ms(350));
 
 /// `RestartSec` of kubelet's unit, and the time from its start to its first check of its static
@@ -211,7 +211,7 @@ impl SharedState {
 }
 
 fn mix_of(endpoint: EndpointId, now: Time) -> u64 {
-    quorate_engine::random::mix(u64::from(endpoint)) ^ now.0
+    quorate_model::random::mix(u64::from(endpoint)) ^ now.0
 }
 
 /// Whether a machine has this process.

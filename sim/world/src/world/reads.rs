@@ -12,7 +12,7 @@ use crate::etcd::raft::RaftRole;
 use crate::etcd::{MemberId, MemberSet, SimEtcd};
 use crate::ids::EndpointId;
 use crate::traffic::RequestId;
-use quorate_engine::time::Span;
+use quorate_manifest::time::Span;
 
 /// A read that waits until etcd can answer it.
 #[derive(Debug, Clone, Copy)]

@@ -3,8 +3,8 @@
 use super::view::WorldView;
 use crate::kube::WorkloadId;
 use crate::serving::{ServingNeed, ServingSettings};
-use quorate_engine::manifest::{Workload, WorkloadNeed};
-use quorate_engine::time::Span;
+use quorate_manifest::manifest::{Workload, WorkloadNeed};
+use quorate_manifest::time::Span;
 
 impl WorldView<'_> {
     /// How the pods of a workload answer, if they do not simply answer each request at once. All

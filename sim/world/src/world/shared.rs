@@ -18,12 +18,12 @@ use crate::kernel::draws::{service_time, write_time};
 use crate::kernel::{HashChain, SimQueue};
 use crate::net::{EndpointPlace, NetEndpoint, NetFaultId, SimNet};
 use crate::timeline::{TimelineNote, TimelineTrack};
-use quorate_engine::catalog::{Distances, csv_line};
-use quorate_engine::manifest::{Distance, Maintenance, Manifest};
-use quorate_engine::random::{Seed, SeededRng, hash_name};
-use quorate_engine::resource::{AgentDuties, Resource, ResourceId};
-use quorate_engine::time::{Span, Time};
 use quorate_failover::AgentSettings;
+use quorate_manifest::manifest::{Distance, Maintenance, Manifest};
+use quorate_manifest::time::{Span, Time};
+use quorate_model::catalog::{Distances, csv_line};
+use quorate_model::random::{Seed, SeededRng, hash_name};
+use quorate_model::resource::{AgentDuties, Resource, ResourceId};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 
@@ -227,7 +227,7 @@ impl SharedState {
 
     fn add_note(&mut self, track: TimelineTrack, text: String) {
         self.chain
-            .add(quorate_engine::random::hash_name(&text), self.now().0);
+            .add(quorate_model::random::hash_name(&text), self.now().0);
         self.notes.push(TimelineNote {
             at: self.now(),
             track,

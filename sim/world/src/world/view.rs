@@ -17,10 +17,10 @@ use crate::kube::{NodeSpec, SimKube};
 use crate::net::EndpointPlace;
 use crate::storage::SimStorage;
 use crate::traffic::SimTraffic;
-use quorate_engine::manifest::{Manifest, NodePool, Role, Taint};
-use quorate_engine::resource::{ResourceId, ResourceSpec};
-use quorate_engine::scheduling::{NodeSite, pool_node};
-use quorate_engine::topology::static_host;
+use quorate_manifest::manifest::{Manifest, NodePool, Role, Taint};
+use quorate_model::resource::{ResourceId, ResourceSpec};
+use quorate_model::scheduling::{NodeSite, pool_node};
+use quorate_model::topology::static_host;
 
 /// The models, to be read only. It has neither the orchestrator nor what was measured.
 #[derive(Clone, Copy)]

@@ -4,7 +4,7 @@ use super::env::{KubeReadEnv, WorldStorageEnv};
 use super::view::WorldView;
 use crate::kube::{VolumeClass, WorkloadId};
 use crate::storage::{VolumeId, VolumeUse};
-use quorate_engine::call::DataView;
+use quorate_model::call::DataView;
 
 impl WorldView<'_> {
     /// The volumes with their copies, as the cluster shows them.

@@ -9,7 +9,7 @@ use super::shared::SharedState;
 use crate::etcd::{MemberId, SimEtcd};
 use crate::ids::EndpointId;
 use crate::traffic::RequestId;
-use quorate_engine::time::Span;
+use quorate_manifest::time::Span;
 use std::collections::VecDeque;
 
 /// The processor time of an API server for a write, like the one for a read. kube-apiserver 1.34.3

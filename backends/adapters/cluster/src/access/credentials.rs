@@ -5,8 +5,8 @@
 use super::pem::{Certificates, private_key};
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
-use quorate_engine::seam::{ApiError, ClusterCa, ErrorClass};
 use quorate_hosts::{JobOutput, MachineJob};
+use quorate_model::call::{ApiError, ClusterCa, ErrorClass};
 use quorate_node::{InitialAuthorities, IssuedCertificate};
 use std::fmt;
 use std::time::Duration;

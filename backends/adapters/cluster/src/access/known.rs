@@ -3,12 +3,12 @@
 //! Does not store anything: the engine records the certificate authorities that it observes.
 
 use super::{ClusterAccess, ClusterCredentials, credentials};
-use quorate_engine::journal::JournalState;
-use quorate_engine::manifest::Role;
-use quorate_engine::resource::ResourceId;
-use quorate_engine::seam::{ApiError, ClusterCa, ErrorClass};
 use quorate_hosts::JobRunner;
+use quorate_manifest::manifest::Role;
+use quorate_model::call::{ApiError, ClusterCa, ErrorClass};
+use quorate_model::resource::ResourceId;
 use quorate_node::InitialAuthorities;
+use quorate_reconcile::journal::JournalState;
 use std::collections::BTreeSet;
 use std::sync::{MutexGuard, PoisonError};
 
@@ -78,7 +78,7 @@ impl<R: JobRunner> ClusterAccess<R> {
 
     /// Compares later answers with these certificate authorities, unless others are known, and with those
     /// that are about to replace them. A control plane that only shows the new ones proves that all others
-    /// use them, too: see `quorate_engine::plan`.
+    /// use them, too: see `quorate_reconcile::plan`.
     pub(super) fn keep_ca(&self, credentials: &ClusterCredentials) {
         let shown = credentials.cluster_ca();
         let mut known = self.lock_ca();
@@ -147,7 +147,7 @@ mod tests {
     use crate::access::pem::tests::pem;
     use crate::access::{Certificates, test_credentials};
     use crate::fake::{access, control_plane};
-    use quorate_engine::seam::CertificateHash;
+    use quorate_model::call::CertificateHash;
     use std::sync::Arc;
 
     fn known(ca: Option<ClusterCa>, joined: &[u32]) -> KnownCluster {

@@ -5,9 +5,9 @@ use super::{
     ClusterAccess, ClusterCredentials, LOCAL_ETCD, PING_TIMEOUT, PublicAddresses, ROUTE_LIFETIME,
     credentials, with_timeout,
 };
-use quorate_engine::resource::ResourceId;
-use quorate_engine::seam::{ApiError, ErrorClass};
 use quorate_hosts::JobRunner;
+use quorate_model::call::{ApiError, ErrorClass};
+use quorate_model::resource::ResourceId;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 

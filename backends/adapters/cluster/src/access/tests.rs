@@ -1,7 +1,7 @@
 use super::route::no_control_plane;
 use super::*;
 use crate::fake::{self, FakeApi, FakeMachines, TestEtcd, access, control_plane, credentials};
-use quorate_engine::seam::Verb;
+use quorate_model::call::Verb;
 use std::net::SocketAddr;
 
 impl ClusterAccess<fake::FakeRunner> {

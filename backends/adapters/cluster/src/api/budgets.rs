@@ -8,7 +8,7 @@ use k8s_openapi::api::policy::v1::PodDisruptionBudget;
 use kube::api::ListParams;
 use kube::core::{Selector, SelectorExt as _};
 use kube::{Client, ResourceExt as _};
-use quorate_engine::seam::{ApiError, BlockingBudget, BudgetCause, ErrorClass};
+use quorate_model::call::{ApiError, BlockingBudget, BudgetCause, ErrorClass};
 use quorate_rules::{BudgetStatus, EvictionRefusal, PodHealth, eviction_refusal};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -165,7 +165,7 @@ fn is_ready(pod: &Pod) -> bool {
 mod tests {
     use super::*;
     use crate::fake::{TestPki, control_plane, manifest, serve_api};
-    use quorate_engine::manifest::Manifest;
+    use quorate_manifest::manifest::Manifest;
     use serde_json::{Value, json};
     use std::net::Ipv4Addr;
 

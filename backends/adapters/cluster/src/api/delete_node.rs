@@ -5,9 +5,9 @@ use crate::{ClusterAccess, names};
 use k8s_openapi::api::core::v1::{ConfigMap, Node};
 use kube::api::{DeleteParams, Patch, PatchParams};
 use kube::{Api, Client};
-use quorate_engine::resource::ResourceId;
-use quorate_engine::seam::{ApiError, Call, CallResult, ErrorClass, Reply};
 use quorate_hosts::JobRunner;
+use quorate_model::call::{ApiError, Call, CallResult, ErrorClass, Reply};
+use quorate_model::resource::ResourceId;
 use serde_json::json;
 use std::time::Duration;
 

@@ -11,11 +11,11 @@ use k8s_openapi::api::core::v1::{Node, Pod};
 use kube::api::{ListParams, Patch, PatchParams, PostParams};
 use kube::core::Request;
 use kube::{Api, Client};
-use quorate_engine::placement::Taint;
-use quorate_engine::resource::ResourceId;
-use quorate_engine::scheduling::drained_for;
-use quorate_engine::seam::{ApiError, Call, CallResult, ErrorClass, Reply};
 use quorate_hosts::JobRunner;
+use quorate_model::call::{ApiError, Call, CallResult, ErrorClass, Reply};
+use quorate_model::resource::ResourceId;
+use quorate_model::scheduling::drained_for;
+use quorate_placement::Taint;
 use serde_json::json;
 use std::time::Duration;
 

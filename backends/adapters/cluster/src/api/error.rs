@@ -1,7 +1,7 @@
 //! Translates errors of the Kubernetes API into the engine's error classes.
 
-use quorate_engine::seam::{ApiError, ErrorClass};
-use quorate_engine::time::Span;
+use quorate_manifest::time::Span;
+use quorate_model::call::{ApiError, ErrorClass};
 
 /// Translates an error. Without an answer, the result of a request that `mutates` is unknown.
 pub(crate) fn api_error(error: &kube::Error, mutates: bool) -> ApiError {

@@ -4,7 +4,7 @@ use super::api_error;
 use k8s_openapi::api::core::v1::Pod;
 use kube::api::AttachParams;
 use kube::{Api, Client};
-use quorate_engine::seam::{ApiError, ErrorClass};
+use quorate_model::call::{ApiError, ErrorClass};
 use tokio::io::{AsyncRead, AsyncReadExt as _};
 
 /// The limit for each stream of a program. Ceph prints about 3 kB for each placement group.

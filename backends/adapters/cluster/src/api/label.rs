@@ -13,10 +13,10 @@ use crate::{ClusterAccess, names};
 use k8s_openapi::api::core::v1::Node;
 use kube::Api;
 use kube::api::{Patch, PatchParams};
-use quorate_engine::manifest::{Role, TaintEffect};
-use quorate_engine::resource::{NodeMetadata, ResourceId};
-use quorate_engine::seam::{ApiError, ErrorClass};
 use quorate_hosts::JobRunner;
+use quorate_manifest::manifest::{Role, TaintEffect};
+use quorate_model::call::{ApiError, ErrorClass};
+use quorate_model::resource::{NodeMetadata, ResourceId};
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value, json};
 use std::collections::BTreeMap;
@@ -28,7 +28,7 @@ const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
 const ATTEMPTS: usize = 4;
 /// The annotation with [`OwnedLabels`].
 const OWNED: &str = "quorate.dev/labels";
-pub(crate) use quorate_engine::scheduling::WORKER;
+pub(crate) use quorate_model::scheduling::WORKER;
 /// kubeadm's labels and taints of control planes; the second one until 1.24.
 pub(crate) const CONTROL_PLANE: &str = "node-role.kubernetes.io/control-plane";
 const MASTER: &str = "node-role.kubernetes.io/master";

@@ -5,10 +5,10 @@ use crate::ClusterAccess;
 use crate::access::with_timeout;
 use k8s_openapi::api::core::v1::ConfigMap;
 use kube::{Api, Client};
-use quorate_engine::manifest::CniName;
-use quorate_engine::seam::{ApiError, ClusterNetwork};
-use quorate_engine::yaml;
 use quorate_hosts::JobRunner;
+use quorate_manifest::manifest::CniName;
+use quorate_manifest::yaml;
+use quorate_model::call::{ApiError, ClusterNetwork};
 use serde_json::Value;
 use std::time::Duration;
 

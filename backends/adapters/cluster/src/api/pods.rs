@@ -7,10 +7,10 @@ use k8s_openapi::api::core::v1::{Node, Pod};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 use kube::api::ListParams;
 use kube::{Client, ResourceExt as _};
-use quorate_engine::placement::PodTemplate;
-use quorate_engine::scheduling::PodFacts;
-use quorate_engine::seam::{ApiError, ErrorClass, NodePods, PodGroup, PodsView};
 use quorate_kubernetes::{Kind, Objects, OwnerKind, pod_from_json};
+use quorate_model::call::{ApiError, ErrorClass, NodePods, PodGroup, PodsView};
+use quorate_model::scheduling::PodFacts;
+use quorate_placement::PodTemplate;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 

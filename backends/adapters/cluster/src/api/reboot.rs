@@ -9,10 +9,10 @@ use crate::{ClusterAccess, names};
 use k8s_openapi::api::core::v1::Node;
 use kube::Api;
 use kube::api::{Patch, PatchParams};
-use quorate_engine::manifest::Role;
-use quorate_engine::resource::ResourceId;
-use quorate_engine::seam::ApiError;
 use quorate_hosts::JobRunner;
+use quorate_manifest::manifest::Role;
+use quorate_model::call::ApiError;
+use quorate_model::resource::ResourceId;
 use serde_json::json;
 use std::time::Duration;
 
@@ -72,7 +72,7 @@ impl<R: JobRunner> ClusterAccess<R> {
 mod tests {
     use super::*;
     use crate::fake::{TestPki, control_plane, manifest, serve_api};
-    use quorate_engine::manifest::Manifest;
+    use quorate_manifest::manifest::Manifest;
     use std::net::Ipv4Addr;
 
     #[tokio::test]

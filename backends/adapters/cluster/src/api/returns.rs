@@ -10,7 +10,7 @@ use crate::objects::placement::{NAME, PROVIDER};
 use k8s_openapi::api::core::v1::{Node, Pod};
 use kube::Client;
 use kube::api::ListParams;
-use quorate_engine::seam::ApiError;
+use quorate_model::call::ApiError;
 use std::collections::BTreeMap;
 
 /// Evicts one pod of each of these workloads that is at one provider only, if its strict rule and

@@ -4,11 +4,11 @@ use super::drain::{is_terminating, pods_on};
 use super::nodes::is_evictable;
 use k8s_openapi::api::core::v1::{Node, Pod};
 use kube::{Client, ResourceExt as _};
-use quorate_engine::placement::{Taint, TaintEffect};
-use quorate_engine::resource::NodeMetadata;
-use quorate_engine::scheduling::evicting_taints;
-use quorate_engine::seam::{ApiError, ErrorClass};
 use quorate_kubernetes::pod_from_json;
+use quorate_model::call::{ApiError, ErrorClass};
+use quorate_model::resource::NodeMetadata;
+use quorate_model::scheduling::evicting_taints;
+use quorate_placement::{Taint, TaintEffect};
 
 /// The NoExecute taints of a node.
 pub(super) fn evicting_taints_of(node: &Node) -> Vec<Taint> {

@@ -7,9 +7,9 @@ use crate::access::{PublicAddresses, with_timeout};
 use crate::{ClusterAccess, names};
 use k8s_openapi::api::core::v1::Node;
 use kube::Api;
-use quorate_engine::resource::ResourceId;
-use quorate_engine::seam::{ApiError, ErrorClass};
 use quorate_hosts::JobRunner;
+use quorate_model::call::{ApiError, ErrorClass};
+use quorate_model::resource::ResourceId;
 use std::time::Duration;
 use tokio::time::Instant;
 
@@ -76,7 +76,7 @@ fn obstacle(node: Option<&Node>) -> Option<String> {
 mod tests {
     use super::*;
     use crate::fake::{TestPki, control_plane, manifest, serve_api};
-    use quorate_engine::manifest::{CniName, Manifest};
+    use quorate_manifest::manifest::{CniName, Manifest};
     use serde_json::json;
     use std::net::Ipv4Addr;
 

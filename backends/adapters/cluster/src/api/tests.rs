@@ -2,8 +2,8 @@ use crate::ClusterAccess;
 use crate::fake::{
     FakeApi, FakeMachines, FakeRunner, TestEtcd, access, call, control_plane, credentials,
 };
-use quorate_engine::resource::ResourceId;
-use quorate_engine::seam::{Call, ErrorClass, Reply, Verb};
+use quorate_model::call::{Call, ErrorClass, Reply, Verb};
+use quorate_model::resource::ResourceId;
 use serde_json::json;
 use std::net::{Ipv4Addr, SocketAddr, SocketAddrV4};
 use std::sync::Arc;
@@ -81,7 +81,7 @@ async fn drain_evicts_pods_in_rounds() {
             let path = format!("/api/v1/namespaces/default/pods/{pod}");
             assert!(api.get(&path).is_some(), "{pod} stays");
         }
-        let place = quorate_engine::resource::NodeMetadata {
+        let place = quorate_model::resource::NodeMetadata {
             labels: Vec::new(),
             annotations: Vec::new(),
             taints: Vec::new(),
@@ -154,7 +154,7 @@ async fn node_is_labelled_and_deleted() {
         return;
     }
     let (_etcd, api, access, call, worker) = start_lab().await;
-    let place = quorate_engine::resource::NodeMetadata {
+    let place = quorate_model::resource::NodeMetadata {
         labels: vec![("quorate.dev/provider".to_owned(), "own".to_owned())],
         annotations: Vec::new(),
         taints: Vec::new(),

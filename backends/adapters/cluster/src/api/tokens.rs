@@ -5,8 +5,8 @@ use crate::access::{PublicAddresses, with_timeout};
 use k8s_openapi::api::core::v1::Secret;
 use kube::Api;
 use kube::api::DeleteParams;
-use quorate_engine::seam::{ApiError, ErrorClass};
 use quorate_hosts::JobRunner;
+use quorate_model::call::{ApiError, ErrorClass};
 use std::time::Duration;
 
 /// The limit for one request.

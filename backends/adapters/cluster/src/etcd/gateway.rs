@@ -14,9 +14,9 @@ pub(crate) use messages::{ListedMember, MemberStatus};
 
 use crate::access::ClusterCredentials;
 use messages::{GatewayError, MemberList};
-use quorate_engine::resource::ResourceId;
-use quorate_engine::seam::{ApiError, ErrorClass};
 use quorate_hosts::SshTunnel;
+use quorate_model::call::{ApiError, ErrorClass};
+use quorate_model::resource::ResourceId;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 use std::net::SocketAddrV4;

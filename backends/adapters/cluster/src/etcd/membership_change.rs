@@ -7,9 +7,9 @@ use super::{EtcdError, EtcdGateway, ListedMember, STATUS_TIMEOUT};
 use crate::ClusterAccess;
 use crate::access::{ControlPlaneRoute, PublicAddresses};
 use crate::api::Scope;
-use quorate_engine::resource::ResourceId;
-use quorate_engine::seam::{ApiError, Call, CallResult, ErrorClass, Reply, Verb};
 use quorate_hosts::JobRunner;
+use quorate_model::call::{ApiError, Call, CallResult, ErrorClass, Reply, Verb};
+use quorate_model::resource::ResourceId;
 
 impl<R: JobRunner> ClusterAccess<R> {
     /// Promotes a learner to a voter.

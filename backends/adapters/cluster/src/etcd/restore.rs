@@ -4,9 +4,9 @@
 //! and [`RestoreProgress`](super::RestoreProgress) remembers which are done.
 
 use crate::ClusterAccess;
-use quorate_engine::resource::ResourceId;
-use quorate_engine::seam::ApiError;
 use quorate_hosts::JobRunner;
+use quorate_model::call::ApiError;
+use quorate_model::resource::ResourceId;
 use quorate_node::RestoreStep;
 use std::net::Ipv4Addr;
 

@@ -3,7 +3,7 @@
 //! It is one file, which is replaced after every step. After a crash the restoration continues from
 //! it, and repeats the interrupted step.
 
-use quorate_engine::resource::ResourceId;
+use quorate_model::resource::ResourceId;
 use quorate_node::{EtcdRestoreSource, RestoreStep, restore_plan};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;

@@ -7,10 +7,10 @@ use crate::ClusterAccess;
 use crate::access::PublicAddresses;
 use crate::access::concurrent::BoxedFuture;
 use futures_util::future::join_all;
-use quorate_engine::resource::ResourceId;
-use quorate_engine::seam::ApiError;
-use quorate_engine::time::Span;
 use quorate_hosts::JobRunner;
+use quorate_manifest::time::Span;
+use quorate_model::call::ApiError;
+use quorate_model::resource::ResourceId;
 use quorate_node::EtcdPaths;
 
 /// Long enough to copy 8 GB and read them with etcd's tool.

@@ -5,8 +5,8 @@ use crate::fake::{
 use crate::{ClusterAccess, ClusterAdapter, SnapshotDir};
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
-use quorate_engine::resource::{Resource, ResourceId, ResourceSpec};
-use quorate_engine::seam::{Call, ClusterView, ErrorClass, MemberView, Reply, Verb};
+use quorate_model::call::{Call, ClusterView, ErrorClass, MemberView, Reply, Verb};
+use quorate_model::resource::{Resource, ResourceId, ResourceSpec};
 use serde_json::json;
 use sha2::{Digest as _, Sha256};
 use std::collections::BTreeMap;

@@ -1,6 +1,6 @@
 //! Real etcd, with each member at its own loopback address, and with TLS as kubeadm sets it up.
 
-use quorate_engine::resource::ResourceId;
+use quorate_model::resource::ResourceId;
 use std::fs;
 use std::net::{Ipv4Addr, TcpListener};
 use std::path::Path;

@@ -5,9 +5,9 @@
 use crate::access::Certificates;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
-use quorate_engine::graph::api_name;
-use quorate_engine::manifest::{LbKind, Manifest};
-use quorate_engine::resource::ResourceId;
+use quorate_manifest::manifest::{LbKind, Manifest};
+use quorate_model::graph::api_name;
+use quorate_model::resource::ResourceId;
 use std::net::Ipv4Addr;
 
 /// Port of the API server on control planes.
@@ -125,7 +125,7 @@ users:
 mod tests {
     use super::*;
     use crate::access::{ClusterCredentials, test_credentials};
-    use quorate_engine::manifest::load;
+    use quorate_manifest::manifest::load;
 
     fn manifest(entry: &str) -> Manifest {
         let text = format!(

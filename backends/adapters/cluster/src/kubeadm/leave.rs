@@ -2,9 +2,9 @@
 
 use crate::ClusterAdapter;
 use crate::node::duration;
-use quorate_engine::seam::{Call, CallResult};
-use quorate_engine::time::Span;
 use quorate_hosts::JobRunner;
+use quorate_manifest::time::Span;
+use quorate_model::call::{Call, CallResult};
 
 /// How long the removal of a member waits for its machine, which is often dead.
 const MACHINE_PATIENCE: Span = Span::from_secs(8);

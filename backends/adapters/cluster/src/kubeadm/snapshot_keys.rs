@@ -4,10 +4,10 @@
 use crate::ClusterAdapter;
 use crate::access::PublicAddresses;
 use crate::etcd::needed_keys;
-use quorate_engine::manifest::Manifest;
-use quorate_engine::resource::ResourceId;
-use quorate_engine::seam::{ApiError, ErrorClass};
 use quorate_hosts::JobRunner;
+use quorate_manifest::manifest::Manifest;
+use quorate_model::call::{ApiError, ErrorClass};
+use quorate_model::resource::ResourceId;
 use quorate_node::{EncryptionKey, KEY_FILE, KeyFile, KeySource, SHORT_PATIENCE, key_file};
 use std::collections::BTreeSet;
 use std::net::Ipv4Addr;

@@ -4,9 +4,9 @@
 use super::kubeconfig::{self, ApiEndpoint, KubeconfigUser};
 use crate::ClusterAdapter;
 use crate::access::{ClientCredentials, PublicAddresses};
-use quorate_engine::seam::{ApiError, ErrorClass};
-use quorate_engine::time::Span;
 use quorate_hosts::JobRunner;
+use quorate_manifest::time::Span;
+use quorate_model::call::{ApiError, ErrorClass};
 use quorate_node::{ClientCertificate, SHORT_PATIENCE};
 use std::time::Duration;
 

@@ -2,8 +2,8 @@
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
-use quorate_engine::graph::API_PROXY_PORT;
 use quorate_hosts::{MachineJob, shell_quoted};
+use quorate_model::graph::API_PROXY_PORT;
 use quorate_node::{
     ApiObject, ApiRequest, ApiRoute, Component, EtcdStep, FileChange, KubeadmRun, NodeStep, paths,
 };

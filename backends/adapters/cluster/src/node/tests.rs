@@ -2,9 +2,9 @@
 
 use super::answer;
 use super::script::StepScript;
-use quorate_engine::seam::{ApiError, ErrorClass};
-use quorate_engine::time::{Span, Time};
 use quorate_hosts::MachineJob;
+use quorate_manifest::time::{Span, Time};
+use quorate_model::call::{ApiError, ErrorClass};
 use quorate_node::{
     ApiObject, ApiRequest, ApiRoute, EtcdStep, FileChange, KubeadmCommand, KubeadmRun, NodeAnswer,
     NodeDriver, NodeStep, Pending,

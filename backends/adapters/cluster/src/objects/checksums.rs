@@ -1,7 +1,7 @@
 //! Checksums of other projects' manifests, as they were when their releases were chosen. They are
 //! applied with all rights, and a tag can be moved.
 
-use quorate_engine::seam::{ApiError, ErrorClass};
+use quorate_model::call::{ApiError, ErrorClass};
 use sha2::{Digest, Sha256};
 
 /// Ends of addresses at `raw.githubusercontent.com`, and the SHA-256 of the files.
@@ -83,8 +83,8 @@ pub(super) fn verify(url: &str, bytes: &[u8], instead: &str) -> Result<(), ApiEr
 mod tests {
     use super::*;
     use crate::objects::{cni, longhorn, rook};
-    use quorate_engine::manifest::{CniName, StorageEngine};
-    use quorate_engine::storage::release;
+    use quorate_manifest::manifest::{CniName, StorageEngine};
+    use quorate_model::storage::release;
 
     #[test]
     fn each_default_release_has_checksums() {

@@ -16,11 +16,11 @@ use k8s_openapi::api::apps::v1::Deployment;
 use k8s_openapi::api::core::v1::{Pod, Service};
 use kube::api::{Patch, PatchParams};
 use kube::{Api, Client};
-use quorate_engine::cluster_dns::is_on_each_node;
-use quorate_engine::random::hash_name;
-use quorate_engine::resource::ResourceId;
-use quorate_engine::seam::{ApiError, ErrorClass};
 use quorate_hosts::JobRunner;
+use quorate_model::call::{ApiError, ErrorClass};
+use quorate_model::cluster_dns::is_on_each_node;
+use quorate_model::random::hash_name;
+use quorate_model::resource::ResourceId;
 use serde_json::{Value, json};
 use std::time::Duration;
 

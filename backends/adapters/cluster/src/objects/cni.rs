@@ -1,9 +1,9 @@
 //! Adapts the manifests of network plugins to the mesh. The mesh's interface is the underlay for
 //! packets between nodes, so the MTU of pods is that of the mesh less the overhead of VXLAN.
 
-use quorate_engine::graph::{API_PROXY_PORT, mesh_mtu};
-use quorate_engine::manifest::{CniName, Kubernetes, Manifest, Mtu};
-use quorate_engine::seam::{ApiError, ErrorClass};
+use quorate_manifest::manifest::{CniName, Kubernetes, Manifest, Mtu};
+use quorate_model::call::{ApiError, ErrorClass};
+use quorate_model::graph::{API_PROXY_PORT, mesh_mtu};
 use serde_json::{Value, json};
 
 /// The mesh's interface on every node.

@@ -3,8 +3,8 @@
 
 use super::placement::constraint;
 use crate::api::CONTROL_PLANE;
-use quorate_engine::manifest::{Manifest, NodePool, Role, Spread, WhenUnsatisfiable};
-use quorate_engine::scheduling::{EVENLY, has_minor};
+use quorate_manifest::manifest::{Manifest, NodePool, Role, Spread, WhenUnsatisfiable};
+use quorate_model::scheduling::{EVENLY, has_minor};
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
 

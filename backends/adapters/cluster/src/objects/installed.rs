@@ -7,8 +7,8 @@ use k8s_openapi::api::core::v1::ConfigMap;
 use kube::api::{ApiResource, DynamicObject};
 use kube::core::GroupVersionKind;
 use kube::{Api, Client};
-use quorate_engine::manifest::StorageEngine;
-use quorate_engine::seam::{ApiError, ErrorClass};
+use quorate_manifest::manifest::StorageEngine;
+use quorate_model::call::{ApiError, ErrorClass};
 use serde_json::{Value, json};
 
 /// The release that runs, such as `v1.11.2`; if none runs, the one in the mark.

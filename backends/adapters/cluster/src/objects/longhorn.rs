@@ -5,9 +5,9 @@
 
 use super::manifest_text::parse_documents;
 use super::releases::version_numbers;
-use quorate_engine::manifest::Domain;
-use quorate_engine::resource::LocalVolumes;
-use quorate_engine::seam::{ApiError, ErrorClass};
+use quorate_manifest::manifest::Domain;
+use quorate_model::call::{ApiError, ErrorClass};
+use quorate_model::resource::LocalVolumes;
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 

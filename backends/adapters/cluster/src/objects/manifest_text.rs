@@ -1,8 +1,8 @@
 //! Reads manifests of other projects from a file or URL, and parses them into objects.
 
 use super::checksums;
-use quorate_engine::seam::{ApiError, ErrorClass};
-use quorate_engine::yaml::{self, MAX_BYTES};
+use quorate_manifest::yaml::{self, MAX_BYTES};
+use quorate_model::call::{ApiError, ErrorClass};
 use serde_json::Value;
 use std::time::Duration;
 

@@ -3,7 +3,7 @@
 use super::releases::image;
 use k8s_openapi::api::core::v1::ConfigMap;
 use kube::ResourceExt as _;
-use quorate_engine::manifest::StorageEngine;
+use quorate_manifest::manifest::StorageEngine;
 use serde_json::{Value, json};
 
 /// Its name in `kube-system`.

@@ -9,12 +9,12 @@ use crate::{ClusterAccess, names};
 use k8s_openapi::api::core::v1::Node;
 use kube::api::{Patch, PatchParams};
 use kube::{Api, ResourceExt as _};
-use quorate_engine::manifest::{Manifest, StorageEngine};
-use quorate_engine::resource::{NodeMetadata, ResourceId};
-use quorate_engine::scheduling::with_storage_labels;
-use quorate_engine::seam::ApiError;
-use quorate_engine::topology::{Topology, TopologyInputs};
 use quorate_hosts::JobRunner;
+use quorate_manifest::manifest::{Manifest, StorageEngine};
+use quorate_model::call::ApiError;
+use quorate_model::resource::{NodeMetadata, ResourceId};
+use quorate_model::scheduling::with_storage_labels;
+use quorate_model::topology::{Topology, TopologyInputs};
 use quorate_node::region_and_zone;
 use serde_json::json;
 use std::collections::{BTreeMap, BTreeSet};
@@ -113,7 +113,7 @@ fn places(manifest: &Arc<Manifest>, inputs: &TopologyInputs) -> Vec<(ResourceId,
     let nodes = resolve(inputs)
         .or_else(|| resolve(&least))
         .map(|it| it.nodes);
-    let place = |node: quorate_engine::topology::Node| {
+    let place = |node: quorate_model::topology::Node| {
         let labels = [
             (PROVIDER, node.provider),
             (REGION, node.region),

@@ -1,11 +1,11 @@
 //! Placement of pods and of copies of data: near their data if possible, and never all in one
 //! place.
 
-use quorate_engine::manifest::{Manifest, Spread, Workload};
-pub(crate) use quorate_engine::placement::label::{REGION, ZONE};
-pub(crate) use quorate_engine::scheduling::NAME;
-pub use quorate_engine::scheduling::PROVIDER;
-use quorate_engine::scheduling::{TAINTS_POLICY, has_minor, pod_template, spread_key, spreads};
+use quorate_manifest::manifest::{Manifest, Spread, Workload};
+pub(crate) use quorate_model::scheduling::NAME;
+pub use quorate_model::scheduling::PROVIDER;
+use quorate_model::scheduling::{TAINTS_POLICY, has_minor, pod_template, spread_key, spreads};
+pub(crate) use quorate_placement::label::{REGION, ZONE};
 use serde_json::{Value, json};
 
 /// The minor release since which Kubernetes uses `matchLabelKeys`.

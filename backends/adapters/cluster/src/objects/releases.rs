@@ -6,11 +6,11 @@
 use super::mark::RELEASE_ANNOTATION;
 use super::{cni, longhorn, manifest_text, rook};
 use k8s_openapi::api::core::v1::ConfigMap;
-use quorate_engine::manifest::{CniName, Kubernetes, Manifest, StorageEngine};
-use quorate_engine::plan::Plan;
-use quorate_engine::resource::{Kind, ResourceSpec};
-use quorate_engine::seam::{ApiError, ErrorClass, Verb};
-use quorate_engine::storage::{first_release, release};
+use quorate_manifest::manifest::{CniName, Kubernetes, Manifest, StorageEngine};
+use quorate_model::call::{ApiError, ErrorClass, Verb};
+use quorate_model::resource::{Kind, ResourceSpec};
+use quorate_model::storage::{first_release, release};
+use quorate_reconcile::plan::Plan;
 use serde_json::Value;
 
 /// The objects of the network plugin; none for the built-in bridge.

@@ -4,15 +4,15 @@
 
 use super::releases::version_numbers;
 use crate::storage::EVACUATING;
-use quorate_engine::manifest::{Domain, StorageEngine};
-use quorate_engine::resource::LocalVolumes;
-use quorate_engine::scheduling::storage_key;
+use quorate_manifest::manifest::{Domain, StorageEngine};
+use quorate_model::resource::LocalVolumes;
+use quorate_model::scheduling::storage_key;
 use serde_json::{Value, json};
 
 pub(crate) const NAMESPACE: &str = "rook-ceph";
 /// The pool of the default storage class.
 pub(crate) const POOL: &str = "replicated";
-const CLASS: &str = quorate_engine::manifest::StorageEngine::RookCeph.class();
+const CLASS: &str = quorate_manifest::manifest::StorageEngine::RookCeph.class();
 
 /// Whether a release such as `v1.20.6` is 1.18 or later. Since then Ceph's CSI drivers have their
 /// own operator.

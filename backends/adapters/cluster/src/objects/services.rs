@@ -1,8 +1,8 @@
 //! Services for the user's workloads, with the settings that keep requests on nodes that work.
 
 use super::placement::NAME;
-use quorate_engine::graph::node_ports;
-use quorate_engine::manifest::{LbRole, Manifest, Workload, major_minor};
+use quorate_manifest::manifest::{LbRole, Manifest, Workload, major_minor};
+use quorate_model::graph::node_ports;
 use serde_json::{Value, json};
 
 /// One for each workload that has clients, or that another one calls. A database has those of its operator.
@@ -68,7 +68,7 @@ mod tests {
                 {name: c, traffic: {rate: 1/s, through: in/c}}, {name: d, traffic: {rate: 1/s, through: in/c}},
                 {name: called}, {name: unused}]}}";
         let all = services(
-            &quorate_engine::manifest::load(text.as_bytes(), None)
+            &quorate_manifest::manifest::load(text.as_bytes(), None)
                 .manifest
                 .unwrap(),
         );

@@ -6,14 +6,14 @@ use crate::fake::{
     FakeApi, FakeMachines, TestEtcd, TestPki, access, call, control_plane, credentials, manifest,
     serve_api,
 };
-use quorate_engine::manifest::{
+use quorate_manifest::manifest::{
     CniName, DataSet, Domain, Manifest, Mtu, Preference, ProviderKind, Spread, Storage,
     StorageEngine, WhenUnsatisfiable, Workload,
 };
-use quorate_engine::resource::NodeMetadata;
-use quorate_engine::seam::{ErrorClass, Verb};
-use quorate_engine::storage::local_volumes;
-use quorate_engine::units::Bytes;
+use quorate_manifest::units::Bytes;
+use quorate_model::call::{ErrorClass, Verb};
+use quorate_model::resource::NodeMetadata;
+use quorate_model::storage::local_volumes;
 use serde_json::Value;
 use std::net::{Ipv4Addr, SocketAddr, SocketAddrV4};
 use std::sync::Arc;

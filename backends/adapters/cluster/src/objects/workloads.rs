@@ -6,8 +6,8 @@
 use super::placement::{NAME, affinity, disruption_budget, priority_class};
 use super::releases::default_release;
 use super::{longhorn, rook};
-use quorate_engine::manifest::{Manifest, StorageEngine, Workload};
-use quorate_engine::storage::local_volumes;
+use quorate_manifest::manifest::{Manifest, StorageEngine, Workload};
+use quorate_model::storage::local_volumes;
 use serde_json::{Value, json};
 
 /// The priority classes, and for each workload its placement and its PodDisruptionBudget. One with

@@ -20,9 +20,9 @@ use crate::{ClusterAccess, names};
 use answers::{CephState, OsdMap, PgList};
 use command::{CephCommand, Question};
 use k8s_openapi::api::core::v1::{Node, PersistentVolume};
-use quorate_engine::manifest::Manifest;
-use quorate_engine::seam::{ApiError, Call, CallResult, ErrorClass, Reply};
 use quorate_hosts::JobRunner;
+use quorate_manifest::manifest::Manifest;
+use quorate_model::call::{ApiError, Call, CallResult, ErrorClass, Reply};
 use rook::Rook;
 
 /// The end of the names of its CSI drivers.

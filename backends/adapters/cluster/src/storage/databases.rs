@@ -17,7 +17,7 @@ use super::volumes::was_claimed;
 use k8s_openapi::api::core::v1::{PersistentVolume, PersistentVolumeClaim, Pod};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 use kube::ResourceExt as _;
-use quorate_engine::seam::{ApiError, ReplicaState};
+use quorate_model::call::{ApiError, ReplicaState};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// What the API server and the primaries say about the databases.

@@ -8,7 +8,7 @@ use k8s_openapi::api::core::v1::{
     Node, NodeSelectorRequirement, NodeSelectorTerm, PersistentVolume, Pod,
 };
 use kube::ResourceExt as _;
-use quorate_engine::seam::{CopyState, VolumeSystem, VolumeView};
+use quorate_model::call::{CopyState, VolumeSystem, VolumeView};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The nodes of the pods that use each claim.

@@ -6,7 +6,7 @@ mod view;
 
 use super::requests::Requests;
 use objects::{Engine, Node, Replica, Volume};
-use quorate_engine::seam::ApiError;
+use quorate_model::call::ApiError;
 
 /// The name of its CSI driver.
 pub(super) const DRIVER: &str = "driver.longhorn.io";

@@ -4,8 +4,8 @@ use crate::api::{WORKER, is_control_plane, node_ready};
 use crate::names;
 use k8s_openapi::api::core::v1::Node;
 use kube::ResourceExt as _;
-use quorate_engine::resource::ResourceId;
-use quorate_engine::seam::{CopyState, CopyView};
+use quorate_model::call::{CopyState, CopyView};
+use quorate_model::resource::ResourceId;
 use std::collections::BTreeMap;
 
 /// The label by which pods and volumes are bound to a node.

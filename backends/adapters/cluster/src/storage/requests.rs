@@ -6,7 +6,7 @@ use k8s_openapi::api::core::v1::Pod;
 use kube::api::{DeleteParams, GetParams, ListParams, Patch, PatchParams, Preconditions};
 use kube::core::Request;
 use kube::{Client, ResourceExt as _};
-use quorate_engine::seam::{ApiError, ErrorClass};
+use quorate_model::call::{ApiError, ErrorClass};
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 use std::sync::{Mutex, MutexGuard, PoisonError};

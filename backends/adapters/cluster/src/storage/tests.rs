@@ -13,9 +13,9 @@ use crate::api::Scope;
 use crate::fake::{
     FakeApi, FakeRunner, TestPki, call, control_plane, manifest, merge as merge_json, serve_api,
 };
-use quorate_engine::manifest::Manifest;
-use quorate_engine::resource::Kind;
-use quorate_engine::seam::VolumeView;
+use quorate_manifest::manifest::Manifest;
+use quorate_model::call::VolumeView;
+use quorate_model::resource::Kind;
 use serde_json::{Value, json};
 
 /// An API server with a control plane and the workers 1 to 4.

@@ -3,7 +3,7 @@
 use super::requests::Requests;
 use k8s_openapi::api::core::v1::{CSIPersistentVolumeSource, PersistentVolume, Pod, Volume};
 use kube::ResourceExt as _;
-use quorate_engine::seam::ApiError;
+use quorate_model::call::ApiError;
 
 pub(super) async fn list(requests: &Requests) -> Result<Vec<PersistentVolume>, ApiError> {
     requests.list("/api/v1/persistentvolumes", "").await

@@ -8,8 +8,8 @@ use super::requests::Requests;
 use super::{local, volumes};
 use crate::api::{is_evictable, is_terminating, node_ready, pods_on};
 use k8s_openapi::api::core::v1::{Node, Pod};
-use quorate_engine::resource::ResourceId;
-use quorate_engine::seam::{ApiError, Verb, VolumeView};
+use quorate_model::call::{ApiError, Verb, VolumeView};
+use quorate_model::resource::ResourceId;
 use serde_json::json;
 use std::collections::{BTreeMap, BTreeSet};
 

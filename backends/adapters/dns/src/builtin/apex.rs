@@ -3,7 +3,7 @@
 
 use crate::config::{DnsConfig, RecordKind, RecordSetConfig, name_in_zone, parse_fqdn};
 use hickory_proto::rr::Name;
-use quorate_engine::manifest::NameServer;
+use quorate_manifest::manifest::NameServer;
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
 

@@ -5,10 +5,10 @@ use crate::adapter::{OwnedRecordSet, WantedRecordSet, owner_labels, zone_and_nam
 use crate::check::{CheckProtocol, HealthCheck};
 use crate::config::{DnsConfig, RecordKind, RecordSetConfig, ZoneConfig, name_in_zone, parse_fqdn};
 use hickory_proto::rr::Name;
-use quorate_engine::resource::{Resource, ResourceId};
-use quorate_engine::seam::{ApiError, ErrorClass, ProviderResource};
-use quorate_engine::time::Span;
-use quorate_engine::units::Duration;
+use quorate_manifest::time::Span;
+use quorate_manifest::units::Duration;
+use quorate_model::call::{ApiError, ErrorClass, ProviderResource};
+use quorate_model::resource::{Resource, ResourceId};
 use quorate_providers::labels::OwnershipLabels;
 use quorate_providers::{Owner, PreflightProblem};
 use std::collections::BTreeMap;

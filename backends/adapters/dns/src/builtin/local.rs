@@ -1,7 +1,7 @@
 //! The configuration file in a directory of this machine.
 
 use super::store::FILE_NAME;
-use quorate_engine::seam::{ApiError, ErrorClass};
+use quorate_model::call::{ApiError, ErrorClass};
 use std::fs;
 use std::io::{self, Write as _};
 use std::os::unix::fs::PermissionsExt as _;

@@ -5,7 +5,7 @@
 //! connection could outlive it, so the file is replaced under a short lock, and only if it has not
 //! changed since it was read.
 
-use quorate_engine::seam::{ApiError, ErrorClass};
+use quorate_model::call::{ApiError, ErrorClass};
 use quorate_providers::SshAddress;
 use sha2::{Digest, Sha256};
 use std::fmt;

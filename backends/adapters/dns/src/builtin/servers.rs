@@ -2,7 +2,7 @@
 //! name server that does not respond is asked only once in a while.
 
 use super::store::ZoneStore;
-use quorate_engine::seam::{ApiError, ErrorClass};
+use quorate_model::call::{ApiError, ErrorClass};
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};

@@ -3,9 +3,9 @@
 use super::local::{DirectoryLock, LocalDirectory};
 use super::remote::{RemoteDirectory, RemoteDirectoryError};
 use crate::config::{self, DnsConfig};
-use quorate_engine::diagnostic::Diagnostic;
-use quorate_engine::document;
-use quorate_engine::seam::{ApiError, ErrorClass};
+use quorate_manifest::diagnostic::Diagnostic;
+use quorate_manifest::document;
+use quorate_model::call::{ApiError, ErrorClass};
 use std::fmt;
 
 /// The file that name servers read.

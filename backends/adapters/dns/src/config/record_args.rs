@@ -1,7 +1,7 @@
 //! Records in command line arguments: `www A 192.0.2.1 300`.
 
 use super::{DnsConfig, RecordKind, RecordSetConfig, ZoneConfig};
-use quorate_engine::units::Duration;
+use quorate_manifest::units::Duration;
 use std::collections::BTreeMap;
 
 const FORM: &str = "write it like `www A 192.0.2.1` or `www A 192.0.2.1 300`";

@@ -6,8 +6,8 @@ use crate::zone::{DnsZone, RecordValue, ZoneRecordSet};
 use hickory_proto::rr::rdata::CNAME;
 use hickory_proto::rr::{LowerName, Name, RData, RecordType};
 use hickory_proto::serialize::binary::BinEncodable as _;
-use quorate_engine::diagnostic::Path;
-use quorate_engine::units::Duration;
+use quorate_manifest::diagnostic::Path;
+use quorate_manifest::units::Duration;
 use std::net::IpAddr;
 
 /// The most bytes of values in one record set: an answer over TCP must hold all of them.

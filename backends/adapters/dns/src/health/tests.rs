@@ -2,7 +2,7 @@
 
 use super::*;
 use crate::check::{CheckProtocol, HealthCheck};
-use quorate_engine::time::Span;
+use quorate_manifest::time::Span;
 
 fn target() -> CheckTarget {
     CheckTarget {

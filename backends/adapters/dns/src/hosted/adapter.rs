@@ -7,8 +7,8 @@ use crate::adapter::{
     wanted_any_record_set, without_last_dot,
 };
 use hickory_proto::rr::Name;
-use quorate_engine::resource::Resource;
-use quorate_engine::seam::{ApiError, Call, CallResult, ErrorClass, ProviderResource, Reply, Verb};
+use quorate_model::call::{ApiError, Call, CallResult, ErrorClass, ProviderResource, Reply, Verb};
+use quorate_model::resource::Resource;
 use quorate_providers::http::unless_missing;
 use quorate_providers::{BoxFuture, NoteHandler, Owner, PreflightProblem, ProviderAdapter};
 use std::collections::BTreeSet;

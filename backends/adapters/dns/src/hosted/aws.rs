@@ -10,8 +10,8 @@ use super::{
     HostedAccess, HostedCheck, HostedRecordSet, HostedZone, HostedZoneApi, hosted_adapter,
 };
 use crate::check::CheckTarget;
-use quorate_engine::seam::{ApiError, ErrorClass};
-use quorate_engine::time::Span;
+use quorate_manifest::time::Span;
+use quorate_model::call::{ApiError, ErrorClass};
 use quorate_providers::aws::{self, AwsSignature};
 use quorate_providers::http::{
     AnswerFormat, ApiBody, ApiClient, ApiDialect, ApiRefusal, ApiRequest, ApiTimeouts, FieldError,

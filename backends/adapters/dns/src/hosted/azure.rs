@@ -4,7 +4,7 @@
 //! set is still as it was read.
 
 use super::{HostedAccess, HostedRecordSet, HostedZone, HostedZoneApi, hosted_adapter};
-use quorate_engine::seam::{ApiError, ErrorClass};
+use quorate_model::call::{ApiError, ErrorClass};
 use quorate_providers::azure::{AzureAccount, AzureApi, account};
 use quorate_providers::cloud::VendorApi;
 use quorate_providers::http::{

@@ -8,7 +8,7 @@ use super::token::token_client;
 use super::{
     HostedAccess, HostedRecordSet, HostedZone, HostedZoneApi, hosted_adapter, quoted, unquoted,
 };
-use quorate_engine::seam::{ApiError, ErrorClass};
+use quorate_model::call::{ApiError, ErrorClass};
 use quorate_providers::http::{
     AnswerFormat, ApiClient, ApiDialect, ApiRefusal, Identified, QueryPairs, RateLimitReset,
     RefusalMeaning,

@@ -4,7 +4,7 @@ use super::{HostedAdapter, HostedZone, HostedZoneApi};
 use crate::adapter::without_last_dot;
 use crate::rfc2136::name_servers;
 use hickory_proto::rr::Name;
-use quorate_engine::seam::{ApiError, ProviderResource};
+use quorate_model::call::{ApiError, ProviderResource};
 use std::collections::BTreeMap;
 
 /// The resolver of this machine, from `/etc/resolv.conf`.

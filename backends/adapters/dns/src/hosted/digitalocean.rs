@@ -6,7 +6,7 @@
 use super::single_records::{RecordChanges, SingleRecord, record_sets};
 use super::text::{relative_name, whole_name};
 use super::{HostedAccess, HostedRecordSet, HostedZone, HostedZoneApi, hosted_adapter, unquoted};
-use quorate_engine::seam::ApiError;
+use quorate_model::call::ApiError;
 use quorate_providers::cloud::token_client;
 use quorate_providers::digitalocean::DigitalOceanApi;
 use quorate_providers::http::{ApiClient, ApiTimeouts, unless_missing};

@@ -8,7 +8,7 @@ use crate::adapter::{
 use crate::config::parse_fqdn;
 use crate::name_error::NameError;
 use hickory_proto::rr::Name;
-use quorate_engine::seam::ApiError;
+use quorate_model::call::ApiError;
 use quorate_providers::Owner;
 use quorate_providers::labels::OwnershipLabels;
 use std::collections::{BTreeMap, BTreeSet};

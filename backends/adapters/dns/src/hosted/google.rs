@@ -4,7 +4,7 @@
 use super::{
     HostedAccess, HostedRecordSet, HostedZone, HostedZoneApi, hosted_adapter, quoted, unquoted,
 };
-use quorate_engine::seam::ApiError;
+use quorate_model::call::ApiError;
 use quorate_providers::google::{self, GoogleAccount};
 use quorate_providers::http::{ApiClient, ApiTimeouts};
 use quorate_providers::{PreflightProblem, ProviderInstance};

@@ -7,7 +7,7 @@ use super::text::{relative_name, whole_name};
 use super::{
     HostedAccess, HostedRecordSet, HostedZone, HostedZoneApi, hosted_adapter, quoted, unquoted,
 };
-use quorate_engine::seam::ApiError;
+use quorate_model::call::ApiError;
 use quorate_providers::cloud::{VendorApi as _, token_client};
 use quorate_providers::hetzner::HetznerApi;
 use quorate_providers::http::{ApiClient, ApiTimeouts, Identified, unless_missing};

@@ -1,8 +1,8 @@
 //! One provider for machines and names, whose adapters know nothing of each other.
 
-use quorate_engine::exec::AdapterLimits;
-use quorate_engine::resource::{Kind, Resource};
-use quorate_engine::seam::{ApiError, Call, CallResult, Reply, Verb};
+use quorate_model::call::AdapterLimits;
+use quorate_model::call::{ApiError, Call, CallResult, Reply, Verb};
+use quorate_model::resource::{Kind, Resource};
 use quorate_providers::{BoxFuture, NoteHandler, Owner, PreflightProblem, ProviderAdapter};
 use std::collections::BTreeSet;
 use std::sync::Arc;

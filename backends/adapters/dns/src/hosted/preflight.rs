@@ -4,8 +4,8 @@ use super::adapter::{missing_zone, taken};
 use super::found::mark_name;
 use super::{HostedAdapter, HostedZoneApi};
 use crate::adapter::zone_and_any_name;
-use quorate_engine::resource::{Kind, Resource};
-use quorate_engine::seam::{ApiError, ErrorClass};
+use quorate_model::call::{ApiError, ErrorClass};
+use quorate_model::resource::{Kind, Resource};
 use quorate_providers::PreflightProblem;
 use std::sync::Arc;
 

@@ -4,8 +4,8 @@ use super::found::{FoundName, mark_name, marked_name};
 use super::{HostedAdapter, HostedRecordSet, HostedZone, HostedZoneApi};
 use crate::adapter::{without_last_dot, zone_and_any_name};
 use hickory_proto::rr::Name;
-use quorate_engine::resource::{Resource, ResourceId};
-use quorate_engine::seam::ApiError;
+use quorate_model::call::ApiError;
+use quorate_model::resource::{Resource, ResourceId};
 
 impl<A: HostedZoneApi> HostedAdapter<A> {
     pub(super) async fn zone(&self, origin: &Name) -> Result<Option<HostedZone>, ApiError> {

@@ -6,7 +6,7 @@
 use super::known::KnownAnswer;
 use super::plain::PlainQuery;
 use super::{HEADER_BYTES, QUESTION_TAIL, ServedZones, Transport, respond};
-use quorate_engine::random::mix;
+use quorate_model::random::mix;
 use std::net::SocketAddr;
 
 /// The hash of a question chooses one of these sets.

@@ -6,8 +6,8 @@ use super::update::{index_record_name, parse_owner_record};
 use crate::adapter::{OwnedRecordSet, owner_record_name, zone_and_name};
 use crate::config::parse_fqdn;
 use hickory_proto::rr::{Name, RData, Record, RecordType};
-use quorate_engine::resource::{Resource, ResourceId};
-use quorate_engine::seam::ApiError;
+use quorate_model::call::ApiError;
+use quorate_model::resource::{Resource, ResourceId};
 use quorate_providers::labels::OwnershipLabels;
 use std::collections::BTreeSet;
 

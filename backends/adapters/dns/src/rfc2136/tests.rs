@@ -5,8 +5,8 @@ use super::update::{create, delete, replace};
 use super::*;
 use crate::adapter::OwnedRecordSet;
 use hickory_proto::rr::{DNSClass, Record};
-use quorate_engine::resource::{Kind, ResourceId};
-use quorate_engine::seam::IdempotencyKey as CallKey;
+use quorate_model::call::IdempotencyKey as CallKey;
+use quorate_model::resource::{Kind, ResourceId};
 use quorate_providers::Secret;
 use serde_json::json;
 

@@ -5,7 +5,7 @@ use crate::adapter::{
 };
 use hickory_proto::rr::rdata::TXT;
 use hickory_proto::rr::{DNSClass, Name, RData, Record, RecordType};
-use quorate_engine::seam::ApiError;
+use quorate_model::call::ApiError;
 use std::collections::BTreeMap;
 
 /// The TTL of records that only quorate reads.

@@ -4,7 +4,7 @@ use super::probe::HealthProber;
 use super::state::DnsServerState;
 use crate::health::CheckTarget;
 use crate::net::NetworkStack;
-use quorate_engine::random::hash_name;
+use quorate_model::random::hash_name;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;

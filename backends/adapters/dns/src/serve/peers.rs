@@ -3,7 +3,7 @@
 use super::state::DnsServerState;
 use super::status::{DnsServerStatus, instance};
 use crate::health::{CheckTarget, HealthVote};
-use quorate_engine::time::{Span, Time};
+use quorate_manifest::time::{Span, Time};
 use reqwest::Client;
 use std::net::SocketAddr;
 use std::sync::Arc;

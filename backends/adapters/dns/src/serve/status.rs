@@ -9,7 +9,7 @@ use axum::extract::State;
 use axum::http::header::CONTENT_TYPE;
 use axum::response::{IntoResponse, Json};
 use axum::routing::get;
-use quorate_engine::time::Time;
+use quorate_manifest::time::Time;
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 use std::time::Duration;

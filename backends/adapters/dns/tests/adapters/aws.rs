@@ -6,7 +6,7 @@ mod simulated;
 use super::credentials::Logins;
 use super::{owner, record, sample, site};
 use quorate_dns::hosted::{ClusterZones, HostedAdapter, Route53};
-use quorate_engine::seam::{ErrorClass, Verb};
+use quorate_model::call::{ErrorClass, Verb};
 use quorate_providers::ProviderAdapter;
 use quorate_providers::conformance::conform;
 use quorate_providers::xml::{XmlElement, element};

@@ -6,7 +6,7 @@ use axum::body::Bytes;
 use axum::extract::{Query, State};
 use axum::http::{HeaderMap, Method, StatusCode, Uri};
 use quorate_dns::hosted::{AzureDns, ClusterZones, HostedAdapter, HostedZoneApi};
-use quorate_engine::seam::{ErrorClass, Reply, Verb};
+use quorate_model::call::{ErrorClass, Reply, Verb};
 use quorate_providers::ProviderAdapter;
 use quorate_providers::conformance::conform;
 use serde_json::{Value, json};

@@ -4,7 +4,7 @@ use super::{TAKEN_FIX, advises, call, creates, record, sample, site};
 use quorate_dns::builtin::{Builtin, health_checks};
 use quorate_dns::check::CheckProtocol;
 use quorate_dns::config;
-use quorate_engine::seam::{ErrorClass, Reply, Verb};
+use quorate_model::call::{ErrorClass, Reply, Verb};
 use quorate_providers::ProviderAdapter as _;
 use quorate_providers::conformance::conform;
 use std::collections::BTreeMap;
@@ -135,8 +135,10 @@ async fn advice_leads_to_a_directory() {
 
 #[test]
 fn health_checks_match_the_load_balancer_role() {
-    let text = include_bytes!("../../../../scenarios/manifests/three-clouds.yaml");
-    let manifest = quorate_engine::manifest::load(text, None).manifest.unwrap();
+    let text = include_bytes!("../../../../../scenarios/manifests/three-clouds.yaml");
+    let manifest = quorate_manifest::manifest::load(text, None)
+        .manifest
+        .unwrap();
     let probes = health_checks(&manifest);
     let asked = |name: &str| (probes[name].protocol, probes[name].path.as_deref());
     assert_eq!(

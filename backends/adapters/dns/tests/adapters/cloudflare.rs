@@ -7,7 +7,7 @@ use super::openapi::{read, specs_folder, violations};
 use super::vendor::{TOKEN, Vendor, VendorModel, ZONE, page};
 use super::{call, creates, record};
 use quorate_dns::hosted::{CloudflareDns, HostedZone, HostedZoneApi as _};
-use quorate_engine::seam::{ErrorClass, Verb};
+use quorate_model::call::{ErrorClass, Verb};
 use quorate_providers::ProviderAdapter as _;
 use serde_json::{Value, json};
 

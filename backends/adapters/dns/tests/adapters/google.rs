@@ -7,7 +7,7 @@ use axum::extract::{Query, Request, State};
 use axum::http::StatusCode;
 use axum::{Json, Router};
 use quorate_dns::hosted::{CloudDns, ClusterZones, HostedAdapter};
-use quorate_engine::seam::{ErrorClass, Verb};
+use quorate_model::call::{ErrorClass, Verb};
 use quorate_providers::ProviderAdapter;
 use quorate_providers::conformance::conform;
 use serde_json::{Value, json};

@@ -7,10 +7,10 @@ use quorate_dns::hosted::{
     ClusterZones, HostedAdapter, HostedRecordSet, HostedZone, HostedZoneApi, MachinesAndNames,
 };
 use quorate_dns::serve::{DnsServerEvent, DnsServerHandle, DnsServerSettings, ZoneSource, serve};
-use quorate_engine::resource::Kind;
-use quorate_engine::seam::{ApiError, ErrorClass, ProviderResource, Reply, Verb};
-use quorate_engine::time::Span;
-use quorate_engine::units::Duration;
+use quorate_manifest::time::Span;
+use quorate_manifest::units::Duration;
+use quorate_model::call::{ApiError, ErrorClass, ProviderResource, Reply, Verb};
+use quorate_model::resource::Kind;
 use quorate_providers::ProviderAdapter;
 use quorate_providers::conformance::conform;
 use quorate_testing::{Loopback, wait_until};

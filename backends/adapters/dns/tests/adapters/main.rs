@@ -23,10 +23,10 @@ mod rfc2136;
 mod unusable_names;
 mod vendor;
 
-use quorate_engine::manifest::DnsCheck;
-use quorate_engine::mesh::PeerTable;
-use quorate_engine::resource::{Resource, ResourceId, ResourceSpec};
-use quorate_engine::seam::{AdapterId, Call, ErrorClass, IdempotencyKey, Verb};
+use quorate_manifest::manifest::DnsCheck;
+use quorate_model::call::{AdapterId, Call, ErrorClass, IdempotencyKey, Verb};
+use quorate_model::mesh::PeerTable;
+use quorate_model::resource::{Resource, ResourceId, ResourceSpec};
 use quorate_providers::conformance::ConformanceSample;
 use quorate_providers::{Owner, ProviderAdapter, ProviderInstance, Secret};
 use serde_json::json;

@@ -3,7 +3,7 @@
 use super::daemon::{Daemon, KEY, UNKNOWN, WRONG, bind, knot};
 use super::{TAKEN_FIX, advises, call, creates, record, sample, site};
 use quorate_dns::rfc2136::Rfc2136;
-use quorate_engine::seam::{ErrorClass, Reply, Verb};
+use quorate_model::call::{ErrorClass, Reply, Verb};
 use quorate_providers::ProviderAdapter as _;
 use quorate_providers::conformance::conform;
 use std::process::Command;

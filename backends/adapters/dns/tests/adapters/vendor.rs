@@ -4,7 +4,7 @@
 use super::fake_server::{FakeHttpServer, FakeReaction, ReceivedRequest};
 use super::{call, owner, record, sample, site};
 use quorate_dns::hosted::{ClusterZones, HostedAdapter, HostedZoneApi};
-use quorate_engine::seam::{ErrorClass, Reply, Verb};
+use quorate_model::call::{ErrorClass, Reply, Verb};
 use quorate_providers::conformance::conform;
 use quorate_providers::{PreflightProblem, ProviderAdapter as _, ProviderInstance};
 use serde_json::Value;

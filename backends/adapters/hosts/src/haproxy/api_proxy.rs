@@ -4,9 +4,9 @@ use super::{
     BackendKind, READINESS_PORT, READYZ_PATH, backend_checks, common_config, prefer_ready,
     server_line, server_name,
 };
-use quorate_engine::manifest::BackendCheck;
-use quorate_engine::resource::{ProxyBackend, ResourceId};
-use quorate_engine::time::Span;
+use quorate_manifest::manifest::BackendCheck;
+use quorate_manifest::time::Span;
+use quorate_model::resource::{ProxyBackend, ResourceId};
 use std::fmt::Write as _;
 use std::net::IpAddr;
 

@@ -1,8 +1,8 @@
 //! HAProxy's configurations, and whether HAProxy accepts them.
 
 use super::*;
-use quorate_engine::resource::ResourceId;
-use quorate_engine::units::Duration;
+use quorate_manifest::units::Duration;
+use quorate_model::resource::ResourceId;
 use std::io::Write as _;
 use std::net::Ipv4Addr;
 use std::process::Command;

@@ -7,7 +7,7 @@ use super::key_expiry::key_expiry;
 use super::{Binaries, PackageSource};
 use crate::kubernetes::exact_version;
 use crate::{JobRunner, MachineAdapter};
-use quorate_engine::units::Date;
+use quorate_manifest::units::Date;
 use reqwest::{Client, StatusCode};
 use std::time::{Duration, SystemTime};
 
@@ -219,7 +219,7 @@ impl<R: JobRunner> MachineAdapter<R> {
 mod tests {
     use super::super::key_expiry::tests::{EXPIRED, PROLONGED};
     use super::*;
-    use quorate_engine::manifest::{PackageArchive, PackageRepository, ReleaseBinaries};
+    use quorate_manifest::manifest::{PackageArchive, PackageRepository, ReleaseBinaries};
     use std::io::{BufRead as _, BufReader, Write as _};
     use std::net::TcpListener;
 

@@ -2,7 +2,7 @@
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
-use quorate_engine::units::Date;
+use quorate_manifest::units::Date;
 
 const SIGNATURE: u8 = 2;
 const PUBLIC_SUBKEY: u8 = 14;

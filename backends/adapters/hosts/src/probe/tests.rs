@@ -1,8 +1,8 @@
 //! The output of a probe, and every difference between a machine and what was installed.
 
 use super::*;
-use quorate_engine::mesh::{MeshKey, MeshTunnel};
-use quorate_engine::resource::ResourceId;
+use quorate_model::mesh::{MeshKey, MeshTunnel};
+use quorate_model::resource::ResourceId;
 
 const OWNER: &str = "shop 0000000000000007 shop/w/1";
 

@@ -6,9 +6,9 @@ use super::{
 use crate::job::{self, JobRunner};
 use crate::scripts::MESH_UP;
 use crate::{LIMIT, MachineAdapter, MachineJob};
-use quorate_engine::mesh::{MeshKey, MeshPeer, MeshTunnel, PeerTable, tunnels};
-use quorate_engine::resource::ResourceId;
-use quorate_engine::seam::{ApiError, ErrorClass};
+use quorate_model::call::{ApiError, ErrorClass};
+use quorate_model::mesh::{MeshKey, MeshPeer, MeshTunnel, PeerTable, tunnels};
+use quorate_model::resource::ResourceId;
 use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
 use std::time::Duration;

@@ -4,7 +4,7 @@ use super::{
     DEAD_MAN_TIMEOUT, HANDSHAKE_CHECKS, KEY_QUERIES, KeyChange, Rotation, RotationAction,
     RotationAnswer, RotationEnd, RotationPhase, RotationStep,
 };
-use quorate_engine::seam::{ApiError, ErrorClass};
+use quorate_model::call::{ApiError, ErrorClass};
 use std::time::Duration;
 
 impl Rotation {

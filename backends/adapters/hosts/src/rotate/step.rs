@@ -1,8 +1,8 @@
 //! The steps of a key rotation, their answers, and its end.
 
-use quorate_engine::mesh::MeshKey;
-use quorate_engine::resource::ResourceId;
-use quorate_engine::seam::ApiError;
+use quorate_model::call::ApiError;
+use quorate_model::mesh::MeshKey;
+use quorate_model::resource::ResourceId;
 use std::time::Duration;
 
 /// An action on the node or on a peer.

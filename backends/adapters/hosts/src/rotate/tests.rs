@@ -1,7 +1,7 @@
 //! Rotations with a simulated node and peers, in which every step can fail in every way.
 
 use super::*;
-use quorate_engine::seam::ErrorClass;
+use quorate_model::call::ErrorClass;
 
 const OLD: MeshKey = MeshKey([1; 32]);
 const NEW: MeshKey = MeshKey([2; 32]);

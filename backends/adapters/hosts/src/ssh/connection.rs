@@ -9,7 +9,7 @@ use crate::destination::{SshDestination, SshIdentity};
 use crate::host_keys::{self, AcceptedKeys, InvalidHostKey};
 use crate::job::{JobOutput, MachineJob};
 use openssh::{Error, Session, Stdio};
-use quorate_engine::resource::ResourceId;
+use quorate_model::resource::ResourceId;
 use std::fs;
 use std::io;
 use std::net::{SocketAddr, SocketAddrV4};

@@ -8,8 +8,8 @@ use crate::destination::SshDestination;
 use crate::host_keys::{AcceptedKeys, key_fingerprint};
 use crate::job::{JobOutput, MachineJob};
 use crate::known_hosts::REMOVE_OLD_KEY;
-use quorate_engine::resource::ResourceId;
-use quorate_engine::seam::{ApiError, ErrorClass};
+use quorate_model::call::{ApiError, ErrorClass};
+use quorate_model::resource::ResourceId;
 
 /// How many bytes at the end of ssh's messages go into an error.
 const MESSAGE_BYTES: usize = 1 << 10;

@@ -4,7 +4,7 @@ use super::SshTimeouts;
 use super::connection::ConnectError;
 use crate::destination::{SshDestination, SshIdentity};
 use crate::host_keys::{self, AcceptedKeys};
-use quorate_engine::resource::ResourceId;
+use quorate_model::resource::ResourceId;
 use std::fs;
 use std::io::Write;
 use std::os::unix::fs::OpenOptionsExt;

@@ -1,8 +1,8 @@
 //! The jobs of a machine's peer and links.
 
 use super::*;
-use quorate_engine::mesh::{PeerTable, links_fingerprint};
-use quorate_engine::seam::MachineReport;
+use quorate_model::call::MachineReport;
+use quorate_model::mesh::{PeerTable, links_fingerprint};
 
 #[tokio::test]
 async fn call_uploads_the_mesh_agent_once() {

@@ -3,7 +3,7 @@
 use super::scripted_runner::hosts_with;
 use super::*;
 use crate::packages::files::tests::archive;
-use quorate_engine::manifest::{PackageArchive, PackageRepository, PinnedArchive};
+use quorate_manifest::manifest::{PackageArchive, PackageRepository, PinnedArchive};
 
 #[tokio::test]
 async fn call_uploads_kubernetes_packages_on_request() {

@@ -4,9 +4,9 @@ use crate::{
     JobOutput, JobRunner, MachineAdapter, MachineJob, MachineSettings, MemoryHostKeys,
     SshDestination, SshIdentity, SshTimeouts, SshTunnel,
 };
-use quorate_engine::manifest::Packages;
-use quorate_engine::resource::ResourceId;
-use quorate_engine::seam::{ApiError, ErrorClass};
+use quorate_manifest::manifest::Packages;
+use quorate_model::call::{ApiError, ErrorClass};
+use quorate_model::resource::ResourceId;
 use std::collections::VecDeque;
 use std::net::{Ipv4Addr, SocketAddrV4};
 use std::path::PathBuf;

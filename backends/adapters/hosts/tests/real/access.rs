@@ -2,12 +2,12 @@
 
 use super::lab::{self, program};
 use super::net::{TestMachine, TestNetwork, ask};
-use quorate_engine::manifest::Protocol;
-use quorate_engine::resource::{
+use quorate_hosts::{MachineAdapter, SshTimeouts};
+use quorate_manifest::manifest::Protocol;
+use quorate_model::call::{CallResult, ErrorClass, MachineReport, Reply, Verb};
+use quorate_model::resource::{
     ClusterPorts, Kind, MachineAccess, OpenPort, PacketFilter, ResourceSpec,
 };
-use quorate_engine::seam::{CallResult, ErrorClass, MachineReport, Reply, Verb};
-use quorate_hosts::{MachineAdapter, SshTimeouts};
 use quorate_testing::wait_until;
 use std::time::Duration;
 
@@ -38,7 +38,7 @@ impl AccessLab {
             plane: false,
             pods: None,
             iscsi: false,
-            egress: quorate_engine::manifest::Egress::default(),
+            egress: quorate_manifest::manifest::Egress::default(),
         };
         assert_eq!(lab.make(host).await, Ok(Reply::Done));
         Some(lab)

@@ -7,8 +7,8 @@ mod haproxy_lab;
 
 use clients::{connect, get, load, open_to_each};
 use haproxy_lab::{HaproxyLab, PLAIN, STICKY, TOLD, balancer};
-use quorate_engine::resource::{Kind, ResourceSpec};
-use quorate_engine::seam::{ErrorClass, Reply, Verb};
+use quorate_model::call::{ErrorClass, Reply, Verb};
+use quorate_model::resource::{Kind, ResourceSpec};
 use quorate_testing::wait_until;
 use std::io::{Read, Write};
 use std::sync::Arc;

@@ -1,11 +1,11 @@
 //! A real sshd for tests: on a loopback port or in a network namespace, with keys of its own,
 //! started by the test and gone with it.
 
-use quorate_engine::resource::ResourceId;
 use quorate_hosts::{
     HostKeyStore, MachineSettings, MemoryHostKeys, SshDestination, SshDestinations, SshIdentity,
     SshTimeouts,
 };
+use quorate_model::resource::ResourceId;
 use quorate_testing::{Loopback, wait_until};
 use std::fs;
 use std::net::{Ipv4Addr, TcpStream};

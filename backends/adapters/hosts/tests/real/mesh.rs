@@ -6,9 +6,9 @@ mod rotation;
 
 use super::net::{TestMachine, ask};
 use mesh_lab::{LINKS, MeshLab, host, peer, prints};
-use quorate_engine::mesh::MeshPeer;
-use quorate_engine::resource::Kind;
-use quorate_engine::seam::{MachineReport, Reply, Verb};
+use quorate_model::call::{MachineReport, Reply, Verb};
+use quorate_model::mesh::MeshPeer;
+use quorate_model::resource::Kind;
 use quorate_testing::wait_until;
 
 #[tokio::test]

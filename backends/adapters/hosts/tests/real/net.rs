@@ -2,10 +2,10 @@
 //! folders. All is removed at the end of the test.
 
 use super::lab::{TestSshd, must, program};
-use quorate_engine::mesh::MeshPeer;
-use quorate_engine::resource::{Kind, Resource, ResourceId, ResourceSpec};
-use quorate_engine::seam::{AdapterId, Call, IdempotencyKey, Verb};
 use quorate_hosts::SshDestination;
+use quorate_model::call::{AdapterId, Call, IdempotencyKey, Verb};
+use quorate_model::mesh::MeshPeer;
+use quorate_model::resource::{Kind, Resource, ResourceId, ResourceSpec};
 use quorate_testing::wait_until;
 use std::fs;
 use std::net::Ipv4Addr;

@@ -1,12 +1,12 @@
 //! Jobs on a real sshd: host keys, refused logins, silent servers, broken connections, full disks.
 
 use super::lab::{self, TestSshd, patience};
-use quorate_engine::resource::ResourceId;
-use quorate_engine::seam::{ApiError, ErrorClass};
 use quorate_hosts::{
     HostKeyStore, JobOutput, JobRunner, MachineJob, MemoryHostKeys, SshDestination, SshIdentity,
     SshRunner, SshTimeouts, key_fingerprint,
 };
+use quorate_model::call::{ApiError, ErrorClass};
+use quorate_model::resource::ResourceId;
 use quorate_testing::wait_until;
 use std::fs;
 use std::os::unix::fs::PermissionsExt;

@@ -4,7 +4,7 @@
 
 use super::credentials::KEY_FIX;
 use crate::http::{AnswerFormat, ApiDialect, ApiRefusal, RateLimitReset, RefusalMeaning};
-use quorate_engine::seam::{ApiError, ErrorClass};
+use quorate_model::call::{ApiError, ErrorClass};
 use serde_json::Value;
 
 pub(super) const DIALECT: ApiDialect = ApiDialect {

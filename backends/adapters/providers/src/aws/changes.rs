@@ -7,8 +7,8 @@ use super::security_groups::Member;
 use crate::cloud::{ApiChange, ApiObject};
 use crate::http::FieldError;
 use crate::labels;
-use quorate_engine::resource::ResourceId;
-use quorate_engine::seam::ApiError;
+use quorate_model::call::ApiError;
+use quorate_model::resource::ResourceId;
 use reqwest::Method;
 use serde_json::{Value, json};
 

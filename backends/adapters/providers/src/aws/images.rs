@@ -4,7 +4,7 @@ use super::AwsApi;
 use super::query::Parameters;
 use crate::cloud::ImageOffer;
 use crate::http::{from_text, or_empty};
-use quorate_engine::seam::ApiError;
+use quorate_model::call::ApiError;
 use serde::Deserialize;
 
 /// How RunInstances and manifests name a parameter of Systems Manager.

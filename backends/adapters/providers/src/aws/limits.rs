@@ -4,7 +4,7 @@
 //! of Systems Manager.
 
 use crate::http::{ApiRequest, RequestLimit};
-use quorate_engine::time::Span;
+use quorate_manifest::time::Span;
 use std::time::Duration;
 
 /// Most buckets have earned a request again by then.

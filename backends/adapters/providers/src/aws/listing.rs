@@ -11,7 +11,7 @@ use crate::cloud::{ApiCollection, LabelMap, ObjectFilter, VendorApi};
 use crate::http::{FieldError, QueryPairs, or_empty, typed, typed_field};
 use crate::labels::{FINGERPRINT, ID, PROVIDER, UID};
 use futures_util::future::join_all;
-use quorate_engine::seam::{ApiError, ErrorClass};
+use quorate_model::call::{ApiError, ErrorClass};
 use serde::Deserialize;
 use serde_json::{Value, json};
 use std::time::Duration;

@@ -3,8 +3,8 @@
 use super::AwsAdapter;
 use super::query::Parameters;
 use crate::cloud::MachineTypeOffer;
-use quorate_engine::resource::{Resource, ResourceSpec};
-use quorate_engine::seam::{ApiError, ErrorClass};
+use quorate_model::call::{ApiError, ErrorClass};
+use quorate_model::resource::{Resource, ResourceSpec};
 use serde::Deserialize;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;

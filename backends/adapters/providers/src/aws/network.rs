@@ -11,7 +11,7 @@ use crate::cloud::{ApiObject, LabelMap, VendorApi};
 use crate::http::{or_empty, typed, unless_missing};
 use crate::labels::{FINGERPRINT, ID, PROVIDER, UID};
 use ipnet::Ipv4Net;
-use quorate_engine::seam::{ApiError, ErrorClass};
+use quorate_model::call::{ApiError, ErrorClass};
 use serde::Deserialize;
 use serde_json::{Value, json};
 

@@ -208,7 +208,7 @@ pub(super) fn rule_changes(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use quorate_engine::resource::{OpenPort, ResourceSpec};
+    use quorate_model::resource::{OpenPort, ResourceSpec};
     use serde_json::json;
 
     #[test]

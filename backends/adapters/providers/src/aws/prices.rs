@@ -8,7 +8,7 @@ use crate::http::{ApiBody, ApiClient, ApiRequest, ApiTimeouts, from_text, typed}
 use crate::prices::{ListedPrices, MachineItem, PriceQuestion, failed};
 use crate::{PreflightProblem, ProviderInstance};
 use jiff::Timestamp;
-use quorate_engine::seam::{ApiError, ErrorClass};
+use quorate_model::call::{ApiError, ErrorClass};
 use reqwest::Method;
 use serde::Deserialize;
 use serde_json::{Value, json};

@@ -10,7 +10,7 @@ use crate::cloud::LabelMap;
 use crate::http::{
     ApiBody, ApiClient, ApiDialect, ApiRequest, ApiTimeouts, typed_field, unless_missing,
 };
-use quorate_engine::seam::{ApiError, ErrorClass};
+use quorate_model::call::{ApiError, ErrorClass};
 use reqwest::Method;
 use serde::Deserialize;
 use serde::de::DeserializeOwned;

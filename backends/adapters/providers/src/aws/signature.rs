@@ -6,7 +6,7 @@ use super::AwsKeySource;
 use crate::http::Authorize;
 use crate::{BoxFuture, Secret};
 use jiff::Timestamp;
-use quorate_engine::seam::{ApiError, ErrorClass};
+use quorate_model::call::{ApiError, ErrorClass};
 use reqwest::header::{AUTHORIZATION, HeaderValue};
 use reqwest::{Request, Url};
 use ring::{digest, hmac};

@@ -8,8 +8,8 @@ use crate::cloud::{LabelMap, MachineOrder};
 use crate::http::{FieldError, from_text, typed_field};
 use futures_util::future::join_all;
 use ipnet::Ipv4Net;
-use quorate_engine::manifest::ProviderKind;
-use quorate_engine::seam::{ApiError, ErrorClass};
+use quorate_manifest::manifest::ProviderKind;
+use quorate_model::call::{ApiError, ErrorClass};
 use serde::Deserialize;
 
 use std::collections::BTreeSet;

@@ -3,7 +3,7 @@
 use super::*;
 use crate::Secret;
 use crate::fake_server::{FakeHttpServer, FakeReaction, ReceivedRequest};
-use quorate_engine::seam::ErrorClass;
+use quorate_model::call::ErrorClass;
 
 /// An adapter for a cluster with machines in these regions.
 fn adapter(fake: &FakeHttpServer, regions: &[&str]) -> AwsAdapter {

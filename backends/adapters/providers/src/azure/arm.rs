@@ -2,7 +2,7 @@
 //! path as its id.
 
 use crate::http::{ApiBody, ApiClient, ApiRequest, RequestLimit, typed, unless_missing};
-use quorate_engine::seam::ApiError;
+use quorate_model::call::ApiError;
 use reqwest::Method;
 use serde::Deserialize;
 use serde::de::DeserializeOwned;

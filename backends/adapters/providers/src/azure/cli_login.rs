@@ -5,7 +5,7 @@
 use crate::http::{ExpiringToken, TokenSource};
 use crate::{BoxFuture, Secret, UserEnvironment};
 use jiff::Timestamp;
-use quorate_engine::seam::{ApiError, ErrorClass};
+use quorate_model::call::{ApiError, ErrorClass};
 use serde::Deserialize;
 use std::path::PathBuf;
 use std::process::Stdio;

@@ -4,7 +4,7 @@ use super::rules::SecurityGroup;
 use super::{AzureAdapter, groups, rules, tags};
 use crate::cloud::{ApiChange, ApiObject, DesiredObject, FirewallRule};
 use crate::http::FieldError;
-use quorate_engine::seam::ApiError;
+use quorate_model::call::ApiError;
 use reqwest::Method;
 use serde_json::{Value, json};
 use std::collections::BTreeSet;

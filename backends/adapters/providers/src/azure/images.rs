@@ -1,6 +1,6 @@
 //! Names of images: the URN of one that a publisher offers, or the id of one's own.
 
-use quorate_engine::seam::{ApiError, ErrorClass};
+use quorate_model::call::{ApiError, ErrorClass};
 use serde_json::{Value, json};
 
 /// An image as manifests name it: its URN, or the id of an image of one's own.

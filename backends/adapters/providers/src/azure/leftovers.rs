@@ -5,7 +5,7 @@ use super::arm::Listed;
 use super::{AzureAdapter, arm, tags};
 use crate::http::{typed, unless_missing};
 use crate::labels;
-use quorate_engine::seam::ApiError;
+use quorate_model::call::ApiError;
 use reqwest::Method;
 use serde_json::Value;
 

@@ -9,10 +9,10 @@ use super::{AzureAdapter, tags};
 use crate::cloud::MachineOrder;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
-use quorate_engine::catalog::azure_has_premium_disks;
-use quorate_engine::manifest::ProviderKind;
-use quorate_engine::resource::ResourceSpec;
-use quorate_engine::seam::{ApiError, ErrorClass};
+use quorate_manifest::manifest::ProviderKind;
+use quorate_model::call::{ApiError, ErrorClass};
+use quorate_model::catalog::azure_has_premium_disks;
+use quorate_model::resource::ResourceSpec;
 use serde_json::{Value, json};
 
 /// Azure wants a user of its own and refuses `root`. The first boot makes the user of the manifest

@@ -7,7 +7,7 @@ use super::power::{NO_POWER, state};
 use super::{AzureAdapter, tags};
 use crate::cloud::{ApiObject, MachineView};
 use crate::http::{FieldError, Identified, typed};
-use quorate_engine::seam::ApiError;
+use quorate_model::call::ApiError;
 use serde::Deserialize;
 use serde_json::{Value, json};
 use std::net::Ipv4Addr;

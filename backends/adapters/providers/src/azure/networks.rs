@@ -5,7 +5,7 @@ use super::{AzureAdapter, groups, tags};
 use crate::cloud::{ApiChange, ApiObject, DesiredObject};
 use crate::http::FieldError;
 use ipnet::Ipv4Net;
-use quorate_engine::seam::ApiError;
+use quorate_model::call::ApiError;
 use reqwest::Method;
 use serde::Deserialize;
 use serde_json::{Value, json};

@@ -5,7 +5,7 @@ use super::{AzureAdapter, AzureApi, arm, leftovers, machines};
 use crate::cloud::{ApiCollection, ObjectFilter, VendorApi, ends_creation};
 use crate::http::QueryPairs;
 use crate::{Owner, labels};
-use quorate_engine::seam::{ApiError, ErrorClass};
+use quorate_model::call::{ApiError, ErrorClass};
 use reqwest::Method;
 use serde_json::{Value, json};
 

@@ -7,7 +7,7 @@
 use super::machines::VirtualMachine;
 use crate::cloud::{ApiChange, ApiObject, MachinePower, PowerRequest};
 use crate::http::FieldError;
-use quorate_engine::seam::MachineState;
+use quorate_model::call::MachineState;
 use reqwest::Method;
 use serde_json::Value;
 

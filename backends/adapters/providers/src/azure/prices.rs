@@ -5,7 +5,7 @@ use crate::http::{ApiClient, ApiDialect, ApiTimeouts, SecretsInBody};
 use crate::prices::{ListedPrices, PriceQuestion, failed};
 use crate::{PreflightProblem, ProviderInstance};
 use jiff::Timestamp;
-use quorate_engine::seam::ApiError;
+use quorate_model::call::ApiError;
 use serde::Deserialize;
 use serde_json::json;
 use std::sync::Arc;

@@ -3,9 +3,9 @@
 use super::{AzureAdapter, arm};
 use crate::PreflightProblem;
 use crate::cloud::QuotaNeed;
-use quorate_engine::catalog::normal_name;
-use quorate_engine::resource::{Resource, ResourceSpec};
-use quorate_engine::seam::ApiError;
+use quorate_model::call::ApiError;
+use quorate_model::catalog::normal_name;
+use quorate_model::resource::{Resource, ResourceSpec};
 use serde::Deserialize;
 use std::collections::BTreeMap;
 use std::sync::Arc;

@@ -7,8 +7,8 @@ use super::{AzureAdapter, tags};
 use crate::cloud::{ApiChange, ApiObject};
 use crate::http::{FieldError, typed_field};
 use crate::labels::{self, OwnershipLabels};
-use quorate_engine::resource::{Kind, ResourceId};
-use quorate_engine::seam::ApiError;
+use quorate_model::call::ApiError;
+use quorate_model::resource::{Kind, ResourceId};
 use reqwest::Method;
 use serde_json::{Value, json};
 

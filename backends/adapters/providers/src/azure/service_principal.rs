@@ -6,7 +6,7 @@ use crate::http::{
     ApiBody, ApiClient, ApiRequest, ApiTimeouts, ExpiringToken, SecretsInBody, TokenSource,
 };
 use crate::{BoxFuture, PreflightProblem, Secret};
-use quorate_engine::seam::{ApiError, ErrorClass};
+use quorate_model::call::{ApiError, ErrorClass};
 use reqwest::Method;
 use serde_json::Value;
 use std::path::PathBuf;

@@ -6,7 +6,7 @@ use super::{MachineTypeOffer, VendorApi};
 use crate::PreflightProblem;
 use crate::labels;
 use ipnet::Ipv4Net;
-use quorate_engine::resource::{Kind, Resource, ResourceId, ResourceSpec};
+use quorate_model::resource::{Kind, Resource, ResourceId, ResourceSpec};
 use std::collections::{BTreeMap, BTreeSet};
 use std::marker::PhantomData;
 use std::sync::Arc;

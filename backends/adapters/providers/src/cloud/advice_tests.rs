@@ -4,12 +4,12 @@
 use crate::fake_server::{FakeHttpServer, FakeReaction};
 use crate::host_key::HostKey;
 use crate::{PreflightProblem, ProviderAdapter, ProviderInstance, UserEnvironment};
-use quorate_engine::manifest::Provider;
-use quorate_engine::mesh::PeerTable;
-use quorate_engine::resource::{Resource, ResourceSpec};
-use quorate_engine::seam::{AdapterId, Call, IdempotencyKey, Verb};
-use quorate_engine::time::Span;
 use quorate_fake_clouds::{CloudVendor, FakeCloud, FakeCloudSettings, serve};
+use quorate_manifest::manifest::Provider;
+use quorate_manifest::time::Span;
+use quorate_model::call::{AdapterId, Call, IdempotencyKey, Verb};
+use quorate_model::mesh::PeerTable;
+use quorate_model::resource::{Resource, ResourceSpec};
 use quorate_testing::write_program;
 use reqwest::{Client, Method};
 use serde_json::{Value, from_value, json};

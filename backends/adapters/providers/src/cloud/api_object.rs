@@ -6,9 +6,9 @@ use super::firewall_rule::show_rules;
 use super::{CloudAdapter, LabelMap, VendorApi};
 use crate::http::{FieldError, Named, typed};
 use crate::labels::{HOST_KEY, OwnershipLabels};
-use quorate_engine::drift::RULES;
-use quorate_engine::resource::{FirewallRules, Kind, ResourceSpec};
-use quorate_engine::seam::{MachineState, ProviderResource};
+use quorate_model::call::{MachineState, ProviderResource};
+use quorate_model::drift::RULES;
+use quorate_model::resource::{FirewallRules, Kind, ResourceSpec};
 use serde::Deserialize;
 use serde_json::Value;
 

@@ -3,7 +3,7 @@
 //! Asks no vendor.
 
 use super::{CloudAdapter, VendorApi, number_in_pool};
-use quorate_engine::resource::{Resource, ResourceId, ResourceSpec};
+use quorate_model::resource::{Resource, ResourceId, ResourceSpec};
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
@@ -120,7 +120,7 @@ impl<V: VendorApi> CloudAdapter<V> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use quorate_engine::resource::CreationOptions;
+    use quorate_model::resource::CreationOptions;
 
     #[test]
     fn every_zone_is_asked_before_the_next_type() {

@@ -1,6 +1,6 @@
 //! The words of requests to a vendor: collections, searches in them, and changes of their objects.
 
-use quorate_engine::resource::ResourceId;
+use quorate_model::resource::ResourceId;
 use reqwest::Method;
 use serde_json::Value;
 

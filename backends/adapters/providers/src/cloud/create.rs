@@ -12,8 +12,8 @@ use crate::first_boot::user_data;
 use crate::host_key::HostKey;
 use crate::http::{FieldError, typed_field};
 use crate::labels::{self, FIREWALL, HOST_KEY};
-use quorate_engine::resource::{Kind, ResourceId, ResourceSpec};
-use quorate_engine::seam::{ApiError, Call, CallResult, ErrorClass, Reply};
+use quorate_model::call::{ApiError, Call, CallResult, ErrorClass, Reply};
+use quorate_model::resource::{Kind, ResourceId, ResourceSpec};
 use serde_json::Value;
 
 impl<V: VendorApi> CloudAdapter<V> {

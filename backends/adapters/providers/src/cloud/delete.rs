@@ -3,8 +3,8 @@
 
 use super::{ApiCollection, ApiObject, CloudAdapter, ObjectFilter, VendorApi, collection_of};
 use crate::http::unless_missing;
-use quorate_engine::resource::{Kind, ResourceId};
-use quorate_engine::seam::{ApiError, CallResult, ErrorClass, Reply};
+use quorate_model::call::{ApiError, CallResult, ErrorClass, Reply};
+use quorate_model::resource::{Kind, ResourceId};
 
 impl<V: VendorApi> CloudAdapter<V> {
     pub(super) async fn delete(&self, kind: Kind, id: &ResourceId) -> CallResult {

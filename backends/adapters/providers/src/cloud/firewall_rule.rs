@@ -2,9 +2,9 @@
 //!
 //! Does not know how a vendor writes a rule.
 
-use quorate_engine::manifest::Role;
-use quorate_engine::resource::{ANYWHERE, FirewallRules, OpenPort, ResourceSpec, is_inside};
-use quorate_engine::units::PortRange;
+use quorate_manifest::manifest::Role;
+use quorate_manifest::units::PortRange;
+use quorate_model::resource::{ANYWHERE, FirewallRules, OpenPort, ResourceSpec, is_inside};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// A firewall rule, so that wanted and existing rules can be compared.
@@ -135,7 +135,7 @@ pub(super) fn show_rules(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use quorate_engine::resource::RolePorts;
+    use quorate_model::resource::RolePorts;
 
     fn open(port: u16, from: &[&str]) -> OpenPort {
         OpenPort {
@@ -172,7 +172,7 @@ mod tests {
         ];
         for (ssh, public) in cases {
             let quic = OpenPort {
-                protocol: quorate_engine::manifest::Protocol::Udp,
+                protocol: quorate_manifest::manifest::Protocol::Udp,
                 ..open(443, &[])
             };
             let balancers = [open(443, &[]), quic, open(6443, &office)];

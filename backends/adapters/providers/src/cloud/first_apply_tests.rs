@@ -4,10 +4,10 @@
 use crate::fake_server::{FakeHttpServer, FakeReaction, ReceivedRequest, forward};
 use crate::host_key::HostKey;
 use crate::{ProviderAdapter, ProviderInstance, Secret, open};
-use quorate_engine::mesh::PeerTable;
-use quorate_engine::resource::Resource;
-use quorate_engine::seam::{AdapterId, Call, CallResult, IdempotencyKey, Verb};
 use quorate_fake_clouds::{CloudVendor, FakeCloud, FakeCloudSettings, serve};
+use quorate_model::call::{AdapterId, Call, CallResult, IdempotencyKey, Verb};
+use quorate_model::mesh::PeerTable;
+use quorate_model::resource::Resource;
 use serde_json::{Value, from_value, json};
 use std::sync::{Arc, Mutex};
 use tokio::net::TcpListener;

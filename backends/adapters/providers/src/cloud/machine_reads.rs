@@ -5,8 +5,8 @@
 //! its question.
 
 use super::{ApiObject, CloudAdapter, ObjectFilter, VendorApi};
-use quorate_engine::resource::{Kind, ResourceId};
-use quorate_engine::seam::ApiError;
+use quorate_model::call::ApiError;
+use quorate_model::resource::{Kind, ResourceId};
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;

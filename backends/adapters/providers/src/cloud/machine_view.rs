@@ -1,6 +1,6 @@
 //! What a vendor shows of machines, and of the types and images from which it makes them.
 
-use quorate_engine::seam::MachineState;
+use quorate_model::call::MachineState;
 use std::net::Ipv4Addr;
 
 /// A machine as the API shows it.

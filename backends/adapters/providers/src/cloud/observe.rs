@@ -3,8 +3,8 @@
 use super::api_object::ApiObject;
 use super::{ApiCollection, CloudAdapter, ObjectFilter, VendorApi, collection_of};
 use crate::Owner;
-use quorate_engine::resource::{Kind, ResourceId};
-use quorate_engine::seam::{ApiError, CallResult, ProviderResource, Reply};
+use quorate_model::call::{ApiError, CallResult, ProviderResource, Reply};
+use quorate_model::resource::{Kind, ResourceId};
 use std::collections::BTreeSet;
 
 impl<V: VendorApi> CloudAdapter<V> {

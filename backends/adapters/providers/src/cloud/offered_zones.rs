@@ -4,9 +4,9 @@
 //! Asks no vendor.
 
 use crate::PreflightProblem;
-use quorate_engine::catalog::ZoneSpread;
-use quorate_engine::manifest::ProviderKind;
-use quorate_engine::resource::{Resource, ResourceSpec};
+use quorate_manifest::manifest::ProviderKind;
+use quorate_model::catalog::ZoneSpread;
+use quorate_model::resource::{Resource, ResourceSpec};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
@@ -101,7 +101,7 @@ impl OfferedZones {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use quorate_engine::resource::ResourceId;
+    use quorate_model::resource::ResourceId;
 
     #[test]
     fn only_a_planned_zone_gives_way() {

@@ -4,8 +4,8 @@ use super::ApiObject;
 use super::offered_zones::open_zone;
 use crate::Secret;
 use crate::labels::role_firewall;
-use quorate_engine::manifest::{ProviderKind, Role};
-use quorate_engine::resource::{Resource, ResourceId, ResourceSpec};
+use quorate_manifest::manifest::{ProviderKind, Role};
+use quorate_model::resource::{Resource, ResourceId, ResourceSpec};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Labels by name.

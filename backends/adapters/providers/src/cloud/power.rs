@@ -4,8 +4,8 @@
 //! start finds the machine starting. A restart whose answer was lost may be made twice.
 
 use super::{ApiChange, CloudAdapter, VendorApi};
-use quorate_engine::resource::{Kind, ResourceId};
-use quorate_engine::seam::{ApiError, CallResult, ErrorClass, Reply, Verb};
+use quorate_model::call::{ApiError, CallResult, ErrorClass, Reply, Verb};
+use quorate_model::resource::{Kind, ResourceId};
 
 /// What can be done with a machine in its present state.
 #[derive(Debug, Clone, PartialEq)]

@@ -3,9 +3,9 @@
 
 use super::create::created_object;
 use super::{ApiCollection, ApiObject, CloudAdapter, LabelMap, ObjectFilter, VendorApi};
-use quorate_engine::random::hash_name;
-use quorate_engine::resource::{Kind, ResourceId};
-use quorate_engine::seam::{ApiError, ErrorClass, MachineState, ProviderResource};
+use quorate_model::call::{ApiError, ErrorClass, MachineState, ProviderResource};
+use quorate_model::random::hash_name;
+use quorate_model::resource::{Kind, ResourceId};
 use serde::Deserialize;
 use serde_json::Value;
 use std::collections::BTreeSet;

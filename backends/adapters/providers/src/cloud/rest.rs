@@ -1,7 +1,7 @@
 //! The requests of a REST API with collections: what a vendor gets that has no requests of its own.
 
 use super::{ApiChange, ApiCollection, ApiObject, CloudAdapter, VendorApi};
-use quorate_engine::seam::ApiError;
+use quorate_model::call::ApiError;
 use reqwest::Method;
 use serde::de::DeserializeOwned;
 use serde_json::Value;

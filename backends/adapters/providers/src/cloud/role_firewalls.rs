@@ -9,12 +9,10 @@ use super::firewall_rule::{FirewallRule, show_rules, without_closed};
 use super::region_extras::leftover;
 use super::{ApiObject, CloudAdapter, DesiredObject, ObjectFilter, VendorApi};
 use crate::labels::{self, role_firewall, role_of_firewall};
-use quorate_engine::drift::RULES;
-use quorate_engine::manifest::Role;
-use quorate_engine::resource::{
-    FirewallRules, Kind, Resource, ResourceId, ResourceSpec, RolePorts,
-};
-use quorate_engine::seam::{ApiError, Call, ErrorClass, ProviderResource};
+use quorate_manifest::manifest::Role;
+use quorate_model::call::{ApiError, Call, ErrorClass, ProviderResource};
+use quorate_model::drift::RULES;
+use quorate_model::resource::{FirewallRules, Kind, Resource, ResourceId, ResourceSpec, RolePorts};
 use std::collections::BTreeMap;
 
 /// The roles whose machines may have ports of their own.

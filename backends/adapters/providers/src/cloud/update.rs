@@ -4,8 +4,8 @@
 use super::firewall_rule::{FirewallRule, without_closed};
 use super::{ApiObject, CloudAdapter, DesiredObject, ObjectFilter, VendorApi, invalid};
 use crate::labels;
-use quorate_engine::resource::{Resource, ResourceId, ResourceSpec};
-use quorate_engine::seam::{ApiError, Call, CallResult, ErrorClass, Reply};
+use quorate_model::call::{ApiError, Call, CallResult, ErrorClass, Reply};
+use quorate_model::resource::{Resource, ResourceId, ResourceSpec};
 
 impl<V: VendorApi> CloudAdapter<V> {
     pub(super) async fn update(&self, call: &Call) -> CallResult {

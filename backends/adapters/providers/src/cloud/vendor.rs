@@ -18,9 +18,9 @@ use crate::http::{
 };
 use crate::{Owner, PreflightProblem, ProviderInstance};
 use ipnet::Ipv4Net;
-use quorate_engine::manifest::Role;
-use quorate_engine::resource::{Resource, ResourceId};
-use quorate_engine::seam::ApiError;
+use quorate_manifest::manifest::Role;
+use quorate_model::call::ApiError;
+use quorate_model::resource::{Resource, ResourceId};
 use serde_json::Value;
 use std::collections::BTreeSet;
 use std::future::Future;

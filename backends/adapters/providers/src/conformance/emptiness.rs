@@ -2,8 +2,8 @@
 
 use super::{ConformanceRun, class};
 use crate::ProviderAdapter;
-use quorate_engine::resource::Resource;
-use quorate_engine::seam::{ErrorClass, Reply, Verb};
+use quorate_model::call::{ErrorClass, Reply, Verb};
+use quorate_model::resource::Resource;
 use std::sync::Arc;
 
 impl ConformanceRun<'_> {

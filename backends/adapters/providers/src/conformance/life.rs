@@ -5,9 +5,9 @@
 
 use super::{ConformanceRun, class};
 use crate::ProviderAdapter;
-use quorate_engine::drift::RULES;
-use quorate_engine::resource::{FirewallRules, Kind, Resource};
-use quorate_engine::seam::{CallResult, ErrorClass, ProviderResource, Reply, Verb};
+use quorate_model::call::{CallResult, ErrorClass, ProviderResource, Reply, Verb};
+use quorate_model::drift::RULES;
+use quorate_model::resource::{FirewallRules, Kind, Resource};
 use std::collections::BTreeMap;
 
 /// The provider's own id.

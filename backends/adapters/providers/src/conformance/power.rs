@@ -2,11 +2,11 @@
 
 use super::{ConformanceRun, class};
 use crate::ProviderAdapter;
-use quorate_engine::mesh::PeerTable;
-use quorate_engine::resource::{Kind, Resource};
-use quorate_engine::seam::{
+use quorate_model::call::{
     Call, CallResult, ErrorClass, MachineState, ProviderResource, Reply, Verb,
 };
+use quorate_model::mesh::PeerTable;
+use quorate_model::resource::{Kind, Resource};
 use std::sync::Arc;
 use std::time::Instant;
 

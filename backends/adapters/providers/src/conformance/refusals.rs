@@ -2,7 +2,7 @@
 
 use super::{ConformanceRun, class};
 use crate::ProviderAdapter;
-use quorate_engine::seam::{ErrorClass, Reply, Verb};
+use quorate_model::call::{ErrorClass, Reply, Verb};
 
 impl ConformanceRun<'_> {
     /// Resources of another owner are never listed as ours and never changed, even with the same

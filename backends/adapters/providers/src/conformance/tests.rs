@@ -3,10 +3,10 @@
 use super::{ConformanceSample, SwitchOff, conform};
 use crate::{BoxFuture, Owner, PreflightProblem, ProviderAdapter};
 use ipnet::Ipv4Net;
-use quorate_engine::resource::{Kind, OpenPort, Resource, ResourceId, ResourceSpec};
-use quorate_engine::seam::{
+use quorate_model::call::{
     AdapterId, ApiError, Call, CallResult, ErrorClass, MachineState, ProviderResource, Reply, Verb,
 };
+use quorate_model::resource::{Kind, OpenPort, Resource, ResourceId, ResourceSpec};
 use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
 use std::sync::{Arc, Mutex};

@@ -5,7 +5,7 @@ use super::tags::TAGS;
 use crate::cloud::{ApiObject, DesiredObject, FirewallRule};
 use crate::http::{FieldError, or_empty};
 use crate::labels;
-use quorate_engine::seam::ApiError;
+use quorate_model::call::ApiError;
 use serde::Deserialize;
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};

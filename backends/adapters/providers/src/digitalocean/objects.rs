@@ -4,7 +4,7 @@ use super::{DigitalOceanAdapter, DigitalOceanApi};
 use crate::PreflightProblem;
 use crate::cloud::{ApiObject, MachineTypeOffer, MachineView, ObjectFilter, QuotaNeed, VendorApi};
 use crate::http::FieldError;
-use quorate_engine::seam::{ApiError, ErrorClass, MachineState};
+use quorate_model::call::{ApiError, ErrorClass, MachineState};
 use serde::Deserialize;
 use std::net::Ipv4Addr;
 

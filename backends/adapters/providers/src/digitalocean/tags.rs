@@ -3,8 +3,8 @@
 use crate::Owner;
 use crate::cloud::{ApiCollection, LabelMap};
 use crate::labels::{self, OwnershipLabels, region_of, role_of_firewall};
-use quorate_engine::resource::{Kind, ResourceId};
-use quorate_engine::seam::IdempotencyKey;
+use quorate_model::call::IdempotencyKey;
+use quorate_model::resource::{Kind, ResourceId};
 use serde_json::Value;
 
 pub(super) const TAGS: ApiCollection = ApiCollection::new("/v2/tags", "tags", "tag");

@@ -3,7 +3,7 @@
 use crate::http::{
     AnswerFormat, ApiDialect, ApiRefusal, QueryPairs, RateLimitReset, RefusalMeaning,
 };
-use quorate_engine::seam::ErrorClass;
+use quorate_model::call::ErrorClass;
 use serde_json::Value;
 
 /// That of Compute Engine and Cloud DNS.

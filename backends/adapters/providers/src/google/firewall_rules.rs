@@ -12,7 +12,7 @@ use crate::cloud::{ApiObject, DesiredObject, FirewallRule, LabelMap};
 use crate::http::FieldError;
 use crate::{Owner, labels};
 use ipnet::Ipv6Net;
-use quorate_engine::resource::ResourceSpec;
+use quorate_model::resource::ResourceSpec;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use std::collections::BTreeSet;

@@ -11,7 +11,7 @@ use super::requests::{complete, list, read};
 use crate::cloud::{ApiChange, ApiObject, DesiredObject, FirewallRule};
 use crate::http::{FieldError, typed_field, unless_missing};
 use crate::{Owner, labels};
-use quorate_engine::seam::{ApiError, ErrorClass};
+use quorate_model::call::{ApiError, ErrorClass};
 use reqwest::Method;
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};

@@ -3,7 +3,7 @@
 use super::GoogleAdapter;
 use super::requests::read;
 use crate::cloud::ImageOffer;
-use quorate_engine::seam::ApiError;
+use quorate_model::call::ApiError;
 use serde::Deserialize;
 
 /// The projects with the vendor's public images, by the beginnings of their names.

@@ -6,7 +6,7 @@ use super::credentials::Credentials;
 use super::tokens::{secret_client, token_client};
 use crate::http::{ApiBody, ApiRequest, ApiTimeouts, ExpiringToken, TokenSource};
 use crate::{BoxFuture, PreflightProblem, Secret};
-use quorate_engine::seam::{ApiError, ErrorClass};
+use quorate_model::call::{ApiError, ErrorClass};
 use reqwest::Method;
 use serde_json::{Value, json};
 use std::time::Duration;

@@ -5,8 +5,8 @@
 
 use crate::cloud::LabelMap;
 use crate::labels::{self, HOST_KEY};
-use quorate_engine::manifest::Role;
-use quorate_engine::random::hash_name;
+use quorate_manifest::manifest::Role;
+use quorate_model::random::hash_name;
 use serde_json::Value;
 
 /// The longest name of an object.

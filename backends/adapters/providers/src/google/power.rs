@@ -6,7 +6,7 @@ use super::names::path_of;
 use super::requests::{finish, post_nothing};
 use crate::cloud::{ApiChange, ApiObject, MachinePower, PowerRequest};
 use crate::http::FieldError;
-use quorate_engine::seam::ApiError;
+use quorate_model::call::ApiError;
 use reqwest::Method;
 use serde_json::Value;
 

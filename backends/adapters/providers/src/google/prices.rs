@@ -10,7 +10,7 @@ use super::{DIALECT, GoogleAdapter, host};
 use crate::http::{ApiClient, ApiTimeouts, from_text};
 use crate::prices::{ListedPrices, MachineItem, PriceQuestion, failed};
 use crate::{PreflightProblem, ProviderInstance};
-use quorate_engine::seam::ApiError;
+use quorate_model::call::ApiError;
 use serde::Deserialize;
 use serde::de::IgnoredAny;
 

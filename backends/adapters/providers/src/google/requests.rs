@@ -10,8 +10,8 @@ use crate::http::{
     ApiBody, ApiClient, ApiRequest, FieldError, QueryPairs, or_empty, typed, typed_field,
     unless_missing,
 };
-use quorate_engine::random::{hash_name, mix};
-use quorate_engine::seam::{ApiError, ErrorClass};
+use quorate_model::call::{ApiError, ErrorClass};
+use quorate_model::random::{hash_name, mix};
 use reqwest::Method;
 use serde::Deserialize;
 use serde::de::DeserializeOwned;

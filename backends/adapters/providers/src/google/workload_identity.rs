@@ -7,7 +7,7 @@ use super::credentials::Credentials;
 use super::tokens::{fetch, secret_client, token_client};
 use crate::http::{ApiRequest, ApiTimeouts, ExpiringToken, TokenSource};
 use crate::{BoxFuture, PreflightProblem, Secret};
-use quorate_engine::seam::{ApiError, ErrorClass};
+use quorate_model::call::{ApiError, ErrorClass};
 use serde::Deserialize;
 use serde_json::{Value, json};
 use std::collections::BTreeMap;

@@ -5,8 +5,8 @@ use super::names::last_part;
 use super::requests::read;
 use super::types::MachineType;
 use crate::cloud::{MachineOrder, has_planned_zone};
-use quorate_engine::manifest::ProviderKind;
-use quorate_engine::seam::{ApiError, ErrorClass};
+use quorate_manifest::manifest::ProviderKind;
+use quorate_model::call::{ApiError, ErrorClass};
 use serde::Deserialize;
 use std::collections::BTreeMap;
 

@@ -3,7 +3,7 @@
 use crate::http::{
     AnswerFormat, ApiDialect, ApiRefusal, QueryPairs, RateLimitReset, RefusalMeaning,
 };
-use quorate_engine::seam::ErrorClass;
+use quorate_model::call::ErrorClass;
 use serde_json::Value;
 
 pub(super) const DIALECT: ApiDialect = ApiDialect {

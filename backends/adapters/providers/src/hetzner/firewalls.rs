@@ -6,7 +6,7 @@ use crate::Owner;
 use crate::cloud::{ApiChange, ApiObject, DesiredObject, FirewallRule, VendorApi};
 use crate::http::FieldError;
 use crate::labels::{self, FIREWALL};
-use quorate_engine::resource::ResourceId;
+use quorate_model::resource::ResourceId;
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
 

@@ -5,7 +5,7 @@ use super::{HetznerAdapter, HetznerApi, action, label_change};
 use crate::cloud::{ApiChange, ApiObject, DesiredObject, VendorApi};
 use crate::http::FieldError;
 use ipnet::Ipv4Net;
-use quorate_engine::seam::{ApiError, ErrorClass};
+use quorate_model::call::{ApiError, ErrorClass};
 use serde::Deserialize;
 use serde_json::{Value, json};
 use std::net::Ipv4Addr;

@@ -2,7 +2,7 @@
 
 use super::HetznerAdapter;
 use crate::cloud::{ImageOffer, MachineTypeOffer, is_past};
-use quorate_engine::seam::ApiError;
+use quorate_model::call::ApiError;
 use serde::Deserialize;
 
 #[derive(Deserialize)]

@@ -7,8 +7,8 @@ use crate::cloud::{
 };
 use crate::http::{FieldError, Identified};
 use crate::labels;
-use quorate_engine::resource::ResourceId;
-use quorate_engine::seam::{ApiError, MachineState};
+use quorate_model::call::{ApiError, MachineState};
+use quorate_model::resource::ResourceId;
 use reqwest::Method;
 use serde_json::{Value, json};
 

@@ -11,11 +11,11 @@ use super::*;
 use crate::fake_server::{FakeHttpServer, FakeReaction, ReceivedRequest};
 use crate::labels::HOST_KEY;
 use crate::{PreflightProblem, ProviderAdapter, ProviderInstance, Secret};
-use quorate_engine::mesh::PeerTable;
-use quorate_engine::resource::{FirewallRules, Kind, OpenPort, Resource, ResourceSpec};
-use quorate_engine::seam::{
+use quorate_model::call::{
     AdapterId, Call, CallResult, ErrorClass, IdempotencyKey, ProviderResource, Reply, Verb,
 };
+use quorate_model::mesh::PeerTable;
+use quorate_model::resource::{FirewallRules, Kind, OpenPort, Resource, ResourceSpec};
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
 

@@ -3,7 +3,7 @@
 //! Knows no vendor. Tokens that expire are in `fetched_token.rs`.
 
 use crate::{BoxFuture, Secret};
-use quorate_engine::seam::ApiError;
+use quorate_model::call::ApiError;
 use reqwest::Request;
 use reqwest::header::{AUTHORIZATION, HeaderMap, HeaderName, HeaderValue, InvalidHeaderValue};
 use std::sync::Arc;

@@ -3,7 +3,7 @@
 //! Two questions decide: was the request sent, and does it change something? If a change may have
 //! been made, the outcome is unknown. Otherwise the request can be repeated.
 
-use quorate_engine::seam::{ApiError, ErrorClass};
+use quorate_model::call::{ApiError, ErrorClass};
 use std::error::Error;
 use std::fmt;
 

@@ -3,7 +3,7 @@
 
 use super::Authorize;
 use crate::{BoxFuture, Secret};
-use quorate_engine::seam::{ApiError, ErrorClass};
+use quorate_model::call::{ApiError, ErrorClass};
 use reqwest::Request;
 use reqwest::header::{HeaderMap, HeaderName, HeaderValue};
 use std::sync::{Mutex, MutexGuard, PoisonError};

@@ -1,7 +1,7 @@
 //! Log entries for requests: one line at `debug`, bodies without secrets at `trace`.
 
 use super::ApiClient;
-use quorate_engine::seam::ApiError;
+use quorate_model::call::ApiError;
 use reqwest::StatusCode;
 use serde_json::{Value, json};
 use std::time::Instant;

@@ -2,7 +2,7 @@
 //!
 //! Reads only headers. The defaults of each vendor are in its own file.
 
-use quorate_engine::time::Span;
+use quorate_manifest::time::Span;
 use reqwest::header::{HeaderMap, HeaderValue};
 use std::time::{SystemTime, UNIX_EPOCH};
 

@@ -5,8 +5,8 @@
 use super::error_class::{self, RefusalMeaning, SendStage};
 use super::log::RequestLog;
 use super::{ApiClient, ApiRateLimit, ApiRequest, RequestLimit, rate_limit};
-use quorate_engine::seam::{ApiError, ErrorClass};
-use quorate_engine::time::Span;
+use quorate_manifest::time::Span;
+use quorate_model::call::{ApiError, ErrorClass};
 use reqwest::header::{HeaderMap, RETRY_AFTER};
 use reqwest::{Response, Url};
 use serde_json::Value;

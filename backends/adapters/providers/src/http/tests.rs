@@ -2,7 +2,7 @@
 
 use super::*;
 use crate::fake_server::{FakeHttpServer, FakeReaction, ReceivedRequest};
-use quorate_engine::time::Span;
+use quorate_manifest::time::Span;
 use quorate_testing::Loopback;
 use serde_json::json;
 

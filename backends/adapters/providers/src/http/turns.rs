@@ -6,7 +6,7 @@
 
 use super::ApiRateLimit;
 use super::rate_limit::AFTER_BURST;
-use quorate_engine::time::Span;
+use quorate_manifest::time::Span;
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;

@@ -3,7 +3,7 @@
 //! A type has the fields on which Quorate decides. It gives a default only to those that the vendor leaves out when
 //! they are empty.
 
-use quorate_engine::seam::{ApiError, ErrorClass};
+use quorate_model::call::{ApiError, ErrorClass};
 use serde::de::Error as _;
 use serde::{Deserialize, Deserializer};
 use serde_json::Value;

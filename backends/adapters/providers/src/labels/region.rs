@@ -3,8 +3,8 @@
 
 use super::OwnershipLabels;
 use crate::Owner;
-use quorate_engine::resource::{Kind, ResourceId};
-use quorate_engine::seam::IdempotencyKey;
+use quorate_model::call::IdempotencyKey;
+use quorate_model::resource::{Kind, ResourceId};
 
 fn id(what: &str, owner: &Owner, region: &str) -> ResourceId {
     let Owner {

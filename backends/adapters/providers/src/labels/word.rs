@@ -48,8 +48,8 @@ mod tests {
     use super::*;
     use crate::Owner;
     use crate::labels::OwnershipLabels;
-    use quorate_engine::resource::{Kind, ResourceId};
-    use quorate_engine::seam::IdempotencyKey;
+    use quorate_model::call::IdempotencyKey;
+    use quorate_model::resource::{Kind, ResourceId};
 
     fn label_map(id: &str, kind: Kind, provider: &str) -> BTreeMap<String, String> {
         let labels = OwnershipLabels {

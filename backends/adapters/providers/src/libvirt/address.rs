@@ -4,7 +4,7 @@
 
 use super::domain::gateway;
 use ipnet::Ipv4Net;
-use quorate_engine::resource::ResourceId;
+use quorate_model::resource::ResourceId;
 use std::collections::BTreeSet;
 use std::net::Ipv4Addr;
 

@@ -19,8 +19,8 @@ use crate::first_boot::FirstBoot;
 use crate::host_key::HostKey;
 use document::{bridge, domain_document, network_document};
 use ipnet::Ipv4Net;
-use quorate_engine::random::hash_name;
-use quorate_engine::seam::{ApiError, ErrorClass};
+use quorate_model::call::{ApiError, ErrorClass};
+use quorate_model::random::hash_name;
 use std::net::Ipv4Addr;
 use std::path::{Path, PathBuf};
 

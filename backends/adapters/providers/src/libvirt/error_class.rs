@@ -7,7 +7,7 @@
 use super::message::LibvirtError;
 use super::rpc::RpcError;
 use super::transport::LibvirtConnectError;
-use quorate_engine::seam::{ApiError, ErrorClass};
+use quorate_model::call::{ApiError, ErrorClass};
 
 /// The members of `virErrorNumber` that are used one by one.
 pub(super) mod code {

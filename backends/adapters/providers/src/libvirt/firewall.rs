@@ -13,10 +13,10 @@ use super::xml::XmlElement;
 use super::{LibvirtAdapter, error_while, name_taken};
 use crate::labels;
 use document::{filter_document, ports, record_network_document, record_of};
-use quorate_engine::resource::{Kind, Resource, ResourceId, ResourceSpec};
-use quorate_engine::seam::{
+use quorate_model::call::{
     ApiError, CallResult, ErrorClass, IdempotencyKey, MachineState, ProviderResource, Reply,
 };
+use quorate_model::resource::{Kind, Resource, ResourceId, ResourceSpec};
 
 /// Where a firewall's spec and labels are stored.
 pub(super) enum FirewallStorage {

@@ -10,8 +10,8 @@ use super::uri::HypervisorDriver;
 use super::xml::XmlElement;
 use super::{LibvirtAdapter, error_while, rootfs, volumes};
 use crate::Owner;
-use quorate_engine::resource::{Kind, ResourceId};
-use quorate_engine::seam::{ApiError, CallResult, MachineState, ProviderResource, Reply};
+use quorate_model::call::{ApiError, CallResult, MachineState, ProviderResource, Reply};
+use quorate_model::resource::{Kind, ResourceId};
 use std::collections::BTreeSet;
 use std::path::Path;
 

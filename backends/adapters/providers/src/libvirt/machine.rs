@@ -22,8 +22,8 @@ use super::xml::XmlElement;
 use super::{LibvirtAdapter, error_while, volumes};
 use crate::host_key::HostKey;
 use observed::with_record;
-use quorate_engine::resource::{Resource, ResourceId};
-use quorate_engine::seam::{ApiError, CallResult, ErrorClass, IdempotencyKey, MachineState, Reply};
+use quorate_model::call::{ApiError, CallResult, ErrorClass, IdempotencyKey, MachineState, Reply};
+use quorate_model::resource::{Resource, ResourceId};
 use std::path::{Path, PathBuf};
 
 /// `VIR_DOMAIN_UNDEFINE_MANAGED_SAVE`, `_SNAPSHOTS_METADATA` and `_NVRAM`: saved state that would
@@ -210,7 +210,7 @@ mod tests {
                 provider: "a".to_owned(),
             },
             id: ResourceId::new("shop/w/1"),
-            kind: quorate_engine::resource::Kind::Machine,
+            kind: quorate_model::resource::Kind::Machine,
             fingerprint: 5,
             key: IdempotencyKey(6),
         });

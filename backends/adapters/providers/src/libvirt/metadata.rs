@@ -5,8 +5,8 @@
 use super::xml::{XmlElement, element};
 use crate::Owner;
 use crate::labels::OwnershipLabels;
-use quorate_engine::random::hash_name;
-use quorate_engine::resource::{Kind, ResourceId};
+use quorate_model::random::hash_name;
+use quorate_model::resource::{Kind, ResourceId};
 use std::collections::BTreeMap;
 
 /// The XML namespace of our elements.
@@ -166,7 +166,7 @@ pub(super) fn id_of_folder(name: &str) -> ResourceId {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use quorate_engine::seam::IdempotencyKey;
+    use quorate_model::call::IdempotencyKey;
 
     fn owner(uid: u64) -> Owner {
         Owner {

@@ -7,10 +7,10 @@ use super::xml::{XmlElement, element};
 use super::{LibvirtAdapter, error_while, name_taken};
 use crate::labels::{self, OwnershipLabels};
 use ipnet::Ipv4Net;
-use quorate_engine::resource::{Kind, Resource, ResourceId, ResourceSpec};
-use quorate_engine::seam::{
+use quorate_model::call::{
     ApiError, CallResult, ErrorClass, IdempotencyKey, MachineState, ProviderResource, Reply,
 };
+use quorate_model::resource::{Kind, Resource, ResourceId, ResourceSpec};
 use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
 

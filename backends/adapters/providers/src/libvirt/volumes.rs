@@ -7,8 +7,8 @@ use super::session::{HypervisorSession, LibvirtObject, VolumeRef};
 use super::uri::LibvirtHost;
 use super::xml::{XmlElement, element};
 use crate::Owner;
-use quorate_engine::resource::ResourceId;
-use quorate_engine::seam::{ApiError, ErrorClass};
+use quorate_model::call::{ApiError, ErrorClass};
+use quorate_model::resource::ResourceId;
 use std::fs::File;
 use std::io::Read as _;
 

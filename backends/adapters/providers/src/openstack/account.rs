@@ -4,7 +4,7 @@
 //! Sends nothing. The settings travel as JSON, in place of a token.
 
 use crate::{PreflightProblem, Secret, UserEnvironment};
-use quorate_engine::yaml::{self, YamlNode, YamlValue};
+use quorate_manifest::yaml::{self, YamlNode, YamlValue};
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use std::fs;

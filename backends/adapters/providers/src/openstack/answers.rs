@@ -3,7 +3,7 @@
 use crate::http::{
     AnswerFormat, ApiDialect, ApiRefusal, QueryPairs, RateLimitReset, RefusalMeaning,
 };
-use quorate_engine::seam::ErrorClass;
+use quorate_model::call::ErrorClass;
 use reqwest::Url;
 use serde_json::Value;
 

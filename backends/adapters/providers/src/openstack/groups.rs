@@ -8,7 +8,7 @@ use crate::cloud::{ApiChange, ApiObject, DesiredObject, FirewallRule};
 use crate::http::{FieldError, typed, typed_field, unless_missing};
 use crate::labels::{self, region_of};
 use ipnet::IpNet;
-use quorate_engine::seam::{ApiError, ErrorClass};
+use quorate_model::call::{ApiError, ErrorClass};
 use reqwest::Method;
 use serde::Deserialize;
 use serde_json::{Value, json};

@@ -13,8 +13,8 @@ use crate::http::{ApiRefusal, FieldError, Identified, Named, typed_field, unless
 use crate::labels;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
-use quorate_engine::random::hash_name;
-use quorate_engine::seam::{ApiError, ErrorClass};
+use quorate_model::call::{ApiError, ErrorClass};
+use quorate_model::random::hash_name;
 use reqwest::Method;
 use serde::Deserialize;
 use serde_json::{Value, json};

@@ -11,7 +11,7 @@ use crate::cloud::{ApiObject, DesiredObject};
 use crate::http::{FieldError, Identified, typed, typed_field};
 use crate::labels;
 use ipnet::Ipv4Net;
-use quorate_engine::seam::{ApiError, ErrorClass};
+use quorate_model::call::{ApiError, ErrorClass};
 use reqwest::Method;
 use serde::Deserialize;
 use serde_json::{Value, json};

@@ -12,7 +12,7 @@ use crate::Owner;
 use crate::cloud::{ApiCollection, ApiObject, LabelMap};
 use crate::http::{ApiClient, FieldError, typed_field, unless_missing};
 use crate::labels::{self, OwnershipLabels};
-use quorate_engine::seam::{ApiError, ErrorClass, IdempotencyKey};
+use quorate_model::call::{ApiError, ErrorClass, IdempotencyKey};
 use reqwest::Method;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};

@@ -5,7 +5,7 @@ use super::networks::PublicNetwork;
 use super::parts::{delete_if_there, is_ours, is_part, made, step};
 use super::services::{Services, services};
 use crate::http::{Identified, or_empty, typed_field};
-use quorate_engine::seam::{ApiError, ErrorClass};
+use quorate_model::call::{ApiError, ErrorClass};
 use reqwest::Method;
 use serde::Deserialize;
 use serde_json::{Value, json};

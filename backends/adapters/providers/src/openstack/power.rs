@@ -4,7 +4,7 @@
 
 use super::machines::Server;
 use crate::cloud::{ApiChange, MachinePower, PowerRequest};
-use quorate_engine::seam::MachineState;
+use quorate_model::call::MachineState;
 use reqwest::Method;
 use serde_json::{Value, json};
 

@@ -5,8 +5,8 @@ use super::machines::flavors;
 use super::services::{Services, services};
 use crate::PreflightProblem;
 use crate::cloud::QuotaNeed;
-use quorate_engine::resource::{Resource, ResourceSpec};
-use quorate_engine::seam::ApiError;
+use quorate_model::call::ApiError;
+use quorate_model::resource::{Resource, ResourceSpec};
 use serde::Deserialize;
 use std::sync::Arc;
 

@@ -9,7 +9,7 @@ use crate::http::{
 };
 use crate::{BoxFuture, PreflightProblem, Secret};
 use jiff::Timestamp;
-use quorate_engine::seam::{ApiError, ErrorClass};
+use quorate_model::call::{ApiError, ErrorClass};
 use reqwest::Method;
 use reqwest::header::{HeaderName, HeaderValue};
 use serde::Deserialize;

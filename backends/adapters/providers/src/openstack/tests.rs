@@ -8,13 +8,11 @@ use super::*;
 use crate::fake_server::{FakeHttpServer, FakeReaction, ReceivedRequest, exchange};
 use crate::openapi::specs_folder;
 use crate::{ProviderAdapter, Secret, UserEnvironment};
-use quorate_engine::mesh::PeerTable;
-use quorate_engine::resource::{OpenPort, ResourceSpec};
-use quorate_engine::seam::{
-    AdapterId, Call, ErrorClass, IdempotencyKey, MachineState, Reply, Verb,
-};
-use quorate_engine::time::Span;
 use quorate_fake_clouds::{CloudVendor, FakeCloudSettings, serve};
+use quorate_manifest::time::Span;
+use quorate_model::call::{AdapterId, Call, ErrorClass, IdempotencyKey, MachineState, Reply, Verb};
+use quorate_model::mesh::PeerTable;
+use quorate_model::resource::{OpenPort, ResourceSpec};
 use std::fs;
 use std::net::SocketAddr;
 use std::path::Path;

@@ -1,10 +1,10 @@
 //! The simulated EC2.
 
 use crate::fixture::{self, VendorFixture, call};
-use quorate_engine::resource::Kind;
-use quorate_engine::seam::{ErrorClass, Reply, Verb};
-use quorate_engine::time::Span;
 use quorate_fake_clouds::{CloudVendor, FakeCloudSettings};
+use quorate_manifest::time::Span;
+use quorate_model::call::{ErrorClass, Reply, Verb};
+use quorate_model::resource::Kind;
 use quorate_providers::ProviderAdapter;
 use quorate_providers::aws::AwsApi;
 use std::marker::PhantomData;

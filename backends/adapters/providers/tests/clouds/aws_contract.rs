@@ -4,11 +4,11 @@
 use crate::aws::FIXTURE;
 use crate::by_hand;
 use crate::fixture::{self, call};
-use quorate_engine::drift::drift;
-use quorate_engine::manifest::Role;
-use quorate_engine::resource::{OpenPort, Resource, ResourceSpec, RolePorts};
-use quorate_engine::seam::{ErrorClass, MachineState, Reply, Verb};
-use quorate_engine::time::Span;
+use quorate_manifest::manifest::Role;
+use quorate_manifest::time::Span;
+use quorate_model::call::{ErrorClass, MachineState, Reply, Verb};
+use quorate_model::drift::drift;
+use quorate_model::resource::{OpenPort, Resource, ResourceSpec, RolePorts};
 use quorate_providers::aws::AwsAdapter;
 use quorate_providers::xml::XmlElement;
 use quorate_providers::{ProviderAdapter, Secret};

@@ -1,10 +1,10 @@
 //! Azure's fake cloud.
 
 use crate::fixture::{self, VendorFixture, call};
-use quorate_engine::resource::{Kind, Resource, ResourceSpec};
-use quorate_engine::seam::{ErrorClass, Reply, Verb};
-use quorate_engine::time::Span;
 use quorate_fake_clouds::{CloudVendor, FakeCloud};
+use quorate_manifest::time::Span;
+use quorate_model::call::{ErrorClass, Reply, Verb};
+use quorate_model::resource::{Kind, Resource, ResourceSpec};
 use quorate_providers::ProviderAdapter;
 use quorate_providers::azure::AzureApi;
 use reqwest::Method;

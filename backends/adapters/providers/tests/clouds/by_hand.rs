@@ -1,8 +1,8 @@
 //! How a person switches a machine off, by the requests of each vendor.
 
 use crate::fixture::TOKEN;
-use quorate_engine::seam::ProviderResource;
 use quorate_fake_clouds::{CloudVendor, FakeCloud};
+use quorate_model::call::ProviderResource;
 use quorate_providers::conformance::SwitchOff;
 use quorate_providers::labels;
 use reqwest::{Client, RequestBuilder};

@@ -6,18 +6,18 @@ mod power;
 
 use crate::by_hand;
 use crate::retrying::RetryingAdapter;
-use quorate_engine::manifest::Role;
-use quorate_engine::mesh::PeerTable;
-use quorate_engine::resource::{
-    FirewallRules, OpenPort, Resource, ResourceId, ResourceSpec, RolePorts,
-};
-use quorate_engine::seam::{
-    AdapterId, Call, ErrorClass, IdempotencyKey, ProviderResource, Reply, Verb,
-};
-use quorate_engine::time::Span;
-use quorate_engine::units::Percent;
 use quorate_fake_clouds::{
     CloudVendor, FakeCloud, FakeCloudSettings, VendorFault, VendorFaultVerb, serve,
+};
+use quorate_manifest::manifest::Role;
+use quorate_manifest::time::Span;
+use quorate_manifest::units::Percent;
+use quorate_model::call::{
+    AdapterId, Call, ErrorClass, IdempotencyKey, ProviderResource, Reply, Verb,
+};
+use quorate_model::mesh::PeerTable;
+use quorate_model::resource::{
+    FirewallRules, OpenPort, Resource, ResourceId, ResourceSpec, RolePorts,
 };
 use quorate_providers::cloud::{self, CloudAdapter};
 use quorate_providers::conformance::{ConformanceSample, conform_simulated};

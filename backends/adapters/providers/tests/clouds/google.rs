@@ -1,9 +1,9 @@
 //! Google's fake cloud.
 
 use crate::fixture::{self, VendorFixture};
-use quorate_engine::resource::Kind;
-use quorate_engine::seam::ErrorClass;
 use quorate_fake_clouds::CloudVendor;
+use quorate_model::call::ErrorClass;
+use quorate_model::resource::Kind;
 use quorate_providers::google::GoogleApi;
 use std::marker::PhantomData;
 

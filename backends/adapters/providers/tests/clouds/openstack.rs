@@ -1,10 +1,10 @@
 //! The fake OpenStack cloud.
 
 use crate::fixture::{self, VendorFixture, call};
-use quorate_engine::resource::Kind;
-use quorate_engine::seam::{ErrorClass, Reply, Verb};
-use quorate_engine::time::Span;
 use quorate_fake_clouds::{CloudVendor, VendorFault};
+use quorate_manifest::time::Span;
+use quorate_model::call::{ErrorClass, Reply, Verb};
+use quorate_model::resource::Kind;
 use quorate_providers::conformance::conform;
 use quorate_providers::openstack::{OpenStackAdapter, OpenStackApi};
 use quorate_providers::{ProviderAdapter, UserEnvironment, credentials};

@@ -1,11 +1,11 @@
 //! How the machines of a pool are created: further types and zones, and disks.
 
 use crate::fixture::{self, VendorFixture, call, fault};
-use quorate_engine::drift::drift;
-use quorate_engine::resource::{CreationOptions, Resource, ResourceSpec};
-use quorate_engine::seam::{ErrorClass, Reply, Verb};
-use quorate_engine::time::Span;
 use quorate_fake_clouds::{FakeCloud, VendorFaultId, VendorFaultVerb};
+use quorate_manifest::time::Span;
+use quorate_model::call::{ErrorClass, Reply, Verb};
+use quorate_model::drift::drift;
+use quorate_model::resource::{CreationOptions, Resource, ResourceSpec};
 use quorate_providers::ProviderAdapter;
 use quorate_providers::cloud::{CloudAdapter, VendorApi};
 use std::sync::Arc;

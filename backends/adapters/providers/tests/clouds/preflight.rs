@@ -1,9 +1,9 @@
 //! What vendors know before anything is created: regions and quotas.
 
 use crate::fixture::{self, VendorFixture, call};
-use quorate_engine::resource::{Resource, ResourceSpec};
-use quorate_engine::seam::Verb;
 use quorate_fake_clouds::FakeCloudSettings;
+use quorate_model::call::Verb;
+use quorate_model::resource::{Resource, ResourceSpec};
 use quorate_providers::ProviderAdapter;
 use quorate_providers::cloud::VendorApi;
 use std::sync::Arc;

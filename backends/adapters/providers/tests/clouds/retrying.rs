@@ -3,10 +3,10 @@
 //!
 //! It waits in the time of the simulated cloud, whose clock it moves forward.
 
-use quorate_engine::resource::Resource;
-use quorate_engine::seam::{ApiError, Call, CallResult, ErrorClass, Reply, Verb};
-use quorate_engine::time::Span;
 use quorate_fake_clouds::FakeCloud;
+use quorate_manifest::time::Span;
+use quorate_model::call::{ApiError, Call, CallResult, ErrorClass, Reply, Verb};
+use quorate_model::resource::Resource;
 use quorate_providers::cloud::{CloudAdapter, VendorApi};
 use quorate_providers::{BoxFuture, Owner, PreflightProblem, ProviderAdapter};
 use std::sync::Arc;

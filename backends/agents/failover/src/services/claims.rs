@@ -10,9 +10,9 @@ use k8s_openapi::api::core::v1::{
 };
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{Condition, Time};
 use kube::ResourceExt as _;
-use quorate_engine::manifest::Protocol;
-use quorate_engine::resource::ServiceBalancer;
 use quorate_hosts::ServiceOptions;
+use quorate_manifest::manifest::Protocol;
+use quorate_model::resource::ServiceBalancer;
 use serde_json::{Value, json};
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};

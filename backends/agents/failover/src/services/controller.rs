@@ -8,7 +8,7 @@ use http::Method;
 use k8s_openapi::api::core::v1::{Node, Service};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 use kube::{Client, Resource as _, ResourceExt as _};
-use quorate_engine::resource::ServiceBalancer;
+use quorate_model::resource::ServiceBalancer;
 use serde_json::json;
 use std::collections::BTreeMap;
 use std::convert::Infallible;

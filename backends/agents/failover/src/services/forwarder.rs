@@ -5,8 +5,8 @@
 
 use super::{EntryPoint, INTERVAL, ServiceReport, ServiceTable, ask_all};
 use crate::system::{ErrorLog, Stored, read, run};
-use quorate_engine::resource::{ForwardedPort, ProxyBackend, ResourceId};
 use quorate_hosts::{ServiceOptions, services_script};
+use quorate_model::resource::{ForwardedPort, ProxyBackend, ResourceId};
 use std::convert::Infallible;
 use std::path::Path;
 use std::{fs, io};

@@ -5,9 +5,9 @@
 use super::forwarder::OpenPorts;
 use crate::system::{ErrorLog, INTERFACE, list, run};
 use ipnet::IpNet;
-use quorate_engine::manifest::BackendCheck;
-use quorate_engine::resource::ForwardedPort;
 use quorate_hosts::ServiceOptions;
+use quorate_manifest::manifest::BackendCheck;
+use quorate_model::resource::ForwardedPort;
 use std::collections::{BTreeMap, BTreeSet};
 use std::convert::Infallible;
 use std::io;

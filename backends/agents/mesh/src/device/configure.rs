@@ -7,7 +7,7 @@ use crate::peer::{DeviceIdentity, TunnelPeer};
 use crate::uapi::{DeviceChange, PeerChange};
 use boringtun::noise::rate_limiter::RateLimiter;
 use boringtun::x25519::PublicKey;
-use quorate_engine::mesh::MeshKey;
+use quorate_model::mesh::MeshKey;
 use std::sync::{Arc, Mutex};
 
 /// Above this many handshake messages per second, senders have to prove their address with a

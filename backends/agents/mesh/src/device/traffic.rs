@@ -7,7 +7,7 @@ use crate::packets::PacketBatch;
 use crate::peer::TunnelPeer;
 use boringtun::noise::handshake::parse_handshake_anon;
 use boringtun::noise::{Packet, Tunn, TunnResult};
-use quorate_engine::mesh::MeshKey;
+use quorate_model::mesh::MeshKey;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 use std::sync::{Arc, MutexGuard};
 

@@ -1,12 +1,12 @@
 //! Devices for tests, and the network between them: lists of datagrams.
 
-use quorate_engine::mesh::MeshKey;
 use quorate_mesh::datagrams::DatagramBatch;
 use quorate_mesh::device::{ClockReading, Device};
 use quorate_mesh::keys::PrivateKey;
 use quorate_mesh::offload::Offload;
 use quorate_mesh::packets::PacketBatch;
 use quorate_mesh::uapi::{DeviceChange, PeerChange, PeerView};
+use quorate_model::mesh::MeshKey;
 use std::net::SocketAddr;
 use std::time::Duration;
 

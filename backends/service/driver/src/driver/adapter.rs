@@ -1,7 +1,7 @@
 //! Adapters as the driver sees them: functions that answer the engine's calls. Its caller makes
 //! them from the crates that talk to providers, machines and the cluster.
 
-use quorate_engine::seam::{AdapterId, Call, CallResult};
+use quorate_model::call::{AdapterId, Call, CallResult};
 use std::collections::BTreeMap;
 use std::fmt;
 use std::pin::Pin;

@@ -4,7 +4,7 @@
 //! It never goes back. A change of the wall clock does not matter within a run, and a run starts
 //! after the last instant of the run before.
 
-use quorate_engine::time::{Span, Time};
+use quorate_manifest::time::{Span, Time};
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 use tokio::time::Instant;
 

@@ -7,11 +7,12 @@ use super::{
     Adapters, DriveError, RunNews, RunObserver, RunResult, RunningCall, StopRequest, StopRequests,
 };
 use crate::store::StoreError;
-use quorate_engine::contract::{Contract, assert_changes_nothing};
-use quorate_engine::engine::{Engine, Mode};
-use quorate_engine::journal::{JournalEntry, JournalState};
-use quorate_engine::seam::{ApiError, CallResult, Effect, EngineExit, ErrorClass, Event};
-use quorate_engine::time::Time;
+use quorate_manifest::time::Time;
+use quorate_model::call::{ApiError, CallResult, ErrorClass};
+use quorate_reconcile::contract::{Contract, assert_changes_nothing};
+use quorate_reconcile::engine::{Engine, Mode};
+use quorate_reconcile::journal::{JournalEntry, JournalState};
+use quorate_reconcile::seam::{Effect, EngineExit, Event};
 use std::collections::BTreeSet;
 
 /// Logs a call and whether it succeeded. Its data can have secrets.
@@ -246,11 +247,12 @@ impl<'a> LiveDriver<'a> {
 mod tests {
     use super::*;
     use crate::driver::{Adapter, SilentObserver};
-    use quorate_engine::engine::Task;
-    use quorate_engine::exec::{QuorumRules, RunLimits};
-    use quorate_engine::quorum::{EtcdVersion, Policy};
-    use quorate_engine::random::Seed;
-    use quorate_engine::time::Span;
+    use quorate_manifest::time::Span;
+    use quorate_model::etcd_version::EtcdVersion;
+    use quorate_model::random::Seed;
+    use quorate_reconcile::engine::Task;
+    use quorate_reconcile::exec::{QuorumRules, RunLimits};
+    use quorate_reconcile::quorum::Policy;
     use std::sync::Arc;
     use tokio::sync::mpsc;
 

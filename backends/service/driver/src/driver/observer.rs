@@ -3,10 +3,11 @@
 //! Everything is durable before it is reported. Does not know how it is displayed.
 
 use super::StopRequest;
-use quorate_engine::journal::JournalEntry;
-use quorate_engine::plan::{Plan, expected_duration};
-use quorate_engine::seam::{Call, CallId, CallResult, Notice};
-use quorate_engine::time::{Span, Time};
+use quorate_manifest::time::{Span, Time};
+use quorate_model::call::{Call, CallId, CallResult};
+use quorate_reconcile::journal::JournalEntry;
+use quorate_reconcile::plan::{Plan, expected_duration};
+use quorate_reconcile::seam::Notice;
 use std::sync::Arc;
 
 /// A call that has no answer yet.

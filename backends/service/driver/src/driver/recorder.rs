@@ -9,10 +9,11 @@
 
 use crate::store::{MachineObservation, StateStore, StoreError};
 use crate::trace::TraceRecorder;
-use quorate_engine::journal::JournalEntry;
-use quorate_engine::resource::{Kind, ResourceId};
-use quorate_engine::seam::{Call, CallResult, Effect, Event, Notice, Reply, Verb};
-use quorate_engine::time::Time;
+use quorate_manifest::time::Time;
+use quorate_model::call::{Call, CallResult, Reply, Verb};
+use quorate_model::resource::{Kind, ResourceId};
+use quorate_reconcile::journal::JournalEntry;
+use quorate_reconcile::seam::{Effect, Event, Notice};
 use std::collections::BTreeSet;
 
 /// After so many events without a journal entry, what waits is written nevertheless.

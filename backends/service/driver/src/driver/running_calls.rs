@@ -3,8 +3,8 @@
 //! Does not know what calls are about.
 
 use super::{Adapter, RunningCall};
-use quorate_engine::seam::{CallId, CallResult};
-use quorate_engine::time::Time;
+use quorate_manifest::time::Time;
+use quorate_model::call::{CallId, CallResult};
 use std::any::Any;
 use std::collections::BTreeMap;
 use tokio::task::{AbortHandle, JoinSet};
@@ -94,9 +94,9 @@ impl RunningCalls {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use quorate_engine::mesh::PeerTable;
-    use quorate_engine::resource::{Kind, ResourceId};
-    use quorate_engine::seam::{AdapterId, Call, IdempotencyKey, Reply, Verb};
+    use quorate_model::call::{AdapterId, Call, IdempotencyKey, Reply, Verb};
+    use quorate_model::mesh::PeerTable;
+    use quorate_model::resource::{Kind, ResourceId};
     use std::sync::Arc;
 
     #[tokio::test(start_paused = true)]

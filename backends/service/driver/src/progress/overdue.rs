@@ -1,9 +1,9 @@
 //! Steps that take so much longer than usual that no estimate holds.
 
 use super::{PlanProgress, TrackedStep};
-use quorate_engine::plan::WaitCondition;
-use quorate_engine::seam::{AdapterId, ApiError};
-use quorate_engine::time::{Span, Time};
+use quorate_manifest::time::{Span, Time};
+use quorate_model::call::{AdapterId, ApiError};
+use quorate_reconcile::plan::WaitCondition;
 
 /// A step is overdue after twice its usual time, and at least this much more than that time.
 const DELAY_MIN: Span = Span::from_secs(60);

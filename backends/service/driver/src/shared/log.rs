@@ -23,7 +23,7 @@ use super::record::{self, RecordError, Term};
 use super::requests::{RETRY, Requests, TRIES};
 use crate::lock::LockHolder;
 use pruning::SNAPSHOT_EVERY;
-use quorate_objects::{ObjectError, ObjectStore};
+use quorate_bucket::{ObjectError, ObjectStore};
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::sleep;

@@ -1,6 +1,6 @@
 //! Requests of a shared state to its object store. Each has a time limit.
 
-use quorate_objects::{ObjectError, ObjectStore};
+use quorate_bucket::{ObjectError, ObjectStore};
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::{sleep, timeout};

@@ -12,7 +12,7 @@ use super::pins::PinnedKeys;
 use super::runs::{NO_RUN, RunRecord, TraceLine, oldest_kept};
 use super::{STATE_FILE, StateStore, create, schema};
 use crate::shared::IfHeld;
-use quorate_engine::journal::{JournalEntry, JournalState};
+use quorate_reconcile::journal::{JournalEntry, JournalState};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::path::Path;

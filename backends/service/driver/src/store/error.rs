@@ -2,7 +2,7 @@
 
 use crate::lock::LockError;
 use crate::shared::{LogError, SaveError};
-use quorate_objects::ObjectError;
+use quorate_bucket::ObjectError;
 use rusqlite::ErrorCode;
 use std::io;
 use std::path::{Path, PathBuf};

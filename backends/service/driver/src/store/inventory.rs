@@ -6,13 +6,13 @@ use super::error::StoreError;
 use super::pins::{PinSource, PinnedKey, PinnedKeys};
 use super::runs::unix_ms;
 use super::{StateStore, WriteTransaction};
-use quorate_engine::journal::JournalEntry;
-use quorate_engine::mesh::MeshKey;
-use quorate_engine::resource::{Kind, ResourceId};
-use quorate_engine::seam::{
+use quorate_model::call::{
     AdapterId, Call, CallResult, ErrorClass, MachineReport, MachineState, ProviderResource, Reply,
     Verb,
 };
+use quorate_model::mesh::MeshKey;
+use quorate_model::resource::{Kind, ResourceId};
+use quorate_reconcile::journal::JournalEntry;
 use rusqlite::{Row, params};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;

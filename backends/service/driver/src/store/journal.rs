@@ -8,8 +8,8 @@
 use super::error::{ErrorContext, StoreError};
 use super::schema::{StateMeta, chain_start};
 use super::{StateStore, WriteTransaction};
-use quorate_engine::journal::{JournalEntry, JournalState};
-use quorate_engine::random::hash_name;
+use quorate_model::random::hash_name;
+use quorate_reconcile::journal::{JournalEntry, JournalState};
 use rusqlite::{Connection, params};
 use std::path::Path;
 

@@ -2,7 +2,7 @@
 //! while the driver has the store.
 
 use super::inventory::Inventory;
-use quorate_engine::resource::ResourceId;
+use quorate_model::resource::ResourceId;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};

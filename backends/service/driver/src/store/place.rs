@@ -6,7 +6,7 @@
 use super::{STATE_FILE, StateStore, StoreError, gate};
 use crate::lock::{StateLock, UnlockResult, unlock};
 use crate::shared::{self, IfHeld, SharedState};
-use quorate_objects::BucketUrl;
+use quorate_bucket::BucketUrl;
 use std::fs::{self, DirBuilder, OpenOptions};
 use std::io::Write as _;
 use std::os::unix::fs::{

@@ -5,7 +5,7 @@
 
 use super::error::{ErrorContext, StoreError};
 use super::journal::JournalTip;
-use quorate_engine::random::hash_name;
+use quorate_model::random::hash_name;
 use rusqlite::{Connection, OptionalExtension as _, Transaction, TransactionBehavior};
 use std::fs::File;
 use std::io::Read as _;

@@ -5,10 +5,10 @@
 
 use super::{EventForm, TaskForm, chain_start, effect_lines, next_chain};
 use crate::store::{PROGRAM, RunRecord, StateStore, StoreError, TraceLine};
-use quorate_engine::engine::Engine;
-use quorate_engine::journal::JournalEntry;
-use quorate_engine::seam::{Effect, Event};
-use quorate_engine::time::Time;
+use quorate_manifest::time::Time;
+use quorate_reconcile::engine::Engine;
+use quorate_reconcile::journal::JournalEntry;
+use quorate_reconcile::seam::{Effect, Event};
 use std::any::Any;
 use std::fmt;
 use std::panic::{AssertUnwindSafe, catch_unwind};

@@ -2,13 +2,15 @@
 //!
 //! The driver itself uses the task after writing and reading it, so that both are equal.
 
-use quorate_engine::engine::{Mode, Safeguards, Task};
-use quorate_engine::exec::{AdapterLimits, QuorumRules, RunLimits};
-use quorate_engine::manifest::Manifest;
-use quorate_engine::quorum::{EtcdVersion, Policy};
-use quorate_engine::random::Seed;
-use quorate_engine::seam::{AdapterId, Verb};
-use quorate_engine::time::Span;
+use quorate_manifest::manifest::Manifest;
+use quorate_manifest::time::Span;
+use quorate_model::call::AdapterLimits;
+use quorate_model::call::{AdapterId, Verb};
+use quorate_model::etcd_version::EtcdVersion;
+use quorate_model::random::Seed;
+use quorate_reconcile::engine::{Mode, Safeguards, Task};
+use quorate_reconcile::exec::{QuorumRules, RunLimits};
+use quorate_reconcile::quorum::Policy;
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 

@@ -1,11 +1,11 @@
 //! Which run has the last manifest whose plan was allowed to start.
 
 use super::world::{CallFate, SharedProviders, manifest, run, run_task, task, tempdir, world};
-use quorate_engine::engine::{Mode, Safeguards, Task};
-use quorate_engine::manifest::Manifest;
-use quorate_engine::seam::{EngineExit, Notice};
-use quorate_engine::time::Span;
-use quorate_live::{LockHolder, RunNews, StateStore, StopRequest};
+use quorate_driver::{LockHolder, RunNews, StateStore, StopRequest};
+use quorate_manifest::manifest::Manifest;
+use quorate_manifest::time::Span;
+use quorate_reconcile::engine::{Mode, Safeguards, Task};
+use quorate_reconcile::seam::{EngineExit, Notice};
 use std::path::Path;
 use std::sync::Arc;
 use tokio::sync::mpsc::unbounded_channel;

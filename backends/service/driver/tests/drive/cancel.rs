@@ -1,10 +1,11 @@
 //! Signals: the first one cancels a run, the second one stops it at once.
 
 use super::world::{CallFate, SharedProviders, assert_complete, run, run_driver, tempdir, world};
-use quorate_engine::engine::Mode;
-use quorate_engine::journal::{JournalEntry, JournalState};
-use quorate_engine::seam::{EngineExit, Verb};
-use quorate_live::{DriveError, RunNews, StateStore, StopRequest, process_signals};
+use quorate_driver::{DriveError, RunNews, StateStore, StopRequest, process_signals};
+use quorate_model::call::Verb;
+use quorate_reconcile::engine::Mode;
+use quorate_reconcile::journal::{JournalEntry, JournalState};
+use quorate_reconcile::seam::EngineExit;
 use std::path::Path;
 use std::process::Command;
 use std::time::Duration;
@@ -38,7 +39,7 @@ fn first_signal_finishes_running_calls() {
     );
     {
         let world = world.lock().unwrap();
-        let hosts = |call: &quorate_engine::seam::Call| call.target.as_str().ends_with("/host");
+        let hosts = |call: &quorate_model::call::Call| call.target.as_str().ends_with("/host");
         assert!(
             !world.calls.iter().any(|(_, call)| hosts(call)),
             "the engine starts nothing more"

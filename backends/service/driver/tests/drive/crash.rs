@@ -1,10 +1,11 @@
 //! The driver is killed at every important point, and continues from its state alone.
 
 use super::world::{CallFate, SharedProviders, assert_complete, run_driver, tempdir, world};
-use quorate_engine::engine::Mode;
-use quorate_engine::journal::JournalState;
-use quorate_engine::seam::{Call, EngineExit, ErrorClass, Verb};
-use quorate_live::{ReplayVerdict, RunNews, StateStore, replay};
+use quorate_driver::{ReplayVerdict, RunNews, StateStore, replay};
+use quorate_model::call::{Call, ErrorClass, Verb};
+use quorate_reconcile::engine::Mode;
+use quorate_reconcile::journal::JournalState;
+use quorate_reconcile::seam::EngineExit;
 use std::path::Path;
 
 /// Where the driver is killed.

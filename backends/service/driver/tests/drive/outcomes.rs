@@ -3,10 +3,11 @@
 use super::world::{
     CallFate, adapters, assert_complete, observe_world, run, run_driver, task, tempdir, world,
 };
-use quorate_engine::engine::Mode;
-use quorate_engine::resource::Kind;
-use quorate_engine::seam::{EngineExit, ErrorClass, Verb};
-use quorate_live::{DriveError, PinSource, RunNews, SilentObserver, StateStore, drive};
+use quorate_driver::{DriveError, PinSource, RunNews, SilentObserver, StateStore, drive};
+use quorate_model::call::{ErrorClass, Verb};
+use quorate_model::resource::Kind;
+use quorate_reconcile::engine::Mode;
+use quorate_reconcile::seam::EngineExit;
 use std::time::Duration;
 
 #[test]
@@ -65,7 +66,7 @@ fn apply_creates_once_and_destroy_leaves_nothing() {
 
 #[test]
 fn apply_converges_despite_failing_calls() {
-    let fates = |call: &quorate_engine::seam::Call, nth: u32| match (call.kind, call.verb, nth) {
+    let fates = |call: &quorate_model::call::Call, nth: u32| match (call.kind, call.verb, nth) {
         (Kind::Network, Verb::Create, 1) => CallFate::DoneAndLost,
         (Kind::Firewall, Verb::Create, 1) => CallFate::Hangs,
         (Kind::Machine, Verb::Create, 1) => CallFate::Fault(ErrorClass::Retryable),
@@ -184,7 +185,7 @@ fn unwritable_state_stops_the_run_before_the_call() {
         if let RunNews::Recorded(_) = news {
             announced += 1;
             if announced == 9 {
-                quorate_live::unlock(dir.path(), true).unwrap();
+                quorate_driver::unlock(dir.path(), true).unwrap();
             }
         }
     };
@@ -196,8 +197,11 @@ fn unwritable_state_stops_the_run_before_the_call() {
         .unwrap()
         .journal()
         .unwrap();
-    let started = |entry: &&quorate_engine::journal::JournalEntry| {
-        matches!(entry, quorate_engine::journal::JournalEntry::Started { .. })
+    let started = |entry: &&quorate_reconcile::journal::JournalEntry| {
+        matches!(
+            entry,
+            quorate_reconcile::journal::JournalEntry::Started { .. }
+        )
     };
     let announced = journal.iter().filter(started).count();
     let calls = &world.lock().unwrap().calls;
@@ -214,7 +218,7 @@ fn advice_after_a_lost_lock_helps() {
     let observe = |_, news: RunNews<'_>| {
         recorded += u32::from(matches!(news, RunNews::Recorded(_)));
         if recorded == 9 && other.is_none() {
-            quorate_live::unlock(dir.path(), true).unwrap();
+            quorate_driver::unlock(dir.path(), true).unwrap();
             other = Some(open().unwrap());
         }
     };

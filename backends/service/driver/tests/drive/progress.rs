@@ -1,12 +1,13 @@
 //! The progress that a run reports.
 
 use super::world::{CallFate, run_driver, tempdir, world};
-use quorate_engine::engine::Mode;
-use quorate_engine::plan::{Plan, Reversibility, Step, WaitCondition};
-use quorate_engine::resource::{Kind, ResourceId};
-use quorate_engine::seam::{AdapterId, EngineExit, ErrorClass, Notice, Verb};
-use quorate_engine::time::{Span, Time};
-use quorate_live::{PlanProgress, ProgressRow, RunNews, RunObserver as _, StepProgress};
+use quorate_driver::{PlanProgress, ProgressRow, RunNews, RunObserver as _, StepProgress};
+use quorate_manifest::time::{Span, Time};
+use quorate_model::call::{AdapterId, ErrorClass, Verb};
+use quorate_model::resource::{Kind, ResourceId};
+use quorate_reconcile::engine::Mode;
+use quorate_reconcile::plan::{Plan, Reversibility, Step, WaitCondition};
+use quorate_reconcile::seam::{EngineExit, Notice};
 
 /// The states of a step in all snapshots, without repetitions.
 fn stages<'a>(pictures: &'a [Vec<ProgressRow>], title: &str) -> Vec<&'a StepProgress> {

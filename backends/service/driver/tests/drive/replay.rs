@@ -1,10 +1,10 @@
 //! Replays of real runs: the same effects in the same order, or the first difference.
 
 use super::world::{CallFate, run, run_driver, tempdir, world};
-use quorate_engine::engine::Mode;
-use quorate_engine::resource::Kind;
-use quorate_engine::seam::{ErrorClass, Verb};
-use quorate_live::{ReplayResult, ReplayVerdict, StateStore, StopRequest, replay};
+use quorate_driver::{ReplayResult, ReplayVerdict, StateStore, StopRequest, replay};
+use quorate_model::call::{ErrorClass, Verb};
+use quorate_model::resource::Kind;
+use quorate_reconcile::engine::Mode;
 use rusqlite::Connection;
 use std::path::Path;
 use tokio::sync::mpsc::unbounded_channel;
@@ -55,7 +55,7 @@ fn replay_repeats_every_decision() {
 }
 
 /// Replays after a change of the file with SQL, and restores the file.
-fn tampered(dir: &Path, sql: &str) -> quorate_live::ReplayDifference {
+fn tampered(dir: &Path, sql: &str) -> quorate_driver::ReplayDifference {
     let file = dir.join("state.db");
     let before = std::fs::read(&file).unwrap();
     let changed = Connection::open(&file).unwrap().execute(sql, []).unwrap();

@@ -1,8 +1,8 @@
 //! The state has no secrets, neither from the environment nor from the manifest.
 
 use super::world::{CallFate, run, tempdir, world};
-use quorate_engine::engine::Mode;
-use quorate_live::StateStore;
+use quorate_driver::StateStore;
+use quorate_reconcile::engine::Mode;
 use std::path::Path;
 use std::process::Command;
 
@@ -42,7 +42,7 @@ fn run_with_a_secret() {
         let presented = std::env::var("QLIVE_TOKEN").expect("the adapter finds its credentials");
         assert_eq!(presented, token);
         match nth {
-            2 => CallFate::Fault(quorate_engine::seam::ErrorClass::Retryable),
+            2 => CallFate::Fault(quorate_model::call::ErrorClass::Retryable),
             3 => CallFate::DoneAndLost,
             _ => CallFate::Fine,
         }

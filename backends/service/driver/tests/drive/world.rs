@@ -3,23 +3,25 @@
 //! They create a resource again for every request with a new key, so that duplicates are noticed. A
 //! request is carried out even if the driver does not wait for its answer any more.
 
-use quorate_engine::engine::{Mode, Task};
-use quorate_engine::exec::{QuorumRules, RunLimits};
-use quorate_engine::journal::JournalEntry;
-use quorate_engine::manifest::Manifest;
-use quorate_engine::mesh::{MeshKey, links_fingerprint};
-use quorate_engine::quorum::{EtcdVersion, Policy};
-use quorate_engine::random::Seed;
-use quorate_engine::resource::{Kind, ResourceId};
-use quorate_engine::seam::{
-    AdapterId, ApiError, Call, CallResult, EngineExit, ErrorClass, IdempotencyKey, MachineReport,
-    MachineState, ProviderResource, Reply, Verb,
-};
-use quorate_engine::time::{Span, Time};
-use quorate_live::{
+use quorate_driver::{
     Adapters, DriveError, RunNews, RunResult, SilentObserver, StateStore, StopRequests, drive,
     observe,
 };
+use quorate_manifest::manifest::Manifest;
+use quorate_manifest::time::{Span, Time};
+use quorate_model::call::{
+    AdapterId, ApiError, Call, CallResult, ErrorClass, IdempotencyKey, MachineReport, MachineState,
+    ProviderResource, Reply, Verb,
+};
+use quorate_model::etcd_version::EtcdVersion;
+use quorate_model::mesh::{MeshKey, links_fingerprint};
+use quorate_model::random::Seed;
+use quorate_model::resource::{Kind, ResourceId};
+use quorate_reconcile::engine::{Mode, Task};
+use quorate_reconcile::exec::{QuorumRules, RunLimits};
+use quorate_reconcile::journal::JournalEntry;
+use quorate_reconcile::quorum::Policy;
+use quorate_reconcile::seam::EngineExit;
 use serde_json::json;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
@@ -343,7 +345,7 @@ fn assert_announced(file: &Path, call: &Call) {
 
 pub(crate) fn adapters(world: &SharedProviders) -> Adapters {
     let world = Arc::clone(world);
-    let adapter: quorate_live::Adapter = Arc::new(move |call| {
+    let adapter: quorate_driver::Adapter = Arc::new(move |call| {
         let announced = world.lock().unwrap().announced.clone();
         if let Some(file) = announced.filter(|_| call.verb.mutates()) {
             assert_announced(&file, &call);

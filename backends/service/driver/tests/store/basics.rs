@@ -2,12 +2,12 @@
 
 use super::damage::sql;
 use super::{filled, initialised, mode, open};
-use quorate_engine::journal::{JournalEntry, JournalState};
-use quorate_engine::mesh::{MeshKey, MeshPeer};
-use quorate_engine::resource::ResourceId;
-use quorate_engine::seam::{ApiError, CertificateHash, ClusterCa, ErrorClass, Verb};
-use quorate_engine::time::Span;
-use quorate_live::{LockError, StateStore, StoreError, unlock};
+use quorate_driver::{LockError, StateStore, StoreError, unlock};
+use quorate_manifest::time::Span;
+use quorate_model::call::{ApiError, CertificateHash, ClusterCa, ErrorClass, Verb};
+use quorate_model::mesh::{MeshKey, MeshPeer};
+use quorate_model::resource::ResourceId;
+use quorate_reconcile::journal::{JournalEntry, JournalState};
 use std::fs::{self, Permissions};
 use std::os::unix::fs::PermissionsExt as _;
 

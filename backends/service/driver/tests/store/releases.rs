@@ -1,9 +1,9 @@
 //! States of earlier versions and releases: the files were written by those.
 
 use super::{initialised, open};
-use quorate_engine::random::hash_name;
-use quorate_engine::resource::ResourceId;
-use quorate_live::{PinSource, ReplayVerdict, StateDocument, StateStore, replay};
+use quorate_driver::{PinSource, ReplayVerdict, StateDocument, StateStore, replay};
+use quorate_model::random::hash_name;
+use quorate_model::resource::ResourceId;
 use rusqlite::Connection;
 use std::path::{Path, PathBuf};
 

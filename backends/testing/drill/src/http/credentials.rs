@@ -5,7 +5,7 @@ mod error;
 pub use error::{CredentialsError, KubeconfigError, TlsError};
 
 use base64::Engine as _;
-use quorate_engine::yaml;
+use quorate_manifest::yaml;
 use rustls::client::Resumption;
 use rustls::pki_types::pem::PemObject as _;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName};

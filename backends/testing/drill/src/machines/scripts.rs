@@ -4,7 +4,7 @@ use crate::action::BlockedTraffic;
 use crate::action_error::ActionError;
 use crate::injector::InjectError;
 use quorate_hosts::MachineJob;
-use quorate_sim::scenario::FaultProcess;
+use quorate_world::fault::FaultProcess;
 use std::net::Ipv4Addr;
 use std::process::Stdio;
 use std::time::Duration;

@@ -352,7 +352,7 @@ async fn inject_and_undo_work_on_a_container() {
         at,
         key: key("t9"),
         traffic: BlockedTraffic::Everything,
-        expires_after: quorate_engine::time::Span::from_secs(60),
+        expires_after: quorate_manifest::time::Span::from_secs(60),
     };
     let pid = virsh::pid(&domain).await.unwrap();
     let table = format!("nsenter -t {pid} -n nft list tables | grep -q quorate_drill");

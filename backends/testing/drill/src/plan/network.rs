@@ -3,9 +3,9 @@
 use super::{EXPIRY_MARGIN, FaultContext, PlanError, PlannedFault, ids, labels, network_of};
 use crate::action::{BlockedTraffic, DrillAction};
 use crate::targets::DrillMachine;
-use quorate_engine::random::SeededRng;
-use quorate_engine::time::Span;
-use quorate_sim::scenario::{Fault, FaultVerb};
+use quorate_manifest::time::Span;
+use quorate_model::random::SeededRng;
+use quorate_world::fault::{Fault, FaultVerb};
 use std::net::Ipv4Addr;
 
 /// If one side is given, the other side is all other machines and clients.
@@ -126,7 +126,7 @@ fn delay(
 ) -> Result<DrillAction, PlanError> {
     let own = machine.private.or(machine.public);
     let own = own.ok_or_else(|| PlanError::NoAddress(machine.label.clone()))?;
-    let ms = |d: Option<quorate_engine::units::Duration>| d.map_or(0, |d| d.0.as_ms());
+    let ms = |d: Option<quorate_manifest::units::Duration>| d.map_or(0, |d| d.0.as_ms());
     let netem = match fault.verb {
         // netem takes the mean delay, and how far it varies in both directions.
         FaultVerb::Delay => {

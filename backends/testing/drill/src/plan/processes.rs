@@ -5,9 +5,9 @@ use super::{
 };
 use crate::action::DrillAction;
 use crate::targets::{DrillMachine, DrillTargets};
-use quorate_engine::random::SeededRng;
-use quorate_engine::time::Span;
-use quorate_sim::scenario::{Fault, FaultProcess, FaultVerb};
+use quorate_manifest::time::Span;
+use quorate_model::random::SeededRng;
+use quorate_world::fault::{Fault, FaultProcess, FaultVerb};
 
 pub(super) fn plan_process(
     fault: &Fault,
@@ -63,8 +63,8 @@ mod tests {
     use super::*;
     use crate::action::UndoAction;
     use crate::targets::tests::targets;
-    use quorate_engine::random::Seed;
-    use quorate_engine::resource::ResourceId;
+    use quorate_model::random::Seed;
+    use quorate_model::resource::ResourceId;
 
     fn planned(text: &str) -> Result<PlannedFault, PlanError> {
         let fault: Fault = serde_json::from_str(text).unwrap();

@@ -1,7 +1,7 @@
 use super::*;
 use crate::action::UndoAction;
 use crate::targets::tests::targets;
-use quorate_engine::random::Seed;
+use quorate_model::random::Seed;
 use std::net::Ipv4Addr;
 
 fn planned(fault: &str, targets: &DrillTargets) -> Result<PlannedFault, PlanError> {

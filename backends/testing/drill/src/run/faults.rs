@@ -8,13 +8,13 @@ use crate::injector::FaultInjector;
 use crate::injector::{self, InjectError, InjectedActions};
 use crate::observer::SharedObservations;
 use crate::plan::{FaultContext, fault_name, plan};
-use quorate_engine::resource::ResourceId;
-use quorate_engine::time::{Span, Time};
-use quorate_sim::outcome::TimelineTrack;
-use quorate_sim::run::{
+use quorate_chaos::run::{
     DueFault, InjectedFault, PlayedPhase, ScenarioTimeline, SkippedFault, TimelineStep,
 };
-use quorate_sim::scenario::{Fault, FaultCondition, TargetPick};
+use quorate_manifest::time::{Span, Time};
+use quorate_model::resource::ResourceId;
+use quorate_world::fault::{Fault, FaultCondition, TargetPick};
+use quorate_world::timeline::TimelineTrack;
 use std::collections::BTreeMap;
 use std::time::Duration;
 

@@ -8,9 +8,9 @@ use crate::injector::InjectError;
 use crate::observer::ObservedMember;
 use crate::targets::tests::targets;
 use crate::undo_list::UndoList;
-use quorate_engine::resource::ResourceId;
-use quorate_sim::outcome::{RunOutcome, Verdict};
-use quorate_sim::report::{ChaosCampaign, ScenarioRuns, headline};
+use quorate_chaos::outcome::{RunOutcome, Verdict};
+use quorate_chaos::report::{ChaosCampaign, ScenarioRuns, headline};
+use quorate_model::resource::ResourceId;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -286,12 +286,12 @@ async fn advice_to_simulate_a_fault_helps() {
     assert_eq!(advised.count(), 3, "{skipped:?}");
 
     let text = concat!(
-        include_str!("../../../../scenarios/manifests/three-switches.yaml"),
+        include_str!("../../../../../scenarios/manifests/three-switches.yaml"),
         "  workloads: [{ name: web }]\n",
     );
-    let manifest = quorate_engine::manifest::load(text.as_bytes(), None).manifest;
+    let manifest = quorate_manifest::manifest::load(text.as_bytes(), None).manifest;
     let manifests = BTreeMap::from([("m".to_owned(), manifest.unwrap())]);
-    let run = quorate_sim::run::PreparedScenario::new(scenario, &manifests).run(1);
+    let run = quorate_chaos::run::PreparedScenario::new(scenario, &manifests).run(1);
     assert_eq!(run.series.faults.len(), 3, "{:?}", run.series.faults);
 }
 
@@ -305,8 +305,10 @@ async fn advice_to_check_the_manifest_shows_the_finding() {
     let skipped = outcomes.iter().find(|it| it.name.contains(code)).unwrap();
     assert!(skipped.detail.contains("`quorate check`"), "{skipped:?}");
 
-    let text = include_bytes!("../../../../scenarios/manifests/two-providers.yaml");
-    let manifest = quorate_engine::manifest::load(text, None).manifest.unwrap();
+    let text = include_bytes!("../../../../../scenarios/manifests/two-providers.yaml");
+    let manifest = quorate_manifest::manifest::load(text, None)
+        .manifest
+        .unwrap();
     let found = quorate_validate::validate(&manifest);
     assert!(found.iter().any(|it| it.code == code), "{found:?}");
 }

@@ -7,7 +7,7 @@ use super::store::{Ec2Object, GROUP, INSTANCE, SPREAD, SUBNET};
 use crate::account::{MachineShortage, VendorContext};
 use crate::faults::VendorFaultTarget;
 use ipnet::Ipv4Net;
-use quorate_engine::time::Span;
+use quorate_manifest::time::Span;
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
 use std::net::Ipv4Addr;

@@ -4,8 +4,8 @@
 //! of lists without a filter.
 
 use crate::account::DeniedRequest;
-use quorate_engine::time::{Span, Time};
-use quorate_sim::cloud::{CountedRequests, RequestBucket, RequestLimit};
+use quorate_manifest::time::{Span, Time};
+use quorate_world::cloud::{CountedRequests, RequestBucket, RequestLimit};
 use std::collections::BTreeMap;
 
 /// Requests at once, and those that are admitted in each second after that.

@@ -7,7 +7,7 @@ use super::form::{Ec2Refusal, Ec2Result, Form};
 use super::store::{Ec2Object, GATEWAY, GROUP, INSTANCE, ROUTES, SUBNET, VPC};
 use crate::account::VendorContext;
 use ipnet::Ipv4Net;
-use quorate_engine::time::Span;
+use quorate_manifest::time::Span;
 use serde_json::{Value, json};
 
 fn block(form: &Form) -> Ec2Result<Ipv4Net> {

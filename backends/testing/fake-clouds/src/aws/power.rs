@@ -6,7 +6,7 @@ use super::form::{Ec2Refusal, Ec2Result, Form};
 use super::store::INSTANCE;
 use crate::account::VendorContext;
 use crate::faults::VendorFaultTarget;
-use quorate_engine::time::Span;
+use quorate_manifest::time::Span;
 use serde_json::{Value, json};
 
 /// How long an instance is `stopping` or `pending`.

@@ -5,7 +5,7 @@ use super::store::{ArmEnd, GROUP};
 use super::{FakeAzure, catalog, objects};
 use crate::account::VendorContext;
 use crate::wire::VendorAnswer;
-use quorate_engine::time::Span;
+use quorate_manifest::time::Span;
 use serde_json::{Value, json};
 
 /// How long the deletion of a group without machines takes.

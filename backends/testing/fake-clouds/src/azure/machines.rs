@@ -8,7 +8,7 @@ use crate::faults::VendorFaultTarget;
 use crate::wire::VendorAnswer;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
-use quorate_engine::time::Span;
+use quorate_manifest::time::Span;
 use serde_json::{Value, json};
 
 /// The quota for cores in each region, as new subscriptions often have it.

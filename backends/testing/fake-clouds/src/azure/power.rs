@@ -9,7 +9,7 @@ use super::{FakeAzure, catalog};
 use crate::account::VendorContext;
 use crate::faults::{VendorFaultTarget, VendorFaultVerb};
 use crate::wire::VendorAnswer;
-use quorate_engine::time::Span;
+use quorate_manifest::time::Span;
 
 /// How long each of these operations takes.
 const POWER: Span = Span::from_secs(20);

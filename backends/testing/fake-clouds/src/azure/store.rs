@@ -2,7 +2,7 @@
 
 use crate::FakeCloudObject;
 use crate::machines::SimulatedMachine;
-use quorate_engine::time::{Span, Time};
+use quorate_manifest::time::{Span, Time};
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use std::net::Ipv4Addr;

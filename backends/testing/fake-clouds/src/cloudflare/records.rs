@@ -3,7 +3,7 @@
 use super::answers::{CloudflareRefusal, CloudflareResult, listed, success};
 use super::{DnsZone, FakeCloudflare, id_of, id_text};
 use crate::wire::{VendorAnswer, VendorRequest};
-use quorate_engine::time::Time;
+use quorate_manifest::time::Time;
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 

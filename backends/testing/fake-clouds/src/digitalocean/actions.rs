@@ -6,7 +6,7 @@ use super::store::DropletStatus;
 use super::{FakeDigitalOcean, listing};
 use crate::account::VendorContext;
 use crate::wire::VendorAnswer;
-use quorate_engine::time::{Span, Time};
+use quorate_manifest::time::{Span, Time};
 use serde_json::{Value, json};
 
 /// How long it takes to switch a droplet on or off.

@@ -7,7 +7,7 @@ use super::store::{Droplet, DropletStatus, uuid};
 use super::{FakeDigitalOcean, listing};
 use crate::account::VendorContext;
 use crate::wire::VendorAnswer;
-use quorate_engine::time::{Span, Time};
+use quorate_manifest::time::{Span, Time};
 use serde_json::{Value, json};
 
 impl FakeDigitalOcean {

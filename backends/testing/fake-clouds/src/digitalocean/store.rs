@@ -5,7 +5,7 @@ use super::catalog::{DropletImage, DropletSize};
 use crate::FakeCloudObject;
 use crate::machines::{PrivateAddress, SimulatedMachine};
 use ipnet::Ipv4Net;
-use quorate_engine::time::Time;
+use quorate_manifest::time::Time;
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::Ipv4Addr;

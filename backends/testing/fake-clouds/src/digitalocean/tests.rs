@@ -3,7 +3,7 @@
 use crate::faults::{VendorFault, VendorFaultVerb};
 use crate::test_account::VendorTestAccount;
 use crate::{CloudVendor, FakeCloudSettings};
-use quorate_engine::time::Span;
+use quorate_manifest::time::Span;
 use serde_json::{Value, json};
 
 fn account() -> VendorTestAccount {

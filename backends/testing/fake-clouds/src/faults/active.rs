@@ -3,10 +3,10 @@
 //! Knows no vendor: the models ask, and write the vendor's message.
 
 use super::{VendorFault, VendorFaultId, VendorFaultVerb};
-use quorate_engine::random::{Seed, SeededRng};
-use quorate_engine::time::{Span, Time};
-use quorate_engine::units::Percent;
-use quorate_sim::cloud::{CountedRequests, RequestBucket, RequestLimit};
+use quorate_manifest::time::{Span, Time};
+use quorate_manifest::units::Percent;
+use quorate_model::random::{Seed, SeededRng};
+use quorate_world::cloud::{CountedRequests, RequestBucket, RequestLimit};
 
 /// The request that a fault may strike.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]

@@ -1,9 +1,9 @@
 //! Faults strike the right requests, at the right time and rate.
 
 use super::*;
-use quorate_engine::random::Seed;
-use quorate_engine::time::{Span, Time};
-use quorate_sim::scenario::FaultVerb as ScenarioVerb;
+use quorate_manifest::time::{Span, Time};
+use quorate_model::random::Seed;
+use quorate_world::fault::FaultVerb as ScenarioVerb;
 
 fn target<'a>(method: &'a str, path: &'a str) -> VendorFaultTarget<'a> {
     VendorFaultTarget {

@@ -9,7 +9,7 @@ use super::refusal::{GoogleFields, GoogleRefusal, GoogleResult};
 use super::store::{GoogleObject, OperationEnd};
 use crate::account::VendorContext;
 use crate::wire::VendorAnswer;
-use quorate_engine::time::Span;
+use quorate_manifest::time::Span;
 use serde_json::{Value, json};
 
 impl FakeGoogle {

@@ -7,7 +7,7 @@ use super::refusal::{GoogleFields, GoogleRefusal, GoogleResult};
 use super::store::{GoogleKind, GoogleObject, OperationEnd, OperationError};
 use crate::account::VendorContext;
 use crate::wire::VendorAnswer;
-use quorate_engine::time::{Span, Time};
+use quorate_manifest::time::{Span, Time};
 use serde_json::{Value, json};
 
 /// How long the creation of a network, a subnet or a firewall rule takes, and its deletion.

@@ -7,7 +7,7 @@ use super::refusal::{GoogleRefusal, GoogleResult};
 use super::store::{GoogleOperation, OperationEnd, OperationError};
 use crate::account::VendorContext;
 use crate::wire::{VendorAnswer, VendorRequest};
-use quorate_engine::time::{Span, Time};
+use quorate_manifest::time::{Span, Time};
 use serde_json::{Value, json};
 
 /// The longest time for which a request waits for an operation.

@@ -9,7 +9,7 @@ use super::store::{OperationEnd, OperationError};
 use crate::account::VendorContext;
 use crate::faults::VendorFaultTarget;
 use crate::wire::VendorAnswer;
-use quorate_engine::time::Span;
+use quorate_manifest::time::Span;
 use serde_json::{Value, json};
 
 /// Where an instance has its public address.

@@ -3,7 +3,7 @@
 use super::insert::path_in;
 use crate::FakeCloudObject;
 use crate::machines::SimulatedMachine;
-use quorate_engine::time::{Span, Time};
+use quorate_manifest::time::{Span, Time};
 use serde_json::Value;
 use std::collections::BTreeMap;
 

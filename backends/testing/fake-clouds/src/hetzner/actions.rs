@@ -5,7 +5,7 @@ use super::store::HetznerStatus;
 use super::{FakeHetzner, VendorContext, listing};
 use crate::fields::RequestFieldError;
 use crate::wire::VendorAnswer;
-use quorate_engine::time::{Span, Time};
+use quorate_manifest::time::{Span, Time};
 use serde_json::{Value, json};
 
 /// The object of an action: the vendor's word for its kind, and its id.

@@ -11,7 +11,7 @@ use super::{FakeHetzner, VendorContext};
 use crate::account::MachineShortage;
 use crate::faults::VendorFaultTarget;
 use crate::wire::VendorAnswer;
-use quorate_engine::time::Span;
+use quorate_manifest::time::Span;
 use serde_json::{Value, json};
 
 /// The maximum size of user data (API reference, `user_data`).

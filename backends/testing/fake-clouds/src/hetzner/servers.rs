@@ -7,8 +7,8 @@ use super::route::no_such_method;
 use super::store::{HetznerAddress, HetznerObject, HetznerServer, HetznerStatus};
 use super::{FakeHetzner, VendorContext, listing};
 use crate::wire::VendorAnswer;
-use quorate_engine::random::mix;
-use quorate_engine::time::{Span, Time};
+use quorate_manifest::time::{Span, Time};
+use quorate_model::random::mix;
 use serde_json::{Value, json};
 use std::net::Ipv4Addr;
 

@@ -6,7 +6,7 @@ use super::labels::HetznerLabels;
 use crate::FakeCloudObject;
 use crate::machines::{PrivateAddress, SimulatedMachine};
 use ipnet::Ipv4Net;
-use quorate_engine::time::{Span, Time};
+use quorate_manifest::time::{Span, Time};
 use serde_json::Value;
 use std::collections::BTreeMap;
 use std::net::Ipv4Addr;

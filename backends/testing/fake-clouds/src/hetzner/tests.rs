@@ -3,8 +3,8 @@
 use crate::FakeCloudSettings;
 use crate::faults::{VendorFault, VendorFaultVerb};
 use crate::test_account::VendorTestAccount;
-use quorate_engine::time::Span;
-use quorate_engine::units::{Duration, Percent};
+use quorate_manifest::time::Span;
+use quorate_manifest::units::{Duration, Percent};
 use serde_json::{Value, json};
 
 mod faults;

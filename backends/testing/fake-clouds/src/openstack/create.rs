@@ -10,7 +10,7 @@ use crate::faults::VendorFaultTarget;
 use crate::wire::VendorAnswer;
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
-use quorate_engine::time::{Span, Time};
+use quorate_manifest::time::{Span, Time};
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 

@@ -6,8 +6,8 @@ use super::refusal::{OpenStackRefusal, OpenStackResult};
 use super::store::uuid;
 use crate::account::VendorContext;
 use crate::wire::{VendorAnswer, VendorRequest};
-use quorate_engine::random::hash_name;
-use quorate_engine::time::Span;
+use quorate_manifest::time::Span;
+use quorate_model::random::hash_name;
 use serde_json::{Value, json};
 
 /// How long a token is valid.

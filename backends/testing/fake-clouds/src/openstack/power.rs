@@ -8,7 +8,7 @@ use super::refusal::{OpenStackRefusal, OpenStackResult};
 use super::servers::{OpenStackServerState, accepted};
 use crate::account::VendorContext;
 use crate::wire::VendorAnswer;
-use quorate_engine::time::{Span, Time};
+use quorate_manifest::time::{Span, Time};
 use serde_json::Value;
 
 /// How long each of these tasks takes.

@@ -8,7 +8,7 @@ use super::store::{of_uuid, uuid};
 use crate::account::VendorContext;
 use crate::key_fingerprint::fingerprint;
 use crate::wire::VendorAnswer;
-use quorate_engine::time::{Span, Time};
+use quorate_manifest::time::{Span, Time};
 use serde_json::{Map, Value, json};
 use std::collections::BTreeMap;
 

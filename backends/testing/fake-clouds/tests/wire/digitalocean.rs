@@ -2,8 +2,8 @@
 
 use crate::client::ask;
 use crate::openapi::OpenApiContract;
-use quorate_engine::time::Span;
 use quorate_fake_clouds::{CloudVendor, FakeCloud, FakeCloudSettings, serve};
+use quorate_manifest::time::Span;
 use serde_json::{Value, json};
 use tokio::net::TcpListener;
 

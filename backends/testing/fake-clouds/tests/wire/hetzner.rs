@@ -2,10 +2,10 @@
 
 use crate::client::ask;
 use crate::openapi::OpenApiContract;
-use quorate_engine::time::Span;
 use quorate_fake_clouds::{
     CloudVendor, FakeCloud, FakeCloudSettings, VendorFault, VendorFaultVerb, serve,
 };
+use quorate_manifest::time::Span;
 use serde_json::{Value, json};
 use tokio::net::TcpListener;
 

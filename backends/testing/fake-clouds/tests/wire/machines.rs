@@ -3,8 +3,8 @@
 use super::client::ask;
 use super::{fast, server};
 use ipnet::Ipv4Net;
-use quorate_engine::time::Span;
 use quorate_fake_clouds::{MachineHost, MachineTask, SimulatedMachine, serve_with_machines};
+use quorate_manifest::time::Span;
 use serde_json::{Value, json};
 use std::sync::Arc;
 use std::time::Duration;

@@ -7,11 +7,11 @@ mod machines;
 mod openapi;
 
 use client::ask;
-use quorate_engine::time::Span;
 use quorate_fake_clouds::{
     CloudVendor, FakeCloud, FakeCloudSettings, LoggedEnd, VendorFault, VendorFaultRequests,
     VendorFaultVerb, serve,
 };
+use quorate_manifest::time::Span;
 use serde_json::{Value, json};
 use std::time::Duration;
 use tokio::net::TcpListener;

@@ -6,10 +6,10 @@
 
 use super::WireRun;
 use crate::hosts::label;
-use quorate_engine::random::SeededRng;
-use quorate_engine::resource::ResourceId;
-use quorate_sim::outcome::TimelineTrack;
-use quorate_sim::scenario::{Fault, FaultVerb};
+use quorate_model::random::SeededRng;
+use quorate_model::resource::ResourceId;
+use quorate_world::fault::{Fault, FaultVerb};
+use quorate_world::timeline::TimelineTrack;
 use std::collections::BTreeMap;
 use std::net::IpAddr;
 use std::sync::atomic::Ordering;

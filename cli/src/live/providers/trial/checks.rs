@@ -2,13 +2,13 @@
 
 use crate::live::status::mesh;
 use crate::live::world::LiveWorld;
-use quorate_engine::graph::{mesh_mtu, record_id};
-use quorate_engine::journal::JournalState;
-use quorate_engine::mesh::MeshPeer;
-use quorate_engine::resource::ResourceId;
-use quorate_engine::seam::{ApiError, ErrorClass};
+use quorate_driver::{Inventory, MachineFacts, PinSource};
 use quorate_hosts::LinkHealth;
-use quorate_live::{Inventory, MachineFacts, PinSource};
+use quorate_model::call::{ApiError, ErrorClass};
+use quorate_model::graph::{mesh_mtu, record_id};
+use quorate_model::mesh::MeshPeer;
+use quorate_model::resource::ResourceId;
+use quorate_reconcile::journal::JournalState;
 use serde::Serialize;
 use std::net::Ipv4Addr;
 use std::sync::Arc;
@@ -123,7 +123,7 @@ async fn check_machine(
             note("resolver", machine.resolves(&name).await);
         }
         let installed = machine.installs(&kubernetes.version, &spec.egress).await;
-        if note("packages", installed) && !quorate_cluster::brings_images(kubernetes) {
+        if note("packages", installed) && !quorate_node::brings_images(kubernetes) {
             note("registry", machine.pulls().await);
         }
     }

@@ -4,9 +4,9 @@
 //! A pure function of the user's manifest. It shares no name with the user's cluster, so both can exist.
 
 use ipnet::Ipv4Net;
-use quorate_engine::catalog;
-use quorate_engine::graph::PROVIDER_NETWORK;
-use quorate_engine::manifest::{Cluster, Dns, LoadBalancer, Manifest, NodePool, Provider};
+use quorate_manifest::manifest::{Cluster, Dns, LoadBalancer, Manifest, NodePool, Provider};
+use quorate_model::catalog;
+use quorate_model::graph::PROVIDER_NETWORK;
 use serde_json::json;
 
 /// The range of one region's network.
@@ -21,7 +21,7 @@ pub(super) fn trial_manifest(of: &Manifest, name: &str) -> Option<Manifest> {
         name: name.to_owned(),
         pools: vec![pools.first()?.name.clone()],
         roles: Vec::new(),
-        health_check: quorate_engine::manifest::BackendCheck::default(),
+        health_check: quorate_manifest::manifest::BackendCheck::default(),
     };
     let is_used = |provider: &&Provider| {
         let mut users = pools
@@ -111,7 +111,9 @@ mod tests {
     #[test]
     fn trial_has_one_small_machine_at_each_cloud_and_no_name_of_the_user() {
         let text = include_bytes!("../../../../../scenarios/manifests/three-clouds.yaml");
-        let manifest = quorate_engine::manifest::load(text, None).manifest.unwrap();
+        let manifest = quorate_manifest::manifest::load(text, None)
+            .manifest
+            .unwrap();
         let trial = trial_manifest(&manifest, "test-1").unwrap();
         assert_eq!(trial.spec.node_pools.len(), 3);
         for pool in &trial.spec.node_pools {

@@ -2,8 +2,9 @@
 
 use super::checks::CheckResult;
 use crate::terminal;
-use quorate_engine::manifest::Manifest;
-use quorate_report::{PageTable, TableCell, TableColumn, plain};
+use quorate_manifest::manifest::Manifest;
+use quorate_manifest::text::plain;
+use quorate_pages::{PageTable, TableCell, TableColumn};
 use serde_json::{Value, json};
 use std::fmt::Write as _;
 
@@ -66,7 +67,7 @@ impl TrialResult {
                     .collect(),
             );
         }
-        let mut out = quorate_report::terminal::table(&table, terminal::width());
+        let mut out = quorate_pages::terminal::table(&table, terminal::width());
         let failed = self.checks.iter().filter_map(|it| {
             let problem = it.problem.as_ref()?;
             Some(format!("{}, {}: {problem}", it.provider, it.check))

@@ -1,7 +1,7 @@
 //! Why nothing is restored, with what the user can do.
 
 use crate::live::joined;
-use quorate_engine::resource::ResourceId;
+use quorate_model::resource::ResourceId;
 
 /// Why the data that are left, and the user's request, allow no restore.
 #[derive(Debug, thiserror::Error)]

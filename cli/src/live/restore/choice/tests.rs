@@ -1,7 +1,7 @@
 //! What is restored, and when it is refused.
 
 use super::*;
-use quorate_engine::seam::{ApiError, ErrorClass};
+use quorate_model::call::{ApiError, ErrorClass};
 use std::path::PathBuf;
 
 fn control_plane(number: u32) -> ResourceId {

@@ -4,8 +4,8 @@ use prometheus_client::encoding::EncodeLabelSet;
 use prometheus_client::metrics::family::Family;
 use prometheus_client::metrics::gauge::Gauge;
 use prometheus_client::registry::Registry;
-use quorate_engine::copies::Copies;
-use quorate_engine::seam::{ClusterView, VolumeSystem};
+use quorate_model::call::{ClusterView, VolumeSystem};
+use quorate_reconcile::copies::Copies;
 
 #[derive(Debug, Clone, PartialEq, Eq, Hash, EncodeLabelSet)]
 struct SlackLabels {

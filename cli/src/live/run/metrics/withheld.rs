@@ -3,7 +3,7 @@
 use prometheus_client::metrics::family::Family;
 use prometheus_client::metrics::gauge::Gauge;
 use prometheus_client::registry::Registry;
-use quorate_engine::seam::WithheldFor;
+use quorate_reconcile::seam::WithheldFor;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 const OTHER_STATE: &str = "other-state";

@@ -1,19 +1,21 @@
 mod advice;
 
 use super::*;
-use quorate_engine::engine::ScalingStatus;
-use quorate_engine::graph::Desired;
-use quorate_engine::manifest::Role;
-use quorate_engine::observation::Observation;
-use quorate_engine::plan::{Plan, plan};
-use quorate_engine::seam::{ApiError, CertificateAge, CertificateReport, ErrorClass, MachineState};
-use quorate_engine::topology::{Node, Topology, TopologyInputs};
+use quorate_manifest::manifest::Role;
+use quorate_model::call::{ApiError, CertificateAge, CertificateReport, ErrorClass, MachineState};
+use quorate_model::graph::Desired;
+use quorate_model::observation::Observation;
+use quorate_model::topology::{Node, Topology, TopologyInputs};
+use quorate_reconcile::engine::ScalingStatus;
+use quorate_reconcile::plan::{Plan, plan};
 use std::sync::Arc;
 
 /// The status of a healthy cluster after a change of its observation. That gets a control plane and a worker.
 fn changed(change: impl FnOnce(&mut Observation, [&Node; 2])) -> Status {
     let file = include_bytes!("../../../../../scenarios/manifests/three-clouds.yaml");
-    let manifest = quorate_engine::manifest::load(file, None).manifest.unwrap();
+    let manifest = quorate_manifest::manifest::load(file, None)
+        .manifest
+        .unwrap();
     let topology = Topology::resolve(&Arc::new(manifest), &TopologyInputs::default());
     let desired = Desired::of(Arc::new(topology.unwrap()));
     let mut seen = Observation::as_desired(&desired);

@@ -1,9 +1,9 @@
 //! A row from its fields, with all its mistakes.
 
 use crate::catalog::rows;
-use crate::manifest::{Distance, Place};
-use crate::time::Span;
-use crate::units::Duration;
+use quorate_manifest::manifest::{Distance, Place};
+use quorate_manifest::time::Span;
+use quorate_manifest::units::Duration;
 
 /// The longest round trip that is accepted: etcd's own limit (etcd.io, "Tuning"). Even a connection
 /// over several geostationary satellites is faster.

@@ -2,11 +2,11 @@
 //! that of a region that outgrows its own.
 
 use crate::graph::Desired;
-use crate::manifest::{Autoscale, Manifest};
 use crate::resource::{ResourceId, ResourceSpec};
 use crate::topology::{Topology, TopologyInputs, tests::manifest};
 use ipnet::Ipv4Net;
 use proptest::prelude::*;
+use quorate_manifest::manifest::{Autoscale, Manifest};
 use serde_json::json;
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::Ipv4Addr;

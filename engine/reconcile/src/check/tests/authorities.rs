@@ -1,7 +1,7 @@
 //! Plans that would let nodes of a cluster distrust each other.
 
 use super::*;
-use crate::call::{AuthorityReport, AuthorityStage, CertificateAge};
+use quorate_model::call::{AuthorityReport, AuthorityStage, CertificateAge};
 
 /// A built cluster whose nodes are at this stage with new certificate authorities.
 fn at(manifest: &Arc<Manifest>, stage: AuthorityStage) -> Observation {

@@ -1,14 +1,14 @@
 //! Carries out the steps of a plan, as if all succeeded: the observation shows their results.
 
-use crate::call::{
+use crate::check::membership::{apply_change, member};
+use crate::plan::Step;
+use quorate_model::call::{
     AdapterId, ClusterView, MachineReport, MachineState, NodeView, ProviderResource, Verb,
 };
-use crate::check::membership::{apply_change, member};
-use crate::graph::Desired;
-use crate::mesh::{MachineAddresses, MeshKey, MeshPeer, links_fingerprint};
-use crate::observation::Observation;
-use crate::plan::Step;
-use crate::resource::{Kind, ResourceId};
+use quorate_model::graph::Desired;
+use quorate_model::mesh::{MachineAddresses, MeshKey, MeshPeer, links_fingerprint};
+use quorate_model::observation::Observation;
+use quorate_model::resource::{Kind, ResourceId};
 
 /// Applies a successful step to the observation.
 pub(super) fn carry_out(step: &Step, desired: &Desired, observed: &mut Observation) {

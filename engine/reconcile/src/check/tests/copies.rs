@@ -1,10 +1,10 @@
 //! The check finds plans that harm data.
 
 use super::*;
-use crate::call::{ApiError, CopyState, ErrorClass};
 use crate::engine::Preview;
 use crate::plan::WaitCondition;
-use crate::topology::tests::with_data;
+use quorate_model::call::{ApiError, CopyState, ErrorClass};
+use quorate_model::topology::tests::with_data;
 
 fn with_ceph(change: impl FnOnce(&mut Manifest)) -> Arc<Manifest> {
     let mut manifest = with_data(Some("rook-ceph"), &[("w", 3)]);
@@ -137,8 +137,8 @@ fn check_demands_the_drain_of_a_ready_node_whose_ssh_is_silent() {
 
 #[test]
 fn volumes_move_only_with_a_proof_that_follows_the_eviction() {
-    use crate::call::MachineState;
-    use crate::manifest::Failover;
+    use quorate_manifest::manifest::Failover;
+    use quorate_model::call::MachineState;
     let failover = Failover {
         endpoints: false,
         detours: false,

@@ -2,7 +2,7 @@
 //! the plan holds what it cannot decide, and passes the check.
 
 use super::*;
-use crate::call::{ApiError, ErrorClass, MachineState, MemberView};
+use quorate_model::call::{ApiError, ErrorClass, MachineState, MemberView};
 
 fn members(observed: &mut Observation) -> &mut Vec<MemberView> {
     let cluster = observed.cluster.as_mut().unwrap().as_mut().unwrap();

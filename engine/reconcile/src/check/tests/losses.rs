@@ -17,8 +17,8 @@ fn plan_removes_a_lost_member_before_its_replacement() {
         .retain(|m| m.id != lost);
     observed.machines.insert(
         lost.clone(),
-        Err(crate::call::ApiError::new(
-            crate::call::ErrorClass::Retryable,
+        Err(quorate_model::call::ApiError::new(
+            quorate_model::call::ErrorClass::Retryable,
             "no ssh",
         )),
     );
@@ -73,7 +73,8 @@ fn plan_holds_resources_of_an_unreachable_provider() {
     let manifest = three_clouds();
     let desired = desired(&manifest);
     let mut observed = built(&manifest);
-    let error = crate::call::ApiError::new(crate::call::ErrorClass::Retryable, "503");
+    let error =
+        quorate_model::call::ApiError::new(quorate_model::call::ErrorClass::Retryable, "503");
     observed
         .providers
         .insert("aws".to_owned(), Err(error.clone()));
@@ -118,8 +119,8 @@ fn plan_keeps_links_while_a_machine_cannot_be_removed() {
     };
     let leaves = plan(&desired, &observed);
     assert_eq!(told(&leaves), desired.topology.nodes.len());
-    observed.cluster = Some(Err(crate::call::ApiError::new(
-        crate::call::ErrorClass::Retryable,
+    observed.cluster = Some(Err(quorate_model::call::ApiError::new(
+        quorate_model::call::ErrorClass::Retryable,
         "refused",
     )));
     let stays = plan(&desired, &observed);
@@ -135,7 +136,8 @@ fn plan_keeps_links_while_a_machine_cannot_be_removed() {
 fn silent_control_plane_keeps_its_data_while_the_cluster_does_not_answer() {
     let manifest = three_clouds();
     let mut observed = built(&manifest);
-    let error = crate::call::ApiError::new(crate::call::ErrorClass::Retryable, "no answer");
+    let error =
+        quorate_model::call::ApiError::new(quorate_model::call::ErrorClass::Retryable, "no answer");
     let silent = ["shop/control-gcp/1", "shop/lb-htz/1"].map(ResourceId::new);
     for machine in &silent {
         observed
@@ -143,7 +145,7 @@ fn silent_control_plane_keeps_its_data_while_the_cluster_does_not_answer() {
             .insert(machine.clone(), Err(error.clone()));
         observed.history.lost.insert(machine.clone());
         let revivals = &mut observed.history.revivals;
-        revivals.insert(machine.clone(), crate::observation::Revival::Failed);
+        revivals.insert(machine.clone(), quorate_model::observation::Revival::Failed);
     }
     observed.history.initialised = true;
     observed.cluster = Some(Err(error));

@@ -2,16 +2,18 @@
 //! cluster is as desired.
 
 use super::{THREE_CLOUDS, carry_out, desired, empty, titles};
-use crate::call::{ApiError, ErrorClass, MachineState};
 use crate::check::check;
-use crate::graph::Desired;
-use crate::manifest::{self, Manifest, Role};
-use crate::observation::{Observation, Revival};
 use crate::plan::{Plan, plan};
-use crate::quorum::{EtcdVersion, FailureTolerance, Policy, quorum};
-use crate::random::Seed;
-use crate::resource::{Kind, ResourceId};
+use crate::quorum::{FailureTolerance, Policy};
 use proptest::prelude::*;
+use quorate_manifest::manifest::{self, Manifest, Role};
+use quorate_manifest::quorum::quorum;
+use quorate_model::call::{ApiError, ErrorClass, MachineState};
+use quorate_model::etcd_version::EtcdVersion;
+use quorate_model::graph::Desired;
+use quorate_model::observation::{Observation, Revival};
+use quorate_model::random::Seed;
+use quorate_model::resource::{Kind, ResourceId};
 use std::collections::BTreeSet;
 use std::fmt::Write as _;
 use std::sync::Arc;

@@ -1,8 +1,8 @@
 //! Plans that reboot machines in a wrong way.
 
 use super::*;
-use crate::call::MaintenanceReport;
-use crate::manifest::{Maintenance, MaintenanceWindow, SystemUpdates};
+use quorate_manifest::manifest::{Maintenance, MaintenanceWindow, SystemUpdates};
+use quorate_model::call::MaintenanceReport;
 
 fn problems(plan: &Plan, observed: &Observation) -> Vec<String> {
     let found = check(plan, observed, VERSION, &POLICY);

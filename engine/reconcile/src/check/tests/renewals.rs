@@ -1,7 +1,7 @@
 //! Plans that renew certificates in a wrong way.
 
 use super::*;
-use crate::call::{ApiError, CertificateAge, CertificateReport, ErrorClass};
+use quorate_model::call::{ApiError, CertificateAge, CertificateReport, ErrorClass};
 
 /// A built cluster whose control planes have certificates of this age.
 fn aged(manifest: &Arc<Manifest>, age: CertificateAge) -> Observation {

@@ -2,7 +2,7 @@
 
 use super::*;
 use crate::engine::Preview;
-use crate::manifest::Role;
+use quorate_manifest::manifest::Role;
 
 /// The plan that replaces all machines of these roles that a provider makes, and the observation before.
 fn replacement(roles: &[Role]) -> (Plan, Observation) {

@@ -2,7 +2,7 @@
 
 use super::*;
 use crate::engine::resolve_desired;
-use crate::manifest::Role;
+use quorate_manifest::manifest::Role;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The desired resources for an observation. Mesh addresses are kept, as in the journal.

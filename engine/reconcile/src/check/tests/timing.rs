@@ -1,9 +1,9 @@
 //! Longer round trips change the timing of a running etcd, member by member.
 
 use super::*;
-use crate::catalog::{COLUMNS, read_distances};
 use crate::quorum::MemberChange;
-use crate::resource::ResourceSpec;
+use quorate_model::catalog::{COLUMNS, read_distances};
+use quorate_model::resource::ResourceSpec;
 
 /// The manifest with a measured round trip between two of its control planes.
 fn measured(manifest: &Arc<Manifest>, ms: u32) -> Arc<Manifest> {
@@ -59,7 +59,8 @@ fn longer_round_trip_updates_etcd_members_one_by_one() {
 fn joined_worker_is_held_with_the_right_reason() {
     let manifest = three_clouds();
     let mut observed = built(&manifest);
-    let error = crate::call::ApiError::new(crate::call::ErrorClass::Retryable, "no leader");
+    let error =
+        quorate_model::call::ApiError::new(quorate_model::call::ErrorClass::Retryable, "no leader");
     observed.cluster = Some(Err(error));
     let reasons = |observed: &Observation| -> Vec<_> {
         let plan = plan(&desired(&manifest), observed);

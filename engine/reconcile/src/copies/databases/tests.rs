@@ -1,9 +1,9 @@
 //! The rule for the replicas of databases, case by case.
 
 use super::*;
-use crate::call::{ClusterView, CopyState, CopyView, VolumeSystem};
 use crate::copies::tests::{cluster, worker};
 use Disruption::{Destroy, Interrupt, Retire, SwitchOver};
+use quorate_model::call::{ClusterView, CopyState, CopyView, VolumeSystem};
 
 /// A cluster with the database `shop/db`, which should have three replicas and writes with two. Each letter is a
 /// worker, from 1: it has the `P`rimary, or a replica that is `C`urrent, `L`ags or is `U`nknown. `x` is on a node

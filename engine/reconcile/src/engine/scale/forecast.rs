@@ -2,12 +2,12 @@
 
 use super::is_lost;
 use super::shapes::Shapes;
-use crate::call::{NodePods, PodGroup, PodsView};
-use crate::manifest::{Manifest, NodePool, Role};
-use crate::observation::{NewTaints, Observation};
-use crate::resource::ResourceId;
-use crate::scheduling::{NodeSite, ends_with_its_node};
-use crate::topology::{self, Topology};
+use quorate_manifest::manifest::{Manifest, NodePool, Role};
+use quorate_model::call::{NodePods, PodGroup, PodsView};
+use quorate_model::observation::{NewTaints, Observation};
+use quorate_model::resource::ResourceId;
+use quorate_model::scheduling::{NodeSite, ends_with_its_node};
+use quorate_model::topology::{self, Topology};
 use quorate_placement::{Cluster, Node, NodeId, NodeState, Pod, PodTemplate, Taint, TemplateId};
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -3,14 +3,14 @@
 
 use super::forecast::{Forecast, SEED};
 use super::{Scaling, is_lost, scaled_pools};
-use crate::call::PodGroup;
-use crate::manifest::NodePool;
-use crate::observation::Observation;
-use crate::resource::ResourceId;
-use crate::scheduling::{LOWEST_PRIORITY_TO_GROW, NodeSite};
-use crate::text::count_text;
-use crate::time::Time;
-use crate::topology::{FreeSite, Topology, free_sites};
+use quorate_manifest::manifest::NodePool;
+use quorate_manifest::text::count_text;
+use quorate_manifest::time::Time;
+use quorate_model::call::PodGroup;
+use quorate_model::observation::Observation;
+use quorate_model::resource::ResourceId;
+use quorate_model::scheduling::{LOWEST_PRIORITY_TO_GROW, NodeSite};
+use quorate_model::topology::{FreeSite, Topology, free_sites};
 use quorate_placement::{NodeId, NodeState, Pod, Reason, ResourceList, TaintEffect};
 use serde::Serialize;
 use std::cmp::Reverse;

@@ -1,12 +1,12 @@
 //! Machines by which pools have grown, until they are ready nodes; and the places that gave none.
 
 use super::{TIME_TO_JOIN, is_lost};
-use crate::call::MachineState;
 use crate::exec::PlanSummary;
-use crate::observation::Observation;
-use crate::resource::ResourceId;
-use crate::time::{Span, Time};
-use crate::topology::FreeSite;
+use quorate_manifest::time::{Span, Time};
+use quorate_model::call::MachineState;
+use quorate_model::observation::Observation;
+use quorate_model::resource::ResourceId;
+use quorate_model::topology::FreeSite;
 use std::collections::BTreeMap;
 
 /// How long a place is avoided after its first failure. It doubles with each further one. Both are

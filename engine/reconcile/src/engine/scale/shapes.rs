@@ -2,12 +2,12 @@
 //! pool has had.
 
 use super::TIME_TO_JOIN;
-use crate::call::{NodePods, PodsView};
-use crate::manifest::{DiskRoom, Manifest, NodePool, Role};
-use crate::resource::ResourceId;
-use crate::scheduling::{NodeSite, StoragePod, ephemeral_storage, pool_node, pool_size};
-use crate::time::Time;
-use crate::topology::Topology;
+use quorate_manifest::manifest::{DiskRoom, Manifest, NodePool, Role};
+use quorate_manifest::time::Time;
+use quorate_model::call::{NodePods, PodsView};
+use quorate_model::resource::ResourceId;
+use quorate_model::scheduling::{NodeSite, StoragePod, ephemeral_storage, pool_node, pool_size};
+use quorate_model::topology::Topology;
 use quorate_placement::{Labels, Node, ResourceList, label};
 use std::collections::{BTreeMap, BTreeSet};
 

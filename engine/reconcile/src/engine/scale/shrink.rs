@@ -2,13 +2,13 @@
 //! data let them go.
 
 use super::forecast::{Forecast, SEED};
-use crate::call::{ClusterView, NodeView};
 use crate::copies::{Copies, Disruption};
-use crate::manifest::Manifest;
-use crate::resource::ResourceId;
-use crate::scheduling::ends_with_its_node;
-use crate::time::{Span, Time};
-use crate::topology::Topology;
+use quorate_manifest::manifest::Manifest;
+use quorate_manifest::time::{Span, Time};
+use quorate_model::call::{ClusterView, NodeView};
+use quorate_model::resource::ResourceId;
+use quorate_model::scheduling::ends_with_its_node;
+use quorate_model::topology::Topology;
 use serde::Serialize;
 use std::collections::{BTreeMap, BTreeSet};
 

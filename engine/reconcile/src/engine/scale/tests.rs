@@ -4,11 +4,11 @@ mod storage;
 
 use super::shrink::IDLE_BEFORE_REMOVAL;
 use super::*;
-use crate::call::{ApiError, BlockingBudget, BudgetCause, ClusterView, ErrorClass};
-use crate::call::{NodePods, PodGroup, PodsView};
-use crate::graph::Desired;
-use crate::scheduling::topology_node;
-use crate::topology::tests::{manifest, with_data};
+use quorate_model::call::{ApiError, BlockingBudget, BudgetCause, ClusterView, ErrorClass};
+use quorate_model::call::{NodePods, PodGroup, PodsView};
+use quorate_model::graph::Desired;
+use quorate_model::scheduling::topology_node;
+use quorate_model::topology::tests::{manifest, with_data};
 use quorate_placement::{NodeSelector, PodTemplate, ResourceList, label};
 use serde_json::{Value, json};
 use std::sync::Arc;

@@ -4,8 +4,8 @@
 use super::test_cluster::{TestCluster, manifest};
 use crate::engine::{Mode, forget_machine};
 use crate::journal::{JournalEntry, JournalState};
-use crate::resource::{Kind, ResourceId};
 use crate::seam::EngineExit;
+use quorate_model::resource::{Kind, ResourceId};
 use std::num::NonZeroU32;
 use std::sync::Arc;
 
@@ -127,7 +127,7 @@ fn machines_that_are_about_to_leave_stay_in_the_mesh() {
     let (engine, _) = cluster.run(&manifest(1, &[]), Mode::Observe, None);
     cluster.journal.extend(engine.adopted_entries());
     let after = JournalState::replay(&cluster.journal).peers;
-    let peer = |peers: &crate::mesh::PeerTable| {
+    let peer = |peers: &quorate_model::mesh::PeerTable| {
         let peer = peers.get(&id("w/2")).expect("it is a peer");
         (peer.key, peer.address, peer.public)
     };

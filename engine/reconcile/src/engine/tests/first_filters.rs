@@ -3,10 +3,10 @@
 
 use super::test_cluster::{TestCluster, manifest};
 use crate::engine::Mode;
-use crate::manifest::{Firewall, Manifest};
 use crate::plan::Plan;
-use crate::resource::{Kind, PacketFilter, ResourceSpec};
-use crate::time::Span;
+use quorate_manifest::manifest::{Firewall, Manifest};
+use quorate_manifest::time::Span;
+use quorate_model::resource::{Kind, PacketFilter, ResourceSpec};
 use std::sync::Arc;
 
 const KEEP: Mode = Mode::Keep {

@@ -2,11 +2,11 @@
 //! configured wrongly?
 
 use super::test_cluster::{TestCluster, manifest};
-use crate::call::{ApiError, ErrorClass};
 use crate::engine::{Engine, ForgetRefusal, Mode, forget_machine};
 use crate::journal::JournalState;
-use crate::resource::{Kind, ResourceId};
 use crate::seam::EngineExit;
+use quorate_model::call::{ApiError, ErrorClass};
+use quorate_model::resource::{Kind, ResourceId};
 
 const HOSTS: [&str; 2] = ["203.0.113.11", "203.0.113.12"];
 

@@ -1,12 +1,12 @@
 //! Whole runs: observe, apply an agreed plan, destroy, and changes from outside.
 
 use super::test_cluster::{TestCluster, manifest};
-use crate::call::{MachineReport, Verb};
 use crate::engine::Mode;
 use crate::journal::{JournalEntry, JournalState};
-use crate::resource::{Kind, ResourceId};
 use crate::seam::EngineExit;
-use crate::time::Span;
+use quorate_manifest::time::Span;
+use quorate_model::call::{MachineReport, Verb};
+use quorate_model::resource::{Kind, ResourceId};
 use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
 
@@ -295,7 +295,7 @@ fn changed_address_updates_the_peer_and_all_links() {
         updates,
         machines.map(|machine| format!("update shop/{machine}/links"))
     );
-    let knows = |call: &std::sync::Arc<crate::call::Call>| {
+    let knows = |call: &std::sync::Arc<quorate_model::call::Call>| {
         call.peers.values().any(|peer| peer.public == Some(moved))
     };
     let calls = cluster.calls.iter().filter(|call| call.kind == Kind::Links);

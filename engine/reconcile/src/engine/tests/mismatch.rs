@@ -3,10 +3,10 @@
 use super::test_cluster::{TestCluster, manifest};
 use crate::engine::{Mode, StateMismatch};
 use crate::journal::{JournalEntry, JournalState};
-use crate::manifest::Manifest;
-use crate::resource::ResourceId;
 use crate::seam::{EngineExit, Notice, WithheldFor};
-use crate::time::Span;
+use quorate_manifest::manifest::Manifest;
+use quorate_manifest::time::Span;
+use quorate_model::resource::ResourceId;
 use std::sync::Arc;
 
 fn mismatches(cluster: &mut TestCluster, manifest: &Arc<Manifest>) -> Vec<StateMismatch> {

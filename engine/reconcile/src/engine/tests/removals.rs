@@ -2,9 +2,9 @@
 
 use super::test_cluster::{TestCluster, manifest};
 use crate::engine::Mode;
-use crate::manifest::{Cluster, Manifest};
-use crate::resource::ResourceId;
 use crate::seam::{EngineExit, Notice, WithheldFor};
+use quorate_manifest::manifest::{Cluster, Manifest};
+use quorate_model::resource::ResourceId;
 use std::sync::Arc;
 
 const HOST: [&str; 1] = ["203.0.113.11"];

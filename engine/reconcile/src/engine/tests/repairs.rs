@@ -1,13 +1,13 @@
 //! Stopped and silent machines over several rounds: started, restarted, and only then replaced.
 
 use super::test_cluster::{TestCluster, manifest};
-use crate::call::{ApiError, ErrorClass, MachineState};
 use crate::engine::Mode;
 use crate::journal::{JournalEntry, JournalState};
-use crate::manifest::Role;
-use crate::resource::ResourceId;
 use crate::seam::EngineExit;
-use crate::time::Span;
+use quorate_manifest::manifest::Role;
+use quorate_manifest::time::Span;
+use quorate_model::call::{ApiError, ErrorClass, MachineState};
+use quorate_model::resource::ResourceId;
 use std::sync::Arc;
 
 #[test]

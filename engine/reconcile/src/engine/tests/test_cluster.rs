@@ -2,17 +2,17 @@
 //! a mesh. Time passes only while the engine waits.
 
 use super::{handle, task};
-use crate::call::{
+use crate::engine::{Engine, Mode, Safeguards};
+use crate::journal::JournalEntry;
+use crate::seam::{Effect, EngineExit, Event, Notice};
+use quorate_manifest::manifest::Manifest;
+use quorate_manifest::time::{Span, Time};
+use quorate_model::call::{
     AdapterId, ApiError, Call, CallResult, ErrorClass, MachineReport, MachineState,
     ProviderResource, Reply, Verb,
 };
-use crate::engine::{Engine, Mode, Safeguards};
-use crate::journal::JournalEntry;
-use crate::manifest::Manifest;
-use crate::mesh::{MeshKey, links_fingerprint};
-use crate::resource::{Kind, ResourceId, ResourceSpec};
-use crate::seam::{Effect, EngineExit, Event, Notice};
-use crate::time::{Span, Time};
+use quorate_model::mesh::{MeshKey, links_fingerprint};
+use quorate_model::resource::{Kind, ResourceId, ResourceSpec};
 use serde_json::json;
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::Ipv4Addr;

@@ -2,20 +2,20 @@
 //! issued, and their authorities ten years after.
 
 use super::{handle, task};
-use crate::call::{
+use crate::engine::preview::journal_behind;
+use crate::engine::{Engine, Mode};
+use crate::journal::JournalEntry;
+use crate::seam::{Effect, Event};
+use quorate_manifest::manifest::Manifest;
+use quorate_manifest::time::{Span, Time};
+use quorate_model::call::{
     AdapterId, AuthorityReport, AuthorityStage, Call, CertificateAge, CertificateHash,
     CertificateReport, ClusterCa, ClusterView, Reply, Verb,
 };
-use crate::engine::preview::journal_behind;
-use crate::engine::{Engine, Mode};
-use crate::graph::Desired;
-use crate::journal::JournalEntry;
-use crate::manifest::Manifest;
-use crate::observation::Observation;
-use crate::resource::{AuthorityStep, ResourceId};
-use crate::seam::{Effect, Event};
-use crate::time::{Span, Time};
-use crate::topology::{Topology, TopologyInputs, tests::manifest};
+use quorate_model::graph::Desired;
+use quorate_model::observation::Observation;
+use quorate_model::resource::{AuthorityStep, ResourceId};
+use quorate_model::topology::{Topology, TopologyInputs, tests::manifest};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 

@@ -2,11 +2,11 @@
 
 use super::world::{CallResponse, TestWorld, error, fine};
 use super::{executor, initialised, limits, machine, plan, provider, step};
-use crate::call::{AdapterId, ApiError, ErrorClass, MachineState, Verb};
 use crate::exec::PlanSummary;
 use crate::plan::{Plan, WaitCondition};
-use crate::resource::{Kind, ResourceId};
-use crate::time::Span;
+use quorate_manifest::time::Span;
+use quorate_model::call::{AdapterId, ApiError, ErrorClass, MachineState, Verb};
+use quorate_model::resource::{Kind, ResourceId};
 use std::sync::Arc;
 
 fn drive(world: &mut TestWorld, plan: &Arc<Plan>) -> PlanSummary {
@@ -412,13 +412,13 @@ fn longest_remaining_path_starts_first() {
 
 #[test]
 fn calls_carry_the_addresses_they_need() {
-    let record = crate::resource::ResourceId::new("shop/dns.cf/www.example.com");
+    let record = quorate_model::resource::ResourceId::new("shop/dns.cf/www.example.com");
     let mut records = step(record.clone(), Verb::Create, provider("cf"), &[0, 1]);
-    records.kind = crate::resource::Kind::RecordSet;
-    records.desired = Some(Arc::new(crate::resource::Resource {
+    records.kind = quorate_model::resource::Kind::RecordSet;
+    records.desired = Some(Arc::new(quorate_model::resource::Resource {
         id: record.clone(),
         provider: "cf".to_owned(),
-        spec: crate::resource::ResourceSpec::RecordSet {
+        spec: quorate_model::resource::ResourceSpec::RecordSet {
             zone: "example.com".to_owned(),
             name: "www.example.com".to_owned(),
             ttl_s: 60,
@@ -458,7 +458,7 @@ fn read_only_plan_writes_no_journal() {
     let plan = plan(vec![
         step(machine(0), Verb::Probe, AdapterId::Machines, &[]),
         step(
-            crate::resource::ResourceId::new("shop"),
+            quorate_model::resource::ResourceId::new("shop"),
             Verb::List,
             provider("htz"),
             &[],
@@ -486,7 +486,7 @@ fn ten_thousand_steps_finish_in_time() {
     let plan = plan(steps.collect());
     let (mut state, mut out) = (initialised(), Vec::new());
     let mut executor = executor(&plan, &limits(), 1, &state);
-    let mut now = crate::time::Time(1);
+    let mut now = quorate_manifest::time::Time(1);
     executor.handle(now, crate::exec::ExecutorInput::Begin, &mut state, &mut out);
     let mut events = 1;
     while executor.finished().is_none() {
@@ -501,7 +501,7 @@ fn ten_thousand_steps_finish_in_time() {
         for call in calls {
             now += Span::from_ms(1);
             events += 1;
-            let outcome = Ok(crate::call::Reply::Done);
+            let outcome = Ok(quorate_model::call::Reply::Done);
             let input = crate::exec::ExecutorInput::Answer { call, outcome };
             executor.handle(now, input, &mut state, &mut out);
         }
@@ -538,5 +538,10 @@ fn elapsed_wait_makes_no_call() {
     let summary = drive(&mut world, &plan);
     assert_eq!(summary.done, 2);
     assert_eq!(world.count(&machine(0), Verb::Await), 0);
-    assert!(world.calls[0].at.since(crate::time::Time(1_000_000_000)) >= Span::from_secs(60));
+    assert!(
+        world.calls[0]
+            .at
+            .since(quorate_manifest::time::Time(1_000_000_000))
+            >= Span::from_secs(60)
+    );
 }

@@ -2,14 +2,14 @@
 
 use super::world::{TestWorld, fine};
 use super::{executor, initialised, limits, plan, provider, step};
-use crate::call::{AdapterId, ClusterView, ErrorClass, Verb, VolumeSystem};
 use crate::copies::Disruption;
 use crate::copies::databases::tests::database;
 use crate::copies::tests::{cluster, worker};
 use crate::exec::PlanSummary;
 use crate::plan::{DataEffect, Plan, Step, WaitCondition};
 use crate::seam::Notice;
-use crate::time::Span;
+use quorate_manifest::time::Span;
+use quorate_model::call::{AdapterId, ClusterView, ErrorClass, Verb, VolumeSystem};
 use std::sync::Arc;
 
 fn guarded(step: Step, disruption: Disruption) -> Step {

@@ -2,12 +2,12 @@
 
 use super::world::{CallResponse, TestWorld, error, fine};
 use super::{executor, initialised, limits, machine, plan, step};
-use crate::call::{AdapterId, ApiError, ErrorClass, MemberView, Verb};
 use crate::plan::{Plan, Step};
 use crate::quorum::{FailureTolerance, MemberChange};
-use crate::resource::ResourceId;
 use crate::seam::Notice;
-use crate::time::Span;
+use quorate_manifest::time::Span;
+use quorate_model::call::{AdapterId, ApiError, ErrorClass, MemberView, Verb};
+use quorate_model::resource::ResourceId;
 use std::sync::Arc;
 
 fn members(n: usize, healthy: usize) -> Vec<MemberView> {
@@ -277,7 +277,7 @@ fn changes_after_one_that_was_refused_to_its_end_wait_for_a_minute_only() {
     let (_, failed) = drive(&mut world, &plan((3..8).map(join).collect()));
     assert_eq!(failed.len(), 5);
     assert!(failed[4].1.detail.contains("2 of 3 are"), "{}", failed[4].1);
-    let took = world.now.since(crate::time::Time::ZERO);
+    let took = world.now.since(quorate_manifest::time::Time::ZERO);
     assert!(
         (Span::from_secs(840)..Span::from_secs(900)).contains(&took),
         "{took}"

@@ -3,15 +3,15 @@
 use super::properties::random_responses;
 use super::world::{CallResponse, TestWorld, error};
 use super::{executor, initialised, limits, machine, plan, provider, step};
-use crate::call::{AdapterId, Call, ErrorClass, IdempotencyKey, Verb};
 use crate::exec::{PlanSummary, RunLimits};
 use crate::journal::{JournalEntry, JournalState};
-use crate::mesh::{MachineAddresses, MeshKey, MeshPeer, PeerTable};
 use crate::plan::{Plan, Step, WaitCondition};
-use crate::resource::{Kind, MachineAccess, Resource, ResourceId, ResourceSpec};
 use crate::seam::Notice;
-use crate::time::{Span, Time};
 use proptest::prelude::*;
+use quorate_manifest::time::{Span, Time};
+use quorate_model::call::{AdapterId, Call, ErrorClass, IdempotencyKey, Verb};
+use quorate_model::mesh::{MachineAddresses, MeshKey, MeshPeer, PeerTable};
+use quorate_model::resource::{Kind, MachineAccess, Resource, ResourceId, ResourceSpec};
 use std::net::Ipv4Addr;
 use std::sync::Arc;
 

@@ -2,14 +2,14 @@
 
 use super::world::{CallResponse, TestWorld};
 use super::{executor, initialised, limits, machine, plan, provider, step};
-use crate::call::{AdapterId, ApiError, Call, ErrorClass, Verb};
 use crate::exec::PlanSummary;
 use crate::journal::{JournalEntry, JournalState};
 use crate::plan::{Plan, Step};
-use crate::random::Seed;
 use crate::seam::Notice;
-use crate::time::{Span, Time};
 use proptest::prelude::*;
+use quorate_manifest::time::{Span, Time};
+use quorate_model::call::{AdapterId, ApiError, Call, ErrorClass, Verb};
+use quorate_model::random::Seed;
 use std::sync::Arc;
 
 /// A plan of creations. Each step has an adapter and bits: the lower half are the earlier steps it

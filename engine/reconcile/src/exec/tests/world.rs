@@ -3,17 +3,17 @@
 
 mod effects;
 
-use crate::call::{
+use crate::exec::{Executor, ExecutorInput, RunLimits};
+use crate::journal::{JournalEntry, JournalState};
+use crate::plan::{Plan, Step, WaitCondition};
+use crate::seam::{Effect, Notice};
+use quorate_manifest::time::{Span, Time};
+use quorate_model::call::{
     AdapterId, ApiError, Call, CallId, CallResult, ClusterView, ErrorClass, IdempotencyKey,
     MachineState, MemberView, Reply, Verb,
 };
-use crate::exec::{Executor, ExecutorInput, RunLimits};
-use crate::journal::{JournalEntry, JournalState};
-use crate::mesh::MeshKey;
-use crate::plan::{Plan, Step, WaitCondition};
-use crate::resource::ResourceId;
-use crate::seam::{Effect, Notice};
-use crate::time::{Span, Time};
+use quorate_model::mesh::MeshKey;
+use quorate_model::resource::ResourceId;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 

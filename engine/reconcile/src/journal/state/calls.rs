@@ -3,10 +3,10 @@
 //! Keys follow from the journal's state, so a repeated call carries the key of the one before.
 
 use super::{EntryCheck, JournalState, ensure};
-use crate::call::{ApiError, ErrorClass, IdempotencyKey, Verb};
 use crate::journal::JournalEntry;
-use crate::random::{hash_name, mix};
-use crate::resource::ResourceId;
+use quorate_model::call::{ApiError, ErrorClass, IdempotencyKey, Verb};
+use quorate_model::random::{hash_name, mix};
+use quorate_model::resource::ResourceId;
 
 impl JournalState {
     pub(super) fn start_call(

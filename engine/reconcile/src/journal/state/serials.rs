@@ -1,7 +1,7 @@
 //! The runs of a state, by which machines tell it from an older one and from a copy.
 
 use super::{EntryCheck, JournalState, ensure};
-use crate::call::StateSerial;
+use quorate_model::call::StateSerial;
 
 impl JournalState {
     pub(super) fn start_run(&mut self, run: u32, plan: u64) -> EntryCheck {

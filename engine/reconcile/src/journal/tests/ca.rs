@@ -1,7 +1,7 @@
 //! The certificate authorities in the journal, and how they are stored.
 
 use super::*;
-use crate::call::{CertificateHash, ClusterCa};
+use quorate_model::call::{CertificateHash, ClusterCa};
 
 fn pinned(byte: u8) -> JournalEntry {
     JournalEntry::CaPinned { ca: ca(byte) }

@@ -7,11 +7,11 @@
 //! starts, so two of the steps restart it under the quorum guard.
 
 use super::PlanBuilder;
-use crate::call::{AuthorityReport, AuthorityStage, CertificateAge};
-use crate::manifest::Role;
 use crate::plan::condition::MachineCondition;
-use crate::resource::{AuthorityStep, Kind, ResourceId};
-use crate::topology::Node;
+use quorate_manifest::manifest::Role;
+use quorate_model::call::{AuthorityReport, AuthorityStage, CertificateAge};
+use quorate_model::resource::{AuthorityStep, Kind, ResourceId};
+use quorate_model::topology::Node;
 use std::cmp::Ordering;
 use std::sync::Arc;
 

@@ -5,10 +5,12 @@
 //! the old ones. A list may name backends that do not run yet, because a proxy finds out which of them answer.
 
 use super::PlanBuilder;
-use crate::call::Verb;
-use crate::manifest::Role;
 use crate::plan::draft::StepRef;
-use crate::resource::{ForwardedPort, Kind, ProxyBackend, Resource, ResourceId, ResourceSpec};
+use quorate_manifest::manifest::Role;
+use quorate_model::call::Verb;
+use quorate_model::resource::{
+    ForwardedPort, Kind, ProxyBackend, Resource, ResourceId, ResourceSpec,
+};
 use std::sync::Arc;
 
 /// The steps that lead traffic away from old machines.

@@ -6,11 +6,11 @@
 //! their life is left.
 
 use super::PlanBuilder;
-use crate::call::{CertificateAge, Verb};
-use crate::manifest::Role;
 use crate::plan::condition::MachineCondition;
 use crate::plan::draft::StepRef;
-use crate::resource::{Kind, ResourceId};
+use quorate_manifest::manifest::Role;
+use quorate_model::call::{CertificateAge, Verb};
+use quorate_model::resource::{Kind, ResourceId};
 use std::sync::Arc;
 
 impl PlanBuilder<'_> {

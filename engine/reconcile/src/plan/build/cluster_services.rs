@@ -3,12 +3,12 @@
 mod ceph;
 
 use super::PlanBuilder;
-use crate::call::Verb;
-use crate::manifest::Role;
 use crate::plan::differences::DIFFERS;
 use crate::plan::draft::StepRef;
 use crate::plan::{WaitCondition, expected_duration};
-use crate::resource::{Kind, ResourceId};
+use quorate_manifest::manifest::Role;
+use quorate_model::call::Verb;
+use quorate_model::resource::{Kind, ResourceId};
 use std::sync::Arc;
 
 impl PlanBuilder<'_> {

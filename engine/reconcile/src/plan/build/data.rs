@@ -4,13 +4,13 @@
 //! Whether a step may take a copy away is decided by `crate::copies`.
 
 use super::PlanBuilder;
-use crate::call::{Verb, VolumeSystem};
 use crate::copies::{Copies, Disruption};
 use crate::plan::WaitCondition;
 use crate::plan::condition::MachineCondition;
 use crate::plan::draft::StepRef;
 use crate::plan::durations::copy_duration;
-use crate::resource::{Kind, ResourceId};
+use quorate_model::call::{Verb, VolumeSystem};
+use quorate_model::resource::{Kind, ResourceId};
 use std::collections::BTreeMap;
 
 /// What the rules for data share.

@@ -4,14 +4,14 @@
 //! Whether a step may do that now is decided by `crate::copies`.
 
 use super::PlanBuilder;
-use crate::call::{ReplicaState, Verb};
 use crate::copies::{Copies, CopyRefusal, DatabaseRefusal, Disruption};
-use crate::manifest::Role;
 use crate::plan::condition::MachineCondition;
 use crate::plan::draft::StepRef;
 use crate::plan::durations::copy_duration;
 use crate::plan::{Step, WaitCondition};
-use crate::resource::{Kind, ResourceId};
+use quorate_manifest::manifest::Role;
+use quorate_model::call::{ReplicaState, Verb};
+use quorate_model::resource::{Kind, ResourceId};
 use std::collections::{BTreeMap, BTreeSet};
 
 impl PlanBuilder<'_> {
@@ -182,7 +182,7 @@ impl PlanBuilder<'_> {
 
 fn database_names(copies: &Copies<'_>, machine: &ResourceId) -> String {
     let names = copies.databases_on(machine).map(|it| it.name.clone());
-    crate::copies::list_names(&names.collect())
+    quorate_manifest::text::list_names(&names.collect())
 }
 
 fn waits_for(other: &ResourceId) -> String {

@@ -1,10 +1,10 @@
 //! Drains over the whole cluster: only a few at a time, and only while another worker can take the pods.
 
 use super::PlanBuilder;
-use crate::manifest::Role;
 use crate::plan::condition::MachineCondition;
 use crate::plan::draft::{StepEdge, StepRef};
-use crate::resource::{Kind, ResourceId};
+use quorate_manifest::manifest::Role;
+use quorate_model::resource::{Kind, ResourceId};
 
 /// The workers that are out of service one after the other.
 #[derive(Default)]

@@ -1,10 +1,10 @@
 //! Quorate's own processes on machines: failover agents and standbys.
 
 use super::PlanBuilder;
-use crate::call::Verb;
 use crate::plan::draft::StepRef;
-use crate::resource::{Kind, ResourceId, ResourceSpec};
-use crate::topology::Node;
+use quorate_model::call::Verb;
+use quorate_model::resource::{Kind, ResourceId, ResourceSpec};
+use quorate_model::topology::Node;
 use std::sync::Arc;
 
 impl PlanBuilder<'_> {

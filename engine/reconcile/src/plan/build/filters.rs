@@ -1,7 +1,7 @@
 //! What packet filters close, in the words of a plan.
 
 use super::PlanBuilder;
-use crate::resource::{MachineAccess, PacketFilter, ResourceId, ResourceSpec};
+use quorate_model::resource::{MachineAccess, PacketFilter, ResourceId, ResourceSpec};
 
 impl PlanBuilder<'_> {
     /// What the filter of a machine closes that may have been open: on a machine of a release without

@@ -4,13 +4,13 @@
 //! maintains one machine at most, so each begins after a new observation.
 
 use super::PlanBuilder;
-use crate::call::{MaintenanceReport, Verb};
 use crate::copies::Disruption;
-use crate::manifest::MaintenanceWindow;
 use crate::plan::condition::MachineCondition;
 use crate::plan::draft::{Milestone, StepRef};
 use crate::quorum::{FailureTolerance, MemberChange};
-use crate::resource::{Kind, ResourceId};
+use quorate_manifest::manifest::MaintenanceWindow;
+use quorate_model::call::{MaintenanceReport, Verb};
+use quorate_model::resource::{Kind, ResourceId};
 use std::sync::Arc;
 
 /// What a machine waits for.

@@ -6,12 +6,12 @@
 //! one that the quorum lacks after another loss.
 
 use super::PlanBuilder;
-use crate::call::{ErrorClass, MemberView, Verb};
-use crate::manifest::Role;
 use crate::plan::condition::MachineCondition;
 use crate::plan::draft::{Milestone, StepRef};
-use crate::resource::{Kind, ResourceId};
-use crate::timing::EtcdTiming;
+use quorate_manifest::manifest::Role;
+use quorate_model::call::{ErrorClass, MemberView, Verb};
+use quorate_model::resource::{Kind, ResourceId};
+use quorate_model::timing::EtcdTiming;
 use std::sync::Arc;
 
 /// Why members neither join nor leave.

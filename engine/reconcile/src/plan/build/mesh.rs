@@ -1,13 +1,13 @@
 //! The links of every machine: its tunnels to all other peers of the mesh.
 //!
 //! Links are compared by the peers they were made from. Which tunnels follow from the peers is
-//! decided in `crate::mesh`.
+//! decided in `quorate_model::mesh`.
 
 use super::PlanBuilder;
-use crate::call::Verb;
-use crate::mesh::links_fingerprint;
 use crate::plan::WaitCondition;
-use crate::resource::{Kind, Resource, ResourceId, ResourceSpec};
+use quorate_model::call::Verb;
+use quorate_model::mesh::links_fingerprint;
+use quorate_model::resource::{Kind, Resource, ResourceId, ResourceSpec};
 use std::sync::Arc;
 
 /// The mesh as links see it.

@@ -1,14 +1,14 @@
 //! Networks and firewalls: created before the first machine in them, removed after the last one.
 
 use super::PlanBuilder;
-use crate::call::{ProviderResource, Verb};
-use crate::drift::{closed_ports, drift, is_only_closed};
-use crate::graph::{machines_in, provider_network};
-use crate::observation::ProviderView;
 use crate::plan::differences::DIFFERS;
 use crate::plan::draft::Milestone;
 use crate::plan::index::unreachable_provider;
-use crate::resource::{Kind, Resource, ResourceId, ResourceSpec};
+use quorate_model::call::{ProviderResource, Verb};
+use quorate_model::drift::{closed_ports, drift, is_only_closed};
+use quorate_model::graph::{machines_in, provider_network};
+use quorate_model::observation::ProviderView;
+use quorate_model::resource::{Kind, Resource, ResourceId, ResourceSpec};
 use std::sync::Arc;
 
 impl PlanBuilder<'_> {
@@ -141,11 +141,11 @@ impl PlanBuilder<'_> {
 
 #[cfg(test)]
 mod tests {
-    use crate::graph::Desired;
-    use crate::manifest::Manifest;
-    use crate::observation::Observation;
     use crate::plan::{Step, plan};
-    use crate::topology::{Topology, TopologyInputs, tests::manifest};
+    use quorate_manifest::manifest::Manifest;
+    use quorate_model::graph::Desired;
+    use quorate_model::observation::Observation;
+    use quorate_model::topology::{Topology, TopologyInputs, tests::manifest};
     use std::sync::Arc;
 
     fn desired(manifest: &Arc<Manifest>) -> Desired {

@@ -1,15 +1,15 @@
 //! Machines, and what is installed on them: operating system, mesh, and the kubelet of workers.
 
 use super::PlanBuilder;
-use crate::call::Verb;
 use crate::copies::Disruption;
-use crate::manifest::Role;
-use crate::observation::ProviderView;
 use crate::plan::WaitCondition;
 use crate::plan::condition::MachineCondition;
 use crate::plan::draft::{Milestone, StepRef};
-use crate::resource::{Kind, Resource, ResourceId, ResourceSpec};
-use crate::topology::Node;
+use quorate_manifest::manifest::Role;
+use quorate_model::call::Verb;
+use quorate_model::observation::ProviderView;
+use quorate_model::resource::{Kind, Resource, ResourceId, ResourceSpec};
+use quorate_model::topology::Node;
 use std::sync::Arc;
 
 impl PlanBuilder<'_> {

@@ -6,14 +6,14 @@
 //! another name, the registrar about other name servers.
 
 use super::PlanBuilder;
-use crate::call::{ProviderResource, Verb};
-use crate::observation::ProviderView;
 use crate::plan::condition::MachineCondition;
 use crate::plan::differences::DIFFERS;
 use crate::plan::draft::{Milestone, StepRef};
 use crate::plan::index::unreachable_provider;
-use crate::resource::{Kind, Resource, ResourceId, ResourceSpec};
-use crate::time::Span;
+use quorate_manifest::time::Span;
+use quorate_model::call::{ProviderResource, Verb};
+use quorate_model::observation::ProviderView;
+use quorate_model::resource::{Kind, Resource, ResourceId, ResourceSpec};
 use std::net::Ipv4Addr;
 use std::sync::Arc;
 

@@ -2,12 +2,12 @@
 //! the machine goes last.
 
 use super::PlanBuilder;
-use crate::call::{MachineState, Verb};
 use crate::copies::Disruption;
-use crate::observation::ProviderView;
 use crate::plan::draft::{Milestone, StepEdge, StepRef};
-use crate::resource::{Kind, ResourceId};
-use crate::time::Span;
+use quorate_manifest::time::Span;
+use quorate_model::call::{MachineState, Verb};
+use quorate_model::observation::ProviderView;
+use quorate_model::resource::{Kind, ResourceId};
 
 const WHY: &str = "not in the manifest";
 

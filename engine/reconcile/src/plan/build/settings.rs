@@ -3,7 +3,7 @@
 use super::PlanBuilder;
 use crate::plan::differences::DIFFERS;
 use crate::plan::draft::StepRef;
-use crate::resource::{Kind, ResourceId, ResourceSpec};
+use quorate_model::resource::{Kind, ResourceId, ResourceSpec};
 
 /// How Secrets are written to etcd.
 const ENCRYPTION: &str = "apiServer.encryption.provider";

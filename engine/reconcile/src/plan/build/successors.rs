@@ -6,7 +6,7 @@
 use super::PlanBuilder;
 use crate::plan::condition::MachineCondition;
 use crate::plan::draft::StepRef;
-use crate::resource::{Kind, ResourceId};
+use quorate_model::resource::{Kind, ResourceId};
 use std::collections::BTreeMap;
 
 impl PlanBuilder<'_> {

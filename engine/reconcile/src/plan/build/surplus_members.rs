@@ -3,11 +3,11 @@
 
 use super::PlanBuilder;
 use super::members::{NO_QUORUM, NOT_HEALTHY};
-use crate::call::{ClusterView, MemberView, Verb};
-use crate::manifest::Role;
 use crate::plan::draft::{Milestone, StepRef};
-use crate::quorum::quorum;
-use crate::resource::{Kind, ResourceId};
+use quorate_manifest::manifest::Role;
+use quorate_manifest::quorum::quorum;
+use quorate_model::call::{ClusterView, MemberView, Verb};
+use quorate_model::resource::{Kind, ResourceId};
 
 impl<'a> PlanBuilder<'a> {
     /// Members that this plan does not remove as dead.

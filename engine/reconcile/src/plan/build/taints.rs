@@ -6,13 +6,14 @@
 mod room;
 
 use super::PlanBuilder;
-use crate::call::{NodePods, PodGroup, PodsView, Verb, VolumeSystem};
-use crate::copies::{Copies, describe_volume, list_names};
-use crate::manifest::Role;
-use crate::observation::NewTaints;
+use crate::copies::{Copies, describe_volume};
 use crate::plan::draft::StepRef;
-use crate::resource::ResourceId;
-use crate::scheduling::StoragePod;
+use quorate_manifest::manifest::Role;
+use quorate_manifest::text::list_names;
+use quorate_model::call::{NodePods, PodGroup, PodsView, Verb, VolumeSystem};
+use quorate_model::observation::NewTaints;
+use quorate_model::resource::ResourceId;
+use quorate_model::scheduling::StoragePod;
 use quorate_placement::{PodTemplate, Taint};
 use std::collections::{BTreeMap, BTreeSet};
 

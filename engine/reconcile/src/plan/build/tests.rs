@@ -1,14 +1,14 @@
 //! Changes of a living cluster: what replaces something comes first, and the old one goes last.
 
-use crate::call::{ApiError, ErrorClass, ProviderResource};
 use crate::engine::Preview;
-use crate::graph::Desired;
-use crate::manifest::{self, Manifest, Role};
-use crate::observation::Observation;
 use crate::plan::{Plan, Step, WaitCondition, critical_path};
-use crate::resource::{Kind, ResourceSpec};
-use crate::time::Span;
-use crate::topology::{Topology, TopologyInputs, tests::manifest as small_manifest};
+use quorate_manifest::manifest::{self, Manifest, Role};
+use quorate_manifest::time::Span;
+use quorate_model::call::{ApiError, ErrorClass, ProviderResource};
+use quorate_model::graph::Desired;
+use quorate_model::observation::Observation;
+use quorate_model::resource::{Kind, ResourceSpec};
+use quorate_model::topology::{Topology, TopologyInputs, tests::manifest as small_manifest};
 use std::sync::Arc;
 
 mod advice;
@@ -26,7 +26,7 @@ mod settings;
 mod surplus_members;
 mod taints;
 
-const THREE_CLOUDS: &str = include_str!("../../../../scenarios/manifests/three-clouds.yaml");
+const THREE_CLOUDS: &str = include_str!("../../../../../scenarios/manifests/three-clouds.yaml");
 
 fn three_clouds() -> Manifest {
     let loaded = manifest::load(THREE_CLOUDS.as_bytes(), None);
@@ -163,7 +163,7 @@ fn old_worker_stays_while_its_successor_is_silent_and_has_never_joined() {
     let mut observed = built(&pools(2));
     let upgraded = built(&with_other_machines(&pools(4)));
     // w/3 has joined in the place of w/1. w/4 was prepared, and has fallen silent before it could join.
-    let ids = ["shop/w/1", "shop/w/3", "shop/w/4"].map(crate::resource::ResourceId::new);
+    let ids = ["shop/w/1", "shop/w/3", "shop/w/4"].map(quorate_model::resource::ResourceId::new);
     let [old, joined, silent] = &ids;
     let kept = |id: &_| id != old;
     let listed = upgraded

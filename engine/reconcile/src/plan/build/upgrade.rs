@@ -6,13 +6,13 @@
 
 use super::PlanBuilder;
 use super::members::ControlPlaneSteps;
-use crate::call::{ClusterView, Verb};
 use crate::copies::Disruption;
-use crate::manifest::{Role, major_minor};
 use crate::plan::condition::MachineCondition;
 use crate::plan::draft::{Milestone, StepEdge, StepRef};
 use crate::quorum::MemberChange;
-use crate::resource::{Kind, ResourceId, ResourceSpec};
+use quorate_manifest::manifest::{Role, major_minor};
+use quorate_model::call::{ClusterView, Verb};
+use quorate_model::resource::{Kind, ResourceId, ResourceSpec};
 use std::collections::BTreeMap;
 
 /// Why a cluster must not be upgraded to this version in one step.

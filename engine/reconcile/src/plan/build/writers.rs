@@ -4,10 +4,10 @@
 //! whenever it starts after that answer, its kubelet no longer runs them.
 
 use super::PlanBuilder;
-use crate::call::Verb;
-use crate::observation::ProviderView;
 use crate::plan::draft::{Milestone, StepRef};
-use crate::resource::{Kind, ResourceId};
+use quorate_model::call::Verb;
+use quorate_model::observation::ProviderView;
+use quorate_model::resource::{Kind, ResourceId};
 
 impl PlanBuilder<'_> {
     /// Takes the volumes from machines that are off or gone.

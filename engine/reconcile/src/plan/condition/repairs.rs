@@ -2,14 +2,14 @@
 //! few at a time.
 
 use super::MachineCondition;
-use crate::call::MachineState;
 use crate::copies::{Copies, CopyRefusal, Disruption};
-use crate::graph::Desired;
-use crate::manifest::{Role, StorageEngine};
-use crate::observation::{Observation, ProviderView, Revival};
 use crate::plan::index::ObservationIndex;
-use crate::resource::ResourceId;
-use crate::topology::Node;
+use quorate_manifest::manifest::{Role, StorageEngine};
+use quorate_model::call::MachineState;
+use quorate_model::graph::Desired;
+use quorate_model::observation::{Observation, ProviderView, Revival};
+use quorate_model::resource::ResourceId;
+use quorate_model::topology::Node;
 use std::collections::BTreeMap;
 
 /// The prepared machines of a provider, or of the cluster.

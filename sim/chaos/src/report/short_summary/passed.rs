@@ -2,7 +2,7 @@
 
 use crate::outcome::{MeasureUnit, Verdict};
 use crate::report::{ChaosCampaign, FailureImpact, ScenarioRuns, ScenarioStatistics, value_text};
-use quorate_report::count_text;
+use quorate_manifest::text::count_text;
 
 /// A line for standard suites and one for scenarios, each followed by its slowest recovery.
 pub(super) fn lines(campaign: &ChaosCampaign) -> Vec<String> {

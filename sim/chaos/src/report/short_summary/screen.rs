@@ -1,7 +1,7 @@
 //! Shortens lists until they fit one screen. Does not know what they list.
 
-use quorate_report::plain;
-use quorate_report::terminal::{Width, wrapped};
+use quorate_manifest::text::plain;
+use quorate_pages::terminal::{Width, wrapped};
 
 /// The size of a screen. Terminals of other sizes show the same entries.
 const LINES: usize = 30;

@@ -9,9 +9,9 @@
 //!
 //! Phases are never joined.
 
-use crate::outcome::{TimelineNote, TimelineTrack};
-use crate::report::plain;
-use quorate_engine::time::Time;
+use quorate_manifest::text::plain;
+use quorate_manifest::time::Time;
+use quorate_world::timeline::{TimelineNote, TimelineTrack};
 use std::collections::BTreeMap;
 
 /// Notes in at most `limit` lines; only the phases themselves may need more.

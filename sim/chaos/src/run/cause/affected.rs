@@ -2,12 +2,12 @@
 //! problem from an accepted one.
 
 use super::PlayedRun;
-use crate::obstacle::ObstacleKind;
 use crate::outcome::{AffectedWorkload, RunOutcome};
 use crate::run::evaluate::{bound, expectation_of, interval};
 use crate::scenario::{Expectation, ScenarioMeasure};
-use quorate_engine::manifest::Workload;
+use quorate_manifest::manifest::Workload;
 use quorate_rules::{PodHealth, design_budgets, eviction_refusal};
+use quorate_world::obstacle::ObstacleKind;
 use std::collections::{BTreeMap, BTreeSet};
 
 impl PlayedRun<'_> {

@@ -1,12 +1,12 @@
 //! Why requests of clients failed: the obstacles on their way.
 
 use super::{PlayedRun, likeliest};
-use crate::obstacle::{ObstacleEpisode, ObstacleKind};
 use crate::outcome::RunCause;
 use crate::scenario::Clients;
-use quorate_engine::manifest::{LbKind, Workload, WorkloadNeed};
-use quorate_engine::text::count_text;
-use quorate_engine::time::Time;
+use quorate_manifest::manifest::{LbKind, Workload, WorkloadNeed};
+use quorate_manifest::text::count_text;
+use quorate_manifest::time::Time;
+use quorate_world::obstacle::{ObstacleEpisode, ObstacleKind};
 
 impl PlayedRun<'_> {
     /// The cause for that one of the meant populations which lost the most requests in this time.

@@ -1,10 +1,10 @@
 //! An obstacle in words, with the workloads that need the one which it hits.
 
 use super::PlayedRun;
-use crate::obstacle::{Obstacle, ObstacleEpisode, ObstacleKind};
 use crate::outcome::RunCause;
-use quorate_engine::manifest::Workload;
-use quorate_engine::time::Span;
+use quorate_manifest::manifest::Workload;
+use quorate_manifest::time::Span;
+use quorate_world::obstacle::{Obstacle, ObstacleEpisode, ObstacleKind};
 use std::collections::{BTreeSet, VecDeque};
 
 impl PlayedRun<'_> {

@@ -7,8 +7,8 @@ use super::without_value;
 use crate::outcome::{ExpectationOutcome, MeasureUnit, Verdict};
 use crate::run::evidence::{ClientEvidence, PlayedPhase, RunEvidence};
 use crate::scenario::Scenario;
-use crate::traffic::RequestStats;
-use quorate_engine::time::{Span, Time};
+use quorate_manifest::time::{Span, Time};
+use quorate_world::traffic::RequestStats;
 
 /// The outcome of each such phase.
 ///

@@ -3,9 +3,9 @@
 use super::measured_value::MeasuredValue;
 use crate::outcome::MeasureUnit;
 use crate::run::evidence::{ClientEvidence, RunEvidence};
-use crate::traffic::RequestStats;
-use crate::traffic::stats::CALM;
-use quorate_engine::time::{Span, Time};
+use quorate_manifest::time::{Span, Time};
+use quorate_world::traffic::RequestStats;
+use quorate_world::traffic::stats::CALM;
 
 /// Failures within this time after an election are caused by it: clients were still waiting.
 const ELECTION_MARGIN: Span = Span::from_secs(2);

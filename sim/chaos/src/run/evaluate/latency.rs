@@ -5,7 +5,7 @@ use super::measured_value::MeasuredValue;
 use crate::run::evidence::RunEvidence;
 use crate::run::share::requests_needed;
 use crate::scenario::Expectation;
-use quorate_engine::time::{Span, Time};
+use quorate_manifest::time::{Span, Time};
 
 pub(super) fn latency(
     evidence: &RunEvidence,

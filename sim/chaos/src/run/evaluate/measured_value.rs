@@ -1,7 +1,7 @@
 //! What was measured for an expectation.
 
 use crate::outcome::MeasureUnit;
-use quorate_engine::time::Span;
+use quorate_manifest::time::Span;
 
 /// A value with its unit.
 pub(super) struct MeasuredValue {

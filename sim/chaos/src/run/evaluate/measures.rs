@@ -4,11 +4,11 @@ use super::client_measures::{availability, outside_elections, recovery};
 use super::latency::latency;
 use super::measured_value::MeasuredValue;
 use super::repair;
-use crate::obstacle::ObstacleKind;
 use crate::run::evidence::{InjectedFault, PlayedPhase, RunEvidence};
 use crate::scenario::{Expectation, ScenarioMeasure};
-use quorate_engine::text::count_text;
-use quorate_engine::time::{Span, Time};
+use quorate_manifest::text::count_text;
+use quorate_manifest::time::{Span, Time};
+use quorate_world::obstacle::ObstacleKind;
 
 /// What an expectation measures, or why there was nothing to measure.
 pub(super) fn measure(

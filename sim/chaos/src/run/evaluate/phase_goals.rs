@@ -43,7 +43,7 @@ fn outcome(phase: &ScenarioPhase, goal: PhaseGoal, played: &PlayedPhase) -> Expe
 #[cfg(test)]
 mod tests {
     use super::*;
-    use quorate_engine::time::{Span, Time};
+    use quorate_manifest::time::{Span, Time};
 
     #[test]
     fn phase_that_needs_all_its_time_fails_where_it_might_have_ended() {

@@ -1,10 +1,10 @@
 //! What databases lost, and how long their repair took.
 
 use super::measured_value::MeasuredValue;
-use crate::database::DatabaseHistory;
 use crate::run::evidence::RunEvidence;
-use quorate_engine::text::count_text;
-use quorate_engine::time::{Span, Time};
+use quorate_manifest::text::count_text;
+use quorate_manifest::time::{Span, Time};
+use quorate_world::database::DatabaseHistory;
 
 fn history<'a>(evidence: &'a RunEvidence, of: &str) -> Result<&'a DatabaseHistory, String> {
     let found = evidence.databases.get(of);

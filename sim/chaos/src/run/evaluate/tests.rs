@@ -3,8 +3,8 @@
 
 use super::*;
 use crate::run::evidence::{ClientEvidence, InjectedFault, PlayedPhase};
-use crate::traffic::{RequestError, RequestStats};
-use quorate_engine::time::{Span, Time};
+use quorate_manifest::time::{Span, Time};
+use quorate_world::traffic::{RequestError, RequestStats};
 
 fn at(seconds: u64) -> Time {
     Time::ZERO + Span::from_secs(seconds)

@@ -5,11 +5,11 @@ use super::early_end::OBSERVATION_LIMIT;
 use super::start::{StartSettings, StartedWorld};
 use crate::run::evidence::unsteady;
 use crate::scenario::{ClientRequest, Clients};
-use crate::traffic::RequestKind;
-use crate::world::{ClientSite, SimWorld};
-use quorate_engine::engine::settled_inputs;
-use quorate_engine::manifest::{LbKind, Manifest, Workload};
-use quorate_engine::time::{Span, Time};
+use quorate_manifest::manifest::{LbKind, Manifest, Workload};
+use quorate_manifest::time::{Span, Time};
+use quorate_reconcile::engine::settled_inputs;
+use quorate_world::traffic::RequestKind;
+use quorate_world::world::{ClientSite, SimWorld};
 use std::sync::Arc;
 
 /// How long the orchestrator may take to build a cluster, however small it is.
@@ -166,9 +166,9 @@ fn kind_of(clients: &Clients, manifest: &Manifest) -> RequestKind {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use quorate_engine::manifest;
+    use quorate_manifest::manifest;
 
-    const THREE_CLOUDS: &str = include_str!("../../../../scenarios/manifests/three-clouds.yaml");
+    const THREE_CLOUDS: &str = include_str!("../../../../../scenarios/manifests/three-clouds.yaml");
 
     #[test]
     fn build_limit_follows_the_number_of_machines() {

@@ -1,9 +1,9 @@
 //! Changes on purpose: another manifest, a part of it, or the size of a workload.
 
 use super::ModelRun;
-use crate::outcome::TimelineTrack;
 use crate::scenario::{PoolSize, ScenarioChange};
-use quorate_engine::manifest::{Manifest, Provider};
+use quorate_manifest::manifest::{Manifest, Provider};
+use quorate_world::timeline::TimelineTrack;
 use std::sync::Arc;
 
 impl ModelRun<'_> {
@@ -114,10 +114,10 @@ fn resized(manifest: &Manifest, size: &PoolSize) -> Manifest {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use quorate_engine::manifest;
+    use quorate_manifest::manifest;
     use std::num::NonZeroU32;
 
-    const CLUSTER: &str = include_str!("../../../../scenarios/manifests/three-clouds.yaml");
+    const CLUSTER: &str = include_str!("../../../../../scenarios/manifests/three-clouds.yaml");
 
     #[test]
     fn resized_pool_has_as_many_nodes_as_asked_for() {

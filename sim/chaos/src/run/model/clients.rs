@@ -2,8 +2,8 @@
 
 use crate::run::clients::{client_retries, client_systems};
 use crate::scenario::Clients;
-use crate::traffic::{Arrivals, HappyEyeballs, PopulationSettings, RequestKind};
-use quorate_engine::time::Span;
+use quorate_manifest::time::Span;
+use quorate_world::traffic::{Arrivals, HappyEyeballs, PopulationSettings, RequestKind};
 
 /// Connection attempt delay of RFC 8305, section 5.
 const HEAD_START: Span = Span::from_ms(250);

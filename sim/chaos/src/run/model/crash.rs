@@ -4,10 +4,11 @@
 use super::ModelRun;
 use super::build::build_limit;
 use crate::run::timeline::target_rng;
-use crate::scenario::{Fault, FaultVerb, Scenario, ScenarioStart};
-use crate::world::CrashPoint;
-use quorate_engine::random::Seed;
-use quorate_engine::time::Span;
+use crate::scenario::{Scenario, ScenarioStart};
+use quorate_manifest::time::Span;
+use quorate_model::random::Seed;
+use quorate_world::fault::{Fault, FaultVerb};
+use quorate_world::world::CrashPoint;
 
 /// The crash that is set up before the orchestrator starts. All others happen at their times.
 fn planned_crash(scenario: &Scenario) -> Option<&Fault> {

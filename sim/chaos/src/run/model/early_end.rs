@@ -3,8 +3,8 @@
 use super::{ModelRun, longer_caching};
 use crate::run::timeline::ScenarioTimeline;
 use crate::scenario::PhaseGoal;
-use crate::traffic::stats::CALM;
-use quorate_engine::time::{Span, Time};
+use quorate_manifest::time::{Span, Time};
+use quorate_world::traffic::stats::CALM;
 
 /// How often the world is asked.
 pub(super) const CHECK_INTERVAL: Span = Span::from_secs(1);

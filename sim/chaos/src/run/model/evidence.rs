@@ -1,14 +1,15 @@
 //! The evidence of a simulated run, from the world as it was left.
 
 use super::{ModelRun, is_planned_crash};
-use crate::database::DatabaseHistory;
-use crate::kube::WorkloadId;
-use crate::outcome::{ExpectationOutcome, RunOutcome, TimelineNote, TimelineTrack, Verdict};
+use crate::outcome::{ExpectationOutcome, RunOutcome, Verdict};
 use crate::run::cause::PlayedRun;
 use crate::run::conclude::{RunFacts, check, conclude, validity};
 use crate::run::evidence::{ClientEvidence, RunEvidence};
-use crate::world::{Invariant, InvariantViolation};
-use quorate_engine::time::Time;
+use quorate_manifest::time::Time;
+use quorate_world::database::DatabaseHistory;
+use quorate_world::kube::WorkloadId;
+use quorate_world::timeline::{TimelineNote, TimelineTrack};
+use quorate_world::world::{Invariant, InvariantViolation};
 use std::collections::BTreeMap;
 
 /// Invariants that every run checks.

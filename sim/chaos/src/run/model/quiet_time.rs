@@ -8,8 +8,8 @@ use crate::outcome::{ExpectationOutcome, Verdict};
 use crate::run::conclude::check;
 use crate::run::timeline::ScenarioTimeline;
 use crate::scenario::ScenarioStart;
-use crate::traffic::stats::CALM;
-use quorate_engine::time::{Span, Time};
+use quorate_manifest::time::{Span, Time};
+use quorate_world::traffic::stats::CALM;
 
 /// After each change so much is played: more than any timer takes that runs once, such as the ten minutes
 /// after which an idle node is removed.

@@ -3,12 +3,12 @@
 //! Must not influence the world.
 
 use super::watch::ClusterWatch;
-use crate::kube::PodId;
-use crate::recording::{ClusterFact, RunRecording, SUCCESS_WINDOW_S};
-use crate::traffic::SecondCounts;
-use crate::world::SimWorld;
-use quorate_engine::manifest::Manifest;
-use quorate_engine::time::{Span, Time};
+use quorate_manifest::manifest::Manifest;
+use quorate_manifest::time::{Span, Time};
+use quorate_world::kube::PodId;
+use quorate_world::recording::{ClusterFact, RunRecording, SUCCESS_WINDOW_S};
+use quorate_world::traffic::SecondCounts;
+use quorate_world::world::SimWorld;
 use std::collections::BTreeMap;
 
 /// A recording that is not finished.

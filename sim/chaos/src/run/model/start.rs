@@ -5,11 +5,11 @@
 
 use crate::run::PreparedScenario;
 use crate::scenario::{Clients, Orchestrator, RoundTrip, Scenario, ScenarioStart};
-use crate::world::{SimWorld, WorldSettings};
-use quorate_engine::engine::Mode;
-use quorate_engine::manifest::Manifest;
-use quorate_engine::random::Seed;
-use quorate_engine::units::Duration;
+use quorate_manifest::manifest::Manifest;
+use quorate_manifest::units::Duration;
+use quorate_model::random::Seed;
+use quorate_reconcile::engine::Mode;
+use quorate_world::world::{SimWorld, WorldSettings};
 use std::sync::Arc;
 
 /// All that a scenario says about the time before its first phase. The world is made from this and the
@@ -116,13 +116,13 @@ mod tests {
     use super::*;
     use crate::run::evidence::PlayedPhase;
     use crate::run::model::ModelRun;
-    use crate::scenario::Fault;
-    use quorate_engine::manifest;
-    use quorate_engine::time::{Span, Time};
+    use quorate_manifest::manifest;
+    use quorate_manifest::time::{Span, Time};
+    use quorate_world::fault::Fault;
     use serde_json::{Value, json};
     use std::collections::BTreeMap;
 
-    const THREE_CLOUDS: &str = include_str!("../../../../scenarios/manifests/three-clouds.yaml");
+    const THREE_CLOUDS: &str = include_str!("../../../../../scenarios/manifests/three-clouds.yaml");
 
     /// A scenario after a change of its document.
     fn prepared(change: impl Fn(&mut Value)) -> PreparedScenario {

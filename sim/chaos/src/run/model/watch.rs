@@ -4,13 +4,14 @@
 
 mod pods;
 
-use crate::ids::EndpointId;
-use crate::obstacle::{Obstacle, ObstacleEpisode, ObstacleKind};
-use crate::outcome::{LossAftermath, TimelineNote, TimelineTrack};
-use crate::world::SimWorld;
+use crate::outcome::LossAftermath;
 use pods::PodWatch;
-use quorate_engine::manifest::{Cluster, Manifest};
-use quorate_engine::time::{Span, Time};
+use quorate_manifest::manifest::{Cluster, Manifest};
+use quorate_manifest::time::{Span, Time};
+use quorate_world::ids::EndpointId;
+use quorate_world::obstacle::{Obstacle, ObstacleEpisode, ObstacleKind};
+use quorate_world::timeline::{TimelineNote, TimelineTrack};
+use quorate_world::world::SimWorld;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The times of runs allow for a TTL of this length.

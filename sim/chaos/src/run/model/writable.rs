@@ -2,8 +2,8 @@
 //! whose clients do not write.
 
 use super::ModelRun;
-use crate::scenario::{Fault, FaultProcess, FaultVerb, ProviderPlane, TargetPick};
-use crate::traffic::RequestKind;
+use quorate_world::fault::{Fault, FaultProcess, FaultVerb, ProviderPlane, TargetPick};
+use quorate_world::traffic::RequestKind;
 
 impl ModelRun<'_> {
     /// Whether a phase is unavailable by design, and no requests show it.

@@ -2,7 +2,7 @@
 
 use super::ScenarioTimeline;
 use crate::scenario::ScenarioPhase;
-use quorate_engine::time::Time;
+use quorate_manifest::time::Time;
 
 impl<'a> ScenarioTimeline<'a> {
     /// The phase that is played.
@@ -37,8 +37,8 @@ mod tests {
     use crate::run::evidence::{InjectedFault, PlayedPhase};
     use crate::run::timeline::{ScenarioTimeline, TimelineStep};
     use crate::scenario::Scenario;
-    use quorate_engine::document;
-    use quorate_engine::time::{Span, Time};
+    use quorate_manifest::document;
+    use quorate_manifest::time::{Span, Time};
 
     const SCENARIO: &[u8] = b"
         {apiVersion: quorate.dev/v1, kind: Scenario, name: s, manifest: m,

@@ -1,8 +1,9 @@
 //! When faults end: with their phase at the latest, or when a later phase begins.
 
 use super::{ScenarioTimeline, TimelineStep};
-use crate::scenario::{Fault, Scenario};
-use quorate_engine::time::Time;
+use crate::scenario::Scenario;
+use quorate_manifest::time::Time;
+use quorate_world::fault::Fault;
 
 impl ScenarioTimeline<'_> {
     /// When a fault of the current phase ends at the latest if it begins now. A phase that ends early
@@ -49,8 +50,8 @@ mod tests {
     use crate::run::evidence::InjectedFault;
     use crate::run::timeline::{ScenarioTimeline, TimelineStep};
     use crate::scenario::Scenario;
-    use quorate_engine::document;
-    use quorate_engine::time::{Span, Time};
+    use quorate_manifest::document;
+    use quorate_manifest::time::{Span, Time};
 
     fn at(secs: u64) -> Time {
         Time::ZERO + Span::from_secs(secs)

@@ -2,7 +2,7 @@
 //! world's clock.
 
 use super::ScenarioTimeline;
-use quorate_engine::time::{Span, Time};
+use quorate_manifest::time::{Span, Time};
 
 impl ScenarioTimeline<'_> {
     /// Time of the current phase was skipped, and nothing was planned in it.
@@ -25,8 +25,8 @@ mod tests {
     use crate::run::evidence::InjectedFault;
     use crate::run::timeline::{ScenarioTimeline, TimelineStep};
     use crate::scenario::Scenario;
-    use quorate_engine::document;
-    use quorate_engine::time::{Span, Time};
+    use quorate_manifest::document;
+    use quorate_manifest::time::{Span, Time};
 
     const SCENARIO: &[u8] = b"
         {apiVersion: quorate.dev/v1, kind: Scenario, name: s, manifest: m,

@@ -2,8 +2,8 @@
 
 use super::ScenarioValidator;
 use crate::scenario::ScenarioChange;
-use quorate_engine::diagnostic::Path;
-use quorate_engine::manifest::major_minor;
+use quorate_manifest::diagnostic::Path;
+use quorate_manifest::manifest::major_minor;
 
 impl ScenarioValidator<'_> {
     pub(super) fn change(&mut self, change: &ScenarioChange, path: &Path) {
@@ -84,9 +84,9 @@ impl ScenarioValidator<'_> {
 mod tests {
     use crate::run::validate;
     use crate::scenario::Scenario;
-    use quorate_engine::{document, manifest};
+    use quorate_manifest::{document, manifest};
 
-    const CLUSTER: &str = include_str!("../../../../scenarios/manifests/three-clouds.yaml");
+    const CLUSTER: &str = include_str!("../../../../../scenarios/manifests/three-clouds.yaml");
 
     fn codes(change: &str, kubernetes: bool) -> Vec<&'static str> {
         let text = format!(

@@ -2,9 +2,9 @@
 
 use super::ScenarioValidator;
 use crate::scenario::Clients;
-use quorate_engine::catalog::{self, normal_name};
-use quorate_engine::diagnostic::{Path, nearest};
-use quorate_engine::manifest::{Place, ProviderKind};
+use quorate_manifest::diagnostic::{Path, nearest};
+use quorate_manifest::manifest::{Place, ProviderKind};
+use quorate_model::catalog::{self, normal_name};
 
 impl ScenarioValidator<'_> {
     pub(super) fn distance(&mut self, clients: &Clients, path: &Path) {
@@ -55,9 +55,9 @@ impl ScenarioValidator<'_> {
 mod tests {
     use crate::run::validate;
     use crate::scenario::Scenario;
-    use quorate_engine::{document, manifest};
+    use quorate_manifest::{document, manifest};
 
-    const CLUSTER: &str = include_str!("../../../../scenarios/manifests/three-clouds.yaml");
+    const CLUSTER: &str = include_str!("../../../../../scenarios/manifests/three-clouds.yaml");
 
     fn found(clients: &str) -> Vec<(&'static str, String)> {
         let text = format!(

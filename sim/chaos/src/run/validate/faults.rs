@@ -1,10 +1,10 @@
 //! The rules of faults: the fields that each requires, and its targets.
 
 use super::ScenarioValidator;
-use crate::scenario::{Fault, FaultProcess, FaultTarget, FaultVerb};
-use quorate_engine::diagnostic::Path;
-use quorate_engine::manifest::ProviderKind;
-use quorate_engine::time::Span;
+use quorate_manifest::diagnostic::Path;
+use quorate_manifest::manifest::ProviderKind;
+use quorate_manifest::time::Span;
+use quorate_world::fault::{Fault, FaultProcess, FaultTarget, FaultVerb};
 
 /// The least and the largest factor of a slow machine. A synced write usually takes a few
 /// milliseconds, so the largest factor is a disk that stands still.
@@ -234,9 +234,9 @@ fn has_two_sides(fault: &Fault) -> bool {
 mod tests {
     use crate::run::validate;
     use crate::scenario::Scenario;
-    use quorate_engine::{document, manifest};
+    use quorate_manifest::{document, manifest};
 
-    const CLUSTER: &str = include_str!("../../../../scenarios/manifests/three-clouds.yaml");
+    const CLUSTER: &str = include_str!("../../../../../scenarios/manifests/three-clouds.yaml");
 
     #[test]
     fn fault_outlasts_its_phase_only_until_a_later_one() {

@@ -5,9 +5,9 @@ use super::ScenarioValidator;
 use crate::run::evaluate::bound;
 use crate::run::share::requests_needed;
 use crate::scenario::{Clients, Expectation, ScenarioMeasure, ScenarioPhase};
-use crate::traffic::stats::CALM;
-use quorate_engine::diagnostic::{Finding, Path};
-use quorate_engine::units::Percent;
+use quorate_manifest::diagnostic::{Finding, Path};
+use quorate_manifest::units::Percent;
+use quorate_world::traffic::stats::CALM;
 
 impl ScenarioValidator<'_> {
     pub(super) fn percentile(&mut self, expected: &Expectation, path: &Path) {
@@ -106,9 +106,9 @@ fn nothing_to_recover_from(phases: &[&ScenarioPhase], path: &Path) -> Option<Fin
 mod tests {
     use crate::run::validate;
     use crate::scenario::Scenario;
-    use quorate_engine::{document, manifest};
+    use quorate_manifest::{document, manifest};
 
-    const CLUSTER: &str = include_str!("../../../../scenarios/manifests/three-clouds.yaml");
+    const CLUSTER: &str = include_str!("../../../../../scenarios/manifests/three-clouds.yaml");
 
     fn codes(expected: &str) -> Vec<&'static str> {
         let text = format!(

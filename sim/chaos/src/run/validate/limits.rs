@@ -2,13 +2,14 @@
 //!
 //! A run needs about 10 MB for each simulated hour, and 50 MB for a million requests.
 
-use crate::scenario::{Clients, Fault, Scenario, ScenarioPhase};
-use quorate_engine::diagnostic::{Finding, Path};
-use quorate_engine::time::Span;
-use quorate_engine::units::{Duration, Rate};
+use crate::scenario::{Clients, Scenario, ScenarioPhase};
+use quorate_manifest::diagnostic::{Finding, Path};
+use quorate_manifest::time::Span;
+use quorate_manifest::units::{Duration, Rate};
 use quorate_validate::limits::{
     DURATION_MAX, LimitCheck, NODES_MAX, PODS_MAX, RTT_MAX, TOO_LARGE, WAIT_MAX,
 };
+use quorate_world::fault::Fault;
 
 const SEEDS_MAX: u32 = 1_000_000;
 /// The most time that is simulated in full: a week.
@@ -115,9 +116,9 @@ fn whole_run(check: &mut LimitCheck<'_>, scenario: &Scenario) {
 mod tests {
     use crate::run::validate;
     use crate::scenario::Scenario;
-    use quorate_engine::{document, manifest};
+    use quorate_manifest::{document, manifest};
 
-    const CLUSTER: &str = include_str!("../../../../scenarios/manifests/three-clouds.yaml");
+    const CLUSTER: &str = include_str!("../../../../../scenarios/manifests/three-clouds.yaml");
 
     /// The places of the findings, with more fields for the scenario, its clients and its phase.
     fn found(top: &str, clients: &str, phase: &str) -> Vec<String> {

@@ -1,7 +1,7 @@
 //! Whether a manifest that no person wrote can be used.
 
-use quorate_engine::diagnostic::Severity;
-use quorate_engine::manifest::{Manifest, Resilience};
+use quorate_manifest::diagnostic::Severity;
+use quorate_manifest::manifest::{Manifest, Resilience};
 
 /// Whether a cluster with these objectives has no errors.
 pub(crate) fn is_valid_with(manifest: &Manifest, resilience: Resilience) -> bool {

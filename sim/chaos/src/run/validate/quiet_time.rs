@@ -1,8 +1,9 @@
 //! Phases whose quiet time is skipped need some: no fault may last until their end.
 
 use super::ScenarioValidator;
-use crate::scenario::{Fault, ScenarioPhase};
-use quorate_engine::diagnostic::Path;
+use crate::scenario::ScenarioPhase;
+use quorate_manifest::diagnostic::Path;
+use quorate_world::fault::Fault;
 
 impl ScenarioValidator<'_> {
     pub(super) fn quiet_time(&mut self, phase: &ScenarioPhase, path: &Path) {
@@ -27,9 +28,9 @@ impl ScenarioValidator<'_> {
 mod tests {
     use crate::run::validate;
     use crate::scenario::Scenario;
-    use quorate_engine::{document, manifest};
+    use quorate_manifest::{document, manifest};
 
-    const CLUSTER: &str = include_str!("../../../../scenarios/manifests/three-clouds.yaml");
+    const CLUSTER: &str = include_str!("../../../../../scenarios/manifests/three-clouds.yaml");
 
     #[test]
     fn quiet_time_is_skipped_only_where_there_is_some() {

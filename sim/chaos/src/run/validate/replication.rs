@@ -2,8 +2,8 @@
 
 use super::ScenarioValidator;
 use crate::scenario::{Expectation, ScenarioMeasure};
-use quorate_engine::diagnostic::Path;
-use quorate_engine::manifest::DataSet;
+use quorate_manifest::diagnostic::Path;
+use quorate_manifest::manifest::DataSet;
 
 impl ScenarioValidator<'_> {
     pub(super) fn database(&mut self, expected: &Expectation, path: &Path) {
@@ -34,9 +34,9 @@ impl ScenarioValidator<'_> {
 mod tests {
     use crate::run::validate;
     use crate::scenario::Scenario;
-    use quorate_engine::{document, manifest};
+    use quorate_manifest::{document, manifest};
 
-    const CLUSTER: &str = include_str!("../../../../scenarios/manifests/three-clouds.yaml");
+    const CLUSTER: &str = include_str!("../../../../../scenarios/manifests/three-clouds.yaml");
 
     fn codes(data: &str, expected: &str) -> Vec<&'static str> {
         let text = format!(

@@ -5,10 +5,12 @@
 //! size, and a zone that the manifest does not name may be any.
 
 use super::ScenarioValidator;
-use crate::scenario::{Fault, FaultProcess, FaultTarget, FaultVerb, TargetCandidate, TargetPick};
-use quorate_engine::diagnostic::Path;
-use quorate_engine::manifest::{NodePool, Provider, ProviderKind};
-use quorate_validate::domains::{LostServices, OutageArea};
+use quorate_manifest::diagnostic::Path;
+use quorate_manifest::manifest::{NodePool, Provider, ProviderKind};
+use quorate_model::domains::{LostServices, OutageArea};
+use quorate_world::fault::{
+    Fault, FaultProcess, FaultTarget, FaultVerb, TargetCandidate, TargetPick,
+};
 use std::collections::BTreeSet;
 
 const CODE: &str = "no-target";

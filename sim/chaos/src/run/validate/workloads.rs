@@ -1,9 +1,10 @@
 //! Clients and faults that aim at a workload.
 
 use super::ScenarioValidator;
-use crate::scenario::{Clients, Fault, FaultProcess, FaultTarget, FaultVerb, TargetPick};
-use quorate_engine::diagnostic::Path;
-use quorate_engine::manifest::Workload;
+use crate::scenario::Clients;
+use quorate_manifest::diagnostic::Path;
+use quorate_manifest::manifest::Workload;
+use quorate_world::fault::{Fault, FaultProcess, FaultTarget, FaultVerb, TargetPick};
 
 impl<'a> ScenarioValidator<'a> {
     fn known_workload(&mut self, name: &str, path: &Path) -> Option<&'a Workload> {
@@ -78,10 +79,10 @@ impl<'a> ScenarioValidator<'a> {
 #[cfg(test)]
 mod tests {
     use crate::run::validate;
-    use quorate_engine::manifest::load;
+    use quorate_manifest::manifest::load;
     use serde_json::{Value, json};
 
-    const CLUSTER: &str = include_str!("../../../../scenarios/manifests/two-coasts.yaml");
+    const CLUSTER: &str = include_str!("../../../../../scenarios/manifests/two-coasts.yaml");
 
     fn places(clients: Value, faults: Value) -> Vec<String> {
         let scenario = serde_json::from_value(json!({

@@ -2,10 +2,10 @@
 
 use crate::data::{LOCAL, cluster};
 use crate::passing::passing_runs;
-use quorate_engine::manifest::{Manifest, Workload};
-use quorate_sim::outcome::{RunOutcome, Verdict};
-use quorate_sim::run::PreparedScenario;
-use quorate_sim::suite::suite;
+use quorate_chaos::outcome::{RunOutcome, Verdict};
+use quorate_chaos::run::PreparedScenario;
+use quorate_chaos::suite::suite;
+use quorate_manifest::manifest::{Manifest, Workload};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 

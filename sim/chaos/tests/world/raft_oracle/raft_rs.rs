@@ -1,9 +1,9 @@
 //! A raft-rs node with its own storage, and the conversions to compare it with our member.
 
-use quorate_sim::etcd::log::{EntryId, EntryPayload, EntryTree, GENESIS};
-use quorate_sim::etcd::member_id::{ConfigChange, MemberConfig as Membership, MemberId};
-use quorate_sim::etcd::message::{RaftMessage as Ours, RaftMessageBody};
-use quorate_sim::etcd::raft::{DurableState, RaftMember, RaftRole, RaftSettings};
+use quorate_world::etcd::log::{EntryId, EntryPayload, EntryTree, GENESIS};
+use quorate_world::etcd::member_id::{ConfigChange, MemberConfig as Membership, MemberId};
+use quorate_world::etcd::message::{RaftMessage as Ours, RaftMessageBody};
+use quorate_world::etcd::raft::{DurableState, RaftMember, RaftRole, RaftSettings};
 use raft::eraftpb::{ConfChange, ConfChangeType, ConfState, Entry, EntryType};
 use raft::eraftpb::{Message, MessageType};
 use raft::storage::MemStorage;

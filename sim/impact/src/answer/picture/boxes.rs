@@ -1,7 +1,7 @@
 //! Groups the nodes of a cluster into the boxes of its picture.
 
 use crate::result::NodePlace;
-use quorate_report::PictureSlot;
+use quorate_pages::PictureSlot;
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 

@@ -1,6 +1,6 @@
 //! Charts of the sample.
 
-use quorate_report::{
+use quorate_pages::{
     ChartBar, ChartColour, ChartDrawing, ChartLevel, ChartRow, ChartTimeline, ChartTrack, MapPlace,
     PageBlock, PageChart,
 };

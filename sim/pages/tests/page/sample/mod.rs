@@ -5,7 +5,7 @@ mod opening;
 mod tables;
 
 pub(crate) use opening::opening;
-use quorate_report::{Page, PageBlock, PageSection, Tone};
+use quorate_pages::{Page, PageBlock, PageSection, Tone};
 
 /// The report.
 pub(crate) fn page() -> Page {

@@ -1,8 +1,8 @@
 //! An opening made by hand: a worker is lost and its pod moves, and a second run in which nothing happens.
 
-use quorate_report::ItemLook::{Lost, Moved, Waits, Works};
-use quorate_report::ItemShape::{Copy, Entry, Member, Pod, State};
-use quorate_report::{
+use quorate_pages::ItemLook::{Lost, Moved, Waits, Works};
+use quorate_pages::ItemShape::{Copy, Entry, Member, Pod, State};
+use quorate_pages::{
     FirstStep, PageAnswer, PageOpening, PictureItem, PictureRun, PictureSlot, TableCell, Tone,
 };
 use std::ops::Range;

@@ -1,7 +1,7 @@
 //! Tables of the sample.
 
 use Tone::{Bad, Good, Plain, Unknown, Warn};
-use quorate_report::{PageTable, TableCell, TableColumn, Tone};
+use quorate_pages::{PageTable, TableCell, TableColumn, Tone};
 
 /// Titles; those that begin with `#` are of figures.
 fn columns(titles: &[&str]) -> Vec<TableColumn> {

@@ -5,7 +5,7 @@ use super::regions::CandidateRegion;
 use super::{ChangedPart, ManifestChange, remove, replace};
 use crate::advice::{PatchOperation, apply};
 use crate::data::PlanningData;
-use quorate_engine::manifest::{Manifest, Role};
+use quorate_manifest::manifest::{Manifest, Role};
 use serde_json::json;
 use std::collections::BTreeMap;
 

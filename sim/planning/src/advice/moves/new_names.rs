@@ -2,7 +2,7 @@
 
 use super::{ChangedPart, ManifestChange, add};
 use crate::advice::PatchOperation;
-use quorate_engine::manifest::{Cluster, Manifest};
+use quorate_manifest::manifest::{Cluster, Manifest};
 use serde_json::json;
 
 /// Stands for a zone of the user's, where the manifest names none.

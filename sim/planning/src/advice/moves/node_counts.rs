@@ -4,7 +4,7 @@ use super::one_more::{capacity, of_role, one_more};
 use super::regions::CandidateRegion;
 use super::{ChangedPart, ManifestChange, add, replace};
 use crate::data::PlanningData;
-use quorate_engine::manifest::{Manifest, Role};
+use quorate_manifest::manifest::{Manifest, Role};
 use serde_json::json;
 
 /// One load balancer more, in every entry point; or one less.

@@ -5,8 +5,8 @@ use super::regions::CandidateRegion;
 use super::{add, replace};
 use crate::advice::PatchOperation;
 use crate::data::PlanningData;
-use quorate_engine::catalog;
-use quorate_engine::manifest::{Manifest, NodePool, Resources, Role};
+use quorate_manifest::manifest::{Manifest, NodePool, Resources, Role};
+use quorate_model::catalog;
 use serde_json::json;
 
 /// The cheapest machine type of a region that is at least as large and runs the image there.
@@ -87,8 +87,8 @@ pub(super) fn one_more(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use quorate_engine::manifest::ProviderKind;
-    use quorate_engine::units::{Bytes, Cpu};
+    use quorate_manifest::manifest::ProviderKind;
+    use quorate_manifest::units::{Bytes, Cpu};
 
     #[test]
     fn cheapest_machine_runs_the_image() {

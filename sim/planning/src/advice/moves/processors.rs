@@ -1,6 +1,6 @@
 //! Which machine types have ARM processors. An image is for one kind of processor.
 
-use quorate_engine::manifest::ProviderKind;
+use quorate_manifest::manifest::ProviderKind;
 
 /// Whether a machine type has ARM processors, by its vendor's rule for names.
 pub(super) fn has_arm(kind: ProviderKind, machine_type: &str) -> bool {

@@ -4,8 +4,8 @@ use super::add;
 use super::processors::has_arm;
 use crate::advice::PatchOperation;
 use crate::data::PlanningData;
-use quorate_engine::catalog;
-use quorate_engine::manifest::{Manifest, ProviderKind};
+use quorate_manifest::manifest::{Manifest, ProviderKind};
+use quorate_model::catalog;
 use serde_json::json;
 
 /// Images whose names the vendors do not change, for x86 processors.

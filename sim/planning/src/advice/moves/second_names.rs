@@ -1,7 +1,7 @@
 //! All DNS names at a second provider. Resolvers ask the one that still answers.
 
 use super::{ChangedPart, ManifestChange, add};
-use quorate_engine::manifest::{Dns, Manifest, Provider, ProviderKind};
+use quorate_manifest::manifest::{Dns, Manifest, Provider, ProviderKind};
 use serde_json::json;
 
 /// One change for each provider that could answer for the names, too. Without one, name servers are added.

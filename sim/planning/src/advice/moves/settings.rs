@@ -1,8 +1,8 @@
 //! Changes that need no other machines: DNS names, storage, and the pods of workloads.
 
 use super::{ChangedPart, ManifestChange, add, replace};
-use quorate_engine::manifest::{Domain, LbKind, Manifest, StorageEngine};
-use quorate_report::count_text;
+use quorate_manifest::manifest::{Domain, LbKind, Manifest, StorageEngine};
+use quorate_manifest::text::count_text;
 use serde_json::json;
 
 pub(super) fn dns_names(manifest: &Manifest, moves: &mut Vec<ManifestChange>) {

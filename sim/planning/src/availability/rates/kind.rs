@@ -1,8 +1,9 @@
 //! The kind of a failure domain, and the assumption that has its rate.
 
 use crate::availability::assumed_values::AssumedValues;
-use crate::design::{Design, DomainKind, FailureDomain};
-use quorate_engine::manifest::ProviderKind;
+use crate::design::Design;
+use quorate_manifest::manifest::ProviderKind;
+use quorate_model::domains::{DomainKind, FailureDomain};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum FailureKind {

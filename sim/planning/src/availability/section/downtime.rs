@@ -3,7 +3,7 @@
 use super::figures::{minutes, significant, time, unknown};
 use crate::availability::Availability;
 use crate::failures::name_cell;
-use quorate_report::{ChartDrawing, PageChart, PageTable, TableCell, TableColumn, Tone};
+use quorate_pages::{ChartDrawing, PageChart, PageTable, TableCell, TableColumn, Tone};
 
 /// Cut sets shown for each subject.
 const SETS: usize = 5;

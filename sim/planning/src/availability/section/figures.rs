@@ -1,6 +1,6 @@
 //! Figures as people say them.
 
-use quorate_report::TableCell;
+use quorate_pages::TableCell;
 
 pub(super) fn unknown() -> TableCell {
     TableCell::unknown("not known").shown_as("unknown")

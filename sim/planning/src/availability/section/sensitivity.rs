@@ -2,7 +2,7 @@
 
 use super::figures::{significant, time};
 use crate::availability::AvailabilitySubject;
-use quorate_report::{ChartDrawing, PageChart, PageTable, TableCell, TableColumn};
+use quorate_pages::{ChartDrawing, PageChart, PageTable, TableCell, TableColumn};
 
 /// Assumptions shown.
 const SWINGS: usize = 12;

@@ -2,7 +2,7 @@
 
 use super::*;
 use proptest::prelude::*;
-use quorate_engine::random::{Seed, SeededRng};
+use quorate_model::random::{Seed, SeededRng};
 
 pub(super) fn one_of<'a>(stream: &mut SeededRng, of: &[&'a str]) -> &'a str {
     of[stream.below(of.len() as u64) as usize]

@@ -5,7 +5,7 @@ use crate::availability::{AvailabilityOptions, SubjectKind, availability};
 use crate::data::PlanningData;
 use crate::failures::failure_table_for_search;
 use crate::recovery::Elections;
-use quorate_engine::random::Seed;
+use quorate_model::random::Seed;
 
 const POOLS: [PoolOf<'static>; 3] = [
     ("w1", "a", "fsn1", 1, 4, None),

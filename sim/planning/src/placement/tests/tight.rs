@@ -3,7 +3,7 @@
 use super::loops::one_of;
 use super::*;
 use proptest::prelude::*;
-use quorate_engine::random::Seed;
+use quorate_model::random::Seed;
 
 /// Tries every pod on every node.
 fn by_trying(site: &SchedulerInput, room: FreeRoom<'_>) -> bool {

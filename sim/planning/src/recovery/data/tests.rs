@@ -1,6 +1,6 @@
 use super::*;
 use crate::placement::tests::design;
-use quorate_engine::manifest::{Manifest, Role};
+use quorate_manifest::manifest::{Manifest, Role};
 use serde_json::json;
 use std::sync::Arc;
 

@@ -11,7 +11,7 @@ use super::super::cut_sets::CutSetDiagram;
 use super::super::forest::{DiagramForest, DiagramTooLarge};
 use super::super::{FailureEventId, FailureFormula, FailureSystem};
 use super::{Estimate, Quantiles, simulate_outage};
-use quorate_engine::random::{Seed, SeededRng};
+use quorate_model::random::{Seed, SeededRng};
 use schemars::JsonSchema;
 use serde::Serialize;
 use std::collections::BTreeMap;

@@ -3,7 +3,7 @@
 use super::formulas::{Truth, enumerated, event, system_of};
 use proptest::strategy::{Strategy as _, ValueTree as _};
 use proptest::test_runner::{Config, RngAlgorithm, TestRng, TestRunner};
-use quorate_engine::random::Seed;
+use quorate_model::random::Seed;
 use quorate_planning::reliability::simulation::{SamplingMethod, simulate_all, simulate_outages};
 use quorate_planning::reliability::{
     DiagramForest, FailureEvent, FailureEventId, FailureFormula, FailureRepairRate, FailureSystem,

@@ -1,9 +1,9 @@
 //! What kubectl would list in a cluster that runs a design.
 
 use crate::objects::webhook_configuration;
-use quorate_engine::placement::{ResourceList, label};
-use quorate_engine::scheduling::topology_node;
 use quorate_kubernetes::Objects;
+use quorate_model::scheduling::topology_node;
+use quorate_placement::{ResourceList, label};
 use quorate_planning::design::Design;
 use serde_json::{Value, json};
 

@@ -4,11 +4,11 @@
 //! notices early, because the zone still looks healthy, and evicts its pods. A real control plane does
 //! the same (`docs/test-results/dump-analysis.md`). The evaluator gives each workload the worse outcome.
 
-use quorate_engine::scheduling::pod_template;
-use quorate_engine::time::Time;
+use quorate_manifest::time::Time;
+use quorate_model::scheduling::pod_template;
 use quorate_planning::design::Design;
 use quorate_rules::ZoneHealth;
-use quorate_sim::kube::KubeSettings;
+use quorate_world::kube::KubeSettings;
 
 /// How the race went in one run of the world.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

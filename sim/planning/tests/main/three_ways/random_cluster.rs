@@ -1,8 +1,8 @@
 //! Random clusters whose verdicts follow from where their pods are, whatever the scheduler chooses next.
 
 use crate::objects::{controller, object, pool, selector, webhook};
-use quorate_engine::placement::label;
-use quorate_engine::random::{SeededRng, shuffle};
+use quorate_model::random::{SeededRng, shuffle};
+use quorate_placement::label;
 use serde_json::{Value, json};
 
 const WORKLOADS: [&str; 5] = ["policy", "large", "web", "cart", "store"];

@@ -5,9 +5,9 @@ use crate::cloud::creation::lag_of;
 use crate::cloud::faults::ResourcePlace;
 use crate::cloud::resources::{InstalledResource, ResourceLife};
 use crate::cloud::{CloudEffect, CloudEnv, SimCloud};
-use quorate_engine::resource::{Kind, ResourceSpec};
-use quorate_engine::seam::{ApiError, Call, CallResult, ErrorClass, Reply};
-use quorate_engine::time::Span;
+use quorate_manifest::time::Span;
+use quorate_model::call::{ApiError, Call, CallResult, ErrorClass, Reply};
+use quorate_model::resource::{Kind, ResourceSpec};
 
 impl SimCloud {
     pub(in crate::cloud) fn update(

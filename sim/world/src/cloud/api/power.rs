@@ -3,8 +3,8 @@
 use super::invalid;
 use crate::cloud::resources::ResourceLife;
 use crate::cloud::{CloudEnv, SimCloud};
-use quorate_engine::resource::Kind;
-use quorate_engine::seam::{ApiError, Call, CallResult, ErrorClass, Reply, Verb};
+use quorate_model::call::{ApiError, Call, CallResult, ErrorClass, Reply, Verb};
+use quorate_model::resource::Kind;
 
 impl SimCloud {
     /// Starts a machine that is stopped, or resets one that runs. The provider knows of no power cut:

@@ -4,9 +4,9 @@ use super::place;
 use crate::cloud::limit::RequestBucket;
 use crate::cloud::resources::SimResource;
 use crate::cloud::{CloudEnv, CountedRequests, SimCloud};
-use quorate_engine::resource::Kind;
-use quorate_engine::seam::{ApiError, Call, ErrorClass, Verb};
-use quorate_engine::time::Span;
+use quorate_manifest::time::Span;
+use quorate_model::call::{ApiError, Call, ErrorClass, Verb};
+use quorate_model::resource::Kind;
 
 impl SimCloud {
     /// The error if the caller exceeds a request limit.

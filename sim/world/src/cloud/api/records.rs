@@ -2,7 +2,7 @@
 
 use crate::cloud::resources::ResourceLife;
 use crate::cloud::{CloudEffect, CloudEnv, CloudEvent, SimCloud};
-use quorate_engine::resource::ResourceSpec;
+use quorate_model::resource::ResourceSpec;
 use std::sync::Arc;
 
 impl SimCloud {

@@ -2,8 +2,8 @@
 
 use crate::cloud::SimCloud;
 use crate::cloud::resources::InstalledResource;
-use quorate_engine::mesh::{MeshKey, PeerTable};
-use quorate_engine::resource::{Kind, Resource, ResourceId};
+use quorate_model::mesh::{MeshKey, PeerTable};
+use quorate_model::resource::{Kind, Resource, ResourceId};
 use std::sync::Arc;
 
 impl SimCloud {

@@ -2,7 +2,7 @@
 
 use crate::cloud::resources::{MachinePower, ResourceLife};
 use crate::cloud::{CloudEffect, CloudEnv, CloudEvent, SimCloud};
-use quorate_engine::resource::{ResourceId, ResourceSpec};
+use quorate_model::resource::{ResourceId, ResourceSpec};
 
 impl SimCloud {
     /// Cuts the machine's power; the disk stays, and the provider's API still shows the machine as

@@ -4,7 +4,7 @@
 use super::super::{ApiOutage, CloudFault, FaultScope};
 use super::*;
 use proptest::prelude::*;
-use quorate_engine::random::SeededRng;
+use quorate_model::random::SeededRng;
 
 fn random_fault(dice: &mut SeededRng) -> CloudFault {
     match dice.below(11) {

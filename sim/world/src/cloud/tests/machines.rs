@@ -1,8 +1,8 @@
 //! Machines over ssh, and faults that hit them.
 
 use super::*;
-use quorate_engine::resource::Kind;
-use quorate_engine::seam::MachineReport;
+use quorate_model::call::MachineReport;
+use quorate_model::resource::Kind;
 
 fn view(outcome: CallResult) -> Vec<Kind> {
     match outcome {

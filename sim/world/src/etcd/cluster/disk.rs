@@ -13,7 +13,7 @@ use crate::etcd::log::EntryPayload;
 use crate::etcd::member_id::MemberId;
 use crate::etcd::message::{RaftMessage, RaftMessageBody};
 use crate::etcd::raft::RaftRole;
-use quorate_engine::time::Span;
+use quorate_manifest::time::Span;
 
 impl SimEtcd {
     /// Carries out what follows from a member's last step. To be called after every step.

@@ -4,7 +4,7 @@ use super::MembershipResult;
 use crate::etcd::log::{LogIndex, Term};
 use crate::etcd::member_id::MemberId;
 use crate::etcd::message::RaftMessage;
-use quorate_engine::time::{Span, Time};
+use quorate_manifest::time::{Span, Time};
 
 /// A timer or a message; the world's queue keeps it and passes it to
 /// [`SimEtcd::handle`](super::SimEtcd::handle).

@@ -5,7 +5,7 @@ use super::reports::ReportedStatus;
 use super::{EtcdEnv, EtcdEvent, EtcdNote, SimEtcd};
 use crate::etcd::member_id::MemberId;
 use crate::etcd::raft::{DurableState, RaftRole};
-use quorate_engine::time::{Span, Time};
+use quorate_manifest::time::{Span, Time};
 
 impl SimEtcd {
     /// Starts a stopped member with the data on its disk.

@@ -7,8 +7,8 @@ use crate::etcd::log::{EntryPayload, GENESIS, LogIndex};
 use crate::etcd::member_id::{MemberId, MemberSet};
 use crate::etcd::message::RaftMessage;
 use crate::etcd::raft::{DurableState, RaftMember, RaftRole};
-use quorate_engine::random::SeededRng;
-use quorate_engine::time::{Span, Time};
+use quorate_manifest::time::{Span, Time};
+use quorate_model::random::SeededRng;
 use std::collections::VecDeque;
 
 /// Time between checks of idle streams: a third of rafthttp's `ConnReadTimeout` of 5 s.

@@ -4,7 +4,7 @@ use super::{EtcdEnv, EtcdNote, SimEtcd};
 use crate::etcd::log::{LogIndex, Term};
 use crate::etcd::member_id::{MemberConfig, MemberId, MemberSet};
 use crate::etcd::raft::{RaftMember, RaftRole};
-use quorate_engine::time::Span;
+use quorate_manifest::time::Span;
 
 /// A removed member's server ends a second after it has applied its removal (`stopWithDelay` in
 /// etcd's `applyConfChange`).

@@ -15,7 +15,7 @@ use super::{EtcdEnv, EtcdNote, SimEtcd};
 use crate::etcd::log::{EntryPayload, WriteId};
 use crate::etcd::member_id::{ConfigChange, MemberId};
 use crate::etcd::raft::RaftRole;
-use quorate_engine::time::Time;
+use quorate_manifest::time::Time;
 
 /// A proposal that its member has not applied yet.
 #[derive(Debug, Clone, Copy)]

@@ -8,8 +8,8 @@
 use super::process::{MemberRunState, PROBE_EVERY};
 use super::{EtcdEnv, EtcdEvent, EtcdNote, MemberLife, SimEtcd};
 use crate::etcd::member_id::MemberId;
-use quorate_engine::random::SeededRng as Draws;
-use quorate_engine::time::{Span, Time};
+use quorate_manifest::time::{Span, Time};
+use quorate_model::random::SeededRng as Draws;
 
 /// A member counts as healthy after a connection of this length (`HealthInterval` in etcd's
 /// server).

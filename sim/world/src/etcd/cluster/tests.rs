@@ -7,7 +7,7 @@ use super::*;
 use crate::etcd::comparison::uniform_env::UniformEnv;
 use crate::etcd::member_id::ConfigChange;
 use crate::etcd::version::EtcdRelease;
-use quorate_engine::time::Span;
+use quorate_manifest::time::Span;
 
 const V3_4: EtcdOptions = EtcdOptions::of(EtcdRelease::new(4, 23));
 const V3_5: EtcdOptions = EtcdOptions::of(EtcdRelease::new(5, 21));

@@ -4,8 +4,8 @@ use super::uniform_env::UniformEnv;
 use super::{mean, quantile};
 use crate::etcd::cluster::{EtcdNote, SimEtcd};
 use crate::etcd::version::EtcdOptions;
-use quorate_engine::random::Seed;
-use quorate_engine::time::{Span, Time};
+use quorate_manifest::time::{Span, Time};
+use quorate_model::random::Seed;
 
 /// The parameters of a measurement.
 #[derive(Debug, Clone, Copy)]

@@ -11,8 +11,8 @@ use crate::etcd::message::{RaftMessage, RaftMessageBody};
 use crate::etcd::raft::{RaftMember, RaftRole, RaftSettings};
 use crate::etcd::version::RaftTimers;
 use crate::kernel::SimQueue;
-use quorate_engine::random::Seed;
-use quorate_engine::time::{Span, Time};
+use quorate_manifest::time::{Span, Time};
+use quorate_model::random::Seed;
 
 const SERVERS: usize = 5;
 const BROADCAST: Span = Span::from_ms(15);

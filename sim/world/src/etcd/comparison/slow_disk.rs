@@ -5,8 +5,8 @@ use crate::etcd::cluster::{EtcdEnv as _, EtcdNote, SimEtcd};
 use crate::etcd::database::DatabaseCommits;
 use crate::etcd::member_id::{MemberId, MemberSet};
 use crate::etcd::version::EtcdOptions;
-use quorate_engine::random::Seed;
-use quorate_engine::time::{Span, Time};
+use quorate_manifest::time::{Span, Time};
+use quorate_model::random::Seed;
 
 /// The one-way delay between two members on one host.
 const ONE_WAY: Span = Span::from_us(500);

@@ -6,7 +6,7 @@ use super::known_results::{COMPUTED, FIG16, MEASURED, MODELLED, MeasuredSlowDisk
 use super::quantile;
 use super::slow_disk::{SlowDiskSetting, SlowDiskWrites, slow_disk_writes};
 use crate::etcd::version::{EtcdOptions, EtcdRelease};
-use quorate_engine::time::Span;
+use quorate_manifest::time::Span;
 
 /// One of our numbers beside a known one.
 #[derive(Debug, Clone, PartialEq)]

@@ -4,7 +4,7 @@
 use crate::etcd::cluster::{EtcdEnv, EtcdEvent, EtcdNote, SimEtcd};
 use crate::etcd::member_id::{MemberId, MemberSet};
 use crate::kernel::SimQueue;
-use quorate_engine::time::{Span, Time};
+use quorate_manifest::time::{Span, Time};
 
 /// An environment with uniform delays; it keeps all notes.
 pub struct UniformEnv {

@@ -1,7 +1,7 @@
 //! The tree of all entries of a run.
 
 use crate::etcd::member_id::{ConfigChange, MemberConfig, MemberId};
-use quorate_engine::random::mix;
+use quorate_model::random::mix;
 use std::num::NonZeroU32;
 
 /// Raft's term.

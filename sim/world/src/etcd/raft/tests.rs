@@ -5,8 +5,8 @@ use super::*;
 use crate::etcd::log::{GENESIS, WriteId};
 use crate::etcd::member_id::MemberSet;
 use crate::etcd::safety::SafetyObserver;
-use quorate_engine::random::Seed;
-use quorate_engine::time::Time;
+use quorate_manifest::time::Time;
+use quorate_model::random::Seed;
 
 const ME: MemberId = MemberId(0);
 const OLD: MemberId = MemberId(1);

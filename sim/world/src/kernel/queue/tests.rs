@@ -118,7 +118,7 @@ proptest! {
 #[test]
 fn order_survives_the_changes_between_list_and_wheel() {
     let mut pair = QueuePair::default();
-    let mut stream = quorate_engine::random::Seed(5).stream("queue", "delays");
+    let mut stream = quorate_model::random::Seed(5).stream("queue", "delays");
     let mut used = 0;
     for round in 0..8 * PAUSE {
         let burst = if round % (2 * PAUSE) == 9 { 2 * FEW } else { 0 };
@@ -137,7 +137,7 @@ fn order_survives_the_changes_between_list_and_wheel() {
 #[test]
 fn queue_keeps_order_with_many_events() {
     let mut pair = QueuePair::default();
-    let mut stream = quorate_engine::random::Seed(11).stream("queue", "delays");
+    let mut stream = quorate_model::random::Seed(11).stream("queue", "delays");
     for i in 0..3_000 {
         pair.put(if i % 3 == 0 {
             500_000 + stream.below(1_000_000)

@@ -1,9 +1,9 @@
 //! Shared and overlapping budgets, webhooks, DaemonSets and majorities.
 
 use super::*;
-use quorate_engine::manifest::{BudgetRule, PodAmount, WorkloadBudget, WorkloadWebhook};
-use quorate_engine::placement::{LabelSelector, PodAffinityTerm};
-use quorate_engine::seam::BudgetCause;
+use quorate_manifest::manifest::{BudgetRule, PodAmount, WorkloadBudget, WorkloadWebhook};
+use quorate_model::call::BudgetCause;
+use quorate_placement::{LabelSelector, PodAffinityTerm};
 
 fn with_budgets(name: &str, replicas: u32, budgets: &[&str]) -> WorkloadSpec {
     let budget = |name: &&str| WorkloadBudget {

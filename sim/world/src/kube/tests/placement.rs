@@ -2,8 +2,8 @@
 
 use super::*;
 use crate::ids::EndpointId;
-use quorate_engine::manifest::{Domain, Spread, WhenUnsatisfiable};
-use quorate_engine::seam::{BlockingBudget, BudgetCause};
+use quorate_manifest::manifest::{Domain, Spread, WhenUnsatisfiable};
+use quorate_model::call::{BlockingBudget, BudgetCause};
 
 /// Pods of a workload by machine.
 fn spread(fixture: &KubeFixture, workload: WorkloadId) -> BTreeMap<EndpointId, usize> {

@@ -3,7 +3,7 @@
 use super::pod::PodPhase;
 use super::*;
 use crate::ids::EndpointId;
-use quorate_engine::random::SeededRng;
+use quorate_model::random::SeededRng;
 
 /// Checks all incremental counts against a scan of all pods.
 fn audit(fixture: &KubeFixture) {

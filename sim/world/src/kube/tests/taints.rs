@@ -1,7 +1,7 @@
 //! NoExecute taints that a manifest gives to nodes with pods.
 
 use super::*;
-use quorate_engine::placement::Toleration;
+use quorate_placement::Toleration;
 
 const WORKER: EndpointId = EndpointId(3);
 

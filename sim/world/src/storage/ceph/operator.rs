@@ -7,7 +7,7 @@
 use super::min_size;
 use crate::storage::nodes::{StorageNode, StorageNodes};
 use crate::storage::replicas::ReplicaSet;
-use quorate_engine::resource::ResourceId;
+use quorate_model::resource::ResourceId;
 use std::collections::BTreeSet;
 
 /// With fewer OSDs, Rook does not ask whether one may stop.

@@ -3,8 +3,8 @@
 use super::{CheckedAddress, DnsProbe, RecordSettings, SimDns};
 use crate::traffic::env::{AddressRef, MachineService, PathEnd, TrafficEnv, TrafficEvent};
 use crate::traffic::load_balancer::LoadBalancerSet;
-use quorate_engine::random::Seed;
-use quorate_engine::time::Span;
+use quorate_manifest::time::Span;
+use quorate_model::random::Seed;
 
 /// Schedules the first health check of an address within an interval, if the record set has checks.
 pub(super) fn schedule_first_check(

@@ -6,7 +6,7 @@
 use super::SimDns;
 use crate::ids::RecordId;
 use crate::traffic::env::TrafficEnv;
-use quorate_engine::time::Time;
+use quorate_manifest::time::Time;
 
 impl SimDns {
     /// Clients of `old` will use `new`, if both lead to the same load balancer.

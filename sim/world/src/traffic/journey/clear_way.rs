@@ -11,7 +11,7 @@ use crate::traffic::clients::{ClientTarget, PopulationSettings, TIMES, bits};
 use crate::traffic::env::{MachineService, RequestWay, TrafficEnv, UnclearPart};
 use crate::traffic::forward::PortForward;
 use crate::traffic::resolver::AnswerId;
-use quorate_engine::time::{Span, Time};
+use quorate_manifest::time::{Span, Time};
 
 impl RequestJourney {
     /// Takes a new request to the point where its answer returns. Returns when that arrives. `limit` is

@@ -8,7 +8,7 @@ use crate::traffic::connect::HappyEyeballs;
 use crate::traffic::env::{MachineService, PathEnd, TrafficEnv};
 use crate::traffic::resolver::{AnswerId, LookupResult};
 use crate::traffic::stats::RequestError;
-use quorate_engine::time::Span;
+use quorate_manifest::time::Span;
 
 /// The addresses that a client with this answer may try.
 #[inline(always)]

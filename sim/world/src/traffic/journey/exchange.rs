@@ -11,7 +11,7 @@ use crate::traffic::env::{
     MachineService, PathEnd, RequestKind, ServeResult, ServedRequest, TrafficEnv,
 };
 use crate::traffic::stats::RequestError;
-use quorate_engine::time::Span;
+use quorate_manifest::time::Span;
 
 /// The state of an established connection, from the client to the backend.
 enum ConnectionHealth {

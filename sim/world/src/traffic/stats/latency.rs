@@ -3,7 +3,7 @@
 //! Histograms with two significant digits: a percentile is exact to 1 %. Must not know what a part is.
 
 use hdrhistogram::Histogram;
-use quorate_engine::time::Time;
+use quorate_manifest::time::Time;
 
 /// The longest time that a histogram tells apart, in microseconds: an hour.
 const LONGEST_US: u64 = 3_600_000_000;

@@ -4,8 +4,8 @@
 use super::fixture::*;
 use crate::ids::{EndpointId, RoleId};
 use crate::traffic::*;
-use quorate_engine::random::Seed;
-use quorate_engine::time::{Span, Time};
+use quorate_manifest::time::{Span, Time};
+use quorate_model::random::Seed;
 
 /// The first HAProxy settings of the measured cluster: `inter 1s fastinter 500ms downinter 1s`,
 /// `timeout connect 2s`, `retries 2`, `/readyz`, no `timeout check`.

@@ -3,7 +3,7 @@
 use super::fixture::*;
 use crate::ids::EndpointId;
 use crate::traffic::*;
-use quorate_engine::time::Span;
+use quorate_manifest::time::Span;
 
 /// One client with this operating system that sends one request at a time to load balancer 1.
 fn one(os: ClientOs, connect_timeout: Option<Span>, target: ClientTarget) -> PopulationSettings {
@@ -140,8 +140,8 @@ fn happy_eyeballs_helps_only_with_two_address_families() {
             dual_stack,
             ..record(60)
         };
-        let check = quorate_engine::manifest::BackendCheck::default();
-        let kind = quorate_engine::manifest::LbKind::Ingress;
+        let check = quorate_manifest::manifest::BackendCheck::default();
+        let kind = quorate_manifest::manifest::LbKind::Ingress;
         let mut lab = TrafficFixture::new(6, ForwardSettings::of(kind, &check), lab_record);
         lab.power_off(EndpointId(1));
         let clients = lab.clients(PopulationSettings {

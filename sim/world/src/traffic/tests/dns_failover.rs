@@ -3,8 +3,8 @@
 use super::fixture::*;
 use crate::ids::{EndpointId, RecordId, RoleId};
 use crate::traffic::*;
-use quorate_engine::manifest::{BackendCheck, LbKind};
-use quorate_engine::time::{Span, Time};
+use quorate_manifest::manifest::{BackendCheck, LbKind};
+use quorate_manifest::time::{Span, Time};
 
 fn forward() -> ForwardSettings {
     ForwardSettings::of(LbKind::Ingress, &BackendCheck::default())

@@ -3,7 +3,7 @@
 use super::fixture::*;
 use crate::ids::EndpointId;
 use crate::traffic::*;
-use quorate_engine::time::Span;
+use quorate_manifest::time::Span;
 
 /// Events of one population over this many seconds, without health checks.
 fn events(settings: Option<PopulationSettings>, span: Span, watchful: bool) -> (u64, u64) {

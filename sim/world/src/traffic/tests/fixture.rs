@@ -3,7 +3,7 @@
 use crate::ids::{EndpointId, RoleId};
 use crate::kernel::SimQueue;
 use crate::traffic::*;
-use quorate_engine::time::{Span, Time};
+use quorate_manifest::time::{Span, Time};
 use std::collections::BTreeSet;
 
 /// From a client to a machine, one way.
@@ -151,7 +151,7 @@ pub(super) fn record(ttl_secs: u64) -> RecordSettings {
     RecordSettings {
         provider: 0,
         ttl: secs(ttl_secs),
-        check: Some(quorate_engine::manifest::DnsCheck::default()),
+        check: Some(quorate_manifest::manifest::DnsCheck::default()),
         probe: DnsProbe::LiveBackend { role: RoleId(0) },
         publish_delay: Span::ZERO,
         dual_stack: false,
@@ -170,7 +170,7 @@ impl TrafficFixture {
     /// Three load balancers with one name, and three backends.
     pub(super) fn new(seed: u64, forward: ForwardSettings, record: RecordSettings) -> Self {
         let mut lab = Self {
-            traffic: SimTraffic::new(quorate_engine::random::Seed(seed)),
+            traffic: SimTraffic::new(quorate_model::random::Seed(seed)),
             env: TestTrafficEnv::default(),
         };
         for load_balancer in BALANCERS {
@@ -186,8 +186,8 @@ impl TrafficFixture {
 
     /// The usual fixture for workloads.
     pub(super) fn ingress(seed: u64) -> Self {
-        let check = quorate_engine::manifest::BackendCheck::default();
-        let kind = quorate_engine::manifest::LbKind::Ingress;
+        let check = quorate_manifest::manifest::BackendCheck::default();
+        let kind = quorate_manifest::manifest::LbKind::Ingress;
         Self::new(seed, ForwardSettings::of(kind, &check), record(60))
     }
 

@@ -2,7 +2,7 @@
 
 use super::fixture::*;
 use crate::traffic::*;
-use quorate_engine::time::Time;
+use quorate_manifest::time::Time;
 
 /// One request in each interval, with two retries.
 fn persistent(interval: u64) -> PopulationSettings {

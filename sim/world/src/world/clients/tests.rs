@@ -6,9 +6,9 @@ use crate::traffic::stats::CALM;
 use crate::traffic::{PopulationSettings, RequestError, RequestStats};
 use crate::world::SimWorld;
 use crate::world::mesh::tests::built;
-use quorate_engine::manifest::Manifest;
-use quorate_engine::random::Seed;
-use quorate_engine::time::Span;
+use quorate_manifest::manifest::Manifest;
+use quorate_manifest::time::Span;
+use quorate_model::random::Seed;
 use serde_json::{Value, json};
 use std::sync::Arc;
 

@@ -8,12 +8,12 @@ use crate::world::env::WorldEtcdEnv;
 use crate::world::monitor::{Observer, WorldMonitor};
 use crate::world::shared::SharedState;
 use crate::world::view::WorldView;
-use quorate_engine::engine::Mode;
-use quorate_engine::manifest::Taint;
-use quorate_engine::placement;
-use quorate_engine::resource::{Resource, ResourceId};
-use quorate_engine::seam::{Call, CallResult};
+use quorate_manifest::manifest::Taint;
+use quorate_model::call::{Call, CallResult};
+use quorate_model::resource::{Resource, ResourceId};
 use quorate_node::NodeStep;
+use quorate_placement;
+use quorate_reconcile::engine::Mode;
 use std::sync::Arc;
 
 /// All that the adapter can read and do. Each operation takes effect at once.

@@ -6,9 +6,9 @@ use super::ClusterEnv;
 use crate::etcd::{EtcdOptions, EtcdRelease, SimEtcd};
 use crate::ids::EndpointId;
 use crate::world::view::WorldView;
-use quorate_engine::engine::etcd_version;
-use quorate_engine::random::{Seed, mix};
-use quorate_engine::resource::Kind;
+use quorate_model::etcd_version::etcd_version;
+use quorate_model::random::{Seed, mix};
+use quorate_model::resource::Kind;
 
 /// The cluster of an init that has not ended gives way. Any other one with data left stays, and the run fails.
 pub(in crate::world) fn found_cluster(

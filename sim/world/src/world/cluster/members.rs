@@ -10,10 +10,10 @@ use crate::ids::EndpointId;
 use crate::world::api_servers::is_near;
 use crate::world::events::WorldEvent;
 use crate::world::view::WorldView;
-use quorate_engine::engine::etcd_version;
-use quorate_engine::resource::ResourceId;
-use quorate_engine::seam::{ErrorClass, Reply, Verb};
-use quorate_engine::time::Span;
+use quorate_manifest::time::Span;
+use quorate_model::call::{ErrorClass, Reply, Verb};
+use quorate_model::etcd_version::etcd_version;
+use quorate_model::resource::ResourceId;
 use quorate_node_model::Work;
 
 /// The token of kubeadm's requests. It sees in the list of members what has become of them.

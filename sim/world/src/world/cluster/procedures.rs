@@ -6,10 +6,10 @@
 use super::{CONNECT, ClusterEnv, SimCluster, schedule_call};
 use crate::ids::EndpointId;
 use crate::world::shared::{ORCHESTRATOR, label};
-use quorate_engine::manifest::Role;
-use quorate_engine::resource::{Kind, ResourceId};
-use quorate_engine::seam::{ApiError, Call, CallResult, ErrorClass};
-use quorate_engine::time::Span;
+use quorate_manifest::manifest::Role;
+use quorate_manifest::time::Span;
+use quorate_model::call::{ApiError, Call, CallResult, ErrorClass};
+use quorate_model::resource::{Kind, ResourceId};
 use quorate_node::{ClusterStep, NodeAnswer, NodeResult, NodeStep};
 use quorate_node_model::{Progress, Request, Response, SimProcedure, Work};
 use std::sync::Arc;

@@ -4,11 +4,12 @@ use crate::etcd::{
     ConfigChange, MemberId, MembershipError as EtcdRefusal, MembershipResult as EtcdOutcome,
     MembershipView,
 };
-use quorate_engine::quorum::{
-    self, ConnectionState, EtcdVersion, MemberChange, MemberConnection, etcd_rules_allow,
+use quorate_model::call::{ApiError, ErrorClass};
+use quorate_model::etcd_version::EtcdVersion;
+use quorate_model::resource::ResourceId;
+use quorate_reconcile::quorum::{
+    self, ConnectionState, MemberChange, MemberConnection, etcd_rules_allow,
 };
-use quorate_engine::resource::ResourceId;
-use quorate_engine::seam::{ApiError, ErrorClass};
 
 /// The engine's rules of etcd's server, for the etcd model.
 pub(super) struct EngineRules {

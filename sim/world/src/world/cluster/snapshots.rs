@@ -7,14 +7,14 @@ use crate::etcd::SimEtcd;
 use crate::world::driver::DriverTimer;
 use crate::world::events::WorldEvent;
 use crate::world::view::WorldView;
-use quorate_engine::time::{Span, Time};
+use quorate_manifest::time::{Span, Time};
 
 /// How long `quorate run` waits after a snapshot that failed (`RETRY_AFTER` in
 /// `cli/src/live/run/snapshots.rs`).
 const RETRY_AFTER: Span = Span::from_secs(300);
 
 /// A join needs no new snapshot if there is one of this age (`JOIN_SNAPSHOT_AGE` in
-/// `backends/cluster/src/etcd/snapshot.rs`).
+/// `backends/adapters/cluster/src/etcd/snapshot.rs`).
 const JOIN_SNAPSHOT_AGE: Span = Span::from_secs(3_600);
 
 /// A snapshot of etcd.

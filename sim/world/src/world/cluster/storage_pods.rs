@@ -3,10 +3,10 @@
 //! They have the labels, selectors and volumes of the real ones. They request nothing, because the simulated storage
 //! takes no processor time.
 
-use quorate_engine::manifest::StorageEngine;
-use quorate_engine::placement::{Labels, Node, PodTemplate, TaintEffect, label};
-use quorate_engine::scheduling::PodFacts;
-use quorate_engine::seam::{DataView, PodGroup, PodsView, VolumeSystem};
+use quorate_manifest::manifest::StorageEngine;
+use quorate_model::call::{DataView, PodGroup, PodsView, VolumeSystem};
+use quorate_model::scheduling::PodFacts;
+use quorate_placement::{Labels, Node, PodTemplate, TaintEffect, label};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 

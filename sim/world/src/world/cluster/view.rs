@@ -4,9 +4,9 @@ use super::storage_pods::add_storage_pods;
 use crate::etcd::MemberId;
 use crate::ids::EndpointId;
 use crate::world::view::WorldView;
-use quorate_engine::cluster_dns::is_on_each_node;
-use quorate_engine::resource::ResourceId;
-use quorate_engine::seam::{ClusterDns, ClusterView, DataView, MemberView, NodeView, PodsView};
+use quorate_model::call::{ClusterDns, ClusterView, DataView, MemberView, NodeView, PodsView};
+use quorate_model::cluster_dns::is_on_each_node;
+use quorate_model::resource::ResourceId;
 use std::collections::BTreeMap;
 
 impl WorldView<'_> {
@@ -107,7 +107,7 @@ mod tests {
     use crate::fault::FaultProcess;
     use crate::world::SimWorld;
     use crate::world::mesh::tests::built;
-    use quorate_engine::time::Span;
+    use quorate_manifest::time::Span;
 
     #[test]
     fn voter_is_healthy_only_while_it_knows_the_leader() {

@@ -2,8 +2,8 @@
 
 use crate::database::operator_takeover;
 use crate::kube::PodId;
-use quorate_engine::manifest::Replication;
-use quorate_engine::time::{Span, Time};
+use quorate_manifest::manifest::Replication;
+use quorate_manifest::time::{Span, Time};
 
 #[derive(Debug, Clone)]
 pub(super) struct DatabaseOperator {

@@ -6,8 +6,8 @@ use crate::kube::{PodProgress, WorkloadId};
 use crate::storage::{VolumeId, volume_name};
 use crate::world::env::KubeReadEnv;
 use crate::world::view::WorldView;
-use quorate_engine::call::{DatabaseView, ReplicaState, ReplicaView};
-use quorate_engine::resource::ResourceId;
+use quorate_model::call::{DatabaseView, ReplicaState, ReplicaView};
+use quorate_model::resource::ResourceId;
 
 impl WorldView<'_> {
     /// The databases with at least two replicas on local volumes.

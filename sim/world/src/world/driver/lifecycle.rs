@@ -4,10 +4,10 @@ use super::{CrashPoint, DriverTimer, SimDriver, SimOperator};
 use crate::timeline::TimelineTrack;
 use crate::world::events::WorldEvent;
 use crate::world::shared::SharedState;
-use quorate_engine::engine::{Mode, Safeguards};
-use quorate_engine::journal::JournalEntry;
-use quorate_engine::manifest::Manifest;
-use quorate_engine::time::Span;
+use quorate_manifest::manifest::Manifest;
+use quorate_manifest::time::Span;
+use quorate_reconcile::engine::{Mode, Safeguards};
+use quorate_reconcile::journal::JournalEntry;
 use std::sync::Arc;
 
 /// Running steps get so long when their process has to stop.

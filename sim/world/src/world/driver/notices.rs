@@ -3,7 +3,8 @@
 use super::SimDriver;
 use crate::timeline::TimelineTrack;
 use crate::world::shared::SharedState;
-use quorate_engine::seam::{ErrorClass, Notice, Verb};
+use quorate_model::call::{ErrorClass, Verb};
+use quorate_reconcile::seam::Notice;
 use std::collections::BTreeMap;
 
 impl SimDriver {

@@ -3,10 +3,10 @@
 //! One process runs at a time, as the lock of the state ensures: `quorate apply` if the person has started it, else
 //! their `quorate run`, and a standby while that is stopped. Knows no world and no timer.
 
-use quorate_engine::engine::{Acceptance, Mode, RecordedRun, Task, last_accepted};
-use quorate_engine::journal::JournalEntry;
-use quorate_engine::manifest::Manifest;
-use quorate_engine::time::{Span, Time};
+use quorate_manifest::manifest::Manifest;
+use quorate_manifest::time::{Span, Time};
+use quorate_reconcile::engine::{Acceptance, Mode, RecordedRun, Task, last_accepted};
+use quorate_reconcile::journal::JournalEntry;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 

@@ -2,7 +2,7 @@
 //!
 //! The timeline only says when each of these began. This is no part of a trace.
 
-use quorate_engine::time::Time;
+use quorate_manifest::time::Time;
 
 /// One reason why the orchestrator was not done.
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -5,7 +5,7 @@ use crate::ids::{EndpointId, RoleId};
 use crate::kernel::draws::one_of;
 use crate::kube::WorkloadId;
 use crate::traffic::ServedRequest;
-use quorate_engine::random::mix;
+use quorate_model::random::mix;
 
 impl WorldTrafficEnv<'_> {
     /// Whether packets reach the pod that answers a request.

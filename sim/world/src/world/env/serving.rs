@@ -15,7 +15,7 @@ use crate::world::databases::WorldDatabases;
 use crate::world::reads::read_time;
 use crate::world::shared::SharedState;
 use crate::world::{ModelEffect, WorldEvent};
-use quorate_engine::time::{Span, Time};
+use quorate_manifest::time::{Span, Time};
 
 pub(in crate::world) struct WorldServingEnv<'a> {
     pub(in crate::world) shared: &'a mut SharedState,

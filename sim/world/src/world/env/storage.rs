@@ -6,7 +6,7 @@ use crate::kube::SimKube;
 use crate::storage::{NodeCondition, StorageEnv};
 use crate::world::api_servers::{is_near, pod_reaches_api};
 use crate::world::shared::SharedState;
-use quorate_engine::time::{Span, Time};
+use quorate_manifest::time::{Span, Time};
 
 pub(in crate::world) struct WorldStorageEnv<'a> {
     pub(in crate::world) shared: &'a SharedState,

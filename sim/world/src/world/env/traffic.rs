@@ -17,7 +17,7 @@ use crate::world::names::DnsNames;
 use crate::world::reads::{is_ready, read_time};
 use crate::world::roles::Roles;
 use crate::world::shared::{ProcessState, SharedState};
-use quorate_engine::time::{Span, Time};
+use quorate_manifest::time::{Span, Time};
 
 /// The service time of an API server for a read, beside that of etcd. kube-apiserver 1.34.3 needed
 /// 2.4 ms of processor time for each of 600 reads of a ConfigMap, on a busy machine.

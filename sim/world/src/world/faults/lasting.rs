@@ -5,8 +5,8 @@ use super::{FaultPlan, FaultStep};
 use crate::fault::{Fault, FaultProcess, FaultVerb};
 use crate::world::machine_faults::MachineFault;
 use crate::world::view::WorldView;
-use quorate_engine::random::SeededRng;
-use quorate_engine::resource::ResourceId;
+use quorate_model::random::SeededRng;
+use quorate_model::resource::ResourceId;
 
 impl WorldView<'_> {
     pub(super) fn plan_lasting_fault(

@@ -3,8 +3,8 @@
 use super::{FaultPlan, FaultStep};
 use crate::fault::{Fault, FaultProcess, FaultVerb};
 use crate::world::view::WorldView;
-use quorate_engine::random::SeededRng;
-use quorate_engine::resource::ResourceId;
+use quorate_model::random::SeededRng;
+use quorate_model::resource::ResourceId;
 
 impl WorldView<'_> {
     pub(super) fn plan_machine_fault(&self, fault: &Fault, rng: &mut SeededRng) -> FaultPlan {

@@ -6,7 +6,7 @@ use crate::cloud::{ApiOutage, CloudFault, FaultScope};
 use crate::fault::{Fault, FaultVerb, TargetPick};
 use crate::world::name_servers::{DnsOutage, StoppedNameServers};
 use crate::world::view::WorldView;
-use quorate_engine::quorum::quorum;
+use quorate_manifest::quorum::quorum;
 
 impl WorldView<'_> {
     /// Stops some of a provider's own name servers, so that resolvers ask the others. `None` if the

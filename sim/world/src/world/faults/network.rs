@@ -5,9 +5,9 @@ use super::{FaultPlan, FaultStep};
 use crate::fault::{Fault, FaultVerb};
 use crate::net::LinkEffect;
 use crate::world::view::WorldView;
-use quorate_engine::random::SeededRng;
-use quorate_engine::resource::ResourceId;
-use quorate_engine::time::Span;
+use quorate_manifest::time::Span;
+use quorate_model::random::SeededRng;
+use quorate_model::resource::ResourceId;
 use std::collections::BTreeSet;
 
 impl WorldView<'_> {

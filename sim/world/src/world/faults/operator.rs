@@ -4,9 +4,9 @@ use super::{FaultPlan, FaultStep};
 use crate::fault::{Fault, FaultVerb};
 use crate::world::driver::{Command, Mistake, without_pools};
 use crate::world::view::WorldView;
-use quorate_engine::diagnostic::Severity;
-use quorate_engine::manifest::Resilience;
-use quorate_engine::random::SeededRng;
+use quorate_manifest::diagnostic::Severity;
+use quorate_manifest::manifest::Resilience;
+use quorate_model::random::SeededRng;
 
 impl WorldView<'_> {
     pub(super) fn plan_mistake(&self, fault: &Fault, rng: &mut SeededRng) -> Option<FaultPlan> {

@@ -6,8 +6,8 @@ use crate::kube::RunningContainer;
 use crate::obstacle::some_names;
 use crate::world::env::KubeReadEnv;
 use crate::world::view::WorldView;
-use quorate_engine::random::SeededRng;
-use quorate_engine::text::count_text;
+use quorate_manifest::text::count_text;
+use quorate_model::random::SeededRng;
 use std::collections::BTreeSet;
 
 impl WorldView<'_> {

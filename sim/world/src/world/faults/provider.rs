@@ -6,8 +6,8 @@ use crate::cloud::{ApiOutage, CloudFault, FaultScope};
 use crate::fault::{Fault, FaultTarget, FaultVerb};
 use crate::world::name_servers::DnsOutage;
 use crate::world::view::WorldView;
-use quorate_engine::time::Span;
-use quorate_validate::domains::OutageArea;
+use quorate_manifest::time::Span;
+use quorate_model::domains::OutageArea;
 
 impl WorldView<'_> {
     pub(super) fn plan_provider_outage(&self, fault: &Fault) -> Option<FaultPlan> {
@@ -73,7 +73,7 @@ impl WorldView<'_> {
         }
         let share = fault
             .share
-            .map_or(1.0, quorate_engine::units::Percent::fraction);
+            .map_or(1.0, quorate_manifest::units::Percent::fraction);
         let api_fault = match fault.verb {
             FaultVerb::ApiThrottle => {
                 let rate_permille = fault.rate.map_or(100, |rate| rate.0).max(1);

@@ -6,7 +6,7 @@ use crate::net::{EndpointPlace, LinkEffect, NetEndpoint, NetFaultId};
 use crate::world::events::WorldEvent;
 use crate::world::shared::SharedState;
 use crate::world::view::WorldView;
-use quorate_engine::resource::ResourceId;
+use quorate_model::resource::ResourceId;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Who is on the two sides of a fault of the network.
@@ -106,8 +106,8 @@ pub(super) fn is_inside(target: &FaultTarget, endpoint: &NetEndpoint) -> bool {
 #[cfg(test)]
 mod tests {
     use crate::world::mesh::tests::built;
-    use quorate_engine::random::Seed;
-    use quorate_engine::resource::ResourceId;
+    use quorate_model::random::Seed;
+    use quorate_model::resource::ResourceId;
     use serde_json::{Value, json};
 
     /// Whether a machine in the place of `workers-htz/1` hears `rack/1` and `workers-htz/2`.

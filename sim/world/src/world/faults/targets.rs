@@ -5,9 +5,9 @@ use crate::ids::EndpointId;
 use crate::net::EndpointPlace;
 use crate::world::shared::label;
 use crate::world::view::WorldView;
-use quorate_engine::manifest::Role;
-use quorate_engine::random::SeededRng;
-use quorate_engine::resource::{ResourceId, ResourceSpec};
+use quorate_manifest::manifest::Role;
+use quorate_model::random::SeededRng;
+use quorate_model::resource::{ResourceId, ResourceSpec};
 use std::collections::{BTreeMap, BTreeSet};
 
 impl WorldView<'_> {

@@ -10,7 +10,7 @@ use super::MachineFault;
 use crate::etcd::database::DatabaseCommits;
 use crate::ids::EndpointId;
 use crate::world::shared::SharedState;
-use quorate_engine::time::{Span, Time};
+use quorate_manifest::time::{Span, Time};
 
 #[derive(Debug, Clone, Default)]
 pub(super) struct SlowDisk {

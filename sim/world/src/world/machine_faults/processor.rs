@@ -7,7 +7,7 @@
 use super::MachineFault;
 use crate::ids::EndpointId;
 use crate::world::shared::SharedState;
-use quorate_engine::time::{Span, Time};
+use quorate_manifest::time::{Span, Time};
 
 /// The processor time of a message between members of etcd, at either end. Measured with etcd
 /// 3.4.23 and 20 to 60 writes a second: a follower needs 0.8 to 0.95 ms for a write, which is four

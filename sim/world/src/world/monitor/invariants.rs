@@ -14,8 +14,8 @@ mod tunnels;
 use super::{Invariant, Observer};
 use crate::etcd::MemberId;
 use crate::ids::EndpointId;
-use quorate_engine::resource::ResourceId;
-use quorate_engine::time::Time;
+use quorate_manifest::time::Time;
+use quorate_model::resource::ResourceId;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// What the invariants have to remember.

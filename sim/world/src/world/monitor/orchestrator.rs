@@ -3,8 +3,9 @@
 use super::{Invariant, Observer};
 use crate::sometimes::Sometimes;
 use crate::world::driver::unsound_text;
-use quorate_engine::journal::JournalEntry;
-use quorate_engine::seam::{ErrorClass, Notice};
+use quorate_model::call::ErrorClass;
+use quorate_reconcile::journal::JournalEntry;
+use quorate_reconcile::seam::Notice;
 
 impl Observer<'_> {
     /// The engine has given a notice.

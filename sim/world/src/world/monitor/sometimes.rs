@@ -4,8 +4,8 @@ use super::Observer;
 use crate::ids::EndpointId;
 use crate::sometimes::Sometimes;
 use crate::traffic::TrafficNote;
-use quorate_engine::resource::{Kind, ResourceId};
-use quorate_engine::seam::{Call, CallResult, ErrorClass, Verb};
+use quorate_model::call::{Call, CallResult, ErrorClass, Verb};
+use quorate_model::resource::{Kind, ResourceId};
 
 impl Observer<'_> {
     /// etcd has just lost the leader that a quorum followed.
@@ -86,8 +86,8 @@ mod tests {
     use super::*;
     use crate::world::SimWorld;
     use crate::world::mesh::tests::new_world;
-    use quorate_engine::engine::Mode;
-    use quorate_engine::time::{Span, Time};
+    use quorate_manifest::time::{Span, Time};
+    use quorate_reconcile::engine::Mode;
 
     #[test]
     fn crash_between_intent_and_answer_is_noticed() {

@@ -4,8 +4,8 @@ use crate::ids::EndpointId;
 use crate::obstacle::{Obstacle, ObstacleKind, are_lost, some_names, spec_path};
 use crate::traffic::ClientTarget;
 use crate::world::view::WorldView;
-use quorate_engine::diagnostic::Path;
-use quorate_engine::manifest::{Dns, LbKind, LoadBalancer, Role};
+use quorate_manifest::diagnostic::Path;
+use quorate_manifest::manifest::{Dns, LbKind, LoadBalancer, Role};
 use std::collections::BTreeSet;
 
 /// A role of a load balancer, in a world that has lost some machines.

@@ -1,7 +1,7 @@
 //! Why the volume of a pod cannot be used.
 
 use crate::world::view::WorldView;
-use quorate_engine::seam::{CopyState, VolumeSystem, VolumeView};
+use quorate_model::call::{CopyState, VolumeSystem, VolumeView};
 
 impl WorldView<'_> {
     /// What the storage lacks for a volume of this workload, if that is why it cannot be attached.

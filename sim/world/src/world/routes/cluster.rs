@@ -11,13 +11,13 @@ use crate::world::events::WorldEvent;
 use crate::world::monitor::{Observer, WorldMonitor};
 use crate::world::shared::SharedState;
 use crate::world::view::WorldView;
-use quorate_engine::engine::Mode;
-use quorate_engine::manifest::{Role, Taint};
-use quorate_engine::placement;
-use quorate_engine::resource::{Kind, Resource, ResourceId};
-use quorate_engine::seam::{Call, CallResult};
-use quorate_engine::time::Span;
+use quorate_manifest::manifest::{Role, Taint};
+use quorate_manifest::time::Span;
+use quorate_model::call::{Call, CallResult};
+use quorate_model::resource::{Kind, Resource, ResourceId};
 use quorate_node::NodeStep;
+use quorate_placement;
+use quorate_reconcile::engine::Mode;
 use std::sync::Arc;
 
 impl SimWorld {

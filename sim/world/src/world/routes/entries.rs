@@ -6,7 +6,7 @@ use crate::traffic::RequestId;
 use crate::world::SimWorld;
 use crate::world::load_balancers::ForwardChange;
 use crate::world::names::record_settings;
-use quorate_engine::resource::{Resource, ResourceId};
+use quorate_model::resource::{Resource, ResourceId};
 use std::net::Ipv4Addr;
 use std::sync::Arc;
 

@@ -6,8 +6,8 @@ use crate::timeline::TimelineTrack;
 use crate::world::SimWorld;
 use crate::world::events::WorldEvent;
 use crate::world::shared::SharedState;
-use quorate_engine::text::count_text;
-use quorate_engine::time::{Span, Time};
+use quorate_manifest::text::count_text;
+use quorate_manifest::time::{Span, Time};
 use std::collections::BTreeSet;
 
 impl FailoverEnv for SharedState {

@@ -11,9 +11,9 @@ use crate::world::faults::FaultStep;
 use crate::world::machine_faults::MachineFault;
 use crate::world::name_servers::{DnsOutage, StoppedNameServers};
 use crate::world::outages::OrchestratorLoss;
-use quorate_engine::random::SeededRng;
-use quorate_engine::resource::ResourceId;
-use quorate_validate::domains::OutageArea;
+use quorate_model::domains::OutageArea;
+use quorate_model::random::SeededRng;
+use quorate_model::resource::ResourceId;
 
 /// An active fault, with what has to be undone at its end.
 #[derive(Debug, Clone, Default)]

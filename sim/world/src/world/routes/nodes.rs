@@ -10,12 +10,12 @@ use crate::world::cluster::{add_learner, found_cluster, promote_learner};
 use crate::world::events::ModelEffect;
 use crate::world::nodes::NodeSurroundings;
 use crate::world::shared::ProcessState;
-use quorate_engine::graph::pool_node_metadata;
-use quorate_engine::manifest::{Role, Taint, TaintEffect};
-use quorate_engine::placement::label::CONTROL_PLANE;
-use quorate_engine::seam::{ApiError, ErrorClass};
+use quorate_manifest::manifest::{Role, Taint, TaintEffect};
+use quorate_model::call::{ApiError, ErrorClass};
+use quorate_model::graph::pool_node_metadata;
 use quorate_node::Component;
 use quorate_node_model::{NodeEffect, NodeEnv, PodEnd, SimNode};
+use quorate_placement::label::CONTROL_PLANE;
 
 impl SimWorld {
     /// Runs `what` on the node of a machine with its environment; `None` if it has none.

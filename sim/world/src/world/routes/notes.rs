@@ -10,7 +10,7 @@ use crate::traffic::TrafficNote;
 use crate::world::SimWorld;
 use crate::world::events::WorldEvent;
 use crate::world::monitor::Invariant;
-use quorate_engine::time::Span;
+use quorate_manifest::time::Span;
 
 impl SimWorld {
     /// Adds a note to the timeline.

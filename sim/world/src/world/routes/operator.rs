@@ -3,9 +3,10 @@
 use crate::timeline::TimelineTrack;
 use crate::world::SimWorld;
 use crate::world::driver::SimOperator;
-use quorate_engine::engine::Safeguards;
-use quorate_engine::seam::{AdapterId, ApiError, Call, CallResult, ErrorClass, Event, Reply, Verb};
-use quorate_engine::time::Span;
+use quorate_manifest::time::Span;
+use quorate_model::call::{AdapterId, ApiError, Call, CallResult, ErrorClass, Reply, Verb};
+use quorate_reconcile::engine::Safeguards;
+use quorate_reconcile::seam::Event;
 
 impl SimWorld {
     /// Gives the orchestrator the safeguards of a real one, and an operator who can make mistakes. Call it before the

@@ -5,13 +5,12 @@ use crate::world::SimWorld;
 use crate::world::cluster::SimCluster;
 use crate::world::driver::{CrashPoint, DriverTimer};
 use crate::world::monitor::Invariant;
-use quorate_engine::contract::NoProgress;
-use quorate_engine::engine::{Mode, Safeguards};
-use quorate_engine::manifest::Manifest;
-use quorate_engine::seam::{
-    AdapterId, ApiError, CallId, CallResult, Effect, ErrorClass, Event, Notice, Verb, WithheldFor,
-};
+use quorate_manifest::manifest::Manifest;
+use quorate_model::call::{AdapterId, ApiError, CallId, CallResult, ErrorClass, Verb};
 use quorate_node::needs_procedures;
+use quorate_reconcile::contract::NoProgress;
+use quorate_reconcile::engine::{Mode, Safeguards};
+use quorate_reconcile::seam::{Effect, Event, Notice, WithheldFor};
 use std::sync::Arc;
 
 impl SimWorld {

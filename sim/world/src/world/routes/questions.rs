@@ -8,12 +8,13 @@ use crate::obstacle::Obstacle;
 use crate::recording::{ClusterFact, RecordedMachine};
 use crate::storage::SimStorage;
 use crate::world::SimWorld;
-use quorate_engine::call::DataView;
-use quorate_engine::engine::Engine;
-use quorate_engine::journal::JournalEntry;
-use quorate_engine::resource::ResourceId;
-use quorate_engine::seam::{AuthorityReport, CertificateReport, EngineExit};
-use quorate_engine::time::{Span, Time};
+use quorate_manifest::time::{Span, Time};
+use quorate_model::call::DataView;
+use quorate_model::call::{AuthorityReport, CertificateReport};
+use quorate_model::resource::ResourceId;
+use quorate_reconcile::engine::Engine;
+use quorate_reconcile::journal::JournalEntry;
+use quorate_reconcile::seam::EngineExit;
 use std::collections::{BTreeMap, BTreeSet};
 
 impl SimWorld {

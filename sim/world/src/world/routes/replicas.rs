@@ -4,9 +4,9 @@ use crate::kube::WorkloadId;
 use crate::storage::{StorageEnv as _, VolumeId};
 use crate::timeline::TimelineTrack;
 use crate::world::SimWorld;
-use quorate_engine::call::{DatabaseView, ReplicaState, ReplicaView};
-use quorate_engine::resource::ResourceId;
-use quorate_engine::seam::{ApiError, Call, CallResult, ErrorClass, Reply, Verb};
+use quorate_model::call::{ApiError, Call, CallResult, ErrorClass, Reply, Verb};
+use quorate_model::call::{DatabaseView, ReplicaState, ReplicaView};
+use quorate_model::resource::ResourceId;
 
 impl SimWorld {
     /// Answers [`Verb::SwitchOver`] and [`Verb::Retire`]. Each does the next thing, and is repeated until it is done.

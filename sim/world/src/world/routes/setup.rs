@@ -21,14 +21,15 @@ use crate::world::roles::Roles;
 use crate::world::shared::{SharedState, distant_endpoint};
 use crate::world::tally::EventTally;
 use crate::world::writes::ApiWrites;
-use quorate_engine::engine::{Mode, Task, etcd_version};
-use quorate_engine::exec::{QuorumRules, RunLimits};
-use quorate_engine::manifest::Manifest;
-use quorate_engine::quorum::Policy;
-use quorate_engine::random::Seed;
-use quorate_engine::resource::{Resource, ResourceSpec};
-use quorate_engine::time::Span;
-use quorate_engine::topology::static_hosts;
+use quorate_manifest::manifest::Manifest;
+use quorate_manifest::time::Span;
+use quorate_model::etcd_version::etcd_version;
+use quorate_model::random::Seed;
+use quorate_model::resource::{Resource, ResourceSpec};
+use quorate_model::topology::static_hosts;
+use quorate_reconcile::engine::{Mode, Task};
+use quorate_reconcile::exec::{QuorumRules, RunLimits};
+use quorate_reconcile::quorum::Policy;
 use std::sync::Arc;
 
 /// The settings of a world.

@@ -10,8 +10,8 @@ use crate::timeline::TimelineTrack;
 use crate::world::SimWorld;
 use crate::world::env::WorldStorageEnv;
 use crate::world::events::WorldEvent;
-use quorate_engine::resource::ResourceId;
-use quorate_engine::seam::{ApiError, Call, CallResult, ErrorClass, Reply, Verb};
+use quorate_model::call::{ApiError, Call, CallResult, ErrorClass, Reply, Verb};
+use quorate_model::resource::ResourceId;
 
 impl SimWorld {
     /// Changes the storage, which observes the world from the first time on that it has something to keep.

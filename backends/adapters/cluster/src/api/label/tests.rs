@@ -1,5 +1,5 @@
 use super::*;
-use quorate_engine::manifest::Taint;
+use quorate_manifest::manifest::Taint;
 
 fn node(text: Value) -> Node {
     serde_json::from_value(text).unwrap()

@@ -2,9 +2,9 @@
 
 use crate::api::Scope;
 use crate::fake::{TestPki, call, control_plane, manifest, serve_api};
-use quorate_engine::manifest::Manifest;
-use quorate_engine::resource::{NodeMetadata, NodeSettings, Resource, ResourceId, ResourceSpec};
-use quorate_engine::seam::{ErrorClass, Reply, Verb};
+use quorate_manifest::manifest::Manifest;
+use quorate_model::call::{ErrorClass, Reply, Verb};
+use quorate_model::resource::{NodeMetadata, NodeSettings, Resource, ResourceId, ResourceSpec};
 use serde_json::json;
 use std::net::Ipv4Addr;
 use std::sync::Arc;

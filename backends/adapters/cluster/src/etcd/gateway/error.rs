@@ -1,6 +1,6 @@
 //! Errors of etcd, and what they mean for the engine.
 
-use quorate_engine::seam::{ApiError, ErrorClass};
+use quorate_model::call::{ApiError, ErrorClass};
 use std::fmt;
 
 /// Why a request failed.

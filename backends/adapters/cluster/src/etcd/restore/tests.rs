@@ -2,8 +2,8 @@ use super::*;
 use crate::SnapshotDir;
 use crate::fake::{FakeMachines, TestEtcd, access, call, control_plane, credentials, manifest};
 use crate::node::tests::LocalShell;
-use quorate_engine::seam::ErrorClass;
-use quorate_engine::seam::Verb;
+use quorate_model::call::ErrorClass;
+use quorate_model::call::Verb;
 use quorate_node::{
     EtcdPaths, EtcdRestoreSource, Node, RestoreAction, StoppedMember, restore_plan,
 };

@@ -3,7 +3,7 @@ use crate::etcd::test_snapshot;
 use crate::fake::{FakeMachines, FakeRunner, access, call, control_plane, manifest, node_files};
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
-use quorate_engine::seam::Verb;
+use quorate_model::call::Verb;
 use quorate_node::{Component, paths};
 use std::sync::Arc;
 use tempfile::NamedTempFile;

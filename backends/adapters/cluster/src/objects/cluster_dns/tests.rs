@@ -1,6 +1,6 @@
 use super::*;
 use crate::fake::{TestPki, control_plane, manifest, serve_api};
-use quorate_engine::manifest::Manifest;
+use quorate_manifest::manifest::Manifest;
 use std::net::Ipv4Addr;
 
 const DEPLOYMENT: &str = "/apis/apps/v1/namespaces/kube-system/deployments/coredns";

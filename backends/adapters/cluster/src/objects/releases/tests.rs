@@ -4,9 +4,9 @@ use crate::fake::{
     FakeApi, FakeMachines, FakeRunner, TestPki, access, call, control_plane, credentials,
 };
 use crate::objects::installed;
-use quorate_engine::manifest::Domain;
-use quorate_engine::resource::LocalVolumes;
-use quorate_engine::seam::Call;
+use quorate_manifest::manifest::Domain;
+use quorate_model::call::Call;
+use quorate_model::resource::LocalVolumes;
 use serde_json::json;
 use std::net::{Ipv4Addr, SocketAddrV4};
 use std::sync::Arc;

@@ -1,6 +1,6 @@
 use super::*;
 use placement::{PROVIDER, REGION, ZONE};
-use quorate_engine::scheduling::EVICTION_ZONE;
+use quorate_model::scheduling::EVICTION_ZONE;
 
 /// Workers in these regions and zones, in the pools `p0`, `p1` and so on. The control planes have
 /// neither, so both are `own`.
@@ -34,7 +34,7 @@ fn put_osd(api: &FakeApi, region: &str, zone: &str) {
     api.put(&path, json!({"metadata": {"labels": labels}}));
 }
 
-fn addresses() -> Vec<(quorate_engine::resource::ResourceId, Ipv4Addr)> {
+fn addresses() -> Vec<(quorate_model::resource::ResourceId, Ipv4Addr)> {
     vec![(control_plane(1), Ipv4Addr::new(192, 0, 2, 1))]
 }
 

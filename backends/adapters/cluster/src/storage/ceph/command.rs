@@ -6,7 +6,7 @@
 use super::rook::Rook;
 use crate::api::{Container, exec};
 use crate::storage::requests::Requests;
-use quorate_engine::seam::{ApiError, ErrorClass};
+use quorate_model::call::{ApiError, ErrorClass};
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};

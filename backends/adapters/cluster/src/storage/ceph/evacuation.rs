@@ -10,7 +10,7 @@ use super::answers::CephState;
 use super::{EVACUATING, NodeChange};
 use crate::storage::requests::Requests;
 use k8s_openapi::api::core::v1::ConfigMap;
-use quorate_engine::seam::{ApiError, ErrorClass};
+use quorate_model::call::{ApiError, ErrorClass};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use std::collections::BTreeMap;

@@ -1,7 +1,7 @@
 //! Where the copies of a placement group are, and what each is worth.
 
 use super::answers::{CephState, PlacementGroup, Pool};
-use quorate_engine::seam::CopyState;
+use quorate_model::call::CopyState;
 use std::collections::BTreeSet;
 
 /// States in which an OSD that serves a group may miss objects.

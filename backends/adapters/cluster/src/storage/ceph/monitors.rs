@@ -14,8 +14,8 @@ use crate::storage::requests::Requests;
 use k8s_openapi::api::core::v1::Node;
 use k8s_openapi::jiff::Timestamp;
 use kube::ResourceExt as _;
-use quorate_engine::seam::ApiError;
-use quorate_engine::storage::{MONITOR_REST, monitor_to_move};
+use quorate_model::call::ApiError;
+use quorate_model::storage::{MONITOR_REST, monitor_to_move};
 
 impl Rook {
     /// Whether a new monitor could start on a node, if that had none.

@@ -6,7 +6,7 @@ use crate::storage::places::Places;
 use crate::storage::requests::Requests;
 use k8s_openapi::api::core::v1::Node;
 use kube::ResourceExt as _;
-use quorate_engine::seam::{ApiError, ErrorClass};
+use quorate_model::call::{ApiError, ErrorClass};
 use serde_json::json;
 
 /// The annotation of a node with the operator's pod that is deleted for it. It is written first, so the restart is

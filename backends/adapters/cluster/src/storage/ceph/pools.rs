@@ -10,8 +10,8 @@ use super::{DRIVERS, NodeChange};
 use crate::objects::{ceph_class_of, ceph_provider_of, ceph_replicated};
 use crate::storage::volumes::of_driver;
 use k8s_openapi::api::core::v1::PersistentVolume;
-use quorate_engine::seam::{ApiError, ErrorClass};
-use quorate_engine::storage::local_volumes;
+use quorate_model::call::{ApiError, ErrorClass};
+use quorate_model::storage::local_volumes;
 use serde_json::json;
 use std::collections::{BTreeMap, BTreeSet};
 

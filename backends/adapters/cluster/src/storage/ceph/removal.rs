@@ -3,7 +3,7 @@
 
 use super::NodeChange;
 use super::rook::deployments;
-use quorate_engine::seam::{ApiError, ErrorClass};
+use quorate_model::call::{ApiError, ErrorClass};
 
 impl NodeChange<'_> {
     /// Does not wait for Rook to replace a monitor: the successor of this machine may be its only place.

@@ -10,9 +10,9 @@ use crate::storage::unread;
 use crate::storage::volumes::claim;
 use k8s_openapi::api::core::v1::PersistentVolume;
 use kube::ResourceExt as _;
-use quorate_engine::manifest::StorageEngine;
-use quorate_engine::quorum::quorum;
-use quorate_engine::seam::{
+use quorate_manifest::manifest::StorageEngine;
+use quorate_manifest::quorum::quorum;
+use quorate_model::call::{
     CopyState, DataView, StorageDetails, StorageNodeView, VolumeSystem, VolumeView,
 };
 use std::collections::{BTreeMap, BTreeSet};

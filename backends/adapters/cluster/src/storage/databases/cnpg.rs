@@ -12,10 +12,10 @@ use k8s_openapi::apimachinery::pkg::api::resource::Quantity;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 use k8s_openapi::jiff::Timestamp;
 use kube::ResourceExt as _;
-use quorate_engine::seam::{ApiError, ReplicaState};
 use quorate_kubernetes::cloudnative_pg::{
     API, Primaries, SERVICE_LABEL, endpoint_patch, is_labelled_primary, primary_patch, slices_path,
 };
+use quorate_model::call::{ApiError, ReplicaState};
 use serde::Deserialize;
 use serde_json::{Value, json};
 use std::time::Duration;

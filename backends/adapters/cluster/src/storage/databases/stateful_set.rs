@@ -7,7 +7,7 @@ use crate::storage::requests::Requests;
 use k8s_openapi::api::apps::v1::StatefulSet;
 use k8s_openapi::api::core::v1::{PersistentVolumeClaim, Pod};
 use kube::ResourceExt as _;
-use quorate_engine::seam::ApiError;
+use quorate_model::call::ApiError;
 
 /// How many pods writes need. With it, the owner promises that every ready pod has all the data, and that a pod
 /// with an empty volume fills it from the others.

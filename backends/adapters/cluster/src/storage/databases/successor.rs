@@ -11,9 +11,9 @@ use k8s_openapi::api::core::v1::{
 use k8s_openapi::api::storage::v1::StorageClass;
 use k8s_openapi::apimachinery::pkg::api::resource::Quantity;
 use kube::ResourceExt as _;
-use quorate_engine::placement::{self, Cluster, NodeId};
-use quorate_engine::seam::ApiError;
 use quorate_kubernetes::{Objects, PodSpec, ReadError, node_from_json, pod_from_json};
+use quorate_model::call::ApiError;
+use quorate_placement::{self, Cluster, NodeId};
 use serde::Serialize;
 use std::collections::BTreeMap;
 

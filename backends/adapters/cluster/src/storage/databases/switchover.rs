@@ -9,8 +9,8 @@ use crate::storage::requests::Requests;
 use k8s_openapi::api::core::v1::{Node, Pod};
 use k8s_openapi::jiff::{SignedDuration, Timestamp};
 use kube::ResourceExt as _;
-use quorate_engine::resource::ResourceId;
-use quorate_engine::seam::{ApiError, ErrorClass, ReplicaState};
+use quorate_model::call::{ApiError, ErrorClass, ReplicaState};
+use quorate_model::resource::ResourceId;
 use serde_json::json;
 
 /// The annotation of a claim of a StatefulSet's primary: the UID of the pod that Quorate has deleted, and when.

@@ -9,7 +9,7 @@ use crate::storage::places::Places;
 use crate::storage::volumes::claims_of;
 use k8s_openapi::api::core::v1::{PersistentVolume, PersistentVolumeClaim, Pod};
 use kube::ResourceExt as _;
-use quorate_engine::seam::{
+use quorate_model::call::{
     CopyState, CopyView, DatabaseView, ReplicaState, ReplicaView, VolumeView,
 };
 

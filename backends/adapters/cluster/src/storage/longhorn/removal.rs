@@ -5,7 +5,7 @@ use super::objects::{EVACUATED, Node};
 use crate::storage::requests::Requests;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 use k8s_openapi::jiff::Timestamp;
-use quorate_engine::seam::{ApiError, ErrorClass};
+use quorate_model::call::{ApiError, ErrorClass};
 use serde_json::{Value, json};
 
 impl Longhorn {

@@ -7,8 +7,8 @@ use crate::storage::places::Places;
 use crate::storage::volumes::{claim, of_driver};
 use k8s_openapi::api::core::v1::{PersistentVolume, Pod};
 use kube::ResourceExt as _;
-use quorate_engine::manifest::StorageEngine;
-use quorate_engine::seam::{CopyState, DataView, StorageNodeView, VolumeSystem, VolumeView};
+use quorate_manifest::manifest::StorageEngine;
+use quorate_model::call::{CopyState, DataView, StorageNodeView, VolumeSystem, VolumeView};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// A volume with all that belongs to it.

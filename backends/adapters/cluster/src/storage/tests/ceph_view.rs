@@ -3,7 +3,7 @@ use super::ceph_objects::{
 };
 use super::*;
 use crate::fake::FakeProgram;
-use quorate_engine::seam::VolumeSystem;
+use quorate_model::call::VolumeSystem;
 
 const NO_QUORUM: FakeProgram = FakeProgram::Fails(
     "Traceback (most recent call last):\nrados.TimedOut: [errno 110] RADOS timed out",

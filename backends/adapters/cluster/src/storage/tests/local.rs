@@ -2,7 +2,7 @@ mod changes;
 mod databases;
 
 use super::*;
-use quorate_engine::seam::VolumeSystem;
+use quorate_model::call::VolumeSystem;
 
 fn bound_to(mut spec: Value, key: &str, values: &[&str]) -> Value {
     let rule = json!({"key": key, "operator": "In", "values": values});

@@ -1,5 +1,5 @@
 use super::*;
-use quorate_engine::manifest::Failover;
+use quorate_manifest::manifest::Failover;
 
 #[tokio::test]
 async fn only_evicted_pods_whose_volumes_can_move_are_deleted_by_force() {

@@ -5,7 +5,7 @@ use crate::answer::AnswerOrder;
 use crate::message::tests::{ASKER, question, view, watched};
 use hickory_proto::op::Message;
 use hickory_proto::rr::RecordType;
-use quorate_engine::random::{Seed, SeededRng};
+use quorate_model::random::{Seed, SeededRng};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 

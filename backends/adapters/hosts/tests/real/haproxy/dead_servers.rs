@@ -2,9 +2,9 @@
 
 use super::clients::{get, open_to_each};
 use super::haproxy_lab::{API, HaproxyLab, PLAIN, api_proxy, balancer, balancer_with};
-use quorate_engine::manifest::BackendCheck;
-use quorate_engine::resource::Kind;
-use quorate_engine::seam::{Reply, Verb};
+use quorate_manifest::manifest::BackendCheck;
+use quorate_model::call::{Reply, Verb};
+use quorate_model::resource::Kind;
 use quorate_testing::wait_until;
 use std::io::Read;
 use std::time::{Duration, Instant};

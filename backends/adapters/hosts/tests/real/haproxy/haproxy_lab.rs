@@ -2,12 +2,12 @@
 
 use crate::lab::{self, program};
 use crate::net::{TestMachine, TestNetwork, ask};
-use quorate_engine::manifest::BackendCheck;
-use quorate_engine::resource::{ForwardedPort, Kind, ProxyBackend, ResourceSpec};
-use quorate_engine::seam::{CallResult, Reply, Verb};
-use quorate_engine::time::Span;
-use quorate_engine::units;
 use quorate_hosts::MachineAdapter;
+use quorate_manifest::manifest::BackendCheck;
+use quorate_manifest::time::Span;
+use quorate_manifest::units;
+use quorate_model::call::{CallResult, Reply, Verb};
+use quorate_model::resource::{ForwardedPort, Kind, ProxyBackend, ResourceSpec};
 
 pub(super) const API: u16 = 6443;
 pub(super) const PLAIN: u16 = 8080;
@@ -66,7 +66,7 @@ impl HaproxyLab {
             plane: false,
             pods: None,
             iscsi: false,
-            egress: quorate_engine::manifest::Egress::default(),
+            egress: quorate_manifest::manifest::Egress::default(),
         };
         for node in &world.net.nodes[1..] {
             node.by_hand(&server(&format!("n{}", node.number)));

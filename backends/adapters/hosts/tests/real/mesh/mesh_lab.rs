@@ -2,10 +2,10 @@
 
 use crate::lab;
 use crate::net::{TestMachine, TestNetwork, ask};
-use quorate_engine::mesh::{MachineAddresses, MeshPeer, PeerTable, links_fingerprint};
-use quorate_engine::resource::{Kind, MachineAccess, ResourceId, ResourceSpec};
-use quorate_engine::seam::{CallResult, MachineReport, Reply, Verb};
 use quorate_hosts::MachineAdapter;
+use quorate_model::call::{CallResult, MachineReport, Reply, Verb};
+use quorate_model::mesh::{MachineAddresses, MeshPeer, PeerTable, links_fingerprint};
+use quorate_model::resource::{Kind, MachineAccess, ResourceId, ResourceSpec};
 
 pub(super) fn host() -> ResourceSpec {
     ResourceSpec::Host {
@@ -13,7 +13,7 @@ pub(super) fn host() -> ResourceSpec {
         plane: false,
         pods: None,
         iscsi: false,
-        egress: quorate_engine::manifest::Egress::default(),
+        egress: quorate_manifest::manifest::Egress::default(),
     }
 }
 

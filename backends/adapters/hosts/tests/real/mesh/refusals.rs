@@ -1,8 +1,8 @@
 //! Machines that cannot be changed: of another cluster, busy, or not prepared.
 
 use super::mesh_lab::{MeshLab, host, peer};
-use quorate_engine::resource::Kind;
-use quorate_engine::seam::{ErrorClass, MachineReport};
+use quorate_model::call::{ErrorClass, MachineReport};
+use quorate_model::resource::Kind;
 use quorate_testing::wait_until;
 use std::time::Duration;
 

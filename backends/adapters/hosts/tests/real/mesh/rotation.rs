@@ -2,8 +2,8 @@
 
 use super::mesh_lab::{MeshLab, prints};
 use crate::net::TestMachine;
-use quorate_engine::mesh::MeshPeer;
 use quorate_hosts::rotate::RotationEnd;
+use quorate_model::mesh::MeshPeer;
 use quorate_testing::wait_until;
 use std::time::Duration;
 

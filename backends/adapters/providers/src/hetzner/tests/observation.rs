@@ -2,7 +2,7 @@
 
 use super::*;
 use crate::hetzner::firewalls::rule_body;
-use quorate_engine::seam::MachineState;
+use quorate_model::call::MachineState;
 
 fn server(status: &str, locked: bool, attached: bool) -> MachineView {
     let nets = match attached {

@@ -5,7 +5,7 @@ use super::*;
 use crate::hetzner::offers::{ServerType, image_of};
 use crate::http::typed;
 use crate::openapi::{read, specs_folder, violations};
-use quorate_engine::seam::MachineState;
+use quorate_model::call::MachineState;
 
 /// The document, with later changes of the API applied.
 fn description(folder: &std::path::Path) -> Value {

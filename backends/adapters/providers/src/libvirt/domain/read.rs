@@ -3,8 +3,8 @@
 use super::MachineSize;
 use crate::libvirt::metadata::{LibvirtMetadata, note};
 use crate::xml::XmlElement;
-use quorate_engine::resource::{Kind, ResourceId};
-use quorate_engine::seam::{MachineState, ProviderResource};
+use quorate_model::call::{MachineState, ProviderResource};
+use quorate_model::resource::{Kind, ResourceId};
 use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
 

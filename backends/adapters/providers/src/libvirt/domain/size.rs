@@ -1,6 +1,6 @@
 //! The size of a machine, which is also the name of its type.
 
-use quorate_engine::units::Bytes;
+use quorate_manifest::units::Bytes;
 
 /// The size of a machine. libvirt has no machine types, so the type's name is the size.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -3,8 +3,8 @@ use super::*;
 use crate::Owner;
 use crate::labels::OwnershipLabels;
 use crate::libvirt::metadata::note;
-use quorate_engine::resource::{Kind, ResourceId};
-use quorate_engine::seam::{IdempotencyKey, MachineState};
+use quorate_model::call::{IdempotencyKey, MachineState};
+use quorate_model::resource::{Kind, ResourceId};
 
 fn blueprint(driver: HypervisorDriver, body: DomainStorage) -> DomainSpec {
     let labels = OwnershipLabels {

@@ -3,8 +3,8 @@
 use crate::labels::{self, OwnershipLabels};
 use crate::libvirt::metadata::{LibvirtMetadata, note, uuid, uuid_text};
 use crate::libvirt::xml::{XmlElement, element};
-use quorate_engine::resource::{OpenPort, ResourceSpec};
-use quorate_engine::units::PortRange;
+use quorate_manifest::units::PortRange;
+use quorate_model::resource::{OpenPort, ResourceSpec};
 use std::collections::BTreeMap;
 
 /// Priorities: rules for every cluster, then public ports, then those of single roles, then drops.
@@ -154,9 +154,9 @@ pub(super) fn record_network_document(record: &LibvirtMetadata) -> String {
 mod tests {
     use super::*;
     use crate::Owner;
-    use quorate_engine::manifest::Role;
-    use quorate_engine::resource::{Kind, ResourceId, RolePorts};
-    use quorate_engine::seam::IdempotencyKey;
+    use quorate_manifest::manifest::Role;
+    use quorate_model::call::IdempotencyKey;
+    use quorate_model::resource::{Kind, ResourceId, RolePorts};
 
     #[test]
     fn filter_document_survives_a_round_trip() {

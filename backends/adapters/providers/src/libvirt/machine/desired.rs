@@ -1,8 +1,8 @@
 //! A machine's spec, read for libvirt.
 
 use crate::libvirt::domain::{MachineSize, TYPE_FORM};
-use quorate_engine::resource::{Resource, ResourceId, ResourceSpec};
-use quorate_engine::seam::{ApiError, ErrorClass};
+use quorate_model::call::{ApiError, ErrorClass};
+use quorate_model::resource::{Resource, ResourceId, ResourceSpec};
 
 /// A machine's spec, read for libvirt.
 pub(in crate::libvirt) struct DesiredMachine<'a> {

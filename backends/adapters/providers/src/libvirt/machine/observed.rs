@@ -6,8 +6,8 @@ use crate::libvirt::metadata::{LibvirtMetadata, note};
 use crate::libvirt::session::{DomainPower, HypervisorSession, LibvirtObject};
 use crate::libvirt::{LibvirtAdapter, error_while, name_taken};
 use crate::xml::XmlElement;
-use quorate_engine::resource::ResourceId;
-use quorate_engine::seam::{ApiError, MachineState, ProviderResource};
+use quorate_model::call::{ApiError, MachineState, ProviderResource};
+use quorate_model::resource::ResourceId;
 
 /// A domain of ours.
 pub(in crate::libvirt) struct LibvirtDomain {
@@ -110,7 +110,7 @@ impl LibvirtAdapter {
 
     /// `None` if it does not exist; [`ErrorClass::Exists`] if a foreign domain has its name.
     ///
-    /// [`ErrorClass::Exists`]: quorate_engine::seam::ErrorClass::Exists
+    /// [`ErrorClass::Exists`]: quorate_model::call::ErrorClass::Exists
     pub(in crate::libvirt) async fn find_domain(
         &self,
         session: &HypervisorSession,

@@ -9,8 +9,8 @@ use crate::libvirt::network::not_found;
 use crate::libvirt::rpc::RpcError;
 use crate::libvirt::session::{DomainPower, HypervisorSession};
 use crate::libvirt::{LibvirtAdapter, error_while};
-use quorate_engine::resource::ResourceId;
-use quorate_engine::seam::{ApiError, CallResult, ErrorClass, Reply};
+use quorate_model::call::{ApiError, CallResult, ErrorClass, Reply};
+use quorate_model::resource::ResourceId;
 
 impl LibvirtAdapter {
     pub(in crate::libvirt) async fn start_machine(&self, id: &ResourceId) -> CallResult {

@@ -4,8 +4,8 @@ use super::daemon::FakeLibvirtDaemon;
 use super::real::{create, remove};
 use super::{KEY, LibvirtAdapter, ask, instance, machine, network};
 use crate::ProviderAdapter as _;
-use quorate_engine::resource::Resource;
-use quorate_engine::seam::Verb;
+use quorate_model::call::Verb;
+use quorate_model::resource::Resource;
 use std::fs;
 use std::sync::Arc;
 

@@ -7,7 +7,7 @@ use crate::conformance::conform;
 use crate::libvirt::containers::{ContainerHost, ContainerInterface, ContainerOrder};
 use crate::libvirt::session::HypervisorSession;
 use crate::libvirt::uri::LibvirtUri;
-use quorate_engine::seam::{MachineState, Reply, Verb};
+use quorate_model::call::{MachineState, Reply, Verb};
 use std::fs;
 use std::io::ErrorKind;
 use std::net::{Ipv4Addr, SocketAddr, TcpStream};

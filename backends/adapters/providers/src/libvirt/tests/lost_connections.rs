@@ -5,8 +5,8 @@ use super::daemon::{ConnectionCut, FakeLibvirtDaemon};
 use super::{LibvirtAdapter, ask, firewall, instance, list_of, machine, network, sample};
 use crate::ProviderAdapter as _;
 use crate::conformance::conform;
-use quorate_engine::resource::Resource;
-use quorate_engine::seam::{ErrorClass, MachineState, ProviderResource, Reply, Verb};
+use quorate_model::call::{ErrorClass, MachineState, ProviderResource, Reply, Verb};
+use quorate_model::resource::Resource;
 use std::sync::Arc;
 use std::time::Duration;
 

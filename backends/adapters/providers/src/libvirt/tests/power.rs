@@ -3,8 +3,8 @@
 use super::daemon::{ConnectionCut, DaemonObject, FakeLibvirtDaemon};
 use super::{LibvirtAdapter, ask, firewall, instance, list_of, machine, network};
 use crate::ProviderAdapter as _;
-use quorate_engine::resource::Resource;
-use quorate_engine::seam::{ErrorClass, MachineState, Reply, Verb};
+use quorate_model::call::{ErrorClass, MachineState, Reply, Verb};
+use quorate_model::resource::Resource;
 use std::sync::Arc;
 
 /// A host with one machine.

@@ -3,8 +3,8 @@
 use super::{LibvirtAdapter, ask, instance, machine, network, sample};
 use crate::ProviderAdapter as _;
 use crate::conformance::conform;
-use quorate_engine::resource::Resource;
-use quorate_engine::seam::{ErrorClass, Reply, Verb};
+use quorate_model::call::{ErrorClass, Reply, Verb};
+use quorate_model::resource::Resource;
 use std::fs;
 use std::net::{Ipv4Addr, UdpSocket};
 use std::path::Path;
@@ -59,7 +59,7 @@ async fn the_mock_of_libvirt_passes_the_conformance_suite() {
 pub(super) async fn create(
     libvirt: &LibvirtAdapter,
     resource: &Arc<Resource>,
-) -> quorate_engine::seam::ProviderResource {
+) -> quorate_model::call::ProviderResource {
     match ask(libvirt, Verb::Create, resource).await {
         Ok(Reply::Exists(observed)) => observed,
         other => panic!("{}: {other:?}", resource.id),

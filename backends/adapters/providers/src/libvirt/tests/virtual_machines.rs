@@ -6,7 +6,7 @@ use crate::ProviderAdapter as _;
 use crate::conformance::conform;
 use crate::libvirt::session::HypervisorSession;
 use crate::libvirt::uri::LibvirtUri;
-use quorate_engine::seam::{MachineState, Reply};
+use quorate_model::call::{MachineState, Reply};
 use std::fs;
 use std::os::unix::fs::PermissionsExt as _;
 use std::path::Path;

@@ -8,7 +8,7 @@
 use super::{SharedLog, number_of, snapshot_key};
 use crate::shared::record::{self, Term};
 use crate::shared::requests::Requests;
-use quorate_objects::ObjectError;
+use quorate_bucket::ObjectError;
 
 /// How many records may have to be read after a snapshot.
 pub(super) const SNAPSHOT_EVERY: u64 = 32;

@@ -8,7 +8,7 @@ use crate::lock::LockHolder;
 use crate::shared::lease::{BEAT, Lease, TAKEOVER};
 use crate::shared::record::{self, Term};
 use crate::shared::requests::{RETRY, TRIES};
-use quorate_objects::ObjectError;
+use quorate_bucket::ObjectError;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::sleep;

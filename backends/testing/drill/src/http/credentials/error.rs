@@ -1,6 +1,6 @@
 //! Why credentials cannot be used. No message has a part of a key.
 
-use quorate_engine::diagnostic::Diagnostic;
+use quorate_manifest::diagnostic::Diagnostic;
 use std::error::Error;
 use std::io;
 use std::path::PathBuf;

@@ -1,8 +1,8 @@
 //! Follows the advice about volumes and etcd: changes the observation as the user would, and asks the planner.
 
 use super::*;
-use quorate_engine::resource::ResourceId;
-use quorate_engine::seam::{ClusterView, Verb};
+use quorate_model::call::{ClusterView, Verb};
+use quorate_model::resource::ResourceId;
 use serde_json::json;
 
 const WORKER: &str = "shop/workers/1";
@@ -11,7 +11,7 @@ const WORKER: &str = "shop/workers/1";
 fn with_ceph() -> Status {
     let file = include_str!("../../../../../../scenarios/manifests/ceph-zones.yaml");
     let file = file.replace("  storage:", "  failover: { volumes: true }\n  storage:");
-    let mut manifest = quorate_engine::manifest::load(file.as_bytes(), None)
+    let mut manifest = quorate_manifest::manifest::load(file.as_bytes(), None)
         .manifest
         .unwrap();
     manifest.spec.node_pools[1].count = Some(6);

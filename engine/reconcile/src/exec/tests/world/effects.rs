@@ -3,13 +3,13 @@
 //! Knows neither when an answer comes nor whether anybody hears it.
 
 use super::TestWorld;
-use crate::call::{
+use crate::quorum::{FailureTolerance, MemberChange};
+use quorate_model::call::{
     AdapterId, ApiError, Call, CallResult, ClusterView, ErrorClass, MachineReport, MachineState,
     MemberView, ProviderResource, Reply, Verb,
 };
-use crate::mesh::MeshKey;
-use crate::quorum::{FailureTolerance, MemberChange};
-use crate::resource::{Kind, ResourceId};
+use quorate_model::mesh::MeshKey;
+use quorate_model::resource::{Kind, ResourceId};
 use std::net::Ipv4Addr;
 
 impl TestWorld {

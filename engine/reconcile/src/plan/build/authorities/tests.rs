@@ -1,14 +1,14 @@
 //! Nodes on the way to new certificate authorities, and the plans that lead them there.
 
-use crate::call::{AuthorityReport, AuthorityStage, CertificateAge, ClusterView};
 use crate::engine::Preview;
-use crate::graph::Desired;
-use crate::manifest::Manifest;
-use crate::observation::Observation;
 use crate::plan::{Plan, Step};
 use crate::quorum::MemberChange;
-use crate::resource::{AuthorityStep, ResourceId};
-use crate::topology::{Topology, TopologyInputs, tests::manifest};
+use quorate_manifest::manifest::Manifest;
+use quorate_model::call::{AuthorityReport, AuthorityStage, CertificateAge, ClusterView};
+use quorate_model::graph::Desired;
+use quorate_model::observation::Observation;
+use quorate_model::resource::{AuthorityStep, ResourceId};
+use quorate_model::topology::{Topology, TopologyInputs, tests::manifest};
 use std::sync::Arc;
 
 use AuthorityStage::{Alone, Known, Trusted, Used};

@@ -1,15 +1,15 @@
 //! Certificates in several states, and what a plan does about them.
 
-use crate::call::{
+use crate::engine::Preview;
+use crate::plan::{Plan, Step};
+use quorate_manifest::manifest::Manifest;
+use quorate_model::call::{
     ApiError, CertificateAge, CertificateReport, ClusterView, ErrorClass, MemberView,
 };
-use crate::engine::Preview;
-use crate::graph::Desired;
-use crate::manifest::Manifest;
-use crate::observation::Observation;
-use crate::plan::{Plan, Step};
-use crate::resource::ResourceId;
-use crate::topology::{Topology, TopologyInputs, tests::manifest};
+use quorate_model::graph::Desired;
+use quorate_model::observation::Observation;
+use quorate_model::resource::ResourceId;
+use quorate_model::topology::{Topology, TopologyInputs, tests::manifest};
 use std::sync::Arc;
 
 use CertificateAge::{Due, Expired, Fresh};

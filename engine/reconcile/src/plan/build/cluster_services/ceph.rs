@@ -1,10 +1,10 @@
 //! What Rook does not do by itself: it overlooks new workers, and never moves a monitor back.
 
-use crate::call::{DataView, Verb};
-use crate::manifest::StorageEngine;
 use crate::plan::build::PlanBuilder;
 use crate::plan::draft::{Milestone, StepRef};
-use crate::resource::{Kind, ResourceId};
+use quorate_manifest::manifest::StorageEngine;
+use quorate_model::call::{DataView, Verb};
+use quorate_model::resource::{Kind, ResourceId};
 
 impl PlanBuilder<'_> {
     /// The data of the cluster, if it has the Ceph of the manifest and that can be read.

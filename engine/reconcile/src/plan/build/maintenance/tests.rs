@@ -1,14 +1,16 @@
 //! Machines that wait for maintenance, and what a plan does about them.
 
-use crate::call::{ClusterView, MaintenanceReport, VolumeSystem};
 use crate::engine::Preview;
-use crate::graph::Desired;
-use crate::manifest::{Maintenance, MaintenanceWindow, Manifest, SystemUpdates, Weekday};
-use crate::observation::Observation;
 use crate::plan::{Plan, Step};
 use crate::quorum::MemberChange;
-use crate::resource::ResourceId;
-use crate::topology::{Topology, TopologyInputs, tests::manifest};
+use quorate_manifest::manifest::{
+    Maintenance, MaintenanceWindow, Manifest, SystemUpdates, Weekday,
+};
+use quorate_model::call::{ClusterView, MaintenanceReport, VolumeSystem};
+use quorate_model::graph::Desired;
+use quorate_model::observation::Observation;
+use quorate_model::resource::ResourceId;
+use quorate_model::topology::{Topology, TopologyInputs, tests::manifest};
 use std::sync::Arc;
 
 /// A machine that asks for a reboot, in the window.

@@ -1,10 +1,10 @@
 //! Whether the pods that new taints evict fit on the other nodes, once all nodes have their taints.
 
-use crate::call::{PodGroup, PodsView};
-use crate::observation::NewTaints;
-use crate::resource::ResourceId;
-use crate::scheduling::{ends_with_its_node, placement_taints, topology_node};
-use crate::topology::Topology;
+use quorate_model::call::{PodGroup, PodsView};
+use quorate_model::observation::NewTaints;
+use quorate_model::resource::ResourceId;
+use quorate_model::scheduling::{ends_with_its_node, placement_taints, topology_node};
+use quorate_model::topology::Topology;
 use quorate_placement::{Cluster, Node, NodeState, Pod, PodTemplate, ResourceList, TemplateId};
 use std::cmp::Reverse;
 use std::collections::BTreeMap;

@@ -3,8 +3,8 @@
 use super::data::{break_machine, upgraded};
 use super::databases::with_database;
 use super::*;
-use crate::call::MachineState;
-use crate::topology::tests::with_data;
+use quorate_model::call::MachineState;
+use quorate_model::topology::tests::with_data;
 
 type Edit = fn(&mut Manifest);
 

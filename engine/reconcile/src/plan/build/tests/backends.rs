@@ -1,7 +1,7 @@
 //! Old backends stay in the lists of proxies until their successors work.
 
 use super::*;
-use crate::resource::{FirewallRules, ResourceId};
+use quorate_model::resource::{FirewallRules, ResourceId};
 
 /// The plan that gives the control planes and the backends of a load balancer another type.
 fn replacement(change: impl FnOnce(&mut Observation)) -> Plan {
@@ -117,7 +117,7 @@ fn firewall_keeps_its_port_for_ssh_until_a_machine_answers_at_the_new_one() {
         let rules = FirewallRules::of(&desired.get(&listed.id).unwrap().spec);
         listed
             .fields
-            .extend(rules.map(|it| (crate::drift::RULES.to_owned(), it.to_text())));
+            .extend(rules.map(|it| (quorate_model::drift::RULES.to_owned(), it.to_text())));
     }
     let mut new = Manifest::clone(&old);
     new.spec.ssh.port = 2222;

@@ -1,10 +1,10 @@
 //! Machines with copies of data: how they leave, are upgraded and are held.
 
 use super::*;
-use crate::call::{ClusterView, CopyState, MachineState};
-use crate::observation::Revival;
-use crate::resource::ResourceId;
-use crate::topology::tests::with_data;
+use quorate_model::call::{ClusterView, CopyState, MachineState};
+use quorate_model::observation::Revival;
+use quorate_model::resource::ResourceId;
+use quorate_model::topology::tests::with_data;
 
 pub(super) fn view(observed: &mut Observation) -> &mut ClusterView {
     observed.cluster.as_mut().unwrap().as_mut().unwrap()

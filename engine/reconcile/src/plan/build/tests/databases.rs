@@ -2,8 +2,8 @@
 
 use super::data::{break_machine, held, removed, upgraded, view};
 use super::*;
-use crate::call::{MachineState, ReplicaState, ReplicaView, Verb};
-use crate::topology::tests::with_data;
+use quorate_model::call::{MachineState, ReplicaState, ReplicaView, Verb};
+use quorate_model::topology::tests::with_data;
 use serde_json::json;
 
 /// Three workers, each with a replica. The primary is on the first.
@@ -29,7 +29,7 @@ fn cordon(observed: &mut Observation, number: usize, state: ReplicaState) {
 
 #[test]
 fn budget_of_the_primary_holds_up_no_drain_that_follows_a_switchover() {
-    use crate::call::{BlockingBudget, BudgetCause};
+    use quorate_model::call::{BlockingBudget, BudgetCause};
     let old = with_database();
     let mut observed = built(&old);
     let machine = replica(&mut observed, 1).machine.clone();
@@ -193,7 +193,7 @@ fn check_refuses_a_move_that_skips_one_of_its_steps() {
         let mut plan = sound.clone();
         let step = &mut plan.steps[at(&sound, title)];
         (step.verb, step.until, step.data) = (Verb::Read, None, None);
-        let version = crate::engine::etcd_version(&old);
+        let version = quorate_model::etcd_version::etcd_version(&old);
         let found = crate::check::check(&plan, &observed, version, &policy);
         assert!(
             found.iter().any(|it| it.text.contains(problem)),

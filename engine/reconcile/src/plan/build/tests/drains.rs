@@ -1,8 +1,8 @@
 //! Pods move away before a kubelet is upgraded, and before a node is removed.
 
 use super::*;
-use crate::call::{BlockingBudget, BudgetCause};
-use crate::resource::ResourceId;
+use quorate_model::call::{BlockingBudget, BudgetCause};
+use quorate_model::resource::ResourceId;
 
 fn with_version(manifest: &Manifest, version: &str) -> Manifest {
     let mut new = manifest.clone();
@@ -187,7 +187,7 @@ fn three_pools() -> (Manifest, Observation) {
     (Manifest::clone(&cluster), observed)
 }
 
-fn nodes(observed: &mut Observation) -> &mut [crate::call::NodeView] {
+fn nodes(observed: &mut Observation) -> &mut [quorate_model::call::NodeView] {
     &mut observed.cluster.as_mut().unwrap().as_mut().unwrap().nodes
 }
 

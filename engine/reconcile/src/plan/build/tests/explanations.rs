@@ -27,7 +27,7 @@ fn updates_name_their_fields_with_old_and_new_values() {
             .labels
             .insert("tier".to_owned(), "gold".to_owned());
         spec.load_balancers[1].roles[0].target_port = Some(31443);
-        spec.dns[0].ttl = crate::units::Duration(Span::from_secs(30));
+        spec.dns[0].ttl = quorate_manifest::units::Duration(Span::from_secs(30));
         spec.storage.as_mut().unwrap().replicas = 2;
     });
     for (id, change) in [

@@ -1,8 +1,8 @@
 //! A plan says what packet filters close where something may have been open.
 
 use super::*;
-use crate::manifest::{Firewall, ProviderKind};
-use crate::resource::ResourceId;
+use quorate_manifest::manifest::{Firewall, ProviderKind};
+use quorate_model::resource::ResourceId;
 use serde_json::{from_value, json};
 
 /// A control plane at a cloud, and a worker on a server of the user's.

@@ -3,10 +3,10 @@
 
 use super::data::{break_machine, lose, view};
 use super::*;
-use crate::call::{CopyState, MachineState, MaintenanceReport, ReplicaState, VolumeSystem};
-use crate::random::{Seed, SeededRng};
-use crate::resource::ResourceId;
-use crate::topology::tests::with_data;
+use quorate_model::call::{CopyState, MachineState, MaintenanceReport, ReplicaState, VolumeSystem};
+use quorate_model::random::{Seed, SeededRng};
+use quorate_model::resource::ResourceId;
+use quorate_model::topology::tests::with_data;
 use serde_json::json;
 
 fn pick<T: Copy>(rng: &mut SeededRng, all: &[T]) -> T {

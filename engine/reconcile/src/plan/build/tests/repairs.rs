@@ -2,9 +2,9 @@
 
 use super::data::{break_machine, held, lose, removed};
 use super::*;
-use crate::call::MachineState;
-use crate::observation::Revival;
-use crate::resource::ResourceId;
+use quorate_model::call::MachineState;
+use quorate_model::observation::Revival;
+use quorate_model::resource::ResourceId;
 
 fn workers(count: u32) -> Manifest {
     let pools = [

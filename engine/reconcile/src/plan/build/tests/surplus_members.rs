@@ -1,10 +1,10 @@
 //! Members of etcd that are no longer desired, while others are not healthy or cannot join.
 
 use super::{assert_requires, at, built, planned, small_manifest, titles};
-use crate::call::{ApiError, ErrorClass};
-use crate::observation::Observation;
 use crate::plan::Plan;
-use crate::resource::ResourceId;
+use quorate_model::call::{ApiError, ErrorClass};
+use quorate_model::observation::Observation;
+use quorate_model::resource::ResourceId;
 
 /// The members that a plan from five to three removes, in order. Their machines answer, and `cp/3` leads.
 fn removed(unhealthy: &[&str]) -> Vec<String> {

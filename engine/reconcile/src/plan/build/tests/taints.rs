@@ -1,11 +1,11 @@
 //! A new NoExecute taint is a drain, and is blocked while its pods have nowhere to go.
 
 use super::*;
-use crate::call::{PodGroup, PodsView, Verb};
 use crate::check::check;
 use crate::plan::PlanOverview;
 use crate::quorum::Policy;
-use crate::topology::tests::with_data;
+use quorate_model::call::{PodGroup, PodsView, Verb};
+use quorate_model::topology::tests::with_data;
 use quorate_placement::{PodTemplate, Toleration};
 use serde_json::{Value, json};
 
@@ -308,7 +308,12 @@ fn check_reports_a_new_taint_without_a_drain() {
         scale_down: false,
         force: false,
     };
-    let problems = check(&plan, &observed, crate::engine::etcd_version(&new), &policy);
+    let problems = check(
+        &plan,
+        &observed,
+        quorate_model::etcd_version::etcd_version(&new),
+        &policy,
+    );
     let texts: Vec<_> = problems.into_iter().map(|problem| problem.text).collect();
     assert_eq!(
         texts,

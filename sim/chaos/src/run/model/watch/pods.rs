@@ -2,13 +2,15 @@
 
 mod shortage;
 
-use crate::ids::EndpointId;
-use crate::kube::{PodId, PodProgress, PodStatus, WebhookRefusal, WorkloadCounts, WorkloadId};
-use crate::obstacle::{Obstacle, ObstacleKind, some_names, spec_path};
-use crate::world::SimWorld;
-use quorate_engine::diagnostic::Path;
-use quorate_engine::manifest::Workload;
-use quorate_engine::quorum::quorum;
+use quorate_manifest::diagnostic::Path;
+use quorate_manifest::manifest::Workload;
+use quorate_manifest::quorum::quorum;
+use quorate_world::ids::EndpointId;
+use quorate_world::kube::{
+    PodId, PodProgress, PodStatus, WebhookRefusal, WorkloadCounts, WorkloadId,
+};
+use quorate_world::obstacle::{Obstacle, ObstacleKind, some_names, spec_path};
+use quorate_world::world::SimWorld;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// A pod with the true state of its machine.

@@ -3,7 +3,7 @@
 
 use super::*;
 use crate::kernel::HashChain;
-use quorate_engine::random::{SeededRng, hash_name};
+use quorate_model::random::{SeededRng, hash_name};
 
 /// Runs a cluster with random faults; `rng` decides what fails, where and when.
 fn run_with_random_faults(

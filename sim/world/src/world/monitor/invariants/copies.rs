@@ -6,9 +6,9 @@ use crate::kube::WorkloadId;
 use crate::storage::{LostData, VolumeId};
 use crate::world::monitor::{Invariant, Observer};
 use crate::world::shared::label;
-use quorate_engine::engine::Mode;
-use quorate_engine::resource::ResourceId;
-use quorate_engine::time::Span;
+use quorate_manifest::time::Span;
+use quorate_model::resource::ResourceId;
+use quorate_reconcile::engine::Mode;
 
 /// So long after a fault has taken a copy, the storage and Kubernetes may still show it as good.
 const UNSEEN: Span = Span::from_secs(60);

@@ -6,10 +6,10 @@
 use crate::ids::EndpointId;
 use crate::world::monitor::{Invariant, Observer};
 use crate::world::shared::{ORCHESTRATOR, label};
-use quorate_engine::engine::Mode;
-use quorate_engine::resource::{Kind, ResourceId};
-use quorate_engine::seam::{Call, CallResult, ErrorClass, MachineState, Verb};
-use quorate_engine::time::{Span, Time};
+use quorate_manifest::time::{Span, Time};
+use quorate_model::call::{Call, CallResult, ErrorClass, MachineState, Verb};
+use quorate_model::resource::{Kind, ResourceId};
+use quorate_reconcile::engine::Mode;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// What peers could see for so long, the orchestrator has to know: it asks them in each observation.

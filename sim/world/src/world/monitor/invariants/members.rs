@@ -5,9 +5,9 @@ use crate::ids::EndpointId;
 use crate::world::monitor::sometimes::is_membership;
 use crate::world::monitor::{Invariant, Observer};
 use crate::world::shared::label;
-use quorate_engine::quorum::quorum;
-use quorate_engine::resource::ResourceId;
-use quorate_engine::time::Span;
+use quorate_manifest::quorum::quorum;
+use quorate_manifest::time::Span;
+use quorate_model::resource::ResourceId;
 
 /// What has been so for this long, the orchestrator has to know: a connection times out after 5 s, and a view
 /// of the cluster is used for 5 s.

@@ -3,10 +3,10 @@
 use crate::ids::EndpointId;
 use crate::world::monitor::{Invariant, Observer};
 use crate::world::shared::label;
-use quorate_engine::manifest::{Role, Taint, major_minor};
-use quorate_engine::resource::{Kind, ResourceId};
-use quorate_engine::scheduling::evicting_taints;
-use quorate_engine::seam::{AdapterId, Call, Verb};
+use quorate_manifest::manifest::{Role, Taint, major_minor};
+use quorate_model::call::{AdapterId, Call, Verb};
+use quorate_model::resource::{Kind, ResourceId};
+use quorate_model::scheduling::evicting_taints;
 use std::collections::{BTreeMap, BTreeSet};
 
 impl Observer<'_> {

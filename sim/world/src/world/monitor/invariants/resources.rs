@@ -2,9 +2,9 @@
 
 use crate::world::monitor::{Invariant, Observer};
 use crate::world::shared::label;
-use quorate_engine::engine::Mode;
-use quorate_engine::resource::{ResourceId, ResourceSpec};
-use quorate_engine::topology::static_hosts;
+use quorate_model::resource::{ResourceId, ResourceSpec};
+use quorate_model::topology::static_hosts;
+use quorate_reconcile::engine::Mode;
 
 impl Observer<'_> {
     /// The orchestrator begins a plan: these static hosts are wanted.

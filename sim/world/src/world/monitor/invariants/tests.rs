@@ -3,14 +3,15 @@
 use crate::etcd::{ConfigChange, MemberId};
 use crate::world::SimWorld;
 use crate::world::mesh::tests::{built, new_world};
-use quorate_engine::engine::Mode;
-use quorate_engine::journal::JournalEntry;
-use quorate_engine::manifest::{Manifest, NodePool};
-use quorate_engine::resource::{Kind, ResourceId};
-use quorate_engine::seam::{Notice, Verb};
-use quorate_engine::time::Span;
+use quorate_manifest::manifest::{Manifest, NodePool};
+use quorate_manifest::time::Span;
+use quorate_model::call::Verb;
+use quorate_model::resource::{Kind, ResourceId};
 use quorate_node::paths;
 use quorate_node_model::NodeEffect;
+use quorate_reconcile::engine::Mode;
+use quorate_reconcile::journal::JournalEntry;
+use quorate_reconcile::seam::Notice;
 use std::sync::Arc;
 
 /// What a check finds in a copy of the world.

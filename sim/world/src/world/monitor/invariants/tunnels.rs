@@ -2,8 +2,8 @@
 
 use crate::ids::EndpointId;
 use crate::world::monitor::{Invariant, Observer};
-use quorate_engine::engine::Mode;
-use quorate_engine::journal::JournalEntry;
+use quorate_reconcile::engine::Mode;
+use quorate_reconcile::journal::JournalEntry;
 
 impl Observer<'_> {
     /// After a plan that holds nothing and has succeeded, all tunnels exist. Otherwise nodes could not join

@@ -2,9 +2,9 @@
 
 use super::*;
 use crate::fake::FakeProgram;
-use quorate_engine::copies::{Copies, Disruption};
-use quorate_engine::manifest::VolumeConsent;
-use quorate_engine::seam::{ClusterView, DatabaseView};
+use quorate_manifest::manifest::VolumeConsent;
+use quorate_model::call::{ClusterView, DatabaseView};
+use quorate_reconcile::copies::{Copies, Disruption};
 
 pub(super) const CLUSTER: &str = "/apis/postgresql.cnpg.io/v1/namespaces/default/clusters/db";
 pub(super) const SET: &str = "/apis/apps/v1/namespaces/default/statefulsets/db";

@@ -1,7 +1,7 @@
 //! A simulated object store that delays, loses and repeats requests, and the clouds that runners work in.
 
-use quorate_engine::random::{Seed, SeededRng};
-use quorate_objects::{ObjectError, ObjectStore};
+use quorate_bucket::{ObjectError, ObjectStore};
+use quorate_model::random::{Seed, SeededRng};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;

@@ -1,9 +1,9 @@
 //! Why a workload has too few pods, in words.
 
 use super::{OutsideCauses, PodWatch, labels};
-use crate::kube::PodProgress;
-use crate::obstacle::Obstacle;
-use crate::world::SimWorld;
+use quorate_world::kube::PodProgress;
+use quorate_world::obstacle::Obstacle;
+use quorate_world::world::SimWorld;
 
 impl PodWatch {
     fn what_happened(&self, world: &SimWorld) -> String {

@@ -1,0 +1,19 @@
+//! What a cluster consists of: resources, calls, observations, topology and failure domains.
+//!
+//! Adapters depend on this crate. It does not know how a change is planned or executed.
+
+pub mod call;
+pub mod catalog;
+pub mod cluster_dns;
+pub mod domains;
+pub mod drift;
+pub mod etcd_version;
+pub mod graph;
+pub mod mesh;
+pub mod observation;
+pub mod random;
+pub mod resource;
+pub mod scheduling;
+pub mod storage;
+pub mod timing;
+pub mod topology;
