@@ -5,7 +5,13 @@ use std::path::Path;
 use std::{fs, io};
 
 /// All that decides what the engine does.
-const SOURCES: [&str; 4] = ["src", "data", "manifest/src", "placement/src"];
+const SOURCES: [&str; 5] = [
+    "reconcile/src",
+    "model/src",
+    "model/data",
+    "manifest/src",
+    "placement/src",
+];
 
 fn add(path: &Path, sum: &mut DefaultHasher) -> io::Result<()> {
     if !path.is_dir() {
@@ -21,7 +27,7 @@ fn add(path: &Path, sum: &mut DefaultHasher) -> io::Result<()> {
 fn main() -> io::Result<()> {
     let mut sum = DefaultHasher::new();
     for folder in SOURCES {
-        let folder = Path::new("../../engine").join(folder);
+        let folder = Path::new("../../../engine").join(folder);
         println!("cargo::rerun-if-changed={}", folder.display());
         add(&folder, &mut sum)?;
     }

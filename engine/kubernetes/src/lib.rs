@@ -46,7 +46,7 @@ pub use objects::{InputFile, Objects};
 pub use pod::{Pod, pod_from_json};
 pub use pod_spec::{ContainerImage, PodSpec};
 pub use quantity::thousandths;
-pub use service::{Budget, BudgetRule, PodAmount, Service, ServicePort, ServiceType};
+pub use service::{Budget, Service, ServicePort, ServiceType};
 pub use unknown::{Unknown, UnknownReason};
 pub use volume::{Claim, StorageClass, Volume};
 pub use webhook::{ApiService, Webhook};

@@ -3,10 +3,9 @@
 use crate::error::ReadError;
 use crate::metadata::{Name, Object, Owner};
 use crate::stream::RawObject;
+use quorate_manifest::manifest::{BudgetRule, PodAmount};
 use quorate_placement::{LabelSelector, Labels, Protocol};
 use serde::Deserialize;
-
-pub use quorate_manifest::manifest::{BudgetRule, PodAmount};
 
 /// A Service.
 #[derive(Debug, Clone, PartialEq, Eq)]

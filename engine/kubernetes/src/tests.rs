@@ -1,4 +1,5 @@
 use super::*;
+use quorate_manifest::manifest::{BudgetRule, PodAmount};
 use quorate_manifest::time::Span;
 use quorate_placement::{Namespaces, NodeSelector, ResourceList, TaintEffect, label};
 use serde_json::{Value, json};

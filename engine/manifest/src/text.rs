@@ -1,6 +1,7 @@
 //! Text from outside: its encoding, and how it is shown to people.
 
 use std::borrow::Cow;
+use std::collections::BTreeSet;
 
 /// A file as UTF-8, where it is UTF-16 with a byte order mark: PowerShell's `>` and Notepad's
 /// "Unicode" write that. All other bytes stay as they are.
@@ -40,6 +41,21 @@ pub fn plain(text: &str) -> String {
 #[must_use]
 pub fn count_text(count: usize, what: &str) -> String {
     format!("{count} {what}{}", if count == 1 { "" } else { "s" })
+}
+
+/// `a`, `a and b`, `a, b, c and 2 more`.
+#[must_use]
+pub fn list_names(names: &BTreeSet<String>) -> String {
+    const MOST_NAMED: usize = 3;
+    let mut named: Vec<_> = names.iter().take(MOST_NAMED).cloned().collect();
+    if names.len() > MOST_NAMED {
+        named.push(format!("{} more", names.len() - MOST_NAMED));
+    }
+    match named.split_last() {
+        None => String::new(),
+        Some((only, [])) => only.clone(),
+        Some((last, others)) => format!("{} and {last}", others.join(", ")),
+    }
 }
 
 #[cfg(test)]

@@ -7,7 +7,9 @@ mod budgets;
 mod certificates;
 mod data;
 mod databases;
+mod limits;
 mod pods;
+mod replica_removal;
 mod storage_details;
 mod views;
 
@@ -18,7 +20,9 @@ pub use certificates::{
 };
 pub use data::{CopyState, CopyView, DataView, StorageNodeView, VolumeSystem, VolumeView};
 pub use databases::{DatabaseView, ReplicaState, ReplicaView};
+pub use limits::{AdapterLimits, DRAIN_TIMEOUT};
 pub use pods::{NodePods, PodGroup, PodsView};
+pub use replica_removal::DatabaseRefusal;
 pub use storage_details::StorageDetails;
 pub use views::{
     ClusterDns, ClusterNetwork, ClusterView, MachineReport, MachineState, MaintenanceReport,

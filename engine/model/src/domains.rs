@@ -108,13 +108,15 @@ impl FailureDomain {
 }
 
 /// Where a node is.
-pub(crate) struct NodePlace<'a> {
+pub struct NodePlace<'a> {
     /// The name of its own domain.
-    pub(crate) name: String,
+    pub name: String,
     /// Index of its pool.
-    pub(crate) pool: usize,
-    pub(crate) region: &'a str,
-    pub(crate) zone: &'a str,
+    pub pool: usize,
+    /// Its region.
+    pub region: &'a str,
+    /// Its zone.
+    pub zone: &'a str,
 }
 
 /// All domains of a cluster, the largest first, then by name.
@@ -133,7 +135,7 @@ pub fn failure_domains(topology: &Topology) -> Vec<FailureDomain> {
 }
 
 /// The same for some nodes of a manifest that may have mistakes.
-pub(crate) fn domains_of(spec: &Cluster, nodes: &[NodePlace<'_>]) -> Vec<FailureDomain> {
+pub fn domains_of(spec: &Cluster, nodes: &[NodePlace<'_>]) -> Vec<FailureDomain> {
     let mut found = DomainList::default();
     for (at, node) in nodes.iter().enumerate() {
         let provider = &spec.node_pools[node.pool].provider;

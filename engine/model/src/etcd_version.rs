@@ -1,7 +1,6 @@
 //! Versions of etcd, and which rules they have.
-//!
-//! Does not know which version a cluster runs.
 
+use quorate_manifest::manifest::Manifest;
 use serde::{Deserialize, Serialize};
 use std::fmt;
 use std::str::FromStr;
@@ -164,6 +163,24 @@ impl fmt::Display for EtcdVersion {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.pad(&format!("{}.{}.{}", self.major, self.minor, self.patch))
     }
+}
+
+/// The etcd version of a manifest's cluster: the given one, or the one that kubeadm installs.
+/// Without Kubernetes there is no etcd, and any version will do.
+#[must_use]
+pub fn etcd_version(manifest: &Manifest) -> EtcdVersion {
+    let Some(kubernetes) = &manifest.spec.kubernetes else {
+        return EtcdVersion::NEWEST;
+    };
+    let given = kubernetes
+        .etcd
+        .version
+        .as_ref()
+        .and_then(|version| version.parse().ok());
+    let from_kubeadm = || EtcdVersion::for_kubernetes(&kubernetes.version).ok();
+    given
+        .or_else(from_kubeadm)
+        .expect("the checked manifest names a Kubernetes version")
 }
 
 #[cfg(test)]

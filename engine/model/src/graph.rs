@@ -92,7 +92,7 @@ impl Desired {
     }
 
     /// Whether both share their resources, which makes them equal.
-    pub(crate) fn is_same(&self, other: &Self) -> bool {
+    pub fn is_same(&self, other: &Self) -> bool {
         Arc::ptr_eq(&self.resources, &other.resources)
     }
 

@@ -8,6 +8,8 @@ pub mod cluster_dns;
 pub mod domains;
 pub mod drift;
 pub mod etcd_version;
+pub mod fixed_settings;
+pub mod fixtures;
 pub mod graph;
 pub mod mesh;
 pub mod observation;

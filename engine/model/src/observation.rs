@@ -7,7 +7,7 @@ mod assumed_data;
 mod assumed_pods;
 mod new_taints;
 
-pub(crate) use new_taints::NewTaints;
+pub use new_taints::NewTaints;
 
 use crate::call::{
     ApiError, CertificateReport, ClusterView, ErrorClass, MachineReport, MachineState,

@@ -14,13 +14,13 @@ mod taints;
 mod tests;
 
 pub use allocatable::allocatable;
-pub(crate) use allocatable::ephemeral_storage;
+pub use allocatable::ephemeral_storage;
 pub use labels::{
     EVICTION_ZONE, NAME, PROVIDER, WORKER, spread_key, storage_key, with_storage_labels,
 };
 pub use movable::{PodFacts, StoragePod, ends_with_its_node};
-pub(crate) use nodes::pool_size;
+pub use nodes::pool_size;
 pub use nodes::{NodeSite, pool_node, topology_node};
 pub use pods::{EVENLY, LOWEST_PRIORITY_TO_GROW, TAINTS_POLICY, has_minor, pod_template, spreads};
-pub(crate) use taints::placement_taints;
+pub use taints::placement_taints;
 pub use taints::{drained_for, evicting_taints, has_evicting_taints};

@@ -7,9 +7,9 @@ mod addresses;
 mod nodes;
 mod numbers;
 #[cfg(test)]
-pub(crate) mod tests;
+mod tests;
 
-pub(crate) use nodes::{FreeSite, free_sites};
+pub use nodes::{FreeSite, free_sites};
 pub use nodes::{static_host, static_hosts};
 
 use crate::resource::ResourceId;

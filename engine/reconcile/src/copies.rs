@@ -13,7 +13,7 @@ mod tolerance;
 #[cfg(test)]
 pub(crate) mod tests;
 
-pub use refusal::{CopyRefusal, DatabaseRefusal, describe_volume, list_names};
+pub use refusal::{CopyRefusal, describe_volume};
 pub use rules::Accepted;
 pub use tolerance::DataTolerance;
 

@@ -28,7 +28,6 @@ mod mismatch;
 mod observe;
 mod preview;
 mod removals;
-mod renames;
 mod resolve;
 mod rounds;
 mod scale;
@@ -42,7 +41,6 @@ mod withhold;
 pub use accepted::{Acceptance, RecordedRun, last_accepted};
 pub use decide::Preview;
 pub use earlier::earlier_states;
-pub use fixed_settings::{FixedSetting, changed_fixed_settings, changed_observed_settings};
 pub use forget::{ForgetRefusal, forget_machine};
 pub use mismatch::StateMismatch;
 pub use removals::Removals;
@@ -62,7 +60,6 @@ use observe::ObservationRun;
 use quorate_manifest::manifest::Manifest;
 use quorate_manifest::time::{Span, Time};
 use quorate_model::call::{ApiError, CallId, Verb};
-use quorate_model::etcd_version::EtcdVersion;
 use quorate_model::graph::Desired;
 use quorate_model::observation::Observation;
 use quorate_model::resource::ResourceId;
@@ -271,22 +268,4 @@ impl Engine {
         self.phase = EnginePhase::Ended;
         out.push(Effect::Done(exit));
     }
-}
-
-/// The etcd version of a manifest's cluster: the given one, or the one that kubeadm installs.
-/// Without Kubernetes there is no etcd, and any version will do.
-#[must_use]
-pub fn etcd_version(manifest: &Manifest) -> EtcdVersion {
-    let Some(kubernetes) = &manifest.spec.kubernetes else {
-        return EtcdVersion::NEWEST;
-    };
-    let given = kubernetes
-        .etcd
-        .version
-        .as_ref()
-        .and_then(|version| version.parse().ok());
-    let from_kubeadm = || EtcdVersion::for_kubernetes(&kubernetes.version).ok();
-    given
-        .or_else(from_kubeadm)
-        .expect("the checked manifest names a Kubernetes version")
 }

@@ -26,7 +26,7 @@ mod summary;
 #[cfg(test)]
 mod tests;
 
-pub use limits::{AdapterLimits, QuorumRules, RunLimits};
+pub use limits::{QuorumRules, RunLimits};
 pub use summary::PlanSummary;
 
 use crate::journal::{JournalEntry, JournalState};

@@ -12,12 +12,12 @@ mod rules;
 mod tests;
 
 pub use change::{FailureTolerance, MemberChange};
-pub use quorate_manifest::quorum::quorum;
 pub use refusal::MembershipRefusal;
 pub use rules::{ConnectionState, MemberConnection, etcd_allows, etcd_rules_allow};
-pub use version::{AddRule, EtcdVersion, InvalidEtcdVersion};
 
+use quorate_manifest::quorum::quorum;
 use quorate_model::call::MemberView;
+use quorate_model::etcd_version::EtcdVersion;
 use serde::{Deserialize, Serialize};
 
 /// What we require beyond etcd's rules.

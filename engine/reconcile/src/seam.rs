@@ -8,7 +8,7 @@
 //! 1. Effects are carried out in order, and an [`Effect::Call`] starts only when every
 //!    [`Effect::Record`] before it is durable.
 //! 2. Every call gets exactly one [`Event::Answer`], at the latest at its deadline, then with
-//!    [`ErrorClass::Unknown`]. A repeated call carries the same [`IdempotencyKey`], and its work is
+//!    `ErrorClass::Unknown`. A repeated call carries the same `IdempotencyKey`, and its work is
 //!    done once.
 //! 3. Time and randomness come in as arguments. `now` never goes back, and an [`Effect::WakeAt`] is
 //!    never in the past.
@@ -16,10 +16,9 @@
 //!    engine that always asks to be woken at once never hangs a run.
 //! 5. After a crash the journal is all there is: a new engine made from it goes on.
 
-pub use quorate_model::call::*;
-
 use crate::journal::JournalEntry;
 use quorate_manifest::time::{Span, Time};
+use quorate_model::call::{ApiError, Call, CallId, CallResult};
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 

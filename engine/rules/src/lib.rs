@@ -16,7 +16,6 @@ pub use budgets::{
     BudgetStatus, DesignBudget, EvictionRefusal, PodHealth, design_budgets, eviction_refusal,
 };
 pub use drain::DrainedPod;
-pub use quorate_manifest::manifest::{BudgetRule, PodAmount};
 pub use timers::{Timers, unreachable_toleration};
 pub use webhooks::{WebhookRule, WebhookScope, next_retry, retry_delay};
 pub use zones::{ZoneDisruption, ZoneHealth, all_zones_down};

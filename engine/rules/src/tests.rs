@@ -1,5 +1,6 @@
 use super::*;
 use quorate_manifest::manifest::Workload;
+use quorate_manifest::manifest::{BudgetRule, PodAmount};
 use quorate_manifest::time::Span;
 use quorate_placement::Labels;
 use serde_json::{from_value, json};

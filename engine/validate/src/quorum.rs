@@ -4,11 +4,11 @@
 //! places can never satisfy this, because one of them holds at least half. Knows nothing of plans:
 //! the quorum guard checks those.
 
-use super::domains::{DomainKind, FailureDomain, NodePlace, domains_of};
 use super::view::{ManifestView, domain_name, error_or_warning, join_with_and};
 use quorate_manifest::diagnostic::{Finding, Path};
 use quorate_manifest::manifest::{Domain, Role};
 use quorate_manifest::quorum::quorum;
+use quorate_model::domains::{DomainKind, FailureDomain, NodePlace, domains_of};
 use std::collections::BTreeMap;
 
 /// etcd's documentation, "FAQ": more members than seven cost write latency and buy nothing.

@@ -8,7 +8,7 @@ use super::view::{ManifestView, domain_name, with_paths};
 use quorate_manifest::diagnostic::{Finding, Path};
 use quorate_manifest::manifest::{Spread, WhenUnsatisfiable, Workload};
 use quorate_model::scheduling::{pod_template, spread_key};
-use quorate_placement::{self, InclusionPolicy};
+use quorate_placement::{self as placement, InclusionPolicy};
 use std::collections::BTreeSet;
 
 /// More than this each month is more than 100 times as much after a year.

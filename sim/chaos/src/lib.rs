@@ -7,8 +7,3 @@ pub mod scenario;
 pub mod shrink;
 pub mod suite;
 pub mod swarm;
-
-pub use quorate_world::{
-    cloud, database, etcd, failover, ids, kernel, kube, net, obstacle, recording, serving,
-    sometimes, storage, traffic, world,
-};

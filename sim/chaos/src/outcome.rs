@@ -3,12 +3,12 @@
 mod diagnosis;
 
 pub use diagnosis::{AffectedWorkload, LossAftermath, RunCause, RunDiagnosis};
-pub use quorate_world::timeline::{TimelineNote, TimelineTrack};
 
 use quorate_manifest::quorum::quorum;
 use quorate_manifest::time::{Span, Time};
 use quorate_world::recording::RunRecording;
 use quorate_world::sometimes::Sometimes;
+use quorate_world::timeline::TimelineNote;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 use std::fmt;

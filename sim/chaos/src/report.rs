@@ -31,7 +31,6 @@ pub use gate::CampaignGate;
 pub use headline::headline;
 pub use merge::{InvalidReport, UnfitShards, merge, read_report};
 pub use page::page;
-pub use quorate_manifest::text::plain;
 pub use review::{EarlierResult, review_blocks, unknown_blocks};
 pub use search::never_reached;
 pub use shard::{CampaignShard, InvalidShard};

@@ -9,7 +9,5 @@ mod types;
 pub use change::*;
 pub use clients::*;
 pub use expectation::*;
-pub use quorate_world::fault::*;
-pub use quorate_world::world::EtcdRestore;
 pub use retries::*;
 pub use types::*;

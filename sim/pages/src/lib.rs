@@ -28,4 +28,3 @@ pub use page::{
 #[cfg(feature = "csv")]
 pub use sheets::csv;
 pub use summary::{Summary, first_blocks};
-pub use text::{count_text, plain};

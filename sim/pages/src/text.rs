@@ -1,6 +1,6 @@
 //! Text for people, whoever wrote it.
 
-pub use quorate_manifest::text::{count_text, plain};
+use quorate_manifest::text::plain;
 
 /// Text of several lines, each as [`plain`] makes it.
 pub(crate) fn plain_lines(text: &str) -> String {

@@ -5,10 +5,9 @@
 mod daemon_sets;
 mod entry_points;
 
-pub use quorate_model::domains::{DomainKind, FailureDomain};
-
 use quorate_manifest::manifest::{Manifest, Role};
 use quorate_model::catalog::Distances;
+use quorate_model::domains::{DomainKind, FailureDomain};
 use quorate_model::domains::{LostServices, MeshHub, failure_domains, mesh_hubs};
 use quorate_model::topology::{MeshFull, Node, Topology, TopologyInputs};
 use quorate_reconcile::engine::settled_inputs;

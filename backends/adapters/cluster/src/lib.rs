@@ -30,9 +30,6 @@ pub use kubeadm::{
 };
 pub use listing::{ClusterListing, KubeconfigSearch, ListingError};
 pub use pushgateway::{PushError, push_metrics};
-pub use quorate_node::{
-    EtcdRestoreSource, RestoreAction, RestoreStep, brings_images, node_name, restore_plan,
-};
 
 use quorate_hosts::{JobRunner, MachineAdapter, SshRunner};
 use quorate_manifest::manifest::Manifest;

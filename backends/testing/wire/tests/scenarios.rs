@@ -14,7 +14,7 @@ const MANIFEST: &str = "manifests/three-clouds.yaml";
 fn manifest() -> Manifest {
     let at = concat!(
         env!("CARGO_MANIFEST_DIR"),
-        "/../../scenarios/manifests/three-clouds.yaml"
+        "/../../../scenarios/manifests/three-clouds.yaml"
     );
     let text = std::fs::read(at).unwrap();
     let loaded = manifest::load(&text, None);

@@ -9,7 +9,7 @@ use crate::service::Budget;
 use crate::software::{is_requirement, recognize, traits};
 use quorate_manifest::manifest::WorkloadBudget;
 use quorate_manifest::units::Duration;
-use quorate_reconcile::exec::RunLimits;
+use quorate_model::call::DRAIN_TIMEOUT;
 
 /// A PodDisruptionBudget that selects the pods of a controller.
 pub(super) struct SourceBudget<'a> {
@@ -95,10 +95,10 @@ pub(super) fn shared_requirement(
 
 pub(super) fn grace_period(source: &Source<'_>, found: &mut ImportFindings<'_>) {
     let grace = source.controller.pod.grace;
-    if grace < RunLimits::DRAIN_TIMEOUT || !source.is_running() || source.is_daemon_set() {
+    if grace < DRAIN_TIMEOUT || !source.is_running() || source.is_daemon_set() {
         return;
     }
-    let (title, limit) = (source.title(), RunLimits::DRAIN_TIMEOUT);
+    let (title, limit) = (source.title(), DRAIN_TIMEOUT);
     let message = format!(
         "the pods of the {title} may take {} to stop, but a drain times out after {}",
         Duration(grace),

@@ -20,7 +20,7 @@ pub struct PodsView {
 
 impl PodsView {
     /// The part of the cluster that a call reads to get this, too.
-    pub(crate) const TARGET: &str = "pods";
+    pub const TARGET: &str = "pods";
 }
 
 /// A node with its pods.

@@ -2,13 +2,16 @@
 
 use super::*;
 use crate::topology::TopologyInputs;
+use quorate_manifest::document;
 use quorate_manifest::manifest::Manifest;
-use quorate_validate::rule_cases::shipped_manifest;
 use serde_json::json;
 use std::sync::Arc;
 
 fn domains(change: impl FnOnce(&mut Cluster)) -> (Arc<Manifest>, Vec<FailureDomain>) {
-    let mut manifest = shipped_manifest("three-clouds.yaml");
+    let text = include_bytes!("../../../../scenarios/manifests/three-clouds.yaml");
+    let mut manifest = document::read::<Manifest>(text, &[])
+        .expect("a manifest")
+        .value;
     change(&mut manifest.spec);
     let manifest = Arc::new(manifest);
     let topology = Topology::resolve(&manifest, &TopologyInputs::default()).expect("it has room");

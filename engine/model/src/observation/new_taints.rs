@@ -8,12 +8,12 @@ use quorate_placement::Taint;
 use std::collections::BTreeMap;
 
 /// The machine of each such node, with all NoExecute taints that it will have.
-pub(crate) type NewTaints = BTreeMap<ResourceId, Vec<Taint>>;
+pub type NewTaints = BTreeMap<ResourceId, Vec<Taint>>;
 
 impl Observation {
     /// The nodes that lack a NoExecute taint of their pool and are due for an update, which sets it. A taint with
     /// another value or effect is another taint. One that a person has removed stays away until the next update.
-    pub(crate) fn new_taints(&self, desired: &Desired) -> NewTaints {
+    pub fn new_taints(&self, desired: &Desired) -> NewTaints {
         let topology = &desired.topology;
         let cluster = self
             .cluster()

@@ -55,7 +55,7 @@ pub fn allocatable(manifest: &Manifest, machine: Option<Resources>) -> ResourceL
 }
 
 /// The ephemeral storage of a pool's node. By default, the kubelet keeps a tenth of the boot disk free.
-pub(crate) fn ephemeral_storage(manifest: &Manifest, pool: &NodePool) -> u64 {
+pub fn ephemeral_storage(manifest: &Manifest, pool: &NodePool) -> u64 {
     let disk = manifest.spec.boot_disk(pool).bytes();
     disk.map_or(AMPLE_DISK, |whole| left(whole, &[]))
 }

@@ -50,7 +50,7 @@ fn vendor_type<'a>(
 }
 
 /// The size of a pool's machine, if the manifest or the catalogue has it.
-pub(crate) fn pool_size(
+pub fn pool_size(
     manifest: &Manifest,
     pool: &NodePool,
     machine_type: Option<&str>,

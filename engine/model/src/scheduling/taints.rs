@@ -7,7 +7,7 @@ use quorate_manifest::manifest::{self, Manifest};
 use quorate_placement::{Taint, TaintEffect};
 
 /// All of these taints.
-pub(crate) fn placement_taints(taints: &[manifest::Taint]) -> impl Iterator<Item = Taint> {
+pub fn placement_taints(taints: &[manifest::Taint]) -> impl Iterator<Item = Taint> {
     taints.iter().map(|taint| Taint {
         key: taint.key.clone(),
         value: taint.value.clone(),

@@ -47,15 +47,19 @@ fn machine_id(manifest: &Manifest, pool: &NodePool, number: u32) -> ResourceId {
 
 /// A machine that a pool could get.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct FreeSite {
-    pub(crate) machine: ResourceId,
-    pub(crate) number: u32,
-    pub(crate) region: String,
-    pub(crate) zone: String,
+pub struct FreeSite {
+    /// The id that the machine gets.
+    pub machine: ResourceId,
+    /// Its number in the pool.
+    pub number: u32,
+    /// Its region.
+    pub region: String,
+    /// Its zone.
+    pub zone: String,
 }
 
 /// The next machine of a pool in each of its zones.
-pub(crate) fn free_sites(
+pub fn free_sites(
     manifest: &Manifest,
     index: usize,
     is_taken: impl Fn(&ResourceId) -> bool,

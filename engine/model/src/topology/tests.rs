@@ -1,49 +1,7 @@
-//! Numbers and mesh addresses that nodes keep, and a small manifest for other tests.
+//! Numbers and mesh addresses that nodes keep.
 
 use super::*;
-use serde_json::json;
-
-/// A cluster of `pools`, each `(name, provider, count, roles)`.
-pub(crate) fn manifest(pools: &[(&str, &str, u32, &[&str])]) -> Arc<Manifest> {
-    let names: BTreeSet<&str> = pools.iter().map(|pool| pool.1).collect();
-    let providers: Vec<_> = names
-        .iter()
-        .map(|name| json!({"name": name, "type": "hetzner"}))
-        .collect();
-    let pools: Vec<_> = pools
-        .iter()
-        .map(|(name, provider, count, roles)| {
-            json!({"name": name, "provider": provider, "region": "fsn1", "count": count,
-                   "machineType": "cx33", "image": format!("image-of-{name}"), "roles": roles})
-        })
-        .collect();
-    let text = json!({
-        "apiVersion": "quorate.dev/v1", "kind": "Cluster", "metadata": {"name": "shop"},
-        "spec": {"kubernetes": {"version": "1.35.2"}, "providers": providers,
-                 "nodePools": pools}
-    });
-    Arc::new(serde_json::from_value(text).expect("a valid manifest"))
-}
-
-/// One control plane, workers in these pools, and a database of one pod. No engine: its volume is local.
-pub(crate) fn with_data(engine: Option<&str>, pools: &[(&str, u32)]) -> Manifest {
-    let mut all = vec![("cp", "a", 1, &["control-plane"][..])];
-    all.extend(
-        pools
-            .iter()
-            .map(|(name, count)| (*name, "a", *count, &["worker"][..])),
-    );
-    let mut manifest = Manifest::clone(&manifest(&all));
-    let storage = engine.map(|engine| json!({"engine": engine, "replicas": 3, "spread": "node"}));
-    manifest.spec.storage = storage.map(|storage| serde_json::from_value(storage).unwrap());
-    manifest.spec.providers[0].kind = quorate_manifest::manifest::ProviderKind::Aws;
-    for pool in &mut manifest.spec.node_pools {
-        pool.disks = serde_json::from_value(json!([{"size": "200Gi"}])).unwrap();
-    }
-    let workloads = json!([{"name": "db", "data": {"size": "60Gi"}}]);
-    manifest.spec.workloads = serde_json::from_value(workloads).unwrap();
-    manifest
-}
+use crate::fixtures::manifest;
 
 fn ids(topology: &Topology) -> Vec<&str> {
     topology.nodes.iter().map(|node| node.id.as_str()).collect()
@@ -106,7 +64,7 @@ fn resolve_reports_a_full_mesh() {
     let mut wider = manifest.clone();
     wider.spec.mesh.cidr = "10.0.0.0/29".parse().unwrap();
     assert_eq!(
-        quorate_reconcile::engine::changed_fixed_settings(&manifest, &wider),
+        crate::fixed_settings::changed_fixed_settings(&manifest, &wider),
         []
     );
     Topology::resolve(&Arc::new(wider), &TopologyInputs::default()).unwrap();

@@ -2,86 +2,10 @@
 //! primary, and only while all others are current.
 
 use super::consent::{names_machine, names_volume};
-use super::refusal::DatabaseRefusal;
 use super::{Accepted, Copies, CopyRefusal, Disruption, Service};
 use quorate_manifest::manifest::VolumeConsent;
-use quorate_model::call::{DatabaseView, ReplicaState, ReplicaView, VolumeView};
+use quorate_model::call::{DatabaseRefusal, DatabaseView, ReplicaState, ReplicaView, VolumeView};
 use quorate_model::resource::ResourceId;
-
-/// Says whether a machine works. The cluster may show its replicas as current for a while after its end.
-type Works<'a> = &'a dyn Fn(&ResourceId) -> bool;
-
-impl DatabaseView {
-    /// The replica on a machine that is given up next. None if all are gone from there.
-    #[must_use]
-    pub fn next_to_retire(&self, machine: &ResourceId) -> Option<&ReplicaView> {
-        let own = self.living().filter(|it| it.machine == *machine);
-        own.min_by_key(|replica| match replica.state {
-            ReplicaState::Retiring | ReplicaState::Retired => 0,
-            ReplicaState::CatchingUp | ReplicaState::Unknown => 1,
-            ReplicaState::Current => 2,
-            ReplicaState::Primary => 3,
-        })
-    }
-
-    /// Why that replica may not be given up now. An adapter asks this once more right before it deletes a claim.
-    #[must_use]
-    pub fn reason_not_to_retire(&self, machine: &ResourceId) -> Option<String> {
-        let refusal = self.allow_retirement(machine, &|_| true).err()?;
-        Some(CopyRefusal::Database(self.name.clone(), refusal).to_string())
-    }
-
-    fn living(&self) -> impl Iterator<Item = &ReplicaView> {
-        let all = self.replicas.iter();
-        all.filter(|replica| replica.state != ReplicaState::Retired)
-    }
-
-    fn allow_retirement(&self, machine: &ResourceId, works: Works) -> Result<(), DatabaseRefusal> {
-        let Some(replica) = self.next_to_retire(machine) else {
-            return Ok(());
-        };
-        let own = self.living().filter(|it| it.machine == *machine);
-        if own.count() >= self.wanted as usize {
-            return Err(DatabaseRefusal::Together);
-        }
-        self.has_current(1, |other| other.name != replica.name, works)?;
-        match (replica.state, &replica.no_successor) {
-            (ReplicaState::Retiring, _) => Ok(()),
-            (_, Some(why)) => Err(DatabaseRefusal::NoSuccessor(why.clone())),
-            (ReplicaState::Primary, None) => Err(DatabaseRefusal::Primary),
-            (_, None) => Ok(()),
-        }
-    }
-
-    /// Whether the replicas that `count` are current, and are all but `missing` of the wanted ones.
-    fn has_current(
-        &self,
-        missing: u32,
-        counts: impl Fn(&ReplicaView) -> bool,
-        works: Works,
-    ) -> Result<(), DatabaseRefusal> {
-        let counted = || self.living().filter(|replica| counts(replica));
-        let is_current = |it: &&ReplicaView| it.state.is_current() && works(&it.machine);
-        let current = counted().filter(is_current).count() as u32;
-        let wanted = self.wanted.saturating_sub(missing).max(1);
-        if current < wanted {
-            return Err(match counted().find(|it| !works(&it.machine)) {
-                Some(down) => DatabaseRefusal::Down(down.machine.clone()),
-                None => DatabaseRefusal::Behind(counted().find(|it| !is_current(it)).cloned()),
-            });
-        }
-        let unsettled = self.unsettled.clone().or_else(|| self.unready_primary());
-        unsettled.map_or(Ok(()), |why| Err(DatabaseRefusal::Unsettled(why)))
-    }
-
-    /// A primary whose pod is not ready has the state of any other broken replica, but may have writes that they lack.
-    fn unready_primary(&self) -> Option<String> {
-        let primary = self.primary.as_ref()?;
-        let state = self.replicas.iter().find(|it| it.name == *primary)?.state;
-        matches!(state, ReplicaState::Unknown | ReplicaState::CatchingUp)
-            .then(|| format!("its primary {primary} is not ready"))
-    }
-}
 
 impl<'a> Copies<'a> {
     /// The databases that have a replica on a machine, or had one that is given up.

@@ -1,12 +1,10 @@
 //! Why the guard for copies refuses a step, in words for people.
 
-use quorate_model::call::{ReplicaState, ReplicaView, VolumeSystem, VolumeView};
+use quorate_manifest::text::list_names;
+use quorate_model::call::{DatabaseRefusal, VolumeSystem, VolumeView};
 use quorate_model::resource::ResourceId;
 use std::collections::BTreeSet;
 use std::fmt;
-
-/// So many volumes are named in a sentence.
-const MOST_NAMED: usize = 3;
 
 /// Why a machine may not be drained, rebooted or destroyed now.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -32,54 +30,6 @@ pub enum CopyRefusal {
     },
     /// Another copy of these volumes is being rebuilt.
     Rebuilding(BTreeSet<String>),
-}
-
-/// Why a database cannot do without a replica now.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub enum DatabaseRefusal {
-    /// All its replicas are on the machine.
-    Together,
-    /// So many of them are on the machine, and a drain would stop them at once.
-    Several(u32),
-    /// It has a replica on this machine, which does not work.
-    Down(ResourceId),
-    /// This replica is not current. None: one is missing.
-    Behind(Option<ReplicaView>),
-    /// Its state cannot be relied on, for this cause.
-    Unsettled(String),
-    /// No node could take the successor, for this cause.
-    NoSuccessor(String),
-    /// The replica is the primary.
-    Primary,
-}
-
-impl DatabaseRefusal {
-    fn describe(&self, database: &str) -> String {
-        match self {
-            Self::Together => format!("the node has all replicas of the database {database}"),
-            Self::Several(count) => format!(
-                "the node has {count} replicas of the database {database}, and only one may be \
-                 down at a time"
-            ),
-            Self::Down(machine) => {
-                format!("the database {database} has a replica on {machine}, which is not ready")
-            }
-            Self::Behind(None) => format!("the database {database} lacks a replica"),
-            Self::Behind(Some(ReplicaView { name, state, .. })) => {
-                let state = match state {
-                    ReplicaState::CatchingUp => "is catching up",
-                    ReplicaState::Retiring => "is being removed",
-                    _ => "is not known to be up to date",
-                };
-                format!("the replica {name} of the database {database} {state}")
-            }
-            Self::Unsettled(why) => format!("the database {database} is not stable: {why}"),
-            Self::NoSuccessor(why) => {
-                format!("no node can take a new replica of the database {database}: {why}")
-            }
-            Self::Primary => format!("the node has the primary of the database {database}"),
-        }
-    }
 }
 
 impl CopyRefusal {
@@ -182,19 +132,5 @@ pub fn describe_volume(volume: &VolumeView) -> Vec<String> {
         _ if !volume.claims.is_empty() => volume.claims.clone(),
         VolumeSystem::Ceph => vec![format!("Ceph's pool {name}")],
         VolumeSystem::Local | VolumeSystem::Longhorn => vec![format!("the volume {name}")],
-    }
-}
-
-/// `a`, `a and b`, `a, b, c and 2 more`.
-#[must_use]
-pub fn list_names(names: &BTreeSet<String>) -> String {
-    let mut named: Vec<_> = names.iter().take(MOST_NAMED).cloned().collect();
-    if names.len() > MOST_NAMED {
-        named.push(format!("{} more", names.len() - MOST_NAMED));
-    }
-    match named.split_last() {
-        None => String::new(),
-        Some((only, [])) => only.clone(),
-        Some((last, others)) => format!("{} and {last}", others.join(", ")),
     }
 }

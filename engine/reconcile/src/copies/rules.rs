@@ -1,9 +1,10 @@
 //! The rule for copies, and when an evacuation has ended.
 
 use super::consent::{names_machine, names_volume};
-use super::refusal::{CopyRefusal, describe_volume, list_names};
+use super::refusal::{CopyRefusal, describe_volume};
 use super::{Copies, Disruption, Service};
 use quorate_manifest::manifest::VolumeConsent;
+use quorate_manifest::text::list_names;
 use quorate_model::call::{CopyState, VolumeSystem, VolumeView};
 use quorate_model::resource::ResourceId;
 use std::collections::BTreeSet;

@@ -3,15 +3,16 @@
 //! Makes the plan, asks whether it may begin (`withhold`), and has it checked. Knows neither
 //! how the observation was made nor how steps are carried out.
 
-use super::fixed_settings::{FixedSetting, changed_observed_settings};
 use super::unreachable_providers::hold_silent_providers;
-use super::{Engine, EnginePhase, Mode, Removals, ScalingStatus, etcd_version, quorum_policy};
+use super::{Engine, EnginePhase, Mode, Removals, ScalingStatus, quorum_policy};
 use crate::check::{Problem, check};
 use crate::exec::{Executor, ExecutorInput, ExecutorSetup, QuorumRules, RunLimits};
 use crate::journal::JournalEntry;
 use crate::plan::{Plan, destroy, plan};
 use crate::seam::{Effect, EngineExit, Notice};
 use quorate_manifest::time::Time;
+use quorate_model::etcd_version::etcd_version;
+use quorate_model::fixed_settings::{FixedSetting, changed_observed_settings};
 use quorate_model::graph::Desired;
 use quorate_model::mesh::MachineAddresses;
 use quorate_model::observation::Observation;

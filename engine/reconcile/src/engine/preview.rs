@@ -3,12 +3,13 @@
 //!
 //! Decides nothing itself: an engine that has this observation makes the plan.
 
-use super::{Engine, Mode, Preview, Task, etcd_version};
+use super::{Engine, Mode, Preview, Task};
 use crate::exec::{QuorumRules, RunLimits};
 use crate::journal::JournalState;
 use crate::quorum::Policy;
 use quorate_manifest::manifest::Manifest;
 use quorate_manifest::time::Span;
+use quorate_model::etcd_version::etcd_version;
 use quorate_model::observation::Observation;
 use quorate_model::random::Seed;
 use quorate_model::topology::MeshFull;

@@ -161,8 +161,9 @@ impl SilentMachines {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use quorate_model::fixtures::manifest;
     use quorate_model::graph::Desired;
-    use quorate_model::topology::{Topology, TopologyInputs, tests::manifest};
+    use quorate_model::topology::{Topology, TopologyInputs};
     use std::sync::Arc;
 
     #[test]

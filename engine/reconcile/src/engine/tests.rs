@@ -14,8 +14,9 @@ use super::*;
 use crate::exec::{QuorumRules, RunLimits};
 use crate::quorum::Policy;
 use quorate_model::call::{Call, ErrorClass, Reply};
+use quorate_model::etcd_version::EtcdVersion;
+use quorate_model::fixtures::manifest;
 use quorate_model::random::Seed;
-use quorate_model::topology::tests::manifest;
 
 fn task(manifest: Arc<Manifest>, mode: Mode) -> Task {
     let policy = Policy {

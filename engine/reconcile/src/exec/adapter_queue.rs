@@ -3,9 +3,10 @@
 //! The bucket is a single instant (the generic cell rate algorithm): exact in integers, and without
 //! a periodic timer. Does not know what the calls are.
 
-use super::limits::{AdapterLimits, RunLimits};
+use super::limits::RunLimits;
 use quorate_manifest::time::{Span, Time};
 use quorate_model::call::AdapterId;
+use quorate_model::call::AdapterLimits;
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -4,7 +4,7 @@
 
 use crate::quorum::Policy;
 use quorate_manifest::time::Span;
-use quorate_model::call::{AdapterId, Verb};
+use quorate_model::call::{AdapterId, AdapterLimits, DRAIN_TIMEOUT, Verb};
 use quorate_model::etcd_version::EtcdVersion;
 use std::collections::BTreeMap;
 
@@ -15,22 +15,6 @@ pub struct QuorumRules {
     pub version: EtcdVersion,
     /// Our policy beyond them.
     pub policy: Policy,
-}
-
-/// Limits of one adapter.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct AdapterLimits {
-    /// Calls in flight at the same time; at least 1.
-    pub in_flight: u32,
-    /// Calls that may start at once after a pause; at least 1.
-    pub burst: u32,
-    /// The time after which one more call may start; zero means no rate limit.
-    pub refill: Span,
-    /// How long a new resource may be missing from answers (eventual consistency). So long the
-    /// executor waits before it checks what an unanswered call has done.
-    pub settle: Span,
-    /// The time between two polls. None: that of the run.
-    pub poll: Option<Span>,
 }
 
 /// Limits of a run.
@@ -68,9 +52,6 @@ pub struct RunLimits {
 }
 
 impl RunLimits {
-    /// A drain that takes longer fails.
-    pub const DRAIN_TIMEOUT: Span = Span::from_secs(900);
-
     /// The defaults. Providers get one call a second with a burst of 10: the strictest limit of a
     /// large API (Hetzner Cloud: 3600 calls an hour). Polls come at etcd's health interval, 5 s.
     #[must_use]
@@ -110,7 +91,7 @@ impl RunLimits {
                 // learner, and it pulls images before that.
                 (Verb::Init, Span::from_secs(600)),
                 (Verb::AddLearner, Span::from_secs(600)),
-                (Verb::Drain, Self::DRAIN_TIMEOUT),
+                (Verb::Drain, DRAIN_TIMEOUT),
                 // The pods of a large cluster come in many pages, each with its own limit.
                 (Verb::Read, Span::from_secs(600)),
                 (Verb::Create, Span::from_secs(300)),

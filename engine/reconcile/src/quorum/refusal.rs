@@ -1,6 +1,6 @@
 //! Why a membership change is refused, with the numbers and a remedy.
 
-use super::EtcdVersion;
+use quorate_model::etcd_version::EtcdVersion;
 use quorate_model::resource::ResourceId;
 
 /// Why a change of etcd's membership must not be made now.

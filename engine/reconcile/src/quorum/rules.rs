@@ -5,8 +5,11 @@
 //! 3.7.0, with strict reconfiguration checking on, which is the default. A learner's progress
 //! (its log must reach 90 % of the leader's) is only known to the leader and not judged here.
 
-use super::{AddRule, EtcdVersion, MemberChange, MembershipRefusal, quorum};
+use super::{MemberChange, MembershipRefusal};
+use quorate_manifest::quorum::quorum;
 use quorate_model::call::MemberView;
+use quorate_model::etcd_version::AddRule;
+use quorate_model::etcd_version::EtcdVersion;
 use quorate_model::resource::ResourceId;
 
 /// How the deciding member is connected to another one.

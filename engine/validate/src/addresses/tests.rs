@@ -7,7 +7,7 @@ use crate::rule_cases::{RuleCase, assert_codes, case, shipped_manifest};
 use ipnet::Ipv4Net;
 use quorate_manifest::diagnostic::Path;
 use quorate_manifest::manifest::CniName;
-use quorate_reconcile::engine::changed_fixed_settings;
+use quorate_model::fixed_settings::changed_fixed_settings;
 use serde_json::{Value, json};
 use std::net::Ipv4Addr;
 

@@ -83,7 +83,7 @@ const SCENARIOS: [&str; 4] = [
 
 #[test]
 fn same_seed_gives_the_same_run() {
-    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../scenarios");
+    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../scenarios");
     let mut hashes = BTreeSet::new();
     for name in SCENARIOS {
         let prepared = prepared(&folder.join(name).with_extension("yaml"));
@@ -101,7 +101,7 @@ fn same_seed_gives_the_same_run() {
 
 #[test]
 fn other_seed_gives_another_run() {
-    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../scenarios");
+    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../scenarios");
     let prepared = prepared(&folder.join("one-way-partition.yaml"));
     let (one, other) = (prepared.run(GOLDEN_SEED), prepared.run(GOLDEN_SEED + 1));
     assert_ne!(one.trace_hash, other.trace_hash);
@@ -120,7 +120,7 @@ const COPIED: [&str; 3] = [
 
 #[test]
 fn run_in_a_copy_of_a_started_world_is_that_of_a_world_of_its_own() {
-    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../scenarios");
+    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../scenarios");
     let cluster = manifest(&folder, "manifests/three-clouds.yaml");
     let failures = suite(&Arc::new(cluster.clone()), "m").expect("the mesh has room");
     let manifests = BTreeMap::from([("m".to_owned(), cluster)]);

@@ -5,11 +5,12 @@
 
 use crate::design::Design;
 use quorate_manifest::manifest::Manifest;
+use quorate_model::fixed_settings::{FixedSetting, changed_fixed_settings};
 use quorate_model::graph::Desired;
 use quorate_model::observation::Observation;
 use quorate_model::scheduling::has_evicting_taints;
 use quorate_model::topology::{MeshFull, Topology};
-use quorate_reconcile::engine::{FixedSetting, Preview, changed_fixed_settings};
+use quorate_reconcile::engine::Preview;
 use quorate_reconcile::plan::{Plan, PlanOverview, name_differences};
 use std::collections::BTreeSet;
 use std::sync::Arc;

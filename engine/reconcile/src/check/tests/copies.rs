@@ -4,7 +4,7 @@ use super::*;
 use crate::engine::Preview;
 use crate::plan::WaitCondition;
 use quorate_model::call::{ApiError, CopyState, ErrorClass};
-use quorate_model::topology::tests::with_data;
+use quorate_model::fixtures::with_data;
 
 fn with_ceph(change: impl FnOnce(&mut Manifest)) -> Arc<Manifest> {
     let mut manifest = with_data(Some("rook-ceph"), &[("w", 3)]);

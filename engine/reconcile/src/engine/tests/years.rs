@@ -12,10 +12,11 @@ use quorate_model::call::{
     AdapterId, AuthorityReport, AuthorityStage, Call, CertificateAge, CertificateHash,
     CertificateReport, ClusterCa, ClusterView, Reply, Verb,
 };
+use quorate_model::fixtures::manifest;
 use quorate_model::graph::Desired;
 use quorate_model::observation::Observation;
 use quorate_model::resource::{AuthorityStep, ResourceId};
-use quorate_model::topology::{Topology, TopologyInputs, tests::manifest};
+use quorate_model::topology::{Topology, TopologyInputs};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 

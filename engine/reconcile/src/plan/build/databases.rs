@@ -4,12 +4,13 @@
 //! Whether a step may do that now is decided by `crate::copies`.
 
 use super::PlanBuilder;
-use crate::copies::{Copies, CopyRefusal, DatabaseRefusal, Disruption};
+use crate::copies::{Copies, CopyRefusal, Disruption};
 use crate::plan::condition::MachineCondition;
 use crate::plan::draft::StepRef;
 use crate::plan::durations::copy_duration;
 use crate::plan::{Step, WaitCondition};
 use quorate_manifest::manifest::Role;
+use quorate_model::call::DatabaseRefusal;
 use quorate_model::call::{ReplicaState, Verb};
 use quorate_model::resource::{Kind, ResourceId};
 use std::collections::{BTreeMap, BTreeSet};

@@ -143,9 +143,10 @@ impl PlanBuilder<'_> {
 mod tests {
     use crate::plan::{Step, plan};
     use quorate_manifest::manifest::Manifest;
+    use quorate_model::fixtures::manifest;
     use quorate_model::graph::Desired;
     use quorate_model::observation::Observation;
-    use quorate_model::topology::{Topology, TopologyInputs, tests::manifest};
+    use quorate_model::topology::{Topology, TopologyInputs};
     use std::sync::Arc;
 
     fn desired(manifest: &Arc<Manifest>) -> Desired {

@@ -5,10 +5,11 @@ use crate::plan::{Plan, Step};
 use crate::quorum::MemberChange;
 use quorate_manifest::manifest::Manifest;
 use quorate_model::call::{AuthorityReport, AuthorityStage, CertificateAge, ClusterView};
+use quorate_model::fixtures::manifest;
 use quorate_model::graph::Desired;
 use quorate_model::observation::Observation;
 use quorate_model::resource::{AuthorityStep, ResourceId};
-use quorate_model::topology::{Topology, TopologyInputs, tests::manifest};
+use quorate_model::topology::{Topology, TopologyInputs};
 use std::sync::Arc;
 
 use AuthorityStage::{Alone, Known, Trusted, Used};

@@ -6,10 +6,11 @@ use quorate_manifest::manifest::Manifest;
 use quorate_model::call::{
     ApiError, CertificateAge, CertificateReport, ClusterView, ErrorClass, MemberView,
 };
+use quorate_model::fixtures::manifest;
 use quorate_model::graph::Desired;
 use quorate_model::observation::Observation;
 use quorate_model::resource::ResourceId;
-use quorate_model::topology::{Topology, TopologyInputs, tests::manifest};
+use quorate_model::topology::{Topology, TopologyInputs};
 use std::sync::Arc;
 
 use CertificateAge::{Due, Expired, Fresh};

@@ -7,10 +7,11 @@ use quorate_manifest::manifest::{
     Maintenance, MaintenanceWindow, Manifest, SystemUpdates, Weekday,
 };
 use quorate_model::call::{ClusterView, MaintenanceReport, VolumeSystem};
+use quorate_model::fixtures::manifest;
 use quorate_model::graph::Desired;
 use quorate_model::observation::Observation;
 use quorate_model::resource::ResourceId;
-use quorate_model::topology::{Topology, TopologyInputs, tests::manifest};
+use quorate_model::topology::{Topology, TopologyInputs};
 use std::sync::Arc;
 
 /// A machine that asks for a reboot, in the window.

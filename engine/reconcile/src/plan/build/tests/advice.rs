@@ -4,7 +4,7 @@ use super::data::{break_machine, upgraded};
 use super::databases::with_database;
 use super::*;
 use quorate_model::call::MachineState;
-use quorate_model::topology::tests::with_data;
+use quorate_model::fixtures::with_data;
 
 type Edit = fn(&mut Manifest);
 

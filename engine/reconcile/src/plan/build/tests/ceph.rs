@@ -2,8 +2,8 @@
 
 use super::data::{break_machine, view};
 use super::*;
+use quorate_model::fixtures::with_data;
 use quorate_model::resource::ResourceId;
-use quorate_model::topology::tests::with_data;
 
 const RESTART: &str = "update shop/rook-operator";
 const MOVE: &str = "update shop/w/3/monitor";

@@ -2,9 +2,9 @@
 
 use super::*;
 use quorate_model::call::{ClusterView, CopyState, MachineState};
+use quorate_model::fixtures::with_data;
 use quorate_model::observation::Revival;
 use quorate_model::resource::ResourceId;
-use quorate_model::topology::tests::with_data;
 
 pub(super) fn view(observed: &mut Observation) -> &mut ClusterView {
     observed.cluster.as_mut().unwrap().as_mut().unwrap()
@@ -348,7 +348,7 @@ fn another_storage_engine_is_refused() {
     assert_eq!(preview.plan.steps, []);
     assert_eq!(
         preview.refused,
-        crate::engine::changed_fixed_settings(&old, &new)
+        quorate_model::fixed_settings::changed_fixed_settings(&old, &new)
     );
     assert_eq!(
         preview.refused[0].to_string(),

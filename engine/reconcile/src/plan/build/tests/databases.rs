@@ -3,7 +3,7 @@
 use super::data::{break_machine, held, removed, upgraded, view};
 use super::*;
 use quorate_model::call::{MachineState, ReplicaState, ReplicaView, Verb};
-use quorate_model::topology::tests::with_data;
+use quorate_model::fixtures::with_data;
 use serde_json::json;
 
 /// Three workers, each with a replica. The primary is on the first.

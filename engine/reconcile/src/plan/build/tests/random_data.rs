@@ -4,9 +4,9 @@
 use super::data::{break_machine, lose, view};
 use super::*;
 use quorate_model::call::{CopyState, MachineState, MaintenanceReport, ReplicaState, VolumeSystem};
+use quorate_model::fixtures::with_data;
 use quorate_model::random::{Seed, SeededRng};
 use quorate_model::resource::ResourceId;
-use quorate_model::topology::tests::with_data;
 use serde_json::json;
 
 fn pick<T: Copy>(rng: &mut SeededRng, all: &[T]) -> T {

@@ -5,7 +5,7 @@ use crate::check::check;
 use crate::plan::PlanOverview;
 use crate::quorum::Policy;
 use quorate_model::call::{PodGroup, PodsView, Verb};
-use quorate_model::topology::tests::with_data;
+use quorate_model::fixtures::with_data;
 use quorate_placement::{PodTemplate, Toleration};
 use serde_json::{Value, json};
 

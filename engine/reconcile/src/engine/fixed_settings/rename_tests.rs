@@ -1,0 +1,73 @@
+//! A manifest that renames a cluster, a node pool or a DNS provider is refused.
+
+use super::*;
+use crate::engine::Preview;
+use crate::plan::Step;
+use quorate_manifest::manifest::{Manifest, NodePool};
+use quorate_model::fixtures::manifest;
+use quorate_model::graph::Desired;
+use quorate_model::topology::{Topology, TopologyInputs};
+use std::sync::Arc;
+
+fn preview(living: &Manifest, change: impl FnOnce(&mut Manifest)) -> Preview {
+    let topology = Topology::resolve(&Arc::new(living.clone()), &TopologyInputs::default());
+    let observed = Observation::as_desired(&Desired::of(Arc::new(topology.unwrap())));
+    let mut wanted = living.clone();
+    change(&mut wanted);
+    Preview::of(&Arc::new(wanted), &observed).unwrap()
+}
+
+fn cluster() -> Manifest {
+    Manifest::clone(&manifest(&[
+        ("cp", "a", 1, &["control-plane"]),
+        ("w", "a", 2, &["worker"]),
+        ("x", "b", 1, &["worker"]),
+    ]))
+}
+
+#[test]
+fn renamed_cluster_and_pools_are_refused_with_their_previous_name() {
+    let mut own = cluster();
+    own.spec.node_pools[1].count = None;
+    let hosts = serde_json::json!([{"address": "192.0.2.17"}]);
+    own.spec.node_pools[1].hosts = serde_json::from_value(hosts).unwrap();
+    let rename = |it: &mut Manifest| it.spec.node_pools[1].name = "web".to_owned();
+    for (refused, previous) in [
+        (preview(&cluster(), rename), "w"),
+        (preview(&own, rename), "w"),
+        (
+            preview(&cluster(), |it| it.metadata.name = "store".to_owned()),
+            "shop",
+        ),
+    ] {
+        assert_eq!(refused.plan.steps, []);
+        let fix = refused.refused[0].fix();
+        assert!(
+            fix.contains(&format!("`previousName: {previous}`")),
+            "{fix}"
+        );
+    }
+}
+
+#[test]
+fn pool_is_replaced_if_the_manifest_says_so() {
+    let changes: [fn(&mut Vec<NodePool>); 3] = [
+        |pools| {
+            pools.push(NodePool {
+                name: "web".to_owned(),
+                ..pools[1].clone()
+            });
+            pools[1].count = Some(0);
+        },
+        |pools| (pools[1].name, pools[1].image) = ("web".to_owned(), Some("newer".to_owned())),
+        |pools| pools[1].provider = "b".to_owned(),
+    ];
+    for change in changes {
+        let plan = preview(&cluster(), |it| change(&mut it.spec.node_pools)).plan;
+        let titles: Vec<_> = plan.steps.iter().map(Step::title).collect();
+        assert!(
+            titles.contains(&"delete shop/w/2".to_owned()),
+            "{titles:#?}"
+        );
+    }
+}
