@@ -199,8 +199,8 @@ fn hints(args: &CheckArgs, checked: &[CheckedInput]) -> Vec<String> {
 #[cfg(feature = "live")]
 fn checked_as_dns_file(named: &Path, mut found: CheckedInput) -> CheckedInput {
     let is_named = found.name == input::STDIN_NAME || found.name == named.display().to_string();
-    if is_named && found.has_errors() && quorate_dns::config::is_config(&found.bytes) {
-        let loaded = quorate_dns::config::load(&found.bytes);
+    if is_named && found.has_errors() && quorate_name_server::config::is_config(&found.bytes) {
+        let loaded = quorate_name_server::config::load(&found.bytes);
         found.diagnostics = loaded.err().unwrap_or_default();
     }
     found

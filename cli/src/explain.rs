@@ -57,7 +57,7 @@ pub(crate) fn formats() -> Vec<Field> {
         Field::of_schema(MANIFEST, &quorate_manifest::manifest::schema_of_manifest()),
         Field::of_schema("scenario", &input::schema_of_scenario()),
         #[cfg(feature = "live")]
-        Field::of_schema("dns", &quorate_dns::config::json_schema()),
+        Field::of_schema("dns", &quorate_name_server::config::json_schema()),
     ]
 }
 

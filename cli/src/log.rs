@@ -15,7 +15,7 @@ use tracing_subscriber::layer::SubscriberExt as _;
 use tracing_subscriber::util::SubscriberInitExt as _;
 
 /// Crates whose events are shown. Other crates do not know our secrets, and might log them.
-const OURS: [&str; 8] = [
+const OURS: [&str; 9] = [
     "quorate_cluster",
     "quorate_dns",
     "quorate_drill",
@@ -24,6 +24,7 @@ const OURS: [&str; 8] = [
     "quorate_mesh",
     "quorate_bucket",
     "quorate_providers",
+    "quorate_vendor_http",
 ];
 
 /// Starts the log, if the command line requests one.

@@ -15,7 +15,7 @@ pub(crate) fn run(args: &SchemaArgs) -> Exit {
         #[cfg(feature = "reports")]
         SchemaSubject::Report => quorate_planning::report::schema(),
         #[cfg(feature = "live")]
-        SchemaSubject::Dns => quorate_dns::config::json_schema(),
+        SchemaSubject::Dns => quorate_name_server::config::json_schema(),
     };
     terminal::print(&format!("{schema:#}\n"));
     Exit::Fine

@@ -2,12 +2,12 @@
 
 use hickory_proto::op::{Message, MessageType, OpCode, Query};
 use hickory_proto::rr::{Name, RecordType};
+use quorate_adapter_contract::{ProviderAdapter as _, ProviderInstance};
 use quorate_dns::builtin::Builtin;
 use quorate_manifest::manifest::DnsCheck;
 use quorate_model::call::{AdapterId, Call, IdempotencyKey, Reply, Verb};
 use quorate_model::mesh::PeerTable;
 use quorate_model::resource::{Resource, ResourceId, ResourceSpec};
-use quorate_providers::{ProviderAdapter as _, ProviderInstance};
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use std::io::{BufRead as _, BufReader};

@@ -143,7 +143,7 @@ fn run_of_a_search_can_be_replayed() {
 
 #[test]
 fn runs_with_a_moving_database_that_once_failed_pass() {
-    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../ci/moving-database");
+    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../ci/searches/moving-database");
     for (seed, what) in [
         ("470.7510.7515", "a replica begins to copy during a delay"),
         (
@@ -203,7 +203,7 @@ fn runs_with_a_moving_database_that_once_failed_pass() {
 #[test]
 fn runs_that_found_faults_of_safeguards_and_procedures_pass() {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
-    let (mistakes, one_writer) = ("ci/operator-mistakes.yaml", "ci/one-writer.yaml");
+    let (mistakes, one_writer) = ("ci/searches/operator-mistakes.yaml", "ci/searches/one-writer.yaml");
     for (manifest, seed, what) in [
         (
             mistakes,

@@ -2,7 +2,7 @@
 //!
 //! Each script in `sessions/` does what a user would: it provokes a message, reads its advice, follows it, and
 //! runs the command again. It has a simulated cloud, an object store and the stand-in for ssh. `common.sh` has
-//! their functions. `ci/advice` runs those in `sessions/slow/`.
+//! their functions. `ci/checks/advice` runs those in `sessions/slow/`.
 
 use crate::killed_applies::clouds::SimulatedClouds;
 use crate::memory_bucket;

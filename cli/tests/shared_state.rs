@@ -1,6 +1,6 @@
 //! Programs that share a state in a bucket, one of which is killed. Everything is on loopback.
 //!
-//! `ci/object-store` runs these tests with a real object store.
+//! `ci/interop/object-store` runs these tests with a real object store.
 
 use crate::memory_bucket;
 use crate::simulated_cluster::{SimulatedCluster, TOKEN, manifest, text};

@@ -78,5 +78,7 @@ fn has_own_api_version(bytes: &[u8]) -> bool {
 #[cfg(feature = "live")]
 fn has_dns_zones(bytes: &[u8]) -> bool {
     let text = String::from_utf8_lossy(bytes);
-    text.contains("zones") && text.contains("records") && quorate_dns::config::is_config(bytes)
+    text.contains("zones")
+        && text.contains("records")
+        && quorate_name_server::config::is_config(bytes)
 }

@@ -3,9 +3,9 @@
 //!
 //! The engine repeats its own calls. Adapters never repeat anything.
 
+use quorate_adapter_contract::{Owner, PreflightProblem, ProviderAdapter};
 use quorate_model::call::{ApiError, ErrorClass};
 use quorate_model::resource::Resource;
-use quorate_providers::{Owner, PreflightProblem, ProviderAdapter};
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::sleep;
@@ -51,8 +51,8 @@ pub(super) async fn owners(adapter: &dyn ProviderAdapter) -> Result<Vec<Owner>, 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use quorate_adapter_contract::BoxFuture;
     use quorate_model::call::{Call, CallResult};
-    use quorate_providers::BoxFuture;
     use std::future::ready;
     use std::sync::atomic::{AtomicU32, Ordering};
 

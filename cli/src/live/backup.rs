@@ -94,7 +94,8 @@ impl SnapshotCopies {
         }
         self.bucket
             .store(
-                (self.uid, &name),
+                self.uid,
+                &name,
                 &path,
                 beside,
                 &self.recipients,

@@ -4,13 +4,13 @@ use crate::args::DnsServeArgs;
 use crate::exit::Exit;
 use crate::live::systemd_unit;
 use crate::terminal;
-use quorate_dns::config::from_lines;
-use quorate_dns::health::HealthChange;
-use quorate_dns::serve::{
+use quorate_manifest::text::plain;
+use quorate_name_server::config::from_lines;
+use quorate_name_server::health::HealthChange;
+use quorate_name_server::serve::{
     DnsServerError, DnsServerEvent, DnsServerHandle, DnsServerSettings, EventHandler, ZoneSource,
     serve as begin,
 };
-use quorate_manifest::text::plain;
 use serde_json::json;
 use std::io::{self, Write as _};
 use std::sync::Arc;

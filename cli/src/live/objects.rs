@@ -5,7 +5,8 @@ use crate::exit::Exit;
 use crate::input::ManifestPurpose;
 use crate::read_manifest::read_manifest_for;
 use crate::terminal;
-use quorate_cluster::objects;
+use quorate_cluster::addons;
+use quorate_cluster::workloads::{services, workloads};
 use serde_json::{Value, json};
 
 /// Prints the objects for `kubectl apply`.
@@ -19,10 +20,10 @@ pub(crate) fn run(args: &Args) -> Exit {
         Err(exit) => return exit,
     };
     let all = match args.only {
-        None => [objects::storage(&manifest), objects::workloads(&manifest)].concat(),
-        Some(ObjectsSubject::Storage) => objects::storage(&manifest),
-        Some(ObjectsSubject::Workloads) => objects::workloads(&manifest),
-        Some(ObjectsSubject::Services) => objects::services(&manifest),
+        None => [addons::storage(&manifest), workloads(&manifest)].concat(),
+        Some(ObjectsSubject::Storage) => addons::storage(&manifest),
+        Some(ObjectsSubject::Workloads) => workloads(&manifest),
+        Some(ObjectsSubject::Services) => services(&manifest),
     };
     if all.is_empty() {
         terminal::eprint(

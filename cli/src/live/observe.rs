@@ -8,10 +8,10 @@ use crate::args::LiveArgs;
 use crate::exit::Exit;
 use crate::live::refuse;
 use crate::terminal;
+use quorate_adapter_contract::PreflightProblem;
 use quorate_driver::DriveError;
 use quorate_manifest::manifest::Manifest;
 use quorate_model::call::{ApiError, ErrorClass};
-use quorate_providers::PreflightProblem;
 use quorate_reconcile::engine::{Engine, StateMismatch};
 use std::sync::Arc;
 

@@ -3,9 +3,10 @@
 use super::runtime::until_stopped;
 use super::world::{print_problems, provider_token};
 use crate::exit::Exit;
+use quorate_adapter_contract::ProviderInstance;
 use quorate_manifest::manifest::Provider;
 use quorate_providers::prices::{ListedPrices, PriceQuestion, list_prices};
-use quorate_providers::{ProviderInstance, UserEnvironment};
+use quorate_vendor_http::UserEnvironment;
 
 /// The answer of a provider's vendor; none if it has no price API. Prints why it gives none.
 pub(crate) fn ask_vendor(

@@ -15,16 +15,16 @@ pub(crate) use keys::read_keys;
 
 use crate::args::EtcdRestoreArgs;
 use crate::exit::Exit;
-use crate::live::snapshot_folder;
 use crate::live::world::{self, LiveWorld};
-use crate::live::{refuse, runtime};
+use crate::live::{refuse, runtime, snapshot_folder};
 use crate::read_manifest::read_manifest_of;
 use crate::terminal;
-use quorate_cluster::{ClusterAdapter, EncryptionKeys, RESTORE_DIR, RestoreProgress};
+use quorate_cluster::{ClusterAdapter, EncryptionKeys, RestoreProgress};
 use quorate_driver::StateStore;
 use quorate_manifest::manifest::{Manifest, Role, StorageEngine};
 use quorate_model::resource::ResourceId;
 use quorate_node::EtcdRestoreSource;
+use quorate_node::paths::RESTORE;
 use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
 use std::path::PathBuf;
@@ -163,7 +163,7 @@ impl RestoreContext {
         let kept = recovery.close(&self.state).map_err(unusable)?;
         say(&format!(
             "{} serves the API again, as the only control plane node. The machines keep the old \
-             data in {RESTORE_DIR}/{}, and {} has a record of the restore\n",
+             data in {RESTORE}/{}, and {} has a record of the restore\n",
             recovery.onto,
             recovery.id,
             kept.display()

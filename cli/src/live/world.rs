@@ -23,6 +23,7 @@ use crate::live::snapshot_folder;
 use crate::terminal;
 use adapters::adapters_for;
 use former::initial_manifest;
+use quorate_adapter_contract::{NoteHandler, PreflightProblem, ProviderAdapter};
 use quorate_bucket::BucketUrl;
 use quorate_cluster::{ClusterAdapter, KnownCluster, SnapshotDir};
 use quorate_driver::{
@@ -38,7 +39,6 @@ use quorate_model::fixed_settings::changed_fixed_settings;
 use quorate_model::mesh::MeshPeer;
 use quorate_model::random::Seed;
 use quorate_model::resource::ResourceId;
-use quorate_providers::{NoteHandler, PreflightProblem, ProviderAdapter};
 use quorate_reconcile::engine::{Engine, Mode, Safeguards, Task};
 use quorate_reconcile::exec::{QuorumRules, RunLimits};
 use quorate_reconcile::journal::{JournalEntry, JournalState};
@@ -222,7 +222,11 @@ impl LiveWorld {
             let settings = quorate_cluster::ClusterSettings {
                 manifest: Arc::clone(manifest),
                 snapshots: folder.map(|folder| SnapshotDir::new(folder, kept(manifest))),
-                known: KnownCluster::of(&state),
+                known: KnownCluster {
+                    ca: state.ca,
+                    next_ca: state.next_ca,
+                    control_planes: state.control_planes().collect(),
+                },
             };
             Arc::new(ClusterAdapter::new(Arc::clone(&hosts), settings))
         });

@@ -10,7 +10,7 @@ cat >rest.yaml <<END
 { apiVersion: quorate.dev/v1, kind: Scenario, name: rest, manifest: shop.yaml,
   phases: [{ name: rest, for: 1s, skipQuietTime: true }], expect: [{ measure: replaced, atMost: 0 }] }
 END
-# Each piece of advice leads to the next check. The last one needs a real cluster: see ci/lab/drills.
+# Each piece of advice leads to the next check. The last one needs a real cluster: see ci/lab/steps/cluster/drills.sh.
 refused "remove \`skipQuietTime" quorate drill rest.yaml --agent key.pub
 edit ', skipQuietTime: true' '' rest.yaml
 refused '--on real --allow-machines FILE' "${last[@]}"

@@ -6,8 +6,8 @@ use crate::live::observe;
 use crate::live::world::{self, LiveWorld};
 use crate::plan;
 use crate::terminal;
+use quorate_adapter_contract::PreflightProblem;
 use quorate_manifest::text::plain;
-use quorate_providers::PreflightProblem;
 use quorate_reconcile::engine::{Engine, Mode, Preview};
 
 /// Observes, shows the plan and asks for confirmation. Returns the fingerprint of the plan if no

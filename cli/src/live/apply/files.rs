@@ -2,19 +2,25 @@
 
 use crate::live::world::LiveWorld;
 use crate::terminal;
+use quorate_adapter_contract::PreflightProblem;
 use quorate_hosts::SourceCheck;
 use quorate_manifest::manifest::Packages;
 use quorate_manifest::text::plain;
 use quorate_model::call::Verb;
 use quorate_model::resource::{Kind, ResourceSpec};
-use quorate_providers::PreflightProblem;
 use quorate_reconcile::plan::{Plan, Step};
 use std::path::Path;
 
 /// Problems with the files that the plan needs.
 pub(super) async fn missing_files(world: &LiveWorld, plan: &Plan) -> Vec<PreflightProblem> {
     let manifest = &world.manifest;
-    let releases = quorate_cluster::objects::preflight(manifest, plan).await;
+    let installs = |kind: Kind| {
+        let mut steps = plan.steps.iter();
+        steps.find(|step| step.kind == kind && matches!(step.verb, Verb::Create | Verb::Update))
+    };
+    let installs_network = installs(Kind::ControlPlane).is_some();
+    let pool = installs(Kind::StoragePool).and_then(|step| Some(&step.desired.as_ref()?.spec));
+    let releases = quorate_cluster::addons::preflight(manifest, installs_network, pool).await;
     let releases = releases.into_iter().map(|(field, fault)| PreflightProblem {
         what: format!("{field}: {}", fault.detail),
         fix: "specify a file with the Kubernetes objects of a release; relative paths start at the current \
@@ -22,9 +28,7 @@ pub(super) async fn missing_files(world: &LiveWorld, plan: &Plan) -> Vec<Preflig
             .to_owned(),
     });
     let mut found: Vec<PreflightProblem> = releases.collect();
-    let mut steps = plan.steps.iter();
-    let prepares = steps
-        .any(|step| step.kind == Kind::Host && matches!(step.verb, Verb::Create | Verb::Update));
+    let prepares = installs(Kind::Host).is_some();
     let Some(kubernetes) = manifest.spec.kubernetes.as_ref().filter(|_| prepares) else {
         return found;
     };

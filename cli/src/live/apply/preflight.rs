@@ -3,9 +3,9 @@
 use super::files;
 use crate::live::ask_again;
 use crate::live::world::LiveWorld;
+use quorate_adapter_contract::PreflightProblem;
 use quorate_model::call::Verb;
 use quorate_model::resource::{Kind, Resource};
-use quorate_providers::PreflightProblem;
 use quorate_reconcile::engine::{Engine, Preview};
 use std::sync::Arc;
 

@@ -26,10 +26,13 @@ impl RestoreContext {
         };
         let all = recovery.control_planes.keys();
         let others: Vec<_> = all.filter(|id| **id != recovery.onto).cloned().collect();
-        let control_planes = (&recovery.onto, &others[..]);
-        let found =
-            self.cluster
-                .find_restored_keys(&self.addresses, control_planes, snapshot, given);
+        let found = self.cluster.find_restored_keys(
+            &self.addresses,
+            &recovery.onto,
+            &others,
+            snapshot,
+            given,
+        );
         found.await.map_err(RestoreError::FindKeys)
     }
 

@@ -2,8 +2,8 @@
 //! and the service runs for months.
 
 use crate::live::world::provider_secrets;
+use quorate_adapter_contract::Secret;
 use quorate_manifest::manifest::Manifest;
-use quorate_providers::Secret;
 use std::collections::BTreeMap;
 use std::time::Duration;
 

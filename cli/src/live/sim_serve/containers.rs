@@ -4,12 +4,13 @@ use crate::args::SimServeArgs;
 use crate::terminal;
 use clap::ValueEnum as _;
 use ipnet::Ipv4Net;
+use quorate_adapter_contract::PreflightProblem;
 use quorate_fake_clouds::{
     CloudVendor, MachineHost, MachineTask, PrivateAddress, SimulatedMachine,
 };
 use quorate_manifest::text::plain;
 use quorate_model::call::ApiError;
-use quorate_providers::{ContainerHost, ContainerInterface, ContainerOrder, PreflightProblem};
+use quorate_providers::{ContainerHost, ContainerInterface, ContainerOrder};
 
 /// A libvirt that reports its failures on stderr.
 pub(super) struct Containers {

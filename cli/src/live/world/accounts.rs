@@ -3,6 +3,7 @@
 //! The refusal is the answer to the provider's list, so the engine leaves that provider alone in every command.
 
 use super::adapters::OpenedAdapters;
+use quorate_adapter_contract::{BoxFuture, NoteHandler, Owner, PreflightProblem, ProviderAdapter};
 use quorate_driver::Accounts;
 use quorate_manifest::manifest::Manifest;
 use quorate_manifest::text::plain;
@@ -10,7 +11,6 @@ use quorate_model::call::AdapterLimits;
 use quorate_model::call::{ApiError, Call, CallResult, ErrorClass, Verb};
 use quorate_model::observation::Observation;
 use quorate_model::resource::Resource;
-use quorate_providers::{BoxFuture, NoteHandler, Owner, PreflightProblem, ProviderAdapter};
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;

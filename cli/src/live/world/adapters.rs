@@ -2,6 +2,7 @@
 
 use super::{ProviderAdapters, credentials};
 use crate::live::world::credentials::login_keys;
+use quorate_adapter_contract::{Owner, PreflightProblem, ProviderAdapter, ProviderInstance};
 use quorate_cluster::ClusterAdapter;
 use quorate_dns::builtin::{Builtin, checks_at, health_checks};
 use quorate_dns::hosted::{self, ClusterZones};
@@ -9,10 +10,8 @@ use quorate_dns::rfc2136::Rfc2136;
 use quorate_driver::{Adapter, Adapters, Inventory};
 use quorate_hosts::{MachineAdapter, SshRunner};
 use quorate_manifest::manifest::{Dns, Manifest, Provider, ProviderKind};
-use quorate_providers::{
-    Owner, PreflightProblem, ProviderAdapter, ProviderInstance, UserEnvironment,
-};
 use quorate_reconcile::journal::JournalState;
+use quorate_vendor_http::UserEnvironment;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
@@ -167,7 +166,10 @@ fn open_adapter(
                 .with_provider_checks(by_provider.flat_map(|dns| dns.full_names()))
                 .with_new(&new)
                 .with_resolver(hosted::system_resolver());
-            hosted::open(site, user, zones)
+            hosted::open(site, user, zones, |site| {
+                let endpoint = quorate_providers::endpoint(site.provider.kind, user);
+                quorate_providers::open(site, endpoint)
+            })
         }
     }
 }

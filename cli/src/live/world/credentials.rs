@@ -2,9 +2,10 @@
 //!
 //! Only the adapter that needs a secret gets it.
 
+use quorate_adapter_contract::{PreflightProblem, Secret};
 use quorate_hosts::SshIdentity;
 use quorate_manifest::manifest::{Credentials, Manifest, Provider, Ssh};
-use quorate_providers::{PreflightProblem, Secret, UserEnvironment};
+use quorate_vendor_http::UserEnvironment;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::process::Command;

@@ -2,6 +2,7 @@
 //! their provider lists.
 
 use super::credentials::key;
+use quorate_adapter_contract::PreflightProblem;
 use quorate_driver::{Inventory, PinnedKeys};
 use quorate_hosts::{
     HostKeyStore, SshDestination, SshDestinations, SshIdentity, keys_known_to_user,
@@ -9,7 +10,6 @@ use quorate_hosts::{
 use quorate_manifest::manifest::Manifest;
 use quorate_model::resource::ResourceId;
 use quorate_model::topology::static_hosts;
-use quorate_providers::PreflightProblem;
 use std::collections::BTreeMap;
 use std::io;
 use std::sync::Arc;

@@ -54,6 +54,6 @@ quorate state export --state "$state" \
   | sed '/"command":/s/apply/recover/; /"ending":/s/Converged/Cancelled/' >recovery.json
 quorate state import recovery.json --state "$state" --force
 refused "waits for the next \`quorate recover" "${last[@]}"
-# This stands for the apply with which `recover` ends. ci/lab/recovery runs the whole command.
+# This stands for the apply with which `recover` ends. ci/lab/steps/cluster/recovery.sh runs the whole command.
 apply --state "$state"
 again

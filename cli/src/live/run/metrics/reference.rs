@@ -2,8 +2,8 @@
 
 use super::{CallLabels, ServiceMetrics};
 use crate::reference::{assert_page, in_repository, row, table_head};
-use quorate_dns::serve::{DnsServerSettings, ZoneSource, serve};
 use quorate_model::call::ClusterView;
+use quorate_name_server::serve::{DnsServerSettings, ZoneSource, serve};
 use serde_json::json;
 use std::io::{Read as _, Write as _};
 use std::net::{TcpListener, TcpStream};
