@@ -7,11 +7,11 @@ use crate::terminal;
 use quorate_backup::{BackupBucket, BackupError, Recipients, SecretFile};
 use quorate_bucket::{BucketUrl, InvalidBucketUrl};
 use quorate_cluster::{ClusterAdapter, EncryptionKeys, SnapshotDir};
-use quorate_driver::{StateStore, StoreError};
 use quorate_manifest::manifest::{EtcdBackup, Manifest};
 use quorate_manifest::text::plain;
 use quorate_model::call::ApiError;
 use quorate_model::resource::ResourceId;
+use quorate_state::{StateStore, StoreError};
 use std::net::Ipv4Addr;
 use std::path::PathBuf;
 use zeroize::Zeroizing;
@@ -93,14 +93,7 @@ impl SnapshotCopies {
             beside.push(secret((EncryptionKeys::FILE, keys.text().as_str())));
         }
         self.bucket
-            .store(
-                self.uid,
-                &name,
-                &path,
-                beside,
-                &self.recipients,
-                self.keep,
-            )
+            .store(self.uid, &name, &path, beside, &self.recipients, self.keep)
             .await?;
         Ok(Some(path))
     }

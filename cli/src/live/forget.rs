@@ -8,12 +8,12 @@ use crate::live::observe::require_current_state;
 use crate::live::refuse;
 use crate::live::world::{self, LiveWorld};
 use crate::terminal;
-use quorate_driver::{StateStore, StoreError, unix_ms};
 use quorate_manifest::text::plain;
 use quorate_model::observation::Observation;
 use quorate_model::resource::ResourceId;
 use quorate_reconcile::engine::{ForgetRefusal, forget_machine};
 use quorate_reconcile::journal::{JournalEntry, JournalState};
+use quorate_state::{StateStore, StoreError, unix_ms};
 use std::sync::Arc;
 
 /// Forgets a machine, or only its host key.

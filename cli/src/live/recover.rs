@@ -22,10 +22,10 @@ use quorate_bucket::BucketUrl;
 use quorate_cluster::{
     ClusterAuthorities, EncryptionKeys, RestoreProgress, StoredSnapshot, check_keys,
 };
-use quorate_driver::{StoreError, make_private_dir};
 use quorate_manifest::manifest::Manifest;
 use quorate_manifest::text::plain;
 use quorate_reconcile::journal::JournalState;
+use quorate_state::{StoreError, make_private_dir};
 use serde::{Deserialize, Serialize};
 use std::path::{Path, PathBuf};
 use std::time::SystemTime;

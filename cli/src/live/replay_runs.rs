@@ -3,8 +3,9 @@
 
 use crate::exit::Exit;
 use crate::terminal;
-use quorate_driver::{ReplayVerdict, StateStore, replay};
+use quorate_driver::{ReplayVerdict, replay};
 use quorate_manifest::text::plain;
+use quorate_state::StateStore;
 use std::path::Path;
 
 /// Replays all runs of a state, and prints the first `most` lines of their decisions.

@@ -26,9 +26,7 @@ use former::initial_manifest;
 use quorate_adapter_contract::{NoteHandler, PreflightProblem, ProviderAdapter};
 use quorate_bucket::BucketUrl;
 use quorate_cluster::{ClusterAdapter, KnownCluster, SnapshotDir};
-use quorate_driver::{
-    Adapters, DriveError, SilentObserver, StateStore, StoreError, make_private_dir, random_u64,
-};
+use quorate_driver::{Adapters, DriveError, SilentObserver};
 use quorate_hosts::MachineAdapter;
 use quorate_manifest::manifest::{Manifest, SnapshotSchedule};
 use quorate_manifest::text::plain;
@@ -43,6 +41,7 @@ use quorate_reconcile::engine::{Engine, Mode, Safeguards, Task};
 use quorate_reconcile::exec::{QuorumRules, RunLimits};
 use quorate_reconcile::journal::{JournalEntry, JournalState};
 use quorate_reconcile::quorum::Policy;
+use quorate_state::{StateStore, StoreError, make_private_dir, random_u64};
 use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
 use std::path::{Path, PathBuf};

@@ -1,10 +1,10 @@
 //! `quorate forget`.
 
 use crate::simulated_cluster::{SimulatedCluster, manifest, text};
-use quorate_driver::StateStore;
 use quorate_model::call::{ApiError, ErrorClass, Verb};
 use quorate_model::resource::ResourceId;
 use quorate_reconcile::journal::{JournalEntry, JournalState};
+use quorate_state::StateStore;
 use std::path::Path;
 
 /// Writes a journal that says that a static host was set up. Nothing listens on that host.

@@ -1,7 +1,7 @@
 //! What commands make of a state that a killed apply, or another version, has left.
 
 use crate::simulated_cluster::{SimulatedCluster, TOKEN, manifest, text};
-use quorate_driver::StateStore;
+use quorate_state::StateStore;
 use std::path::Path;
 
 /// Every byte of every file below a directory.

@@ -31,17 +31,16 @@ pub use adapter::{Adapter, Adapters};
 pub use observer::{RunNews, RunObserver, RunningCall, SilentObserver};
 pub use signal::{StopRequest, StopRequests, process_signals};
 
-use crate::store::{StateStore, StoreError};
-use crate::trace::TaskForm;
 use clock::EngineClock;
-use event_loop::LiveDriver;
+use event_loop::EventLoop;
 use quorate_manifest::manifest::ProviderKind;
 use quorate_model::call::AdapterId;
 use quorate_reconcile::contract::NoProgress;
 use quorate_reconcile::engine::{Engine, Mode, Task};
 use quorate_reconcile::journal::JournalEntry;
 use quorate_reconcile::seam::EngineExit;
-use recorder::RunRecorder;
+use quorate_state::{StateStore, StoreError, TaskForm};
+use recorder::RunWriter;
 use tokio::sync::mpsc;
 
 /// Why the driver stopped before the engine was done.
@@ -111,8 +110,8 @@ pub async fn drive(
     let engine = Engine::new(task, &store.journal()?);
     let clock = EngineClock::after(store.latest()?);
     let run = store.begin_run(form, converged_task.as_deref())?;
-    let recorder = RunRecorder::of_run(store, run, converged_task);
-    let driver = LiveDriver::new((engine, mode), clock, Some(recorder), adapters, observer);
+    let recorder = RunWriter::of_run(store, run, converged_task);
+    let driver = EventLoop::new(engine, mode, clock, Some(recorder), adapters, observer);
     driver.run(signals).await
 }
 
@@ -133,8 +132,9 @@ pub async fn observe(
     check_adapters(&task, adapters)?;
     let mode = Mode::Observe;
     let engine = Engine::new(Task { mode, ..task }, journal);
-    let driver = LiveDriver::new(
-        (engine, mode),
+    let driver = EventLoop::new(
+        engine,
+        mode,
         EngineClock::after(0),
         None,
         adapters,

@@ -1,26 +1,16 @@
-//! Runs the engine against the real world: driver, state store, lock and replay.
+//! Runs the engine against the real world, and replays recorded runs.
 //!
-//! Reading order: `driver` (the loop around the engine), `store` (what survives a crash), `lock`
-//! (one process at a time), `shared` (a state in an object store), `trace` (the events and effects of
-//! a run, for replay), `accepted` (which run has the manifest to keep). This crate knows no provider
-//! and no ssh: its caller supplies the [`Adapters`] that carry out calls.
+//! Reading order: `driver` (the loop around the engine), `progress` (how far a plan has come), `trace`
+//! (the events and effects of a run, for replay). This crate knows no provider and no SSH: its caller
+//! supplies the [`Adapters`] that carry out calls. `quorate-state` stores what a run records.
 
-mod accepted;
 mod driver;
-mod lock;
 mod progress;
-mod shared;
-mod store;
 mod trace;
 
 pub use driver::{
     Adapter, Adapters, DriveError, RunNews, RunObserver, RunResult, RunningCall, SilentObserver,
     StopRequest, StopRequests, drive, observe, process_signals,
 };
-pub use lock::{LockError, LockHolder, StateLock, UnlockResult, unlock};
 pub use progress::{OverdueStep, PlanProgress, ProgressRow, StepProgress};
-pub use store::{
-    Accounts, HostKeyChanged, Inventory, MachineFacts, PROGRAM, PinSource, PinnedKey, PinnedKeys,
-    RunRecord, StateDocument, StateStore, StoreError, make_private_dir, random_u64, unix_ms,
-};
 pub use trace::{ReplayDifference, ReplayResult, ReplayVerdict, replay};

@@ -5,16 +5,14 @@
 //! checksum over all lines so far, which covers the effects in full.
 
 mod replay;
-mod task;
 
 pub use replay::{ReplayDifference, ReplayResult, ReplayVerdict, replay};
-pub(crate) use task::TaskForm;
 
-use crate::store::{MAX_TRACE_BYTES, TraceLine};
 use quorate_manifest::time::Time;
 use quorate_model::call::{CallId, CallResult};
 use quorate_model::random::hash_name;
 use quorate_reconcile::seam::{Effect, Event};
+use quorate_state::{MAX_TRACE_BYTES, TraceLine};
 use serde::{Deserialize, Serialize};
 
 /// An event as a trace stores it.

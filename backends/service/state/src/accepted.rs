@@ -2,7 +2,7 @@
 
 use crate::lock::LockHolder;
 use crate::store::{RunRecord, StateStore, StoreError};
-use crate::trace::TaskForm;
+use crate::task::TaskForm;
 use quorate_reconcile::engine::{Acceptance, RecordedRun, last_accepted};
 use quorate_reconcile::seam::EngineExit;
 

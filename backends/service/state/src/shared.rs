@@ -13,8 +13,8 @@ mod requests;
 pub(crate) use lease::Lease;
 pub(crate) use log::{IfHeld, LogError};
 
+use crate::entropy::random_u64;
 use crate::lock::LockHolder;
-use crate::store::random_u64;
 use lease::boot_clock;
 use log::SharedLog;
 use quorate_bucket::{BucketUrl, ObjectError, ObjectStore, S3Bucket};
@@ -29,20 +29,20 @@ use tokio::runtime::{Builder, Runtime};
 use tokio::task::JoinHandle;
 
 /// A shared state that this process has locked.
-pub(crate) struct SharedState {
+pub(crate) struct BucketState {
     log: SharedLog,
     lease: Arc<Lease>,
     alive: JoinHandle<()>,
     requests: Background,
 }
 
-impl std::fmt::Debug for SharedState {
+impl std::fmt::Debug for BucketState {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.write_str("SharedState(..)")
+        f.write_str("BucketState(..)")
     }
 }
 
-impl SharedState {
+impl BucketState {
     /// Locks the state at this place. If its last holder has died, this waits for the end of its lease.
     pub(crate) fn take(place: &Path, command: &str, if_held: IfHeld) -> Result<Self, LogError> {
         let requests = Background::start();
@@ -107,7 +107,7 @@ pub(crate) enum SaveError {
     Copy(io::Error),
 }
 
-impl Drop for SharedState {
+impl Drop for BucketState {
     fn drop(&mut self) {
         // After its end, the others have to wait for requests that may be under way.
         let valid = self.lease.is_valid();

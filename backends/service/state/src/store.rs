@@ -12,12 +12,14 @@
 //! `schema`, `journal`, `inventory`, `pins`, `runs`, `document` (export and import).
 
 mod accounts;
+mod chain;
 mod document;
 mod error;
 mod inventory;
 mod journal;
 mod pins;
 mod place;
+mod run_update;
 mod runs;
 mod schema;
 mod transaction;
@@ -25,19 +27,18 @@ mod transaction;
 pub use accounts::Accounts;
 pub use document::StateDocument;
 pub use error::StoreError;
-pub use inventory::{Inventory, MachineFacts};
+pub use inventory::{Inventory, MachineFacts, MachineObservation};
 pub use pins::{HostKeyChanged, PinSource, PinnedKey, PinnedKeys};
 pub use place::make_private_dir;
-pub use runs::{PROGRAM, RunRecord, unix_ms};
+pub use run_update::RunUpdate;
+pub use runs::{MAX_TRACE_BYTES, PROGRAM, RunRecord, TraceLine, unix_ms};
 
-pub(crate) use inventory::MachineObservation;
-pub(crate) use runs::{MAX_TRACE_BYTES, TraceLine};
 pub(crate) use transaction::WriteTransaction;
 
 use crate::lock::StateLock;
-use crate::shared::{IfHeld, SharedState};
+use crate::shared::{BucketState, IfHeld};
+use chain::JournalTip;
 use error::ErrorContext;
-use journal::JournalTip;
 use place::{LockedDir, require_private};
 use quorate_bucket::BucketUrl;
 use quorate_reconcile::journal::JournalEntry;
@@ -79,7 +80,7 @@ pub struct StateStore {
     tip: JournalTip,
     pins: PinnedKeys,
     /// The state in a bucket of which the file is a copy.
-    shared: Option<SharedState>,
+    shared: Option<BucketState>,
     /// The directory of the copy.
     _copy: Option<TempDir>,
 }
@@ -277,13 +278,4 @@ fn connect(path: &Path, writes: bool) -> Result<Connection, StoreError> {
         Ok(connection)
     };
     open().map_err(|error| at.sql(error))
-}
-
-/// 64 random bits of the operating system, for seeds and the identity of a cluster.
-///
-/// # Panics
-/// If the operating system gives no entropy.
-#[must_use]
-pub fn random_u64() -> u64 {
-    getrandom::u64().expect("the operating system gives entropy")
 }

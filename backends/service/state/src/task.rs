@@ -2,6 +2,7 @@
 //!
 //! The driver itself uses the task after writing and reading it, so that both are equal.
 
+use crate::store::RunRecord;
 use quorate_manifest::manifest::Manifest;
 use quorate_manifest::time::Span;
 use quorate_model::call::AdapterLimits;
@@ -16,7 +17,7 @@ use std::sync::Arc;
 
 /// A stored task.
 #[derive(Debug, Serialize, Deserialize)]
-pub(crate) struct TaskForm {
+pub struct TaskForm {
     manifest: Arc<Manifest>,
     mode: ModeForm,
     patience: Span,
@@ -77,7 +78,7 @@ struct AdapterLimitsForm {
     poll: Option<Span>,
 }
 
-impl crate::RunRecord {
+impl RunRecord {
     /// What it was to do.
     ///
     /// # Errors
@@ -89,14 +90,14 @@ impl crate::RunRecord {
 
 impl TaskForm {
     /// The text of a task, and the task that is read from that text.
-    pub(crate) fn of(task: &Task) -> (String, Task) {
+    pub fn of(task: &Task) -> (String, Task) {
         let text = Self::new(task, false).text();
         let again = Self::task(&text).expect("what was written can be read");
         (text, again)
     }
 
     /// The text that a service stores when the cluster matches its manifest. None for other tasks.
-    pub(crate) fn of_converged_service(task: &Task) -> Option<String> {
+    pub fn of_converged_service(task: &Task) -> Option<String> {
         matches!(task.mode, Mode::Keep { .. }).then(|| Self::new(task, true).text())
     }
 
@@ -141,7 +142,7 @@ impl TaskForm {
     }
 
     /// Reads a task from its text.
-    pub(crate) fn task(text: &str) -> Result<Task, serde_json::Error> {
+    fn task(text: &str) -> Result<Task, serde_json::Error> {
         let form: Self = serde_json::from_str(text)?;
         Ok(Task {
             manifest: form.manifest,

@@ -4,12 +4,12 @@
 use crate::live::world::LiveWorld;
 use quorate_cluster::ClusterAuthorities;
 use quorate_driver::{
-    Adapter, Adapters, DriveError, RunObserver, RunResult, StateStore, StopRequest, StopRequests,
-    drive,
+    Adapter, Adapters, DriveError, RunObserver, RunResult, StopRequest, StopRequests, drive,
 };
 use quorate_model::call::Verb;
 use quorate_reconcile::engine::Task;
 use quorate_reconcile::journal::JournalState;
+use quorate_state::StateStore;
 use std::sync::Arc;
 use tokio::sync::mpsc::{UnboundedSender, unbounded_channel};
 

@@ -6,10 +6,10 @@ use crate::live::world::{self, LiveWorld};
 use quorate_drill::action::LocalDomain;
 use quorate_drill::machines::MachineInjector;
 use quorate_drill::targets::{DrillTargets, KnownAddresses, local_libvirt};
-use quorate_driver::StateStore;
 use quorate_manifest::manifest::Manifest;
 use quorate_model::topology::{Topology, TopologyInputs};
 use quorate_reconcile::journal::JournalState;
+use quorate_state::StateStore;
 use std::path::PathBuf;
 use std::sync::Arc;
 

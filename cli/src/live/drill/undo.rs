@@ -14,7 +14,7 @@ use quorate_drill::cluster_api::ClusterApi;
 use quorate_drill::http::AdminCredentials;
 use quorate_drill::injector::{SharedUndoList, undo_all};
 use quorate_drill::undo_list::UndoList;
-use quorate_driver::StateStore;
+use quorate_state::StateStore;
 use std::path::Path;
 use std::sync::Arc;
 use tokio::sync::Mutex;

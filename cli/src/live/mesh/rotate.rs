@@ -12,12 +12,12 @@ use crate::live::runtime;
 use crate::live::world::{self, LiveWorld};
 use crate::read_manifest::read_manifest_of;
 use crate::terminal;
-use quorate_driver::{StateStore, StoreError};
 use quorate_hosts::rotate::RotationEnd;
 use quorate_manifest::text::plain;
 use quorate_model::mesh::MeshPeer;
 use quorate_model::resource::ResourceId;
 use quorate_reconcile::journal::{JournalEntry, JournalState};
+use quorate_state::{StateStore, StoreError};
 
 /// Rotates the keys of the given machines.
 pub(crate) fn run(args: &Args) -> Exit {

@@ -5,7 +5,7 @@ use crate::live::restore::RestoreError;
 use quorate_backup::BackupError;
 use quorate_bucket::InvalidBucketUrl;
 use quorate_cluster::EncryptionKeys;
-use quorate_driver::StoreError;
+use quorate_state::StoreError;
 use std::io;
 use std::path::PathBuf;
 

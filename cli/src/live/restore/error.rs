@@ -2,10 +2,10 @@
 
 use super::choice::RestoreRefusal;
 use quorate_cluster::EncryptionKeys;
-use quorate_driver::StoreError;
 use quorate_model::call::ApiError;
 use quorate_model::resource::ResourceId;
 use quorate_node::RestoreStep;
+use quorate_state::StoreError;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::time::Duration;

@@ -4,9 +4,9 @@ use super::choice::{RestoreRequest, RestoreSources, choose};
 use super::{RestoreContext, RestoreError, say};
 use crate::args::EtcdRestoreArgs;
 use quorate_cluster::{RestoreProgress, SnapshotDir, StoredSnapshot, SurveyedMachine};
-use quorate_driver::random_u64;
 use quorate_manifest::text::plain;
 use quorate_model::resource::ResourceId;
+use quorate_state::random_u64;
 use std::path::Path;
 
 impl RestoreContext {

@@ -9,11 +9,11 @@ use crate::live::world::{self, LiveWorld};
 use crate::live::{adopt, apply};
 use crate::terminal;
 use quorate_adapter_contract::PreflightProblem;
-use quorate_driver::StateStore;
 use quorate_manifest::manifest::Manifest;
 use quorate_manifest::time::Span;
 use quorate_reconcile::engine::{Mode, Removals};
 use quorate_reconcile::journal::JournalState;
+use quorate_state::StateStore;
 use std::sync::Arc;
 
 type Opened = Result<LiveWorld, Vec<PreflightProblem>>;

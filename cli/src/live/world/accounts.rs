@@ -4,13 +4,13 @@
 
 use super::adapters::OpenedAdapters;
 use quorate_adapter_contract::{BoxFuture, NoteHandler, Owner, PreflightProblem, ProviderAdapter};
-use quorate_driver::Accounts;
 use quorate_manifest::manifest::Manifest;
 use quorate_manifest::text::plain;
 use quorate_model::call::AdapterLimits;
 use quorate_model::call::{ApiError, Call, CallResult, ErrorClass, Verb};
 use quorate_model::observation::Observation;
 use quorate_model::resource::Resource;
+use quorate_state::Accounts;
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;

@@ -1,11 +1,11 @@
 //! Manifests of earlier runs, from the state.
 
 use quorate_adapter_contract::PreflightProblem;
-use quorate_driver::{RunRecord, StateStore, StoreError};
 use quorate_manifest::manifest::{Dns, Manifest, ProviderKind};
 use quorate_model::call::Verb;
 use quorate_model::graph::record_id;
 use quorate_reconcile::journal::{JournalEntry, JournalState};
+use quorate_state::{RunRecord, StateStore, StoreError};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 

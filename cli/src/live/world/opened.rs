@@ -5,12 +5,12 @@ use super::adapters::{OpenedAdapters, abandoned_providers, open_adapters};
 use super::former::{abandoned_names, former_manifests, former_names};
 use super::{Logins, problem, ssh_access};
 use quorate_adapter_contract::PreflightProblem;
-use quorate_driver::{
-    Accounts, Inventory, LockHolder, PROGRAM, PinnedKeys, StateStore, StoreError, random_u64,
-};
 use quorate_hosts::{MachineAdapter, MachineSettings, SshTimeouts, StandbySetup};
 use quorate_manifest::manifest::{Manifest, Role, StorageEngine};
 use quorate_reconcile::journal::{JournalEntry, JournalState};
+use quorate_state::{
+    Accounts, Inventory, LockHolder, PROGRAM, PinnedKeys, StateStore, StoreError, random_u64,
+};
 use std::path::Path;
 use std::sync::Arc;
 

@@ -3,13 +3,13 @@
 
 use super::credentials::key;
 use quorate_adapter_contract::PreflightProblem;
-use quorate_driver::{Inventory, PinnedKeys};
 use quorate_hosts::{
     HostKeyStore, SshDestination, SshDestinations, SshIdentity, keys_known_to_user,
 };
 use quorate_manifest::manifest::Manifest;
 use quorate_model::resource::ResourceId;
 use quorate_model::topology::static_hosts;
+use quorate_state::{Inventory, PinnedKeys};
 use std::collections::BTreeMap;
 use std::io;
 use std::sync::Arc;

@@ -1,18 +1,18 @@
 //! The loop of a run: hands the engine one event at a time and carries out its effects.
 
 use super::clock::EngineClock;
-use super::recorder::RunRecorder;
+use super::recorder::RunWriter;
 use super::running_calls::{CallEnd, RunningCalls};
 use super::{
     Adapters, DriveError, RunNews, RunObserver, RunResult, RunningCall, StopRequest, StopRequests,
 };
-use crate::store::StoreError;
 use quorate_manifest::time::Time;
 use quorate_model::call::{ApiError, CallResult, ErrorClass};
 use quorate_reconcile::contract::{Contract, assert_changes_nothing};
 use quorate_reconcile::engine::{Engine, Mode};
 use quorate_reconcile::journal::{JournalEntry, JournalState};
 use quorate_reconcile::seam::{Effect, EngineExit, Event};
+use quorate_state::StoreError;
 use std::collections::BTreeSet;
 
 /// Logs a call and whether it succeeded. Its data can have secrets.
@@ -26,11 +26,11 @@ fn log_answer(call: &RunningCall, now: Time, result: &CallResult) {
     tracing::debug!(%adapter, call = title, answer, ms, "call");
 }
 
-pub(super) struct LiveDriver<'a> {
+pub(super) struct EventLoop<'a> {
     engine: Engine,
     clock: EngineClock,
     /// None for an observation, which writes nothing.
-    recorder: Option<RunRecorder<'a>>,
+    recorder: Option<RunWriter<'a>>,
     calls: RunningCalls,
     wakes: BTreeSet<Time>,
     contract: Contract,
@@ -40,11 +40,12 @@ pub(super) struct LiveDriver<'a> {
     observer: &'a mut dyn RunObserver,
 }
 
-impl<'a> LiveDriver<'a> {
+impl<'a> EventLoop<'a> {
     pub(super) fn new(
-        (engine, mode): (Engine, Mode),
+        engine: Engine,
+        mode: Mode,
         clock: EngineClock,
-        recorder: Option<RunRecorder<'a>>,
+        recorder: Option<RunWriter<'a>>,
         adapters: &'a Adapters,
         observer: &'a mut dyn RunObserver,
     ) -> Self {
@@ -292,10 +293,11 @@ mod tests {
             machines: adapter,
             cluster: None,
         };
-        let engine = (Engine::new(task, &[]), Mode::Observe);
+        let engine = Engine::new(task, &[]);
         let mut observer = SilentObserver;
         let clock = EngineClock::after(0);
-        let mut driver = LiveDriver::new(engine, clock, None, &adapters, &mut observer);
+        let mut driver =
+            EventLoop::new(engine, Mode::Observe, clock, None, &adapters, &mut observer);
         driver.contract = Contract::with_budget(2);
         let end = driver.run(&mut mpsc::unbounded_channel().1).await;
         assert!(matches!(end, Err(DriveError::NoProgress(_))), "{end:?}");

@@ -7,20 +7,20 @@
 //! cluster is at rest. A replay needs every line up to a change, so they wait in memory. The first
 //! convergence of a service is noted in the record of its run.
 
-use crate::store::{MachineObservation, StateStore, StoreError};
 use crate::trace::TraceRecorder;
 use quorate_manifest::time::Time;
 use quorate_model::call::{Call, CallResult, Reply, Verb};
 use quorate_model::resource::{Kind, ResourceId};
 use quorate_reconcile::journal::JournalEntry;
 use quorate_reconcile::seam::{Effect, Event, Notice};
+use quorate_state::{MachineObservation, RunUpdate, StateStore, StoreError};
 use std::collections::BTreeSet;
 
 /// After so many events without a journal entry, what waits is written nevertheless.
 const MAX_WAITING_EVENTS: usize = 256;
 
 /// Writes one run into the state.
-pub(super) struct RunRecorder<'a> {
+pub(super) struct RunWriter<'a> {
     store: &'a mut StateStore,
     run: u64,
     /// Whether the run goes on when the cluster matches its manifest.
@@ -35,7 +35,7 @@ pub(super) struct RunRecorder<'a> {
     deleted: BTreeSet<ResourceId>,
 }
 
-impl<'a> RunRecorder<'a> {
+impl<'a> RunWriter<'a> {
     /// For a run that starts. Only a service has a `converged_task`.
     pub(super) fn of_run(
         store: &'a mut StateStore,
@@ -123,16 +123,13 @@ impl<'a> RunRecorder<'a> {
         let (run, observations) = (self.run, &self.observations);
         let rests = self.service && entries.is_empty();
         let lines = if rests { &[] } else { self.recorder.waiting() };
-        self.store.write("record in", |writing| {
-            writing.append(entries)?;
-            for line in lines {
-                writing.put_line(line)?;
-            }
-            writing.record_observations(observations)?;
-            if let Some(task) = task {
-                writing.set_task(run, task)?;
-            }
-            ending.map_or(Ok(()), |ending| writing.end_run(run, ending))
+        self.store.update_run(&RunUpdate {
+            run,
+            entries,
+            lines,
+            observations,
+            task,
+            ending,
         })?;
         if !rests {
             self.recorder.written();

@@ -3,12 +3,12 @@
 //! Stops at the first difference and shows both sides. Another release may decide otherwise, so its runs
 //! are only named then. Makes no call and writes nothing.
 
-use super::{EventForm, TaskForm, chain_start, effect_lines, next_chain};
-use crate::store::{PROGRAM, RunRecord, StateStore, StoreError, TraceLine};
+use super::{EventForm, chain_start, effect_lines, next_chain};
 use quorate_manifest::time::Time;
 use quorate_reconcile::engine::Engine;
 use quorate_reconcile::journal::JournalEntry;
 use quorate_reconcile::seam::{Effect, Event};
+use quorate_state::{PROGRAM, RunRecord, StateStore, StoreError, TraceLine};
 use std::any::Any;
 use std::fmt;
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -209,7 +209,9 @@ impl RunReplay<'_> {
                 replayed,
             })
         };
-        let task = TaskForm::task(&self.run.task)
+        let task = self
+            .run
+            .read_task()
             .map_err(|error| differs(self.run.task.clone(), format!("an invalid task: {error}")))?;
         let length = self.run.journal as usize;
         let prefix = self.journal.get(..length).ok_or_else(|| {

@@ -1,11 +1,12 @@
 //! Which run has the last manifest whose plan was allowed to start.
 
 use super::world::{CallFate, SharedProviders, manifest, run, run_task, task, tempdir, world};
-use quorate_driver::{LockHolder, RunNews, StateStore, StopRequest};
+use quorate_driver::{RunNews, StopRequest};
 use quorate_manifest::manifest::Manifest;
 use quorate_manifest::time::Span;
 use quorate_reconcile::engine::{Mode, Safeguards, Task};
 use quorate_reconcile::seam::{EngineExit, Notice};
+use quorate_state::{LockHolder, StateStore};
 use std::path::Path;
 use std::sync::Arc;
 use tokio::sync::mpsc::unbounded_channel;
@@ -24,7 +25,8 @@ fn without_a_pool() -> Arc<Manifest> {
 
 /// Runs a service with a notice of five minutes, and stops it at the first news that `stops` it.
 fn serve(
-    (dir, world): (&Path, &SharedProviders),
+    dir: &Path,
+    world: &SharedProviders,
     command: &str,
     manifest: &Arc<Manifest>,
     stops: fn(RunNews<'_>) -> bool,
@@ -72,20 +74,15 @@ fn manifest_of_a_service_is_accepted_only_when_its_notice_has_ended() {
     let (dir, world) = (tempdir().unwrap(), world(|_, _| CallFate::Fine));
     let (dir, smaller) = (dir.path(), without_a_pool());
     run(dir, &world, Mode::Apply).unwrap();
-    serve((dir, &world), SERVICE, &smaller, when_withheld);
+    serve(dir, &world, SERVICE, &smaller, when_withheld);
     assert_eq!(accepted(dir), manifest());
 
     // The plan of a later run says nothing about the withdrawn manifest.
     world.lock().unwrap().lose("shop/right/1");
-    serve(
-        (dir, &world),
-        LockHolder::STANDBY,
-        &manifest(),
-        when_planned,
-    );
+    serve(dir, &world, LockHolder::STANDBY, &manifest(), when_planned);
     assert_eq!(accepted(dir), manifest());
 
-    serve((dir, &world), SERVICE, &smaller, when_planned);
+    serve(dir, &world, SERVICE, &smaller, when_planned);
     assert_eq!(accepted(dir), smaller);
 }
 
@@ -95,20 +92,15 @@ fn manifest_with_an_empty_plan_stays_accepted_when_idle_runs_are_replaced() {
     let dir = dir.path();
     let paused = changed(|manifest| manifest.spec.paused = true);
     run(dir, &world, Mode::Apply).unwrap();
-    serve((dir, &world), SERVICE, &paused, at_once);
+    serve(dir, &world, SERVICE, &paused, at_once);
     assert_eq!(accepted(dir), manifest());
-    serve((dir, &world), SERVICE, &paused, when_planned);
+    serve(dir, &world, SERVICE, &paused, when_planned);
     assert_eq!(accepted(dir), paused);
     for command in [SERVICE, LockHolder::STANDBY] {
-        serve((dir, &world), command, &paused, at_once);
+        serve(dir, &world, command, &paused, at_once);
         assert_eq!(accepted(dir), paused, "{command}");
     }
-    serve(
-        (dir, &world),
-        LockHolder::STANDBY,
-        &manifest(),
-        when_planned,
-    );
+    serve(dir, &world, LockHolder::STANDBY, &manifest(), when_planned);
     assert_eq!(accepted(dir), paused);
 }
 

@@ -1,11 +1,12 @@
 //! Signals: the first one cancels a run, the second one stops it at once.
 
 use super::world::{CallFate, SharedProviders, assert_complete, run, run_driver, tempdir, world};
-use quorate_driver::{DriveError, RunNews, StateStore, StopRequest, process_signals};
+use quorate_driver::{DriveError, RunNews, StopRequest, process_signals};
 use quorate_model::call::Verb;
 use quorate_reconcile::engine::Mode;
 use quorate_reconcile::journal::{JournalEntry, JournalState};
 use quorate_reconcile::seam::EngineExit;
+use quorate_state::StateStore;
 use std::path::Path;
 use std::process::Command;
 use std::time::Duration;

@@ -1,11 +1,12 @@
 //! The driver is killed at every important point, and continues from its state alone.
 
 use super::world::{CallFate, SharedProviders, assert_complete, run_driver, tempdir, world};
-use quorate_driver::{ReplayVerdict, RunNews, StateStore, replay};
+use quorate_driver::{ReplayVerdict, RunNews, replay};
 use quorate_model::call::{Call, ErrorClass, Verb};
 use quorate_reconcile::engine::Mode;
 use quorate_reconcile::journal::JournalState;
 use quorate_reconcile::seam::EngineExit;
+use quorate_state::StateStore;
 use std::path::Path;
 
 /// Where the driver is killed.

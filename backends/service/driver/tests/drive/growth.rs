@@ -1,10 +1,11 @@
 //! The size of a state: at rest, and with the traces of an earlier release.
 
 use super::world::{CallFate, SharedProviders, run, run_driver, tempdir, world};
-use quorate_driver::{ReplayVerdict, RunNews, StateDocument, StateStore, StopRequest, replay};
+use quorate_driver::{ReplayVerdict, RunNews, StopRequest, replay};
 use quorate_manifest::time::Span;
 use quorate_reconcile::engine::Mode;
 use quorate_reconcile::seam::Notice;
+use quorate_state::{StateDocument, StateStore};
 use rusqlite::Connection;
 use std::path::Path;
 use tokio::sync::mpsc::unbounded_channel;

@@ -3,11 +3,12 @@
 use super::world::{
     CallFate, adapters, assert_complete, observe_world, run, run_driver, task, tempdir, world,
 };
-use quorate_driver::{DriveError, PinSource, RunNews, SilentObserver, StateStore, drive};
+use quorate_driver::{DriveError, RunNews, SilentObserver, drive};
 use quorate_model::call::{ErrorClass, Verb};
 use quorate_model::resource::Kind;
 use quorate_reconcile::engine::Mode;
 use quorate_reconcile::seam::EngineExit;
+use quorate_state::{PinSource, StateStore};
 use std::time::Duration;
 
 #[test]
@@ -185,7 +186,7 @@ fn unwritable_state_stops_the_run_before_the_call() {
         if let RunNews::Recorded(_) = news {
             announced += 1;
             if announced == 9 {
-                quorate_driver::unlock(dir.path(), true).unwrap();
+                quorate_state::unlock(dir.path(), true).unwrap();
             }
         }
     };
@@ -218,7 +219,7 @@ fn advice_after_a_lost_lock_helps() {
     let observe = |_, news: RunNews<'_>| {
         recorded += u32::from(matches!(news, RunNews::Recorded(_)));
         if recorded == 9 && other.is_none() {
-            quorate_driver::unlock(dir.path(), true).unwrap();
+            quorate_state::unlock(dir.path(), true).unwrap();
             other = Some(open().unwrap());
         }
     };

@@ -1,10 +1,11 @@
 //! Replays of real runs: the same effects in the same order, or the first difference.
 
 use super::world::{CallFate, run, run_driver, tempdir, world};
-use quorate_driver::{ReplayResult, ReplayVerdict, StateStore, StopRequest, replay};
+use quorate_driver::{ReplayResult, ReplayVerdict, StopRequest, replay};
 use quorate_model::call::{ErrorClass, Verb};
 use quorate_model::resource::Kind;
 use quorate_reconcile::engine::Mode;
+use quorate_state::StateStore;
 use rusqlite::Connection;
 use std::path::Path;
 use tokio::sync::mpsc::unbounded_channel;
@@ -157,4 +158,15 @@ fn replay_names_a_trace_that_ends_early() {
     file.execute_batch("DELETE FROM trace WHERE run = 2 AND seq > 3")
         .unwrap();
     assert_eq!(replayed(dir.path()).incomplete, [2]);
+}
+
+#[test]
+fn state_of_release_0_1_replays() {
+    let dir = tempfile::tempdir().unwrap();
+    let sql = include_str!("../../../state/tests/store/version-2.sql");
+    let file = rusqlite::Connection::open(dir.path().join("state.db"));
+    file.unwrap().execute_batch(sql).unwrap();
+    let replayed = replay(&StateStore::open_read_only(dir.path()).unwrap()).unwrap();
+    assert_eq!(replayed.verdict, ReplayVerdict::Same);
+    assert_eq!((replayed.runs, replayed.events), (4, 46));
 }

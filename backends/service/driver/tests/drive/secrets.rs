@@ -1,8 +1,8 @@
 //! The state has no secrets, neither from the environment nor from the manifest.
 
 use super::world::{CallFate, run, tempdir, world};
-use quorate_driver::StateStore;
 use quorate_reconcile::engine::Mode;
+use quorate_state::StateStore;
 use std::path::Path;
 use std::process::Command;
 

@@ -4,8 +4,7 @@
 //! request is carried out even if the driver does not wait for its answer any more.
 
 use quorate_driver::{
-    Adapters, DriveError, RunNews, RunResult, SilentObserver, StateStore, StopRequests, drive,
-    observe,
+    Adapters, DriveError, RunNews, RunResult, SilentObserver, StopRequests, drive, observe,
 };
 use quorate_manifest::manifest::Manifest;
 use quorate_manifest::time::{Span, Time};
@@ -22,6 +21,7 @@ use quorate_reconcile::exec::{QuorumRules, RunLimits};
 use quorate_reconcile::journal::JournalEntry;
 use quorate_reconcile::quorum::Policy;
 use quorate_reconcile::seam::EngineExit;
+use quorate_state::StateStore;
 use serde_json::json;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;

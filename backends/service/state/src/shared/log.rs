@@ -19,8 +19,8 @@ mod takeover;
 pub(crate) use takeover::IfHeld;
 
 use super::lease::{Clock, LEASE, Lease};
-use super::record::{self, RecordError, Term};
-use super::requests::{RETRY, Requests, TRIES};
+use super::record::{self, LockTerm, RecordError};
+use super::requests::{BucketRequests, RETRY, TRIES};
 use crate::lock::LockHolder;
 use pruning::SNAPSHOT_EVERY;
 use quorate_bucket::{ObjectError, ObjectStore};
@@ -55,12 +55,12 @@ pub(crate) enum LogError {
 
 /// The log, as far as this process has read it.
 pub(super) struct SharedLog {
-    requests: Requests,
+    requests: BucketRequests,
     clock: Clock,
     /// The state's file after the last record.
     file: Vec<u8>,
     /// Who wrote that; none in an empty log.
-    term: Option<Term>,
+    term: Option<LockTerm>,
     /// From whom this process has taken the lock.
     before: Option<LockHolder>,
     /// The number of the next record, from 1.
@@ -91,7 +91,7 @@ fn number_of(key: &str) -> Option<u64> {
 impl SharedLog {
     pub(super) fn new(objects: Arc<dyn ObjectStore>, clock: Clock) -> Self {
         Self {
-            requests: Requests::new(objects),
+            requests: BucketRequests::new(objects),
             clock,
             file: Vec::new(),
             term: None,

@@ -19,7 +19,7 @@ const MAX_FILE_BYTES: u64 = 4 << 30;
 
 /// Who writes, and since which takeover.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub(super) struct Term {
+pub(super) struct LockTerm {
     /// Rises with every takeover.
     pub(super) number: u64,
     /// Random, so that a process recognises its own records.
@@ -31,7 +31,7 @@ pub(super) struct Term {
 struct RecordHeader {
     format: String,
     version: u32,
-    term: Term,
+    term: LockTerm,
     /// The length of the file after this record.
     bytes: u64,
     /// The numbers of the pages that follow, from 0; none if the whole file follows.
@@ -50,7 +50,7 @@ pub(crate) enum RecordError {
 }
 
 /// A record with what changes `before` into `after`; with the whole file if there is no `before`.
-pub(super) fn encode(term: &Term, before: Option<&[u8]>, after: &[u8]) -> Vec<u8> {
+pub(super) fn encode(term: &LockTerm, before: Option<&[u8]>, after: &[u8]) -> Vec<u8> {
     let pages = before.map(|before| changed_pages(before, after));
     let header = RecordHeader {
         format: FORMAT.to_owned(),
@@ -72,7 +72,7 @@ pub(super) fn encode(term: &Term, before: Option<&[u8]>, after: &[u8]) -> Vec<u8
 }
 
 /// Changes a file as a record says. Returns who wrote the record.
-pub(super) fn apply(record: &[u8], file: &mut Vec<u8>) -> Result<Term, RecordError> {
+pub(super) fn apply(record: &[u8], file: &mut Vec<u8>) -> Result<LockTerm, RecordError> {
     let damaged = RecordError::Damaged;
     let end = record.iter().position(|byte| *byte == b'\n');
     let end = end.ok_or(damaged("it is incomplete"))?;
@@ -141,8 +141,8 @@ fn sum(bytes: &[u8]) -> u32 {
 mod tests {
     use super::*;
 
-    fn term() -> Term {
-        Term {
+    fn term() -> LockTerm {
+        LockTerm {
             number: 3,
             writer: "ab".to_owned(),
             holder: LockHolder::of_this_process("quorate test"),

@@ -16,7 +16,7 @@ const PROBE: &str = "probe";
 
 /// The object store. Every request is one try, except for `read`, `announce` and `creates_once`.
 #[derive(Clone)]
-pub(super) struct Requests(Arc<dyn ObjectStore>);
+pub(super) struct BucketRequests(Arc<dyn ObjectStore>);
 
 async fn limited<T>(
     bytes: usize,
@@ -27,7 +27,7 @@ async fn limited<T>(
     answer.unwrap_or_else(|_| Err(ObjectError::Unanswered("the request timed out".to_owned())))
 }
 
-impl Requests {
+impl BucketRequests {
     pub(super) fn new(objects: Arc<dyn ObjectStore>) -> Self {
         Self(objects)
     }

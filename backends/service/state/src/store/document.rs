@@ -5,9 +5,9 @@
 //! state in one transaction.
 
 use super::accounts::Accounts;
+use super::chain::JournalTip;
 use super::error::StoreError;
 use super::inventory::Inventory;
-use super::journal::JournalTip;
 use super::pins::PinnedKeys;
 use super::runs::{NO_RUN, RunRecord, TraceLine, oldest_kept};
 use super::{STATE_FILE, StateStore, create, schema};

@@ -47,7 +47,7 @@ pub struct MachineFacts {
 
 /// What an answer says about a machine.
 #[derive(Debug, Clone)]
-pub(crate) enum MachineObservation {
+pub enum MachineObservation {
     /// A provider has it.
     Listed(String, ProviderResource),
     /// It answered over ssh.
@@ -58,7 +58,7 @@ pub(crate) enum MachineObservation {
 
 impl MachineObservation {
     /// What the answer to a call says about machines.
-    pub(crate) fn of(call: &Call, outcome: &CallResult) -> Vec<Self> {
+    pub fn of(call: &Call, outcome: &CallResult) -> Vec<Self> {
         let removal = call.verb == Verb::Delete && call.kind == Kind::Machine;
         let gone = || vec![Self::Removed(call.target.clone())];
         match (&call.adapter, outcome) {
@@ -259,6 +259,16 @@ impl WriteTransaction<'_> {
         let facts = serde_json::to_string(machine).expect("a machine is plain data");
         self.run(sql, params![id.as_str(), facts])?;
         Ok(())
+    }
+}
+
+impl PinnedKeys {
+    pub(super) fn of(inventory: &Inventory) -> Self {
+        let pins = Self::default();
+        for (id, machine) in inventory {
+            pins.set(id, machine.pin.as_ref());
+        }
+        pins
     }
 }
 

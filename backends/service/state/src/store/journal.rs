@@ -5,40 +5,13 @@
 //! protect against someone who computes new ones, so the engine also checks that the entries are
 //! possible in this order. This file does not know what entries mean.
 
+use super::chain::JournalTip;
 use super::error::{ErrorContext, StoreError};
-use super::schema::{StateMeta, chain_start};
+use super::schema::StateMeta;
 use super::{StateStore, WriteTransaction};
-use quorate_model::random::hash_name;
 use quorate_reconcile::journal::{JournalEntry, JournalState};
 use rusqlite::{Connection, params};
 use std::path::Path;
-
-/// The end of a journal.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) struct JournalTip {
-    /// The number of entries.
-    pub(super) length: u64,
-    /// The checksum of the last one.
-    pub(super) chain: u64,
-}
-
-impl JournalTip {
-    /// The end of an empty journal.
-    pub(super) fn first(lineage: &str) -> Self {
-        Self {
-            length: 0,
-            chain: chain_start(lineage),
-        }
-    }
-
-    /// The end after one more entry.
-    pub(super) fn next(self, entry: &str) -> Self {
-        Self {
-            length: self.length + 1,
-            chain: hash_name(&format!("{:016x}{entry}", self.chain)),
-        }
-    }
-}
 
 impl WriteTransaction<'_> {
     /// Adds entries to the journal.

@@ -1,7 +1,6 @@
 //! Pinned ssh host keys. The store writes them into the inventory, and ssh connections read them
 //! while the driver has the store.
 
-use super::inventory::Inventory;
 use quorate_model::resource::ResourceId;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
@@ -82,14 +81,6 @@ impl PinnedKeys {
                 Ok(())
             }
         }
-    }
-
-    pub(super) fn of(inventory: &Inventory) -> Self {
-        let pins = Self::default();
-        for (id, machine) in inventory {
-            pins.set(id, machine.pin.as_ref());
-        }
-        pins
     }
 
     /// Takes the keys that were pinned since the last write.

@@ -5,7 +5,7 @@
 
 use super::{STATE_FILE, StateStore, StoreError, gate};
 use crate::lock::{StateLock, UnlockResult, unlock};
-use crate::shared::{self, IfHeld, SharedState};
+use crate::shared::{self, BucketState, IfHeld};
 use quorate_bucket::BucketUrl;
 use std::fs::{self, DirBuilder, OpenOptions};
 use std::io::Write as _;
@@ -21,7 +21,7 @@ pub(super) struct LockedDir {
     pub(super) dir: PathBuf,
     lock: StateLock,
     /// The state in a bucket of which the directory has a copy.
-    shared: Option<(SharedState, TempDir)>,
+    shared: Option<(BucketState, TempDir)>,
 }
 
 impl StateStore {
@@ -39,7 +39,7 @@ impl StateStore {
                 shared: None,
             });
         }
-        let shared = SharedState::take(place, command, if_held);
+        let shared = BucketState::take(place, command, if_held);
         let shared = shared.map_err(|error| StoreError::of_log(place, error))?;
         let io = |error| StoreError::io(place, "copy", error);
         let copy = shared::new_dir().map_err(io)?;
@@ -173,7 +173,7 @@ impl StateStore {
             true => IfHeld::Force,
             false => IfHeld::Refuse,
         };
-        let taken = SharedState::take(place, "quorate state unlock", if_held);
+        let taken = BucketState::take(place, "quorate state unlock", if_held);
         let taken = taken.map_err(|error| StoreError::of_log(place, error))?;
         let before = taken.before().cloned();
         Ok(match force {

@@ -15,7 +15,7 @@ pub const PROGRAM: &str = concat!(env!("CARGO_PKG_VERSION"), "+", env!("ENGINE_C
 /// How many runs keep their traces; older ones keep only the record.
 const MAX_TRACES: usize = 50;
 /// The most bytes in the trace of one run, and in those of all earlier runs together.
-pub(crate) const MAX_TRACE_BYTES: usize = 32 << 20;
+pub const MAX_TRACE_BYTES: usize = 32 << 20;
 /// A file with more unused bytes than this is rewritten without them.
 const MAX_UNUSED_BYTES: u64 = 16 << 20;
 /// After every run, and still a number of SQLite.
@@ -46,24 +46,24 @@ pub struct RunRecord {
 
 /// One line of a trace.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct TraceLine {
+pub struct TraceLine {
     /// The number of the run.
-    pub(crate) run: u64,
+    pub run: u64,
     /// From 1.
-    pub(crate) seq: u64,
+    pub seq: u64,
     /// The engine's time, in nanoseconds.
-    pub(crate) at: u64,
+    pub at: u64,
     /// The event, as JSON.
-    pub(crate) event: String,
+    pub event: String,
     /// The effects, a line each.
-    pub(crate) effects: String,
+    pub effects: String,
     /// The checksum of all lines so far.
-    pub(crate) chain: String,
+    pub chain: String,
 }
 
 impl TraceLine {
     /// About what it takes in the file.
-    pub(crate) fn bytes(&self) -> usize {
+    pub fn bytes(&self) -> usize {
         self.event.len() + self.effects.len() + self.chain.len()
     }
 }
@@ -118,7 +118,7 @@ impl StateStore {
     }
 
     /// The lines of the traces of these runs, in order.
-    pub(crate) fn trace(&self, runs: RangeInclusive<u64>) -> Result<Vec<TraceLine>, StoreError> {
+    pub fn trace(&self, runs: RangeInclusive<u64>) -> Result<Vec<TraceLine>, StoreError> {
         let sql = format!(
             "SELECT run, seq, at, event, effects, chain FROM trace
              WHERE run BETWEEN {} AND {} ORDER BY run, seq",
@@ -138,7 +138,7 @@ impl StateStore {
     }
 
     /// The latest time in any trace, in nanoseconds.
-    pub(crate) fn latest(&self) -> Result<u64, StoreError> {
+    pub fn latest(&self) -> Result<u64, StoreError> {
         let sql = "SELECT coalesce(max(at), 0) FROM trace";
         Ok(self.query_all(sql, |row| row.get(0))?.pop().unwrap_or(0))
     }
@@ -146,7 +146,7 @@ impl StateStore {
     /// Records the start of a run and returns its number. Only a service has a `converged_task`,
     /// which later replaces its task. Its run takes the place of the last one if that had the same
     /// command and task and changed nothing. It keeps that one's text, so a convergence stays known.
-    pub(crate) fn begin_run(
+    pub fn begin_run(
         &mut self,
         task: String,
         converged_task: Option<&str>,

@@ -3,9 +3,9 @@
 //! The version is read from the first 100 bytes before SQLite opens the file, so that a newer or
 //! foreign file stays unchanged (sqlite.org/fileformat2.html, section 1.3).
 
+use super::chain::JournalTip;
 use super::error::{ErrorContext, StoreError};
-use super::journal::JournalTip;
-use quorate_model::random::hash_name;
+use crate::entropy::random_u64;
 use rusqlite::{Connection, OptionalExtension as _, Transaction, TransactionBehavior};
 use std::fs::File;
 use std::io::Read as _;
@@ -106,7 +106,7 @@ pub(super) struct NewState {
 impl NewState {
     /// With a new lineage.
     pub(super) fn of(cluster: &str) -> Self {
-        let lineage = format!("{:016x}{:016x}", super::random_u64(), super::random_u64());
+        let lineage = format!("{:016x}{:016x}", random_u64(), random_u64());
         Self::again(cluster, &lineage)
     }
 
@@ -222,9 +222,4 @@ pub(super) fn stamp(
     put.execute(["length", &tip.length.to_string()])?;
     put.execute(["chain", &format!("{:016x}", tip.chain)])?;
     Ok(())
-}
-
-/// The checksum before the first entry of a journal.
-pub(super) fn chain_start(name: &str) -> u64 {
-    hash_name(name)
 }

@@ -1,7 +1,7 @@
 //! Write transactions: each one raises the serial, and fails if another process has written since.
 
+use super::chain::JournalTip;
 use super::error::{ErrorContext, StoreError};
-use super::journal::JournalTip;
 use super::{PinnedKeys, StateStore, gate, schema};
 use rusqlite::{OptionalExtension as _, Row, Transaction, TransactionBehavior};
 

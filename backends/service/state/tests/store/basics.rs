@@ -2,12 +2,12 @@
 
 use super::damage::sql;
 use super::{filled, initialised, mode, open};
-use quorate_driver::{LockError, StateStore, StoreError, unlock};
 use quorate_manifest::time::Span;
 use quorate_model::call::{ApiError, CertificateHash, ClusterCa, ErrorClass, Verb};
 use quorate_model::mesh::{MeshKey, MeshPeer};
 use quorate_model::resource::ResourceId;
 use quorate_reconcile::journal::{JournalEntry, JournalState};
+use quorate_state::{LockError, StateStore, StoreError, unlock};
 use std::fs::{self, Permissions};
 use std::os::unix::fs::PermissionsExt as _;
 

@@ -1,7 +1,7 @@
 //! Damaged files, and files of newer versions and other programs.
 
 use super::{filled, open};
-use quorate_driver::{StateStore, StoreError};
+use quorate_state::{StateStore, StoreError};
 use rusqlite::Connection;
 use std::fs;
 use std::path::Path;

@@ -1,9 +1,9 @@
 //! Export and import of the state.
 
 use super::{filled, open};
-use quorate_driver::{StateDocument, StateStore, StoreError};
 use quorate_model::resource::ResourceId;
 use quorate_reconcile::journal::JournalEntry;
+use quorate_state::{StateDocument, StateStore, StoreError};
 use std::fs;
 use std::path::Path;
 

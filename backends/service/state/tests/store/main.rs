@@ -6,9 +6,9 @@ mod document;
 mod process;
 mod releases;
 
-use quorate_driver::{StateStore, StoreError};
 use quorate_model::resource::ResourceId;
 use quorate_reconcile::journal::JournalEntry;
+use quorate_state::{StateStore, StoreError};
 use std::fs;
 use std::os::unix::fs::PermissionsExt as _;
 use std::path::{Path, PathBuf};

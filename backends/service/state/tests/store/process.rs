@@ -1,9 +1,9 @@
 //! Processes that are killed while they write.
 
 use super::{initialised, open};
-use quorate_driver::{LockError, StoreError};
 use quorate_model::resource::ResourceId;
 use quorate_reconcile::journal::JournalEntry;
+use quorate_state::{LockError, StoreError};
 use std::io::{BufRead as _, BufReader};
 use std::path::Path;
 use std::process::{Child, Command, Stdio};

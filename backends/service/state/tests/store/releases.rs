@@ -1,9 +1,9 @@
 //! States of earlier versions and releases: the files were written by those.
 
 use super::{initialised, open};
-use quorate_driver::{PinSource, ReplayVerdict, StateDocument, StateStore, replay};
 use quorate_model::random::hash_name;
 use quorate_model::resource::ResourceId;
+use quorate_state::{PinSource, StateDocument, StateStore};
 use rusqlite::Connection;
 use std::path::{Path, PathBuf};
 
@@ -51,7 +51,7 @@ fn open_migrates_version_1() {
 
 /// The state has a killed, a cancelled and two complete runs at a simulated cloud, and a forgotten machine.
 #[test]
-fn state_of_release_0_1_opens_exports_and_replays() {
+fn state_of_release_0_1_opens_and_exports() {
     let dir = tempfile::tempdir().unwrap();
     state(dir.path(), include_str!("version-2.sql"));
     let store = StateStore::open_read_only(dir.path()).unwrap();
@@ -76,10 +76,6 @@ fn state_of_release_0_1_opens_exports_and_replays() {
         "{inventory:?}"
     );
     assert_eq!(machine.pin.as_ref().unwrap().source, PinSource::Provider);
-
-    let replayed = replay(&store).unwrap();
-    assert_eq!(replayed.verdict, ReplayVerdict::Same);
-    assert_eq!((replayed.runs, replayed.events), (4, 46));
 
     // The hash of what the release itself exports from this state.
     let text = store.export().unwrap().to_text();

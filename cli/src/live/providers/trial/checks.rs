@@ -2,13 +2,13 @@
 
 use crate::live::status::mesh;
 use crate::live::world::LiveWorld;
-use quorate_driver::{Inventory, MachineFacts, PinSource};
 use quorate_hosts::LinkHealth;
 use quorate_model::call::{ApiError, ErrorClass};
 use quorate_model::graph::{mesh_mtu, record_id};
 use quorate_model::mesh::MeshPeer;
 use quorate_model::resource::ResourceId;
 use quorate_reconcile::journal::JournalState;
+use quorate_state::{Inventory, MachineFacts, PinSource};
 use serde::Serialize;
 use std::net::Ipv4Addr;
 use std::sync::Arc;

@@ -6,8 +6,8 @@
 //! until it has had the lock for `TAKEOVER`, which is longer.
 
 use super::{SharedLog, number_of, snapshot_key};
-use crate::shared::record::{self, Term};
-use crate::shared::requests::Requests;
+use crate::shared::record::{self, LockTerm};
+use crate::shared::requests::BucketRequests;
 use quorate_bucket::ObjectError;
 
 /// How many records may have to be read after a snapshot.
@@ -20,7 +20,7 @@ const DELETED_AT_ONCE: usize = 3 * SNAPSHOT_EVERY as usize;
 
 impl SharedLog {
     /// Stores the whole file. If that fails, the next record tries again.
-    pub(super) async fn keep_snapshot(&mut self, term: &Term) {
+    pub(super) async fn keep_snapshot(&mut self, term: &LockTerm) {
         let number = self.next - 1;
         let record = record::encode(term, None, &self.file);
         let stored = self.requests.put(&snapshot_key(number), &record).await;
@@ -36,7 +36,7 @@ impl SharedLog {
 }
 
 /// Deletes what is not needed after the snapshot `kept`.
-async fn prune(requests: Requests, kept: u64) -> Result<(), ObjectError> {
+async fn prune(requests: BucketRequests, kept: u64) -> Result<(), ObjectError> {
     let snapshots = requests.list("snapshot/").await?;
     let records = requests.list("log/").await?;
     for key in unneeded(&snapshots, &records, kept) {

@@ -6,7 +6,7 @@
 use super::{LogError, SharedLog};
 use crate::lock::LockHolder;
 use crate::shared::lease::{BEAT, Lease, TAKEOVER};
-use crate::shared::record::{self, Term};
+use crate::shared::record::{self, LockTerm};
 use crate::shared::requests::{RETRY, TRIES};
 use quorate_bucket::ObjectError;
 use std::sync::Arc;
@@ -106,7 +106,7 @@ impl SharedLog {
     /// Writes the record that begins the next term; false if another process has written first.
     async fn begin_term(&mut self, writer: &str, holder: &LockHolder) -> Result<bool, LogError> {
         let before = self.term_number();
-        let term = Term {
+        let term = LockTerm {
             number: before + 1,
             writer: writer.to_owned(),
             holder: holder.clone(),
