@@ -1,6 +1,7 @@
+# shellcheck shell=bash disable=SC2034
 # Sourced by the benchmarks that are scripts. Takes `--quick` from the front of their arguments into `quick`:
 # then each runs for about a second, which only shows that it works.
-root=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
+root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
 quick=''
 if [[ ${1:-} == --quick ]]; then quick=$1; shift; fi
 

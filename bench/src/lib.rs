@@ -1,7 +1,6 @@
-//! Code that the benchmarks share. The programs are in `src/bin`, the other simulators in `peers`.
+//! Code that the benchmarks share. The programs are in `src/bin`.
 
 pub mod clusters;
-pub mod measure;
 
 use std::time::Duration;
 

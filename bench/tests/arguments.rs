@@ -5,14 +5,12 @@
 
 use std::process::Command;
 
-const PROGRAMS: [&str; 9] = [
+const PROGRAMS: [&str; 7] = [
     env!("CARGO_BIN_EXE_etcd"),
     env!("CARGO_BIN_EXE_executor"),
-    env!("CARGO_BIN_EXE_heartbeats"),
     env!("CARGO_BIN_EXE_model"),
     env!("CARGO_BIN_EXE_outage"),
     env!("CARGO_BIN_EXE_plan"),
-    env!("CARGO_BIN_EXE_queue"),
     env!("CARGO_BIN_EXE_report"),
     env!("CARGO_BIN_EXE_slow-disk"),
 ];
