@@ -1,4 +1,4 @@
-# Runs `.ci/run` for pull requests, and for `release.yml` before a release.
+# Runs `.ci/run` and the lab's upgrade and restore steps for pull requests, and for `release.yml` before a release.
 name: Checks
 on:
   pull_request:
@@ -21,3 +21,27 @@ jobs:
         run: |
           sudo env "PATH=$PATH" "RUSTUP_HOME=$HOME/.rustup" "CARGO_HOME=$HOME/.cargo" NO_SKIPS=yes \
             GIT_CONFIG_COUNT=1 GIT_CONFIG_KEY_0=safe.directory "GIT_CONFIG_VALUE_0=$PWD" .ci/run
+
+  # One job for each step, on a real cluster of its own. conda-forge has both releases, so Kubernetes is not built.
+  lab:
+    name: lab (${{ matrix.step }})
+    runs-on: ubuntu-24.04
+    timeout-minutes: 75
+    strategy:
+      fail-fast: false
+      matrix:
+        include:
+          - { step: upgrade, releases: 1.34.0 1.34.3 }
+          - { step: restore, releases: 1.34.3 }
+    steps:
+      - uses: actions/checkout@v4
+      - uses: mamba-org/setup-micromamba@v2
+      - name: Build
+        run: |
+          rustup toolchain install stable --profile minimal --no-self-update
+          cargo build --locked --package quorate
+      # A lab that cannot run exits with code 77, which fails the job.
+      - name: Run the step
+        run: |
+          sudo env "PATH=$PATH" "QUORATE=$PWD/target/debug/quorate" STEPS=${{ matrix.step }} \
+            ci/lab/lanes/cluster ${{ matrix.releases }}
