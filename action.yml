@@ -1,6 +1,6 @@
 # The GitHub action: says in each pull request which failures the cluster of a manifest or a dump survives.
 #
-# `ci/gate-check` runs its steps on any machine. Values reach a script by its environment only, so that no
+# `ci/gate/check` runs its steps on any machine. Values reach a script by its environment only, so that no
 # name of a file becomes code.
 name: Quorate
 description: Simulates the failures of a cluster from its manifest or a dump, and reports in the pull request which ones it survives

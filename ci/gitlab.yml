@@ -6,7 +6,7 @@
 #
 # Results are in the job's log, as tests of the merge request, and in its artifacts. With the variable
 # QUORATE_TOKEN, a project access token with the scope `api`, they are also a note of the merge request.
-# `ci/gate-check` runs the job's script on this machine.
+# `ci/gate/check` runs the job's script on this machine.
 spec:
   inputs:
     manifest:

@@ -16,7 +16,7 @@ jobs:
       # As root, because it installs the programs that it needs.
       - run: |
           sudo env "PATH=$PATH" "RUSTUP_HOME=$HOME/.rustup" "CARGO_HOME=$HOME/.cargo" \
-            GIT_CONFIG_COUNT=1 GIT_CONFIG_KEY_0=safe.directory "GIT_CONFIG_VALUE_0=$PWD" ci/advice
+            GIT_CONFIG_COUNT=1 GIT_CONFIG_KEY_0=safe.directory "GIT_CONFIG_VALUE_0=$PWD" ci/checks/advice
 
   losses:
     runs-on: ubuntu-24.04
@@ -25,7 +25,7 @@ jobs:
       - uses: actions/checkout@v4
       - uses: mamba-org/setup-micromamba@v2
       # As root, because it installs programs and creates namespaces.
-      - run: sudo env "PATH=$PATH" "RUSTUP_HOME=$HOME/.rustup" "CARGO_HOME=$HOME/.cargo" ci/lab-losses
+      - run: sudo env "PATH=$PATH" "RUSTUP_HOME=$HOME/.rustup" "CARGO_HOME=$HOME/.cargo" ci/interop/losses/run
       - uses: actions/upload-artifact@v4
         if: failure()
         with:

@@ -19,4 +19,4 @@ jobs:
       - uses: actions/checkout@v4
       - run: |
           rustup toolchain install stable --profile minimal --no-self-update
-          ci/deny
+          ci/checks/deny

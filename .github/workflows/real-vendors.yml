@@ -30,11 +30,11 @@ jobs:
           AWS_SECRET_ACCESS_KEY: ${{ secrets.AWS_SECRET_ACCESS_KEY }}
           GOOGLE_CREDENTIALS: ${{ secrets.GOOGLE_CREDENTIALS }}
           AZURE_CREDENTIALS: ${{ secrets.AZURE_CREDENTIALS }}
-        run: ci/real-vendors test
+        run: ci/vendors/real-accounts test
       - name: Delete everything
         if: always()
         env: *credentials
-        run: ci/real-vendors delete
+        run: ci/vendors/real-accounts delete
       - uses: actions/upload-artifact@v4
         if: always()
         with:

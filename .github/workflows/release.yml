@@ -1,6 +1,6 @@
 # Makes the release of a tag: packages for x86-64 and ARM, what is compiled into them, and checksums.
 #
-# `packaging/` has the scripts, and `ci/packages-check` tries the same packages on any machine.
+# `packaging/` has the scripts, and `ci/checks/packaging` tries the same packages on any machine.
 name: Release
 on:
   push:

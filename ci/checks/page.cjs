@@ -1,4 +1,4 @@
-// Opens a page of a report as people do and says what is wrong with it: called by ci/page.
+// Opens a page of a report as people do and says what is wrong with it: called by ci/checks/page.
 "use strict";
 const fs = require("node:fs");
 const path = require("node:path");

@@ -1,4 +1,4 @@
-# For long searches for a volume with two writers: `quorate chaos ci/one-writer.yaml --swarm 100000`. It has neither
+# For long searches for a volume with two writers: `quorate chaos ci/searches/one-writer.yaml --swarm 100000`. It has neither
 # clients nor agents, which take most of the time of a run and move no volume.
 apiVersion: quorate.dev/v1
 kind: Cluster

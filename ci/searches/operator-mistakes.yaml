@@ -1,5 +1,5 @@
 # For long searches with an operator's mistakes. One world in seven has them, so these two shards have 100,000 such runs:
-# `quorate chaos ci/operator-mistakes.yaml --swarm 700000 --shard 13/14 --json 13.json`, and the same for 14/14. It has
+# `quorate chaos ci/searches/operator-mistakes.yaml --swarm 700000 --shard 13/14 --json 13.json`, and the same for 14/14. It has
 # neither clients nor agents, which take most of the time of a run and delete no machine.
 apiVersion: quorate.dev/v1
 kind: Cluster

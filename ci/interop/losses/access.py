@@ -1,6 +1,6 @@
 """Tries the ways to read a cluster, and the suggested patches, against a real API server with RBAC.
 
-Usage: access.py PROGRAMS QUORATE. It needs the namespaces of `ci/lab-losses`, where /run is its own.
+Usage: access.py PROGRAMS QUORATE. It needs the namespaces of `ci/interop/losses/run`, where /run is its own.
 """
 
 import json

@@ -138,7 +138,7 @@ def report(figures: Figures) -> bool:
 def main(quorate: str, folder: str) -> int:
     figures, files = Figures(), sorted(pathlib.Path(folder).glob("*.observed.json"))
     if not files:
-        sys.exit(f"{folder} has no recording; run `ci/lab-losses record`")
+        sys.exit(f"{folder} has no recording; run `ci/interop/losses/run record`")
     for file in files:
         compare(quorate, file, figures)
     return 0 if report(figures) else 1

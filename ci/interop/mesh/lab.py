@@ -19,7 +19,7 @@ import tempfile
 import threading
 import time
 
-ROOT = pathlib.Path(__file__).resolve().parents[2]
+ROOT = pathlib.Path(__file__).resolve().parents[3]
 SOCKETS = pathlib.Path("/var/run/wireguard")
 PREFIX = "qmesh-"
 MTU = 1420
@@ -75,7 +75,7 @@ def our_agent():
 
 def implementations():
     """Name to (version, command): the command's `{interface}` and `{mtu}` are filled in later."""
-    lines = subprocess.run([ROOT / "ci/mesh/peers"], stdout=subprocess.PIPE, text=True,
+    lines = subprocess.run([ROOT / "ci/interop/mesh/peers"], stdout=subprocess.PIPE, text=True,
                            check=True).stdout.split("\n")
     found = {name: (version, path) for name, version, path in map(str.split, filter(None, lines))}
     go, boringtun = found["wireguard-go"], found["boringtun-cli"]

@@ -13,7 +13,7 @@ import time
 
 from lab import MTU, ROOT, Agent, Broken, Lab, eventually
 
-HERE = ROOT / "ci" / "mesh"
+HERE = ROOT / "ci/interop/mesh"
 PYTHON = sys.executable
 PORT = 7000
 printing = threading.Lock()

@@ -1,6 +1,6 @@
 # shellcheck shell=bash disable=SC2034,SC2153,SC2154
 # Creates a cluster of five nodes with ssh and kubeadm; quorate makes only their machines and the mesh. Sourced after
-# ci/lab/kubeadm.
+# ci/lab/lib/kubeadm.sh.
 
 # everywhere COMMAND...: for each machine, all at once.
 everywhere() {
@@ -39,7 +39,7 @@ join_all() {
 create_by_hand() {
   local begun
   MANIFEST=machines write_manifest COUNT_A=2 COUNT_B=2 COUNT_C=1 TYPE_A=2x2GiB TYPE_B=2x2GiB TYPE_C=2x2GiB \
-    IMAGE="$(ci/lab/kubernetes-image)"
+    IMAGE="$(ci/lab/images/kubernetes-rootfs)"
   begun=$EPOCHREALTIME
   check "five machines from nothing" apply \
     && check "machines prepared" everywhere prepare \

@@ -1,6 +1,6 @@
 # shellcheck shell=bash disable=SC2154
 # Clients of the lab's cluster, by the name of its API: kubectl, and continuous writes. Sourced; `packages`
-# is the directory that ci/lab/kubernetes prints.
+# is the directory that ci/lab/images/kubernetes prints.
 #
 # `quorate dns serve` answers for the name. Clients find it by the system's resolver, which is
 # configured for that server in a mount namespace of its own.
@@ -32,11 +32,11 @@ image() {
   "$from/bin/kubeadm" config images list --kubernetes-version "$(cat "$from/version")" | grep "/$1:"
 }
 
-# writes_begin [PATTERN]: with the web server of ci/lab/users, its users run, too.
+# writes_begin [PATTERN]: with the web server of ci/lab/lib/users.sh, its users run, too.
 writes_begin() {
   rm -f "$LAB/writes.log"
   HOST_BEFORE=$(host_times)
-  "${WITH_DNS[@]}" python3 ci/lab/writer.py "$LAB/kubeconfig" "$LAB/writes.log" 9>&- &
+  "${WITH_DNS[@]}" python3 ci/lab/workloads/writer.py "$LAB/kubeconfig" "$LAB/writes.log" 9>&- &
   WRITER=$!
   [ -z "${HAS_WEB:-}" ] || users_begin "$@"
   sleep 2

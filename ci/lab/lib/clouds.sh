@@ -1,6 +1,6 @@
 # shellcheck shell=bash disable=SC2034,SC2154
 # Simulated clouds whose servers are containers, a rack beside them, and what a user's home directory has for
-# them. Sourced after ci/lab/setup.
+# them. Sourced after ci/lab/lib/setup.sh.
 
 # The token of every simulated account. Messages hide it, so it is no part of a word.
 TOKEN=simulated-token

@@ -1,7 +1,7 @@
 # shellcheck shell=bash
 # Connections between machines: which machines reach each other, and what can be read on the networks. Sourced.
 #
-# Needs ci/lab/machines.
+# Needs ci/lab/lib/machines.sh.
 
 # ping_all [MACHINE...]: every ordered pair of these machines, or of all, with small packets and with
 # the largest packet that fits the mesh's MTU. One byte more must be refused.

@@ -77,7 +77,7 @@ clean_up() {
     virsh --quiet pool-destroy "$CLUSTER" 2>/dev/null
     virsh --quiet pool-undefine "$CLUSTER" && rm -rf "${POOL:?}"
   fi
-  ci/lab/firewall down
+  ci/lab/tools/firewall down
   remove_cgroups
   umount "$ROOTS"/* 2>/dev/null
   rm -rf "${ROOTS:?}" "${STATE:?}"

@@ -68,7 +68,7 @@ make_missing() {
   rm -rf "$work" "$part"
   # Processes of their own: in a list with || nothing would stop at its first error. Others on this host come
   # first.
-  { nice ci/lab/kube/programs "$1" && "$SELF" "$1" make; } >"$log" 2>&1 || code=$?
+  { nice ci/lab/images/programs "$1" && "$SELF" "$1" make; } >"$log" 2>&1 || code=$?
   if [ "$code" != 0 ]; then
     tail -20 "$log" >&2
     exit "$code"
@@ -84,8 +84,8 @@ make_missing() {
 # anew when the scripts or the text INPUT change.
 made_once() {
   local key
-  SELF=ci/lab/${0##*/}
-  key=$(cat "$SELF" ci/lab/kube/{images,releases} <(echo "$2") | sha256sum | cut -c 1-12)
+  SELF=ci/lab/images/${0##*/}
+  key=$(cat "$SELF" ci/lab/lib/{images,releases}.sh <(echo "$2") | sha256sum | cut -c 1-12)
   made=$KUBERNETES_CACHE/$1-$key
   part=$made.part work=$made.work tree=$made.work/tree
   if [ "$3" = make ]; then

@@ -1,6 +1,6 @@
 # shellcheck shell=bash disable=SC2154
 # Sets Kubernetes up on the lab's machines by hand: settings and kubeadm's configuration. Sourced after
-# ci/lab/setup; `packages` is the directory that ci/lab/kubernetes prints.
+# ci/lab/lib/setup.sh; `packages` is the directory that ci/lab/images/kubernetes prints.
 
 readonly PODS=10.244 SERVICES=10.96.0.0/16 API=api.$CLUSTER
 # The kernel and its control groups are the host's.

@@ -1,6 +1,6 @@
 # shellcheck shell=bash disable=SC2154
-# Part of ci/lab-starter: what machines otherwise find in the internet, served on this host. Sourced after
-# ci/lab/vendor.
+# Part of ci/lab/lanes/starter: what machines otherwise find in the internet, served on this host. Sourced after
+# ci/lab/lib/vendor.sh.
 #
 #   mirror.lab.test:8080    the distribution's packages, at an address that machines reach
 #   packages.lab.test:8081  Kubernetes' packages, signed; on loopback, so only through the proxy
@@ -82,7 +82,7 @@ start_mirrors() {
   serve resolver dnsmasq --keep-in-foreground --conf-file=/dev/null --pid-file --no-resolv --no-hosts \
     --bind-interfaces --listen-address "$HOST" --local /#/ --host-record "mirror.lab.test,proxy.lab.test,$HOST" \
     --host-record "$KNOWN,$KNOWN_AT"
-  # The table is that of ci/lab/firewall, and goes with it.
+  # The table is that of ci/lab/tools/firewall, and goes with it.
   nft --file - <<END
 table inet $CLUSTER {
   chain names {

@@ -1,5 +1,5 @@
 # shellcheck shell=bash disable=SC2154
-# Part of ci/lab-cluster: its nodes and pods. Sourced.
+# Part of ci/lab/lanes/cluster: its nodes and pods. Sourced.
 
 credentials() {
   "$QUORATE" kubeconfig "$LAB/machines.yaml" --state "$STATE" --to "$LAB/kubeconfig" \

@@ -1,10 +1,10 @@
 # shellcheck shell=bash disable=SC2034
-# Names, paths and networks of the lab, for the scripts beside this file. Sourced in the root of the tree.
+# Names, paths and networks of the lab, for all its scripts. Sourced in the root of the tree.
 #
 # Everything the lab makes carries the prefix `qlab` or belongs to the cluster `qlab` of its
 # manifest, so that it can be found and taken away again, and nothing else with it. A second lab on
 # one host, from another checkout, takes another name and other networks:
-# `LAB_NAME=other LAB_NETWORK=221 ci/lab-machines`.
+# `LAB_NAME=other LAB_NETWORK=221 ci/lab/lanes/machines`.
 
 # Checks read what programs print, so it is in one language.
 export LC_ALL=C.UTF-8
@@ -17,7 +17,7 @@ PROGRAMS=$KUBERNETES_CACHE/programs
 export KUBERNETES=${KUBERNETES:-1.35}
 # Its pod network: bridge, which is quorate's own, flannel or cilium.
 export CNI=${CNI:-bridge}
-# The variant of the machines' root file system: see ci/lab/image.
+# The variant of the machines' root file system: see ci/lab/images/rootfs.
 VARIANT=${VARIANT:-machine}
 # The manifest: a file in ci/lab/manifests.
 export MANIFEST=${MANIFEST:-machines}

@@ -4,20 +4,20 @@
 # $QUORATE names the program; without it, it is built. While the file $KEPT exists, the machines stay at the end of a
 # lane. A lane that sets $RESUMED continues with them, and every other lane removes them when it begins.
 
-# shellcheck source=ci/lab/settings
-. ci/lab/settings
-# shellcheck source=ci/lab/checks
-. ci/lab/checks
-# shellcheck source=ci/lab/machines
-. ci/lab/machines
-# shellcheck source=ci/lab/connectivity
-. ci/lab/connectivity
-# shellcheck source=ci/lab/foreign-objects
-. ci/lab/foreign-objects
-# shellcheck source=ci/lab/account
-. ci/lab/account
-# shellcheck source=ci/lab/static-host
-. ci/lab/static-host
+# shellcheck source=ci/lab/lib/settings.sh
+. ci/lab/lib/settings.sh
+# shellcheck source=ci/lab/lib/checks.sh
+. ci/lab/lib/checks.sh
+# shellcheck source=ci/lab/lib/machines.sh
+. ci/lab/lib/machines.sh
+# shellcheck source=ci/lab/lib/connectivity.sh
+. ci/lab/lib/connectivity.sh
+# shellcheck source=ci/lab/lib/foreign-objects.sh
+. ci/lab/lib/foreign-objects.sh
+# shellcheck source=ci/lab/steps/account.sh
+. ci/lab/steps/account.sh
+# shellcheck source=ci/lab/lib/static-host.sh
+. ci/lab/lib/static-host.sh
 
 KEPT=$LAB/kept RESUMED=
 
@@ -47,40 +47,40 @@ setup() {
     QUORATE=$PWD/target/release/quorate
   fi
   # A daemon that was there before stays afterwards.
-  daemon=$(ci/lab/libvirt status) || exit 1
+  daemon=$(ci/lab/tools/libvirt status) || exit 1
   trap teardown EXIT
   trap 'exit 130' INT TERM
   check "libvirt answers" start_libvirt || exit 1
-  check "what machines are made from" "${IMAGE:-ci/lab/image}" || exit 1
+  check "what machines are made from" "${IMAGE:-ci/lab/images/rootfs}" || exit 1
   [ -z "$RESUMED" ] || return 0
   clean_up
   rm -f "$KEPT" "$KEY" "$KEY.pub"
   ssh-keygen -q -t ed25519 -N '' -C qlab -f "$KEY"
   mkdir -p "$ROOTS"/{a,b,c,d}
-  ci/lab/firewall up
+  ci/lab/tools/firewall up
 }
 
 # The daemon must not inherit the lock: it would keep it.
-start_libvirt() { ci/lab/libvirt start 9>&-; }
+start_libvirt() { ci/lab/tools/libvirt start 9>&-; }
 
 teardown() {
   local code=$?
   trap - EXIT INT TERM
   [ "${#BACKGROUND[@]}" = 0 ] || kill "${BACKGROUND[@]}" 2>/dev/null
   if [ -e "$KEPT" ]; then
-    ci/lab/firewall heal
+    ci/lab/tools/firewall heal
     close_ssh
     exit "$code"
   fi
   # An interrupted test of the accounts needs libvirt to delete what it has made.
   [ ! -e "$STATE/providers-test" ] || within 90 account_is_empty
   clean_up
-  [ "$daemon" != none ] || ci/lab/libvirt stop
+  [ "$daemon" != none ] || ci/lab/tools/libvirt stop
   exit "$code"
 }
 
 # write_manifest [NAME=VALUE]...: writes the manifest that the next commands use.
-write_manifest() { ci/lab/manifest "$@" >"$LAB/machines.yaml"; }
+write_manifest() { ci/lab/tools/manifest "$@" >"$LAB/machines.yaml"; }
 
 apply() { "$QUORATE" apply "$LAB/machines.yaml" --state "$STATE" --yes; }
 plan() { "$QUORATE" plan "$LAB/machines.yaml" --state "$STATE" --full; }

@@ -9,7 +9,7 @@ OWN_ADDRESS=10.${NETWORK[d]}.0.17
 static_host_create() {
   local root=$LAB/own
   static_host_remove
-  cp --archive "${1:-$(ci/lab/image)}" "$root" || return 1
+  cp --archive "${1:-$(ci/lab/images/rootfs)}" "$root" || return 1
   echo "$OWN" >"$root/etc/hostname"
   install -m 600 "$KEY.pub" "$root/root/.ssh/authorized_keys"
   ssh-keygen -q -t ed25519 -N '' -f "$root/etc/ssh/ssh_host_ed25519_key"

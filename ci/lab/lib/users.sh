@@ -1,6 +1,6 @@
 # shellcheck shell=bash disable=SC2034,SC2120
 # A web server in the lab's cluster, and its users: outside by its name, and in its pods by the address of its
-# Service. Sourced after ci/lab/clients. The manifest needs `WEB=`.
+# Service. Sourced after ci/lab/lib/clients.sh. The manifest needs `WEB=`.
 
 readonly WEB_SERVICE=10.96.0.80
 USERS=() USER_ROWS=()
@@ -60,10 +60,10 @@ web_processes() {
 users_begin() {
   local pod
   : >"$LAB/users.log"
-  "${WITH_DNS[@]}" nice -n -5 python3 ci/lab/users.py outside www.qlab.test $$ new new kept >>"$LAB/users.log" 9>&- &
+  "${WITH_DNS[@]}" nice -n -5 python3 ci/lab/workloads/users.py outside www.qlab.test $$ new new kept >>"$LAB/users.log" 9>&- &
   USERS=($!)
   for pod in $(web_processes "$@" | tail -n "${CALLERS:-+1}"); do
-    nsenter --net --target "$pod" nice -n -5 python3 ci/lab/users.py inside "$WEB_SERVICE" "$pod" new patient kept \
+    nsenter --net --target "$pod" nice -n -5 python3 ci/lab/workloads/users.py inside "$WEB_SERVICE" "$pod" new patient kept \
       >>"$LAB/users.log" 9>&- &
     USERS+=($!)
   done

@@ -64,7 +64,7 @@ as_of_a_vendor() {
     -addext subjectAltName=DNS:registry.lab.test -keyout "$beside/registry.key" -out "$beside/registry.crt"
   cp "$beside/registry.crt" "$root/usr/local/share/ca-certificates/"
   chroot "$root" update-ca-certificates
-  cp -r ci/lab/vendor-image/. "$root/"
+  cp -r ci/lab/images/files/vendor/. "$root/"
   chroot "$root" systemctl --quiet enable guest-agent first-upgrade systemd-resolved ufw
   chroot "$root" ufw allow 22/tcp
   sed -i 's/^ENABLED=.*/ENABLED=yes/' "$root/etc/ufw/ufw.conf"

@@ -1,5 +1,5 @@
 # shellcheck shell=bash disable=SC2154
-# Part of ci/lab-storage and ci/lab-operators: their clusters, and what happens to their machines. Sourced.
+# Part of ci/lab/lanes/storage and ci/lab/lanes/operators: their clusters, and what happens to their machines. Sourced.
 
 # Values of the manifest of the current cluster.
 CHANGES=()

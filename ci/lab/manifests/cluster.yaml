@@ -1,7 +1,7 @@
 # A cluster at three providers that are one libvirt daemon: a control plane and a load balancer at
 # each, workers at two, names by our own name servers. The control plane of a may move to a fourth
 # one, d. What stands in @...@ is filled in by
-# ci/lab/manifest.
+# ci/lab/tools/manifest.
 apiVersion: quorate.dev/v1
 kind: Cluster
 metadata:

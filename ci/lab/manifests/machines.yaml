@@ -1,5 +1,5 @@
 # Six machines at three providers that are one libvirt daemon: its three networks see each other
-# on the mesh port and ssh only. What stands in @...@ is filled in by ci/lab/manifest.
+# on the mesh port and ssh only. What stands in @...@ is filled in by ci/lab/tools/manifest.
 apiVersion: quorate.dev/v1
 kind: Cluster
 metadata:

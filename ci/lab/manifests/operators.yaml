@@ -1,5 +1,5 @@
 # The smallest cluster whose database outlasts a provider: a control plane node and a worker at each of three
-# providers, and no load balancer. The provider d can replace a. ci/lab/manifest fills in what stands in @...@.
+# providers, and no load balancer. The provider d can replace a. ci/lab/tools/manifest fills in what stands in @...@.
 apiVersion: quorate.dev/v1
 kind: Cluster
 metadata:

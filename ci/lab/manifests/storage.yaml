@@ -1,5 +1,5 @@
 # The smallest cluster for data: one control plane, no load balancer, and a worker at up to four providers that
-# are one libvirt daemon. What stands in @...@ is filled in by ci/lab/manifest.
+# are one libvirt daemon. What stands in @...@ is filled in by ci/lab/tools/manifest.
 apiVersion: quorate.dev/v1
 kind: Cluster
 metadata:

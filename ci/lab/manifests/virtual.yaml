@@ -1,5 +1,5 @@
 # Three virtual machines at two providers that are one libvirt daemon, of a cloud image: cloud-init lets
-# a user in who is not root. What stands in @...@ is filled in by ci/lab/manifest.
+# a user in who is not root. What stands in @...@ is filled in by ci/lab/tools/manifest.
 apiVersion: quorate.dev/v1
 kind: Cluster
 metadata:

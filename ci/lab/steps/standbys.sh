@@ -1,6 +1,6 @@
 # shellcheck shell=bash disable=SC2034,SC2154
-# Part of ci/lab-clouds: standbys on the three load balancers, and no `quorate run` on this host. Sourced after
-# ci/lab/recovery, for its object store.
+# Part of ci/lab/lanes/clouds: standbys on the three load balancers, and no `quorate run` on this host. Sourced after
+# ci/lab/steps/cluster/recovery.sh, for its object store.
 
 # The addresses of their machines, by provider.
 declare -A STANDBY=()

@@ -1,4 +1,4 @@
-# Traefik in front of the web server of ci/lab/users, in its namespace.
+# Traefik in front of the web server of ci/lab/lib/users.sh, in its namespace.
 apiVersion: v1
 kind: List
 items:

@@ -1,5 +1,5 @@
 # For long searches in which a database on local volumes moves:
-# `quorate chaos ci/moving-database/cluster.yaml --swarm 100000`. It has neither clients nor agents, which take most
+# `quorate chaos ci/searches/moving-database/cluster.yaml --swarm 100000`. It has neither clients nor agents, which take most
 # of the time of a run and move no replica.
 apiVersion: quorate.dev/v1
 kind: Cluster

@@ -29,7 +29,7 @@ from moto.server import DomainDispatcherApplication, create_backend_app
 from werkzeug.serving import make_server
 
 REGION = "eu-central-1"
-PAGE = pathlib.Path(__file__).resolve().parents[2] / "docs/reference/providers.md"
+PAGE = pathlib.Path(__file__).resolve().parents[3] / "docs/reference/providers.md"
 
 
 def policy():

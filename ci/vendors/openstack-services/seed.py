@@ -1,4 +1,4 @@
-"""What the cloud of ci/openstack begins with: `identity` before the services start, `cloud` afterwards."""
+"""What the cloud of ci/vendors/openstack begins with: `identity` before the services start, `cloud` afterwards."""
 import sys
 
 import openstack

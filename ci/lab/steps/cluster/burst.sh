@@ -1,10 +1,10 @@
 # shellcheck shell=bash disable=SC2154
-# Part of ci/lab-cluster: a server of our own fills up, pods burst to a pool at a cloud, and it shrinks again. Sourced.
+# Part of ci/lab/lanes/cluster: a server of our own fills up, pods burst to a pool at a cloud, and it shrinks again. Sourced.
 #
 # Machines of the lab show all processors of the host. A pod requests two fifths of them, so a node takes two.
 
 burst_pools_added() {
-  static_host_create "$(ci/lab/kubernetes-image)" || return 1
+  static_host_create "$(ci/lab/images/kubernetes-rootfs)" || return 1
   write_manifest "${CHANGES[@]}" BURST='' OWN_ADDRESS="$OWN_ADDRESS" CORES="$(nproc)"
   apply && within 90 nodes_ready 6 || return 1
   "$QUORATE" run "$LAB/machines.yaml" --state "$STATE" --interval 10 --listen 127.0.0.1:0 >"$LAB/burst.log" 2>&1 9>&- &

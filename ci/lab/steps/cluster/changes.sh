@@ -1,5 +1,5 @@
 # shellcheck shell=bash disable=SC2154
-# Part of ci/lab-cluster: control planes that move or are replaced, a quorum that is restored, an upgrade, a takeover.
+# Part of ci/lab/lanes/cluster: control planes that move or are replaced, a quorum that is restored, an upgrade, a takeover.
 # Sourced.
 
 # Each machine with its identity and its run at libvirt, and each node with its identity.
@@ -72,7 +72,7 @@ restored() {
 # server that ends breaks its open requests; clients retry, so few writes fail.
 upgraded() {
   CHANGES+=(VERSION="v$TO" PACKAGES="preinstalled: /usr/lib/kubernetes/v$TO")
-  applied_under_writes "Kubernetes $FROM becomes $TO" && within 60 release_runs "$(ci/lab/kubernetes "$TO")" \
+  applied_under_writes "Kubernetes $FROM becomes $TO" && within 60 release_runs "$(ci/lab/images/kubernetes "$TO")" \
     && certificates_unchanged
 }
 

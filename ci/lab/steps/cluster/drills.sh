@@ -23,13 +23,13 @@ drilled() {
   return "$code"
 }
 
-predictions_hold() { note=$(ci/lab/predictions "$LAB/$(basename "$DRILL" .yaml).json") || { echo "$note"; return 1; }; }
+predictions_hold() { note=$(ci/lab/tools/predictions "$LAB/$(basename "$DRILL" .yaml).json") || { echo "$note"; return 1; }; }
 
 # A worker is lost until its five pods run on the other one: the simulator has predicted when. A drill counts the
 # pods of this name in all namespaces, so it is not that of the web server.
 pods_replaced() {
   local code=0
-  cp ci/lab/lost-worker.yaml "$LAB/"
+  cp ci/lab/steps/cluster/lost-worker.yaml "$LAB/"
   echo "  workloads: [{ name: idle, replicas: 10, requests: { cpu: 10m, memory: 16Mi } }]" >>"$LAB/machines.yaml"
   deploy_empty idle && "$QUORATE" objects "$LAB/machines.yaml" --only workloads \
     | admin apply --server-side --validate=false --namespace default --filename - || return 1

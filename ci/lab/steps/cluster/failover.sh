@@ -1,6 +1,6 @@
 # shellcheck shell=bash disable=SC2034,SC2154
-# Part of ci/lab-cluster and bench/failover: what users see of losses, with the failover agents. Sourced after
-# ci/lab/users. `CALM=SECONDS` is how long no false alarm may cost a request.
+# Part of ci/lab/lanes/cluster and bench/failover: what users see of losses, with the failover agents. Sourced after
+# ci/lab/lib/users.sh. `CALM=SECONDS` is how long no false alarm may cost a request.
 
 step_failover() {
   local before=("${CHANGES[@]}")
@@ -110,13 +110,13 @@ no_webhook() { ! admin get mutatingwebhookconfigurations --output name | grep qu
 pods_moved() {
   local code=0 provider since
   provider=$(provider_of_leaders) || return 1
-  ci/lab/firewall cut "$provider"
+  ci/lab/tools/firewall cut "$provider"
   since=$SECONDS
   sleep 30
   within 70 ready_endpoints web 6 || code=1
   note="$((SECONDS - since)) s"
   ((SECONDS - since <= 90)) || code=1
-  ci/lab/firewall heal
+  ci/lab/tools/firewall heal
   within 120 nodes_ready 6 && web_deleted && web_deployed && return "$code"
 }
 
@@ -127,15 +127,15 @@ own_service_deleted() { web delete service only && web label "$1" only-; }
 # served_within SECONDS FAULT...
 served_within() { "${@:2}" && note=$(users_served_after "$LOST_AT" "$1"); }
 
-# under_fault WHAT SECONDS PATTERN COMMAND...: a command of ci/lab/firewall. The pattern is that of users_begin.
+# under_fault WHAT SECONDS PATTERN COMMAND...: a command of ci/lab/tools/firewall. The pattern is that of users_begin.
 under_fault() {
   users_begin "$3"
   sleep 4
-  ci/lab/firewall "${@:4}" || { users_end; return 1; }
+  ci/lab/tools/firewall "${@:4}" || { users_end; return 1; }
   LOST_AT=$(now_ms)
   sleep "$2"
   users_end
-  ci/lab/firewall heal
+  ci/lab/tools/firewall heal
   users_table "$1 for $2 s" "$LOST_AT"
 }
 
@@ -193,14 +193,14 @@ detours_kept() {
   local code=0 worker other
   worker=$(worker_at a)
   read -r other _ < <(mesh_interface "$(worker_at b)")
-  ci/lab/firewall part a b
+  ci/lab/tools/firewall part a b
   sleep 10
   COLUMNS=600 status >"$LAB/status.log"
   grep 'w-b/[0-9]*: reached only through .*-c/' "$LAB/status.log" && nothing_to_do || code=1
   on "$worker" systemctl kill --signal KILL quorate-failover && sleep 1 \
     && within 15 on "$worker" ping -c 1 -W 1 "$other" || code=1
   on "$worker" "systemctl stop quorate-failover && ! wg show quorate0 allowed-ips | grep -F 254.88." || code=1
-  ci/lab/firewall heal
+  ci/lab/tools/firewall heal
   # Also without its agent, and although the others still have their detours to it.
   within 15 on "$worker" ping -c 1 -W 1 "$other" || code=1
   on "$worker" systemctl start quorate-failover && within 30 no_detours && web_serves && return "$code"
@@ -211,26 +211,26 @@ only_pod_stays() {
   local code=0 worker pod
   worker=$(worker_at b)
   pod=$(pod_at b) && own_service "$pod" && within 30 ready_endpoints only 1 || return 1
-  ci/lab/firewall isolate "$(public_address "$worker")"
+  ci/lab/tools/firewall isolate "$(public_address "$worker")"
   sleep 6
   ready_endpoints web 4 && ready_endpoints only 1 || code=1
-  ci/lab/firewall heal
+  ci/lab/tools/firewall heal
   own_service_deleted "$pod" && web_serves && return "$code"
 }
 
 watches_reset() {
   local code=0
-  note=$(nsenter --net --target "$(web_processes | head -n 1)" python3 ci/lab/watchers.py \
-    nsenter --net --target $$ ci/lab/firewall isolate "$(public_address "$(machines | grep -- -cp-c-)")") || code=1
-  ci/lab/firewall heal
+  note=$(nsenter --net --target "$(web_processes | head -n 1)" python3 ci/lab/workloads/watchers.py \
+    nsenter --net --target $$ ci/lab/tools/firewall isolate "$(public_address "$(machines | grep -- -cp-c-)")") || code=1
+  ci/lab/tools/firewall heal
   web_serves && return "$code"
 }
 
 ports_reused() {
   local code=0
-  note=$(nsenter --net --target "$(web_processes -w-b- | head -n 1)" python3 ci/lab/same-ports.py "$WEB_SERVICE" \
-    nsenter --net --target $$ ci/lab/firewall isolate "$(public_address "$(worker_at b)")") || code=1
-  ci/lab/firewall heal
+  note=$(nsenter --net --target "$(web_processes -w-b- | head -n 1)" python3 ci/lab/workloads/same-ports.py "$WEB_SERVICE" \
+    nsenter --net --target $$ ci/lab/tools/firewall isolate "$(public_address "$(worker_at b)")") || code=1
+  ci/lab/tools/firewall heal
   web_serves && return "$code"
 }
 
@@ -238,7 +238,7 @@ ports_reused() {
 no_false_alarm() {
   local since=$EPOCHSECONDS busy=() nodes node moves=0
   nodes=$(admin get nodes --selector node-role.kubernetes.io/control-plane --output 'jsonpath={.items[*].metadata.name}')
-  ci/lab/firewall lose 2 || return 1
+  ci/lab/tools/firewall lose 2 || return 1
   users_begin
   for _ in $(seq "$(nproc)"); do
     timeout "$1" sha256sum /dev/zero 9>&- &
@@ -252,7 +252,7 @@ no_false_alarm() {
   done
   wait "${busy[@]}"
   users_end
-  ci/lab/firewall heal
+  ci/lab/tools/firewall heal
   users_table "2 % of the packets lost for $1 s"
   note="$moves elections in $1 s"
   ((moves > 0)) && on_each "systemctl is-active quorate-failover && ! journalctl -q -u quorate-failover --since @$since | grep ."

@@ -1,5 +1,5 @@
 # shellcheck shell=bash disable=SC2154
-# Part of ci/lab-cluster: encryption at rest and certificates of a cluster in which clients write. Sourced.
+# Part of ci/lab/lanes/cluster: encryption at rest and certificates of a cluster in which clients write. Sourced.
 
 # stored_secret NAME: prints a Secret of the namespace `default` as etcd has it.
 stored_secret() {

@@ -1,14 +1,14 @@
 # shellcheck shell=bash disable=SC2034,SC2154
-# Part of ci/lab-cluster: providers are cut off while clients write. Sourced.
+# Part of ci/lab/lanes/cluster: providers are cut off while clients write. Sourced.
 
 # Cuts a provider off for half a minute: writes by the API's name continue.
 provider_lost() {
   writes_begin "-$1-"
   sleep 5
   LOST_AT=$(now_ms)
-  ci/lab/firewall cut "$1"
+  ci/lab/tools/firewall cut "$1"
   sleep 30
-  ci/lab/firewall heal
+  ci/lab/tools/firewall heal
   sleep 15
   writes_end
   writes_table "provider $1 lost for 30 s"
@@ -20,11 +20,11 @@ two_lost() {
   local code=0
   writes_begin '-[ab]-'
   sleep 3
-  ci/lab/firewall cut a
-  ci/lab/firewall cut b
+  ci/lab/tools/firewall cut a
+  ci/lab/tools/firewall cut b
   sleep 10
   admin --request-timeout=3s create configmap rejected --namespace default && code=1
-  ci/lab/firewall heal
+  ci/lab/tools/firewall heal
   within 90 admin --request-timeout=3s get nodes || code=1
   sleep 5
   writes_end

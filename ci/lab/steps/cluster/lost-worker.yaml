@@ -1,4 +1,4 @@
-# A drill of ci/lab/drills, which copies it beside the lab's manifest. By then pods tolerate a lost node for 17 s.
+# A drill of ci/lab/steps/cluster/drills.sh, which copies it beside the lab's manifest. By then pods tolerate a lost node for 17 s.
 apiVersion: quorate.dev/v1
 kind: Scenario
 name: lost-worker

@@ -1,6 +1,6 @@
 # shellcheck shell=bash disable=SC2034,SC2154
-# Part of ci/lab-cluster: two faults that drills cannot inject do to real nodes what the simulated world says. Sourced
-# after ci/lab/keys.
+# Part of ci/lab/lanes/cluster: two faults that drills cannot inject do to real nodes what the simulated world says. Sourced
+# after ci/lab/steps/cluster/keys.sh.
 
 step_models() {
   check "pods that are cut off get their share of connections, as in the model" pods_cut_off

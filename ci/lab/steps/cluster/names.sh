@@ -1,5 +1,5 @@
 # shellcheck shell=bash
-# Names of services, asked for by a pod on every node while a provider is lost. Sourced after ci/lab/clients.
+# Names of services, asked for by a pod on every node while a provider is lost. Sourced after ci/lab/lib/clients.sh.
 #
 # A pod asks as most programs do: by the C library's resolver, with what kubelet wrote into the pod's
 # /etc/resolv.conf. A question is answered if the answer comes within two seconds.

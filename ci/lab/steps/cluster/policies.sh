@@ -1,5 +1,5 @@
 # shellcheck shell=bash disable=SC2154
-# Part of ci/lab-cluster with Cilium: its operators and agents, and a NetworkPolicy across providers. Sourced.
+# Part of ci/lab/lanes/cluster with Cilium: its operators and agents, and a NetworkPolicy across providers. Sourced.
 
 operators_spread() {
   local nodes

@@ -1,5 +1,5 @@
 # shellcheck shell=bash
-# Part of ci/lab-cluster: every machine and the state are lost, and `quorate recover` brings the cluster back
+# Part of ci/lab/lanes/cluster: every machine and the state are lost, and `quorate recover` brings the cluster back
 # from a copy of etcd's snapshot in an object store on this host, with its encrypted Secrets. Sourced.
 
 export AWS_ACCESS_KEY_ID=quorate-lab AWS_SECRET_ACCESS_KEY=quorate-lab AWS_ENDPOINT_URL=http://127.0.0.1:8333
@@ -18,7 +18,7 @@ store_accepts() {
 # start_objects: the object store, until the lane ends. $OBJECTS is its process.
 start_objects() {
   local program
-  program=$(ci/object-store --program) || return 1
+  program=$(ci/interop/object-store --program) || return 1
   rm -rf "$LAB/objects"
   mkdir -p "$LAB/objects"
   "$program" server -dir="$LAB/objects" -ip=127.0.0.1 -ip.bind=127.0.0.1 -s3 -filer -volume.max=100 \

@@ -1,5 +1,5 @@
 # shellcheck shell=bash disable=SC2034,SC2154
-# Part of ci/lab-cluster: people, changed settings, a restarted mesh and a reboot, in a cluster that is in use. Sourced.
+# Part of ci/lab/lanes/cluster: people, changed settings, a restarted mesh and a reboot, in a cluster that is in use. Sourced.
 #
 # The settings are added to the written manifest, so the next step that writes it would take them back. Run the
 # step `settings` last on a cluster.

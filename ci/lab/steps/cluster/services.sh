@@ -1,5 +1,5 @@
 # shellcheck shell=bash disable=SC2034,SC2154
-# Part of ci/lab-cluster: Services of type LoadBalancer, UDP, and a real gateway. Sourced after ci/lab/failover.
+# Part of ci/lab/lanes/cluster: Services of type LoadBalancer, UDP, and a real gateway. Sourced after ci/lab/steps/cluster/failover.sh.
 
 step_services() {
   [ -n "$HAS_WEB" ] || check "a web server" web_deployed || return
@@ -22,8 +22,8 @@ step_services() {
 step_gateway() {
   # Two cores do not carry more beside the gateway.
   local folder CALLERS=1
-  check "Gateway API" gateway_api && check "Traefik" ci/lab/traefik || return
-  folder=$(ci/lab/traefik)
+  check "Gateway API" gateway_api && check "Traefik" ci/lab/images/traefik || return
+  folder=$(ci/lab/images/traefik)
   CHANGES+=(FAILOVER=)
   check "a web server at three providers" web_at_three_providers || return
   check "a gateway takes the port of its name" gateway_deployed "$folder" || return
@@ -40,8 +40,8 @@ step_gateway() {
 
 # Prints the path of its types.
 gateway_api() (
-  # shellcheck source=ci/lab/kube/archives
-  . ci/lab/kube/archives
+  # shellcheck source=ci/lab/lib/archives.sh
+  . ci/lab/lib/archives.sh
   choose_versions traefik
   release_file gateway-api "$GATEWAY_API" standard-install.yaml
 )
@@ -105,9 +105,9 @@ udp_fails_over() (
   clients=() address=$(balancer_addresses | head -n 1)
   for _ in {1..20}; do exec {client}<>"/dev/udp/$address/81" && clients+=("$client"); done
   all_echoed() { for client in "${clients[@]}"; do is_echoed "$client" || return 1; done; }
-  all_echoed && ci/lab/firewall isolate "$(public_address "$(worker_at b)")" && ! all_echoed && sleep 4 && all_echoed
+  all_echoed && ci/lab/tools/firewall isolate "$(public_address "$(worker_at b)")" && ! all_echoed && sleep 4 && all_echoed
   code=$?
-  ci/lab/firewall heal
+  ci/lab/tools/firewall heal
   web_serves && exit "$code"
 )
 
@@ -135,13 +135,13 @@ ports_outlast_controllers() {
 
 service_closed() { web delete service both fixed && within 30 at_each_balancer is_closed 81; }
 
-# gateway_deployed FOLDER: that of ci/lab/traefik.
+# gateway_deployed FOLDER: that of ci/lab/images/traefik.
 gateway_deployed() {
   local machine
   for machine in $(machines | grep -- -w-); do
     cat "$1"/images/*.tar | on "$machine" ctr --namespace k8s.io images import - || return 1
   done
-  admin apply --server-side --filename "$(gateway_api)" && within 30 web apply --filename ci/lab/gateway.yaml \
+  admin apply --server-side --filename "$(gateway_api)" && within 30 web apply --filename ci/lab/workloads/gateway.yaml \
     && web rollout status deployment traefik --timeout 120s || return 1
   CHANGES+=(WEB_TARGET='service: true')
   write_manifest "${CHANGES[@]}" && apply && within 30 has_addresses traefik && gateway_serves \

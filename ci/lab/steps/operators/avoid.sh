@@ -1,5 +1,5 @@
 # shellcheck shell=bash disable=SC2154,SC2034
-# Part of ci/lab-operators: `quorate traffic avoid` does other controllers no harm. Sourced.
+# Part of ci/lab/lanes/operators: `quorate traffic avoid` does other controllers no harm. Sourced.
 
 readonly PLAIN_SERVICE=10.96.0.80 LOCAL_SERVICE=10.96.0.81
 
@@ -23,7 +23,7 @@ step_avoid() {
 # worker_at PROVIDER
 worker_at() { worker "w-$1" || worker "cp-$1"; }
 
-avoided_workloads() { admin "$1" --filename - <ci/lab/operators/avoided.yaml; }
+avoided_workloads() { admin "$1" --filename - <ci/lab/workloads/operators/avoided.yaml; }
 
 avoided_workloads_run() {
   avoided_workloads apply && within 180 admin rollout status deployment/plain statefulset/ordered --timeout=50s \
@@ -46,7 +46,7 @@ readiness_unchanged() { grep --quiet '^Pod.db-' "$LOGS/readiness" && diff "$LOGS
 arrivals_begin() {
   local pod
   pod=$(process_of plain "$(worker_at "$1")") && in_pod_on "$(worker_at "$(other_provider "$1")")" || return 1
-  "${IN_POD[@]}" nice -n -5 python3 ci/lab/operators/arrivals.py "$PLAIN_SERVICE" "$pod" >"$LOGS/arrivals.log" 9>&- &
+  "${IN_POD[@]}" nice -n -5 python3 ci/lab/workloads/operators/arrivals.py "$PLAIN_SERVICE" "$pod" >"$LOGS/arrivals.log" 9>&- &
   CLIENTS+=($!) BACKGROUND+=($!)
 }
 

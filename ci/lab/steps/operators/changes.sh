@@ -1,5 +1,5 @@
 # shellcheck shell=bash disable=SC2154,SC2034
-# Part of ci/lab-operators: changes of the manifest while a client writes. Sourced.
+# Part of ci/lab/lanes/operators: changes of the manifest while a client writes. Sourced.
 
 # No change may stop writes for more seconds.
 readonly CHANGE_LIMIT=10

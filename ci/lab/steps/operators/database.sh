@@ -1,5 +1,5 @@
 # shellcheck shell=bash disable=SC2154,SC2034
-# Part of ci/lab-operators: CloudNativePG, its database, and the clients. Sourced; $cnpg is what ci/lab/cnpg prints.
+# Part of ci/lab/lanes/operators: CloudNativePG, its database, and the clients. Sourced; $cnpg is what ci/lab/images/cnpg prints.
 
 # The logs of the clients and of the operator stay here.
 LOGS=$LAB/operators
@@ -49,8 +49,8 @@ workloads_deployed() {
   ! admin get validatingwebhookconfiguration cnpg-validating-webhook-configuration || return 0
   [ -n "${SMALL:-}" ] || cluster_dns_spread || return 1
   jq --raw-input --slurp '{ apiVersion: "v1", kind: "ConfigMap", metadata: { name: "provisioner" },
-    data: { "provisioner.py": . } }' ci/lab/operators/provisioner.py | admin apply --filename - \
-    && admin apply --filename - <ci/lab/operators/workloads.yaml \
+    data: { "provisioner.py": . } }' ci/lab/workloads/operators/provisioner.py | admin apply --filename - \
+    && admin apply --filename - <ci/lab/workloads/operators/workloads.yaml \
     && admin apply --server-side --filename - <"$cnpg/others.yaml" \
     && admin rollout status daemonset --timeout=180s
 }
@@ -117,7 +117,7 @@ client_begins() {
   ADDRESS=$(admin get service db-rw --output 'jsonpath={.spec.clusterIP}') && in_pod_on "$2" || return 1
   PGPASSWORD=$(admin get secret db-app --output 'jsonpath={.data.password}' | base64 --decode)
   export PGPASSWORD
-  "${IN_POD[@]}" nice -n -5 /usr/bin/python3 ci/lab/operators/writes.py write "$ADDRESS" "$3" "$4" >"$LOGS/$1.log" 9>&- &
+  "${IN_POD[@]}" nice -n -5 /usr/bin/python3 ci/lab/workloads/operators/writes.py write "$ADDRESS" "$3" "$4" >"$LOGS/$1.log" 9>&- &
   CLIENTS+=($!) BACKGROUND+=($!)
   within 30 written_since "$1" 0 || { tail "$LOGS/$1.log"; return 1; }
 }
@@ -135,8 +135,8 @@ writes_kept() {
   local limit=$1 name=$2 pause rows code=0 logs=("${@:2}")
   clients_end
   logs=("${logs[@]/#/$LOGS/}") logs=("${logs[@]/%/.log}")
-  pause=$(/usr/bin/python3 ci/lab/operators/writes.py pause "${logs[0]}") && in_pod_on "$ADMIN_NODE" || return 1
-  rows=$("${IN_POD[@]}" /usr/bin/python3 ci/lab/operators/writes.py verify "$ADDRESS" "${logs[@]}") || code=1
+  pause=$(/usr/bin/python3 ci/lab/workloads/operators/writes.py pause "${logs[0]}") && in_pod_on "$ADMIN_NODE" || return 1
+  rows=$("${IN_POD[@]}" /usr/bin/python3 ci/lab/workloads/operators/writes.py verify "$ADDRESS" "${logs[@]}") || code=1
   note="longest pause $pause s (limit $limit s), $(awk '$3 == "ok" { count++ } NR == 1 { from = $1 }
     END { printf "%.0f", 1000 * count / ($2 - from) }' "${logs[0]}") writes a second, $rows"
   RESULTS+=("$(printf '%-28s %s' "$name" "$note")")

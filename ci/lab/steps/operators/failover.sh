@@ -1,5 +1,5 @@
 # shellcheck shell=bash disable=SC2154,SC2034
-# Part of ci/lab-operators: the primary's provider is lost. Sourced.
+# Part of ci/lab/lanes/operators: the primary's provider is lost. Sourced.
 
 # Each case has three words: the settings; the leaders that are lost with the primary (see primary_placed); and how the
 # provider is lost (see primary_lost).
@@ -75,7 +75,7 @@ primary_lost() {
   ADMIN_NODE=$(worker "cp-$(other_provider "$provider")")
   { client_begins "$1" "$ADMIN_NODE" "${RATE:-10}" 2 && client_begins "$1-cut-off" "$node" 2 15; } || { clients_end; return 1; }
   sleep 3
-  if [ "$3" = isolate ]; then ci/lab/firewall isolate "$(public_address "$node")"; else ci/lab/firewall cut "$provider"; fi
+  if [ "$3" = isolate ]; then ci/lab/tools/firewall isolate "$(public_address "$node")"; else ci/lab/tools/firewall cut "$provider"; fi
   lost=$(now_ms)
   [ "$3" != stop ] || machines_at "$provider" suspend || code=1
   echo "$old on $node is lost at $(date --utc +%T.%3N)" | tee "$LOGS/$1.fault"
@@ -83,7 +83,7 @@ primary_lost() {
   sleep 10
   [ "$(primary)" != "$old" ] || { echo "$old is still the primary"; code=1; }
   [ "$3" != stop ] || machines_at "$provider" resume || code=1
-  ci/lab/firewall heal
+  ci/lab/tools/firewall heal
   # The clients go on while the old primary returns.
   { within 180 nodes_ready "$NODES" && database_recovers; } || code=1
   logs_saved "$1" "$lost"

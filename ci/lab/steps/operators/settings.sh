@@ -1,5 +1,5 @@
 # shellcheck shell=bash disable=SC2034
-# Part of ci/lab-operators: the two sets of CloudNativePG's settings that it measures. Sourced.
+# Part of ci/lab/lanes/operators: the two sets of CloudNativePG's settings that it measures. Sourced.
 
 # For how many seconds the loss of the primary's provider may stop writes.
 declare -A PAUSE_LIMIT=([default]=45 [tuned]=20)

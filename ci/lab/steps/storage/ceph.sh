@@ -1,5 +1,5 @@
 # shellcheck shell=bash disable=SC2154,SC2034
-# Part of ci/lab-storage: real Ceph on three workers, and a client that writes all the time. Sourced.
+# Part of ci/lab/lanes/storage: real Ceph on three workers, and a client that writes all the time. Sourced.
 
 CEPH_LOG=/var/lib/lab-client/acknowledged
 
@@ -125,7 +125,7 @@ ceph_step() {
 
 ceph_created() {
   local storage
-  storage="storage: { engine: rook-ceph, replicas: 3, spread: provider, manifest: $(ci/lab/ceph)/rook.yaml }"
+  storage="storage: { engine: rook-ceph, replicas: 3, spread: provider, manifest: $(ci/lab/images/ceph)/rook.yaml }"
   check "a cluster with Ceph at three providers" cluster_created 4 STORAGE="$storage" \
     && check "Ceph has three monitors and three OSDs, and is clean" within 600 ceph_whole \
     && check "a client writes" ceph_client_runs

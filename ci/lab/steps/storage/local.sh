@@ -1,5 +1,5 @@
 # shellcheck shell=bash disable=SC2154,SC2034
-# Part of ci/lab-storage: a StatefulSet with a volume on the disk of its node. Sourced.
+# Part of ci/lab/lanes/storage: a StatefulSet with a volume on the disk of its node. Sourced.
 
 LOCAL_PATH=/var/lib/lab-volume
 LOCAL_CLAIM=default/data-writer-0

@@ -1,5 +1,5 @@
 # shellcheck shell=bash disable=SC2154,SC2034
-# Part of ci/lab-storage: Longhorn's objects in a real API server, which has Longhorn's own definitions. Sourced.
+# Part of ci/lab/lanes/storage: Longhorn's objects in a real API server, which has Longhorn's own definitions. Sourced.
 #
 # No program of Longhorn runs, and there are no data: these functions write what its manager would write.
 

@@ -1,5 +1,5 @@
 # shellcheck shell=bash disable=SC2154,SC2034
-# Part of ci/lab-storage: with `failover.volumes` an attached volume moves only with proof. Sourced.
+# Part of ci/lab/lanes/storage: with `failover.volumes` an attached volume moves only with proof. Sourced.
 
 # The container of the pod, as the host sees it.
 MOVED_WRITER="sh -c while sleep 1; do echo $CLUSTER >/data/moved; done"
@@ -8,7 +8,7 @@ moved_writer_deployed() {
   local pool root
   for pool in w-b w-c; do
     root=$(identity "$pool")
-    ci/lab/csi.py "${root%@*}" "$pool" 9>&- &
+    ci/lab/workloads/csi.py "${root%@*}" "$pool" 9>&- &
     BACKGROUND+=($!)
   done
   admin apply --filename - <<END && within 120 moved_writer_on w-
@@ -46,7 +46,7 @@ moved_writer_on() {
 
 moved_waits() {
   local until=$((SECONDS + 130))
-  ci/lab/firewall isolate "$(public_address "$(worker "$1")")" || return 1
+  ci/lab/tools/firewall isolate "$(public_address "$(worker "$1")")" || return 1
   while ((SECONDS < until)); do moved_writer_on "$1" && sleep 8 || return 1; done
   COLUMNS=600 status >"$LAB/status.log"
   grep "Volumes blocked on .*$1/1: default/data-writer-0. They cannot move until the node is fenced" "$LAB/status.log"
@@ -74,7 +74,7 @@ moved_checks() {
   check "the machine is started, and takes pods again" within 180 moved_all_back "$other"
   check "its new worker is cut off: it waits, and status says for what" moved_waits "$other"
   check "that one is switched off: it moves" moved_when_off "$other" "$first"
-  ci/lab/firewall heal
+  ci/lab/tools/firewall heal
   check "the machine returns without a second writer" within 180 moved_all_back "$first"
   kill "$service"
   wait "$service"

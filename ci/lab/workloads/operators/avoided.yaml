@@ -1,4 +1,4 @@
-# The workloads that the step `avoid` of ci/lab-operators adds.
+# The workloads that the step `avoid` of ci/lab/lanes/operators adds.
 apiVersion: apps/v1
 kind: Deployment
 metadata: { name: plain, namespace: default }

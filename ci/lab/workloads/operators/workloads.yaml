@@ -1,4 +1,4 @@
-# What runs beside the database in ci/lab-operators.
+# What runs beside the database in ci/lab/lanes/operators.
 apiVersion: storage.k8s.io/v1
 kind: StorageClass
 metadata: { name: local }

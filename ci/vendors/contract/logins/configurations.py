@@ -102,7 +102,7 @@ SERVICE_ACCOUNT = {
     "project_id": "own",
     "client_email": "robot@own.iam.gserviceaccount.com",
     "token_uri": "@MOCK@/token",
-    "private_key": (Path(__file__).parents[3] / "backends/adapters/providers/src/google/tests/key.pem").read_text(),
+    "private_key": (Path(__file__).parents[4] / "backends/testing/support/src/rsa_key.pem").read_text(),
 }
 ACTS = {
     "service_account_impersonation_url": "@IAM@/v1/projects/-/serviceAccounts/"
