@@ -1,23 +1,21 @@
 //! Commands that work outside of this process: with clouds, machines, sockets and the state.
 //!
+//! Their logic is in the crates under `backends/service`; these modules pass arguments and print.
 //! A build without the feature `live` leaves them out, and compiles much faster.
 
 mod adopt;
 mod apply;
-mod ask_again;
-mod backup;
 mod bundle;
 mod cluster;
 mod dns;
 mod drill;
 pub(crate) mod existing;
+mod export_objects;
 mod failover;
 mod forget;
 mod inventory;
 mod measure;
 mod mesh;
-mod objects;
-pub(crate) mod observe;
 #[cfg(feature = "reports")]
 pub(crate) mod prices;
 mod private_file;
@@ -26,9 +24,7 @@ mod recover;
 mod replay_runs;
 mod restore;
 mod run;
-mod runtime;
 mod sim_serve;
-mod snapshot_folder;
 mod ssh;
 mod state;
 mod status;
@@ -36,14 +32,24 @@ mod systemd_unit;
 #[cfg(feature = "reports")]
 mod traffic;
 mod unready_nodes;
-pub(crate) mod world;
 
 pub(crate) use replay_runs::replay_runs;
 
-use crate::args::{DnsCommand, EtcdCommand, LiveCommand, MeasureCommand, SimCommand};
+use crate::args::{
+    ClusterArgs, DnsCommand, EtcdCommand, LiveArgs, LiveCommand, MeasureCommand, SimCommand,
+};
 use crate::exit::Exit;
+use crate::read_manifest::read_manifest_of;
 use crate::terminal;
+use quorate_manifest::manifest::Manifest;
+use quorate_operations::state::state_dir;
+use quorate_operations::{ClusterContext, Messages, OperationError, runtime};
 use std::fmt::Display;
+use std::path::Path;
+use std::sync::Arc;
+
+/// Sends the messages of operations to the standard error.
+pub(crate) const STDERR: Messages = Messages(terminal::eprint);
 
 /// Runs a live command.
 pub(crate) fn run(command: &LiveCommand) -> Exit {
@@ -51,7 +57,7 @@ pub(crate) fn run(command: &LiveCommand) -> Exit {
         LiveCommand::Providers(args) => providers::run(args),
         LiveCommand::Apply(args) => apply::apply(args),
         LiveCommand::Run(args) => run::run(args),
-        LiveCommand::Standby(args) => run::installed::run(args),
+        LiveCommand::Standby(args) => run::standby(args),
         #[cfg(feature = "reports")]
         LiveCommand::Traffic(command) => traffic::run(command),
         LiveCommand::Destroy(args) => apply::destroy(args),
@@ -66,7 +72,7 @@ pub(crate) fn run(command: &LiveCommand) -> Exit {
         LiveCommand::Mesh(command) => mesh::run(command),
         LiveCommand::Failover(command) => failover::run(command),
         LiveCommand::Kubeconfig(args) => cluster::kubeconfig(args),
-        LiveCommand::Objects(args) => objects::run(args),
+        LiveCommand::Objects(args) => export_objects::run(args),
         LiveCommand::Etcd(EtcdCommand::Snapshot(args)) => cluster::snapshot(args),
         LiveCommand::Etcd(EtcdCommand::Snapshots(args)) => cluster::snapshots(args),
         LiveCommand::Etcd(EtcdCommand::Restore(args)) => restore::run(args),
@@ -77,14 +83,57 @@ pub(crate) fn run(command: &LiveCommand) -> Exit {
     }
 }
 
-/// A list for a message.
-fn joined(items: impl IntoIterator<Item: Display>, separator: &str) -> String {
-    let items: Vec<_> = items.into_iter().map(|item| item.to_string()).collect();
-    items.join(separator)
-}
-
 /// Prints why a command does not do its work, and returns the code with which it ends.
 fn refuse(why: &(impl Display + ?Sized)) -> Exit {
     terminal::error(why);
     Exit::Failed
+}
+
+/// Prints why an operation has ended, unless that was done, and returns the exit code.
+pub(crate) fn fail(error: impl Into<OperationError>) -> Exit {
+    match error.into().report(STDERR) {
+        OperationError::Stopped => Exit::Stopped,
+        _ => Exit::Failed,
+    }
+}
+
+fn exit_of(result: Result<(), Exit>) -> Exit {
+    result.err().unwrap_or(Exit::Fine)
+}
+
+/// The end of a command that has run as a step of an operation.
+fn result_of(exit: Exit) -> Result<(), OperationError> {
+    match exit {
+        Exit::Fine => Ok(()),
+        Exit::Stopped => Err(OperationError::Stopped),
+        _ => Err(OperationError::Reported),
+    }
+}
+
+/// Runs work that only reads, until it ends or the user stops it.
+fn until_stopped<T>(work: impl Future<Output = T>) -> Result<T, Exit> {
+    runtime::until_stopped(STDERR, work).map_err(fail)
+}
+
+/// Reads the manifest, and returns the cluster that the command line names.
+fn read_context(wanted: &ClusterArgs) -> Result<ClusterContext, Exit> {
+    Ok(context_of(&read_manifest_of(wanted)?, &wanted.live))
+}
+
+/// The same for a manifest that was already read.
+pub(crate) fn context_of(manifest: &Arc<Manifest>, args: &LiveArgs) -> ClusterContext {
+    context_at(manifest, args.state.as_deref(), args.agent.as_deref())
+}
+
+fn context_at(
+    manifest: &Arc<Manifest>,
+    state: Option<&Path>,
+    agent: Option<&Path>,
+) -> ClusterContext {
+    ClusterContext {
+        manifest: Arc::clone(manifest),
+        place: state_dir(state, &manifest.metadata.name),
+        agent: agent.map(Path::to_owned),
+        messages: STDERR,
+    }
 }

@@ -4,6 +4,7 @@ mod advice;
 mod codes;
 mod faults;
 mod fields;
+mod metrics;
 
 use crate::explain::field::Field;
 use crate::explain::{self, findings};

@@ -4,41 +4,33 @@
 pub(crate) mod ask;
 mod change_counts;
 mod confirmation;
-mod files;
 mod mesh;
-mod preflight;
 mod progress;
 mod progress_text;
-mod recovery;
 mod saved_plan;
 mod summary;
 
 use crate::args::{self, ApplyArgs, ConsentArgs, DestroyArgs};
 use crate::exit::Exit;
-use crate::live::backup;
-use crate::live::refuse;
-use crate::live::run::installed::waiting_note;
-use crate::live::runtime;
-use crate::live::unready_nodes;
-use crate::live::world::{self, LiveWorld};
+use crate::live::{STDERR, context_at, fail, refuse, unready_nodes};
 use crate::read_manifest::{ManifestWarnings, read_manifest_and_warnings, read_manifest_of};
 use crate::terminal;
-pub(crate) use preflight::preflight;
-use progress::Progress;
-pub(crate) use progress::is_read_step;
+use progress::ProgressDisplay;
 use quorate_cluster::ClusterAuthorities;
 use quorate_driver::{StopRequests, drive};
 use quorate_manifest::manifest::Manifest;
+use quorate_operations::apply::{PlanRequest, confirm_plan, open_world};
+use quorate_operations::recover::{self, RECOVER_COMMAND};
+use quorate_operations::world::RealWorld;
+use quorate_operations::{backup, last_manifest, runtime, state};
 use quorate_reconcile::engine::Mode;
 use quorate_reconcile::seam::EngineExit;
+use quorate_run::waiting_note;
 use quorate_state::StateStore;
 use std::cell::RefCell;
 use std::path::Path;
 use std::sync::Arc;
 use std::time::Instant;
-
-/// The command of the run that initialises a recovered cluster.
-pub(crate) const RECOVER_COMMAND: &str = "quorate recover";
 
 /// What both commands need.
 struct ApplyRequest<'a> {
@@ -132,7 +124,7 @@ pub(crate) fn apply_plainly(wanted: &args::ClusterArgs, yes: bool) -> Exit {
 
 /// Applies a manifest until the first control plane runs, with the certificate authorities of a cluster
 /// that was lost.
-pub(crate) fn apply_until_initialised(
+pub(crate) fn apply_until_initialized(
     wanted: &args::ClusterArgs,
     yes: bool,
     authorities: ClusterAuthorities,
@@ -168,7 +160,8 @@ pub(crate) fn unasked(
     command: &'static str,
     mode: Mode,
     manifest: &Arc<Manifest>,
-    (state, agent): (&Path, Option<&Path>),
+    state: &Path,
+    agent: Option<&Path>,
 ) -> (Exit, Vec<String>) {
     let undone = RefCell::default();
     let exit = execute(&ApplyRequest {
@@ -234,7 +227,7 @@ fn last_applied(state: Option<&Path>) -> Result<Arc<Manifest>, Exit> {
         return Err(refuse("give the manifest, or the state with `--state DIR`"));
     };
     let store = StateStore::open_read_only(dir).map_err(|error| refuse(&error))?;
-    let manifest = world::last_manifest(&store).map_err(|error| refuse(&error))?;
+    let manifest = last_manifest(&store).map_err(|error| refuse(&error))?;
     manifest.map(Arc::new).ok_or_else(|| {
         refuse(&format!(
             "the state in {} has no runs: nothing was created from it",
@@ -244,41 +237,28 @@ fn last_applied(state: Option<&Path>) -> Result<Arc<Manifest>, Exit> {
 }
 
 fn execute(wanted: &ApplyRequest<'_>) -> Exit {
-    let cluster = &wanted.manifest.metadata.name;
-    let dir = world::state_dir(wanted.state, cluster);
-    let mut store = match world::open_state(&dir, cluster, wanted.command) {
+    let context = context_at(&wanted.manifest, wanted.state, wanted.agent);
+    let mut store = match context.lock_state(wanted.command) {
         Ok(store) => store,
         Err(error) => return refuse(&error),
     };
     // A recovered cluster continues the lost one.
     if wanted.mode == Mode::Apply
         && wanted.recovers.is_none()
-        && let Err(error) = world::renew_identity(&mut store)
+        && let Err(error) = state::renew_identity(&mut store)
     {
         return refuse(&error);
     }
-    let mut world = match LiveWorld::open(&wanted.manifest, Some(&store), wanted.agent) {
-        Ok(world) => world,
-        Err(problems) => {
-            world::print_problems(&problems);
-            return Exit::Failed;
-        }
-    };
     let ConsentArgs {
         confirm,
         lost_provider,
     } = &wanted.consent;
-    world.safeguards.confirmed = *confirm;
-    world.safeguards.lost_providers = lost_provider.iter().cloned().collect();
-    for provider in lost_provider {
-        world.logins.give_up(provider);
-    }
-    if wanted.mode == Mode::Apply && !world.refusals.is_empty() {
-        world::print_problems(&world.refusals);
-        return Exit::Failed;
-    }
+    let world = match open_world(&context, &store, wanted.mode, *confirm, lost_provider) {
+        Ok(world) => world,
+        Err(error) => return fail(error),
+    };
     runtime::block_on(async {
-        match runtime::signals() {
+        match runtime::signals().map_err(fail) {
             Ok(mut signals) => run(wanted, &world, &mut store, &mut signals).await,
             Err(exit) => exit,
         }
@@ -287,30 +267,44 @@ fn execute(wanted: &ApplyRequest<'_>) -> Exit {
 
 async fn run(
     wanted: &ApplyRequest<'_>,
-    world: &LiveWorld,
+    world: &RealWorld,
     store: &mut StateStore,
     signals: &mut StopRequests,
 ) -> Exit {
-    let found =
-        match runtime::unless_stopped(signals, confirmation::confirm_plan(wanted, world)).await {
-            Ok(Ok(found)) => found,
-            Ok(Err(exit)) | Err(exit) => return exit,
-        };
+    let request = PlanRequest {
+        mode: wanted.mode,
+        agreed: wanted.agreed,
+        yes: wanted.yes,
+        needs_logins: wanted.needs_logins,
+        messages: STDERR,
+    };
+    let confirmed = confirm_plan(&request, wanted, world);
+    let found = match runtime::unless_stopped(STDERR, signals, confirmed).await {
+        Ok(Ok(found)) => found,
+        Ok(Err(error)) | Err(error) => return fail(error),
+    };
     if let Err(error) = store.remember_accounts(&world.logins.accounts()) {
         return refuse(&error);
     }
     let begun = Instant::now();
-    let mut progress = Progress::new(wanted.progress && !wanted.json);
+    let mut progress = ProgressDisplay::new(wanted.progress && !wanted.json);
     let task = world.task(wanted.mode, found, wanted.force);
     let ended = match &wanted.recovers {
         None => drive(task, store, &world.ports, &mut progress, signals).await,
         Some(authorities) => {
-            let task = (task, authorities);
-            recovery::drive_until_initialised(task, world, store, &mut progress, signals).await
+            recover::drive_until_initialized(
+                task,
+                authorities,
+                world,
+                store,
+                &mut progress,
+                signals,
+            )
+            .await
         }
     };
     let counts = progress.end();
-    if wanted.recovers.is_some() && recovery::is_initialised(store) {
+    if wanted.recovers.is_some() && recover::is_initialized(store) {
         return Exit::Fine;
     }
     if let (Some(undone), Ok(ended)) = (wanted.undone, &ended) {
@@ -338,7 +332,7 @@ async fn run(
     }
     terminal::eprint(&waiting_note(store));
     if converged && wanted.mode == Mode::Apply {
-        backup::after_apply(world, store).await;
+        backup::after_apply(world, store, STDERR).await;
     }
     exit
 }

@@ -2,9 +2,7 @@
 
 use crate::args::{ClusterArgs, EtcdSnapshotArgs, EtcdSnapshotsArgs, KubeconfigArgs};
 use crate::exit::Exit;
-use crate::live::backup::{SnapshotCopies, SnapshotError, backup_of};
-use crate::live::world::{self, LiveWorld};
-use crate::live::{private_file, refuse, runtime, snapshot_folder};
+use crate::live::{STDERR, fail, private_file, read_context, refuse};
 use crate::read_manifest::read_manifest_of;
 use crate::terminal;
 use quorate_cluster::{ClusterAdapter, SnapshotDir, StoredSnapshot, UserCertificate};
@@ -12,6 +10,8 @@ use quorate_hosts::SshRunner;
 use quorate_manifest::manifest::{EtcdBackup, Manifest};
 use quorate_manifest::text::plain;
 use quorate_model::call::ApiError;
+use quorate_operations::backup::{EtcdBackups, SnapshotError, backup_of};
+use quorate_operations::{runtime, size, snapshot_folder, state};
 use quorate_state::StateStore;
 use std::net::Ipv4Addr;
 use std::sync::Arc;
@@ -20,8 +20,8 @@ use std::time::Duration;
 /// How long a person's certificate is valid if nothing else is asked for: a working day.
 const WORKING_DAY: Duration = Duration::from_secs(8 * 3_600);
 
-/// How many copies a bucket keeps if the manifest does not say it.
-const COPIES_KEPT: u32 = 30;
+/// How many backups a bucket keeps if the manifest does not say it.
+const BACKUPS_KEPT: u32 = 30;
 
 /// Prints the administrator's kubeconfig or one for a person, or writes it to a file that only its owner
 /// can read.
@@ -76,7 +76,7 @@ pub(crate) fn snapshot(args: &EtcdSnapshotArgs) -> Exit {
         let keep = args.keep.map_or(context.keep, usize::from);
         let to = SnapshotDir::new(folder, keep);
         let taken = context.cluster.snapshot(&context.addresses, &to).await?;
-        Ok((taken, copy(args, context, &to).await))
+        Ok((taken, upload(args, context, &to).await))
     });
     match answer {
         Ok((snapshot, copied)) => {
@@ -93,29 +93,32 @@ pub(crate) fn snapshot(args: &EtcdSnapshotArgs) -> Exit {
 }
 
 /// Copies the new snapshot to the bucket of the command line or of the manifest, if one has it.
-async fn copy(
+async fn upload(
     args: &EtcdSnapshotArgs,
     context: &ClusterCommand,
     from: &SnapshotDir,
 ) -> Result<(), SnapshotError> {
-    let copies = match &args.backup {
-        None => SnapshotCopies::of(&context.manifest, context.uid)?,
+    let backups = match &args.backup {
+        None => EtcdBackups::of(&context.manifest, context.uid, STDERR)?,
         Some(to) => {
             let wanted = EtcdBackup {
                 to: to.clone(),
                 provider: None,
                 recipients: args.recipient.clone(),
-                keep: backup_of(&context.manifest).map_or(COPIES_KEPT, |known| known.keep),
+                keep: backup_of(&context.manifest).map_or(BACKUPS_KEPT, |known| known.keep),
             };
-            Some(SnapshotCopies::new(
+            Some(EtcdBackups::new(
                 &wanted,
                 &context.manifest.metadata.name,
                 context.uid,
+                STDERR,
             )?)
         }
     };
-    let Some(copies) = copies else { return Ok(()) };
-    let copied = copies.copy_newest(&context.cluster, &context.addresses, from);
+    let Some(backups) = backups else {
+        return Ok(());
+    };
+    let copied = backups.upload_newest(&context.cluster, &context.addresses, from);
     copied.await.map(drop)
 }
 
@@ -126,8 +129,8 @@ pub(crate) fn snapshots(args: &EtcdSnapshotsArgs) -> Exit {
         Err(exit) => return exit,
     };
     let name = &manifest.metadata.name;
-    let dir = world::state_dir(args.wanted.live.state.as_deref(), name);
-    let own = || snapshot_folder::of(&world::local_dir(&dir, name), world::uid_at(&dir));
+    let dir = state::state_dir(args.wanted.live.state.as_deref(), name);
+    let own = || snapshot_folder::of(&state::local_dir(&dir, name), state::uid_at(&dir));
     let folder = args.from.clone().unwrap_or_else(own);
     let list = match SnapshotDir::new(&folder, 1).list(name) {
         Ok(list) => list,
@@ -163,16 +166,6 @@ fn line(one: &StoredSnapshot) -> String {
     )
 }
 
-/// `12.3 MB`.
-pub(crate) fn size(bytes: u64) -> String {
-    let (unit, name) = match bytes {
-        0..1_000_000 => (1_000, "kB"),
-        1_000_000..1_000_000_000 => (1_000_000, "MB"),
-        _ => (1_000_000_000, "GB"),
-    };
-    format!("{}.{} {name}", bytes / unit, bytes % unit * 10 / unit)
-}
-
 fn listed_json(list: &[StoredSnapshot]) -> String {
     let one = |one: &StoredSnapshot| {
         serde_json::json!({
@@ -204,15 +197,10 @@ fn ask_cluster<T>(
     wanted: &ClusterArgs,
     question: impl AsyncFnOnce(&ClusterCommand) -> Result<T, ApiError>,
 ) -> Result<T, Exit> {
-    let manifest = read_manifest_of(wanted)?;
-    let name = &manifest.metadata.name;
-    let dir = world::state_dir(wanted.live.state.as_deref(), name);
-    let store = StateStore::open_read_only(&dir).map_err(|error| refuse(&error))?;
-    let agent = wanted.live.agent.as_deref();
-    let world = LiveWorld::open(&manifest, Some(&store), agent).map_err(|problems| {
-        world::print_problems(&problems);
-        Exit::Failed
-    })?;
+    let context = read_context(wanted)?;
+    let store = StateStore::open_read_only(&context.place).map_err(fail)?;
+    let world = context.open_world(Some(&store)).map_err(fail)?;
+    let manifest = context.manifest;
     let Some(cluster) = world.cluster.clone() else {
         return Err(refuse("the manifest has no `spec.kubernetes`"));
     };
@@ -221,8 +209,8 @@ fn ask_cluster<T>(
         cluster,
         addresses: world.addresses(&store),
         uid: world.uid,
-        local_dir: world::local_dir_of(&store),
-        keep: world::kept(&manifest),
+        local_dir: state::local_dir_of(&store),
+        keep: snapshot_folder::kept(&manifest),
     };
     let answer = runtime::runtime().block_on(question(&context));
     answer.map_err(|fault| refuse(&fault))

@@ -4,28 +4,25 @@
 //! Before the first fault it checks that it may use the machines: those of the lab, or those that a
 //! file names.
 
-mod entry_points;
 mod error;
-mod health;
-mod permission;
+mod output;
 mod prepare;
-mod report;
-mod round_trips;
-mod series;
 mod undo;
 
-use crate::args::DrillArgs as Args;
-use crate::diagnostics;
+use crate::args::{DrillArgs as Args, DrillPermission};
 use crate::exit::Exit;
 use crate::input::{self, CheckedInput, ScenarioInput};
-use crate::live::observe::require_current_state;
-use crate::live::{refuse, runtime};
+use crate::live::{STDERR, fail, refuse};
 use crate::measured_data::MeasuredData;
 use crate::read_manifest::read_manifest;
-use crate::terminal;
+use crate::{diagnostics, terminal};
 use error::DrillError;
 use prepare::ready;
-use series::{SeriesEnd, run_all};
+use quorate_drill::series::{
+    self, AllowedMachines, DrillResults, PreparedDrill, SeriesEnd, SeriesError, SeriesSettings,
+};
+use quorate_driver::process_signals;
+use quorate_operations::{observe, runtime};
 use std::path::Path;
 use std::sync::Arc;
 use undo::undo_only;
@@ -68,21 +65,48 @@ fn run_drills(args: &Args, file: &Path) -> Result<Exit, DrillError> {
     if let Some(phase) = phases.find(|phase| phase.skip_quiet_time) {
         return Err(DrillError::SkipsTime(phase.name.clone()));
     }
-    let reports = report::DrillReportFiles::open(args)?;
+    let reports = output::DrillReportFiles::open(args)?;
     let manifest = Arc::new(input.manifests[&input.document.value.manifest].clone());
-    let ready = ready(&manifest, args)?;
+    let (ready, world) = ready(&manifest, args)?;
     // An old state may have the address of a machine that is somebody else's by now.
-    require_current_state(&ready.world).map_err(|_| DrillError::Reported)?;
+    observe::require_current_state(&world, STDERR)
+        .map_err(fail)
+        .map_err(|_| DrillError::Reported)?;
     let runtime = runtime::runtime();
     let done = runtime.block_on(run_all(args, &input, &ready))?;
     let mut exit = Exit::Stopped;
     if !done.runs.is_empty() {
-        let predicted = report::predict(&input, done.version.as_deref(), &done.paths, args);
+        let predicted = output::predict(&input, done.version.as_deref(), &done.paths, args);
         exit = reports.write(&input, done.runs, &predicted)?;
     }
     match done.end {
         SeriesEnd::Complete => Ok(exit),
         SeriesEnd::Stopped => Ok(Exit::Stopped),
-        SeriesEnd::Failed(error) => Err(error),
+        SeriesEnd::Failed(error) => Err(error.into()),
     }
+}
+
+async fn run_all(
+    args: &Args,
+    input: &ScenarioInput,
+    ready: &PreparedDrill,
+) -> Result<DrillResults, DrillError> {
+    let signals = process_signals().map_err(DrillError::Signals)?;
+    let named_machines = || match &args.yes_i_mean {
+        Some(file) => input::text(file).map_err(|error| SeriesError::NamedMachines(error.into())),
+        None => Ok(String::new()),
+    };
+    let settings = SeriesSettings {
+        on: match args.on {
+            DrillPermission::Lab => AllowedMachines::Lab,
+            DrillPermission::Real => AllowedMachines::Named,
+        },
+        named_machines: &named_machines,
+        kubeconfig: args.kubeconfig.as_deref(),
+        dns_pids: &args.dns_pid,
+        repeat: args.repeat,
+        seed: args.seed,
+        settle: args.settle,
+    };
+    Ok(series::run_all(&settings, &input.document.value, ready, signals).await?)
 }

@@ -1,8 +1,8 @@
 //! Reads the objects of any cluster that kubectl would find, and pushes the metrics of its analysis.
 
-use super::runtime;
 use crate::args::ExistingArgs;
 use crate::exit::Exit;
+use crate::live::until_stopped;
 use crate::terminal;
 use quorate_cluster::{ClusterListing, KubeconfigSearch, ListingError};
 use quorate_kubernetes::{Kind, Objects, Unknown, UnknownReason};
@@ -46,7 +46,7 @@ pub(crate) fn objects(
         return Err(Exit::Usage);
     }
     let search = KubeconfigSearch::new(args.kubeconfig.as_deref());
-    runtime::until_stopped(read(&search, args, into))?.map_err(|why| {
+    until_stopped(read(&search, args, into))?.map_err(|why| {
         terminal::error(&format!("{search}: {why}"));
         bad
     })
@@ -54,7 +54,7 @@ pub(crate) fn objects(
 
 /// Sends metrics to a Pushgateway, or prints why that failed.
 pub(crate) fn push_metrics(url: &str, text: &str) -> Result<(), Exit> {
-    runtime::until_stopped(quorate_cluster::push_metrics(url, text))?.map_err(|why| {
+    until_stopped(quorate_cluster::push_metrics(url, text))?.map_err(|why| {
         terminal::error(&format!("the metrics cannot be pushed: {why}"));
         Exit::Failed
     })

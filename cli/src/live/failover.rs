@@ -1,10 +1,10 @@
 //! `quorate failover`: the agent on machines.
 
-use super::runtime::block_on;
 use crate::args::FailoverCommand;
 use crate::exit::Exit;
 use crate::terminal;
 use quorate_manifest::text::plain;
+use quorate_operations::runtime::block_on;
 
 /// Runs a command of the agent.
 pub(crate) fn run(command: &FailoverCommand) -> Exit {

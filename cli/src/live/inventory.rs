@@ -2,7 +2,7 @@
 
 use crate::args::ClusterArgs;
 use crate::exit::Exit;
-use crate::live::world::KnownMachines;
+use crate::live::{context_at, fail};
 use crate::read_manifest::read_manifest_of;
 use crate::terminal;
 use quorate_chaos::report::shell_word;
@@ -11,6 +11,7 @@ use quorate_manifest::manifest::Manifest;
 use quorate_manifest::text::plain;
 use quorate_model::resource::ResourceId;
 use quorate_node::node_name;
+use quorate_operations::KnownMachines;
 use quorate_reconcile::journal::JournalState;
 use serde_json::json;
 use std::collections::BTreeMap;
@@ -29,7 +30,8 @@ pub(super) fn run(args: &ClusterArgs) -> Exit {
 
 fn inventory(args: &ClusterArgs) -> Result<String, Exit> {
     let manifest = read_manifest_of(args)?;
-    let machines = KnownMachines::open(&manifest, args.live.state.as_deref())?;
+    let machines = KnownMachines::open(&context_at(&manifest, args.live.state.as_deref(), None))
+        .map_err(fail)?;
     let journal = machines.store.journal().map_err(|error| {
         terminal::error(&error.to_string());
         Exit::Failed

@@ -1,36 +1,23 @@
 //! `quorate measure rtt`: measures round trips between all nodes over the mesh, and writes them to
 //! a data file.
 
-mod report;
-mod samples;
+mod table;
 
 use crate::args::MeasureRttArgs;
-use crate::calendar;
-use crate::diagnostics;
 use crate::exit::Exit;
-use crate::live::world::{self, LiveWorld};
-use crate::live::{refuse, runtime};
+use crate::live::{STDERR, refuse};
 use crate::measured_data::{MeasuredData, rtt_file};
 use crate::read_manifest::read_manifest;
-use crate::terminal;
-use quorate_manifest::manifest::{Distance, Manifest, ProviderKind};
+use crate::{calendar, diagnostics, terminal};
+use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
+use quorate_manifest::manifest::Distance;
 use quorate_manifest::text::plain;
-use quorate_manifest::time::Span;
-use quorate_model::mesh::MeshPeer;
-use quorate_model::resource::ResourceId;
+use quorate_operations::round_trips::{file, nodes, rows, sampled};
+use quorate_operations::world::RealWorld;
+use quorate_operations::{runtime, state};
 use quorate_state::{StateStore, StoreError};
-use report::{file, rows, table};
-use samples::sampled;
-use std::collections::BTreeMap;
-use std::net::Ipv4Addr;
 use std::path::{Path, PathBuf};
 use std::{fs, io};
-
-/// A place, as data files name it.
-type MeasuredPlace = (ProviderKind, String);
-
-/// Samples by pair of places, the smaller one first.
-type RttSamples = BTreeMap<(MeasuredPlace, MeasuredPlace), Vec<Span>>;
 
 /// Why no file of round trips was written.
 #[derive(Debug, thiserror::Error)]
@@ -57,12 +44,12 @@ fn measured(args: &MeasureRttArgs) -> Result<Exit, MeasureError> {
         return Ok(Exit::Failed);
     };
     let existing = existing_rows(&args.data)?;
-    let dir = world::state_dir(args.state.as_deref(), &manifest.metadata.name);
+    let dir = state::state_dir(args.state.as_deref(), &manifest.metadata.name);
     let store = StateStore::open_read_only(&dir)?;
-    let world = match LiveWorld::open(&manifest, Some(&store), None) {
+    let world = match RealWorld::open(&manifest, Some(&store), None) {
         Ok(world) => world,
         Err(problems) => {
-            world::print_problems(&problems);
+            STDERR.problems(&problems);
             return Ok(Exit::Failed);
         }
     };
@@ -70,10 +57,16 @@ fn measured(args: &MeasureRttArgs) -> Result<Exit, MeasureError> {
     if nodes.len() < 2 {
         return Err(MeasureError::TooFewNodes);
     }
-    let mut found = runtime::runtime().block_on(sampled(args, &world, &store, &nodes));
+    let bar = bar(
+        nodes.len() as u64,
+        !args.no_progress && terminal::is_interactive(),
+    );
+    let sampling = sampled(&world, &store, &nodes, args.samples, || bar.inc(1));
+    let mut found = runtime::runtime().block_on(sampling);
+    bar.finish_and_clear();
     let rows = rows(&mut found.samples, &calendar::today());
-    terminal::print(&table(&rows, &mut found));
-    for (machine, fault) in &found.silent {
+    terminal::print(&table::table(&rows, &mut found));
+    for (machine, fault) in &found.failed {
         terminal::eprint(&format!("{machine}: {}\n", plain(fault)));
     }
     if rows.is_empty() {
@@ -93,7 +86,7 @@ fn measured(args: &MeasureRttArgs) -> Result<Exit, MeasureError> {
         rows.len(),
         args.data.display()
     ));
-    let whole = found.silent.is_empty() && found.lost.is_empty();
+    let whole = found.failed.is_empty() && found.lost.is_empty();
     Ok(if whole { Exit::Fine } else { Exit::Failed })
 }
 
@@ -110,38 +103,30 @@ fn existing_rows(dir: &Path) -> Result<Vec<Distance>, MeasureError> {
     Ok(data.distances())
 }
 
-/// A node that is in the mesh.
-#[derive(Debug, Clone, PartialEq, Eq)]
-struct MeasuredNode {
-    machine: ResourceId,
-    address: Ipv4Addr,
-    at: MeasuredPlace,
-}
-
-/// Nodes whose pool is in the manifest, with their places.
-fn nodes(manifest: &Manifest, peers: &[MeshPeer]) -> Vec<MeasuredNode> {
-    let spec = &manifest.spec;
-    let node = |peer: &MeshPeer| {
-        let pool = peer.machine.as_str().split('/').nth(1)?;
-        let pool = spec.node_pools.iter().find(|known| known.name == pool)?;
-        let provider = spec.providers.iter().find(|p| p.name == pool.provider)?;
-        let region = pool.region.as_ref().unwrap_or(&pool.provider);
-        Some(MeasuredNode {
-            machine: peer.machine.clone(),
-            address: peer.address,
-            at: (provider.kind, region.clone()),
-        })
-    };
-    peers.iter().filter_map(node).collect()
+fn bar(total: u64, shown: bool) -> ProgressBar {
+    if !shown {
+        return ProgressBar::hidden();
+    }
+    let style = ProgressStyle::with_template("{bar:24} {pos}/{len} machines measured");
+    let style = style
+        .expect("the template is well-formed")
+        .progress_chars("━━─");
+    ProgressBar::with_draw_target(Some(total), ProgressDrawTarget::stderr_with_hz(4))
+        .with_style(style)
 }
 
 #[cfg(test)]
 mod tests {
-    use super::samples::RttReplies;
+
     use super::*;
     use quorate_manifest::manifest::Place;
+    use quorate_manifest::manifest::ProviderKind;
+    use quorate_manifest::time::Span;
     use quorate_manifest::units::Duration;
     use quorate_model::catalog::{csv_line, read_distances};
+    use quorate_model::resource::ResourceId;
+    use quorate_operations::round_trips::{MeasuredNode, MeasuredPlace, RttReplies};
+    use std::net::Ipv4Addr;
 
     fn at(region: &str) -> MeasuredPlace {
         (ProviderKind::Hetzner, region.to_owned())
@@ -176,7 +161,7 @@ mod tests {
         assert_eq!(lines, expected);
         let (a, b) = (nodes[1].machine.clone(), nodes[2].machine.clone());
         assert_eq!(found.lost, [(a, b, 1)]);
-        let shown = table(&rows, &mut found);
+        let shown = table::table(&rows, &mut found);
         assert!(shown.contains("5.00ms  9.00ms  9.00ms"), "{shown}");
         assert!(
             shown.contains("shop/cp/2 -> shop/cp/3: only 1 samples"),

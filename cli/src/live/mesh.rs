@@ -1,19 +1,19 @@
 //! `quorate mesh`: runs the userspace WireGuard agent, and replaces the keys of the mesh.
 
-mod rotate;
-
-use crate::args::{MeshCommand, MeshRunArgs};
+use crate::args::{MeshCommand, MeshRotateArgs, MeshRunArgs};
 use crate::exit::Exit;
+use crate::live::{exit_of, fail, read_context};
 use crate::terminal;
 use quorate_manifest::text::plain;
 use quorate_mesh::agent::{self, AgentSettings};
+use quorate_operations::mesh_keys;
 use std::num::NonZeroUsize;
 
 /// Runs a command of the mesh.
 pub(crate) fn run(command: &MeshCommand) -> Exit {
     match command {
         MeshCommand::Run(args) => run_agent(args),
-        MeshCommand::Rotate(args) => rotate::run(args),
+        MeshCommand::Rotate(args) => exit_of(rotate(args)),
     }
 }
 
@@ -31,4 +31,12 @@ fn run_agent(args: &MeshRunArgs) -> Exit {
             Exit::Failed
         }
     }
+}
+
+fn rotate(args: &MeshRotateArgs) -> Result<(), Exit> {
+    let context = read_context(&args.wanted)?;
+    let mut store = context.lock_state("quorate mesh rotate").map_err(fail)?;
+    let all_rotated = mesh_keys::rotate_all(&context, &mut store, &args.machines).map_err(fail)?;
+    terminal::eprint("Next: run `quorate apply` to update the WireGuard peers of all machines.\n");
+    all_rotated.then_some(()).ok_or(Exit::Failed)
 }

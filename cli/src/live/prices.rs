@@ -1,10 +1,10 @@
 //! Asks the vendors for list prices, with the credentials that a manifest names.
 
-use super::runtime::until_stopped;
-use super::world::{print_problems, provider_token};
 use crate::exit::Exit;
+use crate::live::{STDERR, until_stopped};
 use quorate_adapter_contract::ProviderInstance;
 use quorate_manifest::manifest::Provider;
+use quorate_operations::world::provider_token;
 use quorate_providers::prices::{ListedPrices, PriceQuestion, list_prices};
 use quorate_vendor_http::UserEnvironment;
 
@@ -23,7 +23,7 @@ pub(crate) fn ask_vendor(
         if problems.is_empty() {
             problems.push(problem);
         }
-        print_problems(&problems);
+        STDERR.problems(&problems);
         Exit::Failed
     })
 }

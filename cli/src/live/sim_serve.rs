@@ -3,11 +3,9 @@
 mod containers;
 
 use crate::args::{FakeCloudVendor, SimServeArgs};
-use crate::diagnostics;
 use crate::exit::Exit;
-use crate::input;
-use crate::live::world::print_problems;
-use crate::terminal;
+use crate::live::STDERR;
+use crate::{diagnostics, input, terminal};
 use containers::Containers;
 use quorate_fake_clouds::{CloudVendor, FakeCloud, FakeCloudSettings, serve, serve_with_machines};
 use std::io;
@@ -58,7 +56,7 @@ async fn until_stopped(args: &SimServeArgs, settings: FakeCloudSettings) -> io::
     let host = match Containers::open(args, settings.vendor).await {
         Ok(host) => host.map(Arc::new),
         Err(problem) => {
-            print_problems(&[problem]);
+            STDERR.problems(&[problem]);
             return Ok(Exit::Failed);
         }
     };

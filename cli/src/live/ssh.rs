@@ -2,11 +2,12 @@
 
 use crate::args::SshArgs;
 use crate::exit::Exit;
-use crate::live::runtime;
-use crate::live::world::{self, KnownMachines, LastManifestError, STATES};
+use crate::live::{context_at, fail};
 use crate::read_manifest::read_manifest;
 use crate::terminal;
 use quorate_manifest::manifest::Manifest;
+use quorate_operations::state::{self, STATES};
+use quorate_operations::{KnownMachines, LastManifestError, last_manifest, runtime};
 use quorate_state::{StateStore, StoreError};
 use std::fmt::Display;
 use std::path::{Path, PathBuf};
@@ -54,10 +55,11 @@ fn session(args: &SshArgs) -> Result<Exit, Exit> {
             (applied(&place).map_err(not_run)?, Some(place))
         }
     };
-    let machines = KnownMachines::open(&manifest, state.as_deref())?;
+    let machines =
+        KnownMachines::open(&context_at(&manifest, state.as_deref(), None)).map_err(fail)?;
     let machine = machines.named(node).map_err(not_run)?;
     runtime::block_on(async {
-        let mut signals = runtime::signals()?;
+        let mut signals = runtime::signals().map_err(fail)?;
         let session = machines.hosts.session(machine, &args.command, args.tty);
         tokio::select! {
             Some(_) = signals.recv() => Ok(Exit::Stopped),
@@ -73,10 +75,10 @@ fn session(args: &SshArgs) -> Result<Exit, Exit> {
 fn only_state(args: &SshArgs) -> Result<PathBuf, StateChoiceError> {
     if args.state.is_some() || args.cluster.is_some() {
         let cluster = args.cluster.as_deref().unwrap_or_default();
-        return Ok(world::state_dir(args.state.as_deref(), cluster));
+        return Ok(state::state_dir(args.state.as_deref(), cluster));
     }
     let places = std::fs::read_dir(STATES).into_iter().flatten().flatten();
-    let states = places.filter(|it| matches!(world::journal_state(&it.path()), Ok(Some(_))));
+    let states = places.filter(|it| matches!(state::read_state(&it.path()), Ok(Some(_))));
     let mut states: Vec<_> = states.map(|it| it.path()).collect();
     match (states.pop(), states.is_empty()) {
         (Some(only), true) => Ok(only),
@@ -88,6 +90,6 @@ fn only_state(args: &SshArgs) -> Result<PathBuf, StateChoiceError> {
 /// The manifest that was applied last.
 fn applied(place: &Path) -> Result<Arc<Manifest>, StateChoiceError> {
     let store = StateStore::open_read_only(place)?;
-    let last = world::last_manifest(&store)?.map(Arc::new);
+    let last = last_manifest(&store)?.map(Arc::new);
     last.ok_or(StateChoiceError::NoRuns)
 }

@@ -1,16 +1,15 @@
 //! `quorate state`: shows, moves, corrects and unlocks the state of a cluster.
 
 use crate::args::{StateCommand, StateDirArgs};
-use crate::calendar;
 use crate::exit::Exit;
 use crate::input::{self, TextError};
-use crate::live::{refuse, world};
-use crate::terminal;
+use crate::live::{STDERR, refuse};
+use crate::{calendar, terminal};
 use quorate_manifest::text::plain;
+use quorate_operations::state;
 use quorate_pages::PageTable;
 use quorate_reconcile::journal::{JournalEntry, JournalState};
 use quorate_state::{StateDocument, StateStore, StoreError};
-use serde_json::json;
 use std::error::Error;
 use std::fmt::Write as _;
 use std::path::Path;
@@ -39,22 +38,10 @@ fn print_result(done: Result<String, impl Error>) -> Exit {
     }
 }
 
-/// What `state show --json` prints.
-pub(super) fn summary(store: &StateStore) -> Result<serde_json::Value, StoreError> {
-    let journal = store.journal()?;
-    let state = JournalState::replay(&journal);
-    Ok(json!({
-        "cluster": store.cluster(), "lineage": store.lineage(), "serial": store.serial(),
-        "uid": state.uid.map(|uid| format!("{uid:016x}")),
-        "runs": store.runs()?, "machines": store.inventory()?, "mesh": state.peers, "ca": state.ca,
-        "forgotten": journal.iter().filter(|entry| is_forgetting(entry)).collect::<Vec<_>>(),
-    }))
-}
-
 fn show(dir: &Path, as_json: bool) -> Result<String, StoreError> {
     let store = StateStore::open_read_only(dir)?;
     if as_json {
-        return Ok(format!("{:#}\n", summary(&store)?));
+        return Ok(format!("{:#}\n", state::summary(&store)?));
     }
     let (runs, machines) = (store.runs()?, store.inventory()?);
     let journal = store.journal()?;
@@ -94,10 +81,6 @@ fn show(dir: &Path, as_json: bool) -> Result<String, StoreError> {
     let _ = write!(out, "\n{table}");
     out.push_str(&forgotten(&journal));
     Ok(out)
-}
-
-fn is_forgetting(entry: &JournalEntry) -> bool {
-    matches!(entry, JournalEntry::Forgotten { .. })
 }
 
 /// Lists forgotten machines with time and reason.
@@ -148,12 +131,10 @@ fn import(dir: &StateDirArgs, file: &Path, force: bool) -> Result<String, Import
 
 /// Lets the next run pin new certificate authorities.
 fn forget_ca(dir: &Path) -> Result<String, StoreError> {
-    let cluster = StateStore::open_read_only(dir)?.cluster().to_owned();
-    let mut store = world::open_state(dir, &cluster, "quorate state forget-ca")?;
-    if JournalState::replay(&store.journal()?).ca.is_none() {
+    let mut store = state::open_existing(dir, "quorate state forget-ca", STDERR)?;
+    if !state::forget_ca(&mut store)? {
         return Ok("The state has no certificate authorities.\n".to_owned());
     }
-    store.append(&[JournalEntry::CaForgotten])?;
     let done =
         "The next run trusts the CAs that the cluster presents, and stores them in the state.\n";
     Ok(done.to_owned())

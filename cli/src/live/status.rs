@@ -8,23 +8,22 @@ mod nodes;
 mod notes;
 mod resources;
 mod scaling;
-pub(crate) mod storage;
+mod storage;
 mod text;
 
 use crate::args::{LiveArgs, StatusArgs as Args};
 use crate::exit::Exit;
-use crate::live::observe;
-use crate::live::run::installed::waiting_note;
-use crate::live::runtime;
-use crate::live::world;
+use crate::live::{context_of, fail, until_stopped};
 use crate::read_manifest::read_manifest_and_warnings;
 use crate::terminal;
-use mesh::MeshStatus;
 use quorate_manifest::manifest::Manifest;
 use quorate_model::graph::Desired;
 use quorate_model::observation::Observation;
+use quorate_operations::mesh_health::{self, MeshStatus};
+use quorate_operations::{observe, state};
 use quorate_reconcile::engine::{Mode, ScalingStatus};
 use quorate_reconcile::plan::Plan;
+use quorate_run::waiting_note;
 use resources::StatusRow;
 use serde_json::{Value, json};
 use std::sync::Arc;
@@ -67,8 +66,8 @@ fn standbys_text(manifest: &Manifest, args: &LiveArgs) -> String {
     if manifest.spec.standbys.is_none() {
         return String::new();
     }
-    let place = world::state_dir(args.state.as_deref(), &manifest.metadata.name);
-    let store = world::journal_state(&place).ok().flatten();
+    let place = state::state_dir(args.state.as_deref(), &manifest.metadata.name);
+    let store = state::read_state(&place).ok().flatten();
     store.as_ref().map(waiting_note).unwrap_or_default()
 }
 
@@ -90,14 +89,14 @@ impl Status {
         args: &LiveArgs,
         tests_mesh: bool,
     ) -> Result<Self, Exit> {
-        let (engine, world) = observe::observe_or_complain(manifest, args)?;
+        let (engine, world) = observe::observe(&context_of(manifest, args)).map_err(fail)?;
         let preview = engine.preview(Mode::Apply).map_err(|full| {
             terminal::error(&full.to_string());
             Exit::Failed
         })?;
         let seen = engine.observation().expect("the world was observed");
         let desired = preview.desired.expect("a manifest describes resources");
-        let test_mesh = || runtime::until_stopped(mesh::views(&world, world.peers(), seen));
+        let test_mesh = || until_stopped(mesh_health::test_all(&world, world.peers(), seen));
         Ok(Self {
             mesh: tests_mesh.then(test_mesh).transpose()?.unwrap_or_default(),
             rows: resources::rows(&desired, seen),

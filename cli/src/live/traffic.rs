@@ -2,19 +2,19 @@
 //! service takes the change back. A plan first waits for every machine that does not answer, so the witnesses get the
 //! news ahead of it.
 
-mod witnesses;
-
-use super::apply::apply_plainly;
+use super::apply::{apply_plainly, ask};
 use crate::advised_file::overlay::edited_over;
 use crate::args::{TrafficArgs, TrafficCommand};
 use crate::exit::Exit;
 use crate::input::{IncludedFile, load_again, load_files};
-use crate::live::refuse;
+use crate::live::{context_of, refuse};
+use crate::read_manifest::read_manifest_quietly;
 use crate::terminal;
 use quorate_manifest::text::plain;
+use quorate_operations::witnesses;
 use quorate_planning::advice::PatchOperation;
 use std::fs;
-use std::io::{self, Write as _};
+use std::io::{self, IsTerminal as _, Write as _};
 
 /// Why `avoid` was not changed in a file.
 #[derive(Debug, thiserror::Error)]
@@ -47,7 +47,11 @@ pub(crate) fn run(command: &TrafficCommand) -> Exit {
     let verb = if avoid { "avoids" } else { "no longer avoids" };
     let news = format!("{file} {verb} {}", args.provider);
     terminal::eprint(&format!("{}.\n", plain(&news)));
-    if let Some((told, count)) = witnesses::tell(args) {
+    let confirm = |question: &str| args.yes || (io::stdin().is_terminal() && ask::agrees(question));
+    if let Some(manifest) = read_manifest_quietly(&args.wanted)
+        && let Some((told, count)) =
+            witnesses::tell(&context_of(&manifest, &args.wanted.live), confirm)
+    {
         terminal::eprint(&format!(
             "{told} of {count} control plane nodes now apply this to the endpoints of Services.\n"
         ));

@@ -71,10 +71,13 @@ fn refuse_blind_plan(plan: &Plan, seen: &Observation) -> Result<(), Exit> {
 /// Observes the real world, and changes nothing.
 #[cfg(feature = "live")]
 pub(super) fn from_world(args: &Args, manifest: &Arc<Manifest>) -> Result<PlanInput, Exit> {
-    let (engine, world) = crate::live::observe::observe_or_complain(manifest, &args.live)?;
-    crate::live::observe::require_logins(&world, &engine)?;
+    use crate::live::{STDERR, context_of, fail};
+    use quorate_operations::observe::{observe, require_logins};
+
+    let (engine, world) = observe(&context_of(manifest, &args.live)).map_err(fail)?;
+    require_logins(&world, &engine, STDERR).map_err(fail)?;
     if !world.refusals.is_empty() {
-        crate::live::world::print_problems(&world.refusals);
+        STDERR.problems(&world.refusals);
         return Err(Exit::Failed);
     }
     let preview = engine.preview(quorate_reconcile::engine::Mode::Apply);

@@ -1,14 +1,11 @@
 //! Tests that compare the page of metrics, and the alert rules, with what the program serves.
 
-use super::{CallLabels, ServiceMetrics};
-use crate::reference::{assert_page, in_repository, row, table_head};
-use quorate_model::call::ClusterView;
+use super::{assert_page, in_repository, row, table_head};
 use quorate_name_server::serve::{DnsServerSettings, ZoneSource, serve};
 use serde_json::json;
 use std::io::{Read as _, Write as _};
 use std::net::{TcpListener, TcpStream};
 use std::sync::Arc;
-use std::time::Duration;
 
 /// A metric as Prometheus gets it.
 struct ServedMetric {
@@ -18,32 +15,9 @@ struct ServedMetric {
     help: String,
 }
 
-/// The metrics of `quorate run`. One with labels is served only after it has got a value.
+/// The metrics of `quorate run`.
 fn of_service() -> Vec<ServedMetric> {
-    let metrics = ServiceMetrics::new(Duration::from_secs(30));
-    let [lane, verb, outcome] = ["hosts", "read", "ok"].map(str::to_owned);
-    let call = CallLabels {
-        lane,
-        verb,
-        outcome,
-    };
-    metrics.calls.get_or_create(&call).inc();
-    metrics.step("ok");
-    metrics.reloaded(true);
-    metrics.took_snapshot(None);
-    let copies = [1, 2].map(|at| json!({"machine": format!("shop/w/{at}"), "state": "good"}));
-    let volume = json!({"system": "ceph", "name": "replicated", "claims": [], "bytes": 0,
-        "wanted": 2, "needed": 1, "copies": copies});
-    metrics.cluster(&ClusterView {
-        data: serde_json::from_value(json!({"volumes": [volume]})).unwrap(),
-        ..ClusterView::default()
-    });
-    let served = parse(&metrics.text());
-    // A registry shows what it has only by `Debug`.
-    let registered = format!("{:?}", metrics.registry);
-    let registered = registered.matches("Descriptor {").count();
-    assert_eq!(served.len(), registered, "give each metric a value above");
-    served
+    parse(&quorate_run::example_metrics())
 }
 
 /// The metrics of `quorate dns serve`, with an address that it checks.

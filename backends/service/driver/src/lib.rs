@@ -12,5 +12,5 @@ pub use driver::{
     Adapter, Adapters, DriveError, RunNews, RunObserver, RunResult, RunningCall, SilentObserver,
     StopRequest, StopRequests, drive, observe, process_signals,
 };
-pub use progress::{OverdueStep, PlanProgress, ProgressRow, StepProgress};
+pub use progress::{OverdueStep, PlanProgress, ProgressRow, StepProgress, is_read_step};
 pub use trace::{ReplayDifference, ReplayResult, ReplayVerdict, replay};

@@ -291,3 +291,9 @@ impl RunObserver for PlanProgress {
         }
     }
 }
+
+/// Whether a step only reads, judged by its title.
+pub fn is_read_step(step: &str) -> bool {
+    let reads = ["list ", "probe ", "read ", "await "];
+    reads.iter().any(|verb| step.starts_with(verb))
+}

@@ -1,17 +1,12 @@
 //! `quorate adopt`: rebuilds a lost state from resources that carry the cluster's marks. Also
 //! detects a lost state for the commands that must not start without it.
 
-use crate::args::{AdoptArgs, ClusterArgs};
-use crate::exit::Exit;
-use crate::live::ask_again;
-use crate::live::joined;
-use crate::live::refuse;
-use crate::live::runtime;
-use crate::live::world::{self, LiveWorld};
-use crate::read_manifest::read_manifest_of;
-use crate::terminal;
+use crate::context::ClusterContext;
+use crate::error::OperationError;
+use crate::messages::joined;
+use crate::world::RealWorld;
+use crate::{retry, runtime, state};
 use quorate_adapter_contract::PreflightProblem;
-use quorate_manifest::text::plain;
 use quorate_model::observation::Observation;
 use quorate_model::topology::static_hosts;
 use quorate_reconcile::journal::{JournalEntry, JournalState};
@@ -23,100 +18,54 @@ use tokio::task::JoinSet;
 /// Identities of clusters, each with a provider or static host that has it.
 type FoundClusters = BTreeMap<u64, String>;
 
-/// Rebuilds the state of the cluster that it finds.
-pub(crate) fn run(args: &AdoptArgs) -> Exit {
-    match adopt_cluster(args) {
-        Ok(text) => {
-            terminal::print(&text);
-            Exit::Fine
-        }
-        Err(exit) => exit,
-    }
+/// Whether a cluster of this name exists that the state does not know.
+pub fn has_remains(context: &ClusterContext) -> Result<bool, OperationError> {
+    let store = state::read_state(&context.place)?;
+    let world = context.open_world(store.as_ref())?;
+    let unknown = runtime::until_stopped(context.messages, unknown_clusters(&world, None))?;
+    Ok(!unknown.is_empty())
 }
 
-/// Adopts what is left of a cluster that the state does not know, if anything is. Returns whether the
-/// command may continue.
-pub(crate) fn adopt_remains(wanted: &ClusterArgs) -> bool {
-    let found = || -> Result<bool, Exit> {
-        let manifest = read_manifest_of(wanted)?;
-        let dir = world::state_dir(wanted.live.state.as_deref(), &manifest.metadata.name);
-        let store = world::journal_state(&dir);
-        let store = store.map_err(|error| refuse(&error))?;
-        let world = LiveWorld::open(&manifest, store.as_ref(), wanted.live.agent.as_deref());
-        let world = world.map_err(|problems| print_problem(&problems))?;
-        let unknown = runtime::until_stopped(unknown_clusters(&world, None))?;
-        Ok(!unknown.is_empty())
-    };
-    match found() {
-        Ok(false) => true,
-        Ok(true) => {
-            let adopted = run(&AdoptArgs {
-                wanted: wanted.clone(),
-                uid: None,
-                force: false,
-            });
-            adopted == Exit::Fine
-        }
-        Err(_) => false,
-    }
-}
-
-fn adopt_cluster(args: &AdoptArgs) -> Result<String, Exit> {
-    let manifest = read_manifest_of(&args.wanted)?;
-    let cluster = &manifest.metadata.name;
-    let dir = world::state_dir(args.wanted.live.state.as_deref(), cluster);
-    let store = world::open_state(&dir, cluster, "quorate adopt");
-    let mut store = store.map_err(|error| refuse(&error))?;
-    let agent = args.wanted.live.agent.as_deref();
-    let open = |store: &StateStore| {
-        let world = LiveWorld::open(&manifest, Some(store), agent);
-        world.map_err(|problems| print_problem(&problems))
-    };
-    let world = open(&store)?;
+/// Rebuilds the state of the cluster that it finds, and returns its UID. `uid` chooses among several
+/// clusters. With `force`, it continues without unreachable providers and machines.
+pub fn adopt_cluster(
+    context: &ClusterContext,
+    store: &mut StateStore,
+    uid: Option<&str>,
+    force: bool,
+) -> Result<u64, OperationError> {
+    let world = context.open_world(Some(store))?;
     let journal = JournalState::replay(&world.journal);
     if !journal.created_nothing() {
         let text = format!(
             "the state in {} already tracks the cluster, so there is nothing to adopt",
-            dir.display()
+            context.place.display()
         );
-        return Err(refuse(&text));
+        return Err(OperationError::Failed(text.into()));
     }
-    let found = runtime::until_stopped(find_clusters(&world, None, args.force))?;
-    let found = found.map_err(|problem| print_problem(&[problem]))?;
-    let uid = choose_cluster(&found, args.uid.as_deref()).map_err(|error| refuse(&error))?;
+    let found = runtime::until_stopped(context.messages, find_clusters(&world, None, force))?;
+    let found = found.map_err(|problem| OperationError::Problems(vec![problem]))?;
+    let uid = choose_cluster(&found, uid)?;
     if journal.uid != Some(uid) {
-        let founded = store.append(&[JournalEntry::Initialised { uid }]);
-        founded.map_err(|error| refuse(&error))?;
+        store.append(&[JournalEntry::Initialised { uid }])?;
     }
     // Machines answer only if the identity is right, so the world is opened again with it.
-    let world = open(&store)?;
-    let engine = runtime::until_stopped(world.observe())?.map_err(|error| refuse(&error))?;
-    let silent = unreachable(engine.observation().expect("the engine has observed"));
-    if !silent.is_empty() && !args.force {
-        return Err(print_problem(&silent));
+    let world = context.open_world(Some(store))?;
+    let engine = runtime::until_stopped(context.messages, world.observe())??;
+    let problems = unreachable(engine.observation().expect("the engine has observed"));
+    if !problems.is_empty() && !force {
+        return Err(OperationError::Problems(problems));
     }
-    let adopted = store.append(&engine.adopted_entries());
-    adopted.map_err(|error| refuse(&error))?;
-    Ok(format!(
-        "The state of {} was rebuilt in {}, with the cluster UID {uid:016x}.\nNext: `{}` shows \
-         what would change.\n",
-        plain(cluster),
-        dir.display(),
-        args.wanted.command("plan")
-    ))
-}
-
-fn print_problem(problems: &[PreflightProblem]) -> Exit {
-    world::print_problems(problems);
-    Exit::Failed
+    store.append(&engine.adopted_entries())?;
+    Ok(uid)
 }
 
 /// Clusters of this name that exist although the state has created nothing. Either the state is
 /// lost, or another cluster has the same name; a run would neither use nor delete its resources.
 /// With an observation, only providers and hosts that have answered it are asked, because the plan
 /// holds the others.
-pub(crate) async fn unknown_clusters(
-    world: &LiveWorld,
+pub async fn unknown_clusters(
+    world: &RealWorld,
     seen: Option<&Observation>,
 ) -> Vec<PreflightProblem> {
     let journal = JournalState::replay(&world.journal);
@@ -148,7 +97,7 @@ pub(crate) async fn unknown_clusters(
 /// Finds every identity that has resources under the cluster's name. Skips hosts that do not
 /// answer, and with `force` also such providers.
 async fn find_clusters(
-    world: &LiveWorld,
+    world: &RealWorld,
     seen: Option<&Observation>,
     force: bool,
 ) -> Result<FoundClusters, PreflightProblem> {
@@ -158,7 +107,7 @@ async fn find_clusters(
     for (name, adapter) in &world.adapters {
         if seen.is_none_or(|seen| matches!(seen.providers.get(&**name), Some(Ok(_)))) {
             let (name, adapter) = (name.clone(), Arc::clone(adapter));
-            asked.spawn(async move { (ask_again::owners(&*adapter).await, name) });
+            asked.spawn(async move { (retry::owners(&*adapter).await, name) });
         }
     }
     while let Some(answer) = asked.join_next().await {

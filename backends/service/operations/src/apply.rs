@@ -1,30 +1,91 @@
-//! What happens before the first change: observe, show the plan, report problems and ask.
+//! What happens before the first change of `apply` and `destroy`: observe, show the plan, report
+//! problems and ask.
 
-use super::{ApplyRequest, ask, preflight, refuse, summary};
-use crate::exit::Exit;
-use crate::live::observe;
-use crate::live::world::{self, LiveWorld};
-use crate::plan;
-use crate::terminal;
+use crate::context::ClusterContext;
+use crate::error::{OperationError, require_none};
+use crate::messages::Messages;
+use crate::world::RealWorld;
+use crate::{observe, preflight};
 use quorate_adapter_contract::PreflightProblem;
 use quorate_manifest::text::plain;
 use quorate_reconcile::engine::{Engine, Mode, Preview};
+use quorate_state::StateStore;
+
+/// What the user has asked for, and agreed to in advance.
+pub struct PlanRequest {
+    /// Whether the cluster is applied or destroyed.
+    pub mode: Mode,
+    /// The fingerprint of a saved plan.
+    pub agreed: Option<u64>,
+    /// Whether to continue without a question.
+    pub yes: bool,
+    /// Whether a refused login ends the operation.
+    pub needs_logins: bool,
+    /// Receives notes and warnings.
+    pub messages: Messages,
+}
+
+/// Shows a plan to the user, and asks about it.
+pub trait PlanReviewer {
+    /// Shows the plan. An error ends the operation.
+    fn show(
+        &self,
+        world: &RealWorld,
+        engine: &Engine,
+        preview: &Preview,
+    ) -> Result<(), OperationError>;
+
+    /// Asks whether to continue. `deletes` is true if the plan deletes data.
+    fn confirm(&self, deletes: bool) -> impl Future<Output = bool>;
+}
+
+/// Opens the world for a change. `confirmed` is the code that allows protected removals, and
+/// `lost_providers` are those that the user has given up.
+pub fn open_world(
+    context: &ClusterContext,
+    store: &StateStore,
+    mode: Mode,
+    confirmed: Option<u64>,
+    lost_providers: &[String],
+) -> Result<RealWorld, OperationError> {
+    let mut world = context.open_world(Some(store))?;
+    world.safeguards.confirmed = confirmed;
+    world.safeguards.lost_providers = lost_providers.iter().cloned().collect();
+    for provider in lost_providers {
+        world.logins.give_up(provider);
+    }
+    if mode == Mode::Apply && !world.refusals.is_empty() {
+        return Err(OperationError::Problems(world.refusals));
+    }
+    Ok(world)
+}
+
+/// Says that something has changed since the plan was shown.
+pub fn stale_plan(shown: u64, found: u64) -> PreflightProblem {
+    PreflightProblem {
+        what: format!(
+            "the plan is stale: the manifest or the cluster has changed since it was shown (plan \
+             {shown:016x}, now {found:016x}); nothing was changed"
+        ),
+        fix: "review the new plan and confirm it".to_owned(),
+    }
+}
 
 /// Observes, shows the plan and asks for confirmation. Returns the fingerprint of the plan if no
 /// other plan may be executed. After an error the command ends, and nothing was changed.
-pub(super) async fn confirm_plan(
-    wanted: &ApplyRequest<'_>,
-    world: &LiveWorld,
-) -> Result<Option<u64>, Exit> {
-    let engine = world.observe().await.map_err(|error| refuse(&error))?;
-    let preview = engine.preview(wanted.mode);
-    let preview = preview.map_err(|full| refuse(&full))?;
-    show_plan(wanted, world, &engine, &preview).await?;
+pub async fn confirm_plan(
+    wanted: &PlanRequest,
+    reviewer: &impl PlanReviewer,
+    world: &RealWorld,
+) -> Result<Option<u64>, OperationError> {
+    let engine = world.observe().await?;
+    let preview = engine.preview(wanted.mode)?;
+    show_plan(wanted, reviewer, world, &engine, &preview).await?;
     let found = preview.plan.fingerprint();
     if let Some(shown) = wanted.agreed.filter(|shown| *shown != found) {
-        return Err(summary::explain_stale_plan(shown, found));
+        return Err(OperationError::Problems(vec![stale_plan(shown, found)]));
     }
-    ask_if_needed(wanted, &engine, &preview).await?;
+    ask_if_needed(wanted, reviewer, &engine, &preview).await?;
     Ok(binding_fingerprint(
         found,
         wanted.agreed.is_some(),
@@ -34,31 +95,33 @@ pub(super) async fn confirm_plan(
 
 /// Asks the user, unless nothing is at stake or the command line has the answer.
 async fn ask_if_needed(
-    wanted: &ApplyRequest<'_>,
+    wanted: &PlanRequest,
+    reviewer: &impl PlanReviewer,
     engine: &Engine,
     preview: &Preview,
-) -> Result<(), Exit> {
+) -> Result<(), OperationError> {
     let protected = preview.removals.unconfirmed();
     if let Some(what) = &protected {
         // Jobs give `--yes` and `--plan` for every plan, so neither is a person's word on this one.
         if wanted.yes {
             let code = preview.removals.code;
-            world::print_problems(&[PreflightProblem {
+            return Err(OperationError::Problems(vec![PreflightProblem {
                 what: what.clone(),
                 fix: format!("if you mean it, repeat the command with `--confirm {code:016x}`"),
-            }]);
-            return Err(Exit::Failed);
+            }]));
         }
-        terminal::eprint(&format!("\nwarning: {}\n", plain(what)));
+        wanted
+            .messages
+            .write(&format!("\nwarning: {}\n", plain(what)));
     }
     let destroys = wanted.mode == Mode::Destroy;
     // Even without a step, the state forgets the cluster.
     let forgets = destroys && !engine.journal_state().created.is_empty();
     let is_grave = protected.is_some() || destroys;
     let matters = !preview.plan.is_empty() || protected.is_some() || forgets;
-    if matters && !wanted.yes && !ask::confirm(is_grave).await {
-        terminal::eprint("Nothing was changed.\n");
-        return Err(Exit::Stopped);
+    if matters && !wanted.yes && !reviewer.confirm(is_grave).await {
+        wanted.messages.write("Nothing was changed.\n");
+        return Err(OperationError::Stopped);
     }
     Ok(())
 }
@@ -72,40 +135,24 @@ fn binding_fingerprint(found: u64, saved: bool, yes: bool) -> Option<u64> {
 
 /// Shows the plan and its problems. After an error the command ends.
 async fn show_plan(
-    wanted: &ApplyRequest<'_>,
-    world: &LiveWorld,
+    wanted: &PlanRequest,
+    reviewer: &impl PlanReviewer,
+    world: &RealWorld,
     engine: &Engine,
     preview: &Preview,
-) -> Result<(), Exit> {
-    let contradictions = observe::contradictions(world, engine).await;
-    if !contradictions.is_empty() {
-        world::print_problems(&contradictions);
-        return Err(Exit::Failed);
-    }
+) -> Result<(), OperationError> {
+    require_none(observe::contradictions(world, engine).await)?;
     if wanted.needs_logins {
-        observe::require_logins(world, engine)?;
+        observe::require_logins(world, engine, wanted.messages)?;
     }
-    plan::refuse_fixed_settings(preview)?;
-    if !wanted.json && wanted.undone.is_none() {
-        let observed = engine.observation().expect("it has observed");
-        let manifests = (&world.manifest, &world.former[..]);
-        let text = plan::plan_text(manifests, preview.plan.clone(), observed, wanted.full);
-        terminal::eprint(&text);
-    }
-    wanted.warnings.print();
+    reviewer.show(world, engine, preview)?;
     if !preview.problems.is_empty() {
         let list: Vec<_> = preview.problems.iter().map(ToString::to_string).collect();
-        return Err(refuse(&format!(
-            "the plan failed its independent check: {}",
-            list.join("; ")
-        )));
+        return Err(OperationError::Failed(
+            format!("the plan failed its independent check: {}", list.join("; ")).into(),
+        ));
     }
-    let problems = preflight(world, engine, preview).await;
-    if !problems.is_empty() {
-        world::print_problems(&problems);
-        return Err(Exit::Failed);
-    }
-    Ok(())
+    require_none(preflight::preflight(world, engine, preview, wanted.messages).await)
 }
 
 #[cfg(test)]

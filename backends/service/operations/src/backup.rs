@@ -1,9 +1,9 @@
 //! Copies the newest snapshot of etcd to the bucket that the manifest or the command line names, with
 //! the keys that a cluster needs to come back as itself.
 
-use crate::live::snapshot_folder;
-use crate::live::world::{self, LiveWorld};
-use crate::terminal;
+use crate::messages::Messages;
+use crate::world::RealWorld;
+use crate::{snapshot_folder, state};
 use quorate_backup::{BackupBucket, BackupError, Recipients, SecretFile};
 use quorate_bucket::{BucketUrl, InvalidBucketUrl};
 use quorate_cluster::{ClusterAdapter, EncryptionKeys, SnapshotDir};
@@ -18,19 +18,23 @@ use zeroize::Zeroizing;
 
 /// Why a snapshot was not taken, or not copied to the bucket.
 #[derive(Debug, thiserror::Error)]
-pub(crate) enum SnapshotError {
+pub enum SnapshotError {
+    /// The URL of the bucket is invalid.
     #[error(transparent)]
     Url(#[from] InvalidBucketUrl),
+    /// The backup cannot be encrypted or stored.
     #[error(transparent)]
     Bucket(#[from] BackupError),
+    /// A call to the cluster has failed.
     #[error(transparent)]
     Cluster(#[from] ApiError),
+    /// The state cannot be read.
     #[error(transparent)]
     Store(#[from] StoreError),
 }
 
-/// Where copies go, and who can read them.
-pub(crate) struct SnapshotCopies {
+/// Where backups go, and who can read them.
+pub struct EtcdBackups {
     bucket: BackupBucket,
     recipients: Recipients,
     keep: usize,
@@ -38,30 +42,40 @@ pub(crate) struct SnapshotCopies {
     uid: u64,
 }
 
-impl SnapshotCopies {
-    /// As the manifest says; none if it says nothing.
-    pub(crate) fn of(manifest: &Manifest, uid: u64) -> Result<Option<Self>, SnapshotError> {
-        let copies = backup_of(manifest);
-        copies
-            .map(|copies| Self::new(copies, &manifest.metadata.name, uid))
+impl EtcdBackups {
+    /// The backups that the manifest configures, if any.
+    pub fn of(
+        manifest: &Manifest,
+        uid: u64,
+        messages: Messages,
+    ) -> Result<Option<Self>, SnapshotError> {
+        let backups = backup_of(manifest);
+        backups
+            .map(|backups| Self::new(backups, &manifest.metadata.name, uid, messages))
             .transpose()
     }
 
-    pub(crate) fn new(copies: &EtcdBackup, cluster: &str, uid: u64) -> Result<Self, SnapshotError> {
-        let place = BucketUrl::parse(&copies.to)?;
-        world::warn_if_unencrypted(&copies.to);
+    /// Opens the bucket for the cluster with this name and UID.
+    pub fn new(
+        backups: &EtcdBackup,
+        cluster: &str,
+        uid: u64,
+        messages: Messages,
+    ) -> Result<Self, SnapshotError> {
+        let place = BucketUrl::parse(&backups.to)?;
+        state::warn_if_unencrypted(&backups.to, messages);
 
         Ok(Self {
             bucket: BackupBucket::open(&place, cluster)?,
-            recipients: Recipients::parse(&copies.recipients)?,
+            recipients: Recipients::parse(&backups.recipients)?,
             // Validation already refuses 0.
-            keep: copies.keep.max(1) as usize,
+            keep: backups.keep.max(1) as usize,
             cluster: cluster.to_owned(),
             uid,
         })
     }
 
-    /// The names of this cluster's copies.
+    /// The names of this cluster's backups.
     async fn own(&self) -> Result<Vec<String>, SnapshotError> {
         let all = self.bucket.list().await?;
         let own = all.into_iter().filter(|copy| copy.uid == Some(self.uid));
@@ -70,7 +84,7 @@ impl SnapshotCopies {
 
     /// Copies the newest snapshot of this directory, unless the bucket has it already. Returns its
     /// file; none if there is no snapshot.
-    pub(crate) async fn copy_newest(
+    pub async fn upload_newest(
         &self,
         cluster: &ClusterAdapter,
         addresses: &[(ResourceId, Ipv4Addr)],
@@ -99,29 +113,29 @@ impl SnapshotCopies {
     }
 }
 
-/// Copies a snapshot after a successful apply, if the manifest wants copies. It is a new one if the
+/// Copies a snapshot after a successful apply, if the manifest wants backups. It is a new one if the
 /// apply has changed something or the cluster has no copy yet: an older one may be of a cluster that was
 /// incomplete, or was destroyed since.
-pub(crate) async fn after_apply(world: &LiveWorld, store: &StateStore) {
+pub async fn after_apply(world: &RealWorld, store: &StateStore, messages: Messages) {
     let done = async {
         let Some(cluster) = &world.cluster else {
             return Ok(());
         };
-        let folder = snapshot_folder::claim(&world::local_dir_of(store), world.uid);
-        let Some(copies) = SnapshotCopies::of(&world.manifest, world.uid)? else {
+        let folder = snapshot_folder::claim(&state::local_dir_of(store), world.uid);
+        let Some(backups) = EtcdBackups::of(&world.manifest, world.uid, messages)? else {
             return Ok(());
         };
-        let from = SnapshotDir::new(folder, world::kept(&world.manifest));
+        let from = SnapshotDir::new(folder, snapshot_folder::kept(&world.manifest));
         let addresses = world.addresses(store);
         let changed = store.journal()?.len() > world.journal.len();
-        if changed || newest(&from, &copies.cluster).is_none() || copies.own().await?.is_empty() {
+        if changed || newest(&from, &backups.cluster).is_none() || backups.own().await?.is_empty() {
             cluster.snapshot(&addresses, &from).await?;
         }
-        copies.copy_newest(cluster, &addresses, &from).await?;
+        backups.upload_newest(cluster, &addresses, &from).await?;
         Ok::<(), SnapshotError>(())
     };
     if let Err(why) = done.await {
-        terminal::eprint(&format!(
+        messages.write(&format!(
             "warning: the etcd backup failed: {}\n  fix: resolve this error, and run `quorate \
              etcd snapshot MANIFEST`\n",
             plain(&why.to_string())
@@ -129,12 +143,12 @@ pub(crate) async fn after_apply(world: &LiveWorld, store: &StateStore) {
     }
 }
 
-/// What the manifest says about copies.
-pub(crate) fn backup_of(manifest: &Manifest) -> Option<&EtcdBackup> {
+/// What the manifest says about backups.
+pub fn backup_of(manifest: &Manifest) -> Option<&EtcdBackup> {
     manifest.spec.kubernetes.as_ref()?.etcd.backup.as_ref()
 }
 
 /// The newest snapshot in a directory.
-pub(crate) fn newest(from: &SnapshotDir, cluster: &str) -> Option<PathBuf> {
+pub fn newest(from: &SnapshotDir, cluster: &str) -> Option<PathBuf> {
     from.files_of(cluster).ok()?.pop()
 }

@@ -14,19 +14,26 @@ const RECENT: usize = 5;
 
 /// Why a state does not give the manifest of its last run.
 #[derive(Debug, thiserror::Error)]
-pub(crate) enum LastManifestError {
+pub enum LastManifestError {
+    /// The state cannot be read.
     #[error(transparent)]
     Store(#[from] StoreError),
+    /// Another release has stored the manifest in another form.
     #[error(
         "this version cannot read the manifest of run {run} ({source}): give it as a file, or \
          apply it again"
     )]
-    Unreadable { run: u64, source: serde_json::Error },
+    Unreadable {
+        /// The number of the run.
+        run: u64,
+        /// The error of the parser.
+        source: serde_json::Error,
+    },
 }
 
 /// The manifest of the last run in a state. Older ones are never used instead, because they may
 /// lack machines that were created later.
-pub(crate) fn last_manifest(store: &StateStore) -> Result<Option<Manifest>, LastManifestError> {
+pub fn last_manifest(store: &StateStore) -> Result<Option<Manifest>, LastManifestError> {
     let runs = store.runs()?;
     let last = runs.last().map(|run| {
         manifest_of(run).map_err(|source| LastManifestError::Unreadable {
@@ -40,14 +47,14 @@ pub(crate) fn last_manifest(store: &StateStore) -> Result<Option<Manifest>, Last
 /// The manifests of all runs in a state, newest first. They say how to reach hosts that the current
 /// manifest no longer has. Manifests that only an earlier version can read are left out; their
 /// hosts are reached like created machines.
-pub(super) fn former_manifests(store: &StateStore) -> Result<Vec<Manifest>, StoreError> {
+pub(crate) fn former_manifests(store: &StateStore) -> Result<Vec<Manifest>, StoreError> {
     let runs = store.runs()?;
     let understood = runs.iter().rev().filter_map(|run| manifest_of(run).ok());
     Ok(understood.collect())
 }
 
 /// The last of them that differ.
-pub(super) fn recent_manifests(store: &StateStore) -> Result<Vec<Arc<Manifest>>, StoreError> {
+pub(crate) fn recent_manifests(store: &StateStore) -> Result<Vec<Arc<Manifest>>, StoreError> {
     let mut manifests = former_manifests(store)?;
     manifests.dedup();
     Ok(manifests.into_iter().take(RECENT).map(Arc::new).collect())
@@ -55,7 +62,7 @@ pub(super) fn recent_manifests(store: &StateStore) -> Result<Vec<Arc<Manifest>>,
 
 /// DNS entries of earlier manifests with names that still exist. A provider has to know their zones
 /// to find and delete these names.
-pub(super) fn former_names(former: &[Manifest], journal: &JournalState) -> Vec<Dns> {
+pub(crate) fn former_records(former: &[Manifest], journal: &JournalState) -> Vec<Dns> {
     let exists = |cluster: &str, dns: &Dns| {
         let mut ids = dns
             .full_names()
@@ -73,12 +80,12 @@ pub(super) fn former_names(former: &[Manifest], journal: &JournalState) -> Vec<D
 
 /// Providers that keep names of the last manifest, and that the new one lacks: nothing could delete their records.
 /// Older manifests do not count, so that a provider that is gone for good can be given up in two steps.
-pub(super) fn abandoned_names(
+pub(crate) fn abandoned_records(
     manifest: &Manifest,
     former: &[Manifest],
     journal: &JournalState,
 ) -> Vec<PreflightProblem> {
-    let names = former_names(former.get(..1).unwrap_or_default(), journal);
+    let names = former_records(former.get(..1).unwrap_or_default(), journal);
     let mut providers: BTreeSet<_> = names.iter().map(|dns| &dns.provider).collect();
     // A static provider has no API.
     let usable = || {
@@ -104,7 +111,7 @@ pub(super) fn abandoned_names(
 
 /// The manifest with which `kubeadm init` ran. None if there is no cluster, if it was adopted, or if
 /// only an earlier version can read the manifest.
-pub(super) fn initial_manifest(
+pub(crate) fn initial_manifest(
     store: &StateStore,
     journal: &[JournalEntry],
 ) -> Result<Option<Manifest>, StoreError> {
@@ -153,10 +160,10 @@ mod tests {
         };
         let (mut new, former) = (old.clone(), [old]);
         let name = new.spec.dns.remove(0).provider;
-        assert!(abandoned_names(&new, &former, &journal).is_empty());
+        assert!(abandoned_records(&new, &former, &journal).is_empty());
         let provider = new.spec.providers.iter_mut().find(|it| it.name == name);
         provider.unwrap().kind = ProviderKind::Static;
-        assert_eq!(abandoned_names(&new, &former, &journal).len(), 1);
+        assert_eq!(abandoned_records(&new, &former, &journal).len(), 1);
     }
 
     #[test]
@@ -171,7 +178,7 @@ mod tests {
         let problems = |name: &str| {
             let text = text.replace("provider: cf", "provider: ns");
             let renamed = load(&text.replace("name: cf", name)).unwrap();
-            abandoned_names(&renamed, &former, &journal)
+            abandoned_records(&renamed, &former, &journal)
         };
         assert!(problems("name: ns")[0].fix.contains("`previousName: cf`"));
         assert!(problems("name: ns\n      previousName: cf").is_empty());
@@ -193,12 +200,12 @@ mod tests {
         for name in ["www.new.example", "www.old.example"] {
             journal.created.insert(record_id("shop", "ns", name));
         }
-        let names = former_names(&former, &journal);
+        let names = former_records(&former, &journal);
         let zones: Vec<_> = names.iter().map(|dns| dns.zone.as_str()).collect();
         assert_eq!(zones, ["new.example", "old.example"]);
 
         // None of these manifests has the provider.
-        let refused = abandoned_names(&former[2], &former, &journal);
+        let refused = abandoned_records(&former[2], &former, &journal);
         assert_eq!(refused.len(), 1);
         assert!(
             refused[0]
@@ -210,10 +217,10 @@ mod tests {
         kept.spec.dns.clear();
         let provider = json!({"name": "ns", "type": "cloudflare"});
         kept.spec.providers = vec![serde_json::from_value(provider).unwrap()];
-        assert!(abandoned_names(&kept, &former, &journal).is_empty());
-        assert!(abandoned_names(&former[2], &[kept, former[0].clone()], &journal).is_empty());
+        assert!(abandoned_records(&kept, &former, &journal).is_empty());
+        assert!(abandoned_records(&former[2], &[kept, former[0].clone()], &journal).is_empty());
         let earlier = [former[2].clone(), former[0].clone()];
-        assert!(abandoned_names(&former[2], &earlier, &journal).is_empty());
+        assert!(abandoned_records(&former[2], &earlier, &journal).is_empty());
     }
 
     /// A run that changes one resource.

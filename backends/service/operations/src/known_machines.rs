@@ -1,19 +1,18 @@
 //! The machines that the state and the manifest know, and ssh to them. No provider is asked, so this works
 //! without their credentials, and while they are down.
 
-use super::{OpenedProviders, journal_state, print_problems, state_dir};
-use crate::exit::Exit;
-use crate::live::{joined, refuse};
-use crate::terminal;
+use crate::context::ClusterContext;
+use crate::error::OperationError;
+use crate::messages::joined;
+use crate::state;
+use crate::world::OpenedProviders;
 use quorate_hosts::MachineAdapter;
-use quorate_manifest::manifest::Manifest;
 use quorate_manifest::text::plain;
 use quorate_model::resource::ResourceId;
 use quorate_model::topology::static_hosts;
 use quorate_node::node_name;
 use quorate_state::StateStore;
 use std::collections::BTreeSet;
-use std::path::Path;
 use std::sync::Arc;
 
 /// How many machines a message names.
@@ -21,7 +20,7 @@ const MOST_NAMES: usize = 20;
 
 /// Why a name means no machine.
 #[derive(Debug, thiserror::Error)]
-pub(crate) enum MachineNameError {
+pub enum MachineNameError {
     #[error("{cluster} has no machines")]
     NoMachines { cluster: String },
     #[error("{cluster} has no machine `{name}`: use one of {}", first_names(.ids))]
@@ -40,33 +39,33 @@ fn first_names(ids: &[ResourceId]) -> String {
 }
 
 /// The machines of a cluster.
-pub(crate) struct KnownMachines {
-    pub(crate) ids: BTreeSet<ResourceId>,
-    pub(crate) hosts: Arc<MachineAdapter>,
-    pub(crate) store: StateStore,
+pub struct KnownMachines {
+    /// Those in the inventory, and the existing hosts of the manifest.
+    pub ids: BTreeSet<ResourceId>,
+    /// Reaches them over SSH.
+    pub hosts: Arc<MachineAdapter>,
+    /// The state, opened for reading.
+    pub store: StateStore,
 }
 
 impl KnownMachines {
-    /// Reads them from the state at the given or the usual place, or prints why it cannot.
-    pub(crate) fn open(manifest: &Arc<Manifest>, state: Option<&Path>) -> Result<Self, Exit> {
-        let name = &manifest.metadata.name;
-        let place = state_dir(state, name);
-        let store = journal_state(&place).map_err(|error| refuse(&error))?;
+    /// Reads them from the state.
+    pub fn open(context: &ClusterContext) -> Result<Self, OperationError> {
+        let (manifest, name, place) = (&context.manifest, context.name(), &context.place);
+        let store = state::read_state(place)?;
         let store = store.filter(|it| it.cluster() == name).ok_or_else(|| {
-            refuse(&format!(
+            OperationError::Failed(format!(
                 "{} has no state of {name}: run `quorate apply` first, or name the state with `--state`",
-                place.display()
-            ))
+                place.display()).into())
         })?;
-        let inventory = store.inventory();
-        let inventory = inventory.map_err(|error| refuse(&error))?;
-        let opened = OpenedProviders::open(manifest, Some(&store), None).map_err(|problems| {
-            print_problems(&problems);
-            Exit::Failed
-        })?;
+        let inventory = store.inventory()?;
+        let opened = OpenedProviders::open(manifest, Some(&store), None)
+            .map_err(OperationError::Problems)?;
         for problem in &opened.key_problems {
             let (what, fix) = (plain(&problem.what), plain(&problem.fix));
-            terminal::eprint(&format!("warning: {what}\n  fix: {fix}\n"));
+            context
+                .messages
+                .write(&format!("warning: {what}\n  fix: {fix}\n"));
         }
         let own = static_hosts(manifest).map(|(id, ..)| id);
         Ok(Self {
@@ -77,7 +76,7 @@ impl KnownMachines {
     }
 
     /// The machine that a person means: by its id with or without the cluster, its node's name, or its address.
-    pub(crate) fn named(&self, name: &str) -> Result<&ResourceId, MachineNameError> {
+    pub fn named(&self, name: &str) -> Result<&ResourceId, MachineNameError> {
         let cluster = self.store.cluster();
         let ways: [&dyn Fn(&ResourceId) -> bool; 3] = [
             &|id| id.as_str() == name || id.as_str() == format!("{cluster}/{name}"),

@@ -3,63 +3,34 @@
 //!
 //! A machine that gets no handshake with its new key returns to the old one by itself.
 
-use crate::args::MeshRotateArgs as Args;
-use crate::exit::Exit;
-use crate::live::joined;
-use crate::live::observe;
-use crate::live::refuse;
-use crate::live::runtime;
-use crate::live::world::{self, LiveWorld};
-use crate::read_manifest::read_manifest_of;
-use crate::terminal;
+use crate::context::ClusterContext;
+use crate::error::OperationError;
+use crate::messages::{Messages, joined};
+use crate::world::RealWorld;
+use crate::{observe, runtime};
 use quorate_hosts::rotate::RotationEnd;
-use quorate_manifest::text::plain;
 use quorate_model::mesh::MeshPeer;
 use quorate_model::resource::ResourceId;
 use quorate_reconcile::journal::{JournalEntry, JournalState};
 use quorate_state::{StateStore, StoreError};
 
-/// Rotates the keys of the given machines.
-pub(crate) fn run(args: &Args) -> Exit {
-    let manifest = match read_manifest_of(&args.wanted) {
-        Ok(manifest) => manifest,
-        Err(exit) => return exit,
-    };
-    let cluster = &manifest.metadata.name;
-    let dir = world::state_dir(args.wanted.live.state.as_deref(), cluster);
-    let mut store = match world::open_state(&dir, cluster, "quorate mesh rotate") {
-        Ok(store) => store,
-        Err(error) => return refuse(&error),
-    };
-    let world = match LiveWorld::open(&manifest, Some(&store), args.wanted.live.agent.as_deref()) {
-        Ok(world) => world,
-        Err(problems) => {
-            world::print_problems(&problems);
-            return Exit::Failed;
-        }
-    };
-    let machines = match machines(&args.machines, &JournalState::replay(&world.journal)) {
-        Ok(machines) => machines,
-        Err(error) => return refuse(&error),
-    };
-    if let Err(exit) = observe::require_current_state(&world) {
-        return exit;
-    }
+/// Rotates the keys of the given machines, or of all if none is given. Returns whether each has a new
+/// key that all others know.
+pub fn rotate_all(
+    context: &ClusterContext,
+    store: &mut StateStore,
+    given: &[String],
+) -> Result<bool, OperationError> {
+    let world = context.open_world(Some(store))?;
+    let machines = machines(given, &JournalState::replay(&world.journal))?;
+    observe::require_current_state(&world, context.messages)?;
     runtime::runtime().block_on(async {
-        let mut all_well = true;
+        let mut all_rotated = true;
         for machine in &machines {
-            if let Err(error) = store.check_lock() {
-                return refuse(&error);
-            }
-            match rotate(&world, &mut store, machine).await {
-                Ok(well) => all_well &= well,
-                Err(error) => return refuse(&error),
-            }
+            store.check_lock()?;
+            all_rotated &= rotate(&world, store, machine, context.messages).await?;
         }
-        terminal::eprint(
-            "Next: run `quorate apply` to update the WireGuard peers of all machines.\n",
-        );
-        if all_well { Exit::Fine } else { Exit::Failed }
+        Ok(all_rotated)
     })
 }
 
@@ -98,9 +69,10 @@ fn machines(given: &[String], state: &JournalState) -> Result<Vec<ResourceId>, P
 
 /// Rotates the key of one machine. Returns true if it has a new key and all others know it.
 async fn rotate(
-    world: &LiveWorld,
+    world: &RealWorld,
     store: &mut StateStore,
     machine: &ResourceId,
+    messages: Messages,
 ) -> Result<bool, StoreError> {
     let journal = store.journal()?;
     let state = JournalState::replay(&journal);
@@ -133,6 +105,6 @@ async fn rotate(
         };
         store.append(&[JournalEntry::PeerUpdated { peer }])?;
     }
-    terminal::eprint(&format!("{}\n", plain(&text)));
+    messages.line(&text);
     Ok(well)
 }

@@ -1,62 +1,45 @@
 //! One observation of the real world, for commands that change nothing; and whether it is the world of the
 //! state.
 
-use super::adopt;
-use super::runtime::until_stopped;
-use super::world::{LiveWorld, journal_state, print_problems, state_dir};
-use crate::args::LiveArgs;
-use crate::exit::Exit;
-use crate::live::refuse;
-use crate::terminal;
+use crate::context::ClusterContext;
+use crate::error::{OperationError, require_none};
+use crate::messages::Messages;
+use crate::runtime::until_stopped;
+use crate::world::RealWorld;
+use crate::{adopt, state};
 use quorate_adapter_contract::PreflightProblem;
 use quorate_driver::DriveError;
-use quorate_manifest::manifest::Manifest;
 use quorate_model::call::{ApiError, ErrorClass};
 use quorate_reconcile::engine::{Engine, StateMismatch};
-use std::sync::Arc;
 
 /// How often the world is observed while another process changes it.
 const ATTEMPTS: u32 = 3;
 
-/// Observes the real world, or prints why it cannot.
-pub(crate) fn observe_or_complain(
-    manifest: &Arc<Manifest>,
-    args: &LiveArgs,
-) -> Result<(Engine, LiveWorld), Exit> {
-    let mut world = open(manifest, args)?;
+/// Observes the real world, and fails if it contradicts the state.
+pub fn observe(context: &ClusterContext) -> Result<(Engine, RealWorld), OperationError> {
+    let open = || context.open_world(state::read_state(&context.place)?.as_ref());
+    let mut world = open()?;
     let mut attempts = 1..ATTEMPTS;
     loop {
-        let (engine, problems) = until_stopped(async {
+        let (engine, problems) = until_stopped(context.messages, async {
             let engine = world.observe().await?;
             let problems = contradictions(&world, &engine).await;
-            Ok((engine, problems))
-        })?
-        .map_err(|error: DriveError| refuse(&error))?;
+            Ok::<_, DriveError>((engine, problems))
+        })??;
         if problems.is_empty() {
             return Ok((engine, world));
         }
         // These commands take no lock, so the state may have gone on since it was read.
         let entries = world.journal.len();
-        world = open(manifest, args)?;
+        world = open()?;
         if world.journal.len() == entries || attempts.next().is_none() {
-            print_problems(&problems);
-            return Err(Exit::Failed);
+            return Err(OperationError::Problems(problems));
         }
     }
 }
 
-fn open(manifest: &Arc<Manifest>, args: &LiveArgs) -> Result<LiveWorld, Exit> {
-    let dir = state_dir(args.state.as_deref(), &manifest.metadata.name);
-    let store = journal_state(&dir).map_err(|error| refuse(&error))?;
-    let world = LiveWorld::open(manifest, store.as_ref(), args.agent.as_deref());
-    world.map_err(|problems| {
-        print_problems(&problems);
-        Exit::Failed
-    })
-}
-
 /// Why the state is not that of the observed world: it is lost or old, or an account is another one.
-pub(crate) async fn contradictions(world: &LiveWorld, engine: &Engine) -> Vec<PreflightProblem> {
+pub(crate) async fn contradictions(world: &RealWorld, engine: &Engine) -> Vec<PreflightProblem> {
     let unknown = adopt::unknown_clusters(world, engine.observation()).await;
     if !unknown.is_empty() {
         return unknown;
@@ -65,7 +48,11 @@ pub(crate) async fn contradictions(world: &LiveWorld, engine: &Engine) -> Vec<Pr
 }
 
 /// Ends the command if a provider refuses its login, because the plan would lack that provider. Otherwise names the accounts.
-pub(crate) fn require_logins(world: &LiveWorld, engine: &Engine) -> Result<(), Exit> {
+pub fn require_logins(
+    world: &RealWorld,
+    engine: &Engine,
+    messages: Messages,
+) -> Result<(), OperationError> {
     let seen = engine.observation().expect("the world was observed");
     let refused = seen.silent_providers().filter(|(name, error)| {
         error.class == ErrorClass::Auth && !world.safeguards.lost_providers.contains(*name)
@@ -78,24 +65,22 @@ pub(crate) fn require_logins(world: &LiveWorld, engine: &Engine) -> Result<(), E
              for each of its machines, and remove the provider from the manifest"
         ),
     };
-    let problems: Vec<_> = refused.map(problem).collect();
-    if !problems.is_empty() {
-        print_problems(&problems);
-        return Err(Exit::Failed);
-    }
-    terminal::eprint(&world.logins.text());
+    require_none(refused.map(problem).collect())?;
+    messages.write(&world.logins.text());
     Ok(())
 }
 
 /// Ends a command that changes machines without a plan, if they know another state. Providers do not
 /// matter to such commands. Returns the engine that has observed.
-pub(crate) fn require_current_state(world: &LiveWorld) -> Result<Engine, Exit> {
-    let engine = until_stopped(world.observe())?.map_err(|error| refuse(&error))?;
+pub fn require_current_state(
+    world: &RealWorld,
+    messages: Messages,
+) -> Result<Engine, OperationError> {
+    let engine = until_stopped(messages, world.observe())??;
     let Some(mismatch) = engine.mismatches().iter().find(|it| it.is_other_state()) else {
         return Ok(engine);
     };
-    print_problems(&[problem(mismatch)]);
-    Err(Exit::Failed)
+    Err(OperationError::Problems(vec![problem(mismatch)]))
 }
 
 fn problem(mismatch: &StateMismatch) -> PreflightProblem {

@@ -1,8 +1,10 @@
 //! Asks providers whether they can make what a plan needs, and looks for the files that it needs.
 
-use super::files;
-use crate::live::ask_again;
-use crate::live::world::LiveWorld;
+mod files;
+
+use crate::messages::Messages;
+use crate::retry;
+use crate::world::RealWorld;
 use quorate_adapter_contract::PreflightProblem;
 use quorate_model::call::Verb;
 use quorate_model::resource::{Kind, Resource};
@@ -10,10 +12,11 @@ use quorate_reconcile::engine::{Engine, Preview};
 use std::sync::Arc;
 
 /// Problems that can be found before the first change.
-pub(crate) async fn preflight(
-    world: &LiveWorld,
+pub async fn preflight(
+    world: &RealWorld,
     engine: &Engine,
     preview: &Preview,
+    messages: Messages,
 ) -> Vec<PreflightProblem> {
     let created = preview.plan.steps.iter();
     let created = created.filter(|step| step.verb == Verb::Create && step.kind.at_provider());
@@ -25,7 +28,7 @@ pub(crate) async fn preflight(
             .filter(|resource| *resource.provider == **name);
         let here: Vec<_> = here.cloned().collect();
         if !here.is_empty() {
-            problems.extend(ask_again::preflight(&**adapter, &here).await);
+            problems.extend(retry::preflight(&**adapter, &here).await);
         } else if let Some((fault, wanted)) = engine.unreachable_provider(name, preview) {
             let found = adapter.preflight(&wanted).await;
             problems.extend(if found.is_empty() {
@@ -51,6 +54,6 @@ pub(crate) async fn preflight(
                   current directory".to_owned(),
         }));
     }
-    problems.extend(files::missing_files(world, &preview.plan).await);
+    problems.extend(files::missing_files(world, &preview.plan, messages).await);
     problems
 }

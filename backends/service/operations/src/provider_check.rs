@@ -1,76 +1,53 @@
 //! `quorate providers test`: asks each provider of a manifest whether it would create what the manifest
 //! wants there. Changes nothing, and one provider's problem hides no other's.
 
-use crate::args::ClusterArgs;
-use crate::exit::Exit;
-use crate::live::runtime;
-use crate::live::world::{self, Logins, OpenedProviders};
-use crate::read_manifest::read_manifest_of;
-use crate::terminal;
+use crate::context::ClusterContext;
+use crate::error::OperationError;
+use crate::world::{Logins, OpenedProviders};
+use crate::{runtime, state};
 use quorate_adapter_contract::{PreflightProblem, ProviderAdapter};
 use quorate_hosts::MachineAdapter;
 use quorate_manifest::manifest::Manifest;
-use quorate_manifest::text::{count_text, plain};
 use quorate_model::call::{AdapterId, Call, IdempotencyKey, Reply, Verb};
 use quorate_model::mesh::PeerTable;
 use quorate_model::observation::Observation;
 use quorate_model::resource::{Kind, Resource, ResourceId};
 use quorate_model::topology::{MeshFull, TopologyInputs, static_hosts};
-use quorate_pages::PageTable;
 use quorate_reconcile::engine::resolve_desired;
-use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use tokio::task::JoinSet;
 
 /// Problems by the name of the provider that has them.
-type FoundProblems = BTreeMap<String, Vec<PreflightProblem>>;
+pub type FoundProblems = BTreeMap<String, Vec<PreflightProblem>>;
 
-/// Tests the providers, and prints the result.
-pub(super) fn run(wanted: &ClusterArgs, as_json: bool) -> Exit {
-    let manifest = match read_manifest_of(wanted) {
-        Ok(manifest) => manifest,
-        Err(exit) => return exit,
-    };
-    let opened = match open(&manifest, wanted) {
-        Ok(opened) => opened,
-        Err(exit) => return exit,
-    };
-    let (common, logins) = (opened.problems.clone(), Arc::clone(&opened.logins));
-    let found = match runtime::until_stopped(test_all(&manifest, opened)) {
-        Ok(found) => found,
-        Err(exit) => return exit,
-    };
-    if as_json {
-        terminal::print(&report(&manifest, &logins, &found, &common));
-    } else {
-        terminal::print(&summary(&manifest, &logins, &found));
-        let each = found.values().flatten();
-        let all: Vec<_> = common.iter().chain(each).cloned().collect();
-        world::print_problems(&all);
-    }
-    match common.is_empty() && found.values().all(Vec::is_empty) {
-        true => Exit::Fine,
-        false => Exit::Failed,
-    }
+/// The result of testing the providers of a manifest.
+pub struct ProviderCheck {
+    /// The problems of each provider.
+    pub found: FoundProblems,
+    /// Problems that belong to no single provider.
+    pub common: Vec<PreflightProblem>,
+    /// The account that each provider uses.
+    pub logins: Arc<Logins>,
 }
 
-fn open(manifest: &Arc<Manifest>, wanted: &ClusterArgs) -> Result<OpenedProviders, Exit> {
-    let state = wanted.live.state.as_deref();
-    let dir = world::state_dir(state, &manifest.metadata.name);
-    let store = world::journal_state(&dir).map_err(|error| {
-        terminal::eprint(&format!("error: {}\n", plain(&error.to_string())));
-        Exit::Failed
-    })?;
-    let agent = wanted.live.agent.as_deref();
-    OpenedProviders::open(manifest, store.as_ref(), agent).map_err(|problems| {
-        world::print_problems(&problems);
-        Exit::Failed
+/// Opens and tests the providers.
+pub fn check(context: &ClusterContext) -> Result<ProviderCheck, OperationError> {
+    let store = state::read_state(&context.place)?;
+    let opened = OpenedProviders::open(&context.manifest, store.as_ref(), context.agent.as_deref());
+    let opened = opened.map_err(OperationError::Problems)?;
+    drop(store);
+    let (common, logins) = (opened.problems.clone(), Arc::clone(&opened.logins));
+    let found = runtime::until_stopped(context.messages, test_all(&context.manifest, opened))?;
+    Ok(ProviderCheck {
+        found,
+        common,
+        logins,
     })
 }
 
 /// Tests all providers at the same time.
-pub(super) async fn test_all(manifest: &Arc<Manifest>, opened: OpenedProviders) -> FoundProblems {
+pub(crate) async fn test_all(manifest: &Arc<Manifest>, opened: OpenedProviders) -> FoundProblems {
     let mut found = FoundProblems::new();
     let mut tests = JoinSet::new();
     for (name, adapter) in opened.adapters {
@@ -171,41 +148,4 @@ async fn test_host(
         what: format!("{machine}: {error}"),
         fix: format!("make `{login}` work from here without a password"),
     })
-}
-
-fn report(
-    manifest: &Manifest,
-    logins: &Logins,
-    found: &FoundProblems,
-    common: &[PreflightProblem],
-) -> String {
-    let shown = |problems: &[PreflightProblem]| -> Vec<Value> {
-        let each = problems.iter();
-        each.map(|problem| json!({ "what": problem.what, "fix": problem.fix }))
-            .collect()
-    };
-    let providers = manifest.spec.providers.iter().map(|provider| {
-        let problems = found.get(&provider.name).map_or(&[][..], Vec::as_slice);
-        let account = logins.account(&provider.name);
-        json!({ "name": provider.name, "type": provider.kind, "account": account, "problems": shown(problems) })
-    });
-    let report = json!({
-        "cluster": manifest.metadata.name,
-        "providers": providers.collect::<Vec<Value>>(),
-        "problems": shown(common),
-    });
-    format!("{report:#}\n")
-}
-
-fn summary(manifest: &Manifest, logins: &Logins, found: &FoundProblems) -> String {
-    let rows = manifest.spec.providers.iter().map(|provider| {
-        let problems = found.get(&provider.name).map_or(0, Vec::len);
-        let result = match problems {
-            0 => "ready".to_owned(),
-            count => count_text(count, "problem"),
-        };
-        [provider.name.clone(), provider.kind.to_string(), result]
-    });
-    let table = PageTable::of_words(["provider", "type", "result"], rows);
-    quorate_pages::terminal::table(&table, terminal::width()) + &logins.text()
 }

@@ -7,16 +7,19 @@
 
 mod choice;
 mod error;
+mod first_node;
+mod progress;
 
-use crate::args::{EtcdRestoreArgs, RecoverArgs};
-use crate::exit::Exit;
-use crate::live::backup::backup_of;
-use crate::live::world;
-use crate::live::{adopt, apply, refuse, restore, runtime, snapshot_folder};
-use crate::read_manifest::read_manifest_of;
-use crate::terminal;
-use choice::CopyWish;
+pub use first_node::{drive_until_initialized, is_initialized};
+
+use crate::backup::backup_of;
+use crate::context::ClusterContext;
+use crate::error::OperationError;
+use crate::restore::{self, RestoreOptions};
+use crate::{runtime, snapshot_folder, state};
+use choice::BackupRequest;
 use error::RecoverError;
+use progress::RecoveryProgress;
 use quorate_backup::{BackupBucket, BackupCopy, OpenedBackup};
 use quorate_bucket::BucketUrl;
 use quorate_cluster::{
@@ -26,82 +29,75 @@ use quorate_manifest::manifest::Manifest;
 use quorate_manifest::text::plain;
 use quorate_reconcile::journal::JournalState;
 use quorate_state::{StoreError, make_private_dir};
-use serde::{Deserialize, Serialize};
+use std::fs;
 use std::path::{Path, PathBuf};
 use std::time::SystemTime;
-use std::{fs, io};
 
-/// Recovers a cluster, or continues that.
-pub(crate) fn run(args: &RecoverArgs) -> Exit {
-    recover(args).unwrap_or_else(|error| refuse(&error))
+/// The command of the run that initializes a recovered cluster.
+pub const RECOVER_COMMAND: &str = "quorate recover";
+
+/// Which backup the user wants, and how to open it.
+pub struct RecoverOptions {
+    /// The URL of the backup bucket. The default is in the manifest.
+    pub from: Option<String>,
+    /// The file with the age identity that decrypts backups.
+    pub identity: PathBuf,
+    /// The name of the backup. The default is the newest one.
+    pub snapshot: Option<String>,
+    /// The UID of the cluster, if several have the same name.
+    pub uid: Option<u64>,
+    /// A file with more keys for encryption at rest.
+    pub encryption_keys: Option<PathBuf>,
 }
 
-/// A recovery that has begun.
-#[derive(Debug, Serialize, Deserialize)]
-struct RecoveryProgress {
-    /// The name of the copy.
-    snapshot: String,
-    /// The identity of the copy's cluster; none for a copy of an earlier release.
-    #[serde(default)]
-    uid: Option<u64>,
-    /// Whether the first control plane has its data.
-    restored: bool,
+/// The commands of which a recovery consists. Each one reads the manifest and opens the state itself.
+pub trait RecoverySteps {
+    /// Adopts what is left of a cluster that the state does not know, if anything is.
+    fn adopt_remains(&self) -> Result<(), OperationError>;
+
+    /// Applies the manifest until the first control plane node runs, with the CAs of the lost cluster.
+    fn create_first_node(&self, cas: ClusterAuthorities) -> Result<(), OperationError>;
+
+    /// Restores etcd without a question.
+    fn restore(&self, options: &RestoreOptions) -> Result<(), OperationError>;
+
+    /// Applies the whole manifest without a question.
+    fn join_others(&self) -> Result<(), OperationError>;
+
+    /// The command line that runs this subcommand for the cluster, for use in a message.
+    fn command_line(&self, subcommand: &str) -> String;
 }
 
-impl RecoveryProgress {
-    fn copy(&self) -> BackupCopy {
-        BackupCopy {
-            uid: self.uid,
-            name: self.snapshot.clone(),
-        }
-    }
-
-    fn file(dir: &Path) -> PathBuf {
-        dir.join("recover.json")
-    }
-
-    fn under_way(dir: &Path) -> io::Result<Option<Self>> {
-        match fs::read(Self::file(dir)) {
-            Ok(bytes) => Ok(Some(serde_json::from_slice(&bytes)?)),
-            Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
-            Err(error) => Err(error),
-        }
-    }
-
-    fn save(&self, dir: &Path) -> io::Result<()> {
-        let (path, new) = (Self::file(dir), dir.join("recover.json.new"));
-        fs::write(&new, serde_json::to_vec(self)?)?;
-        fs::rename(new, path)
-    }
-}
-
-fn recover(args: &RecoverArgs) -> Result<Exit, RecoverError> {
-    if args.wanted.file == Path::new("-") {
-        return Err(RecoverError::StandardInput);
-    }
-    let Ok(manifest) = read_manifest_of(&args.wanted) else {
-        return Ok(Exit::Failed);
-    };
+/// Recovers a cluster, or continues an interrupted recovery.
+pub fn recover(
+    context: &ClusterContext,
+    options: &RecoverOptions,
+    steps: &impl RecoverySteps,
+) -> Result<(), OperationError> {
+    let (manifest, place) = (&context.manifest, &context.place);
     if manifest.spec.kubernetes.is_none() {
         return Err(restore::RestoreError::NoKubernetes.into());
     }
-    let name = &manifest.metadata.name;
-    let place = world::state_dir(args.wanted.live.state.as_deref(), name);
-    let dir = world::local_dir(&place, name);
+    let dir = state::local_dir(place, context.name());
     let unusable = |error| RecoverError::File(dir.clone(), error);
     make_private_dir(&dir).map_err(unusable)?;
-    if !adopt::adopt_remains(&args.wanted) {
-        return Ok(Exit::Failed);
-    }
-    let known = known_cluster(&place)?;
+    steps.adopt_remains()?;
+    let known = known_cluster(place)?;
     let founded = known.initialised;
     let mut progress = match RecoveryProgress::under_way(&dir).map_err(unusable)? {
         Some(begun) if founded => begun,
-        None if founded => return Err(cluster_exists(args, &place)),
+        None if founded => {
+            let exists = RecoverError::ClusterExists {
+                place: place.clone(),
+                restore: steps.command_line("etcd restore"),
+                destroy: steps.command_line("destroy"),
+            };
+            return Err(exists.into());
+        }
         begun => {
             // A recovery that has begun has given the state an identity of its own.
             let uid = known.uid.filter(|_| begun.is_none());
-            let BackupCopy { uid, name } = choose(args, &manifest, uid)?;
+            let BackupCopy { uid, name } = choose(options, manifest, uid)?;
             RecoveryProgress {
                 snapshot: name,
                 uid,
@@ -110,39 +106,36 @@ fn recover(args: &RecoverArgs) -> Result<Exit, RecoverError> {
         }
     };
     if !progress.restored {
-        let exit = restore_data(args, &manifest, &dir, &mut progress, founded)?;
-        if exit != Exit::Fine {
-            return Ok(exit);
-        }
+        restore_data(context, options, steps, &dir, &mut progress, founded)?;
     }
-    terminal::eprint("\nJoining the other machines:\n");
-    let exit = apply::apply_confirmed(&args.wanted);
-    if exit == Exit::Fine {
-        fs::remove_file(RecoveryProgress::file(&dir)).map_err(unusable)?;
-    }
-    Ok(exit)
+    context.messages.write("\nJoining the other machines:\n");
+    steps.join_others()?;
+    fs::remove_file(RecoveryProgress::file(&dir)).map_err(unusable)?;
+    Ok(())
 }
 
 /// Makes the first control plane, unless there is one, and restores the snapshot onto it.
 fn restore_data(
-    args: &RecoverArgs,
-    manifest: &Manifest,
+    context: &ClusterContext,
+    options: &RecoverOptions,
+    steps: &impl RecoverySteps,
     dir: &Path,
     progress: &mut RecoveryProgress,
     founded: bool,
-) -> Result<Exit, RecoverError> {
+) -> Result<(), OperationError> {
+    let manifest = &context.manifest;
     let unusable = |error| RecoverError::File(dir.to_owned(), error);
-    let FetchedCopy {
+    let FetchedBackup {
         snapshot,
         mut authorities,
         keys,
-    } = fetch(args, manifest, dir, &progress.copy())?;
+    } = fetch(options, manifest, dir, &progress.copy())?;
     check_keys(manifest, &snapshot.path, keys.as_ref()).map_err(|why| RecoverError::UnfitKeys {
         copy: progress.snapshot.clone(),
         why,
     })?;
     if !founded {
-        terminal::eprint(&format!(
+        context.messages.write(&format!(
             "{} will be recreated from the snapshot of {:.0}, revision {} ({}). Everything that \
              was written later is lost.\n",
             plain(&manifest.metadata.name),
@@ -151,56 +144,37 @@ fn restore_data(
             choice::whose(progress.uid)
         ));
         if authorities.remove_ended(SystemTime::now()) {
-            terminal::eprint(
+            context.messages.write(
                 "The CAs in this backup have expired. The cluster gets new CAs, so old \
                  kubeconfigs will not work.\n",
             );
         }
         progress.save(dir).map_err(unusable)?;
-        let exit = apply::apply_until_initialised(&args.wanted, args.yes, authorities);
-        if exit != Exit::Fine {
-            return Ok(exit);
-        }
+        steps.create_first_node(authorities)?;
     }
     let under_way = RestoreProgress::under_way(dir).map_err(unusable)?.is_some();
-    let wanted = EtcdRestoreArgs {
-        wanted: args.wanted.clone(),
+    steps.restore(&RestoreOptions {
         // One that is under way knows its snapshot.
         snapshot: (!under_way).then_some(snapshot.path),
-        survivor: None,
-        onto: None,
-        gone: Vec::new(),
         despite_quorum: true,
-        encryption_keys: None,
-        yes: true,
-        no_join: true,
-    };
-    let exit = restore::restored(&wanted, keys.as_ref())?;
-    if exit == Exit::Fine {
-        progress.restored = true;
-        progress.save(dir).map_err(unusable)?;
-    }
-    Ok(exit)
+        encryption_keys: keys,
+        ..RestoreOptions::default()
+    })?;
+    progress.restored = true;
+    progress.save(dir).map_err(unusable)?;
+    Ok(())
 }
 
 /// What the state knows of the cluster; nothing if there is no state.
 fn known_cluster(place: &Path) -> Result<JournalState, StoreError> {
-    let store = world::journal_state(place)?;
+    let store = state::read_state(place)?;
     let journal = store.map_or(Ok(Vec::new()), |store| store.journal())?;
     Ok(JournalState::replay(&journal))
 }
 
-fn cluster_exists(args: &RecoverArgs, place: &Path) -> RecoverError {
-    RecoverError::ClusterExists {
-        place: place.to_owned(),
-        restore: args.wanted.command("etcd restore"),
-        destroy: args.wanted.command("destroy"),
-    }
-}
-
-fn bucket(args: &RecoverArgs, manifest: &Manifest) -> Result<BackupBucket, RecoverError> {
-    let named = backup_of(manifest).map(|copies| copies.to.clone());
-    let from = args.from.clone().or(named);
+fn bucket(options: &RecoverOptions, manifest: &Manifest) -> Result<BackupBucket, RecoverError> {
+    let named = backup_of(manifest).map(|backups| backups.to.clone());
+    let from = options.from.clone().or(named);
     let from = from.ok_or(RecoverError::NoBucket)?;
     let from = BucketUrl::parse(&from)?;
     Ok(BackupBucket::open(&from, &manifest.metadata.name)?)
@@ -208,22 +182,22 @@ fn bucket(args: &RecoverArgs, manifest: &Manifest) -> Result<BackupBucket, Recov
 
 /// The copy that the user wants. `known` is the identity that the state has.
 fn choose(
-    args: &RecoverArgs,
+    options: &RecoverOptions,
     manifest: &Manifest,
     known: Option<u64>,
 ) -> Result<BackupCopy, RecoverError> {
-    let all = runtime::block_on(bucket(args, manifest)?.list());
-    let wish = CopyWish {
+    let all = runtime::block_on(bucket(options, manifest)?.list());
+    let wish = BackupRequest {
         cluster: &manifest.metadata.name,
-        uid: args.uid,
-        snapshot: args.snapshot.as_deref(),
+        uid: options.uid,
+        snapshot: options.snapshot.as_deref(),
         known,
     };
     Ok(wish.choose(&all?)?)
 }
 
 /// What a copy has.
-struct FetchedCopy {
+struct FetchedBackup {
     snapshot: StoredSnapshot,
     authorities: ClusterAuthorities,
     /// For encryption at rest, with those that the user gives.
@@ -232,18 +206,18 @@ struct FetchedCopy {
 
 /// Downloads and decrypts the copy. The snapshot gets its place among the local ones.
 fn fetch(
-    args: &RecoverArgs,
+    options: &RecoverOptions,
     manifest: &Manifest,
     dir: &Path,
     copy: &BackupCopy,
-) -> Result<FetchedCopy, RecoverError> {
+) -> Result<FetchedBackup, RecoverError> {
     let name = &copy.name;
-    let given = args.encryption_keys.as_deref().map(restore::read_keys);
+    let given = options.encryption_keys.as_deref().map(restore::read_keys);
     let given = given.transpose()?;
     let folder = snapshot_folder::of(dir, copy.uid);
     make_private_dir(&folder).map_err(|error| RecoverError::File(folder.clone(), error))?;
-    let bucket = bucket(args, manifest)?;
-    let fetched = runtime::block_on(bucket.fetch(copy, &args.identity, &folder));
+    let bucket = bucket(options, manifest)?;
+    let fetched = runtime::block_on(bucket.fetch(copy, &options.identity, &folder));
     let OpenedBackup { snapshot, beside } = fetched?;
     let authorities = ClusterAuthorities::read(|path| {
         let file = beside.iter().find(|file| file.path == path);
@@ -265,7 +239,7 @@ fn fetch(
     let stored = StoredSnapshot::at(&manifest.metadata.name, &snapshot);
     let stored = stored.map_err(|error| RecoverError::File(snapshot.clone(), error))?;
     match &stored.damage {
-        None => Ok(FetchedCopy {
+        None => Ok(FetchedBackup {
             snapshot: stored,
             authorities,
             keys,

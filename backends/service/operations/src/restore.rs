@@ -11,14 +11,13 @@ mod steps;
 mod survey;
 
 pub(crate) use error::RestoreError;
-pub(crate) use keys::read_keys;
+pub use keys::read_keys;
 
-use crate::args::EtcdRestoreArgs;
-use crate::exit::Exit;
-use crate::live::world::{self, LiveWorld};
-use crate::live::{refuse, runtime, snapshot_folder};
-use crate::read_manifest::read_manifest_of;
-use crate::terminal;
+use crate::context::ClusterContext;
+use crate::error::OperationError;
+use crate::messages::Messages;
+use crate::world::RealWorld;
+use crate::{observe, runtime, snapshot_folder, state};
 use quorate_cluster::{ClusterAdapter, EncryptionKeys, RestoreProgress};
 use quorate_manifest::manifest::{Manifest, Role, StorageEngine};
 use quorate_model::resource::ResourceId;
@@ -30,21 +29,21 @@ use std::net::Ipv4Addr;
 use std::path::PathBuf;
 use std::sync::Arc;
 
-/// Restores the quorum, or continues an interrupted restore.
-pub(crate) fn run(args: &EtcdRestoreArgs) -> Exit {
-    let given = args.encryption_keys.as_deref().map(read_keys).transpose();
-    match given.and_then(|given| restored(args, given.as_ref())) {
-        Ok(Exit::Fine) if !args.no_join => {
-            say("\nRejoining the other control plane nodes:\n");
-            crate::live::apply::apply_confirmed(&args.wanted)
-        }
-        Ok(exit) => exit,
-        Err(error) => refuse(&error),
-    }
-}
-
-fn say(text: &str) {
-    terminal::eprint(text);
+/// What the user asks of a restore.
+#[derive(Debug, Default)]
+pub struct RestoreOptions {
+    /// The snapshot to restore. By default, the newest data is chosen.
+    pub snapshot: Option<PathBuf>,
+    /// The control plane node whose disk is kept.
+    pub survivor: Option<String>,
+    /// The control plane node onto which a snapshot is restored.
+    pub onto: Option<String>,
+    /// The unreachable control plane nodes that will never return.
+    pub gone: Vec<String>,
+    /// Whether to restore although the cluster has a quorum.
+    pub despite_quorum: bool,
+    /// Keys for encryption at rest that the control plane nodes may lack.
+    pub encryption_keys: Option<EncryptionKeys>,
 }
 
 /// What a restore works with.
@@ -61,47 +60,43 @@ struct RestoreContext {
     snapshots: PathBuf,
     name: String,
     storage: Option<StorageEngine>,
+    messages: Messages,
 }
 
-/// Restores the quorum, and leaves the other control planes to `apply`. `given`: keys that control
-/// planes may lack.
-pub(crate) fn restored(
-    args: &EtcdRestoreArgs,
-    given: Option<&EncryptionKeys>,
-) -> Result<Exit, RestoreError> {
-    let Ok(manifest) = read_manifest_of(&args.wanted) else {
-        return Ok(Exit::Failed);
-    };
-    let name = manifest.metadata.name.clone();
-    let dir = world::state_dir(args.wanted.live.state.as_deref(), &name);
-    let store = world::open_state(&dir, &name, "quorate etcd restore")?;
-    let agent = args.wanted.live.agent.as_deref();
-    let world = match LiveWorld::open(&manifest, Some(&store), agent) {
-        Ok(world) => world,
-        Err(problems) => {
-            world::print_problems(&problems);
-            return Ok(Exit::Failed);
-        }
-    };
+/// Restores the quorum, or continues an interrupted restore, and leaves the other control plane nodes
+/// to `apply`. `confirm` gets a question before the first change.
+pub fn restore(
+    context: &ClusterContext,
+    options: &RestoreOptions,
+    confirm: impl FnOnce(&str) -> bool,
+) -> Result<(), OperationError> {
+    let (manifest, messages) = (&context.manifest, context.messages);
+    let name = context.name().to_owned();
+    let store = context.lock_state("quorate etcd restore")?;
+    let world = context
+        .open_world(Some(&store))
+        .map_err(|error| error.report(messages))?;
     let cluster = world.cluster.clone().ok_or(RestoreError::NoKubernetes)?;
-    if crate::live::observe::require_current_state(&world).is_err() {
-        return Ok(Exit::Failed);
+    if let Err(error) = observe::require_current_state(&world, messages) {
+        error.report(messages);
+        return Err(OperationError::Reported);
     }
     let context = RestoreContext {
         cluster,
         addresses: world.addresses(&store),
-        planes: control_planes(&manifest, &world),
-        state: world::local_dir_of(&store),
-        snapshots: snapshot_folder::of(&world::local_dir_of(&store), Some(world.uid)),
+        planes: control_planes(manifest, &world),
+        state: state::local_dir_of(&store),
+        snapshots: snapshot_folder::of(&state::local_dir_of(&store), Some(world.uid)),
         store,
         name,
         storage: manifest.spec.storage.as_ref().map(|it| it.engine),
+        messages,
     };
-    runtime::runtime().block_on(context.restore(args, given))
+    runtime::runtime().block_on(context.restore(options, confirm))
 }
 
 /// The control planes in the mesh, with their mesh addresses.
-fn control_planes(manifest: &Manifest, world: &LiveWorld) -> BTreeMap<ResourceId, Ipv4Addr> {
+fn control_planes(manifest: &Manifest, world: &RealWorld) -> BTreeMap<ResourceId, Ipv4Addr> {
     let pools = &manifest.spec.node_pools;
     let plane = |machine: &ResourceId| {
         let pool = machine.as_str().split('/').nth(1);
@@ -118,25 +113,27 @@ fn control_planes(manifest: &Manifest, world: &LiveWorld) -> BTreeMap<ResourceId
 impl RestoreContext {
     async fn restore(
         &self,
-        args: &EtcdRestoreArgs,
-        given: Option<&EncryptionKeys>,
-    ) -> Result<Exit, RestoreError> {
+        options: &RestoreOptions,
+        confirm: impl FnOnce(&str) -> bool,
+    ) -> Result<(), OperationError> {
         let unusable = |error| RestoreError::File(RestoreProgress::file(&self.state), error);
         let under_way = RestoreProgress::under_way(&self.state).map_err(unusable)?;
         let (mut recovery, keys) = match under_way {
             // It has got its keys.
-            Some(recovery) => (self.resume(args, recovery)?, None),
+            Some(recovery) => (self.resume(options, recovery)?, None),
             None => {
-                let recovery = self.decide(args).await?;
-                let keys = self.find_keys(&recovery, given).await?;
+                let recovery = self.decide(options).await?;
+                let keys = self
+                    .find_keys(&recovery, options.encryption_keys.as_ref())
+                    .await?;
                 (recovery, keys)
             }
         };
         let begun = recovery.done > 0;
-        say(&script(&recovery));
+        self.messages.write(&script(&recovery));
         if let Some(engine) = self.storage {
-            let limit = crate::live::status::storage::restore_limit(engine);
-            say(&format!(
+            let limit = restore_limit(engine);
+            self.messages.write(&format!(
                 "{limit} See \"Storage after a restore\" in docs/guides/etcd.md.\n"
             ));
         }
@@ -145,9 +142,9 @@ impl RestoreContext {
         } else {
             "Everything that was written later will be lost permanently. Start the restore?"
         };
-        if !args.yes && !crate::live::apply::ask::confirm_in_full(question) {
-            say("Nothing was changed.\n");
-            return Ok(Exit::Stopped);
+        if !confirm(question) {
+            self.messages.write("Nothing was changed.\n");
+            return Err(OperationError::Stopped);
         }
         if let Some(keys) = &keys {
             self.put_keys(&recovery.onto, keys).await?;
@@ -155,52 +152,56 @@ impl RestoreContext {
 
         recovery.save(&self.state).map_err(unusable)?;
         for (index, step) in recovery.steps().iter().enumerate().skip(recovery.done) {
-            say(&format!("{:>2}  {step} ...\n", index + 1));
+            self.messages
+                .write(&format!("{:>2}  {step} ...\n", index + 1));
             self.carry_out(&recovery, step).await?;
             recovery.advance(&self.state).map_err(unusable)?;
         }
         self.await_service(&recovery).await?;
         let kept = recovery.close(&self.state).map_err(unusable)?;
-        say(&format!(
+        self.messages.write(&format!(
             "{} serves the API again, as the only control plane node. The machines keep the old \
              data in {RESTORE}/{}, and {} has a record of the restore\n",
             recovery.onto,
             recovery.id,
             kept.display()
         ));
-        Ok(Exit::Fine)
+        Ok(())
     }
 
     /// Continues an interrupted restore as it was decided.
     fn resume(
         &self,
-        args: &EtcdRestoreArgs,
+        options: &RestoreOptions,
         recovery: RestoreProgress,
     ) -> Result<RestoreProgress, RestoreError> {
         if recovery.cluster != self.name {
             return Err(RestoreError::OtherCluster(recovery.cluster));
         }
-        if !options_match(args, &recovery) {
+        if !options_match(options, &recovery) {
             return Err(RestoreError::AlreadyDecided {
                 onto: recovery.onto,
                 deletable: (recovery.done == 0).then(|| RestoreProgress::file(&self.state)),
             });
         }
-        say("Resuming an interrupted restore with its original options.\n");
+        self.messages
+            .write("Resuming an interrupted restore with its original options.\n");
         Ok(recovery)
     }
 }
 
 /// Whether the options ask for nothing other than the interrupted restore does.
-fn options_match(args: &EtcdRestoreArgs, recovery: &RestoreProgress) -> bool {
+fn options_match(options: &RestoreOptions, recovery: &RestoreProgress) -> bool {
     let is_target = |name: Option<&str>| name.is_none_or(|name| name == recovery.onto.as_str());
-    let (survivor, onto) = (args.survivor.as_deref(), args.onto.as_deref());
+    let (survivor, onto) = (options.survivor.as_deref(), options.onto.as_deref());
     match &recovery.source {
-        EtcdRestoreSource::Disk => args.snapshot.is_none() && onto.is_none() && is_target(survivor),
+        EtcdRestoreSource::Disk => {
+            options.snapshot.is_none() && onto.is_none() && is_target(survivor)
+        }
         EtcdRestoreSource::Snapshot(chosen) => {
             let absolute = |path: &PathBuf| std::path::absolute(path).ok();
             let is_chosen = |path: &PathBuf| absolute(path) == absolute(chosen);
-            survivor.is_none() && is_target(onto) && args.snapshot.as_ref().is_none_or(is_chosen)
+            survivor.is_none() && is_target(onto) && options.snapshot.as_ref().is_none_or(is_chosen)
         }
     }
 }
@@ -220,4 +221,19 @@ fn script(recovery: &RestoreProgress) -> String {
         ));
     }
     text
+}
+
+/// What a snapshot of etcd does not do for a storage system.
+pub fn restore_limit(engine: StorageEngine) -> String {
+    let risk = match engine {
+        StorageEngine::Longhorn => {
+            "Longhorn may treat a replica as healthy although it failed after the snapshot"
+        }
+        StorageEngine::RookCeph => {
+            "Rook may look for monitors that were replaced after the snapshot"
+        }
+    };
+    format!(
+        "etcd snapshots do not contain the data of volumes. After a snapshot is restored, {risk}."
+    )
 }

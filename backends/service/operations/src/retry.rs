@@ -19,7 +19,7 @@ const PAUSES: [Duration; 4] = [
 ];
 
 /// Problems with resources that are to be created.
-pub(super) async fn preflight(
+pub(crate) async fn preflight(
     adapter: &dyn ProviderAdapter,
     wanted: &[Arc<Resource>],
 ) -> Vec<PreflightProblem> {
@@ -34,7 +34,7 @@ pub(super) async fn preflight(
 }
 
 /// All clusters that have resources at a provider.
-pub(super) async fn owners(adapter: &dyn ProviderAdapter) -> Result<Vec<Owner>, ApiError> {
+pub(crate) async fn owners(adapter: &dyn ProviderAdapter) -> Result<Vec<Owner>, ApiError> {
     for pause in PAUSES {
         let answer = adapter.owners().await;
         let missing = answer

@@ -1,11 +1,11 @@
-//! Lets the machines measure, and collects their samples.
+//! Measures round-trip times between all nodes over the mesh, and turns them into rows of a data file.
 
-use super::{MeasuredNode, RttSamples};
-use crate::args::MeasureRttArgs;
-use crate::live::world::LiveWorld;
-use crate::terminal;
-use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
+use crate::world::RealWorld;
+use quorate_manifest::manifest::{Distance, Manifest, Place, ProviderKind};
 use quorate_manifest::time::Span;
+use quorate_manifest::units::Duration;
+use quorate_model::catalog::{COLUMNS, csv_line, place_pair};
+use quorate_model::mesh::MeshPeer;
 use quorate_model::resource::ResourceId;
 use quorate_state::StateStore;
 use std::collections::BTreeMap;
@@ -17,26 +17,59 @@ use tokio::task::JoinSet;
 /// How many machines measure at the same time. More would disturb each other's results.
 const MACHINES_AT_ONCE: usize = 8;
 
-/// The samples that machines returned.
-#[derive(Default)]
-pub(super) struct RttReplies {
-    pub(super) samples: RttSamples,
-    /// Machines that measured nothing, and why.
-    pub(super) silent: Vec<(ResourceId, String)>,
-    /// Pairs of machines with missing samples, and how many came back.
-    pub(super) lost: Vec<(ResourceId, ResourceId, usize)>,
+/// A place, as data files name it.
+pub type MeasuredPlace = (ProviderKind, String);
+
+/// Samples by pair of places, the smaller one first.
+pub type RttSamples = BTreeMap<(MeasuredPlace, MeasuredPlace), Vec<Span>>;
+
+/// A node that is in the mesh.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct MeasuredNode {
+    /// Its machine.
+    pub machine: ResourceId,
+    /// Its address in the mesh.
+    pub address: Ipv4Addr,
+    /// Its provider and region.
+    pub at: MeasuredPlace,
 }
 
-pub(super) async fn sampled(
-    args: &MeasureRttArgs,
-    world: &LiveWorld,
+/// Nodes whose pool is in the manifest, with their places.
+pub fn nodes(manifest: &Manifest, peers: &[MeshPeer]) -> Vec<MeasuredNode> {
+    let spec = &manifest.spec;
+    let node = |peer: &MeshPeer| {
+        let pool = peer.machine.as_str().split('/').nth(1)?;
+        let pool = spec.node_pools.iter().find(|known| known.name == pool)?;
+        let provider = spec.providers.iter().find(|p| p.name == pool.provider)?;
+        let region = pool.region.as_ref().unwrap_or(&pool.provider);
+        Some(MeasuredNode {
+            machine: peer.machine.clone(),
+            address: peer.address,
+            at: (provider.kind, region.clone()),
+        })
+    };
+    peers.iter().filter_map(node).collect()
+}
+
+/// The samples that machines returned.
+#[derive(Default)]
+pub struct RttReplies {
+    /// The round-trip times of all machines.
+    pub samples: RttSamples,
+    /// Machines that measured nothing, and why.
+    pub failed: Vec<(ResourceId, String)>,
+    /// Pairs of machines with missing samples, and how many came back.
+    pub lost: Vec<(ResourceId, ResourceId, usize)>,
+}
+
+/// Lets each node take this number of samples to every other one.
+pub async fn sampled(
+    world: &RealWorld,
     store: &StateStore,
     nodes: &[MeasuredNode],
+    samples: u32,
+    node_done: impl Fn(),
 ) -> RttReplies {
-    let bar = bar(
-        nodes.len() as u64,
-        !args.no_progress && terminal::is_interactive(),
-    );
     let addresses: Arc<[_]> = world.addresses(store).into();
     let permits = Arc::new(Semaphore::new(MACHINES_AT_ONCE));
     let mut tasks = JoinSet::new();
@@ -45,7 +78,6 @@ pub(super) async fn sampled(
         let others: Vec<_> = others.map(|other| other.address).collect();
         let (hosts, machine) = (Arc::clone(&world.hosts), node.machine.clone());
         let (addresses, permits) = (Arc::clone(&addresses), Arc::clone(&permits));
-        let samples = args.samples;
         tasks.spawn(async move {
             let _permit = permits.acquire().await.expect("it is never closed");
             let found = hosts
@@ -58,20 +90,20 @@ pub(super) async fn sampled(
     while let Some(done) = tasks.join_next().await {
         let (index, answer) = done.expect("measuring does not panic");
         let node = &nodes[index];
-        bar.inc(1);
+        node_done();
         match answer {
-            Ok(answer) => found.take(args.samples, node, nodes, answer),
-            Err(fault) => found.silent.push((node.machine.clone(), fault.to_string())),
+            Ok(answer) => found.take(samples, node, nodes, answer),
+            Err(fault) => found.failed.push((node.machine.clone(), fault.to_string())),
         }
     }
-    bar.finish_and_clear();
-    found.silent.sort();
+    found.failed.sort();
     found.lost.sort();
     found
 }
 
 impl RttReplies {
-    pub(super) fn take(
+    /// Adds the samples of one node, which was asked for `wanted` of them for each peer.
+    pub fn take(
         &mut self,
         wanted: u32,
         from: &MeasuredNode,
@@ -94,14 +126,40 @@ impl RttReplies {
     }
 }
 
-fn bar(total: u64, shown: bool) -> ProgressBar {
-    if !shown {
-        return ProgressBar::hidden();
-    }
-    let style = ProgressStyle::with_template("{bar:24} {pos}/{len} machines measured");
-    let style = style
-        .expect("the template is well-formed")
-        .progress_chars("━━─");
-    ProgressBar::with_draw_target(Some(total), ProgressDrawTarget::stderr_with_hz(4))
-        .with_style(style)
+/// The sample at a quantile, which is given in thousandths.
+pub fn quantile(sorted: &[Span], permille: usize) -> Span {
+    assert!(!sorted.is_empty(), "a pair without samples has no row");
+    let rank = (sorted.len() * permille).div_ceil(1_000).max(1);
+    sorted[rank - 1]
+}
+
+/// One row for each pair of places: the median of both directions, and the mean deviation from it.
+pub fn rows(samples: &mut RttSamples, date: &str) -> Vec<Distance> {
+    let row = |((a, b), samples): (&(MeasuredPlace, MeasuredPlace), &mut Vec<Span>)| {
+        samples.sort_unstable();
+        let median = quantile(samples, 500);
+        let off = samples.iter().map(|sample| sample.0.abs_diff(median.0));
+        let jitter = off.sum::<u64>() / samples.len() as u64;
+        let place = |(kind, region): &MeasuredPlace| Place {
+            kind: *kind,
+            region: region.clone(),
+        };
+        Distance {
+            between: [place(a), place(b)],
+            rtt: Duration(median),
+            jitter: Some(Duration(Span(jitter))),
+            statistic: "p50".to_owned(),
+            date: date.to_owned(),
+            source: "measured".to_owned(),
+        }
+    };
+    samples.iter_mut().map(row).collect()
+}
+
+/// The text of the new file: the new rows, and existing rows of other places.
+pub fn file(existing: &[Distance], rows: &[Distance]) -> String {
+    let mut all: BTreeMap<_, _> = existing.iter().map(|row| (place_pair(row), row)).collect();
+    all.extend(rows.iter().map(|row| (place_pair(row), row)));
+    let lines = all.values().map(|row| format!("{}\n", csv_line(row)));
+    format!("{COLUMNS}\n{}", lines.collect::<String>())
 }

@@ -1,7 +1,7 @@
-//! The runtime of the live commands, and how a user stops them.
+//! The asynchronous runtime of operations, and how a user stops them.
 
-use crate::exit::Exit;
-use crate::terminal;
+use crate::error::OperationError;
+use crate::messages::Messages;
 use nix::sys::signal::{SigSet, Signal};
 use quorate_driver::{StopRequests, process_signals};
 use std::sync::Once;
@@ -12,20 +12,24 @@ use std::time::Duration;
 const CLEAN_UP_TIMEOUT: Duration = Duration::from_millis(500);
 
 /// Runs work that only reads, in its own runtime, until it ends or the user stops it.
-pub(crate) fn until_stopped<T>(work: impl Future<Output = T>) -> Result<T, Exit> {
-    block_on(async { unless_stopped(&mut signals()?, work).await })
+pub fn until_stopped<T>(
+    messages: Messages,
+    work: impl Future<Output = T>,
+) -> Result<T, OperationError> {
+    block_on(async { unless_stopped(messages, &mut signals()?, work).await })
 }
 
 /// Runs work that only reads, until it ends or the user stops it. Then the work is dropped at once.
-pub(crate) async fn unless_stopped<T>(
+pub async fn unless_stopped<T>(
+    messages: Messages,
     signals: &mut StopRequests,
     work: impl Future<Output = T>,
-) -> Result<T, Exit> {
+) -> Result<T, OperationError> {
     tokio::select! {
         biased;
         Some(_) = signals.recv() => {
-            terminal::eprint("\nStopped: nothing was changed.\n");
-            Err(Exit::Stopped)
+            messages.write("\nStopped: nothing was changed.\n");
+            Err(OperationError::Stopped)
         }
         done = work => Ok(done),
     }
@@ -33,15 +37,14 @@ pub(crate) async fn unless_stopped<T>(
 
 /// Listens for signals from now on. If that fails, the command must not start, because the user
 /// could not stop it safely.
-pub(crate) fn signals() -> Result<StopRequests, Exit> {
+pub fn signals() -> Result<StopRequests, OperationError> {
     process_signals().map_err(|error| {
-        terminal::eprint(&format!("error: cannot listen for signals: {error}\n"));
-        Exit::Failed
+        OperationError::Failed(format!("cannot listen for signals: {error}").into())
     })
 }
 
 /// Runs a future to its end. Does not wait for its blocking threads, such as name lookups.
-pub(crate) fn block_on<T>(work: impl Future<Output = T>) -> T {
+pub fn block_on<T>(work: impl Future<Output = T>) -> T {
     let runtime = runtime();
     let done = runtime.block_on(work);
     runtime.shutdown_timeout(CLEAN_UP_TIMEOUT);
@@ -67,8 +70,8 @@ fn keep_ctrl_c_from_children() {
     blocked.expect("a thread may block its own signals");
 }
 
-/// The runtime of the live commands.
-pub(crate) fn runtime() -> tokio::runtime::Runtime {
+/// A runtime whose child processes do not receive Ctrl-C.
+pub fn runtime() -> tokio::runtime::Runtime {
     keep_ctrl_c_from_children();
     let runtime = tokio::runtime::Builder::new_multi_thread()
         .enable_all()

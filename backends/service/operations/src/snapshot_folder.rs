@@ -4,6 +4,7 @@
 //! restore the snapshots of the other. So `snapshots` belongs to the first that claims it, and every
 //! other one has `snapshots-UID`.
 
+use quorate_manifest::manifest::{Manifest, SnapshotSchedule};
 use std::fs::{self, File};
 use std::io::Write as _;
 use std::path::{Path, PathBuf};
@@ -13,7 +14,7 @@ const FOLDER: &str = "snapshots";
 const OWNER: &str = "snapshots.uid";
 
 /// The folder in this directory. Without a uid it is the usual one.
-pub(crate) fn of(dir: &Path, uid: Option<u64>) -> PathBuf {
+pub fn of(dir: &Path, uid: Option<u64>) -> PathBuf {
     let owner = fs::read_to_string(dir.join(OWNER)).unwrap_or_default();
     match (u64::from_str_radix(owner.trim(), 16), uid) {
         (Ok(owner), Some(uid)) if owner != uid => dir.join(format!("{FOLDER}-{uid:016x}")),
@@ -22,12 +23,20 @@ pub(crate) fn of(dir: &Path, uid: Option<u64>) -> PathBuf {
 }
 
 /// The same for a cluster that takes snapshots: it gets the usual folder if that is nobody's yet.
-pub(crate) fn claim(dir: &Path, uid: u64) -> PathBuf {
+pub fn claim(dir: &Path, uid: u64) -> PathBuf {
     if let Ok(mut owner) = File::create_new(dir.join(OWNER)) {
         // If nothing can be written here, the first snapshot says so.
         drop(owner.write_all(format!("{uid:016x}\n").as_bytes()));
     }
     of(dir, Some(uid))
+}
+
+/// How many snapshots are kept.
+pub fn kept(manifest: &Manifest) -> usize {
+    let kubernetes = manifest.spec.kubernetes.as_ref();
+    let schedule = kubernetes.map_or_else(SnapshotSchedule::default, |k| k.etcd.snapshots);
+    // Validation already refuses 0.
+    schedule.keep.max(1) as usize
 }
 
 #[cfg(test)]

@@ -6,140 +6,121 @@
 
 mod checks;
 mod design;
-mod result;
 mod watchdog;
 
-use super::checkup;
-use crate::args::ProvidersTestArgs;
-use crate::exit::Exit;
-use crate::live::apply::{self, ask};
-use crate::live::refuse;
-use crate::live::runtime;
-use crate::live::world::{self, LiveWorld, OpenedProviders};
-use crate::read_manifest::read_manifest_of;
-use crate::terminal;
-use checks::CheckResult;
+pub use checks::CheckResult;
+
+use crate::context::ClusterContext;
+use crate::error::OperationError;
+use crate::former_manifests::{LastManifestError, last_manifest};
+use crate::world::{OpenedProviders, RealWorld};
+use crate::{provider_check, runtime, state};
 use quorate_adapter_contract::PreflightProblem;
-use quorate_chaos::report::shell_word;
 use quorate_manifest::manifest::Manifest;
-use quorate_manifest::text::{count_text, plain};
 use quorate_reconcile::engine::Mode;
 use quorate_state::{make_private_dir, random_u64};
-use result::TrialResult;
-use std::path::Path;
 use std::sync::Arc;
 use watchdog::Watchdog;
 
-const COMMAND: &str = "quorate providers test";
-
-/// Runs the test, and prints its result.
-pub(super) fn run(args: &ProvidersTestArgs, as_json: bool) -> Exit {
-    let manifest = match read_manifest_of(&args.wanted) {
-        Ok(manifest) => manifest,
-        Err(exit) => return exit,
-    };
-    let (name, live) = (&manifest.metadata.name, &args.wanted.live);
-    let state = world::local_dir(&world::state_dir(live.state.as_deref(), name), name)
-        .join("providers-test");
-    let Some(trial) =
-        design::trial_manifest(&manifest, &format!("test-{:08x}", random_u64() >> 32))
-    else {
-        return refuse("no provider of the manifest creates machines: leave out `--create`");
-    };
-    let trial = Trial {
-        manifest: Arc::new(trial),
-        of: &manifest,
-        state: &state,
-        agent: live.agent.as_deref(),
-    };
-    terminal::eprint(&trial.announcement());
-    if !args.yes && !ask::confirm_in_full("Create them?") {
-        terminal::eprint("Nothing was changed.\n");
-        return Exit::Stopped;
-    }
-    // What a test has left whose computer was switched off.
-    if !trial.clean_up() {
-        return Exit::Failed;
-    }
-    let watchdog = match make_private_dir(&state).and_then(|()| Watchdog::start(&state)) {
-        Ok(watchdog) => watchdog,
-        Err(error) => {
-            return refuse(&format!(
-                "cannot prepare the deletion in {}: {error}",
-                state.display()
-            ));
-        }
-    };
-    let mut result = TrialResult::default();
-    let tested = trial.test(&mut result);
-    result.is_clean = trial.clean_up();
-    watchdog.dismiss();
-    if let Err(exit) = tested {
-        return exit;
-    }
-    let report = result.json(&trial.manifest);
-    terminal::print(&if as_json {
-        report.clone()
-    } else {
-        result.text(&trial.manifest)
-    });
-    let file = args.report.display();
-    if let Err(error) = std::fs::write(&args.report, report) {
-        return refuse(&format!("{file} cannot be written: {error}"));
-    }
-    terminal::eprint(&format!(
-        "The result was written to {}, without credentials, for use in a bug report.\n",
-        plain(&file.to_string())
-    ));
-    match result.has_passed() {
-        true => Exit::Fine,
-        false => Exit::Failed,
-    }
-}
+/// The command that the state of a test records.
+pub const COMMAND: &str = "quorate providers test";
 
 fn problem_text(problem: &PreflightProblem) -> String {
     format!("{}: {}", problem.what, problem.fix)
 }
 
-struct Trial<'a> {
-    manifest: Arc<Manifest>,
-    /// The user's manifest.
-    of: &'a Arc<Manifest>,
-    state: &'a Path,
-    agent: Option<&'a Path>,
+/// What a test has found.
+#[derive(Default)]
+pub struct TrialResult {
+    /// The checks that have run.
+    pub checks: Vec<CheckResult>,
+    /// Steps that have failed, and problems that are no single provider's.
+    pub problems: Vec<String>,
+    /// Nothing of the test is left at any provider.
+    pub is_clean: bool,
 }
 
-impl Trial<'_> {
-    /// What will be created, and what that costs.
-    fn announcement(&self) -> String {
-        let spec = &self.manifest.spec;
-        let machines = spec.node_pools.iter().map(|pool| {
-            let [kind, region] =
-                [&pool.machine_type, &pool.region].map(|it| it.as_deref().unwrap_or_default());
-            format!("{}: {kind} in {region}", pool.provider)
-        });
-        let records = spec
-            .dns
-            .iter()
-            .map(|dns| format!("{}: the DNS record {}", dns.provider, dns.full_name()));
-        let lines: Vec<_> = machines
-            .chain(records)
-            .map(|it| format!("  {}\n", plain(&it)))
-            .collect();
-        let price = crate::plan::price(None, Some(&self.manifest));
-        let price = price.map(|it| format!("{it} "));
-        format!(
-            "This creates {}, each with a network and a firewall, and deletes everything after \
-             the checks:\n{}{}The test costs at most the price of one hour.\n",
-            count_text(spec.node_pools.len(), "machine"),
-            lines.concat(),
-            price.unwrap_or_default(),
-        )
+impl TrialResult {
+    /// Whether all checks have passed and everything was deleted.
+    pub fn has_passed(&self) -> bool {
+        self.is_clean
+            && self.problems.is_empty()
+            && self.checks.iter().all(|it| it.problem.is_none())
+    }
+}
+
+/// The commands that create and delete the cluster of a test.
+pub trait TrialSteps {
+    /// Applies or destroys a manifest without a question. Also returns the steps that have failed.
+    fn execute(
+        &self,
+        mode: Mode,
+        manifest: &Arc<Manifest>,
+    ) -> (Result<(), OperationError>, Vec<String>);
+
+    /// The command line with which the user can delete the cluster.
+    fn destroy_command(&self) -> String;
+}
+
+/// A test with one real machine at each provider.
+pub struct ProviderTrial<'a> {
+    /// The cluster of the test.
+    pub cluster: ClusterContext,
+    /// The user's manifest.
+    of: &'a Manifest,
+}
+
+impl<'a> ProviderTrial<'a> {
+    /// Designs the test for the user's cluster. None if no provider creates machines.
+    pub fn new(of: &'a ClusterContext) -> Option<Self> {
+        let place = state::local_dir(&of.place, of.name()).join("providers-test");
+        let name = format!("test-{:08x}", random_u64() >> 32);
+        let cluster = ClusterContext {
+            manifest: Arc::new(design::trial_manifest(&of.manifest, &name)?),
+            place,
+            agent: of.agent.clone(),
+            messages: of.messages,
+        };
+        Some(Self {
+            cluster,
+            of: &of.manifest,
+        })
+    }
+
+    /// Creates the machines, checks them and deletes them.
+    pub fn run(&self, steps: &impl TrialSteps) -> Result<TrialResult, OperationError> {
+        // What a test has left whose computer was switched off.
+        if !self.clean_up(steps) {
+            return Err(OperationError::Reported);
+        }
+        let state = &self.cluster.place;
+        let watchdog = make_private_dir(state).and_then(|()| Watchdog::start(state));
+        let watchdog = watchdog.map_err(|error| {
+            let text = format!(
+                "cannot prepare the deletion in {}: {error}",
+                state.display()
+            );
+            OperationError::Failed(text.into())
+        })?;
+        let mut result = TrialResult::default();
+        let tested = self.test(steps, &mut result);
+        let tested = tested.map_err(|error| error.report(self.cluster.messages));
+        result.is_clean = self.clean_up(steps);
+        watchdog.dismiss();
+        tested.map(|()| result)
     }
 
     /// Creates the machines and checks them. An error means that the test was stopped.
-    fn test(&self, result: &mut TrialResult) -> Result<(), Exit> {
-        let opened = match OpenedProviders::open(&self.manifest, None, self.agent) {
+    fn test(
+        &self,
+        steps: &impl TrialSteps,
+        result: &mut TrialResult,
+    ) -> Result<(), OperationError> {
+        let opened = match OpenedProviders::open(
+            &self.cluster.manifest,
+            None,
+            self.cluster.agent.as_deref(),
+        ) {
             Ok(opened) => opened,
             Err(problems) => {
                 result.problems.extend(problems.iter().map(problem_text));
@@ -149,9 +130,10 @@ impl Trial<'_> {
         result
             .problems
             .extend(opened.problems.iter().map(problem_text));
-        for (provider, problems) in
-            runtime::until_stopped(checkup::test_all(&self.manifest, opened))?
-        {
+        for (provider, problems) in runtime::until_stopped(
+            self.cluster.messages,
+            provider_check::test_all(&self.cluster.manifest, opened),
+        )? {
             let texts: Vec<_> = problems.iter().map(problem_text).collect();
             let outcome = texts
                 .is_empty()
@@ -164,16 +146,11 @@ impl Trial<'_> {
         if !result.problems.is_empty() || result.checks.iter().any(|it| it.problem.is_some()) {
             return Ok(());
         }
-        let (exit, undone) = apply::unasked(
-            COMMAND,
-            Mode::Apply,
-            &self.manifest,
-            (self.state, self.agent),
-        );
+        let (applied, undone) = steps.execute(Mode::Apply, &self.cluster.manifest);
         result.problems.extend(undone);
-        match exit {
-            Exit::Stopped => return Err(exit),
-            Exit::Failed if result.problems.is_empty() => result
+        match applied {
+            Err(OperationError::Stopped) => return applied,
+            Err(_) if result.problems.is_empty() => result
                 .problems
                 .push("the test resources could not be created".to_owned()),
             _ => {}
@@ -182,44 +159,39 @@ impl Trial<'_> {
         Ok(())
     }
 
-    fn check(&self) -> Result<Vec<CheckResult>, Exit> {
-        let store = world::open_state(self.state, &self.manifest.metadata.name, COMMAND);
-        let store = store.map_err(|error| refuse(&error))?;
-        let inventory = store.inventory().map_err(|error| refuse(&error))?;
-        let mut manifest = Manifest::clone(&self.manifest);
+    fn check(&self) -> Result<Vec<CheckResult>, OperationError> {
+        let store = self.cluster.lock_state(COMMAND)?;
+        let inventory = store.inventory()?;
+        let mut manifest = Manifest::clone(&self.cluster.manifest);
         manifest
             .spec
             .kubernetes
             .clone_from(&self.of.spec.kubernetes);
-        let world =
-            LiveWorld::open(&Arc::new(manifest), Some(&store), self.agent).map_err(|problems| {
-                world::print_problems(&problems);
-                Exit::Failed
-            })?;
-        terminal::eprint("Checking the machines.\n");
+        let world = RealWorld::open(
+            &Arc::new(manifest),
+            Some(&store),
+            self.cluster.agent.as_deref(),
+        )
+        .map_err(OperationError::Problems)?;
+        self.cluster.messages.write("Checking the machines.\n");
         runtime::block_on(async {
             let mut signals = runtime::signals()?;
             tokio::select! {
-                _ = signals.recv() => Err(Exit::Stopped),
+                _ = signals.recv() => Err(OperationError::Stopped),
                 results = checks::check_all(Arc::new(world), inventory) => Ok(results),
             }
         })
     }
 
     /// Deletes the cluster of the state, and then the state. Whether nothing is left.
-    fn clean_up(&self) -> bool {
-        let store = world::journal_state(self.state).map_err(world::LastManifestError::Store);
-        let last = store.and_then(|store| store.as_ref().map_or(Ok(None), world::last_manifest));
+    fn clean_up(&self, steps: &impl TrialSteps) -> bool {
+        let store = state::read_state(&self.cluster.place).map_err(LastManifestError::Store);
+        let last = store.and_then(|store| store.as_ref().map_or(Ok(None), last_manifest));
         let problems = match last {
             Err(error) => vec![error.to_string()],
             Ok(None) => Vec::new(),
-            Ok(Some(last)) => match apply::unasked(
-                COMMAND,
-                Mode::Destroy,
-                &Arc::new(last),
-                (self.state, self.agent),
-            ) {
-                (Exit::Fine, _) => Vec::new(),
+            Ok(Some(last)) => match steps.execute(Mode::Destroy, &Arc::new(last)) {
+                (Ok(()), _) => Vec::new(),
                 (_, undone) => undone
                     .into_iter()
                     .chain(["the deletion did not complete".to_owned()])
@@ -228,16 +200,15 @@ impl Trial<'_> {
         };
         if problems.is_empty() {
             // It may not exist.
-            drop(std::fs::remove_dir_all(self.state));
+            drop(std::fs::remove_dir_all(&self.cluster.place));
             return true;
         }
-        let state = shell_word(&self.state.to_string_lossy());
-        world::print_problems(&[PreflightProblem {
+        self.cluster.messages.problems(&[PreflightProblem {
             what: format!(
                 "test machines may still exist and incur charges: {}",
                 problems.join("; ")
             ),
-            fix: format!("run `quorate destroy --state {state}`"),
+            fix: format!("run `{}`", steps.destroy_command()),
         }]);
         false
     }

@@ -3,15 +3,11 @@
 //! It only reads the state, so it also works while `quorate run` has that. Whatever fails here is left to the plan that
 //! follows, which reports it.
 
-use crate::args::TrafficArgs;
-use crate::live::apply::ask;
-use crate::live::runtime;
-use crate::live::world::{self, LiveWorld};
-use crate::read_manifest::read_manifest_quietly;
+use crate::context::ClusterContext;
+use crate::{runtime, state};
 use quorate_manifest::manifest::{Manifest, NodePool, Role};
 use quorate_model::mesh::MeshPeer;
 use quorate_model::resource::ResourceId;
-use std::io::{self, IsTerminal as _};
 use std::net::Ipv4Addr;
 use std::sync::Arc;
 use std::time::Duration;
@@ -22,17 +18,18 @@ use tokio::time::timeout;
 const LIMIT: Duration = Duration::from_secs(10);
 
 /// Returns how many witnesses have the news, and how many there are. None if no witness was asked.
-pub(super) fn tell(args: &TrafficArgs) -> Option<(usize, usize)> {
-    let (manifest, live) = (read_manifest_quietly(&args.wanted)?, &args.wanted.live);
+pub fn tell(
+    context: &ClusterContext,
+    confirm: impl FnOnce(&str) -> bool,
+) -> Option<(usize, usize)> {
+    let manifest = &context.manifest;
     manifest.spec.failover.filter(|it| it.endpoints)?;
-    let dir = world::state_dir(live.state.as_deref(), &manifest.metadata.name);
-    let store = world::journal_state(&dir).ok()??;
-    let world = LiveWorld::open(&manifest, Some(&store), live.agent.as_deref()).ok()?;
-    let (witnesses, avoided) = witnesses_and_avoided(&manifest, &world.peers());
+    let store = state::read_state(&context.place).ok()??;
+    let world = context.open_world(Some(&store)).ok()?;
+    let (witnesses, avoided) = witnesses_and_avoided(manifest, &world.peers());
     let question =
         "Change the endpoints of Services now, before the plan for load balancers and DNS records?";
-    let agrees = || args.yes || (io::stdin().is_terminal() && ask::agrees(question));
-    if witnesses.is_empty() || !agrees() {
+    if witnesses.is_empty() || !confirm(question) {
         return None;
     }
     let news = Arc::new((world.addresses(&store), avoided));

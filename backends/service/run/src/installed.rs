@@ -1,20 +1,14 @@
 //! `quorate standby`: the service without a file. It takes its manifest from the state, and ends when another command
 //! asks for that. Its unit starts it again. A restarted `quorate run` falls back on the same manifest.
 
-use super::{ServiceRequest, refuse, standby};
-use crate::args::{
-    ClusterArgs, DEFAULT_INTERVAL_S, DEFAULT_NOTICE_S, LiveArgs, RunArgs, StandbyArgs,
-};
-use crate::exit::Exit;
-use crate::live::apply::RECOVER_COMMAND;
-use crate::live::runtime;
-use crate::live::world::{self, LiveWorld};
-use crate::terminal;
-use quorate_bucket::BucketUrl;
+use crate::requests::ServiceRequest;
 use quorate_driver::StopRequest;
-use quorate_manifest::manifest::{DEFAULT_PATIENCE_S, Manifest};
+use quorate_manifest::manifest::Manifest;
 use quorate_model::call::{ApiError, ErrorClass};
 use quorate_model::observation::Observation;
+use quorate_operations::recover::RECOVER_COMMAND;
+use quorate_operations::world::RealWorld;
+use quorate_operations::{Messages, OperationError};
 use quorate_reconcile::engine::Mode;
 use quorate_reconcile::seam::EngineExit;
 use quorate_state::{LockHolder, PROGRAM, RunRecord, StateStore, StoreError};
@@ -27,12 +21,9 @@ use tokio::sync::mpsc::UnboundedSender;
 /// Running steps get so long before the state is given away. The next holder continues them.
 const HANDOVER: Duration = Duration::from_secs(20);
 
-/// Each start reads the whole state, so one that may not act is in no hurry with the next.
-const IDLE: Duration = Duration::from_secs(300);
-
 /// Why a standby has no manifest to keep.
 #[derive(Debug, thiserror::Error)]
-pub(super) enum StandbyError {
+pub enum StandbyError {
     #[error(transparent)]
     Store(#[from] StoreError),
     #[error(transparent)]
@@ -45,7 +36,7 @@ pub(super) enum StandbyError {
 
 /// Why a standby does not continue the last accepted run.
 #[derive(Debug, thiserror::Error)]
-pub(super) enum WaitReason {
+pub enum WaitReason {
     #[error("the state was last used by Quorate {0}, and this is {PROGRAM}")]
     OtherRelease(String),
     #[error("the manifest has no standbys")]
@@ -72,52 +63,14 @@ impl WaitReason {
     }
 }
 
-pub(crate) fn run(args: &StandbyArgs) -> Exit {
-    if !BucketUrl::is_meant(&args.state) {
-        return refuse("a standby needs the state in a bucket: `--state s3://BUCKET/PREFIX`");
-    }
-    let store = match StateStore::open_read_only(&args.state) {
-        Ok(store) => store,
-        Err(error) => return refuse(&error),
-    };
-    let manifest = match manifest_in(&store) {
-        Ok(manifest) if args.check => return runtime::block_on(check(&manifest, &store)),
-        Ok(manifest) => manifest,
-        Err(why) => {
-            drop(store);
-            let exit = refuse(&why);
-            std::thread::sleep(if args.check { Duration::ZERO } else { IDLE });
-            return exit;
-        }
-    };
-    drop(store);
-    let live = LiveArgs {
-        state: Some(args.state.clone()),
-        agent: None,
-        data: None,
-    };
-    let args = RunArgs {
-        wanted: ClusterArgs {
-            file: args.state.clone(),
-            live,
-            cluster: None,
-        },
-        interval: DEFAULT_INTERVAL_S,
-        patience: DEFAULT_PATIENCE_S,
-        notice: DEFAULT_NOTICE_S,
-        listen: args.listen,
-        unit: false,
-    };
-    runtime::runtime().block_on(standby::serve(&args, manifest, LockHolder::STANDBY))
-}
-
 /// Returns the manifest to keep, and sees to it that the service stops when another command asks for the state.
-pub(super) fn take_over(
+pub(crate) fn take_over(
     store: &StateStore,
     requests: UnboundedSender<ServiceRequest>,
+    messages: Messages,
 ) -> Result<Arc<Manifest>, StandbyError> {
     store.when_wanted(move || {
-        terminal::eprint("another command has requested the state lock\n");
+        messages.write("another command has requested the state lock\n");
         std::thread::spawn(move || {
             while requests
                 .send(ServiceRequest::Stop(StopRequest::Terminate))
@@ -127,12 +80,12 @@ pub(super) fn take_over(
             }
         });
     });
-    terminal::eprint(&waiting_note(store));
-    manifest_in(store)
+    messages.write(&waiting_note(store));
+    standby_manifest(store)
 }
 
 /// Says that standbys wait after a stopped `apply`. Empty if they do not.
-pub(in crate::live) fn waiting_note(store: &StateStore) -> String {
+pub fn waiting_note(store: &StateStore) -> String {
     match last_accepted(store) {
         Ok((manifest, Some(why @ WaitReason::Stopped))) if manifest.spec.standbys.is_some() => {
             format!(
@@ -145,7 +98,7 @@ pub(in crate::live) fn waiting_note(store: &StateStore) -> String {
 }
 
 /// The last accepted manifest, if a service may continue with it.
-pub(super) fn accepted_manifest(store: &StateStore) -> Option<Arc<Manifest>> {
+pub(crate) fn accepted_manifest(store: &StateStore) -> Option<Arc<Manifest>> {
     let (manifest, wait) = last_accepted(store).ok()?;
     wait.is_none().then_some(manifest)
 }
@@ -159,7 +112,8 @@ fn last_accepted(store: &StateStore) -> Result<(Arc<Manifest>, Option<WaitReason
     Ok((task.manifest, wait))
 }
 
-fn manifest_in(store: &StateStore) -> Result<Arc<Manifest>, StandbyError> {
+/// The manifest that a standby keeps. It is paused if the last change was stopped.
+pub fn standby_manifest(store: &StateStore) -> Result<Arc<Manifest>, StandbyError> {
     let runs = store.runs()?;
     let last = runs.last().ok_or(StandbyError::NothingApplied)?;
 
@@ -195,19 +149,16 @@ fn reason_to_wait(command: &str, mode: Mode, ending: Option<&str>) -> Option<Wai
     }
 }
 
-async fn check(manifest: &Arc<Manifest>, store: &StateStore) -> Exit {
-    let world = match LiveWorld::open(manifest, Some(store), None) {
-        Ok(world) => world,
-        Err(problems) => {
-            world::print_problems(&problems);
-            return Exit::Failed;
-        }
-    };
-    let observed = world.observe().await;
-    match observed.map(|engine| engine.observation().and_then(obstacle)) {
-        Ok(None) => Exit::Fine,
-        Ok(Some(why)) => refuse(&why),
-        Err(error) => refuse(&error),
+/// Checks that a standby on this machine could do its work.
+pub async fn check_standby(
+    manifest: &Arc<Manifest>,
+    store: &StateStore,
+) -> Result<(), OperationError> {
+    let world = RealWorld::open(manifest, Some(store), None).map_err(OperationError::Problems)?;
+    let engine = world.observe().await?;
+    match engine.observation().and_then(obstacle) {
+        None => Ok(()),
+        Some(why) => Err(OperationError::Failed(why.into())),
     }
 }
 

@@ -1,48 +1,48 @@
 //! Opens the world for the service. A changed manifest has to pass what `apply` checks before its first step,
 //! and may need a confirmation. Until then the service goes on with the last one, and so do its repairs.
 
-use super::installed;
-use super::metrics::ServiceMetrics;
-use super::requests::TIME_TO_TAKE;
-use crate::args::RunArgs;
-use crate::live::world::{self, LiveWorld};
-use crate::live::{adopt, apply};
-use crate::terminal;
+use crate::installed;
+use crate::metrics::ServiceMetrics;
+use crate::requests::TIME_TO_TAKE;
+use crate::settings::ServiceSettings;
 use quorate_adapter_contract::PreflightProblem;
 use quorate_manifest::manifest::Manifest;
 use quorate_manifest::time::Span;
+use quorate_operations::world::RealWorld;
+use quorate_operations::{Messages, adopt, preflight};
 use quorate_reconcile::engine::{Mode, Removals};
 use quorate_reconcile::journal::JournalState;
 use quorate_state::StateStore;
 use std::sync::Arc;
 
-type Opened = Result<LiveWorld, Vec<PreflightProblem>>;
+type Opened = Result<RealWorld, Vec<PreflightProblem>>;
 
 /// Opens the world with the newest manifest, or else with the last one whose plans were carried out.
-pub(super) async fn open(
-    args: &RunArgs,
-    (newest, last): (&Arc<Manifest>, Option<&Arc<Manifest>>),
+pub(crate) async fn open(
+    settings: &ServiceSettings,
+    newest: &Arc<Manifest>,
+    last: Option<&Arc<Manifest>>,
     store: &StateStore,
     metrics: &ServiceMetrics,
 ) -> Opened {
     metrics.awaits_confirmation(false);
     let Some(last) = last else {
-        return open_first(args, newest, store, metrics).await;
+        return open_first(settings, newest, store, metrics).await;
     };
     let last = with_pause_of(last, newest);
     if last != *newest {
-        match open_changed(args, newest, store, metrics).await {
+        match open_changed(settings, newest, store, metrics).await {
             Ok(world) => return Ok(world),
-            Err(problems) => report_unused(&problems, metrics),
+            Err(problems) => report_unused(settings, &problems, metrics),
         }
     }
-    open_with(args, &last, store).await
+    open_with(settings, &last, store).await
 }
 
 /// A service that has carried out no plan yet falls back on the last manifest that the state has accepted. That one
 /// may be unusable here, for example because it names credentials of another computer.
 async fn open_first(
-    args: &RunArgs,
+    settings: &ServiceSettings,
     newest: &Arc<Manifest>,
     store: &StateStore,
     metrics: &ServiceMetrics,
@@ -50,21 +50,21 @@ async fn open_first(
     let last = installed::accepted_manifest(store).map(|last| with_pause_of(&last, newest));
     if let Some(last) = last
         && last != *newest
-        && let Ok(fallback) = open_with(args, &last, store).await
+        && let Ok(fallback) = open_with(settings, &last, store).await
     {
-        let changed = open_changed(args, newest, store, metrics).await;
+        let changed = open_changed(settings, newest, store, metrics).await;
         return Ok(changed.unwrap_or_else(|problems| {
-            report_unused(&problems, metrics);
+            report_unused(settings, &problems, metrics);
             fallback
         }));
     }
-    let world = open_with(args, newest, store).await?;
-    let (problems, _) = try_plan(&world).await;
+    let world = open_with(settings, newest, store).await?;
+    let (problems, _) = try_plan(&world, settings.messages).await;
     if !problems.is_empty() && JournalState::replay(&world.journal).created_nothing() {
         return Err(problems);
     }
     // A cluster that exists needs its repairs and snapshots all the same.
-    world::print_problems(&problems);
+    settings.messages.problems(&problems);
     Ok(world)
 }
 
@@ -75,20 +75,26 @@ fn with_pause_of(last: &Manifest, newest: &Manifest) -> Arc<Manifest> {
     Arc::new(last)
 }
 
-fn report_unused(problems: &[PreflightProblem], metrics: &ServiceMetrics) {
-    world::print_problems(problems);
-    terminal::eprint("the changed manifest is not used: the service continues with the last one\n");
+fn report_unused(
+    settings: &ServiceSettings,
+    problems: &[PreflightProblem],
+    metrics: &ServiceMetrics,
+) {
+    settings.messages.problems(problems);
+    settings
+        .messages
+        .write("the changed manifest is not used: the service continues with the last one\n");
     metrics.reloaded(false);
 }
 
 async fn open_changed(
-    args: &RunArgs,
+    settings: &ServiceSettings,
     manifest: &Arc<Manifest>,
     store: &StateStore,
     metrics: &ServiceMetrics,
 ) -> Opened {
-    let world = open_with(args, manifest, store).await?;
-    let (mut problems, removals) = try_plan(&world).await;
+    let world = open_with(settings, manifest, store).await?;
+    let (mut problems, removals) = try_plan(&world, settings.messages).await;
     if let Some(what) = removals.unconfirmed() {
         metrics.awaits_confirmation(true);
         let fix = removals.fix_in_manifest();
@@ -102,15 +108,19 @@ async fn open_changed(
 }
 
 /// Fails if the world has a cluster of this name that the state does not know.
-async fn open_with(args: &RunArgs, manifest: &Arc<Manifest>, store: &StateStore) -> Opened {
-    let agent = args.wanted.live.agent.as_deref();
-    let mut world = LiveWorld::open(manifest, Some(store), agent)?;
+async fn open_with(
+    settings: &ServiceSettings,
+    manifest: &Arc<Manifest>,
+    store: &StateStore,
+) -> Opened {
+    let agent = settings.agent.as_deref();
+    let mut world = RealWorld::open(manifest, Some(store), agent)?;
     if !world.refusals.is_empty() {
         return Err(world.refusals);
     }
-    if args.notice > 0 {
+    if settings.removal_delay > 0 {
         // A change that is taken back in the last second of the notice has to count.
-        world.safeguards.notice = Span::from_secs(args.notice) + TIME_TO_TAKE;
+        world.safeguards.notice = Span::from_secs(settings.removal_delay) + TIME_TO_TAKE;
     }
     let unknown = adopt::unknown_clusters(&world, None).await;
     if unknown.is_empty() {
@@ -121,12 +131,12 @@ async fn open_with(args: &RunArgs, manifest: &Arc<Manifest>, store: &StateStore)
 }
 
 /// What would fail in the first plan, and what it removes. If there can be no plan, the engine says why.
-async fn try_plan(world: &LiveWorld) -> (Vec<PreflightProblem>, Removals) {
+async fn try_plan(world: &RealWorld, messages: Messages) -> (Vec<PreflightProblem>, Removals) {
     let interval = Span::ZERO;
     if let Ok(engine) = world.observe().await
         && let Ok(preview) = engine.preview(Mode::Keep { interval })
     {
-        let problems = apply::preflight(world, &engine, &preview).await;
+        let problems = preflight::preflight(world, &engine, &preview, messages).await;
         return (problems, preview.removals);
     }
     Default::default()

@@ -4,13 +4,13 @@
 
 mod access;
 mod data;
+mod example;
 mod news;
-#[cfg(test)]
-mod reference;
 mod withheld;
 
-pub(super) use access::StateAccess;
-pub(super) use news::NewsWatcher;
+pub(crate) use access::StateAccess;
+pub use example::example_metrics;
+pub(crate) use news::NewsWatcher;
 
 use access::AccessMetrics;
 use data::DataMetrics;
@@ -52,7 +52,7 @@ struct StepLabels {
 }
 
 /// All metrics of the service.
-pub(super) struct ServiceMetrics {
+pub(crate) struct ServiceMetrics {
     registry: Registry,
     calls: Family<CallLabels, Counter>,
     took: Histogram,
@@ -85,7 +85,7 @@ pub(super) struct ServiceMetrics {
 
 impl ServiceMetrics {
     /// All metrics start at zero.
-    pub(super) fn new(interval: Duration) -> Self {
+    pub(crate) fn new(interval: Duration) -> Self {
         let mut registry = Registry::with_prefix("quorate");
         let calls = Family::default();
         registry.register("calls", CALLS, calls.clone());
@@ -156,7 +156,7 @@ impl ServiceMetrics {
     }
 
     /// The metrics in the text format of Prometheus.
-    pub(super) fn text(&self) -> String {
+    pub(crate) fn text(&self) -> String {
         let at = self.snapshot_at.get();
         let age = unix(SystemTime::now()) - at;
         self.snapshot_age.set(if at == 0 { -1 } else { age.max(0) });
@@ -166,12 +166,12 @@ impl ServiceMetrics {
     }
 
     /// Whether nothing is left to do.
-    pub(super) fn is_converged(&self) -> bool {
+    pub(crate) fn is_converged(&self) -> bool {
         self.converged.get() == 1
     }
 
     /// Why the service does not do its work, if so.
-    pub(super) fn stuck(&self) -> Option<String> {
+    pub(crate) fn stuck(&self) -> Option<String> {
         if self.access.is_away() {
             return Some("the state bucket is unavailable: see the log".to_owned());
         }
@@ -198,41 +198,41 @@ impl ServiceMetrics {
     }
 
     /// Records whether the service has its state.
-    pub(super) fn has_access(&self, access: StateAccess) {
+    pub(crate) fn has_access(&self, access: StateAccess) {
         self.count_news(false);
         self.converged.set(0);
         self.access.set(access);
     }
 
     /// Records that the world cannot be opened.
-    pub(super) fn blocked(&self) {
+    pub(crate) fn blocked(&self) {
         self.count_news(true);
         self.converged.set(0);
     }
 
     /// Records that the manifest was read again, and whether it is used.
-    pub(super) fn reloaded(&self, taken: bool) {
+    pub(crate) fn reloaded(&self, taken: bool) {
         let outcome = if taken { "taken" } else { "refused" }.to_owned();
         self.reloads.get_or_create(&StepLabels { outcome }).inc();
     }
 
     /// Records whether a changed manifest is not used because it needs a confirmation.
-    pub(super) fn awaits_confirmation(&self, waits: bool) {
+    pub(crate) fn awaits_confirmation(&self, waits: bool) {
         self.withheld.set_for_manifest(waits);
     }
 
     /// Whether a cluster was observed.
-    pub(super) fn cluster_seen(&self) -> bool {
+    pub(crate) fn cluster_seen(&self) -> bool {
         self.voters.get() > 0
     }
 
     /// Records when the newest snapshot was taken.
-    pub(super) fn has_snapshot(&self, newest: Option<SystemTime>) {
+    pub(crate) fn has_snapshot(&self, newest: Option<SystemTime>) {
         self.snapshot_at.set(newest.map_or(0, unix));
     }
 
     /// Records a scheduled snapshot with its size, or that it failed.
-    pub(super) fn took_snapshot(&self, bytes: Option<u64>) {
+    pub(crate) fn took_snapshot(&self, bytes: Option<u64>) {
         let outcome = if bytes.is_some() { "ok" } else { "failed" }.to_owned();
         self.snapshots.get_or_create(&StepLabels { outcome }).inc();
         if let Some(bytes) = bytes {
@@ -242,7 +242,7 @@ impl ServiceMetrics {
     }
 
     /// Records when the newest snapshot in the bucket was taken.
-    pub(super) fn has_backup(&self, taken: Option<SystemTime>) {
+    pub(crate) fn has_backup(&self, taken: Option<SystemTime>) {
         self.backup_at.set(taken.map_or(0, unix));
     }
 

@@ -1,10 +1,10 @@
 //! Requests to the service from outside: signals, and changes of the manifest's files.
 
-use crate::args::ClusterArgs;
-use crate::input::all_bytes;
+use crate::settings::ManifestFile;
 use quorate_driver::{StopRequest, process_signals};
 use quorate_manifest::time::{Span, Time};
 use quorate_reconcile::engine::SettlingFile;
+use std::sync::Arc;
 use std::time::Duration;
 use tokio::signal::unix::{Signal, SignalKind, signal};
 use tokio::sync::mpsc::UnboundedSender;
@@ -14,23 +14,23 @@ use tokio::time::Instant;
 const FILE_CHECK_INTERVAL: Duration = Duration::from_secs(1);
 
 /// At most so long after its last change a file is taken.
-pub(super) const TIME_TO_TAKE: Span = Span(SettlingFile::QUIET.0 + Span::from_secs(5).0);
+pub(crate) const TIME_TO_TAKE: Span = Span(SettlingFile::QUIET.0 + Span::from_secs(5).0);
 
 /// A request to the service from outside.
-pub(super) enum ServiceRequest {
+pub(crate) enum ServiceRequest {
     Stop(StopRequest),
     Reload,
 }
 
 /// Listens for signals, and watches the manifest's file, if there is one, and those that it extends.
-pub(super) fn watch_requests(
-    file: Option<&ClusterArgs>,
+pub(crate) fn watch_requests(
+    file: Option<Arc<dyn ManifestFile>>,
     sender: UnboundedSender<ServiceRequest>,
 ) -> std::io::Result<()> {
     let mut stops = process_signals()?;
     let hangups = signal(SignalKind::hangup())?;
     if let Some(file) = file {
-        tokio::spawn(watch_file(file.clone(), hangups, sender.clone()));
+        tokio::spawn(watch_file(file, hangups, sender.clone()));
     }
     tokio::spawn(async move {
         while let Some(signal) = stops.recv().await {
@@ -45,13 +45,13 @@ pub(super) fn watch_requests(
 /// Asks for a reload when the file has changed and then stopped changing. With SIGHUP its writer says that it is
 /// complete.
 async fn watch_file(
-    wanted: ClusterArgs,
+    manifest: Arc<dyn ManifestFile>,
     mut hangups: Signal,
     sender: UnboundedSender<ServiceRequest>,
 ) {
     let read = async || {
-        let (file, cluster) = (wanted.file.clone(), wanted.cluster.clone());
-        let read = tokio::task::spawn_blocking(move || all_bytes(&file, cluster.as_deref()));
+        let manifest = Arc::clone(&manifest);
+        let read = tokio::task::spawn_blocking(move || manifest.bytes());
         read.await.ok().flatten()
     };
     let begun = Instant::now();

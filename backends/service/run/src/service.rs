@@ -1,43 +1,27 @@
-//! `quorate run`: a service that keeps a cluster as its manifest describes it.
+//! The service while it has the state.
 //!
 //! It uses the same engine and driver as `apply`. This file adds what a service needs: it reads a
-//! changed manifest, ignores one with mistakes, and reports its state over HTTP.
+//! changed manifest, ignores one with mistakes, and starts a new run when that is needed.
 
-pub(super) mod installed;
-mod metrics;
-mod opening;
-mod renewed_keys;
-mod requests;
-mod snapshots;
-mod standby;
-mod unit;
-mod web;
-
-use crate::args::RunArgs;
-use crate::exit::Exit;
-use crate::live::refuse;
-use crate::live::runtime;
-use crate::live::world::{self, LiveWorld};
-use crate::read_manifest::read_manifest_of;
-use crate::terminal;
-use metrics::ServiceMetrics;
+use crate::metrics::{NewsWatcher, ServiceMetrics};
+use crate::renewed_keys::KeysInUse;
+use crate::requests::ServiceRequest;
+use crate::settings::{ServiceEnd, ServiceSettings};
+use crate::{manifest_choice, snapshots};
 use quorate_driver::{DriveError, RunResult, StopRequest, drive};
 use quorate_manifest::manifest::Manifest;
 use quorate_manifest::text::plain;
 use quorate_manifest::time::Span;
+use quorate_operations::state;
+use quorate_operations::world::RealWorld;
 use quorate_reconcile::engine::{Mode, Task};
 use quorate_reconcile::seam::EngineExit;
 use quorate_state::{StateStore, StoreError};
-use renewed_keys::KeysInUse;
-use requests::{ServiceRequest, watch_requests};
 use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::mpsc::{UnboundedReceiver, unbounded_channel};
 use tokio::time::Instant;
-
-/// What others are told about the process that has the state.
-const COMMAND: &str = "quorate run";
 
 /// The time between two checks whether a run that should end has nothing left to do.
 const REST_CHECK_INTERVAL: Duration = Duration::from_secs(5);
@@ -52,33 +36,18 @@ const TRACE_MAX_AGE: Duration = Duration::from_secs(6 * 3600);
 /// The pause before the next try to open the world.
 const REOPEN_INTERVAL: Duration = Duration::from_secs(30);
 
-/// Runs the service.
-pub(crate) fn run(args: &RunArgs) -> Exit {
-    if args.unit {
-        return unit::print(args);
-    }
-    if args.wanted.file == Path::new("-") {
-        return refuse("the service reads its manifest again when it changes: give it as a file");
-    }
-    let manifest = match read(args) {
-        Ok(manifest) => manifest,
-        Err(exit) => return exit,
-    };
-    runtime::runtime().block_on(standby::serve(args, manifest, COMMAND))
-}
-
-fn read(args: &RunArgs) -> Result<Arc<Manifest>, Exit> {
-    read_manifest_of(&args.wanted)
-}
-
 /// Reads the manifest again. Returns whether it has changed. One with mistakes is ignored.
-fn reload(args: &RunArgs, metrics: &ServiceMetrics, manifest: &mut Arc<Manifest>) -> bool {
+pub(crate) fn reload(
+    settings: &ServiceSettings,
+    metrics: &ServiceMetrics,
+    manifest: &mut Arc<Manifest>,
+) -> bool {
     let refused = |why: &str| {
-        terminal::eprint(&format!("{why}\n"));
+        settings.messages.write(&format!("{why}\n"));
         metrics.reloaded(false);
         false
     };
-    let Ok(read) = read(args) else {
+    let Some(read) = settings.file.as_ref().and_then(|file| file.read()) else {
         return refused("the manifest has errors: the service continues with the last valid one");
     };
     if read.metadata.name != manifest.metadata.name {
@@ -92,44 +61,44 @@ fn reload(args: &RunArgs, metrics: &ServiceMetrics, manifest: &mut Arc<Manifest>
     other
 }
 
-struct Service<'a> {
-    args: &'a RunArgs,
-    manifest: Arc<Manifest>,
-    store: StateStore,
-    metrics: Arc<ServiceMetrics>,
-    requests: UnboundedReceiver<ServiceRequest>,
+/// Reconciles a cluster for as long as it has the state.
+pub(crate) struct Service<'a> {
+    pub(crate) settings: &'a ServiceSettings,
+    pub(crate) manifest: Arc<Manifest>,
+    pub(crate) store: StateStore,
+    pub(crate) metrics: Arc<ServiceMetrics>,
+    pub(crate) requests: UnboundedReceiver<ServiceRequest>,
     /// Set if the service has ended because the bucket with its state does not answer.
-    lost: Option<StoreError>,
+    pub(crate) lost: Option<StoreError>,
 }
 
 /// Why a run of the driver ended.
 enum DriverEnd {
     /// Start again with the current manifest.
     Again,
-    Exit(Exit),
+    Exit(ServiceEnd),
 }
 
 impl Service<'_> {
-    async fn keep(&mut self) -> Exit {
+    pub(crate) async fn keep(&mut self) -> ServiceEnd {
         let mut carried_out = None;
         loop {
-            let manifests = (&self.manifest, carried_out.as_ref());
             let keys = KeysInUse::of(&self.manifest);
             let opened = tokio::select! {
-                opened = opening::open(self.args, manifests, &self.store, &self.metrics) => opened,
+                opened = manifest_choice::open(self.settings, &self.manifest, carried_out.as_ref(), &self.store, &self.metrics) => opened,
                 // The next turn of this loop opens the world with the changed manifest.
                 request = self.requests.recv() => match request {
                     Some(ServiceRequest::Reload) => {
-                        reload(self.args, &self.metrics, &mut self.manifest);
+                        reload(self.settings, &self.metrics, &mut self.manifest);
                         continue;
                     }
-                    Some(ServiceRequest::Stop(_)) | None => return Exit::Fine,
+                    Some(ServiceRequest::Stop(_)) | None => return ServiceEnd::Stopped,
                 },
             };
             let world = match opened {
                 Ok(world) => world,
                 Err(problems) => {
-                    world::print_problems(&problems);
+                    self.settings.messages.problems(&problems);
                     self.metrics.blocked();
                     match self.wait().await {
                         DriverEnd::Again => continue,
@@ -139,9 +108,9 @@ impl Service<'_> {
             };
             // A state that cannot be written also ends the run below, which knows what to do then.
             if let Err(error) = self.store.remember_accounts(&world.logins.accounts()) {
-                terminal::error(&error);
+                self.settings.messages.error(&error);
             }
-            let mut observer = metrics::NewsWatcher::new(Arc::clone(&self.metrics));
+            let mut observer = NewsWatcher::new(Arc::clone(&self.metrics), self.settings.messages);
             let end = self.drive(&world, keys, &mut observer).await;
             if observer.has_planned() {
                 carried_out = Some(Arc::clone(&world.manifest));
@@ -159,34 +128,34 @@ impl Service<'_> {
             () = tokio::time::sleep(REOPEN_INTERVAL) => DriverEnd::Again,
             request = self.requests.recv() => match request {
                 Some(ServiceRequest::Reload) => {
-                    reload(self.args, &self.metrics, &mut self.manifest);
+                    reload(self.settings, &self.metrics, &mut self.manifest);
                     DriverEnd::Again
                 }
-                Some(ServiceRequest::Stop(_)) | None => DriverEnd::Exit(Exit::Fine),
+                Some(ServiceRequest::Stop(_)) | None => DriverEnd::Exit(ServiceEnd::Stopped),
             },
         }
     }
 
     async fn drive(
         &mut self,
-        world: &LiveWorld,
+        world: &RealWorld,
         keys: KeysInUse,
-        observer: &mut metrics::NewsWatcher,
+        observer: &mut NewsWatcher,
     ) -> DriverEnd {
-        let interval = Span::from_secs(self.args.interval);
+        let interval = Span::from_secs(self.settings.interval);
         let task = Task {
-            patience: Span::from_secs(self.args.patience),
+            patience: Span::from_secs(self.settings.repair_timeout),
             ..world.task(Mode::Keep { interval }, None, false)
         };
         let (stop, mut signals) = unbounded_channel();
         let mut stopping = false;
         let state = self.store.path().parent().map(Path::to_owned);
         let state = state.expect("a store is in a directory");
-        let local = world::local_dir_of(&self.store);
-        let metrics = Arc::clone(&self.metrics);
-        let _watching = world.watch();
+        let local = state::local_dir_of(&self.store);
+        let (metrics, messages) = (Arc::clone(&self.metrics), self.settings.messages);
+        let _watching = world.watch(messages);
         let ended = {
-            let snapshots = snapshots::take_when_due(world, &state, &local, &metrics);
+            let snapshots = snapshots::take_when_due(world, &state, &local, &metrics, messages);
             tokio::pin!(snapshots);
             let run = drive(task, &mut self.store, &world.ports, observer, &mut signals);
             tokio::pin!(run);
@@ -209,7 +178,7 @@ impl Service<'_> {
                             let _ended = stop.send(signal);
                         }
                         Some(ServiceRequest::Reload) => {
-                            let other = reload(self.args, &self.metrics, &mut self.manifest);
+                            let other = reload(self.settings, &self.metrics, &mut self.manifest);
                             // A second request would stop running steps at once.
                             if other && !renewed {
                                 renewed = true;
@@ -219,7 +188,7 @@ impl Service<'_> {
                         None => {}
                     },
                     provider = &mut replaced, if !renewed && !stopping => {
-                        terminal::eprint(&format!("provider {} has new credentials\n", plain(&provider)));
+                        messages.line(&format!("provider {provider} has new credentials"));
                         renewed = true;
                         let _ended = stop.send(StopRequest::Terminate);
                     }
@@ -243,23 +212,31 @@ impl Service<'_> {
                 ending: EngineExit::Cancelled,
                 ..
             }) if !stopping => DriverEnd::Again,
-            Ok(_) => DriverEnd::Exit(Exit::Fine),
+            Ok(_) => DriverEnd::Exit(ServiceEnd::Stopped),
             Err(DriveError::Stopped { in_flight }) => {
-                terminal::eprint(&format!(
+                self.settings.messages.write(&format!(
                     "stopped immediately; these calls were running: {}\n",
                     plain(&in_flight.join(", "))
                 ));
-                DriverEnd::Exit(Exit::Stopped)
+                DriverEnd::Exit(ServiceEnd::Interrupted)
             }
-            Err(DriveError::Store(error)) if standby::is_of_bucket(&error) && !stopping => {
+            Err(DriveError::Store(error)) if is_of_bucket(&error) && !stopping => {
                 self.lost = Some(error);
-                DriverEnd::Exit(Exit::Failed)
+                DriverEnd::Exit(ServiceEnd::Failed)
             }
             Err(
                 error @ (DriveError::Store(_)
                 | DriveError::NoAdapter { .. }
                 | DriveError::NoProgress(_)),
-            ) => DriverEnd::Exit(refuse(&error)),
+            ) => DriverEnd::Exit(self.settings.fail(&error)),
         }
     }
+}
+
+/// Whether this process has lost its bucket, and not the state itself.
+pub(crate) fn is_of_bucket(error: &StoreError) -> bool {
+    matches!(
+        error,
+        StoreError::LeaseOver { .. } | StoreError::Objects { .. }
+    )
 }

@@ -2,15 +2,14 @@
 //!
 //! `quorate-cluster` knows how to take one, and which ones to keep.
 
-use super::metrics::ServiceMetrics;
-use crate::live::backup::{self, SnapshotCopies, SnapshotError};
-use crate::live::snapshot_folder;
-use crate::live::world::{self, LiveWorld};
-use crate::terminal;
+use crate::metrics::ServiceMetrics;
 use quorate_cluster::SnapshotDir;
 use quorate_manifest::manifest::SnapshotSchedule;
 use quorate_manifest::text::plain;
 use quorate_model::resource::ResourceId;
+use quorate_operations::backup::{self, EtcdBackups, SnapshotError};
+use quorate_operations::world::RealWorld;
+use quorate_operations::{Messages, snapshot_folder};
 use quorate_state::StateStore;
 use std::net::Ipv4Addr;
 use std::path::{Path, PathBuf};
@@ -22,11 +21,12 @@ const DUE_CHECK_INTERVAL: Duration = Duration::from_secs(10);
 const RETRY_AFTER: Duration = Duration::from_secs(300);
 
 /// Takes snapshots when they are due, for ever.
-pub(super) async fn take_when_due(
-    world: &LiveWorld,
+pub(crate) async fn take_when_due(
+    world: &RealWorld,
     state: &Path,
     local_dir: &Path,
     metrics: &ServiceMetrics,
+    messages: Messages,
 ) {
     let kubernetes = world.manifest.spec.kubernetes.as_ref();
     let schedule = kubernetes.map(|kubernetes| kubernetes.etcd.snapshots);
@@ -36,9 +36,9 @@ pub(super) async fn take_when_due(
     let every = Duration::from_nanos(schedule.every.0.0);
     let name = &world.manifest.metadata.name;
     let folder = snapshot_folder::claim(local_dir, world.uid);
-    let dir = SnapshotDir::new(folder, world::kept(&world.manifest));
+    let dir = SnapshotDir::new(folder, snapshot_folder::kept(&world.manifest));
     let mut failed = None;
-    let mut copying = CopyingToBucket::new(world);
+    let mut uploads = BackupUploads::new(world, messages);
     loop {
         let newest = dir.newest(name).ok().flatten().map(SystemTime::from);
         metrics.has_snapshot(newest);
@@ -57,20 +57,22 @@ pub(super) async fn take_when_due(
                     "the etcd snapshot failed: {}; retrying in {again} s\n",
                     plain(&why.to_string())
                 );
-                terminal::eprint(&text);
+                messages.write(&text);
             }
         }
-        if let Some(copying) = &mut copying
+        if let Some(uploads) = &mut uploads
             && metrics.cluster_seen()
         {
-            copying.copy_newest(world, state, &dir, metrics).await;
+            uploads
+                .upload_newest(world, state, &dir, metrics, messages)
+                .await;
         }
         tokio::time::sleep(DUE_CHECK_INTERVAL).await;
     }
 }
 
 fn addresses(
-    world: &LiveWorld,
+    world: &RealWorld,
     state: &Path,
 ) -> Result<Vec<(ResourceId, Ipv4Addr)>, SnapshotError> {
     let store = StateStore::open_read_only(state)?;
@@ -78,19 +80,19 @@ fn addresses(
 }
 
 /// Copies new snapshots, also those that were taken before a change of membership.
-struct CopyingToBucket {
-    copies: SnapshotCopies,
+struct BackupUploads {
+    backups: EtcdBackups,
     /// The last one that the bucket has.
     copied: Option<PathBuf>,
     failed: Option<Instant>,
 }
 
-impl CopyingToBucket {
-    /// None if the manifest wants no copies.
-    fn new(world: &LiveWorld) -> Option<Self> {
-        match SnapshotCopies::of(&world.manifest, world.uid) {
-            Ok(copies) => copies.map(|copies| Self {
-                copies,
+impl BackupUploads {
+    /// None if the manifest wants no backups.
+    fn new(world: &RealWorld, messages: Messages) -> Option<Self> {
+        match EtcdBackups::of(&world.manifest, world.uid, messages) {
+            Ok(backups) => backups.map(|backups| Self {
+                backups,
                 copied: None,
                 failed: None,
             }),
@@ -99,18 +101,19 @@ impl CopyingToBucket {
                     "etcd snapshots are not backed up: {}\n",
                     plain(&why.to_string())
                 );
-                terminal::eprint(&text);
+                messages.write(&text);
                 None
             }
         }
     }
 
-    async fn copy_newest(
+    async fn upload_newest(
         &mut self,
-        world: &LiveWorld,
+        world: &RealWorld,
         state: &Path,
         from: &SnapshotDir,
         metrics: &ServiceMetrics,
+        messages: Messages,
     ) {
         let Some(cluster) = &world.cluster else {
             return;
@@ -122,7 +125,7 @@ impl CopyingToBucket {
         }
         let taken = from.newest(&world.manifest.metadata.name).ok().flatten();
         let copied = match addresses(world, state) {
-            Ok(addresses) => self.copies.copy_newest(cluster, &addresses, from).await,
+            Ok(addresses) => self.backups.upload_newest(cluster, &addresses, from).await,
             Err(why) => Err(why),
         };
         match copied {
@@ -133,7 +136,7 @@ impl CopyingToBucket {
             Err(why) => {
                 self.failed = Some(Instant::now());
                 let again = RETRY_AFTER.as_secs();
-                terminal::eprint(&format!(
+                messages.write(&format!(
                     "the etcd backup failed: {}; retrying in {again} s\n",
                     plain(&why.to_string())
                 ));

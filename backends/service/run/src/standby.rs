@@ -4,15 +4,15 @@
 //! standby does the health checks of DNS names: they need no journal, and the bucket may be at the very
 //! provider whose addresses have to leave the names.
 
-use super::metrics::{ServiceMetrics, StateAccess};
-use super::{Service, ServiceRequest, installed, refuse, reload, watch_requests, web};
-use crate::args::RunArgs;
-use crate::exit::Exit;
-use crate::live::world::{self, LiveWorld};
-use crate::terminal;
+use crate::metrics::{ServiceMetrics, StateAccess};
+use crate::requests::{ServiceRequest, watch_requests};
+use crate::service::{Service, is_of_bucket, reload};
+use crate::settings::{ServiceEnd, ServiceSettings};
+use crate::{installed, web};
 use quorate_bucket::{BucketUrl, ObjectError};
 use quorate_manifest::manifest::Manifest;
-use quorate_manifest::text::plain;
+use quorate_operations::state;
+use quorate_operations::world::RealWorld;
 use quorate_reconcile::journal::JournalState;
 use quorate_state::{LockError, LockHolder, StateStore, StoreError};
 use std::path::{Path, PathBuf};
@@ -22,39 +22,40 @@ use tokio::sync::mpsc::{UnboundedReceiver, unbounded_channel};
 use tokio::sync::oneshot;
 use tokio::task::JoinSet;
 
+/// What others are told about the process that has the state.
+const COMMAND: &str = "quorate run";
+
 /// The pause before the next try to take the state.
 const RETRY_INTERVAL: Duration = Duration::from_secs(2);
 
-/// Whether this process has lost its bucket, and not the state itself.
-pub(super) fn is_of_bucket(error: &StoreError) -> bool {
-    matches!(
-        error,
-        StoreError::LeaseOver { .. } | StoreError::Objects { .. }
-    )
-}
-
 /// Runs the service whenever it can have the state, until it is stopped.
-pub(super) async fn serve(args: &RunArgs, manifest: Arc<Manifest>, command: &'static str) -> Exit {
-    let (is_installed, (sender, requests)) = (command == LockHolder::STANDBY, unbounded_channel());
-    if let Err(error) = watch_requests((!is_installed).then_some(&args.wanted), sender.clone()) {
-        return refuse(&format!("cannot listen for signals: {error}"));
+pub async fn serve(settings: &ServiceSettings, manifest: Arc<Manifest>) -> ServiceEnd {
+    let (is_installed, messages) = (settings.file.is_none(), settings.messages);
+    let command = if is_installed {
+        LockHolder::STANDBY
+    } else {
+        COMMAND
+    };
+    let (sender, requests) = unbounded_channel();
+    if let Err(error) = watch_requests(settings.file.clone(), sender.clone()) {
+        return settings.fail(&format!("cannot listen for signals: {error}"));
     }
     let mut standby = Standby {
-        args,
+        settings,
         command,
-        place: world::state_dir(args.wanted.live.state.as_deref(), &manifest.metadata.name),
+        place: state::state_dir(settings.state.as_deref(), &manifest.metadata.name),
         manifest,
-        metrics: Arc::new(ServiceMetrics::new(Duration::from_secs(args.interval))),
+        metrics: Arc::new(ServiceMetrics::new(Duration::from_secs(settings.interval))),
         requests,
         known: None,
         checks: None,
         access: None,
     };
-    world::warn_if_unencrypted(&standby.place);
+    state::warn_if_unencrypted(&standby.place, messages);
     // The service that has the state may be on this computer, and have the port until it ends.
-    let mut listening = web::serve(args.listen, Arc::clone(&standby.metrics)).await;
+    let mut listening = web::serve(settings.listen, Arc::clone(&standby.metrics)).await;
     if let (Ok(address), true) = (&listening, BucketUrl::is_meant(&standby.place)) {
-        log(&format!(
+        messages.line(&format!(
             "acquiring the state lock; health is at http://{address}"
         ));
     }
@@ -64,21 +65,21 @@ pub(super) async fn serve(args: &RunArgs, manifest: Arc<Manifest>, command: &'st
             Err(exit) => return exit,
         };
         if is_installed {
-            standby.manifest = match installed::take_over(&store, sender.clone()) {
+            standby.manifest = match installed::take_over(&store, sender.clone(), messages) {
                 Ok(manifest) => manifest,
-                Err(why) => return refuse(&why),
+                Err(why) => return settings.fail(&why),
             };
         }
         if listening.is_err() {
-            listening = web::serve(args.listen, Arc::clone(&standby.metrics)).await;
+            listening = web::serve(settings.listen, Arc::clone(&standby.metrics)).await;
         }
         match &listening {
-            Ok(address) => log(&format!(
+            Ok(address) => messages.line(&format!(
                 "reconciling {} with its manifest; metrics, health and readiness are at \
                  http://{address}",
                 standby.manifest.metadata.name
             )),
-            Err(error) => return refuse(&format!("{}: {error}", args.listen)),
+            Err(error) => return settings.fail(&format!("{}: {error}", settings.listen)),
         }
         standby = match standby.work(store).await {
             Ok(standby) => standby,
@@ -87,12 +88,8 @@ pub(super) async fn serve(args: &RunArgs, manifest: Arc<Manifest>, command: &'st
     }
 }
 
-fn log(text: &str) {
-    terminal::eprint(&format!("{}\n", plain(text)));
-}
-
 struct Standby<'a> {
-    args: &'a RunArgs,
+    settings: &'a ServiceSettings,
     command: &'static str,
     place: PathBuf,
     manifest: Arc<Manifest>,
@@ -108,9 +105,9 @@ struct Standby<'a> {
 
 impl Standby<'_> {
     /// Keeps the cluster until the bucket is lost. Any other end is that of the process.
-    async fn work(self, store: StateStore) -> Result<Self, Exit> {
+    async fn work(self, store: StateStore) -> Result<Self, ServiceEnd> {
         let mut service = Service {
-            args: self.args,
+            settings: self.settings,
             manifest: self.manifest,
             store,
             metrics: Arc::clone(&self.metrics),
@@ -129,7 +126,7 @@ impl Standby<'_> {
         Ok(standby)
     }
 
-    async fn take_state(&mut self) -> Result<StateStore, Exit> {
+    async fn take_state(&mut self) -> Result<StateStore, ServiceEnd> {
         loop {
             let waits = self.access == Some(StateAccess::Standby) && self.known.is_some();
             let open = match waits {
@@ -140,7 +137,7 @@ impl Standby<'_> {
             let take = move |place: &Path| {
                 let mut store = open(place, &name, command)?;
                 if command != LockHolder::STANDBY {
-                    world::renew_identity(&mut store)?;
+                    state::renew_identity(&mut store)?;
                 }
                 Ok(store)
             };
@@ -162,15 +159,15 @@ impl Standby<'_> {
                         source: ObjectError::Refused(_),
                         ..
                     },
-                ) if self.access.is_none() => return Err(refuse(&error)),
+                ) if self.access.is_none() => return Err(self.settings.fail(&error)),
                 Err(error) if is_of_bucket(&error) => self.bucket_is_away(&error),
-                Err(error) => return Err(refuse(&error)),
+                Err(error) => return Err(self.settings.fail(&error)),
             }
             self.until(tokio::time::sleep(RETRY_INTERVAL)).await?;
         }
     }
 
-    async fn another_has_it(&mut self, held: &LockError) -> Result<(), Exit> {
+    async fn another_has_it(&mut self, held: &LockError) -> Result<(), ServiceEnd> {
         self.checks = None;
         let has_uid = |store: &StateStore| {
             let journal = store.journal().unwrap_or_default();
@@ -179,8 +176,10 @@ impl Standby<'_> {
         let read = self.ask(StateStore::open_read_only).await?;
         self.known = read.ok().filter(has_uid).or(self.known.take());
         if self.enter(StateAccess::Standby) {
-            log(&held.to_string());
-            log("This service takes over when the lock is released.");
+            self.settings.messages.line(&held.to_string());
+            self.settings
+                .messages
+                .line("This service takes over when the lock is released.");
         }
         Ok(())
     }
@@ -193,21 +192,28 @@ impl Standby<'_> {
             StoreError::LeaseOver { place } => format!("{} does not respond", place.display()),
             other => other.to_string(),
         };
-        log(&format!("{why}. This service changes nothing, and waits"));
+        self.settings
+            .messages
+            .line(&format!("{why}. This service changes nothing, and waits"));
         self.start_checks();
     }
 
     fn start_checks(&mut self) {
         let Some(known) = &self.known else {
-            return log("health checks of DNS records start after the state has been read");
+            return self
+                .settings
+                .messages
+                .line("health checks of DNS records start after the state has been read");
         };
-        let agent = self.args.wanted.live.agent.as_deref();
-        match LiveWorld::open(&self.manifest, Some(known), agent) {
+        let agent = self.settings.agent.as_deref();
+        match RealWorld::open(&self.manifest, Some(known), agent) {
             Ok(world) => {
-                self.checks = Some(world.watch());
-                log("health checks of DNS records continue");
+                self.checks = Some(world.watch(self.settings.messages));
+                self.settings
+                    .messages
+                    .line("health checks of DNS records continue");
             }
-            Err(problems) => world::print_problems(&problems),
+            Err(problems) => self.settings.messages.problems(&problems),
         }
     }
 
@@ -221,7 +227,7 @@ impl Standby<'_> {
     async fn ask<T: Send + 'static>(
         &mut self,
         question: impl FnOnce(&Path) -> T + Send + 'static,
-    ) -> Result<T, Exit> {
+    ) -> Result<T, ServiceEnd> {
         let (place, (answer, answered)) = (self.place.clone(), oneshot::channel());
         std::thread::spawn(move || drop(answer.send(question(&place))));
         let answer = self.until(answered).await?;
@@ -229,19 +235,19 @@ impl Standby<'_> {
     }
 
     /// Waits for work, and follows signals and the manifest meanwhile.
-    async fn until<T>(&mut self, work: impl Future<Output = T>) -> Result<T, Exit> {
+    async fn until<T>(&mut self, work: impl Future<Output = T>) -> Result<T, ServiceEnd> {
         tokio::pin!(work);
         loop {
             tokio::select! {
                 biased;
                 request = self.requests.recv() => match request {
                     Some(ServiceRequest::Reload) => {
-                        let other = reload(self.args, &self.metrics, &mut self.manifest);
+                        let other = reload(self.settings, &self.metrics, &mut self.manifest);
                         if other && self.access == Some(StateAccess::Away) {
                             self.start_checks();
                         }
                     }
-                    Some(ServiceRequest::Stop(_)) | None => return Err(Exit::Fine),
+                    Some(ServiceRequest::Stop(_)) | None => return Err(ServiceEnd::Stopped),
                 },
                 done = &mut work => return Ok(done),
             }

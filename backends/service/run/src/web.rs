@@ -1,6 +1,6 @@
 //! Serves `/metrics`, `/healthz` and `/readyz` for the service.
 
-use super::metrics::ServiceMetrics;
+use crate::metrics::ServiceMetrics;
 use axum::Router;
 use axum::extract::State;
 use axum::http::StatusCode;
@@ -15,7 +15,7 @@ use tokio::net::TcpListener;
 const OPENMETRICS: &str = "application/openmetrics-text; version=1.0.0; charset=utf-8";
 
 /// Serves in the background until the process ends. Returns the address.
-pub(super) async fn serve(
+pub(crate) async fn serve(
     address: SocketAddr,
     metrics: Arc<ServiceMetrics>,
 ) -> std::io::Result<SocketAddr> {

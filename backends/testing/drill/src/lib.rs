@@ -18,6 +18,7 @@ pub mod machines;
 pub mod observer;
 pub mod plan;
 pub mod run;
+pub mod series;
 pub mod targets;
 pub mod undo_list;
 mod workloads;

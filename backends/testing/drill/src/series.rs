@@ -1,43 +1,55 @@
 //! Runs the drills one after the other, each between checks of the cluster's health.
 
-use super::error::DrillError;
-use super::health::{check_machines, wait_until_healthy};
-use super::permission::ensure_permitted;
-use super::prepare::PreparedDrill;
-use super::undo::{undo_former_drill, undo_list};
-use super::{entry_points, round_trips};
-use crate::args::DrillArgs as Args;
-use crate::input::ScenarioInput;
-use crate::terminal;
+mod entry_points;
+mod error;
+mod health;
+mod permission;
+mod round_trips;
+mod settings;
+mod undo;
+
+pub use entry_points::scenario_for_simulator;
+pub use error::SeriesError;
+pub use round_trips::MeasuredRoundTrips;
+pub use settings::{AllowedMachines, PreparedDrill, SeriesSettings};
+pub use undo::undo_leftovers;
+
+use crate::action::HostProcess;
+use crate::clients;
+use crate::cluster_api::{ClusterApi, ClusterApiError};
+use crate::cluster_observer::SshObserver;
+use crate::http::AdminCredentials;
+use crate::injector::{GuardedEnd, SharedUndoList, guarded};
+use crate::machines::{MachineInjector, process_of};
+use crate::run::DrillRun;
+use health::{check_machines, wait_until_healthy};
+use permission::ensure_permitted;
 use quorate_chaos::outcome::RunOutcome;
-use quorate_drill::action::HostProcess;
-use quorate_drill::clients;
-use quorate_drill::cluster_api::{ClusterApi, ClusterApiError};
-use quorate_drill::cluster_observer::SshObserver;
-use quorate_drill::http::AdminCredentials;
-use quorate_drill::injector::{GuardedEnd, SharedUndoList, guarded};
-use quorate_drill::machines::{MachineInjector, process_of};
-use quorate_drill::run::DrillRun;
-use quorate_driver::{StopRequests, process_signals};
+use quorate_chaos::scenario::Scenario;
 use quorate_manifest::manifest::Role;
 use quorate_manifest::text::plain;
 use quorate_manifest::time::Span;
 use quorate_model::resource::ResourceId;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
+use tokio::sync::mpsc::UnboundedReceiver;
+use undo::{undo_former_drill, undo_list};
 
 /// The results of all drills.
-pub(super) struct DrillResults {
-    pub(super) runs: Vec<RunOutcome>,
-    pub(super) end: SeriesEnd,
+pub struct DrillResults {
+    /// The outcome of each drill that has finished.
+    pub runs: Vec<RunOutcome>,
+    /// How the series has ended.
+    pub end: SeriesEnd,
     /// The version of etcd.
-    pub(super) version: Option<String>,
-    pub(super) paths: round_trips::MeasuredRoundTrips,
+    pub version: Option<String>,
+    /// The round-trip times, for a prediction.
+    pub paths: MeasuredRoundTrips,
 }
 
 /// How a series of drills ended.
 #[derive(Debug, PartialEq, Eq)]
-pub(super) enum SeriesEnd<E = DrillError> {
+pub enum SeriesEnd<E = SeriesError> {
     /// All drills were run.
     Complete,
     /// The user stopped it.
@@ -62,31 +74,29 @@ async fn repeat<T, E>(
     (results, SeriesEnd::Complete)
 }
 
-/// Runs all drills, one after the other.
-pub(super) async fn run_all(
-    args: &Args,
-    input: &ScenarioInput,
+/// Runs all drills, one after the other. Any value from `signals` stops them.
+pub async fn run_all<S>(
+    settings: &SeriesSettings<'_>,
+    scenario: &Scenario,
     ready: &PreparedDrill,
-) -> Result<DrillResults, DrillError> {
-    let mut signals = process_signals().map_err(DrillError::Signals)?;
-    ensure_permitted(ready, args).await?;
+    mut signals: UnboundedReceiver<S>,
+) -> Result<DrillResults, SeriesError> {
+    ensure_permitted(ready, settings).await?;
     let undo_list = undo_list(&ready.dir)?;
     undo_former_drill(ready, &undo_list).await?;
-    let dns = dns(&args.dns_pid)?;
-    let kubeconfig = args.kubeconfig.as_deref();
-    let kubeconfig = kubeconfig.ok_or(DrillError::NoKubeconfig)?;
+    let dns = dns(settings.dns_pids)?;
+    let kubeconfig = settings.kubeconfig.ok_or(SeriesError::NoKubeconfig)?;
     let admin = AdminCredentials::read(kubeconfig)?;
-    let scenario = &input.document.value;
     let (populations, how) =
         entry_points::populations(scenario, &ready.manifest, &ready.targets).await?;
     let key = format!("{:x}", std::process::id());
     let api_addresses = entry_points::api(&ready.manifest, &ready.targets);
-    let writes = clients::expected_writes(&populations, total_duration(args, input));
+    let writes = clients::expected_writes(&populations, total_duration(settings, scenario));
     let api = ClusterApi::new(admin, api_addresses.clone(), key.clone(), writes);
     let api = Arc::new(api);
     let planes = ready.targets.with_role(Role::ControlPlane);
     let members: Vec<ResourceId> = planes.map(|member| member.id.clone()).collect();
-    let hosts = Arc::clone(&ready.world.hosts);
+    let hosts = Arc::clone(&ready.hosts);
     let observer = Arc::new(SshObserver::new(hosts, Arc::clone(&api), &members));
     // Machines may still have to recover from faults that were undone just now.
     wait_until_healthy(&observer, &members).await?;
@@ -96,9 +106,9 @@ pub(super) async fn run_all(
     };
     prepare_namespace(&api).await?;
     let mut paths =
-        round_trips::measure_round_trips(&ready.world.hosts, &ready.targets, &api_addresses).await;
+        round_trips::measure_round_trips(&ready.hosts, &ready.targets, &api_addresses).await;
     let populations = Arc::new(populations);
-    let (runs, end) = repeat(args.repeat, async |number| {
+    let (runs, end) = repeat(settings.repeat, async |number| {
         tokio::select! {
             healthy = wait_until_healthy(&observer, &members) => healthy?,
             Some(_) = signals.recv() => return Ok(None),
@@ -113,9 +123,9 @@ pub(super) async fn run_all(
             populations: Arc::clone(&populations),
             undo_list: Arc::clone(&undo_list),
             name_servers: dns.clone(),
-            seed: args.seed + number,
+            seed: settings.seed + number,
             key: format!("{key}_{number}"),
-            warm_up: Span::from_secs(args.settle),
+            warm_up: Span::from_secs(settings.settle),
             parameters: parameters(version.as_deref(), &how, &paths),
         };
         let done = run_drill(ready, &undo_list, drill, &api, &mut signals).await?;
@@ -127,7 +137,7 @@ pub(super) async fn run_all(
         }))
     })
     .await;
-    clean_up(&api).await;
+    clean_up(ready, &api).await;
     Ok(DrillResults {
         runs,
         end: checked(end, ready).await,
@@ -148,16 +158,16 @@ async fn checked(end: SeriesEnd, ready: &PreparedDrill) -> SeriesEnd {
 }
 
 /// How long clients send requests, in all drills together.
-fn total_duration(args: &Args, input: &ScenarioInput) -> Span {
-    let phases = input.document.value.phases.iter();
+fn total_duration(settings: &SeriesSettings<'_>, scenario: &Scenario) -> Span {
+    let phases = scenario.phases.iter();
     let phases: u64 = phases.map(|phase| phase.duration.0.0).sum();
-    Span(args.repeat * (Span::from_secs(args.settle).0 + phases))
+    Span(settings.repeat * (Span::from_secs(settings.settle).0 + phases))
 }
 
-async fn clean_up(api: &ClusterApi) {
+async fn clean_up(ready: &PreparedDrill, api: &ClusterApi) {
     if let Err(error) = api.clean().await {
         let text = plain(&error.to_string());
-        terminal::eprint(&format!(
+        (ready.log)(&format!(
             "warning: the namespace of the drill could not be deleted: {text}\n"
         ));
     }
@@ -166,7 +176,7 @@ async fn clean_up(api: &ClusterApi) {
 fn parameters(
     version: Option<&str>,
     how: &[String],
-    paths: &round_trips::MeasuredRoundTrips,
+    paths: &MeasuredRoundTrips,
 ) -> Vec<(String, String)> {
     let mut all = vec![("on".to_owned(), "real machines".to_owned())];
     all.extend(version.map(|version| ("etcd".to_owned(), version.to_owned())));
@@ -186,13 +196,13 @@ fn parameters(
 
 /// Runs one drill and undoes its faults. Returns its outcome and how long a request took before the
 /// first fault, or None if the user stopped the drill.
-async fn run_drill(
+async fn run_drill<S>(
     ready: &PreparedDrill,
     undo_list: &SharedUndoList,
     drill: DrillRun<MachineInjector, SshObserver, ClusterApi>,
     api: &Arc<ClusterApi>,
-    signals: &mut StopRequests,
-) -> Result<Option<(RunOutcome, Option<Span>)>, DrillError> {
+    signals: &mut UnboundedReceiver<S>,
+) -> Result<Option<(RunOutcome, Option<Span>)>, SeriesError> {
     let api = Arc::clone(api);
     let work = async move {
         let outcome = drill.play(api.lost_writes()).await;
@@ -203,12 +213,12 @@ async fn run_drill(
     };
     let (ended, left) = guarded(&ready.injector, undo_list, work, stop).await;
     if !left.is_empty() {
-        return Err(DrillError::NotUndone(left));
+        return Err(SeriesError::NotUndone(left));
     }
     match ended {
         GuardedEnd::Done(done) => Ok(Some(done)),
         GuardedEnd::Stopped => Ok(None),
-        GuardedEnd::Panicked(panic) => Err(DrillError::Panicked(panic)),
+        GuardedEnd::Panicked(panic) => Err(SeriesError::Panicked(panic)),
     }
 }
 
@@ -225,18 +235,17 @@ async fn prepare_namespace(api: &ClusterApi) -> Result<(), ClusterApiError> {
     }
 }
 
-fn dns(pids: &[u32]) -> Result<Vec<HostProcess>, DrillError> {
-    let process = |pid: &u32| process_of(*pid).ok_or(DrillError::NoProcess(*pid));
+fn dns(pids: &[u32]) -> Result<Vec<HostProcess>, SeriesError> {
+    let process = |pid: &u32| process_of(*pid).ok_or(SeriesError::NoProcess(*pid));
     pids.iter().map(process).collect()
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::live::runtime;
 
-    #[test]
-    fn failed_drill_keeps_the_results_of_earlier_ones() {
+    #[tokio::test]
+    async fn failed_drill_keeps_the_results_of_earlier_ones() {
         let failed = || SeriesEnd::Failed("the cluster is not healthy".to_owned());
         for (third, runs, expected) in [
             (Ok(Some(2)), 4, SeriesEnd::Complete),
@@ -247,7 +256,7 @@ mod tests {
                 2 => third.clone(),
                 _ => Ok(Some(number)),
             };
-            let (results, end) = runtime::runtime().block_on(repeat(4, drill));
+            let (results, end) = repeat(4, drill).await;
             assert_eq!((results.len(), end), (runs, expected));
         }
     }

@@ -1,11 +1,12 @@
 //! Tests the mesh after an apply, because a mesh that is set up may still lose large packets, or
 //! all.
 
-use crate::live::status::mesh::{self, MeshStatus};
-use crate::live::world::LiveWorld;
+use crate::live::status::mesh;
 use crate::terminal;
 use quorate_driver::{DriveError, RunResult, StopRequests};
 use quorate_manifest::text::plain;
+use quorate_operations::mesh_health::{self, MeshStatus};
+use quorate_operations::world::RealWorld;
 use quorate_reconcile::engine::Mode;
 use quorate_reconcile::seam::EngineExit;
 use std::fmt::Write as _;
@@ -17,7 +18,7 @@ const CHECK_TIMEOUT: Duration = Duration::from_secs(30);
 /// Tests the mesh from every machine after an apply that converged. Returns nothing after other
 /// runs, or if the test takes too long or is stopped.
 pub(super) async fn check_mesh(
-    world: &LiveWorld,
+    world: &RealWorld,
     mode: Mode,
     ended: &Result<RunResult, DriveError>,
     signals: &mut StopRequests,
@@ -36,7 +37,7 @@ pub(super) async fn check_mesh(
         .cloned()
         .collect();
     tokio::select! {
-        views = mesh::views(world, peers, seen) => views,
+        views = mesh_health::test_all(world, peers, seen) => views,
         _ = signals.recv() => Vec::new(),
         () = tokio::time::sleep(CHECK_TIMEOUT) => {
             terminal::eprint("warning: the mesh test timed out; `quorate status` runs \

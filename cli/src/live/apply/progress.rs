@@ -6,7 +6,7 @@ use super::change_counts::ChangeCounts;
 use super::{progress_text, summary};
 use crate::terminal;
 use indicatif::{ProgressBar, ProgressStyle};
-use quorate_driver::{PlanProgress, RunNews, RunObserver};
+use quorate_driver::{PlanProgress, RunNews, RunObserver, is_read_step};
 use quorate_manifest::text::plain;
 use quorate_manifest::time::{Span, Time};
 use quorate_model::call::{ApiError, ErrorClass};
@@ -20,13 +20,13 @@ use tokio::task::AbortHandle;
 const LOG_INTERVAL: Duration = Duration::from_secs(60);
 
 /// Shows a run, and counts what it does.
-pub(super) struct Progress {
+pub(super) struct ProgressDisplay {
     /// None if progress is not shown.
     shown: Option<(Arc<Mutex<ProgressBoard>>, AbortHandle)>,
     counts: ChangeCounts,
 }
 
-impl Progress {
+impl ProgressDisplay {
     /// # Panics
     /// Outside a tokio runtime.
     pub(super) fn new(visible: bool) -> Self {
@@ -63,7 +63,7 @@ fn lock(shown: &Mutex<ProgressBoard>) -> std::sync::MutexGuard<'_, ProgressBoard
     shown.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-impl RunObserver for Progress {
+impl RunObserver for ProgressDisplay {
     fn notify(&mut self, now: Time, news: RunNews<'_>) {
         self.counts.count_news(news);
         if let Some((shown, _)) = &self.shown {
@@ -211,10 +211,4 @@ impl ProgressBoard {
             }
         }
     }
-}
-
-/// Whether a step only reads, judged by its title.
-pub(crate) fn is_read_step(step: &str) -> bool {
-    let reads = ["list ", "probe ", "read ", "await "];
-    reads.iter().any(|verb| step.starts_with(verb))
 }

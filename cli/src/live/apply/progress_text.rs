@@ -2,7 +2,7 @@
 //!
 //! Depends only on the progress and a time. Knows no terminal.
 
-use quorate_driver::{OverdueStep, PlanProgress, StepProgress};
+use quorate_driver::{OverdueStep, PlanProgress, StepProgress, is_read_step};
 use quorate_manifest::text::plain;
 use quorate_manifest::time::{Span, Time};
 use std::fmt::Write as _;
@@ -97,7 +97,7 @@ fn rounded(span: Span) -> Span {
 /// The first steps that wait, each with what it waits for.
 fn waiting_steps(board: &PlanProgress, now: Time) -> Vec<(String, String)> {
     let rows = board.rows().into_iter();
-    let changes = rows.filter(|row| !super::is_read_step(&row.title));
+    let changes = rows.filter(|row| !is_read_step(&row.title));
     let waiting = changes.filter_map(|row| match row.stage {
         StepProgress::Retrying { at, .. } => {
             let left = Span::from_secs(at.since(now).as_secs());

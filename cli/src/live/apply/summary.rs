@@ -3,29 +3,21 @@
 use super::ApplyRequest;
 use super::change_counts::ChangeCounts;
 use crate::exit::Exit;
-use crate::live::status::mesh::MeshStatus;
+use crate::live::STDERR;
 use crate::terminal;
 use quorate_bucket::BucketUrl;
 use quorate_chaos::report::shell_word;
 use quorate_driver::{DriveError, RunResult};
 use quorate_manifest::text::plain;
 use quorate_model::call::{ApiError, ErrorClass};
+use quorate_operations::apply;
+use quorate_operations::mesh_health::MeshStatus;
 use quorate_reconcile::engine::Mode;
 use quorate_reconcile::seam::EngineExit;
 use serde_json::json;
 use std::fmt::Write as _;
 use std::path::Path;
 use std::time::Duration;
-
-/// Reports that something has changed since the plan was shown.
-pub(super) fn explain_stale_plan(shown: u64, found: u64) -> Exit {
-    terminal::eprint(&format!(
-        "error: the plan is stale: the manifest or the cluster has changed since it was shown (plan \
-         {shown:016x}, now {found:016x}); nothing was changed\n  fix: review the new plan and \
-         confirm it\n"
-    ));
-    Exit::Failed
-}
 
 /// Prints how a run ended.
 pub(super) fn print_summary(
@@ -66,7 +58,10 @@ pub(super) fn exit_of(ending: &EngineExit) -> Exit {
         EngineExit::Converged => Exit::Fine,
         EngineExit::Incomplete(_) => Exit::Failed,
         EngineExit::Cancelled => Exit::Stopped,
-        EngineExit::Stale { shown, found } => explain_stale_plan(*shown, *found),
+        EngineExit::Stale { shown, found } => {
+            STDERR.problems(&[apply::stale_plan(*shown, *found)]);
+            Exit::Failed
+        }
     }
 }
 

@@ -1,27 +1,24 @@
 //! Reports of a drill: those of `quorate chaos`, with measured times beside predicted ones.
 
-use super::entry_points;
 use super::error::DrillError;
-use super::round_trips::MeasuredRoundTrips;
 use crate::args::DrillArgs as Args;
 use crate::exit::Exit;
 use crate::input::ScenarioInput;
-use crate::scenario_world;
-use crate::terminal;
+use crate::{scenario_world, terminal};
 use quorate_chaos::outcome::{RunOutcome, RunSeries};
 use quorate_chaos::report::predicted_times::{PredictedTime, predicted_times};
 use quorate_chaos::report::{
     ChaosCampaign, ScenarioRuns, json, junit, page, seeds_to_show, summary,
 };
 use quorate_chaos::run::PreparedScenario;
+use quorate_drill::series::{self, MeasuredRoundTrips};
 use quorate_model::etcd_version::etcd_version;
 use quorate_model::topology::{Topology, TopologyInputs};
 use std::fs::File;
 use std::io::Write as _;
 use std::path::PathBuf;
-use std::sync::Arc;
-use std::sync::Mutex;
 use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Arc, Mutex};
 
 /// The files of the requested reports. They are opened before the drill, so that it does not run in
 /// vain.
@@ -130,7 +127,7 @@ pub(super) fn predict(
         Some(rest.to_owned())
     };
     let labels: Vec<String> = topology.nodes.iter().filter_map(label).collect();
-    let mirrored = entry_points::scenario_for_simulator(scenario, &manifest, &labels, paths);
+    let mirrored = series::scenario_for_simulator(scenario, &manifest, &labels, paths);
     let prepared = PreparedScenario::new(mirrored, &manifests);
     simulate(&prepared, args.predict)
 }

@@ -2,58 +2,56 @@
 
 use super::error::DrillError;
 use crate::args::DrillArgs as Args;
-use crate::live::world::{self, LiveWorld};
+use crate::live::STDERR;
+use crate::terminal;
 use quorate_drill::action::LocalDomain;
 use quorate_drill::machines::MachineInjector;
+use quorate_drill::series::PreparedDrill;
 use quorate_drill::targets::{DrillTargets, KnownAddresses, local_libvirt};
 use quorate_manifest::manifest::Manifest;
 use quorate_model::topology::{Topology, TopologyInputs};
+use quorate_operations::state;
+use quorate_operations::world::RealWorld;
 use quorate_reconcile::journal::JournalState;
 use quorate_state::StateStore;
-use std::path::PathBuf;
 use std::sync::Arc;
 
-/// What a drill works on.
-pub(super) struct PreparedDrill {
-    pub(super) manifest: Arc<Manifest>,
-    pub(super) dir: PathBuf,
-    pub(super) targets: Arc<DrillTargets>,
-    pub(super) injector: Arc<MachineInjector>,
-    pub(super) world: LiveWorld,
-    pub(super) uid: u64,
-}
-
-pub(super) fn ready(manifest: &Arc<Manifest>, args: &Args) -> Result<PreparedDrill, DrillError> {
+pub(super) fn ready(
+    manifest: &Arc<Manifest>,
+    args: &Args,
+) -> Result<(PreparedDrill, RealWorld), DrillError> {
     let cluster = &manifest.metadata.name;
-    let dir = world::state_dir(args.live.state.as_deref(), cluster);
-    let store = world::journal_state(&dir)?;
+    let dir = state::state_dir(args.live.state.as_deref(), cluster);
+    let store = state::read_state(&dir)?;
     let absent = || DrillError::NoState(dir.clone());
     let store = store.ok_or_else(absent)?;
-    let world = LiveWorld::open(manifest, Some(&store), args.live.agent.as_deref());
+    let world = RealWorld::open(manifest, Some(&store), args.live.agent.as_deref());
     let world = world.map_err(|problems| {
-        world::print_problems(&problems);
+        STDERR.problems(&problems);
         DrillError::Reported
     })?;
     let uid = JournalState::replay(&world.journal)
         .uid
         .ok_or_else(absent)?;
-    Ok(PreparedDrill {
+    let drill = PreparedDrill {
         targets: Arc::new(targets(manifest, &store, &world)?),
         injector: Arc::new(MachineInjector::new(
             Arc::clone(&world.hosts),
             manifest.spec.ssh.port,
         )),
         manifest: Arc::clone(manifest),
-        dir: world::local_dir_of(&store),
-        world,
+        dir: state::local_dir_of(&store),
+        hosts: Arc::clone(&world.hosts),
         uid,
-    })
+        log: terminal::eprint,
+    };
+    Ok((drill, world))
 }
 
 fn targets(
     manifest: &Arc<Manifest>,
     store: &StateStore,
-    world: &LiveWorld,
+    world: &RealWorld,
 ) -> Result<DrillTargets, DrillError> {
     let inventory = store.inventory()?;
     let state = JournalState::replay(&world.journal);

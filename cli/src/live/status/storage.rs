@@ -1,11 +1,12 @@
 //! Risks of the replicated storage that the number of copies does not show.
 
 use super::notes::Notes;
-use quorate_manifest::manifest::{Domain, Role, StorageEngine};
+use quorate_manifest::manifest::{Domain, Role};
 use quorate_manifest::text::list_names;
 use quorate_model::call::{CopyState, DataView, VolumeSystem};
 use quorate_model::storage::MONITOR_REST;
 use quorate_model::topology::Topology;
+use quorate_operations::restore::restore_limit;
 use std::collections::BTreeSet;
 
 /// Adds nothing without replicated storage.
@@ -36,21 +37,6 @@ pub(super) fn note(notes: &mut Notes, topology: &Topology, data: &DataView) {
     notes
         .details
         .extend(data.engine.filter(|_| has_volumes).map(restore_limit));
-}
-
-/// What a snapshot of etcd does not do for a storage system.
-pub(crate) fn restore_limit(engine: StorageEngine) -> String {
-    let risk = match engine {
-        StorageEngine::Longhorn => {
-            "Longhorn may treat a replica as healthy although it failed after the snapshot"
-        }
-        StorageEngine::RookCeph => {
-            "Rook may look for monitors that were replaced after the snapshot"
-        }
-    };
-    format!(
-        "etcd snapshots do not contain the data of volumes. After a snapshot is restored, {risk}."
-    )
 }
 
 /// Names the provider, region or zone that has a majority of Ceph's monitors, if there are workers elsewhere.
@@ -96,6 +82,7 @@ fn crowded_monitors(topology: &Topology, data: &DataView) -> Option<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use quorate_manifest::manifest::StorageEngine;
     use quorate_manifest::manifest::load;
     use quorate_model::topology::TopologyInputs;
     use serde_json::{Value, json};

@@ -1,7 +1,7 @@
 //! Checks the files and downloads that a manifest names before the first change, because later steps need them.
 
-use crate::live::world::LiveWorld;
-use crate::terminal;
+use crate::messages::Messages;
+use crate::world::RealWorld;
 use quorate_adapter_contract::PreflightProblem;
 use quorate_hosts::SourceCheck;
 use quorate_manifest::manifest::Packages;
@@ -12,7 +12,11 @@ use quorate_reconcile::plan::{Plan, Step};
 use std::path::Path;
 
 /// Problems with the files that the plan needs.
-pub(super) async fn missing_files(world: &LiveWorld, plan: &Plan) -> Vec<PreflightProblem> {
+pub(super) async fn missing_files(
+    world: &RealWorld,
+    plan: &Plan,
+    messages: Messages,
+) -> Vec<PreflightProblem> {
     let manifest = &world.manifest;
     let installs = |kind: Kind| {
         let mut steps = plan.steps.iter();
@@ -36,7 +40,7 @@ pub(super) async fn missing_files(world: &LiveWorld, plan: &Plan) -> Vec<Preflig
     if plan.steps.iter().any(installs_kubernetes) {
         match world.hosts.check_source(&kubernetes.version).await {
             SourceCheck::Available => {}
-            SourceCheck::Note(text) => terminal::eprint(&format!("note: {}\n", plain(&text))),
+            SourceCheck::Note(text) => messages.write(&format!("note: {}\n", plain(&text))),
             SourceCheck::Refused { what, fix } => found.push(PreflightProblem {
                 what,
                 fix: fix.to_owned(),

@@ -1,11 +1,11 @@
 //! Which copy `quorate recover` restores. It never guesses which cluster of a name is meant: the newest
 //! copy may be that of an empty rehearsal.
 
-use crate::live::joined;
+use crate::messages::joined;
 use quorate_backup::BackupCopy;
 
 /// What the command line and the state say about the copy.
-pub(super) struct CopyWish<'a> {
+pub(super) struct BackupRequest<'a> {
     pub(super) cluster: &'a str,
     pub(super) uid: Option<u64>,
     pub(super) snapshot: Option<&'a str>,
@@ -15,14 +15,14 @@ pub(super) struct CopyWish<'a> {
 
 /// Why no copy was chosen.
 #[derive(Debug, thiserror::Error)]
-pub(super) enum CopyChoiceError {
+pub(super) enum BackupChoiceError {
     #[error("the bucket has no backup of the cluster {0}")]
     NoCopies(String),
     #[error("there is no backup {wanted}; available backups: {}", .names.join(", "))]
     UnknownName { wanted: String, names: Vec<String> },
     #[error("{doubt}: choose one with `--uid UID` or `--snapshot NAME`. The bucket has {}", clusters(.all, *known))]
     Unclear {
-        doubt: CopyDoubt,
+        doubt: BackupDoubt,
         all: Vec<BackupCopy>,
         known: Option<u64>,
     },
@@ -30,7 +30,7 @@ pub(super) enum CopyChoiceError {
 
 /// Why the user has to name the cluster.
 #[derive(Debug, thiserror::Error)]
-pub(super) enum CopyDoubt {
+pub(super) enum BackupDoubt {
     #[error("the backups may belong to several clusters")]
     SeveralClusters,
     #[error("the backups and the state belong to different clusters")]
@@ -45,46 +45,46 @@ pub(super) fn whose(uid: Option<u64>) -> String {
     uid.map_or_else(unknown, |uid| format!("uid {uid:016x}"))
 }
 
-impl CopyWish<'_> {
+impl BackupRequest<'_> {
     /// `all` are sorted by cluster, then by time.
-    pub(super) fn choose(&self, all: &[BackupCopy]) -> Result<BackupCopy, CopyChoiceError> {
+    pub(super) fn choose(&self, all: &[BackupCopy]) -> Result<BackupCopy, BackupChoiceError> {
         let (Some(first), Some(last)) = (all.first(), all.last()) else {
-            return Err(CopyChoiceError::NoCopies(self.cluster.to_owned()));
+            return Err(BackupChoiceError::NoCopies(self.cluster.to_owned()));
         };
         if self.uid.is_some() || self.snapshot.is_some() {
             return self.named(all);
         }
         if first.uid != last.uid {
-            return Err(self.ask(CopyDoubt::SeveralClusters, all));
+            return Err(self.ask(BackupDoubt::SeveralClusters, all));
         }
         if last
             .uid
             .zip(self.known)
             .is_some_and(|(its, own)| its != own)
         {
-            return Err(self.ask(CopyDoubt::OtherCluster, all));
+            return Err(self.ask(BackupDoubt::OtherCluster, all));
         }
         Ok(last.clone())
     }
 
-    fn named(&self, all: &[BackupCopy]) -> Result<BackupCopy, CopyChoiceError> {
+    fn named(&self, all: &[BackupCopy]) -> Result<BackupCopy, BackupChoiceError> {
         let of_cluster = |copy: &&BackupCopy| self.uid.is_none() || copy.uid == self.uid;
-        let copies: Vec<_> = all.iter().filter(of_cluster).collect();
-        let Some(newest) = copies.last() else {
-            return Err(self.ask(CopyDoubt::UnknownUid { uid: self.uid }, all));
+        let backups: Vec<_> = all.iter().filter(of_cluster).collect();
+        let Some(newest) = backups.last() else {
+            return Err(self.ask(BackupDoubt::UnknownUid { uid: self.uid }, all));
         };
         let wanted = self.snapshot.unwrap_or(&newest.name);
-        let found = copies.iter().find(|copy| copy.name == wanted);
+        let found = backups.iter().find(|copy| copy.name == wanted);
         found
             .map(|copy| (*copy).clone())
-            .ok_or_else(|| CopyChoiceError::UnknownName {
+            .ok_or_else(|| BackupChoiceError::UnknownName {
                 wanted: wanted.to_owned(),
-                names: copies.iter().map(|copy| copy.name.clone()).collect(),
+                names: backups.iter().map(|copy| copy.name.clone()).collect(),
             })
     }
 
-    fn ask(&self, doubt: CopyDoubt, all: &[BackupCopy]) -> CopyChoiceError {
-        CopyChoiceError::Unclear {
+    fn ask(&self, doubt: BackupDoubt, all: &[BackupCopy]) -> BackupChoiceError {
+        BackupChoiceError::Unclear {
             doubt,
             all: all.to_vec(),
             known: self.known,
@@ -95,13 +95,13 @@ impl CopyWish<'_> {
 /// The newest copy of each cluster, for people.
 fn clusters(all: &[BackupCopy], known: Option<u64>) -> String {
     let clusters = all.chunk_by(|one, next| one.uid == next.uid);
-    let clusters = clusters.filter_map(|copies| {
-        let BackupCopy { uid, name } = copies.last()?;
+    let clusters = clusters.filter_map(|backups| {
+        let BackupCopy { uid, name } = backups.last()?;
         let own = match uid.is_some() && *uid == known {
             true => ", which matches the state",
             false => "",
         };
-        let count = copies.len();
+        let count = backups.len();
         Some(format!("{name} (newest of {count}, {}{own})", whose(*uid)))
     });
     joined(clusters, "; ")
@@ -111,7 +111,7 @@ fn clusters(all: &[BackupCopy], known: Option<u64>) -> String {
 mod tests {
     use super::*;
 
-    const ANY: CopyWish<'_> = CopyWish {
+    const ANY: BackupRequest<'_> = BackupRequest {
         cluster: "shop",
         uid: None,
         snapshot: None,
@@ -122,27 +122,27 @@ mod tests {
     const REHEARSAL: [(Option<u64>, &str); 2] = [(Some(8), "e"), (Some(8), "f")];
 
     fn chosen(
-        wish: &CopyWish<'_>,
+        wish: &BackupRequest<'_>,
         all: &[[(Option<u64>, &str); 2]],
-    ) -> Result<String, CopyChoiceError> {
-        let copies = all.iter().flatten().map(|(uid, name)| BackupCopy {
+    ) -> Result<String, BackupChoiceError> {
+        let backups = all.iter().flatten().map(|(uid, name)| BackupCopy {
             uid: *uid,
             name: (*name).to_owned(),
         });
-        let chosen = wish.choose(&copies.collect::<Vec<_>>());
+        let chosen = wish.choose(&backups.collect::<Vec<_>>());
         chosen.map(|copy| copy.name)
     }
 
     #[test]
     fn newest_copy_of_the_only_cluster_is_chosen() {
         for known in [None, Some(7)] {
-            let wish = CopyWish { known, ..ANY };
+            let wish = BackupRequest { known, ..ANY };
             assert_eq!(chosen(&wish, &[OLD]).unwrap(), "b");
             assert_eq!(chosen(&wish, &[PRODUCTION]).unwrap(), "d");
         }
         assert!(matches!(
             chosen(&ANY, &[]),
-            Err(CopyChoiceError::NoCopies(_))
+            Err(BackupChoiceError::NoCopies(_))
         ));
     }
 
@@ -154,7 +154,7 @@ mod tests {
         assert!(error.ends_with(listed), "{error}");
         assert!(chosen(&ANY, &[OLD, REHEARSAL]).is_err());
         let known = Some(7);
-        let error = chosen(&CopyWish { known, ..ANY }, &[REHEARSAL]).unwrap_err();
+        let error = chosen(&BackupRequest { known, ..ANY }, &[REHEARSAL]).unwrap_err();
         let error = error.to_string();
         assert!(error.contains("belong to different clusters"), "{error}");
     }
@@ -169,7 +169,7 @@ mod tests {
             (Some(7), Some("e"), None),
             (Some(9), None, None),
         ] {
-            let wish = CopyWish {
+            let wish = BackupRequest {
                 uid,
                 snapshot,
                 ..ANY

@@ -1,11 +1,10 @@
 //! Why a recovery does not begin, or stops.
 
-use super::choice::CopyChoiceError;
-use crate::live::restore::RestoreError;
+use super::choice::BackupChoiceError;
+use crate::restore::RestoreError;
 use quorate_backup::BackupError;
 use quorate_bucket::InvalidBucketUrl;
 use quorate_cluster::EncryptionKeys;
-use quorate_state::StoreError;
 use std::io;
 use std::path::PathBuf;
 
@@ -13,19 +12,15 @@ use std::path::PathBuf;
 #[derive(Debug, thiserror::Error)]
 pub(super) enum RecoverError {
     #[error(transparent)]
-    Store(#[from] StoreError),
-    #[error(transparent)]
     Url(#[from] InvalidBucketUrl),
     #[error(transparent)]
     Bucket(#[from] BackupError),
     #[error(transparent)]
-    Choice(#[from] CopyChoiceError),
+    Choice(#[from] BackupChoiceError),
     #[error(transparent)]
     Restore(#[from] RestoreError),
     #[error("{0}: {1}")]
     File(PathBuf, #[source] io::Error),
-    #[error("the manifest is read several times: give it as a file")]
-    StandardInput,
     #[error("specify the backup bucket with `--from s3://BUCKET/PREFIX`")]
     NoBucket,
     #[error(

@@ -1,7 +1,7 @@
 //! The first part of `quorate recover`: an apply that ends when the first control plane runs, with the
 //! certificate authorities of the lost cluster. Then its data can be restored before others join.
 
-use crate::live::world::LiveWorld;
+use crate::world::RealWorld;
 use quorate_cluster::ClusterAuthorities;
 use quorate_driver::{
     Adapter, Adapters, DriveError, RunObserver, RunResult, StopRequest, StopRequests, drive,
@@ -14,9 +14,10 @@ use std::sync::Arc;
 use tokio::sync::mpsc::{UnboundedSender, unbounded_channel};
 
 /// Runs the task until `kubeadm init` has succeeded.
-pub(super) async fn drive_until_initialised(
-    (task, authorities): (Task, &Arc<ClusterAuthorities>),
-    world: &LiveWorld,
+pub async fn drive_until_initialized(
+    task: Task,
+    authorities: &Arc<ClusterAuthorities>,
+    world: &RealWorld,
     store: &mut StateStore,
     observer: &mut dyn RunObserver,
     signals: &mut StopRequests,
@@ -37,7 +38,7 @@ pub(super) async fn drive_until_initialised(
 }
 
 /// Whether the state knows a cluster that was initialised.
-pub(super) fn is_initialised(store: &StateStore) -> bool {
+pub fn is_initialized(store: &StateStore) -> bool {
     let journal = store.journal().unwrap_or_default();
     JournalState::replay(&journal).initialised
 }
@@ -45,7 +46,7 @@ pub(super) fn is_initialised(store: &StateStore) -> bool {
 /// The adapters of this world. The request to stop is there before the answer of `kubeadm init`, so the
 /// engine starts nothing that follows from it.
 fn stopping_after_init(
-    world: &LiveWorld,
+    world: &RealWorld,
     authorities: &Arc<ClusterAuthorities>,
     stop: &UnboundedSender<StopRequest>,
 ) -> Adapters {

@@ -12,7 +12,7 @@ use std::time::Duration;
 
 /// Why the quorum was not restored.
 #[derive(Debug, thiserror::Error)]
-pub(crate) enum RestoreError {
+pub enum RestoreError {
     #[error(transparent)]
     Store(#[from] StoreError),
     #[error(transparent)]

@@ -1,14 +1,14 @@
 //! Keys for encryption at rest: the Secrets in a snapshot may have other ones than the control plane on
 //! which it is restored.
 
-use super::{RestoreContext, RestoreError, say};
+use super::{RestoreContext, RestoreError};
 use quorate_cluster::{EncryptionKeys, RestoreProgress, RestoredKeys};
 use quorate_model::resource::ResourceId;
 use quorate_node::EtcdRestoreSource;
 use std::path::Path;
 
 /// Reads the file of an old control plane.
-pub(crate) fn read_keys(path: &Path) -> Result<EncryptionKeys, RestoreError> {
+pub fn read_keys(path: &Path) -> Result<EncryptionKeys, RestoreError> {
     let text = std::fs::read(path).map_err(|error| RestoreError::File(path.to_owned(), error))?;
     EncryptionKeys::parse(&text).ok_or_else(|| RestoreError::NoKeysInFile(path.to_owned()))
 }
@@ -43,7 +43,7 @@ impl RestoreContext {
         onto: &ResourceId,
         keys: &RestoredKeys,
     ) -> Result<(), RestoreError> {
-        say(&format!(
+        self.messages.write(&format!(
             "    copying the encryption keys for the Secrets in the snapshot to {onto} ...\n"
         ));
         let put = self.cluster.put_restored_keys(&self.addresses, onto, keys);

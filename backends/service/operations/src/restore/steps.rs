@@ -1,6 +1,6 @@
 //! Carries out the steps of a restore, and waits until the API is served again.
 
-use super::{RestoreContext, RestoreError, say};
+use super::{RestoreContext, RestoreError};
 use quorate_cluster::RestoreProgress;
 use quorate_manifest::text::plain;
 use quorate_model::call::{ApiError, ErrorClass};
@@ -35,7 +35,7 @@ impl RestoreContext {
             if left == 0 || !is_retryable(&fault) {
                 return Err(RestoreError::Step(step.clone(), fault));
             }
-            say(&format!(
+            self.messages.write(&format!(
                 "    {}; retrying in {} s\n",
                 plain(&fault.to_string()),
                 RETRY_INTERVAL.as_secs()
@@ -49,7 +49,7 @@ impl RestoreContext {
         &self,
         recovery: &RestoreProgress,
     ) -> Result<(), RestoreError> {
-        say(&format!(
+        self.messages.write(&format!(
             "    waiting until {} serves the API ...\n",
             recovery.onto
         ));

@@ -1,8 +1,9 @@
 //! Reads and prints what data are left, and has `choice` decide what is restored.
 
 use super::choice::{RestoreRequest, RestoreSources, choose};
-use super::{RestoreContext, RestoreError, say};
-use crate::args::EtcdRestoreArgs;
+use super::{RestoreContext, RestoreError};
+use crate::messages::size;
+use crate::restore::RestoreOptions;
 use quorate_cluster::{RestoreProgress, SnapshotDir, StoredSnapshot, SurveyedMachine};
 use quorate_manifest::text::plain;
 use quorate_model::resource::ResourceId;
@@ -13,44 +14,45 @@ impl RestoreContext {
     /// Reads what data are left, prints them, and decides what to restore.
     pub(super) async fn decide(
         &self,
-        args: &EtcdRestoreArgs,
+        options: &RestoreOptions,
     ) -> Result<RestoreProgress, RestoreError> {
         if self.planes.is_empty() {
             return Err(RestoreError::NoControlPlanes);
         }
         let machines: Vec<_> = self.planes.keys().cloned().collect();
-        say(&format!(
+        self.messages.write(&format!(
             "cluster {}: reading the etcd data of {} control plane nodes\n",
             self.name,
             machines.len()
         ));
         let found = self.cluster.survey(&self.addresses, &machines).await;
-        say(&found.iter().map(shown).collect::<String>());
-        let snapshots = self.snapshots(args.snapshot.as_deref())?;
+        self.messages
+            .write(&found.iter().map(shown).collect::<String>());
+        let snapshots = self.snapshots(options.snapshot.as_deref())?;
         for one in &snapshots {
             let state = one.damage.as_deref().unwrap_or("intact");
-            say(&format!(
+            self.messages.write(&format!(
                 "  {}: {:.0}, revision {}, {}, {}\n",
                 one.path.display(),
                 one.taken,
                 one.revision,
-                crate::live::cluster::size(one.bytes),
+                size(one.bytes),
                 plain(state)
             ));
         }
         let wish = RestoreRequest {
-            snapshot: args.snapshot.is_some(),
-            survivor: args.survivor.as_deref(),
-            onto: args.onto.as_deref(),
-            gone: &args.gone,
-            despite_quorum: args.despite_quorum,
+            snapshot: options.snapshot.is_some(),
+            survivor: options.survivor.as_deref(),
+            onto: options.onto.as_deref(),
+            gone: &options.gone,
+            despite_quorum: options.despite_quorum,
         };
         let given = RestoreSources {
             found: &found,
             snapshot: snapshots.iter().rev().find(|one| one.damage.is_none()),
         };
         let chosen = choose(&given, &wish)?;
-        say(&format!("\n{}\n", plain(&chosen.loss)));
+        self.messages.write(&format!("\n{}\n", plain(&chosen.loss)));
         let reached = |machine: &ResourceId| !chosen.gone.contains(machine);
         let planes = self.planes.clone().into_iter();
         Ok(RestoreProgress {

@@ -1,7 +1,7 @@
 //! The checks of the test's machines and records, once they were created as far as possible.
 
-use crate::live::status::mesh;
-use crate::live::world::LiveWorld;
+use crate::mesh_health;
+use crate::world::RealWorld;
 use quorate_hosts::LinkHealth;
 use quorate_model::call::{ApiError, ErrorClass};
 use quorate_model::graph::{mesh_mtu, record_id};
@@ -21,11 +21,13 @@ const TUNNEL_PAUSE: Duration = Duration::from_secs(3);
 
 /// The result of one check at one provider.
 #[derive(Debug, Serialize)]
-pub(super) struct CheckResult {
-    pub(super) provider: String,
-    pub(super) check: &'static str,
+pub struct CheckResult {
+    /// The name of the provider in the manifest.
+    pub provider: String,
+    /// The name of the check.
+    pub check: &'static str,
     /// None if it has passed.
-    pub(super) problem: Option<String>,
+    pub problem: Option<String>,
 }
 
 impl CheckResult {
@@ -45,7 +47,7 @@ impl CheckResult {
 type Addresses = Vec<(ResourceId, Ipv4Addr)>;
 
 /// Runs all checks, those of different machines at the same time. The world's manifest has the user's Kubernetes.
-pub(super) async fn check_all(world: Arc<LiveWorld>, inventory: Inventory) -> Vec<CheckResult> {
+pub(super) async fn check_all(world: Arc<RealWorld>, inventory: Inventory) -> Vec<CheckResult> {
     let known = inventory.iter();
     let addresses: Addresses = known
         .filter_map(|(id, it)| Some((id.clone(), it.public?)))
@@ -59,7 +61,7 @@ pub(super) async fn check_all(world: Arc<LiveWorld>, inventory: Inventory) -> Ve
         if let Some((id, facts)) = found {
             let (world, addresses) = (Arc::clone(&world), addresses.clone());
             let (id, facts) = (id.clone(), facts.clone());
-            machines.spawn(async move { check_machine(&world, (&id, &facts), &addresses).await });
+            machines.spawn(async move { check_machine(&world, &id, &facts, &addresses).await });
         }
     }
     results.extend(machines.join_all().await.into_iter().flatten());
@@ -92,8 +94,9 @@ pub(super) async fn check_all(world: Arc<LiveWorld>, inventory: Inventory) -> Ve
 }
 
 async fn check_machine(
-    world: &LiveWorld,
-    (id, facts): (&ResourceId, &MachineFacts),
+    world: &RealWorld,
+    id: &ResourceId,
+    facts: &MachineFacts,
     addresses: &Addresses,
 ) -> Vec<CheckResult> {
     let provider = facts.provider.as_deref().unwrap_or_default();
@@ -149,12 +152,12 @@ async fn check_machine(
 enum TunnelError {
     #[error("{}", .0.detail)]
     NoAnswer(ApiError),
-    #[error("{}", mesh::trouble(.0).unwrap_or_default())]
+    #[error("{}", mesh_health::trouble(.0).unwrap_or_default())]
     Broken(LinkHealth),
 }
 
 async fn check_tunnels(
-    world: &LiveWorld,
+    world: &RealWorld,
     from: &MeshPeer,
     addresses: &Addresses,
 ) -> Result<(), TunnelError> {
@@ -166,7 +169,7 @@ async fn check_tunnels(
             .mesh_health(&from.machine, &peers, mtu, addresses)
             .await;
         let mut links = links.map_err(TunnelError::NoAnswer)?.into_iter();
-        match links.find(|link| mesh::trouble(link).is_some()) {
+        match links.find(|link| mesh_health::trouble(link).is_some()) {
             Some(link) => outcome = Err(TunnelError::Broken(link)),
             None => return Ok(()),
         }

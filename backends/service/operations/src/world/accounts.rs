@@ -6,8 +6,7 @@ use super::adapters::OpenedAdapters;
 use quorate_adapter_contract::{BoxFuture, NoteHandler, Owner, PreflightProblem, ProviderAdapter};
 use quorate_manifest::manifest::Manifest;
 use quorate_manifest::text::plain;
-use quorate_model::call::AdapterLimits;
-use quorate_model::call::{ApiError, Call, CallResult, ErrorClass, Verb};
+use quorate_model::call::{AdapterLimits, ApiError, Call, CallResult, ErrorClass, Verb};
 use quorate_model::observation::Observation;
 use quorate_model::resource::Resource;
 use quorate_state::Accounts;
@@ -17,7 +16,7 @@ use std::time::Duration;
 use tokio::time::timeout;
 
 /// AWS names the account at another endpoint, which a firewall may block.
-const PATIENCE: Duration = Duration::from_secs(10);
+const ACCOUNT_TIMEOUT: Duration = Duration::from_secs(10);
 
 struct Login {
     /// The provider's key in the state. It has the type, because a provider may get another one.
@@ -29,7 +28,7 @@ struct Login {
 
 /// The logins of a manifest, by the names of their providers.
 #[derive(Default)]
-pub(crate) struct Logins(Mutex<BTreeMap<String, Login>>);
+pub struct Logins(Mutex<BTreeMap<String, Login>>);
 
 impl Logins {
     /// Puts the check in front of each adapter.
@@ -83,18 +82,18 @@ impl Logins {
     }
 
     /// The account that a provider has named.
-    pub(crate) fn account(&self, provider: &str) -> Option<String> {
+    pub fn account(&self, provider: &str) -> Option<String> {
         self.all().get(provider)?.found.clone()?.ok()?
     }
 
     /// What the state has to remember.
-    pub(crate) fn accounts(&self) -> Accounts {
+    pub fn accounts(&self) -> Accounts {
         let account = |it: &Login| Some((it.key.clone(), it.expected.clone()?));
         self.all().values().filter_map(account).collect()
     }
 
     /// A line for each provider that has named its account, or has failed to.
-    pub(crate) fn text(&self) -> String {
+    pub fn text(&self) -> String {
         let line = |(name, login): (&String, &Login)| {
             let line = match login.found.as_ref()? {
                 Ok(account) => format!("Provider {name} uses the {}.", account.as_ref()?),
@@ -125,7 +124,7 @@ impl GuardedAdapter {
     /// Asks until the provider has answered once. An account that is unknown stops nothing.
     async fn check(&self) -> Result<(), ApiError> {
         if !self.login(|it| matches!(it.found, Some(Ok(_)))) {
-            let found = timeout(PATIENCE, self.inner.account()).await;
+            let found = timeout(ACCOUNT_TIMEOUT, self.inner.account()).await;
             let silent = |_| {
                 Err(ApiError::new(
                     ErrorClass::Unknown,

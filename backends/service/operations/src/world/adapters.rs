@@ -1,7 +1,7 @@
 //! Opens the adapters of a manifest: one for each provider, one for machines, one for the cluster.
 
-use super::{ProviderAdapters, credentials};
-use crate::live::world::credentials::login_keys;
+use super::ProviderAdapters;
+use super::credentials::{self, login_keys};
 use quorate_adapter_contract::{Owner, PreflightProblem, ProviderAdapter, ProviderInstance};
 use quorate_cluster::ClusterAdapter;
 use quorate_dns::builtin::{Builtin, checks_at, health_checks};
@@ -58,13 +58,13 @@ pub(super) fn adapters_for(
 pub(crate) type OpenedAdapters =
     BTreeMap<Arc<str>, Result<Arc<dyn ProviderAdapter>, Vec<PreflightProblem>>>;
 
-/// Opens the adapter of each provider. `former` are earlier manifests, and `former_names` their names that
+/// Opens the adapter of each provider. `former` are earlier manifests, and `former_records` their names that
 /// still exist.
 /// `problems` gets those that belong to no single provider.
 pub(super) fn open_adapters(
     manifest: &Manifest,
     former: &[Manifest],
-    former_names: &[Dns],
+    former_records: &[Dns],
     uid: u64,
     problems: &mut Vec<PreflightProblem>,
 ) -> OpenedAdapters {
@@ -93,7 +93,7 @@ pub(super) fn open_adapters(
             ssh_user: manifest.spec.ssh.user.clone(),
             ssh_keys: login.clone(),
         };
-        let opened = open_adapter(manifest, former_names, site, &user);
+        let opened = open_adapter(manifest, former_records, site, &user);
         match opened {
             Ok(adapter) if found.is_empty() => Ok(adapter),
             Ok(_) => Err(found),
@@ -123,7 +123,7 @@ fn regions_at<'a>(
 /// manifest gives them.
 fn open_adapter(
     manifest: &Manifest,
-    former_names: &[Dns],
+    former_records: &[Dns],
     site: ProviderInstance,
     user: &UserEnvironment,
 ) -> Result<Arc<dyn ProviderAdapter>, PreflightProblem> {
@@ -134,7 +134,7 @@ fn open_adapter(
         let zones: BTreeSet<String> = here.map(|dns| dns.zone.clone()).collect();
         zones.into_iter().collect()
     };
-    let (zones, former) = (zones(&manifest.spec.dns), zones(former_names));
+    let (zones, former) = (zones(&manifest.spec.dns), zones(former_records));
     match site.provider.kind {
         ProviderKind::Rfc2136 => Ok(Arc::new(
             Rfc2136::new(site, &zones)?.with_former_zones(&former),

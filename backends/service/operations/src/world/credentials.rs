@@ -15,7 +15,7 @@ use std::{env, fs};
 const KEY_FILES: [&str; 3] = ["id_ed25519", "id_ecdsa", "id_rsa"];
 
 /// The token or key of a provider, if it needs one.
-pub(crate) fn token(
+pub fn token(
     provider: &Provider,
     user: &UserEnvironment,
     problems: &mut Vec<PreflightProblem>,
@@ -34,7 +34,7 @@ pub(crate) fn token(
 }
 
 /// The tokens and keys of providers as they are now, by name. It lacks those that are empty or cannot be read.
-pub(crate) fn provider_secrets(manifest: &Manifest) -> BTreeMap<String, Secret> {
+pub fn provider_secrets(manifest: &Manifest) -> BTreeMap<String, Secret> {
     let user = UserEnvironment::of_process();
     let secrets = manifest.spec.providers.iter().filter_map(|provider| {
         let secret = token(provider, &user, &mut Vec::new()).filter(|it| !it.reveal().is_empty());

@@ -2,8 +2,8 @@
 //! can be used.
 
 use super::adapters::{OpenedAdapters, abandoned_providers, open_adapters};
-use super::former::{abandoned_names, former_manifests, former_names};
 use super::{Logins, problem, ssh_access};
+use crate::former_manifests::{abandoned_records, former_manifests, former_records};
 use quorate_adapter_contract::PreflightProblem;
 use quorate_hosts::{MachineAdapter, MachineSettings, SshTimeouts, StandbySetup};
 use quorate_manifest::manifest::{Manifest, Role, StorageEngine};
@@ -26,7 +26,7 @@ pub(crate) struct OpenedProviders {
     /// Problems that belong to no single provider.
     pub(crate) problems: Vec<PreflightProblem>,
     /// Those of them that are about ssh keys. The machines are tried with ssh's agent then.
-    pub(super) key_problems: Vec<PreflightProblem>,
+    pub(crate) key_problems: Vec<PreflightProblem>,
     pub(super) journal: Vec<JournalEntry>,
     pub(super) state: JournalState,
     pub(super) uid: u64,
@@ -52,9 +52,9 @@ impl OpenedProviders {
         let uid = state.uid.unwrap_or_else(random_u64);
         let former = store.map_or(Ok(Vec::new()), former_manifests);
         let former = former.map_err(unreadable)?;
-        let names = former_names(&former, &state);
+        let names = former_records(&former, &state);
         let mut problems = abandoned_providers(manifest, &inventory, &state);
-        problems.extend(abandoned_names(manifest, &former, &state));
+        problems.extend(abandoned_records(manifest, &former, &state));
         let mut adapters = open_adapters(manifest, &former, &names, uid, &mut problems);
         let living = store.filter(|_| !state.created.is_empty() || !state.in_flight.is_empty());
         let accounts = living.map_or(Ok(Accounts::new()), StateStore::accounts);

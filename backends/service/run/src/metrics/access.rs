@@ -5,7 +5,7 @@ use prometheus_client::registry::Registry;
 
 /// Who has the state.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(in crate::live::run) enum StateAccess {
+pub(crate) enum StateAccess {
     /// This service.
     Own,
     /// Another process.

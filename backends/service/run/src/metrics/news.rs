@@ -1,23 +1,22 @@
 //! Turns the news of a run into metrics and a short log.
 
 use super::{ServiceMetrics, unix};
-use crate::live::apply::is_read_step;
-use crate::live::run::requests::TIME_TO_TAKE;
-use crate::terminal;
-use quorate_driver::{RunNews, RunObserver, RunningCall};
-use quorate_manifest::text::plain;
+use crate::requests::TIME_TO_TAKE;
+use quorate_driver::{RunNews, RunObserver, RunningCall, is_read_step};
 use quorate_manifest::time::Time;
 use quorate_model::call::{CertificateReport, Reply};
+use quorate_operations::Messages;
 use quorate_reconcile::seam::{Notice, WithheldFor};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::SystemTime;
 
 /// Turns the news of a run into metrics and a short log.
-pub(in crate::live::run) struct NewsWatcher {
+pub(crate) struct NewsWatcher {
     metrics: Arc<ServiceMetrics>,
+    messages: Messages,
     /// Held resources that are in the log already, because each plan repeats them.
-    logged_held: BTreeSet<String>,
+    logged_blocked: BTreeSet<String>,
     has_planned: bool,
     /// Why the last round has changed nothing. It is in the log already.
     withheld: Option<String>,
@@ -28,10 +27,11 @@ pub(in crate::live::run) struct NewsWatcher {
 }
 
 impl NewsWatcher {
-    pub(in crate::live::run) fn new(metrics: Arc<ServiceMetrics>) -> Self {
+    pub(crate) fn new(metrics: Arc<ServiceMetrics>, messages: Messages) -> Self {
         Self {
             metrics,
-            logged_held: BTreeSet::new(),
+            messages,
+            logged_blocked: BTreeSet::new(),
             has_planned: false,
             withheld: None,
             noted: BTreeSet::new(),
@@ -40,7 +40,7 @@ impl NewsWatcher {
     }
 
     /// Whether a plan of this run has passed the safeguards.
-    pub(in crate::live::run) fn has_planned(&self) -> bool {
+    pub(crate) fn has_planned(&self) -> bool {
         self.has_planned
     }
 
@@ -48,7 +48,8 @@ impl NewsWatcher {
     fn noted(&mut self, flight: &RunningCall, reply: &Reply) {
         for note in reply.notes() {
             if self.noted.insert(note.clone()) {
-                log(&format!("note: {note} ({})", flight.call.target.machine()));
+                self.messages
+                    .line(&format!("note: {note} ({})", flight.call.target.machine()));
             }
         }
     }
@@ -73,13 +74,13 @@ impl NewsWatcher {
             metrics.converged.set(0);
         }
         if steps > 0 {
-            log(&format!("the plan has {steps} steps"));
+            self.messages.line(&format!("the plan has {steps} steps"));
         }
         let now: BTreeSet<String> = held.iter().cloned().collect();
-        for held in now.difference(&self.logged_held) {
-            log(&format!("blocked: {held}"));
+        for held in now.difference(&self.logged_blocked) {
+            self.messages.line(&format!("blocked: {held}"));
         }
-        self.logged_held = now;
+        self.logged_blocked = now;
     }
 
     fn withheld(&mut self, cause: WithheldFor, why: &str) {
@@ -90,9 +91,11 @@ impl NewsWatcher {
             return;
         }
         match cause {
-            WithheldFor::Notice(left) => log(&format!("in {} {why}", left - TIME_TO_TAKE)),
-            WithheldFor::OtherState => log(&format!("changes are blocked: {why}")),
-            WithheldFor::Pause | WithheldFor::Confirmation => log(why),
+            WithheldFor::Notice(left) => self
+                .messages
+                .line(&format!("in {} {why}", left - TIME_TO_TAKE)),
+            WithheldFor::OtherState => self.messages.line(&format!("changes are blocked: {why}")),
+            WithheldFor::Pause | WithheldFor::Confirmation => self.messages.line(why),
         }
     }
 
@@ -103,7 +106,7 @@ impl NewsWatcher {
             Notice::Withheld { cause, why } => self.withheld(*cause, why),
             Notice::Converged => {
                 if metrics.converged.get() == 0 {
-                    log("the cluster matches the manifest");
+                    self.messages.line("the cluster matches the manifest");
                 }
                 metrics.converged.set(1);
                 metrics.converged_at.set(unix(SystemTime::now()));
@@ -112,41 +115,42 @@ impl NewsWatcher {
             Notice::Finished { step, took, .. } => {
                 metrics.step("ok");
                 if !is_read_step(step) {
-                    log(&format!("{step}  {took}"));
+                    self.messages.line(&format!("{step}  {took}"));
                 }
             }
             Notice::Retrying {
                 step, error, after, ..
             } => {
-                log(&format!("{step} is retried in {after}: {error}"));
+                self.messages
+                    .line(&format!("{step} is retried in {after}: {error}"));
             }
             Notice::Failed { step, error, .. } => {
                 metrics.step("failed");
-                log(&format!("{step} FAILED: {error}"));
+                self.messages.line(&format!("{step} FAILED: {error}"));
             }
-            Notice::Waiting { step, reason, .. } => log(&format!("{step} waits: {reason}")),
+            Notice::Waiting { step, reason, .. } => {
+                self.messages.line(&format!("{step} waits: {reason}"))
+            }
             Notice::Postponed { step, .. } => {
-                log(&format!(
+                self.messages.line(&format!(
                     "{step} continues after the cluster is observed again"
                 ));
             }
-            Notice::Forced { step, refusal } => log(&format!(
+            Notice::Forced { step, refusal } => self.messages.line(&format!(
                 "{step} is FORCED although it was refused: {refusal}"
             )),
             Notice::Scaled { pool, size, reason } => {
-                log(&format!("{pool} is scaled to {size} nodes: {reason}"));
+                self.messages
+                    .line(&format!("{pool} is scaled to {size} nodes: {reason}"));
             }
-            Notice::NotScaled { why } => log(why),
+            Notice::NotScaled { why } => self.messages.line(why),
             Notice::Refused { problems } => {
                 metrics.step("refused");
-                log(&format!("the plan is refused: {}", problems.join("; ")));
+                self.messages
+                    .line(&format!("the plan is refused: {}", problems.join("; ")));
             }
         }
     }
-}
-
-fn log(text: &str) {
-    terminal::eprint(&format!("{}\n", plain(text)));
 }
 
 impl RunObserver for NewsWatcher {
@@ -169,7 +173,7 @@ impl RunObserver for NewsWatcher {
             RunNews::InFlight(calls) => {
                 self.metrics.in_flight.set(calls.len() as i64);
             }
-            RunNews::Signal { first, .. } => log(if first {
+            RunNews::Signal { first, .. } => self.messages.line(if first {
                 "no new steps start, and running steps finish"
             } else {
                 "stopping at once"

@@ -1,12 +1,12 @@
 //! Turns the clients of a scenario into those of a drill, with the addresses and names of real
 //! entry points.
 
-use super::error::DrillError;
+use super::error::SeriesError;
 use super::round_trips::MeasuredRoundTrips;
+use crate::clients::{DrillPopulation, DrillRequestKind};
+use crate::targets::{DrillMachine, DrillTargets};
 use quorate_chaos::run::client_retries;
 use quorate_chaos::scenario::{ClientRequest, Clients, Scenario};
-use quorate_drill::clients::{DrillPopulation, DrillRequestKind};
-use quorate_drill::targets::{DrillMachine, DrillTargets};
 use quorate_manifest::manifest::{LbKind, LbRole, LoadBalancer, Manifest};
 use quorate_manifest::time::Span;
 use std::net::{IpAddr, SocketAddr};
@@ -22,14 +22,14 @@ pub(super) async fn populations(
     scenario: &Scenario,
     manifest: &Manifest,
     targets: &DrillTargets,
-) -> Result<(Vec<DrillPopulation>, Vec<String>), DrillError> {
+) -> Result<(Vec<DrillPopulation>, Vec<String>), SeriesError> {
     let (mut all, mut notes) = (Vec::new(), Vec::new());
     for clients in &scenario.clients {
         let (balancer, role) = entry_point(manifest, &clients.through)
-            .ok_or_else(|| DrillError::UnknownRole(clients.through.clone()))?;
+            .ok_or_else(|| SeriesError::UnknownListener(clients.through.clone()))?;
         let entries = entry_points(balancer, role, targets);
         if entries.is_empty() {
-            return Err(DrillError::RoleWithoutAddress(clients.through.clone()));
+            return Err(SeriesError::ListenerWithoutAddress(clients.through.clone()));
         }
         let by_name = name(manifest, balancer, role.port, &entries).await;
         notes.push(match &by_name {
@@ -69,7 +69,7 @@ fn through_entry_point(clients: &Clients, member: &DrillMachine) -> String {
 
 /// The scenario with the same populations, for the simulator. It has the measured round trips, and
 /// clients that resolve names for each request, as in the drill.
-pub(super) fn scenario_for_simulator(
+pub fn scenario_for_simulator(
     scenario: &Scenario,
     manifest: &Manifest,
     targets: &[String],

@@ -1,69 +1,50 @@
 //! Why drills do not begin, or end early.
 
-use crate::input::TextError;
-use crate::live::joined;
-use crate::live::world::LastManifestError;
-use quorate_drill::action_error::ActionError;
-use quorate_drill::cluster_api::ClusterApiError;
-use quorate_drill::cluster_observer::MemberError;
-use quorate_drill::http::CredentialsError;
-use quorate_drill::undo_list::UndoListError;
+use crate::action_error::ActionError;
+use crate::cluster_api::ClusterApiError;
+use crate::cluster_observer::MemberError;
+use crate::http::CredentialsError;
+use crate::undo_list::UndoListError;
 use quorate_model::call::ApiError;
 use quorate_model::resource::ResourceId;
-use quorate_model::topology::MeshFull;
-use quorate_state::StoreError;
 use std::collections::{BTreeMap, BTreeSet};
-use std::io;
-use std::path::PathBuf;
 use std::time::Duration;
 use tokio::task::JoinError;
 
-/// Why `quorate drill` fails, apart from the verdict of a drill.
+/// Why a series of drills does not begin, or ends early.
 #[derive(Debug, thiserror::Error)]
-pub(super) enum DrillError {
-    /// Findings or problems were printed, and nothing is left to say.
-    #[error("see the errors above")]
-    Reported,
+pub enum SeriesError {
+    /// The list of allowed machines cannot be read.
     #[error(transparent)]
-    Store(#[from] StoreError),
-    #[error(transparent)]
-    Manifest(#[from] LastManifestError),
-    #[error(transparent)]
-    Topology(#[from] MeshFull),
-    #[error(transparent)]
-    NamedMachines(#[from] TextError),
+    NamedMachines(Box<dyn std::error::Error + Send + Sync>),
+    /// The lab's libvirt cannot be queried.
     #[error(transparent)]
     Libvirt(ActionError),
+    /// The list of faults to undo cannot be used.
     #[error(transparent)]
     UndoList(#[from] UndoListError),
+    /// The kubeconfig cannot be used.
     #[error(transparent)]
     Credentials(#[from] CredentialsError),
+    /// A request to the Kubernetes API has failed.
     #[error(transparent)]
     Api(#[from] ClusterApiError),
+    /// An etcd member cannot be read.
     #[error(transparent)]
     Member(#[from] MemberError),
-    #[error(transparent)]
-    Signals(io::Error),
-    #[error("{0} cannot be written: {1}")]
-    Unwritable(PathBuf, #[source] io::Error),
-    #[error("give the scenario, or the state with `--state DIR`")]
-    NoScenario,
+    /// No kubeconfig was given.
     #[error("a drill needs the admin kubeconfig: specify it with `--kubeconfig FILE`")]
     NoKubeconfig,
-    #[error("there is no state in {0}: run `quorate apply` first")]
-    NoState(PathBuf),
-    #[error("the state in {0} has no runs: specify the manifest with `--manifest FILE`")]
-    NoRuns(PathBuf),
+    /// The process of a name server does not exist.
     #[error("there is no process {0}")]
     NoProcess(u32),
-    #[error(
-        "phase `{0}` skips time, which is not possible on real machines: remove `skipQuietTime`"
-    )]
-    SkipsTime(String),
+    /// Clients use a listener that the manifest does not have.
     #[error("the manifest has no load balancer listener {0}")]
-    UnknownRole(String),
+    UnknownListener(String),
+    /// Clients use a listener that has no public address.
     #[error("{0}: none of its nodes has a public address")]
-    RoleWithoutAddress(String),
+    ListenerWithoutAddress(String),
+    /// These machines are neither in the lab nor allowed by the user.
     #[error(
         "these machines were not created in a lab on this host: {}; nothing was changed. To use \
          them anyway, give `--on real --allow-machines FILE` with their names in FILE, one on each \
@@ -71,26 +52,38 @@ pub(super) enum DrillError {
         joined(.0, ", ")
     )]
     NotPermitted(Vec<ResourceId>),
+    /// The cluster has not become healthy in time.
     #[error("the cluster is not healthy after {} s: leaders {leaders:?}, nodes {nodes:?}", .waited.as_secs())]
     Unhealthy {
+        /// How long the drill has waited.
         waited: Duration,
+        /// The leaders that the etcd members follow; 0 stands for none.
         leaders: BTreeSet<u64>,
+        /// Whether each node is Ready, if the nodes could be listed.
         nodes: Option<BTreeMap<String, bool>>,
     },
+    /// Faults are still in effect.
     #[error("some faults could not be undone: {}; run `quorate drill --undo --state DIR`", joined(.0, "; "))]
     NotUndone(Vec<ActionError>),
+    /// The check of the machines has failed.
     #[error("after the drill: {}", joined(.0, "; "))]
     Machines(Vec<MachineTrouble>),
+    /// The drill has panicked.
     #[error("a bug in Quorate ended the drill; all its faults are undone: {0}")]
     Panicked(#[source] JoinError),
 }
 
 /// What is wrong with a machine after a drill.
 #[derive(Debug, thiserror::Error)]
-pub(super) enum MachineTrouble {
+pub enum MachineTrouble {
     /// `faults` is what the machine has listed.
     #[error("{machine}: faults that are not undone: {faults}")]
     Leftovers { machine: String, faults: String },
     #[error("{machine}: {source}")]
     NoAnswer { machine: String, source: ApiError },
+}
+
+fn joined(items: &[impl ToString], separator: &str) -> String {
+    let items: Vec<_> = items.iter().map(ToString::to_string).collect();
+    items.join(separator)
 }

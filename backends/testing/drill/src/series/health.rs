@@ -1,9 +1,9 @@
 //! Checks the cluster and its machines before and after drills.
 
-use super::error::{DrillError, MachineTrouble};
-use super::prepare::PreparedDrill;
-use quorate_drill::cluster_observer::SshObserver;
-use quorate_drill::observer::ClusterObserver as _;
+use super::PreparedDrill;
+use super::error::{MachineTrouble, SeriesError};
+use crate::cluster_observer::SshObserver;
+use crate::observer::ClusterObserver as _;
 use quorate_model::resource::ResourceId;
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
@@ -15,7 +15,7 @@ const HEALTHY_TIMEOUT: Duration = Duration::from_secs(300);
 pub(super) async fn wait_until_healthy(
     observer: &SshObserver,
     members: &[ResourceId],
-) -> Result<(), DrillError> {
+) -> Result<(), SeriesError> {
     let begun = Instant::now();
     loop {
         let mut leaders = BTreeSet::new();
@@ -35,7 +35,7 @@ pub(super) async fn wait_until_healthy(
             return Ok(());
         }
         if begun.elapsed() > HEALTHY_TIMEOUT {
-            return Err(DrillError::Unhealthy {
+            return Err(SeriesError::Unhealthy {
                 waited: HEALTHY_TIMEOUT,
                 leaders,
                 nodes,
@@ -46,7 +46,7 @@ pub(super) async fn wait_until_healthy(
 }
 
 /// Checks that every machine answers and that no fault is left on it.
-pub(super) async fn check_machines(ready: &PreparedDrill) -> Result<(), DrillError> {
+pub(super) async fn check_machines(ready: &PreparedDrill) -> Result<(), SeriesError> {
     let mut trouble = Vec::new();
     for member in &ready.targets.machines {
         let begun = Instant::now();
@@ -67,6 +67,6 @@ pub(super) async fn check_machines(ready: &PreparedDrill) -> Result<(), DrillErr
     }
     match trouble.is_empty() {
         true => Ok(()),
-        false => Err(DrillError::Machines(trouble)),
+        false => Err(SeriesError::Machines(trouble)),
     }
 }

@@ -1,11 +1,9 @@
 //! Refuses a drill on machines that neither belong to the lab nor are named by the user.
 
-use super::error::DrillError;
-use super::prepare::PreparedDrill;
-use crate::args::{DrillArgs as Args, DrillPermission};
-use crate::input;
-use quorate_drill::machines::owned;
-use quorate_drill::targets::DrillMachine;
+use super::error::SeriesError;
+use super::{AllowedMachines, PreparedDrill, SeriesSettings};
+use crate::machines::owned;
+use crate::targets::DrillMachine;
 use quorate_model::resource::ResourceId;
 use std::collections::BTreeSet;
 
@@ -13,11 +11,11 @@ use std::collections::BTreeSet;
 fn protected_machines<'a>(
     members: &'a [DrillMachine],
     lab: &BTreeSet<ResourceId>,
-    on: DrillPermission,
+    on: AllowedMachines,
     named_by_user: &BTreeSet<String>,
 ) -> Vec<&'a DrillMachine> {
     let is_protected = |member: &&DrillMachine| {
-        let named = on == DrillPermission::Real && named_by_user.contains(member.id.as_str());
+        let named = on == AllowedMachines::Named && named_by_user.contains(member.id.as_str());
         !lab.contains(&member.id) && !named
     };
     members.iter().filter(is_protected).collect()
@@ -25,31 +23,31 @@ fn protected_machines<'a>(
 
 /// Refuses unless every machine of the cluster belongs to the lab, or the user has named it in a
 /// file.
-pub(super) async fn ensure_permitted(ready: &PreparedDrill, args: &Args) -> Result<(), DrillError> {
+pub(super) async fn ensure_permitted(
+    ready: &PreparedDrill,
+    settings: &SeriesSettings<'_>,
+) -> Result<(), SeriesError> {
     let mut lab = BTreeSet::new();
     for member in &ready.targets.machines {
         if let Some(domain) = &member.domain
             && owned(domain, ready.uid, member.id.as_str())
                 .await
-                .map_err(DrillError::Libvirt)?
+                .map_err(SeriesError::Libvirt)?
         {
             lab.insert(member.id.clone());
         }
     }
-    let named_by_user = match &args.yes_i_mean {
-        Some(file) => input::text(file)?,
-        None => String::new(),
-    };
+    let named_by_user = (settings.named_machines)()?;
     let named_by_user = named_by_user
         .lines()
         .map(|line| line.trim().to_owned())
         .collect();
-    let bad = protected_machines(&ready.targets.machines, &lab, args.on, &named_by_user);
+    let bad = protected_machines(&ready.targets.machines, &lab, settings.on, &named_by_user);
     if bad.is_empty() {
         return Ok(());
     }
     let ids = bad.iter().map(|member| member.id.clone());
-    Err(DrillError::NotPermitted(ids.collect()))
+    Err(SeriesError::NotPermitted(ids.collect()))
 }
 
 #[cfg(test)]
@@ -86,12 +84,12 @@ mod tests {
             bad.iter().map(|member| member.id.to_string()).collect()
         };
         assert_eq!(
-            ids(DrillPermission::Lab, &named_by_user),
+            ids(AllowedMachines::Lab, &named_by_user),
             ["q/b/1", "q/c/1"]
         );
-        assert_eq!(ids(DrillPermission::Real, &named_by_user), ["q/c/1"]);
+        assert_eq!(ids(AllowedMachines::Named, &named_by_user), ["q/c/1"]);
         assert_eq!(
-            ids(DrillPermission::Real, &BTreeSet::new()),
+            ids(AllowedMachines::Named, &BTreeSet::new()),
             ["q/b/1", "q/c/1"]
         );
     }

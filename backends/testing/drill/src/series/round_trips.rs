@@ -1,8 +1,8 @@
 //! Measures round trips before a drill. The prediction needs them, and the catalogue does not have
 //! those of a lab.
 
+use crate::targets::{DrillMachine, DrillTargets};
 use quorate_chaos::scenario::RoundTrip;
-use quorate_drill::targets::{DrillMachine, DrillTargets};
 use quorate_hosts::{MachineAdapter, MachineJob};
 use quorate_manifest::time::Span;
 use std::collections::BTreeMap;
@@ -11,7 +11,7 @@ use std::time::{Duration, Instant};
 
 /// Measured round trips.
 #[derive(Debug, Clone, Default)]
-pub(super) struct MeasuredRoundTrips {
+pub struct MeasuredRoundTrips {
     /// Between machines of two providers, through the mesh.
     pub(super) between: Vec<RoundTrip>,
     /// Between this host and the entry points.

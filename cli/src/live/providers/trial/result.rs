@@ -1,9 +1,9 @@
 //! The result of `quorate providers test --create`: a table, and a file for bug reports.
 
-use super::checks::CheckResult;
 use crate::terminal;
 use quorate_manifest::manifest::Manifest;
 use quorate_manifest::text::plain;
+use quorate_operations::trial::TrialResult;
 use quorate_pages::{PageTable, TableCell, TableColumn};
 use serde_json::{Value, json};
 use std::fmt::Write as _;
@@ -23,81 +23,64 @@ const CHECKS: [&str; 11] = [
     "DNS record",
 ];
 
-#[derive(Default)]
-pub(super) struct TrialResult {
-    pub(super) checks: Vec<CheckResult>,
-    /// Steps that have failed, and problems that are no single provider's.
-    pub(super) problems: Vec<String>,
-    /// Nothing of the test is left at any provider.
-    pub(super) is_clean: bool,
+/// A column for each provider; a check that did not run there has a dash.
+pub(super) fn text(result: &TrialResult, trial: &Manifest) -> String {
+    let providers = &trial.spec.providers;
+    let cell = |provider: &str, check: &str| {
+        let ran = result
+            .checks
+            .iter()
+            .filter(|it| it.provider == provider && it.check == check);
+        match ran.map(|it| it.problem.is_some()).max() {
+            None => "-",
+            Some(false) => "ok",
+            Some(true) => "FAILED",
+        }
+    };
+    let head = ["check"]
+        .into_iter()
+        .chain(providers.iter().map(|it| it.name.as_str()));
+    let mut table = PageTable::new("checks", "", head.map(TableColumn::words).collect());
+    for check in CHECKS {
+        let cells = providers.iter().map(|it| cell(&it.name, check));
+        table.push(
+            [check]
+                .into_iter()
+                .chain(cells)
+                .map(TableCell::text)
+                .collect(),
+        );
+    }
+    let mut out = quorate_pages::terminal::table(&table, terminal::width());
+    let failed = result.checks.iter().filter_map(|it| {
+        let problem = it.problem.as_ref()?;
+        Some(format!("{}, {}: {problem}", it.provider, it.check))
+    });
+    for problem in failed.chain(result.problems.iter().cloned()) {
+        let _ = writeln!(out, "{}", plain(&problem));
+    }
+    out
 }
 
-impl TrialResult {
-    pub(super) fn has_passed(&self) -> bool {
-        self.is_clean
-            && self.problems.is_empty()
-            && self.checks.iter().all(|it| it.problem.is_none())
-    }
-
-    /// A column for each provider; a check that did not run there has a dash.
-    pub(super) fn text(&self, trial: &Manifest) -> String {
-        let providers = &trial.spec.providers;
-        let cell = |provider: &str, check: &str| {
-            let ran = self
-                .checks
-                .iter()
-                .filter(|it| it.provider == provider && it.check == check);
-            match ran.map(|it| it.problem.is_some()).max() {
-                None => "-",
-                Some(false) => "ok",
-                Some(true) => "FAILED",
-            }
-        };
-        let head = ["check"]
-            .into_iter()
-            .chain(providers.iter().map(|it| it.name.as_str()));
-        let mut table = PageTable::new("checks", "", head.map(TableColumn::words).collect());
-        for check in CHECKS {
-            let cells = providers.iter().map(|it| cell(&it.name, check));
-            table.push(
-                [check]
-                    .into_iter()
-                    .chain(cells)
-                    .map(TableCell::text)
-                    .collect(),
-            );
-        }
-        let mut out = quorate_pages::terminal::table(&table, terminal::width());
-        let failed = self.checks.iter().filter_map(|it| {
-            let problem = it.problem.as_ref()?;
-            Some(format!("{}, {}: {problem}", it.provider, it.check))
-        });
-        for problem in failed.chain(self.problems.iter().cloned()) {
-            let _ = writeln!(out, "{}", plain(&problem));
-        }
-        out
-    }
-
-    /// Of the manifest it has only types, regions and images, and nothing on credentials.
-    pub(super) fn json(&self, trial: &Manifest) -> String {
-        let providers = trial.spec.providers.iter().map(|provider| {
-            let pool = trial
-                .spec
-                .node_pools
-                .iter()
-                .find(|it| it.provider == provider.name);
-            let machine = pool
-                .map(|it| json!({"region": it.region, "type": it.machine_type, "image": it.image}));
-            json!({"name": provider.name, "type": provider.kind, "machine": machine})
-        });
-        let report = json!({
-            "quorate": env!("CARGO_PKG_VERSION"),
-            "passed": self.has_passed(),
-            "deleted": self.is_clean,
-            "providers": providers.collect::<Vec<Value>>(),
-            "checks": self.checks,
-            "problems": self.problems,
-        });
-        format!("{report:#}\n")
-    }
+/// Of the manifest it has only types, regions and images, and nothing on credentials.
+pub(super) fn to_json(result: &TrialResult, trial: &Manifest) -> String {
+    let providers = trial.spec.providers.iter().map(|provider| {
+        let pool = trial
+            .spec
+            .node_pools
+            .iter()
+            .find(|it| it.provider == provider.name);
+        let machine =
+            pool.map(|it| json!({"region": it.region, "type": it.machine_type, "image": it.image}));
+        json!({"name": provider.name, "type": provider.kind, "machine": machine})
+    });
+    let report = json!({
+        "quorate": env!("CARGO_PKG_VERSION"),
+        "passed": result.has_passed(),
+        "deleted": result.is_clean,
+        "providers": providers.collect::<Vec<Value>>(),
+        "checks": result.checks,
+        "problems": result.problems,
+    });
+    format!("{report:#}\n")
 }

@@ -1,11 +1,11 @@
 //! Why nothing is restored, with what the user can do.
 
-use crate::live::joined;
+use crate::messages::joined;
 use quorate_model::resource::ResourceId;
 
 /// Why the data that are left, and the user's request, allow no restore.
 #[derive(Debug, thiserror::Error)]
-pub(crate) enum RestoreRefusal {
+pub enum RestoreRefusal {
     #[error(
         "the cluster has a quorum: the etcd member on {0} has a leader. To replace failed \
          members, run `quorate apply`. To return to older data and lose everything newer, add \

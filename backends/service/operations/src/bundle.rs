@@ -1,0 +1,124 @@
+//! One archive for a bug report, with the manifest, the status and the logs of all machines.
+//!
+//! It is needed when things are broken, so what cannot be read is named in the archive, and the rest is written.
+
+mod secrets;
+
+use crate::context::ClusterContext;
+use crate::error::OperationError;
+use crate::known_machines::KnownMachines;
+use crate::messages::Messages;
+use crate::world::provider_secrets;
+use crate::{runtime, state};
+use flate2::Compression;
+use flate2::write::GzEncoder;
+use quorate_manifest::text::plain;
+use quorate_model::call::ApiError;
+use quorate_node::node_name;
+use quorate_state::StoreError;
+use secrets::SecretFilter;
+use serde_json::{Value, json};
+use std::io;
+use std::sync::Arc;
+use tokio::task::JoinSet;
+
+/// The name of a file, and its text or why that is missing.
+type Part = (String, Result<String, MissingPart>);
+
+/// Why the archive lacks a file.
+#[derive(Debug, thiserror::Error)]
+enum MissingPart {
+    #[error("`quorate status` failed")]
+    Status,
+    #[error(transparent)]
+    State(StoreError),
+    #[error("{}", .0.detail)]
+    Logs(ApiError),
+}
+
+/// The files of an archive, without the secrets that were recognized.
+pub struct SupportBundle {
+    parts: Vec<Part>,
+    filter: SecretFilter,
+    /// The number of machines whose logs were read.
+    pub logs_read: usize,
+}
+
+impl SupportBundle {
+    /// Reads the state and the logs. `status` is missing if the cluster could not be observed.
+    pub fn collect(
+        context: &ClusterContext,
+        machines: &KnownMachines,
+        status: Option<Value>,
+    ) -> Result<Self, OperationError> {
+        let state = state::summary(&machines.store).map_err(MissingPart::State);
+        let known = provider_secrets(&context.manifest);
+        let filter = SecretFilter::new(known.values().map(|it| it.reveal()));
+        let document = |name: &str, value: Result<Value, MissingPart>| {
+            let text = value.map(|it| format!("{:#}\n", filter.json(it)));
+            (name.to_owned(), text)
+        };
+        let mut parts = vec![
+            document("manifest.json", Ok(json!(context.manifest))),
+            document("state.json", state),
+            document("status.json", status.ok_or(MissingPart::Status)),
+        ];
+        let logs = runtime::until_stopped(context.messages, logs(machines))?;
+        let logs_read = logs.iter().filter(|(_, text)| text.is_ok()).count();
+        let logs = logs.into_iter();
+        parts.extend(logs.map(|(name, text)| (name, text.map(|it| filter.text(&it)))));
+        Ok(Self {
+            parts,
+            filter,
+            logs_read,
+        })
+    }
+
+    /// Compresses the files, and warns of each missing one. `about` is the beginning of `about.txt`.
+    pub fn into_archive(
+        self,
+        mut about: String,
+        now_ms: u64,
+        messages: Messages,
+    ) -> io::Result<Vec<u8>> {
+        let (mut parts, filter) = (self.parts, self.filter);
+        for (name, text) in &parts {
+            if let Err(why) = text {
+                let line = plain(&filter.text(&format!("{name} is missing: {why}")));
+                messages.write(&format!("warning: {line}\n"));
+                about.push_str(&format!("{line}\n"));
+            }
+        }
+        parts.push(("about.txt".to_owned(), Ok(about)));
+        archive(&parts, now_ms / 1_000)
+    }
+}
+
+async fn logs(machines: &KnownMachines) -> Vec<Part> {
+    let mut reading = JoinSet::new();
+    for id in &machines.ids {
+        let (id, hosts) = (id.clone(), Arc::clone(&machines.hosts));
+        reading.spawn(async move {
+            let text = hosts.logs(&id).await.map_err(MissingPart::Logs);
+            (format!("machines/{}.txt", node_name(&id)), text)
+        });
+    }
+    let mut parts = reading.join_all().await;
+    parts.sort_by(|one, other| one.0.cmp(&other.0));
+    parts
+}
+
+/// `now` is in seconds since the Unix epoch.
+fn archive(parts: &[Part], now: u64) -> io::Result<Vec<u8>> {
+    let mut tar = tar::Builder::new(GzEncoder::new(Vec::new(), Compression::fast()));
+    for (name, text) in parts {
+        let Ok(text) = text else { continue };
+        let mut header = tar::Header::new_gnu();
+        header.set_size(text.len() as u64);
+        header.set_mode(0o600);
+        header.set_mtime(now);
+        let path = format!("quorate-bundle/{name}");
+        tar.append_data(&mut header, path, text.as_bytes())?;
+    }
+    tar.into_inner()?.finish()
+}

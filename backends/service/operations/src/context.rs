@@ -1,0 +1,40 @@
+//! The cluster that an operation works on.
+
+use crate::error::OperationError;
+use crate::messages::Messages;
+use crate::state;
+use crate::world::RealWorld;
+use quorate_manifest::manifest::Manifest;
+use quorate_state::{StateStore, StoreError};
+use std::path::PathBuf;
+use std::sync::Arc;
+
+/// The cluster that an operation works on, and where its messages go.
+pub struct ClusterContext {
+    /// The desired state of the cluster.
+    pub manifest: Arc<Manifest>,
+    /// The directory or the bucket with the state.
+    pub place: PathBuf,
+    /// The binary that machines get as their agent. The default is this program.
+    pub agent: Option<PathBuf>,
+    /// Receives progress and warnings.
+    pub messages: Messages,
+}
+
+impl ClusterContext {
+    /// The name of the cluster.
+    pub fn name(&self) -> &str {
+        &self.manifest.metadata.name
+    }
+
+    /// Opens the state for changes. `command` describes this process to others.
+    pub fn lock_state(&self, command: &str) -> Result<StateStore, StoreError> {
+        state::open_state(&self.place, self.name(), command, self.messages)
+    }
+
+    /// Opens everything that the manifest names.
+    pub fn open_world(&self, store: Option<&StateStore>) -> Result<RealWorld, OperationError> {
+        RealWorld::open(&self.manifest, store, self.agent.as_deref())
+            .map_err(OperationError::Problems)
+    }
+}

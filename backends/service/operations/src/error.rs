@@ -1,0 +1,44 @@
+//! Why an operation ends without its result.
+
+use crate::messages::Messages;
+use quorate_adapter_contract::PreflightProblem;
+
+/// Why an operation ends without its result.
+#[derive(Debug)]
+pub enum OperationError {
+    /// The user has stopped it, or has not confirmed it. This needs no further message.
+    Stopped,
+    /// It has failed, and the cause was already written.
+    Reported,
+    /// Problems that the user can fix.
+    Problems(Vec<PreflightProblem>),
+    /// Any other error.
+    Failed(Box<dyn std::error::Error + Send + Sync>),
+}
+
+impl OperationError {
+    /// Writes the cause, and returns an error that does not write it again.
+    pub fn report(self, messages: Messages) -> Self {
+        match self {
+            Self::Stopped | Self::Reported => return self,
+            Self::Problems(problems) => messages.problems(&problems),
+            Self::Failed(error) => messages.error(&error),
+        }
+        Self::Reported
+    }
+}
+
+impl<E: std::error::Error + Send + Sync + 'static> From<E> for OperationError {
+    fn from(error: E) -> Self {
+        Self::Failed(Box::new(error))
+    }
+}
+
+/// Fails with these problems, if there are any.
+pub(crate) fn require_none(problems: Vec<PreflightProblem>) -> Result<(), OperationError> {
+    if problems.is_empty() {
+        Ok(())
+    } else {
+        Err(OperationError::Problems(problems))
+    }
+}

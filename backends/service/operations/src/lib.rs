@@ -1,0 +1,37 @@
+//! Assembles the real world, and runs operations on a real cluster, such as adoption, backup and restore.
+//!
+//! Start with [`world`], which opens the adapters of a manifest, and with [`ClusterContext`]. Most other
+//! modules have the logic of one command. This crate knows no command line and no terminal: it writes
+//! to [`Messages`], and its caller asks the user.
+
+pub mod adopt;
+pub mod apply;
+pub mod backup;
+pub mod bundle;
+mod context;
+mod error;
+pub mod forget;
+mod former_manifests;
+mod known_machines;
+pub mod mesh_health;
+pub mod mesh_keys;
+mod messages;
+pub mod observe;
+pub mod preflight;
+pub mod provider_check;
+pub mod recover;
+pub mod restore;
+mod retry;
+pub mod round_trips;
+pub mod runtime;
+pub mod snapshot_folder;
+pub mod state;
+pub mod trial;
+pub mod witnesses;
+pub mod world;
+
+pub use context::ClusterContext;
+pub use error::OperationError;
+pub use former_manifests::{LastManifestError, last_manifest};
+pub use known_machines::KnownMachines;
+pub use messages::{Messages, size};

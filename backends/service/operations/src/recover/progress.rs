@@ -1,0 +1,45 @@
+//! The file that lets an interrupted recovery continue.
+
+use quorate_backup::BackupCopy;
+use serde::{Deserialize, Serialize};
+use std::path::{Path, PathBuf};
+use std::{fs, io};
+
+/// A recovery that has begun.
+#[derive(Debug, Serialize, Deserialize)]
+pub(super) struct RecoveryProgress {
+    /// The name of the copy.
+    pub(super) snapshot: String,
+    /// The identity of the copy's cluster; none for a copy of an earlier release.
+    #[serde(default)]
+    pub(super) uid: Option<u64>,
+    /// Whether the first control plane has its data.
+    pub(super) restored: bool,
+}
+
+impl RecoveryProgress {
+    pub(super) fn copy(&self) -> BackupCopy {
+        BackupCopy {
+            uid: self.uid,
+            name: self.snapshot.clone(),
+        }
+    }
+
+    pub(super) fn file(dir: &Path) -> PathBuf {
+        dir.join("recover.json")
+    }
+
+    pub(super) fn under_way(dir: &Path) -> io::Result<Option<Self>> {
+        match fs::read(Self::file(dir)) {
+            Ok(bytes) => Ok(Some(serde_json::from_slice(&bytes)?)),
+            Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
+            Err(error) => Err(error),
+        }
+    }
+
+    pub(super) fn save(&self, dir: &Path) -> io::Result<()> {
+        let (path, new) = (Self::file(dir), dir.join("recover.json.new"));
+        fs::write(&new, serde_json::to_vec(self)?)?;
+        fs::rename(new, path)
+    }
+}

@@ -1,0 +1,21 @@
+//! The service behind `quorate run` and `quorate standby`, which keeps a cluster as its manifest describes it.
+//!
+//! Reading order: `standby` (acquiring the state), `service` (the loop around the driver),
+//! `manifest_choice` (when a changed manifest is used), `installed` (a standby without a file),
+//! `snapshots`, `metrics` and `web`. This crate knows no command line and no terminal.
+
+mod installed;
+mod manifest_choice;
+mod metrics;
+mod renewed_keys;
+mod requests;
+mod service;
+mod settings;
+mod snapshots;
+mod standby;
+mod web;
+
+pub use installed::{check_standby, standby_manifest, waiting_note};
+pub use metrics::example_metrics;
+pub use settings::{ManifestFile, ServiceEnd, ServiceSettings};
+pub use standby::serve;

@@ -1,0 +1,35 @@
+//! An example of the metrics, from which the reference page is generated.
+
+use super::{CallLabels, ServiceMetrics};
+use quorate_model::call::ClusterView;
+use serde_json::json;
+use std::time::Duration;
+
+/// The text of `/metrics` with every metric. One with labels is served only after it has got a value.
+pub fn example_metrics() -> String {
+    let metrics = ServiceMetrics::new(Duration::from_secs(30));
+    let [lane, verb, outcome] = ["hosts", "read", "ok"].map(str::to_owned);
+    let call = CallLabels {
+        lane,
+        verb,
+        outcome,
+    };
+    metrics.calls.get_or_create(&call).inc();
+    metrics.step("ok");
+    metrics.reloaded(true);
+    metrics.took_snapshot(None);
+    let copies = [1, 2].map(|at| json!({"machine": format!("shop/w/{at}"), "state": "good"}));
+    let volume = json!({"system": "ceph", "name": "replicated", "claims": [], "bytes": 0,
+        "wanted": 2, "needed": 1, "copies": copies});
+    metrics.cluster(&ClusterView {
+        data: serde_json::from_value(json!({"volumes": [volume]})).expect("the example is valid"),
+        ..ClusterView::default()
+    });
+    let text = metrics.text();
+    let served = text.matches("# TYPE ").count();
+    // A registry shows what it has only by `Debug`.
+    let registered = format!("{:?}", metrics.registry);
+    let registered = registered.matches("Descriptor {").count();
+    assert_eq!(served, registered, "give each metric a value above");
+    text
+}

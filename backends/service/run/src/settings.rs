@@ -1,0 +1,56 @@
+//! What the service gets from its caller, and how it ends.
+
+use quorate_manifest::manifest::Manifest;
+use quorate_operations::Messages;
+use std::fmt::Display;
+use std::net::SocketAddr;
+use std::path::PathBuf;
+use std::sync::Arc;
+
+/// The file from which the service reloads its manifest.
+pub trait ManifestFile: Send + Sync {
+    /// Reads and validates the manifest, and reports its findings. None if it has errors.
+    fn read(&self) -> Option<Arc<Manifest>>;
+
+    /// The bytes of the file and of all that it extends, to notice a change. None if it cannot be read.
+    fn bytes(&self) -> Option<Vec<u8>>;
+}
+
+/// The settings of the service.
+pub struct ServiceSettings {
+    /// None for an installed standby, which takes its manifest from the state.
+    pub file: Option<Arc<dyn ManifestFile>>,
+    /// The directory or the bucket with the state, if it is not the default one.
+    pub state: Option<PathBuf>,
+    /// The binary that machines get as their agent. The default is this program.
+    pub agent: Option<PathBuf>,
+    /// Seconds between checks while the cluster matches the manifest.
+    pub interval: u64,
+    /// Seconds after which an unreachable machine is replaced.
+    pub repair_timeout: u64,
+    /// Seconds of notice before a change removes machines or DNS records.
+    pub removal_delay: u64,
+    /// The address for metrics, health and readiness.
+    pub listen: SocketAddr,
+    /// Receives the log.
+    pub messages: Messages,
+}
+
+impl ServiceSettings {
+    /// Logs the error with which the service ends.
+    pub(crate) fn fail(&self, why: &impl Display) -> ServiceEnd {
+        self.messages.error(why);
+        ServiceEnd::Failed
+    }
+}
+
+/// How the service has ended. The reason is in its log.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum ServiceEnd {
+    /// It was asked to stop, and its running steps have finished.
+    Stopped,
+    /// It was asked to stop at once, without waiting for its calls.
+    Interrupted,
+    /// It cannot continue.
+    Failed,
+}

@@ -1,0 +1,31 @@
+//! Shows the plan at the terminal, and asks for confirmation.
+
+use super::{ApplyRequest, ask};
+use crate::{plan, terminal};
+use quorate_operations::OperationError;
+use quorate_operations::apply::PlanReviewer;
+use quorate_operations::world::RealWorld;
+use quorate_reconcile::engine::{Engine, Preview};
+
+impl PlanReviewer for ApplyRequest<'_> {
+    fn show(
+        &self,
+        world: &RealWorld,
+        engine: &Engine,
+        preview: &Preview,
+    ) -> Result<(), OperationError> {
+        plan::refuse_fixed_settings(preview).map_err(|_| OperationError::Reported)?;
+        if !self.json && self.undone.is_none() {
+            let observed = engine.observation().expect("it has observed");
+            let manifests = (&world.manifest, &world.former[..]);
+            let text = plan::plan_text(manifests, preview.plan.clone(), observed, self.full);
+            terminal::eprint(&text);
+        }
+        self.warnings.print();
+        Ok(())
+    }
+
+    async fn confirm(&self, deletes: bool) -> bool {
+        ask::confirm(deletes).await
+    }
+}

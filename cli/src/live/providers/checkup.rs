@@ -1,0 +1,78 @@
+//! `quorate providers test`: prints the problems of each provider of a manifest.
+
+use crate::args::ClusterArgs;
+use crate::exit::Exit;
+use crate::live::{STDERR, fail, read_context};
+use crate::terminal;
+use quorate_adapter_contract::PreflightProblem;
+use quorate_manifest::manifest::Manifest;
+use quorate_manifest::text::count_text;
+use quorate_operations::provider_check::{self, FoundProblems, ProviderCheck};
+use quorate_operations::world::Logins;
+use quorate_pages::PageTable;
+use serde_json::{Value, json};
+
+/// Tests the providers, and prints the result.
+pub(crate) fn run(wanted: &ClusterArgs, as_json: bool) -> Exit {
+    let Ok(context) = read_context(wanted) else {
+        return Exit::Failed;
+    };
+    let ProviderCheck {
+        found,
+        common,
+        logins,
+    } = match provider_check::check(&context) {
+        Ok(check) => check,
+        Err(error) => return fail(error),
+    };
+    let manifest = context.manifest;
+    if as_json {
+        terminal::print(&report(&manifest, &logins, &found, &common));
+    } else {
+        terminal::print(&summary(&manifest, &logins, &found));
+        let each = found.values().flatten();
+        let all: Vec<_> = common.iter().chain(each).cloned().collect();
+        STDERR.problems(&all);
+    }
+    match common.is_empty() && found.values().all(Vec::is_empty) {
+        true => Exit::Fine,
+        false => Exit::Failed,
+    }
+}
+
+fn report(
+    manifest: &Manifest,
+    logins: &Logins,
+    found: &FoundProblems,
+    common: &[PreflightProblem],
+) -> String {
+    let shown = |problems: &[PreflightProblem]| -> Vec<Value> {
+        let each = problems.iter();
+        each.map(|problem| json!({ "what": problem.what, "fix": problem.fix }))
+            .collect()
+    };
+    let providers = manifest.spec.providers.iter().map(|provider| {
+        let problems = found.get(&provider.name).map_or(&[][..], Vec::as_slice);
+        let account = logins.account(&provider.name);
+        json!({ "name": provider.name, "type": provider.kind, "account": account, "problems": shown(problems) })
+    });
+    let report = json!({
+        "cluster": manifest.metadata.name,
+        "providers": providers.collect::<Vec<Value>>(),
+        "problems": shown(common),
+    });
+    format!("{report:#}\n")
+}
+
+fn summary(manifest: &Manifest, logins: &Logins, found: &FoundProblems) -> String {
+    let rows = manifest.spec.providers.iter().map(|provider| {
+        let problems = found.get(&provider.name).map_or(0, Vec::len);
+        let result = match problems {
+            0 => "ready".to_owned(),
+            count => count_text(count, "problem"),
+        };
+        [provider.name.clone(), provider.kind.to_string(), result]
+    });
+    let table = PageTable::of_words(["provider", "type", "result"], rows);
+    quorate_pages::terminal::table(&table, terminal::width()) + &logins.text()
+}

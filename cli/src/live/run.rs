@@ -1,0 +1,98 @@
+//! `quorate run` and `quorate standby`: start the service, which is in `quorate-run`.
+
+mod unit;
+
+use crate::args::{ClusterArgs, DEFAULT_INTERVAL_S, DEFAULT_NOTICE_S, RunArgs, StandbyArgs};
+use crate::exit::Exit;
+use crate::input::all_bytes;
+use crate::live::{STDERR, exit_of, fail, refuse};
+use crate::read_manifest::read_manifest_of;
+use quorate_bucket::BucketUrl;
+use quorate_manifest::manifest::{DEFAULT_PATIENCE_S, Manifest};
+use quorate_operations::runtime;
+use quorate_run::{ManifestFile, ServiceEnd, ServiceSettings, check_standby, standby_manifest};
+use quorate_state::StateStore;
+use std::path::Path;
+use std::sync::Arc;
+use std::time::Duration;
+
+/// Each start reads the whole state, so one that may not act is in no hurry with the next.
+const IDLE: Duration = Duration::from_secs(300);
+
+/// Runs the service.
+pub(crate) fn run(args: &RunArgs) -> Exit {
+    if args.unit {
+        return unit::print(args);
+    }
+    if args.wanted.file == Path::new("-") {
+        return refuse("the service reads its manifest again when it changes: give it as a file");
+    }
+    let manifest = match read_manifest_of(&args.wanted) {
+        Ok(manifest) => manifest,
+        Err(exit) => return exit,
+    };
+    let settings = ServiceSettings {
+        file: Some(Arc::new(args.wanted.clone())),
+        state: args.wanted.live.state.clone(),
+        agent: args.wanted.live.agent.clone(),
+        interval: args.interval,
+        repair_timeout: args.patience,
+        removal_delay: args.notice,
+        listen: args.listen,
+        messages: STDERR,
+    };
+    serve(&settings, manifest)
+}
+
+/// Runs the service with the manifest of the state, or checks that it could.
+pub(crate) fn standby(args: &StandbyArgs) -> Exit {
+    if !BucketUrl::is_meant(&args.state) {
+        return refuse("a standby needs the state in a bucket: `--state s3://BUCKET/PREFIX`");
+    }
+    let store = match StateStore::open_read_only(&args.state) {
+        Ok(store) => store,
+        Err(error) => return refuse(&error),
+    };
+    let manifest = match standby_manifest(&store) {
+        Ok(manifest) if args.check => {
+            return exit_of(runtime::block_on(check_standby(&manifest, &store)).map_err(fail));
+        }
+        Ok(manifest) => manifest,
+        Err(why) => {
+            drop(store);
+            let exit = refuse(&why);
+            std::thread::sleep(if args.check { Duration::ZERO } else { IDLE });
+            return exit;
+        }
+    };
+    drop(store);
+    let settings = ServiceSettings {
+        file: None,
+        state: Some(args.state.clone()),
+        agent: None,
+        interval: DEFAULT_INTERVAL_S,
+        repair_timeout: DEFAULT_PATIENCE_S,
+        removal_delay: DEFAULT_NOTICE_S,
+        listen: args.listen,
+        messages: STDERR,
+    };
+    serve(&settings, manifest)
+}
+
+fn serve(settings: &ServiceSettings, manifest: Arc<Manifest>) -> Exit {
+    match runtime::runtime().block_on(quorate_run::serve(settings, manifest)) {
+        ServiceEnd::Stopped => Exit::Fine,
+        ServiceEnd::Interrupted => Exit::Stopped,
+        ServiceEnd::Failed => Exit::Failed,
+    }
+}
+
+impl ManifestFile for ClusterArgs {
+    fn read(&self) -> Option<Arc<Manifest>> {
+        read_manifest_of(self).ok()
+    }
+
+    fn bytes(&self) -> Option<Vec<u8>> {
+        all_bytes(&self.file, self.cluster.as_deref())
+    }
+}
