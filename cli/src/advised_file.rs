@@ -1,8 +1,8 @@
 //! The user's own file with advice in it: as a difference, or as a copy. Comments and layout stay.
 
 mod edit;
-mod objects;
 pub(crate) mod overlay;
+mod workloads;
 
 use crate::exit::Exit;
 use crate::input::{CheckedInput, IncludedFile, include, load_again};
@@ -56,7 +56,7 @@ impl ManifestText {
         for operation in patch {
             // Each change may move the lines of objects.
             let before = next.manifest().filter(|_| !self.included.is_empty());
-            match (before.as_ref()).and_then(|it| objects::on_object((it, &meant), operation)) {
+            match (before.as_ref()).and_then(|it| workloads::on_object(it, &meant, operation)) {
                 Some((object, operation)) => {
                     let at = next.included.iter().position(|it| it.name == object.file)?;
                     let text = str::from_utf8(&next.included[at].bytes).ok()?;
@@ -65,12 +65,17 @@ impl ManifestText {
                     next.changed.insert(at);
                 }
                 None => {
-                    let files = (&self.bases[..], self.cluster.as_deref());
-                    next.text = overlay::edited_over(&next.text, files, operation)?;
+                    next.text = overlay::edited_over(
+                        &next.text,
+                        &self.bases[..],
+                        self.cluster.as_deref(),
+                        operation,
+                    )?;
                 }
             }
         }
-        (objects::as_simulated(next.manifest()?) == objects::as_simulated(meant)).then_some(next)
+        (workloads::as_simulated(next.manifest()?) == workloads::as_simulated(meant))
+            .then_some(next)
     }
 
     /// What leads from it to another text, in the unified format.

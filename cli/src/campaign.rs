@@ -1,6 +1,11 @@
 //! Runs many seeds on many threads. The result does not depend on the number of threads.
 
+mod jobs;
 mod schedule;
+
+#[cfg(feature = "reports")]
+pub(crate) use jobs::processors;
+pub(crate) use jobs::{bar, jobs};
 
 use crate::scenario_world::{RunnableScenario, ScenarioRunner};
 use quorate_chaos::outcome::{RunOutcome, RunSeries, Verdict};

@@ -5,14 +5,15 @@ mod findings;
 mod judged;
 mod kubernetes;
 mod merge;
-mod reports;
+mod output;
 mod seeds;
+mod source;
 
 pub(crate) use judged::JudgedCampaign;
-pub(crate) use reports::unwritable;
+pub(crate) use source::CampaignSource;
 
 use crate::args::ChaosArgs;
-use crate::campaign;
+use crate::campaign::{self, bar, jobs};
 use crate::exit::Exit;
 use crate::gate::Gate;
 use crate::input::CheckedInput;
@@ -20,47 +21,14 @@ use crate::prepare::{ChaosFiles, prepare};
 use crate::review::{self, Review};
 use crate::scenario_world::RunnableScenario;
 use crate::shrink;
-use crate::swarm::{self, SearchedManifest};
-use crate::{suite, terminal};
-use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
+use crate::suite;
+use crate::swarm;
+#[cfg(feature = "reports")]
+use crate::terminal;
+use output::CampaignReports;
 use quorate_chaos::outcome::RunOutcome;
 use quorate_chaos::report::ChaosCampaign;
-use quorate_chaos::swarm::SwarmCorpus;
-#[cfg(feature = "reports")]
-use quorate_manifest::manifest::Manifest;
 use quorate_manifest::text::plain;
-use reports::CampaignReports;
-#[cfg(feature = "reports")]
-use std::sync::Arc;
-
-/// Where the runs of a campaign come from.
-pub(crate) enum CampaignSource {
-    /// Scenarios, and failures of standard suites.
-    Scenarios(Vec<RunnableScenario>),
-    /// So many random runs of each manifest, and earlier ones that they vary.
-    Search(u64, Vec<SearchedManifest>, SwarmCorpus),
-    /// Reports of all shards.
-    Shards(ChaosCampaign),
-}
-
-#[cfg(feature = "reports")]
-impl CampaignSource {
-    /// The manifests whose clusters are tried, with their files. Reports of shards do not have them.
-    pub(crate) fn clusters(&self) -> Vec<(&str, &Arc<Manifest>)> {
-        match self {
-            Self::Scenarios(scenarios) => {
-                let clusters = scenarios.iter();
-                let clusters = clusters.filter_map(|one| Some((&*one.file, one.cluster.as_ref()?)));
-                clusters.collect()
-            }
-            Self::Search(_, searched, _) => {
-                let clusters = searched.iter().map(|one| (&*one.file, &one.manifest));
-                clusters.collect()
-            }
-            Self::Shards(_) => Vec::new(),
-        }
-    }
-}
 
 /// Runs scenarios, and reports which expectations held.
 pub(crate) fn run(args: &ChaosArgs) -> Exit {
@@ -104,7 +72,7 @@ fn try_run(args: &ChaosArgs) -> Result<Exit, Exit> {
     reports.write(args, &judged)?;
     #[cfg(feature = "reports")]
     if let (true, CampaignSource::Scenarios(scenarios)) = (args.advice, &source) {
-        reports.print(&suite::advice(args, (scenarios, &files), &judged.campaign)?);
+        reports.print(&suite::advice(args, scenarios, &files, &judged.campaign)?);
     }
     Ok(judged.exit())
 }
@@ -134,16 +102,6 @@ fn source(args: &ChaosArgs) -> Result<(CampaignSource, Vec<CheckedInput>), Exit>
     };
     let (scenarios, checked) = prepare(&files).map_err(refuse)?;
     Ok((CampaignSource::Scenarios(scenarios), checked))
-}
-
-/// The number of runs at once.
-pub(crate) fn jobs(args: &ChaosArgs) -> usize {
-    args.jobs.map_or_else(processors, usize::from)
-}
-
-/// The number of processors that the program may use.
-pub(crate) fn processors() -> usize {
-    std::thread::available_parallelism().map_or(1, usize::from)
 }
 
 fn run_campaign(args: &ChaosArgs, scenarios: &[RunnableScenario]) -> ChaosCampaign {
@@ -177,20 +135,6 @@ fn run_campaign(args: &ChaosArgs, scenarios: &[RunnableScenario]) -> ChaosCampai
         shard: args.shards.shard,
         suites,
     }
-}
-
-/// Shows progress at a terminal.
-pub(crate) fn bar(args: &ChaosArgs, total: usize) -> ProgressBar {
-    if args.no_progress || !terminal::is_interactive() {
-        return ProgressBar::hidden();
-    }
-    let style = ProgressStyle::with_template("{bar:24} {pos}/{len} runs, {eta} left  {wide_msg}");
-    let style = style
-        .expect("the template is well-formed")
-        .progress_chars("━━─");
-    // Four updates a second are enough for a person.
-    ProgressBar::with_draw_target(Some(total as u64), ProgressDrawTarget::stderr_with_hz(4))
-        .with_style(style)
 }
 
 #[cfg(test)]

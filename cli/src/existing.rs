@@ -116,7 +116,7 @@ fn describe(args: &ReportArgs, source: &Source) -> Result<Exit, Exit> {
         let written = std::fs::create_dir_all(folder).and_then(|()| {
             sheets.try_for_each(|(name, text)| std::fs::write(folder.join(name), text))
         });
-        written.map_err(|error| crate::chaos::unwritable(folder, &error))?;
+        written.map_err(|error| crate::printing::unwritable(folder, &error))?;
     }
     write(
         &text,

@@ -5,28 +5,32 @@ mod chaos;
 mod dump;
 mod file;
 mod manifest;
+pub(crate) mod measured_data;
 mod object_files;
 mod observed;
+mod paths;
 mod scenario;
 mod without_adapter;
 
 #[cfg(all(feature = "live", feature = "reports"))]
 pub(crate) use bases::load_files;
-pub(crate) use bases::{EXTENDS_ANYWHERE, all_bytes, load_again};
+pub(crate) use bases::{all_bytes, load_again};
 pub(crate) use chaos::{ChaosInput, chaos};
 pub(crate) use dump::{dump, overlay};
 pub(crate) use file::{FileError, STDIN_NAME};
 pub(crate) use manifest::{ManifestInput, ManifestPurpose};
 pub(crate) use object_files::{IncludedFile, include};
 pub(crate) use observed::observed;
+pub(crate) use paths::EXTENDS_ANYWHERE;
 pub(crate) use scenario::{ScenarioInput, schema_of_scenario};
 
-use crate::measured_data::MeasuredData;
 use file::{bytes_up_to, read};
 use manifest::manifest_of;
+use measured_data::MeasuredData;
+use paths::directory;
 use quorate_manifest::diagnostic::{Diagnostic, Finding, Severity, TextSpan};
 use quorate_manifest::manifest::Loaded;
-use scenario::{directory, is_scenario, scenario_of};
+use scenario::{is_scenario, scenario_of};
 use std::path::Path;
 
 /// Size limit of a saved observation. With 10,000 nodes it has about 20 MB.
@@ -134,7 +138,7 @@ pub(crate) fn check(file: &Path, cluster: Option<&str>, data: &MeasuredData) -> 
         };
     }
     vec![
-        match manifest_of(name, bytes, (cluster, data), ManifestPurpose::Check) {
+        match manifest_of(name, bytes, cluster, data, ManifestPurpose::Check) {
             Ok(input) => input.checked,
             Err(checked) => checked,
         },
@@ -149,7 +153,7 @@ pub(crate) fn manifest(
     purpose: ManifestPurpose,
 ) -> Result<ManifestInput, CheckedInput> {
     let (name, bytes) = read(file)?;
-    manifest_of(name, bytes, (cluster, data), purpose)
+    manifest_of(name, bytes, cluster, data, purpose)
 }
 
 /// Validates a manifest that is not written yet.
@@ -157,7 +161,7 @@ pub(crate) fn manifest_text(file: &Path, text: &str) -> Result<ManifestInput, Ch
     let name = file.display().to_string();
     let data = MeasuredData::default();
     let bytes = text.as_bytes().to_vec();
-    manifest_of(name, bytes, (None, &data), ManifestPurpose::Build)
+    manifest_of(name, bytes, None, &data, ManifestPurpose::Build)
 }
 
 /// Reads a data file, and returns its name and content.

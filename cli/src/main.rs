@@ -35,13 +35,13 @@ mod input;
 mod live;
 #[cfg(feature = "live")]
 mod log;
-mod measured_data;
 mod new_files;
 #[cfg(feature = "reports")]
 mod opening;
 mod plan;
 mod plugin;
 mod prepare;
+mod printing;
 mod read_manifest;
 #[cfg(all(test, feature = "live"))]
 mod reference;

@@ -2,7 +2,7 @@
 
 use crate::args::ChaosArgs;
 use crate::campaign::{ScenarioSeeds, run_all};
-use crate::chaos::{jobs, processors};
+use crate::campaign::{jobs, processors};
 use crate::data;
 use crate::scenario_world::RunnableScenario;
 use quorate_chaos::outcome::RunOutcome;
@@ -21,7 +21,8 @@ use std::sync::Arc;
 pub(crate) fn report_html(
     page: &Page,
     report: &PlanningReport,
-    (file, manifest): (&str, &Arc<Manifest>),
+    file: &str,
+    manifest: &Arc<Manifest>,
     measured: Option<&Path>,
 ) -> String {
     let losses = report.losses_to_record(manifest, file);

@@ -104,7 +104,8 @@ pub(crate) fn run(args: &Args) -> Exit {
 impl ShownPlan {
     /// `former` are the manifests of earlier runs, the newest first.
     fn new(
-        (manifest, former): (&Arc<Manifest>, &[Arc<Manifest>]),
+        manifest: &Arc<Manifest>,
+        former: &[Arc<Manifest>],
         source: PlanSource,
         mut plan: Plan,
         observed: &Observation,
@@ -113,7 +114,7 @@ impl ShownPlan {
             cluster: manifest.metadata.name.clone(),
             timing: timing(manifest),
             source,
-            consequences: Consequences::explain(&mut plan, (manifest, former), observed),
+            consequences: Consequences::explain(&mut plan, manifest, former, observed),
             diskless: unsupported_disks(manifest, source, &plan),
             without_adapter: without_adapter(manifest),
             certificates: observed.certificates(),
@@ -124,12 +125,13 @@ impl ShownPlan {
 
 /// The plan for the real world as text, for other commands.
 pub(crate) fn plan_text(
-    manifests: (&Arc<Manifest>, &[Arc<Manifest>]),
+    manifest: &Arc<Manifest>,
+    former: &[Arc<Manifest>],
     plan: Plan,
     observed: &Observation,
     full: bool,
 ) -> String {
-    let planned = ShownPlan::new(manifests, PlanSource::World, plan, observed);
+    let planned = ShownPlan::new(manifest, former, PlanSource::World, plan, observed);
     text::text(&planned, full, terminal::list_width())
 }
 

@@ -3,8 +3,8 @@
 use crate::args::ScenarioWorld;
 use crate::diagnostics::{self, SeverityCounts};
 use crate::exit::Exit;
+use crate::input::measured_data::MeasuredData;
 use crate::input::{self, ChaosInput, CheckedInput};
-use crate::measured_data::MeasuredData;
 use crate::scenario_world::{self, RunnableScenario};
 use crate::{suite, terminal};
 use quorate_manifest::diagnostic::{Finding, Path as Place};

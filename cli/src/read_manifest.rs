@@ -3,8 +3,8 @@
 use crate::args::ClusterArgs;
 use crate::diagnostics::{self, RepeatedFinding};
 use crate::exit::Exit;
+use crate::input::measured_data::MeasuredData;
 use crate::input::{self, CheckedInput, ManifestPurpose};
-use crate::measured_data::MeasuredData;
 use crate::terminal;
 use quorate_chaos::report::shell_word;
 use quorate_manifest::diagnostic::Severity;
@@ -60,16 +60,17 @@ pub(crate) fn read_manifest(
     cluster: Option<&str>,
     data: Option<&Path>,
 ) -> Result<Arc<Manifest>, Exit> {
-    read_manifest_for(file, (cluster, data), ManifestPurpose::Build)
+    read_manifest_for(file, cluster, data, ManifestPurpose::Build)
 }
 
 /// The same for another purpose than to build the cluster.
 pub(crate) fn read_manifest_for(
     file: &Path,
-    (cluster, data): (Option<&str>, Option<&Path>),
+    cluster: Option<&str>,
+    data: Option<&Path>,
     purpose: ManifestPurpose,
 ) -> Result<Arc<Manifest>, Exit> {
-    let (manifest, warnings) = read(file, (cluster, data), purpose)?;
+    let (manifest, warnings) = read(file, cluster, data, purpose)?;
     warnings.print();
     Ok(manifest)
 }
@@ -80,12 +81,13 @@ pub(crate) fn read_manifest_and_warnings(
     cluster: Option<&str>,
     data: Option<&Path>,
 ) -> Result<(Arc<Manifest>, ManifestWarnings), Exit> {
-    read(file, (cluster, data), ManifestPurpose::Build)
+    read(file, cluster, data, ManifestPurpose::Build)
 }
 
 fn read(
     file: &Path,
-    (cluster, data): (Option<&str>, Option<&Path>),
+    cluster: Option<&str>,
+    data: Option<&Path>,
     purpose: ManifestPurpose,
 ) -> Result<(Arc<Manifest>, ManifestWarnings), Exit> {
     let coloured = terminal::stderr_coloured();

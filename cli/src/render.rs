@@ -2,8 +2,8 @@
 
 use crate::args::RenderArgs;
 use crate::exit::Exit;
+use crate::input::measured_data::MeasuredData;
 use crate::input::{self, ManifestPurpose};
-use crate::measured_data::MeasuredData;
 use crate::{diagnostics, terminal};
 use quorate_manifest::yaml::{decode, document_text};
 

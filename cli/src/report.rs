@@ -2,13 +2,13 @@
 
 use crate::advised_file::{self, ManifestText};
 use crate::args::ReportArgs as Args;
-use crate::chaos::unwritable;
 use crate::data;
 use crate::diagnostics::{self, SeverityCounts};
 use crate::existing::printed;
 use crate::exit::Exit;
 use crate::input;
-use crate::measured_data::{MeasuredData, rtt_file};
+use crate::input::measured_data::{MeasuredData, rtt_file};
+use crate::printing::unwritable;
 use crate::terminal;
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
 use quorate_manifest::manifest::Manifest;
@@ -78,7 +78,7 @@ fn report_options(args: &Args) -> Result<Exit, Exit> {
     let page = page(args, &manifests, &document);
     let html = || match (manifests.as_slice(), document.reports.as_slice()) {
         ([(file, manifest)], [report]) => {
-            crate::opening::report_html(&page, report, (file.as_str(), manifest), measured(args))
+            crate::opening::report_html(&page, report, file.as_str(), manifest, measured(args))
         }
         _ => quorate_pages::html(&page),
     };

@@ -8,10 +8,11 @@ mod results;
 pub(crate) mod sarif;
 
 use crate::args::ChaosArgs;
-use crate::chaos::{CampaignSource, JudgedCampaign, unwritable};
+use crate::chaos::{CampaignSource, JudgedCampaign};
 use crate::diagnostics::{self, SeverityCounts};
 use crate::exit::Exit;
 use crate::input::CheckedInput;
+use crate::printing::unwritable;
 use crate::{prepare, terminal};
 #[cfg(feature = "reports")]
 use designs::ReviewedDesigns;

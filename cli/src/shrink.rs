@@ -3,7 +3,7 @@
 mod trials;
 
 use crate::args::{ChaosArgs, SHRUNK_FOLDER};
-use crate::chaos::{bar, jobs};
+use crate::campaign::{bar, jobs};
 use crate::scenario_world::RunnableScenario;
 use crate::terminal;
 use indicatif::ProgressBar;
@@ -15,7 +15,7 @@ use quorate_chaos::shrink::{
 use quorate_manifest::text::plain;
 use std::fs;
 use std::path::Path;
-use trials::Trials;
+use trials::ShrinkTrials;
 
 /// Runs that are made for one failure.
 const MOST_RUNS: usize = 400;
@@ -49,7 +49,7 @@ fn shrink_one(
     jobs: usize,
     bar: &ProgressBar,
 ) -> FailingRun {
-    let mut trials = Trials::new(kind, jobs);
+    let mut trials = ShrinkTrials::new(kind, jobs);
     shrink_run(failing, kind, MOST_RUNS, &mut |runs: &[FailingRun]| {
         let found = trials.first_failing(runs);
         bar.inc(found.map_or(runs.len(), |at| at + 1) as u64);

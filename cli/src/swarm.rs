@@ -6,11 +6,11 @@ mod corpus;
 pub(crate) use corpus::read_corpus;
 
 use crate::args::ChaosArgs;
+use crate::campaign::{bar, jobs};
 use crate::campaign::{compare_runs, without_notes};
 use crate::caught;
-use crate::chaos::{bar, jobs};
+use crate::input::measured_data::MeasuredData;
 use crate::input::{self, ChaosInput, CheckedInput};
-use crate::measured_data::MeasuredData;
 use crate::prepare::measured_data;
 use crate::scenario_world::fingerprint;
 use crate::shrink::shrink_all;

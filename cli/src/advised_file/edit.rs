@@ -82,7 +82,7 @@ fn set(text: &str, node: &YamlNode, steps: &[&str], value: &Value) -> Option<Spl
             Some(append_item(text, node, items, value))
         }
         (YamlValue::Mapping(_), [field, rest @ ..]) if !own_fields(node).is_empty() => Some(
-            append_field(text, node, own_fields(node), (field, nested(rest))),
+            append_field(text, node, own_fields(node), field, nested(rest)),
         ),
         _ => {
             let is_missing = node.span.start == node.span.end;
@@ -124,7 +124,8 @@ fn append_field(
     text: &str,
     node: &YamlNode,
     entries: &[YamlEntry],
-    (name, value): (&str, Value),
+    name: &str,
+    value: Value,
 ) -> Splice {
     let last = &entries[entries.len() - 1];
     if is_in_line(text, node) {

@@ -13,7 +13,8 @@ use serde_json::{Value, json};
 /// The text with which the merged document is as after the operation. None if no such text was found.
 pub(crate) fn edited_over(
     text: &str,
-    (bases, cluster): (&[IncludedFile], Option<&str>),
+    bases: &[IncludedFile],
+    cluster: Option<&str>,
     operation: &PatchOperation,
 ) -> Option<String> {
     if bases.is_empty() {

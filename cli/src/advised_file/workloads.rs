@@ -10,7 +10,8 @@ use std::sync::Arc;
 /// The object that an operation on `before` is about, and the same operation on that object. `after` has
 /// the result. None if it is about the manifest itself.
 pub(super) fn on_object<'a>(
-    (before, after): (&'a Manifest, &Manifest),
+    before: &'a Manifest,
+    after: &Manifest,
     operation: &PatchOperation,
 ) -> Option<(&'a WorkloadObject, PatchOperation)> {
     let PatchOperation::Add { path, value } = operation else {

@@ -1,7 +1,7 @@
 //! Arguments of `quorate etcd` and `quorate measure`.
 
 use super::ClusterArgs;
-use crate::measured_data::DIRECTORY;
+use crate::input::measured_data::DIRECTORY;
 use clap::{Args, Subcommand};
 use std::path::PathBuf;
 

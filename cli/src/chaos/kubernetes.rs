@@ -3,8 +3,8 @@
 
 use crate::args::ChaosArgs;
 use crate::exit::Exit;
+use crate::input::measured_data::rtt_file;
 use crate::input::{self, ChaosInput, CheckedInput};
-use crate::measured_data::rtt_file;
 use crate::prepare::{measured_data, refuse};
 use crate::terminal;
 use clap::ValueEnum as _;

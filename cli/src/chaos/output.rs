@@ -4,6 +4,7 @@
 use super::{CampaignSource, JudgedCampaign};
 use crate::args::ChaosArgs;
 use crate::exit::Exit;
+use crate::printing::unwritable;
 use crate::review::Review;
 use crate::terminal;
 use quorate_chaos::report::{ChaosCampaign, gated_summary, json, junit, page, summary};
@@ -11,7 +12,7 @@ use quorate_manifest::text::plain;
 use quorate_pages::{Page, PageBlock, PageSection};
 use std::fs::File;
 use std::io::Write as _;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
 const KIND: &str = "Chaos campaign";
 
@@ -140,12 +141,6 @@ fn html(args: &ChaosArgs, source: &CampaignSource, judged: &JudgedCampaign) -> S
 #[cfg(not(feature = "reports"))]
 fn html(_: &ChaosArgs, _: &CampaignSource, judged: &JudgedCampaign) -> String {
     quorate_pages::html(&judged_page(judged))
-}
-
-/// Prints that a report cannot be written, and returns the exit code for that.
-pub(crate) fn unwritable(path: &Path, error: &std::io::Error) -> Exit {
-    terminal::unwritable(path, error);
-    Exit::Invalid
 }
 
 #[cfg(test)]

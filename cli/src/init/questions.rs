@@ -57,12 +57,7 @@ pub(super) fn cluster(
         (true, hosts) => (3, hosts.min(7)),
         (false, _) => (3, 7),
     };
-    let control_planes = number(
-        args.control_planes,
-        "Control plane nodes",
-        (usual, most),
-        ask,
-    )?;
+    let control_planes = number(args.control_planes, "Control plane nodes", usual, most, ask)?;
     if control_planes > most {
         return Err(StarterError::TooFewHosts);
     }
@@ -76,7 +71,7 @@ pub(super) fn cluster(
         } else {
             2
         };
-        workers = number(args.workers, "Worker nodes", (usual, 100), ask)?;
+        workers = number(args.workers, "Worker nodes", usual, 100, ask)?;
         size = self::size(args.size, ask)?;
         zone = self::zone(args, &name, ask)?;
     }
@@ -238,7 +233,8 @@ fn host_price(
 fn number(
     given: Option<u32>,
     what: &str,
-    (usual, most): (u32, u32),
+    usual: u32,
+    most: u32,
     ask: &mut Ask<'_>,
 ) -> Result<u32, AnswerError> {
     if let Some(given) = given {

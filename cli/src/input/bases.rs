@@ -2,15 +2,10 @@
 
 use super::file::read;
 use super::object_files::IncludedFile;
-use super::scenario::directory;
+use super::paths::{below, directory, is_out_of_bounds};
 use quorate_claudie::Claudie;
 use quorate_manifest::manifest::{Loaded, ManifestSources, UnreadableFile, load_from};
-use std::path::{Path, PathBuf};
-use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
-
-/// Whether `--extends-anywhere` was given. The author of a pull request chooses the paths in `extends`, and must not choose
-/// among the files of the job.
-pub(crate) static EXTENDS_ANYWHERE: AtomicBool = AtomicBool::new(false);
+use std::path::Path;
 
 /// Loads the manifest of the file with this name, and returns the files that it extends, too.
 pub(crate) fn load_files(
@@ -42,32 +37,6 @@ fn read_base(folder: &Path, named: &str) -> Result<Vec<u8>, UnreadableFile> {
     }
 }
 
-/// Whether a file lies outside the repository of this folder, and the user has not allowed that.
-pub(super) fn is_out_of_bounds(folder: &Path, file: &Path) -> bool {
-    let is_asked_for = || std::env::var("QUORATE_EXTENDS_ANYWHERE").is_ok_and(|it| it == "true");
-    leaves_repository(folder, file) && !EXTENDS_ANYWHERE.load(Relaxed) && !is_asked_for()
-}
-
-/// Whether the folder is in a Git repository, and the file, after its links are resolved, is not in that work tree.
-fn leaves_repository(folder: &Path, file: &Path) -> bool {
-    let (Ok(folder), Ok(file)) = (
-        Path::new(".").join(folder).canonicalize(),
-        file.canonicalize(),
-    ) else {
-        return false;
-    };
-    // In a submodule, which belongs to the repository around it, and in a second work tree, `.git` is a file.
-    let roots: Vec<_> = folder
-        .ancestors()
-        .filter(|it| it.join(".git").exists())
-        .collect();
-    let root = roots
-        .iter()
-        .find(|it| it.join(".git").is_dir())
-        .or(roots.last());
-    root.is_some_and(|root| !file.starts_with(root) || file.starts_with(root.join(".git")))
-}
-
 /// Loads a text with the files that [`load_files`] has returned, whatever has become of these since.
 pub(crate) fn load_again(bytes: &[u8], bases: &[IncludedFile], cluster: Option<&str>) -> Loaded {
     load_reading(bytes, cluster, &|path| {
@@ -89,14 +58,6 @@ fn load_reading(
         &[&Claudie],
         ManifestSources { file, environment },
     )
-}
-
-/// The path of a file that a manifest in this folder names. `-` is a file there, and not the standard input.
-pub(super) fn below(folder: &Path, named: impl AsRef<Path>) -> PathBuf {
-    match folder.join(named) {
-        path if path.as_os_str() == "-" => Path::new(".").join(path),
-        path => path,
-    }
 }
 
 /// The bytes of a manifest and of all that it extends, to notice a change. None if it cannot be read.

@@ -2,9 +2,10 @@
 
 use super::file::read;
 use super::manifest::{ManifestPurpose, manifest_of};
-use super::scenario::{directory, scenario_of};
+use super::paths::directory;
+use super::scenario::scenario_of;
 use super::{CheckedInput, ManifestInput, ScenarioInput};
-use crate::measured_data::MeasuredData;
+use crate::input::measured_data::MeasuredData;
 use quorate_manifest::yaml::{self, YamlNode};
 use std::path::Path;
 
@@ -24,7 +25,7 @@ pub(crate) fn chaos(
 ) -> Result<ChaosInput, Vec<CheckedInput>> {
     let (name, bytes) = read(file).map_err(|failed| vec![failed])?;
     if is_manifest(&bytes) {
-        let input = manifest_of(name, bytes, (cluster, data), ManifestPurpose::Try);
+        let input = manifest_of(name, bytes, cluster, data, ManifestPurpose::Try);
         let input = input.map_err(|checked| vec![checked])?;
         return Ok(ChaosInput::Manifest(Box::new(input)));
     }

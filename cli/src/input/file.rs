@@ -47,7 +47,7 @@ pub(super) fn read(file: &Path) -> Result<(String, Vec<u8>), CheckedInput> {
         .any(|it| text.contains(it));
     let mut folders = file.ancestors().skip(1).filter(|it| it.is_relative());
     let own = file.parent().unwrap_or(file);
-    let leaves = |folder| super::bases::is_out_of_bounds(folder, file);
+    let leaves = |folder| super::paths::is_out_of_bounds(folder, file);
     let is_link = || file.ancestors().any(Path::is_symlink);
     if !is_ours && is_link() && (leaves(own) || folders.any(leaves)) {
         let message = format!(

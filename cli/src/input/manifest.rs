@@ -2,9 +2,9 @@
 
 use super::bases::load_files;
 use super::object_files::{include, read_all};
-use super::scenario::directory;
+use super::paths::directory;
 use super::{CheckedInput, without_adapter};
-use crate::measured_data::MeasuredData;
+use crate::input::measured_data::MeasuredData;
 use quorate_kubernetes::at_object;
 use quorate_manifest::diagnostic::{Finding, Severity};
 use quorate_manifest::manifest::{Manifest, Resilience};
@@ -32,7 +32,8 @@ pub(crate) struct ManifestInput {
 pub(super) fn manifest_of(
     name: String,
     bytes: Vec<u8>,
-    (cluster, data): (Option<&str>, &MeasuredData),
+    cluster: Option<&str>,
+    data: &MeasuredData,
     purpose: ManifestPurpose,
 ) -> Result<ManifestInput, CheckedInput> {
     let (mut loaded, bases) = load_files(&name, &bytes, cluster);

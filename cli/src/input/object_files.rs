@@ -1,7 +1,7 @@
 //! Finds and reads the files that `spec.workloadsFrom` names.
 
-use super::bases::below;
 use super::file::{FileError, bytes_up_to};
+use super::paths::below;
 use quorate_kubernetes::{ObjectFile, import};
 use quorate_manifest::diagnostic::{Finding, Path as Place};
 use quorate_manifest::manifest::Manifest;

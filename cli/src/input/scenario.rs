@@ -3,14 +3,14 @@
 use super::CheckedInput;
 use super::file::read;
 use super::manifest::{ManifestPurpose, manifest_of};
-use crate::measured_data::MeasuredData;
+use crate::input::measured_data::MeasuredData;
 use quorate_chaos::scenario::Scenario;
 use quorate_manifest::diagnostic::{Finding, Path as Place, in_order};
 use quorate_manifest::document::{self, Document};
 use quorate_manifest::manifest::Manifest;
 use quorate_manifest::yaml;
 use std::collections::BTreeMap;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
 /// A scenario with everything it refers to.
 pub(crate) struct ScenarioInput {
@@ -59,7 +59,7 @@ pub(super) fn scenario_of(
             continue;
         }
         let tried = read(&directory.join(&path))
-            .and_then(|(name, bytes)| manifest_of(name, bytes, (None, data), ManifestPurpose::Try));
+            .and_then(|(name, bytes)| manifest_of(name, bytes, None, data, ManifestPurpose::Try));
         match tried {
             Ok(input) => {
                 manifests.insert(path, input.manifest);
@@ -107,11 +107,6 @@ fn references(scenario: &Scenario) -> Vec<(Place, String)> {
         }
     }
     all
-}
-
-/// Paths in a file are relative to its directory; for the standard input, to the current one.
-pub(super) fn directory(file: &Path) -> PathBuf {
-    file.parent().map(Path::to_owned).unwrap_or_default()
 }
 
 #[cfg(test)]

@@ -11,9 +11,9 @@ mod undo;
 
 use crate::args::{DrillArgs as Args, DrillPermission};
 use crate::exit::Exit;
+use crate::input::measured_data::MeasuredData;
 use crate::input::{self, CheckedInput, ScenarioInput};
 use crate::live::{STDERR, fail, refuse};
-use crate::measured_data::MeasuredData;
 use crate::read_manifest::read_manifest;
 use crate::{diagnostics, terminal};
 use error::DrillError;

@@ -13,7 +13,8 @@ use serde_json::{Value, json};
 pub(crate) fn run(args: &Args) -> Exit {
     let manifest = match read_manifest_for(
         &args.file,
-        (args.cluster.as_deref(), None),
+        args.cluster.as_deref(),
+        None,
         ManifestPurpose::Check,
     ) {
         Ok(manifest) => manifest,

@@ -5,8 +5,8 @@ mod table;
 
 use crate::args::MeasureRttArgs;
 use crate::exit::Exit;
+use crate::input::measured_data::{MeasuredData, rtt_file};
 use crate::live::{STDERR, refuse};
-use crate::measured_data::{MeasuredData, rtt_file};
 use crate::read_manifest::read_manifest;
 use crate::{calendar, diagnostics, terminal};
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};

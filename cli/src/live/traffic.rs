@@ -74,7 +74,7 @@ fn rewrite(args: &TrafficArgs, avoid: bool) -> Result<(), AvoidError> {
         args.wanted.cluster.as_deref(),
     );
     let (_, bases) = load_files(&name, text.as_bytes(), cluster);
-    let text = with_avoid(&text, (&bases, cluster), &args.provider, avoid)?;
+    let text = with_avoid(&text, &bases, cluster, &args.provider, avoid)?;
     // On a full disk the manifest has to stay whole.
     let new = path.with_added_extension("quorate-new");
     let mut file = fs::File::create(&new)?;
@@ -88,7 +88,8 @@ fn rewrite(args: &TrafficArgs, avoid: bool) -> Result<(), AvoidError> {
 
 fn with_avoid(
     text: &str,
-    (bases, cluster): (&[IncludedFile], Option<&str>),
+    bases: &[IncludedFile],
+    cluster: Option<&str>,
     provider: &str,
     avoid: bool,
 ) -> Result<String, AvoidError> {
@@ -116,8 +117,7 @@ fn with_avoid(
         },
         false => PatchOperation::Remove { path },
     };
-    let new =
-        edited_over(text, (bases, cluster), &operation).filter(|new| read(new) == Some(meant));
+    let new = edited_over(text, bases, cluster, &operation).filter(|new| read(new) == Some(meant));
     new.ok_or_else(|| AvoidError::NotEditable {
         provider: provider.to_owned(),
         avoid,
@@ -128,13 +128,11 @@ fn with_avoid(
 mod tests {
     use super::*;
 
-    const ALONE: (&[IncludedFile], Option<&str>) = (&[], None);
-
     #[test]
     fn a_provider_of_a_base_is_avoided_in_the_manifest_itself() {
         let text = "apiVersion: quorate.dev/v1\nkind: Cluster\nextends: a\nmetadata: { name: b }\n";
         let base = include_str!("../../../scenarios/manifests/three-clouds.yaml");
-        let avoiding = with_avoid(base, ALONE, "aws", true).unwrap();
+        let avoiding = with_avoid(base, &[], None, "aws", true).unwrap();
         for (base, avoid, line) in [
             (base, true, "avoid: true"),
             (&avoiding, false, "avoid: null"),
@@ -144,10 +142,10 @@ mod tests {
                 path: "a".to_owned(),
                 bytes: base.into(),
             }];
-            let changed = with_avoid(text, (&bases, None), "aws", avoid).unwrap();
+            let changed = with_avoid(text, &bases, None, "aws", avoid).unwrap();
             let added = format!("spec:\n  providers:\n    - {{ name: aws, {line} }}\n");
             assert_eq!(changed, format!("{text}{added}"));
-            let back = with_avoid(&changed, (&bases, None), "aws", !avoid).unwrap();
+            let back = with_avoid(&changed, &bases, None, "aws", !avoid).unwrap();
             assert!(!back.contains(line), "{back}");
         }
     }
@@ -161,16 +159,19 @@ mod tests {
             (&block.replace('\n', "\r\n"), "aws"),
             (flow, "b"),
         ] {
-            let avoided = with_avoid(text, ALONE, provider, true).unwrap();
+            let avoided = with_avoid(text, &[], None, provider, true).unwrap();
             assert!(avoided.contains("avoid: true"));
             assert_eq!(
-                with_avoid(&avoided, ALONE, provider, true).unwrap(),
+                with_avoid(&avoided, &[], None, provider, true).unwrap(),
                 avoided
             );
-            assert_eq!(with_avoid(&avoided, ALONE, provider, false).unwrap(), text);
+            assert_eq!(
+                with_avoid(&avoided, &[], None, provider, false).unwrap(),
+                text
+            );
         }
         assert!(
-            with_avoid(block, ALONE, "asw", true)
+            with_avoid(block, &[], None, "asw", true)
                 .unwrap_err()
                 .to_string()
                 .contains("only htz, aws")

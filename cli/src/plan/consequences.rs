@@ -19,7 +19,8 @@ impl Consequences {
     /// Also names the fields that updates change. `former` are the manifests of earlier runs, the newest first.
     pub(super) fn explain(
         plan: &mut Plan,
-        (manifest, former): (&Arc<Manifest>, &[Arc<Manifest>]),
+        manifest: &Arc<Manifest>,
+        former: &[Arc<Manifest>],
         observed: &Observation,
     ) -> Self {
         if plan.is_empty() {

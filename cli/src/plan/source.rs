@@ -38,7 +38,7 @@ pub(super) fn from(
     refuse_fixed_settings(&preview)?;
     refuse_blind_plan(&preview.plan, seen)?;
     Ok(PlanInput {
-        shown: ShownPlan::new((manifest, &[]), source, preview.plan, seen),
+        shown: ShownPlan::new(manifest, &[], source, preview.plan, seen),
         problems: preview.problems,
     })
 }
@@ -91,9 +91,14 @@ pub(super) fn from_world(args: &Args, manifest: &Arc<Manifest>) -> Result<PlanIn
             "warning: {what}; the confirmation code is {code:016x}\n"
         ));
     }
-    let manifests = (manifest, &world.former[..]);
     Ok(PlanInput {
-        shown: ShownPlan::new(manifests, PlanSource::World, preview.plan, seen),
+        shown: ShownPlan::new(
+            manifest,
+            &world.former,
+            PlanSource::World,
+            preview.plan,
+            seen,
+        ),
         problems: preview.problems,
     })
 }

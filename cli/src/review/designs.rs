@@ -2,10 +2,11 @@
 //! failures that do not hold did so before.
 
 use crate::args::ChaosArgs;
-use crate::chaos::{JudgedCampaign, bar, jobs};
+use crate::campaign::{bar, jobs};
+use crate::chaos::JudgedCampaign;
 use crate::exit::Exit;
 use crate::input;
-use crate::measured_data::MeasuredData;
+use crate::input::measured_data::MeasuredData;
 use crate::{data, diagnostics, prepare, suite, terminal};
 use quorate_chaos::report::{ChaosCampaign, EarlierResult, ScenarioRuns, unknown_blocks};
 use quorate_manifest::manifest::Manifest;

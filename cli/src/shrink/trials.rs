@@ -6,15 +6,15 @@ use quorate_chaos::run::{PreparedScenario, StartedWorld};
 use quorate_chaos::shrink::{FailingRun, FailureKind};
 use std::thread;
 
-/// Trials of one failure.
-pub(super) struct Trials<'a> {
+/// ShrinkTrials of one failure.
+pub(super) struct ShrinkTrials<'a> {
     kind: &'a FailureKind,
     jobs: usize,
     /// The world in which the last runs began. While only faults are removed, all begin in it.
     started: Option<(PreparedScenario, StartedWorld)>,
 }
 
-impl<'a> Trials<'a> {
+impl<'a> ShrinkTrials<'a> {
     pub(super) fn new(kind: &'a FailureKind, jobs: usize) -> Self {
         Self {
             kind,

@@ -4,7 +4,7 @@
 use super::retry::{play, seeds_of};
 use crate::advised_file::{ManifestText, without_advice, write_copy};
 use crate::args::ChaosArgs;
-use crate::chaos::{bar, jobs};
+use crate::campaign::{bar, jobs};
 use crate::data;
 use crate::exit::Exit;
 use crate::input::CheckedInput;
@@ -25,7 +25,8 @@ use std::sync::Arc;
 /// The changes that help, as text. `scenarios` are those of the campaign, in its order.
 pub(crate) fn advice(
     args: &ChaosArgs,
-    (scenarios, files): (&[RunnableScenario], &[CheckedInput]),
+    scenarios: &[RunnableScenario],
+    files: &[CheckedInput],
     campaign: &ChaosCampaign,
 ) -> Result<String, Exit> {
     let data = data::load(args.data.as_deref())?;

@@ -28,7 +28,7 @@ mod running_calls;
 mod signal;
 
 pub use adapter::{Adapter, Adapters};
-pub use observer::{RunNews, RunObserver, RunningCall, SilentObserver};
+pub use observer::{NoopObserver, RunNews, RunObserver, RunningCall};
 pub use signal::{StopRequest, StopRequests, process_signals};
 
 use clock::EngineClock;

@@ -9,7 +9,7 @@ mod progress;
 mod trace;
 
 pub use driver::{
-    Adapter, Adapters, DriveError, RunNews, RunObserver, RunResult, RunningCall, SilentObserver,
+    Adapter, Adapters, DriveError, NoopObserver, RunNews, RunObserver, RunResult, RunningCall,
     StopRequest, StopRequests, drive, observe, process_signals,
 };
 pub use progress::{OverdueStep, PlanProgress, ProgressRow, StepProgress, is_read_step};

@@ -1,4 +1,4 @@
-//! Copies the newest snapshot of etcd to the bucket that the manifest or the command line names, with
+//! Uploads the newest snapshot of etcd to the bucket that the manifest or the command line names, with
 //! the keys that a cluster needs to come back as itself.
 
 use crate::messages::Messages;
@@ -78,11 +78,13 @@ impl EtcdBackups {
     /// The names of this cluster's backups.
     async fn own(&self) -> Result<Vec<String>, SnapshotError> {
         let all = self.bucket.list().await?;
-        let own = all.into_iter().filter(|copy| copy.uid == Some(self.uid));
-        Ok(own.map(|copy| copy.name).collect())
+        let own = all
+            .into_iter()
+            .filter(|backup| backup.uid == Some(self.uid));
+        Ok(own.map(|backup| backup.name).collect())
     }
 
-    /// Copies the newest snapshot of this directory, unless the bucket has it already. Returns its
+    /// Uploads the newest snapshot of this directory, unless the bucket has it already. Returns its
     /// file; none if there is no snapshot.
     pub async fn upload_newest(
         &self,
@@ -113,8 +115,8 @@ impl EtcdBackups {
     }
 }
 
-/// Copies a snapshot after a successful apply, if the manifest wants backups. It is a new one if the
-/// apply has changed something or the cluster has no copy yet: an older one may be of a cluster that was
+/// Uploads a snapshot after a successful apply, if the manifest wants backups. It is a new one if the
+/// apply has changed something or the cluster has no backup yet: an older one may be of a cluster that was
 /// incomplete, or was destroyed since.
 pub async fn after_apply(world: &RealWorld, store: &StateStore, messages: Messages) {
     let done = async {

@@ -1,4 +1,4 @@
-//! `quorate recover`: brings back a cluster of which nothing is left but a copy of etcd's snapshot in a
+//! `quorate recover`: brings back a cluster of which nothing is left but a backup of etcd in a
 //! bucket. `apply` makes the first control plane, `etcd restore` gives it the data, and `apply` makes the
 //! rest.
 //!
@@ -129,9 +129,9 @@ fn restore_data(
         snapshot,
         mut authorities,
         keys,
-    } = fetch(options, manifest, dir, &progress.copy())?;
+    } = fetch(options, manifest, dir, &progress.backup())?;
     check_keys(manifest, &snapshot.path, keys.as_ref()).map_err(|why| RecoverError::UnfitKeys {
-        copy: progress.snapshot.clone(),
+        backup: progress.snapshot.clone(),
         why,
     })?;
     if !founded {
@@ -180,7 +180,7 @@ fn bucket(options: &RecoverOptions, manifest: &Manifest) -> Result<BackupBucket,
     Ok(BackupBucket::open(&from, &manifest.metadata.name)?)
 }
 
-/// The copy that the user wants. `known` is the identity that the state has.
+/// The backup that the user wants. `known` is the identity that the state has.
 fn choose(
     options: &RecoverOptions,
     manifest: &Manifest,
@@ -196,7 +196,7 @@ fn choose(
     Ok(wish.choose(&all?)?)
 }
 
-/// What a copy has.
+/// What a backup has.
 struct FetchedBackup {
     snapshot: StoredSnapshot,
     authorities: ClusterAuthorities,
@@ -204,33 +204,35 @@ struct FetchedBackup {
     keys: Option<EncryptionKeys>,
 }
 
-/// Downloads and decrypts the copy. The snapshot gets its place among the local ones.
+/// Downloads and decrypts the backup. The snapshot gets its place among the local ones.
 fn fetch(
     options: &RecoverOptions,
     manifest: &Manifest,
     dir: &Path,
-    copy: &BackupCopy,
+    backup: &BackupCopy,
 ) -> Result<FetchedBackup, RecoverError> {
-    let name = &copy.name;
+    let name = &backup.name;
     let given = options.encryption_keys.as_deref().map(restore::read_keys);
     let given = given.transpose()?;
-    let folder = snapshot_folder::of(dir, copy.uid);
+    let folder = snapshot_folder::of(dir, backup.uid);
     make_private_dir(&folder).map_err(|error| RecoverError::File(folder.clone(), error))?;
     let bucket = bucket(options, manifest)?;
-    let fetched = runtime::block_on(bucket.fetch(copy, &options.identity, &folder));
+    let fetched = runtime::block_on(bucket.fetch(backup, &options.identity, &folder));
     let OpenedBackup { snapshot, beside } = fetched?;
     let authorities = ClusterAuthorities::read(|path| {
         let file = beside.iter().find(|file| file.path == path);
         file.map(|file| file.contents.clone())
     });
     let authorities = authorities.map_err(|path| RecoverError::InvalidAuthority {
-        copy: name.clone(),
+        backup: name.clone(),
         path: path.to_string(),
     })?;
     let keys = beside.iter().find(|file| file.path == EncryptionKeys::FILE);
     let keys = keys.map(|file| {
         let read = EncryptionKeys::parse(&file.contents);
-        read.ok_or_else(|| RecoverError::InvalidKeys { copy: name.clone() })
+        read.ok_or_else(|| RecoverError::InvalidKeys {
+            backup: name.clone(),
+        })
     });
     let mut keys = keys.transpose()?;
     if let Some(given) = given {
@@ -245,7 +247,7 @@ fn fetch(
             keys,
         }),
         Some(why) => Err(RecoverError::Damaged {
-            copy: name.clone(),
+            backup: name.clone(),
             damage: why.to_string(),
         }),
     }

@@ -30,7 +30,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 /// What the user asks of a restore.
-#[derive(Debug, Default)]
+#[derive(Default)]
 pub struct RestoreOptions {
     /// The snapshot to restore. By default, the newest data is chosen.
     pub snapshot: Option<PathBuf>,

@@ -12,7 +12,7 @@ use std::thread;
 use std::time::Duration;
 
 /// After this time a living user of a state would have been noticed.
-const SLOW_OPENING: Duration = Duration::from_secs(5);
+const SLOW_LOCK: Duration = Duration::from_secs(5);
 
 /// The directory with the states of clusters for which the user names no place.
 pub const STATES: &str = ".quorate";
@@ -71,7 +71,7 @@ pub fn open_state(
     if BucketUrl::is_meant(place) {
         let shown = place.display().to_string();
         thread::spawn(move || {
-            if waiting.recv_timeout(SLOW_OPENING) == Err(RecvTimeoutError::Timeout) {
+            if waiting.recv_timeout(SLOW_LOCK) == Err(RecvTimeoutError::Timeout) {
                 messages.write(&format!(
                     "the lock on {} was not released: if its holder has crashed, this command \
                      takes over within 15 s, and from a standby within 30 s\n",

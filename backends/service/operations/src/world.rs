@@ -19,7 +19,7 @@ use crate::{snapshot_folder, state};
 use adapters::adapters_for;
 use quorate_adapter_contract::{NoteHandler, PreflightProblem, ProviderAdapter};
 use quorate_cluster::{ClusterAdapter, KnownCluster, SnapshotDir};
-use quorate_driver::{Adapters, DriveError, SilentObserver};
+use quorate_driver::{Adapters, DriveError, NoopObserver};
 use quorate_hosts::MachineAdapter;
 use quorate_manifest::manifest::Manifest;
 use quorate_manifest::time::Span;
@@ -170,7 +170,7 @@ impl RealWorld {
     pub async fn observe(&self) -> Result<Engine, DriveError> {
         let task = self.task(Mode::Observe, None, false);
         let ended =
-            quorate_driver::observe(task, &self.journal, &self.ports, &mut SilentObserver).await;
+            quorate_driver::observe(task, &self.journal, &self.ports, &mut NoopObserver).await;
         let engine = ended?.engine;
         if let Some(seen) = engine.observation() {
             self.logins.accept(seen);

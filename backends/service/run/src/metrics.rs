@@ -59,7 +59,7 @@ pub(crate) struct ServiceMetrics {
     in_flight: Gauge,
     steps: Family<StepLabels, Counter>,
     planned: Gauge,
-    held: Gauge,
+    blocked_resources: Gauge,
     converged: Gauge,
     converged_at: Gauge,
     voters: Gauge,
@@ -109,7 +109,7 @@ impl ServiceMetrics {
         Self {
             in_flight: new("calls_in_flight", "API calls in progress"),
             planned: new("planned_steps", "Steps in the latest plan"),
-            held: new(
+            blocked_resources: new(
                 "held_resources",
                 "Blocked resources, which the latest plan leaves unchanged",
             ),

@@ -17,8 +17,13 @@ impl PlanReviewer for ApplyRequest<'_> {
         plan::refuse_fixed_settings(preview).map_err(|_| OperationError::Reported)?;
         if !self.json && self.undone.is_none() {
             let observed = engine.observation().expect("it has observed");
-            let manifests = (&world.manifest, &world.former[..]);
-            let text = plan::plan_text(manifests, preview.plan.clone(), observed, self.full);
+            let text = plan::plan_text(
+                &world.manifest,
+                &world.former,
+                preview.plan.clone(),
+                observed,
+                self.full,
+            );
             terminal::eprint(&text);
         }
         self.warnings.print();

@@ -180,7 +180,7 @@ mod tests {
         );
         let input = crate::input::scenario(
             Path::new(file),
-            &crate::measured_data::MeasuredData::default(),
+            &crate::input::measured_data::MeasuredData::default(),
         )
         .unwrap_or_else(|_| panic!("it is sound"));
         let line = ["quorate", "drill", file, "--predict", "1"];

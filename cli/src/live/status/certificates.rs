@@ -86,7 +86,7 @@ pub(super) fn text(views: &[CertificateStatus]) -> String {
 }
 
 /// A sentence about the certificate authorities; empty if no node has answered.
-pub(super) fn authorities(seen: &Observation) -> String {
+pub(super) fn ca_text(seen: &Observation) -> String {
     let reports = seen.machines.values();
     let reports = reports.filter_map(|report| report.as_ref().ok()?.authorities);
     let Some(expires_s) = reports.clone().map(|report| report.expires_s).min() else {
@@ -109,7 +109,7 @@ mod tests {
     #[test]
     fn authorities_have_the_end_of_the_first_one() {
         let mut seen = Observation::default();
-        assert_eq!(authorities(&seen), "");
+        assert_eq!(ca_text(&seen), "");
         for (machine, expires_s, stage, also) in [
             ("shop/cp/1", 1_861_920_000, AuthorityStage::Alone, "."),
             (
@@ -129,7 +129,7 @@ mod tests {
                 ..MachineReport::default()
             };
             seen.machines.insert(ResourceId::new(machine), Ok(report));
-            let text = authorities(&seen);
+            let text = ca_text(&seen);
             let end = format!("expire on 2029-01-01 00:00 UTC{also}\n\n");
             assert!(text.ends_with(&end), "{text}");
         }

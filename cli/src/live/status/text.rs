@@ -50,7 +50,7 @@ pub(super) fn text(status: &Status, standbys: &str, view: &View) -> String {
         out.push_str(&mesh::text(&status.mesh));
     }
     out.push_str(&certificates::text(&certificates::views(&status.seen)));
-    out.push_str(&certificates::authorities(&status.seen));
+    out.push_str(&certificates::ca_text(&status.seen));
     out.extend(notes.details.iter().map(|it| item(it, 0, view.width)));
     format!("{}\n", out.trim_end())
 }

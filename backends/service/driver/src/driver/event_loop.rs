@@ -247,7 +247,7 @@ impl<'a> EventLoop<'a> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::driver::{Adapter, SilentObserver};
+    use crate::driver::{Adapter, NoopObserver};
     use quorate_manifest::time::Span;
     use quorate_model::etcd_version::EtcdVersion;
     use quorate_model::random::Seed;
@@ -294,7 +294,7 @@ mod tests {
             cluster: None,
         };
         let engine = Engine::new(task, &[]);
-        let mut observer = SilentObserver;
+        let mut observer = NoopObserver;
         let clock = EngineClock::after(0);
         let mut driver =
             EventLoop::new(engine, Mode::Observe, clock, None, &adapters, &mut observer);

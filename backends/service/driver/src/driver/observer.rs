@@ -75,9 +75,9 @@ pub trait RunObserver: Send {
 
 /// Ignores everything.
 #[derive(Debug, Clone, Copy, Default)]
-pub struct SilentObserver;
+pub struct NoopObserver;
 
-impl RunObserver for SilentObserver {
+impl RunObserver for NoopObserver {
     fn notify(&mut self, _now: Time, _news: RunNews<'_>) {}
 }
 

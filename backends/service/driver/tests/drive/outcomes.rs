@@ -3,7 +3,7 @@
 use super::world::{
     CallFate, adapters, assert_complete, observe_world, run, run_driver, task, tempdir, world,
 };
-use quorate_driver::{DriveError, RunNews, SilentObserver, drive};
+use quorate_driver::{DriveError, NoopObserver, RunNews, drive};
 use quorate_model::call::{ErrorClass, Verb};
 use quorate_model::resource::Kind;
 use quorate_reconcile::engine::Mode;
@@ -162,14 +162,7 @@ async fn missing_adapter_is_reported_before_any_call() {
     adapters.providers.remove("b");
     let mut signals = tokio::sync::mpsc::unbounded_channel().1;
     let task = task(super::world::manifest(), Mode::Apply);
-    let ended = drive(
-        task,
-        &mut store,
-        &adapters,
-        &mut SilentObserver,
-        &mut signals,
-    )
-    .await;
+    let ended = drive(task, &mut store, &adapters, &mut NoopObserver, &mut signals).await;
     let error = ended.unwrap_err();
     assert!(matches!(error, DriveError::NoAdapter { .. }), "{error}");
     assert!(error.to_string().contains("no adapter for b"), "{error}");
@@ -279,7 +272,7 @@ fn drive_future_is_send() {
         task,
         &mut store,
         &adapters,
-        &mut SilentObserver,
+        &mut NoopObserver,
         &mut signals,
     ));
 }

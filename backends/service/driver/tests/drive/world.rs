@@ -4,7 +4,7 @@
 //! request is carried out even if the driver does not wait for its answer any more.
 
 use quorate_driver::{
-    Adapters, DriveError, RunNews, RunResult, SilentObserver, StopRequests, drive, observe,
+    Adapters, DriveError, NoopObserver, RunNews, RunResult, StopRequests, drive, observe,
 };
 use quorate_manifest::manifest::Manifest;
 use quorate_manifest::time::{Span, Time};
@@ -464,7 +464,7 @@ pub(crate) fn observe_world(world: &SharedProviders, journal: &[JournalEntry]) -
         world.lock().unwrap().enter();
         let task = task(manifest(), Mode::Apply);
         let adapters = adapters(world);
-        let mut quiet = SilentObserver;
+        let mut quiet = NoopObserver;
         let work = observe(task, journal, &adapters, &mut quiet);
         work.await.expect("an observation")
     })

@@ -1,10 +1,10 @@
-//! Which copy `quorate recover` restores. It never guesses which cluster of a name is meant: the newest
-//! copy may be that of an empty rehearsal.
+//! Which backup `quorate recover` restores. It never guesses which cluster of a name is meant: the newest
+//! backup may be that of an empty rehearsal.
 
 use crate::messages::joined;
 use quorate_backup::BackupCopy;
 
-/// What the command line and the state say about the copy.
+/// What the command line and the state say about the backup.
 pub(super) struct BackupRequest<'a> {
     pub(super) cluster: &'a str,
     pub(super) uid: Option<u64>,
@@ -13,11 +13,11 @@ pub(super) struct BackupRequest<'a> {
     pub(super) known: Option<u64>,
 }
 
-/// Why no copy was chosen.
+/// Why no backup was chosen.
 #[derive(Debug, thiserror::Error)]
 pub(super) enum BackupChoiceError {
     #[error("the bucket has no backup of the cluster {0}")]
-    NoCopies(String),
+    NoBackups(String),
     #[error("there is no backup {wanted}; available backups: {}", .names.join(", "))]
     UnknownName { wanted: String, names: Vec<String> },
     #[error("{doubt}: choose one with `--uid UID` or `--snapshot NAME`. The bucket has {}", clusters(.all, *known))]
@@ -39,7 +39,7 @@ pub(super) enum BackupDoubt {
     UnknownUid { uid: Option<u64> },
 }
 
-/// The cluster of a copy, for people.
+/// The cluster of a backup, for people.
 pub(super) fn whose(uid: Option<u64>) -> String {
     let unknown = || "written by an earlier release, without a uid".to_owned();
     uid.map_or_else(unknown, |uid| format!("uid {uid:016x}"))
@@ -49,7 +49,7 @@ impl BackupRequest<'_> {
     /// `all` are sorted by cluster, then by time.
     pub(super) fn choose(&self, all: &[BackupCopy]) -> Result<BackupCopy, BackupChoiceError> {
         let (Some(first), Some(last)) = (all.first(), all.last()) else {
-            return Err(BackupChoiceError::NoCopies(self.cluster.to_owned()));
+            return Err(BackupChoiceError::NoBackups(self.cluster.to_owned()));
         };
         if self.uid.is_some() || self.snapshot.is_some() {
             return self.named(all);
@@ -68,18 +68,18 @@ impl BackupRequest<'_> {
     }
 
     fn named(&self, all: &[BackupCopy]) -> Result<BackupCopy, BackupChoiceError> {
-        let of_cluster = |copy: &&BackupCopy| self.uid.is_none() || copy.uid == self.uid;
+        let of_cluster = |backup: &&BackupCopy| self.uid.is_none() || backup.uid == self.uid;
         let backups: Vec<_> = all.iter().filter(of_cluster).collect();
         let Some(newest) = backups.last() else {
             return Err(self.ask(BackupDoubt::UnknownUid { uid: self.uid }, all));
         };
         let wanted = self.snapshot.unwrap_or(&newest.name);
-        let found = backups.iter().find(|copy| copy.name == wanted);
+        let found = backups.iter().find(|backup| backup.name == wanted);
         found
-            .map(|copy| (*copy).clone())
+            .map(|backup| (*backup).clone())
             .ok_or_else(|| BackupChoiceError::UnknownName {
                 wanted: wanted.to_owned(),
-                names: backups.iter().map(|copy| copy.name.clone()).collect(),
+                names: backups.iter().map(|backup| backup.name.clone()).collect(),
             })
     }
 
@@ -92,7 +92,7 @@ impl BackupRequest<'_> {
     }
 }
 
-/// The newest copy of each cluster, for people.
+/// The newest backup of each cluster, for people.
 fn clusters(all: &[BackupCopy], known: Option<u64>) -> String {
     let clusters = all.chunk_by(|one, next| one.uid == next.uid);
     let clusters = clusters.filter_map(|backups| {
@@ -130,11 +130,11 @@ mod tests {
             name: (*name).to_owned(),
         });
         let chosen = wish.choose(&backups.collect::<Vec<_>>());
-        chosen.map(|copy| copy.name)
+        chosen.map(|backup| backup.name)
     }
 
     #[test]
-    fn newest_copy_of_the_only_cluster_is_chosen() {
+    fn newest_backup_of_the_only_cluster_is_chosen() {
         for known in [None, Some(7)] {
             let wish = BackupRequest { known, ..ANY };
             assert_eq!(chosen(&wish, &[OLD]).unwrap(), "b");
@@ -142,7 +142,7 @@ mod tests {
         }
         assert!(matches!(
             chosen(&ANY, &[]),
-            Err(BackupChoiceError::NoCopies(_))
+            Err(BackupChoiceError::NoBackups(_))
         ));
     }
 

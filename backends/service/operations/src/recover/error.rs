@@ -33,15 +33,15 @@ pub(super) enum RecoverError {
         restore: String,
         destroy: String,
     },
-    #[error("{copy} has no valid certificate authority {path}")]
-    InvalidAuthority { copy: String, path: String },
-    #[error("{copy} has no valid {}", EncryptionKeys::FILE)]
-    InvalidKeys { copy: String },
-    #[error("{copy} cannot be restored: {why}")]
+    #[error("{backup} has no valid certificate authority {path}")]
+    InvalidAuthority { backup: String, path: String },
+    #[error("{backup} has no valid {}", EncryptionKeys::FILE)]
+    InvalidKeys { backup: String },
+    #[error("{backup} cannot be restored: {why}")]
     UnfitKeys {
-        copy: String,
+        backup: String,
         why: quorate_cluster::UnreadableSecrets,
     },
-    #[error("{copy} is damaged: {damage}")]
-    Damaged { copy: String, damage: String },
+    #[error("{backup} is damaged: {damage}")]
+    Damaged { backup: String, damage: String },
 }

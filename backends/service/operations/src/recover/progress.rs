@@ -8,9 +8,9 @@ use std::{fs, io};
 /// A recovery that has begun.
 #[derive(Debug, Serialize, Deserialize)]
 pub(super) struct RecoveryProgress {
-    /// The name of the copy.
+    /// The name of the backup.
     pub(super) snapshot: String,
-    /// The identity of the copy's cluster; none for a copy of an earlier release.
+    /// The identity of the backup's cluster; none for a backup of an earlier release.
     #[serde(default)]
     pub(super) uid: Option<u64>,
     /// Whether the first control plane has its data.
@@ -18,7 +18,7 @@ pub(super) struct RecoveryProgress {
 }
 
 impl RecoveryProgress {
-    pub(super) fn copy(&self) -> BackupCopy {
+    pub(super) fn backup(&self) -> BackupCopy {
         BackupCopy {
             uid: self.uid,
             name: self.snapshot.clone(),

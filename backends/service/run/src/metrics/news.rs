@@ -67,7 +67,7 @@ impl NewsWatcher {
         self.observed();
         let metrics = &self.metrics;
         metrics.planned.set(i64::from(steps));
-        metrics.held.set(held.len() as i64);
+        metrics.blocked_resources.set(held.len() as i64);
         metrics.withheld.set(None);
         (self.has_planned, self.withheld) = (true, None);
         if steps > 0 || !held.is_empty() {
