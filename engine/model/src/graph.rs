@@ -11,6 +11,7 @@ mod machine;
 mod metadata;
 mod names;
 mod networks;
+mod nodes;
 mod subnets;
 
 pub use cluster_ports::{component_ports, node_ports};

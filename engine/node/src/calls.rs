@@ -139,7 +139,7 @@ impl<'a> NodeCall<'a> {
         files.extend(keys::first_key(&config));
         files.push(ServerFile::defaults());
         let node = self.node(JOIN_PATIENCE)?;
-        let done = init::init(node, (&place, &values), &files, self.fingerprint()).await?;
+        let done = init::init(node, &place, &values, &files, self.fingerprint()).await?;
         let pin = ClusterStep::PinAuthorities(done.value);
         self.cluster.step(pin).await?;
         Ok(Reply::Done.with_notes(done.notes))

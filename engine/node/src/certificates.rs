@@ -100,8 +100,7 @@ pub(crate) async fn restart_pods(
             pods::write(node, *component, pod, &mark);
         }
         for component in turn.iter().filter(|_| serves) {
-            pods::await_restart(node, (*component, &mark), deadline, "its new certificates")
-                .await?;
+            pods::await_restart(node, *component, &mark, deadline, "its new certificates").await?;
         }
     }
     if serves {
@@ -118,7 +117,7 @@ pub(crate) async fn restart_pods(
     // It may have been starting, and answers for the last time. The next control plane must not restart with it.
     let deadline = node.deadline(60);
     for component in turns.concat() {
-        pods::runs_before(node, (component, &mark), deadline).await?;
+        pods::runs_before(node, component, &mark, deadline).await?;
     }
     Ok(())
 }

@@ -138,7 +138,7 @@ async fn set_timing(node: &mut Node<'_>, timing: (u32, u32), fingerprint: u64) -
     // Also after an interruption: the next member must not restart before this one is back.
     if node.pod(Component::Etcd)?.mark() == Some(&mark) {
         let deadline = node.deadline(180);
-        pods::await_restart(node, (Component::Etcd, &mark), deadline, "its new timing").await?;
+        pods::await_restart(node, Component::Etcd, &mark, deadline, "its new timing").await?;
     }
     api::await_answer(node, 60, "").await?;
     proxy::use_own_server(node).await?;

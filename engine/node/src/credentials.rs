@@ -30,7 +30,8 @@ pub struct IssuedCertificate {
 /// The API server here is not ready, or kubeadm has failed.
 pub async fn invite(
     mut node: Node<'_>,
-    (joining, role): (&str, NodeRole),
+    joining: &str,
+    role: NodeRole,
     ca_cert_hash: String,
 ) -> NodeResult<Finished<JoinCredentials>> {
     node.begin_on_control_plane("create credentials for a join", Turn::Shared)

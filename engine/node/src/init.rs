@@ -28,7 +28,8 @@ pub struct InitialAuthorities {
 /// the machine or the settings.
 pub async fn init(
     mut node: Node<'_>,
-    (place, values): (&NodeRegistration<'_>, &LocalValues),
+    place: &NodeRegistration<'_>,
+    values: &LocalValues,
     files: &[ServerFile],
     fingerprint: u64,
 ) -> NodeResult<Finished<InitialAuthorities>> {

@@ -73,7 +73,8 @@ async fn runs(node: &mut Node<'_>, component: Component, mark: &str) -> NodeResu
 /// Whether that is so before a deadline.
 pub(crate) async fn runs_before(
     node: &mut Node<'_>,
-    (component, mark): (Component, &str),
+    component: Component,
+    mark: &str,
     deadline: Time,
 ) -> NodeResult<bool> {
     while !runs(node, component, mark).await? {
@@ -95,11 +96,12 @@ pub(crate) fn write(node: &mut Node<'_>, component: Component, pod: StaticPod, m
 /// Waits until a pod has restarted with a mark. `with` says what is new.
 pub(crate) async fn await_restart(
     node: &mut Node<'_>,
-    (component, mark): (Component, &str),
+    component: Component,
+    mark: &str,
     deadline: Time,
     with: &str,
 ) -> NodeResult {
-    if runs_before(node, (component, mark), deadline).await? {
+    if runs_before(node, component, mark, deadline).await? {
         return Ok(());
     }
     let name = component.name();
@@ -139,7 +141,7 @@ pub(crate) async fn replace(
     let mark = mark_of(&new.clone().with_mark(old.mark()).to_string());
     write(node, component, new, &mark);
     let deadline = node.deadline(PATIENCE_S);
-    if runs_before(node, (component, &mark), deadline).await? {
+    if runs_before(node, component, &mark, deadline).await? {
         node.remove(&kept);
         return node.send_changes().await;
     }
@@ -181,7 +183,7 @@ pub(crate) async fn revert_interrupted(node: &mut Node<'_>) -> NodeResult {
         revert(node, component).await?;
         let old = node.pod(component)?;
         let (mark, deadline) = (old.mark().unwrap_or_default(), node.deadline(120));
-        await_restart(node, (component, mark), deadline, "its old settings").await?;
+        await_restart(node, component, mark, deadline, "its old settings").await?;
     }
     Ok(())
 }

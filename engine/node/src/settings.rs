@@ -100,7 +100,7 @@ pub(crate) async fn update_control_plane(
     let kept = api::kept_config(node).await?;
     if !cluster_has_them(node, &kept) {
         let is_unknown = kept.metadata.annotation(CLUSTER_MARK) == CHANGING;
-        upload(node, (place, &config), changes_kube_proxy || is_unknown).await?;
+        upload(node, place, &config, changes_kube_proxy || is_unknown).await?;
     }
     kubelet::update_settings(node).await?;
     store(node, NodeRole::ControlPlane);
@@ -130,7 +130,8 @@ async fn replace_pods(node: &mut Node<'_>, config: &str) -> NodeResult {
 /// Stores the settings of all nodes in the cluster.
 async fn upload(
     node: &mut Node<'_>,
-    (place, config): (&NodeRegistration<'_>, &str),
+    place: &NodeRegistration<'_>,
+    config: &str,
     changes_kube_proxy: bool,
 ) -> NodeResult {
     // Else the old mark would stand beside new settings, and a return to the old manifest would change nothing.

@@ -1,4 +1,4 @@
-//! The crate's side of `ci/scheduler`. For each line with a cluster it prints a line that says where its
+//! The crate's side of `ci/interop/scheduler/run`. For each line with a cluster it prints a line that says where its
 //! pods are, and how many pods of each workload wait after the loss, for several seeds.
 
 use quorate_placement::{Cluster, Node, NodeId, NodeState, Pod, PodTemplate};

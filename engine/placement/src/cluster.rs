@@ -3,6 +3,7 @@
 //! Every change keeps the sums of requests and the counts for selectors up to date, so placing a
 //! pod takes time by the number of nodes, and not by that of pods.
 
+mod add_template;
 mod catalog;
 mod closed_nodes;
 mod divisor;

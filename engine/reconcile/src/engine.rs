@@ -17,6 +17,7 @@
 
 mod accepted;
 mod adopt;
+mod candidate;
 mod decide;
 mod earlier;
 mod first_filters;
@@ -39,10 +40,10 @@ mod unreachable_providers;
 mod withhold;
 
 pub use accepted::{Acceptance, RecordedRun, last_accepted};
-pub use decide::Preview;
 pub use earlier::earlier_states;
 pub use forget::{ForgetRefusal, forget_machine};
 pub use mismatch::StateMismatch;
+pub use preview::Preview;
 pub use removals::Removals;
 pub use resolve::{quorum_policy, resolve_desired};
 pub use scale::{KeptNode, ScalingStatus, WaitingPods, settled_inputs};

@@ -33,7 +33,7 @@ pub(super) fn validate(
                 found,
             );
             if let Some(largest) = largest.filter(|_| skew > 0) {
-                topology_spread(view, largest.clone(), &path, (workload, spread), found);
+                topology_spread(view, largest.clone(), &path, workload, spread, found);
             }
         }
     }
@@ -96,7 +96,8 @@ fn topology_spread(
     view: ManifestView<'_>,
     mut largest: LargestCluster<'_>,
     path: &Path,
-    (workload, spread): (&Workload, Spread),
+    workload: &Workload,
+    spread: Spread,
     found: &mut Vec<Finding>,
 ) {
     let what = domain_name(spread.across);

@@ -24,7 +24,7 @@ pub(super) fn validate(
                 None => workloads.push((workload, template)),
             }
         } else {
-            found.push(fits_nowhere(view, &largest, &path, (workload, template)));
+            found.push(fits_nowhere(view, &largest, &path, workload, template));
         }
     }
     if workloads.len() < view.spec.workloads.len() {
@@ -114,7 +114,8 @@ fn fits_nowhere(
     view: ManifestView<'_>,
     largest: &LargestCluster<'_>,
     path: &Path,
-    (workload, template): (&Workload, TemplateId),
+    workload: &Workload,
+    template: TemplateId,
 ) -> Finding {
     let Resources { cpu, memory } = workload.requests;
     let workers = view.pools_with_role(Role::Worker);

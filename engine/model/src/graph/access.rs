@@ -1,7 +1,7 @@
 //! What the outside may reach, from the manifest: of a machine, and behind a provider's firewall.
 
 use super::API_PORT;
-use super::cluster_ports::cluster_ports;
+use super::cluster_ports::{cluster_ports, has_api_balancer};
 use crate::resource::{MachineAccess, OpenPort, PacketFilter, ResourceSpec, RolePorts};
 use crate::topology::{Node, Topology};
 use quorate_manifest::manifest::{Firewall, LbKind, Manifest, NodePool, Protocol, Role};
@@ -130,13 +130,6 @@ fn api_server_port(manifest: &Manifest, pool: &NodePool) -> Vec<OpenPort> {
         }],
         false => Vec::new(),
     }
-}
-
-/// Whether clients reach the API servers through a load balancer.
-pub(super) fn has_api_balancer(manifest: &Manifest) -> bool {
-    let balancers = manifest.spec.load_balancers.iter();
-    let mut roles = balancers.flat_map(|balancer| &balancer.roles);
-    roles.any(|role| role.kind == LbKind::Api)
 }
 
 /// Each port once, in order, open to everybody to whom one of its entries opens it.

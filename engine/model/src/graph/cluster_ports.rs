@@ -4,10 +4,9 @@
 //! Your own servers close only these, unless the manifest has a firewall.
 
 use super::API_PORT;
-use super::access::has_api_balancer;
 use crate::resource::ClusterPorts;
 use quorate_manifest::manifest::Protocol::{Tcp, Udp};
-use quorate_manifest::manifest::{CniName, Kubernetes, Manifest, NodePool, Protocol, Role};
+use quorate_manifest::manifest::{CniName, Kubernetes, LbKind, Manifest, NodePool, Protocol, Role};
 use quorate_manifest::units::PortRange;
 
 /// What answers, and the first and the last of its ports.
@@ -97,4 +96,11 @@ pub fn node_ports(kubernetes: &Kubernetes) -> PortRange {
     given
         .and_then(|(_, range)| range.parse().ok())
         .unwrap_or(NODE_PORTS)
+}
+
+/// Whether clients reach the API servers through a load balancer.
+pub(super) fn has_api_balancer(manifest: &Manifest) -> bool {
+    let balancers = manifest.spec.load_balancers.iter();
+    let mut roles = balancers.flat_map(|balancer| &balancer.roles);
+    roles.any(|role| role.kind == LbKind::Api)
 }

@@ -20,8 +20,8 @@ impl NodeCall<'_> {
             credentials = Some(self.join_credentials(role).await?);
         }
         let metadata = self.first_metadata();
-        let (place, member) = (self.registration(address, &metadata), self.fingerprint());
-        self.join(&place, credentials, (Some(member), JOIN_PATIENCE))
+        let (place, fingerprint) = (self.registration(address, &metadata), self.fingerprint());
+        self.run_kubeadm_join(&place, credentials, Some(fingerprint), JOIN_PATIENCE)
             .await?;
         Ok(Reply::Done)
     }
@@ -35,7 +35,8 @@ impl NodeCall<'_> {
             JoinState::Running => None,
             JoinState::Joined => return Ok(()),
         };
-        self.join(place, credentials, (None, CHANGE_PATIENCE)).await
+        self.run_kubeadm_join(place, credentials, None, CHANGE_PATIENCE)
+            .await
     }
 
     async fn join_state(&self, role: NodeRole) -> NodeResult<JoinState> {
@@ -44,14 +45,15 @@ impl NodeCall<'_> {
     }
 
     /// Deletes the token of a join that has succeeded. A failed one may still run on its machine.
-    async fn join(
+    async fn run_kubeadm_join(
         &self,
         place: &NodeRegistration<'_>,
         credentials: Option<JoinCredentials>,
-        (member, patience): (Option<u64>, Span),
+        fingerprint: Option<u64>,
+        patience: Span,
     ) -> NodeResult {
         let node = self.node(Span(patience.0 - SHORT_PATIENCE.0))?;
-        let done = Box::pin(join(node, place, credentials.as_ref(), member)).await;
+        let done = Box::pin(join(node, place, credentials.as_ref(), fingerprint)).await;
         done.map_err(|error| without_secrets(error, credentials.as_ref()))?;
         match credentials {
             Some(it) => self.cluster.step(ClusterStep::DeleteToken(it.token)).await,
@@ -79,7 +81,7 @@ impl NodeCall<'_> {
         let other = self.cluster.other_control_plane().await?;
         let node = self.cluster.node(&other.machine, SHORT_PATIENCE)?;
         let name = node_name(&self.machine);
-        let invitation = invite(node, (&name, role), other.ca_cert_hash);
+        let invitation = invite(node, &name, role, other.ca_cert_hash);
         Ok(Box::pin(invitation).await?.value)
     }
 }

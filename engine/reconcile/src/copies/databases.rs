@@ -89,7 +89,8 @@ impl<'a> Copies<'a> {
     /// Whether a step may do this to the replicas on a machine. Their volumes are guarded like all others.
     pub(super) fn allow_for_databases(
         &self,
-        (machine, disruption): (&ResourceId, Disruption),
+        machine: &ResourceId,
+        disruption: Disruption,
         consent: &VolumeConsent,
         accepted: &mut Accepted,
     ) -> Result<(), CopyRefusal> {

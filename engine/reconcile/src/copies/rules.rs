@@ -58,8 +58,8 @@ impl Copies<'_> {
         consent: &VolumeConsent,
     ) -> Result<Accepted, CopyRefusal> {
         let mut accepted = Accepted::default();
-        let of_volumes = self.allow_for_volumes((machine, disruption), consent, &mut accepted);
-        let of_databases = self.allow_for_databases((machine, disruption), consent, &mut accepted);
+        let of_volumes = self.allow_for_volumes(machine, disruption, consent, &mut accepted);
+        let of_databases = self.allow_for_databases(machine, disruption, consent, &mut accepted);
         let refusals = of_volumes.err().into_iter().chain(of_databases.err());
         let worst = refusals.min_by_key(CopyRefusal::passes);
         worst.map_or(Ok(accepted), Err)
@@ -67,7 +67,8 @@ impl Copies<'_> {
 
     fn allow_for_volumes(
         &self,
-        (machine, disruption): (&ResourceId, Disruption),
+        machine: &ResourceId,
+        disruption: Disruption,
         consent: &VolumeConsent,
         accepted: &mut Accepted,
     ) -> Result<(), CopyRefusal> {

@@ -3,16 +3,16 @@
 //! Makes the plan, asks whether it may begin (`withhold`), and has it checked. Knows neither
 //! how the observation was made nor how steps are carried out.
 
+use super::candidate::PlanCandidate;
 use super::unreachable_providers::hold_silent_providers;
 use super::{Engine, EnginePhase, Mode, Removals, ScalingStatus, quorum_policy};
-use crate::check::{Problem, check};
 use crate::exec::{Executor, ExecutorInput, ExecutorSetup, QuorumRules, RunLimits};
 use crate::journal::JournalEntry;
 use crate::plan::{Plan, destroy, plan};
 use crate::seam::{Effect, EngineExit, Notice};
 use quorate_manifest::time::Time;
 use quorate_model::etcd_version::etcd_version;
-use quorate_model::fixed_settings::{FixedSetting, changed_observed_settings};
+use quorate_model::fixed_settings::changed_observed_settings;
 use quorate_model::graph::Desired;
 use quorate_model::mesh::MachineAddresses;
 use quorate_model::observation::Observation;
@@ -21,45 +21,7 @@ use quorate_model::topology::{MeshFull, TopologyInputs, static_hosts};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-/// The plan for the last observation, before anything is done.
-#[derive(Debug, Clone)]
-pub struct Preview {
-    /// The desired resources; none when the cluster is to be destroyed.
-    pub desired: Option<Desired>,
-    /// The plan. Its fingerprint is what [`super::Task::agreed`] takes.
-    pub plan: Plan,
-    /// Problems for which it would not be carried out.
-    pub problems: Vec<Problem>,
-    /// Settings that the manifest changes, although the cluster has to keep them. Then the plan has
-    /// no steps.
-    pub refused: Vec<FixedSetting>,
-    /// What it takes away because of the manifest.
-    pub removals: Removals,
-    /// What the autoscaler leaves as it is.
-    pub scaling: ScalingStatus,
-}
-
 impl Engine {
-    /// Plans for the last observation as an engine of this mode would. Changes nothing.
-    ///
-    /// # Errors
-    /// If the mesh has fewer addresses than there should be nodes.
-    ///
-    /// # Panics
-    /// Before the first observation: see [`Mode::Observe`].
-    pub fn preview(&self, mode: Mode) -> Result<Preview, MeshFull> {
-        let mut observed = self.observation.clone().expect("the engine has observed");
-        let (planned, removals) = self.plan_on_copy(Time::ZERO, mode, &mut observed)?;
-        Ok(Preview {
-            problems: planned.problems(&observed),
-            desired: planned.desired,
-            plan: planned.plan,
-            refused: planned.refused,
-            removals,
-            scaling: planned.scaling,
-        })
-    }
-
     /// Plans without an effect on the journal, or on the sizes of pools.
     pub(super) fn plan_on_copy(
         &self,
@@ -293,25 +255,5 @@ impl Engine {
         executor.do_without(self.scaling.ordered());
         self.phase = EnginePhase::Changing(Box::new(executor));
         self.input(now, ExecutorInput::Begin, out);
-    }
-}
-
-/// A plan with what its check needs.
-pub(super) struct PlanCandidate {
-    pub(super) desired: Option<Desired>,
-    pub(super) plan: Plan,
-    pub(super) guard: QuorumRules,
-    pub(super) refused: Vec<FixedSetting>,
-    pub(super) scaling: ScalingStatus,
-}
-
-impl PlanCandidate {
-    /// The problems that the independent check finds. Destroying a cluster breaks its rules on
-    /// purpose, so that is not checked.
-    fn problems(&self, observed: &Observation) -> Vec<Problem> {
-        match self.desired {
-            Some(_) => check(&self.plan, observed, self.guard.version, &self.guard.policy),
-            None => Vec::new(),
-        }
     }
 }

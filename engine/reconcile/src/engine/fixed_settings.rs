@@ -4,7 +4,7 @@
 mod rename_tests;
 
 use super::Engine;
-use super::decide::PlanCandidate;
+use super::candidate::PlanCandidate;
 use crate::plan::{HeldResource, Plan};
 use quorate_model::fixed_settings::FixedSetting;
 use quorate_model::observation::Observation;

@@ -1,20 +1,64 @@
-//! The plan for an observation that no engine of this process has made: a saved one, or that of a
+//! The plan for an observation, without executing it. The observation may also be a saved one, or that of a
 //! cluster which exists only in a manifest.
 //!
 //! Decides nothing itself: an engine that has this observation makes the plan.
 
-use super::{Engine, Mode, Preview, Task};
+use super::{Engine, Mode, Removals, ScalingStatus, Task};
+use crate::check::Problem;
 use crate::exec::{QuorumRules, RunLimits};
 use crate::journal::JournalState;
+use crate::plan::Plan;
 use crate::quorum::Policy;
 use quorate_manifest::manifest::Manifest;
-use quorate_manifest::time::Span;
+use quorate_manifest::time::{Span, Time};
 use quorate_model::etcd_version::etcd_version;
+use quorate_model::fixed_settings::FixedSetting;
+use quorate_model::graph::Desired;
 use quorate_model::observation::Observation;
 use quorate_model::random::Seed;
 use quorate_model::topology::MeshFull;
 use std::collections::BTreeMap;
 use std::sync::Arc;
+
+/// The plan for the last observation, before anything is done.
+#[derive(Debug, Clone)]
+pub struct Preview {
+    /// The desired resources; none when the cluster is to be destroyed.
+    pub desired: Option<Desired>,
+    /// The plan. Its fingerprint is what [`super::Task::agreed`] takes.
+    pub plan: Plan,
+    /// Problems for which it would not be carried out.
+    pub problems: Vec<Problem>,
+    /// Settings that the manifest changes, although the cluster has to keep them. Then the plan has
+    /// no steps.
+    pub refused: Vec<FixedSetting>,
+    /// What it takes away because of the manifest.
+    pub removals: Removals,
+    /// What the autoscaler leaves as it is.
+    pub scaling: ScalingStatus,
+}
+
+impl Engine {
+    /// Plans for the last observation as an engine of this mode would. Changes nothing.
+    ///
+    /// # Errors
+    /// If the mesh has fewer addresses than there should be nodes.
+    ///
+    /// # Panics
+    /// Before the first observation: see [`Mode::Observe`].
+    pub fn preview(&self, mode: Mode) -> Result<Preview, MeshFull> {
+        let mut observed = self.observation.clone().expect("the engine has observed");
+        let (planned, removals) = self.plan_on_copy(Time::ZERO, mode, &mut observed)?;
+        Ok(Preview {
+            problems: planned.problems(&observed),
+            desired: planned.desired,
+            plan: planned.plan,
+            refused: planned.refused,
+            removals,
+            scaling: planned.scaling,
+        })
+    }
+}
 
 impl Preview {
     /// The plan that [`Engine::preview`] makes to apply the manifest, after this observation.
@@ -72,7 +116,6 @@ pub(super) fn journal_behind(observed: &Observation) -> JournalState {
 mod tests {
     use super::*;
     use crate::plan::Step;
-    use quorate_model::graph::Desired;
     use quorate_model::topology::{Topology, TopologyInputs};
 
     const THREE_CLOUDS: &str = include_str!("../../../../scenarios/manifests/three-clouds.yaml");

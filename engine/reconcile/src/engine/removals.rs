@@ -5,7 +5,7 @@
 //! itself: idle nodes of autoscaled pools, and surge nodes. `withhold` decides when removals may begin.
 
 use super::Engine;
-use super::decide::PlanCandidate;
+use super::candidate::PlanCandidate;
 use super::surge::surge;
 use crate::journal::Protection;
 use crate::plan::Plan;

@@ -151,8 +151,8 @@ impl Scaling {
             (self.idle, self.status) = Default::default();
             return Vec::new();
         }
-        let mut forecast = Forecast::of(pods, topology, observed, (&self.shapes, &tainted));
-        let growth = grow::grow(&mut forecast, self, (topology, observed), now);
+        let mut forecast = Forecast::of(pods, topology, observed, &self.shapes, &tainted);
+        let growth = grow::grow(&mut forecast, self, topology, observed, now);
         let mut notices = self.order(now, growth, topology);
         // Pods are about to move, so it is too early to say which nodes are idle.
         if forecast.awaits_nodes() || !tainted.is_empty() {
@@ -161,7 +161,8 @@ impl Scaling {
         }
         let verdicts = shrink::verdicts(
             &mut forecast,
-            (&candidates, &self.idle),
+            &candidates,
+            &self.idle,
             cluster,
             &topology.manifest,
         );

@@ -46,7 +46,7 @@ impl Engine {
         }
         let is_agreed = self.task.agreed.take().is_some();
         self.record_vanished(observed, out);
-        !self.withholds(now, (&planned.plan, removals), is_agreed, out)
+        !self.withholds(now, &planned.plan, removals, is_agreed, out)
     }
 
     /// Ends the round if machines know another state.
@@ -64,7 +64,8 @@ impl Engine {
     fn withholds(
         &mut self,
         now: Time,
-        (plan, mut removals): (&Plan, Removals),
+        plan: &Plan,
+        mut removals: Removals,
         is_agreed: bool,
         out: &mut Vec<Effect>,
     ) -> bool {

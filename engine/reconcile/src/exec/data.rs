@@ -46,24 +46,6 @@ impl DisruptedMachines {
     }
 }
 
-/// What a step has seen while it waits for data.
-#[derive(Debug, Clone, Copy, Default)]
-pub(super) struct DataWait {
-    /// The most bytes that were left to copy.
-    most: u64,
-    /// Fewer were left later.
-    has_progressed: bool,
-    /// A database on its machine was filling a replica when it last asked. It need not say how much is left.
-    is_catching_up: bool,
-}
-
-impl DataWait {
-    /// Whether data are moving, so that the next plan should go on waiting.
-    pub(super) fn may_end(self) -> bool {
-        self.has_progressed || self.is_catching_up
-    }
-}
-
 impl Executor {
     /// Lets waits for data end early while a node or a member of etcd is broken: nothing is repaired while a plan
     /// runs, and the data may be waiting for just that. Only for an engine that never ends.
@@ -119,8 +101,15 @@ impl Executor {
                 false
             }
             Err(refusal) => {
-                let why = (ErrorClass::Refused, refusal.to_string());
-                self.wait_for_data(step, StepRequest::ReadCluster, why, view, context);
+                let why = refusal.to_string();
+                self.wait_for_data(
+                    step,
+                    StepRequest::ReadCluster,
+                    ErrorClass::Refused,
+                    why,
+                    view,
+                    context,
+                );
                 false
             }
         }
@@ -160,13 +149,7 @@ impl Executor {
         match left {
             None => self.succeed(step, context),
             Some(why) => {
-                self.wait_for_data(
-                    step,
-                    StepRequest::Act,
-                    (ErrorClass::Busy, why),
-                    view,
-                    context,
-                );
+                self.wait_for_data(step, StepRequest::Act, ErrorClass::Busy, why, view, context);
             }
         }
     }
@@ -176,7 +159,8 @@ impl Executor {
         &mut self,
         step: u32,
         request: StepRequest,
-        (class, why): (ErrorClass, String),
+        class: ErrorClass,
+        why: String,
         view: &ClusterView,
         context: &mut EventContext<'_>,
     ) {

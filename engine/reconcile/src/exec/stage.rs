@@ -2,7 +2,6 @@
 //!
 //! Does not know why a stage changes: the executor decides that, and is held to these rules.
 
-use super::data::DataWait;
 use quorate_manifest::time::{Span, Time};
 use quorate_model::call::ApiError;
 use quorate_model::random::SeededRng;
@@ -174,5 +173,23 @@ impl StepState {
             "a step in stage {now:?} must not become {next:?}"
         );
         self.stage = next;
+    }
+}
+
+/// What a step has seen while it waits for data.
+#[derive(Debug, Clone, Copy, Default)]
+pub(super) struct DataWait {
+    /// The most bytes that were left to copy.
+    pub(super) most: u64,
+    /// Fewer were left later.
+    pub(super) has_progressed: bool,
+    /// A database on its machine was filling a replica when it last asked. It need not say how much is left.
+    pub(super) is_catching_up: bool,
+}
+
+impl DataWait {
+    /// Whether data are moving, so that the next plan should go on waiting.
+    pub(super) fn may_end(self) -> bool {
+        self.has_progressed || self.is_catching_up
     }
 }

@@ -131,7 +131,7 @@ impl<'a> PlanBuilder<'a> {
         let mut build = Self {
             desired,
             observed,
-            conditions: conditions(desired, (observed, &index), copies.as_ref()),
+            conditions: conditions(desired, observed, &index, copies.as_ref()),
             data: DataPlan::new(copies),
             turns: WorkerTurns::default(),
             taints: TaintPlan::default(),
@@ -166,7 +166,7 @@ impl<'a> PlanBuilder<'a> {
         let before = (!members.is_empty()).then(|| FailureTolerance::of(members));
         let mut plan = self.draft.finish(before);
         predict_tolerance(&mut plan, members);
-        data_effects::predict(&mut plan, self.desired, (self.observed, &self.index));
+        data_effects::predict(&mut plan, self.desired, self.observed, &self.index);
         let drains = plan.steps.iter_mut();
         for drain in drains.filter(|step| step.verb == Verb::Drain) {
             if let Some(node) = self.index.node(&drain.resource.machine()) {

@@ -47,14 +47,15 @@ impl MachineCondition {
 /// The conditions of all desired machines.
 pub(super) fn conditions(
     desired: &Desired,
-    (observed, index): (&Observation, &ObservationIndex<'_>),
+    observed: &Observation,
+    index: &ObservationIndex<'_>,
     copies: Option<&Copies<'_>>,
 ) -> BTreeMap<ResourceId, MachineCondition> {
     let outages = Outages::find(desired, observed, index);
     let nodes = desired.topology.nodes.iter();
     let mut conditions = nodes
         .map(|node| {
-            let condition = condition((desired, node), (observed, index), &outages);
+            let condition = condition(desired, node, observed, index, &outages);
             if !matches!(
                 condition,
                 MachineCondition::Lost(_) | MachineCondition::Missing
@@ -64,14 +65,14 @@ pub(super) fn conditions(
             let reason = reason_to_keep_member(observed, &node.id)
                 .or_else(|| reason_to_keep_data(node, observed, index))
                 .map(str::to_owned)
-                .or_else(|| reason_to_keep_copies((desired, node), (observed, index), copies));
+                .or_else(|| reason_to_keep_copies(desired, node, observed, index, copies));
             (
                 node.id.clone(),
                 reason.map_or(condition, MachineCondition::Held),
             )
         })
         .collect();
-    limit_repairs(desired, (observed, index), copies, &mut conditions);
+    limit_repairs(desired, observed, index, copies, &mut conditions);
     conditions
 }
 
@@ -108,8 +109,10 @@ fn reason_to_keep_data(
 }
 
 fn condition(
-    (desired, node): (&Desired, &Node),
-    (observed, index): (&Observation, &ObservationIndex<'_>),
+    desired: &Desired,
+    node: &Node,
+    observed: &Observation,
+    index: &ObservationIndex<'_>,
     outages: &Outages<'_>,
 ) -> MachineCondition {
     let existing = node.existing.as_deref();
@@ -176,7 +179,7 @@ fn condition(
                         error.detail
                     )),
                     (None, Some(outage)) => MachineCondition::Held(outage.clone()),
-                    (None, None) => unreachable_machine(node, (observed, index), is_spot),
+                    (None, None) => unreachable_machine(node, observed, index, is_spot),
                 },
             }
         }
@@ -218,7 +221,8 @@ fn address_of_another(
 /// The condition of a machine that does not answer, although its provider reports that it runs.
 fn unreachable_machine(
     node: &Node,
-    (observed, index): (&Observation, &ObservationIndex<'_>),
+    observed: &Observation,
+    index: &ObservationIndex<'_>,
     is_spot: bool,
 ) -> MachineCondition {
     let held = |why: &str| MachineCondition::Held(why.to_owned());

@@ -13,7 +13,8 @@ use std::collections::BTreeSet;
 pub(super) fn predict(
     plan: &mut Plan,
     desired: &Desired,
-    (observed, index): (&Observation, &ObservationIndex<'_>),
+    observed: &Observation,
+    index: &ObservationIndex<'_>,
 ) {
     plan.consent = desired.topology.manifest.spec.volumes.clone();
     let Some(before) = Copies::observed(observed) else {

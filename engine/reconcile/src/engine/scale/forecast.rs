@@ -33,7 +33,8 @@ impl<'a> Forecast<'a> {
         view: &'a PodsView,
         topology: &Topology,
         observed: &Observation,
-        (shapes, tainted): (&Shapes, &NewTaints),
+        shapes: &Shapes,
+        tainted: &NewTaints,
     ) -> Self {
         let mut forecast = Self {
             cluster: Cluster::default(),
@@ -71,7 +72,7 @@ impl<'a> Forecast<'a> {
         }
         for node in coming.into_values() {
             let pool = &manifest.spec.node_pools[node.pool];
-            forecast.add_new(shapes, (manifest, pool), &NodeSite::of(node));
+            forecast.add_new(shapes, manifest, pool, &NodeSite::of(node));
             forecast.awaits_nodes = true;
         }
         forecast
@@ -123,7 +124,8 @@ impl<'a> Forecast<'a> {
     pub(super) fn add_new(
         &mut self,
         shapes: &Shapes,
-        (manifest, pool): (&Manifest, &NodePool),
+        manifest: &Manifest,
+        pool: &NodePool,
         site: &NodeSite<'_>,
     ) -> NodeId {
         let templates = &self.view.templates;

@@ -91,7 +91,8 @@ struct Market<'a, 'view> {
 pub(super) fn grow(
     forecast: &mut Forecast<'_>,
     scaling: &Scaling,
-    (topology, observed): (&Topology, &Observation),
+    topology: &Topology,
+    observed: &Observation,
     now: Time,
 ) -> Growth {
     let displaced = std::mem::take(&mut forecast.displaced);
@@ -160,14 +161,16 @@ impl Market<'_, '_> {
         let mut sites = free_sites(manifest, index, is_taken);
         sites.retain(|site| self.offers.iter().all(|offer| offer.site != *site));
         for site in sites {
-            let pool = (manifest, &manifest.spec.node_pools[index]);
+            let pool = &manifest.spec.node_pools[index];
             let place = NodeSite {
                 machine: site.machine.as_str(),
                 region: &site.region,
                 zone: &site.zone,
                 machine_type: None,
             };
-            let node = self.forecast.add_new(&self.scaling.shapes, pool, &place);
+            let node = self
+                .forecast
+                .add_new(&self.scaling.shapes, manifest, pool, &place);
             self.forecast.cluster.set_state(node, NodeState::Deleted);
             let pool = index;
             self.offers.push(Offer { pool, site, node });

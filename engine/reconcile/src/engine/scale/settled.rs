@@ -93,8 +93,8 @@ impl GrowingCluster {
         let (view, observed) = (self.view(), Observation::default());
         scaling.shapes.learn(Time::ZERO, topology, &view);
         let taints = NewTaints::default();
-        let mut forecast = Forecast::of(&view, topology, &observed, (&scaling.shapes, &taints));
-        grow(&mut forecast, &scaling, (topology, &observed), Time::ZERO)
+        let mut forecast = Forecast::of(&view, topology, &observed, &scaling.shapes, &taints);
+        grow(&mut forecast, &scaling, topology, &observed, Time::ZERO)
     }
 
     fn view(&self) -> PodsView {

@@ -74,7 +74,8 @@ pub(super) fn candidates<'a>(
 
 pub(super) fn verdicts(
     forecast: &mut Forecast<'_>,
-    (candidates, idle): (&[&NodeView], &IdleNodes),
+    candidates: &[&NodeView],
+    idle: &IdleNodes,
     cluster: &ClusterView,
     manifest: &Manifest,
 ) -> Verdicts {

@@ -113,7 +113,8 @@ impl PlanBuilder<'_> {
     /// that they concern.
     pub(super) fn take_turn(
         &mut self,
-        (machine, disruption): (&ResourceId, Disruption),
+        machine: &ResourceId,
+        disruption: Disruption,
         first: StepRef,
         last: StepRef,
     ) {

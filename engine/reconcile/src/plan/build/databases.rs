@@ -133,7 +133,7 @@ impl PlanBuilder<'_> {
                 None => {
                     let why = "an earlier plan started to remove its database replica";
                     let (first, retire) = self.retire(&copies, machine, why);
-                    self.take_turn((machine, Disruption::Retire), first, retire);
+                    self.take_turn(machine, Disruption::Retire, first, retire);
                 }
             }
         }

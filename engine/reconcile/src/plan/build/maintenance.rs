@@ -120,7 +120,7 @@ impl PlanBuilder<'_> {
     fn maintain(&mut self, machine: &ResourceId, pending: Pending) {
         let Pending::Due(report) = pending else {
             let reboot = self.draft.reboot(machine, "its maintenance has begun");
-            self.take_turn((machine, Disruption::Interrupt), reboot, reboot);
+            self.take_turn(machine, Disruption::Interrupt, reboot, reboot);
             if self.has_member(machine) {
                 let restart = MemberChange::Restart(machine.clone());
                 self.draft.guard_as(reboot, restart);

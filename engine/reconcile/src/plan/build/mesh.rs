@@ -36,7 +36,7 @@ impl PlanBuilder<'_> {
             }
             let installed = self.installed(condition, &node.id, Kind::Links);
             let (resource, spec) = self.with_fingerprint(&node.id.child("links"));
-            self.link((resource, spec), installed, mesh);
+            self.link(resource, spec, installed, mesh);
         }
         for machine in self.leaving_peers() {
             let installed = self.observed.installed(&machine, Kind::Links);
@@ -49,7 +49,7 @@ impl PlanBuilder<'_> {
                 provider: String::new(),
                 spec,
             };
-            self.link((&Arc::new(resource), fingerprint), installed, mesh);
+            self.link(&Arc::new(resource), fingerprint, installed, mesh);
         }
     }
 
@@ -68,7 +68,8 @@ impl PlanBuilder<'_> {
 
     fn link(
         &mut self,
-        (resource, spec): (&Arc<Resource>, u64),
+        resource: &Arc<Resource>,
+        spec: u64,
         installed: Option<u64>,
         mesh: MeshState,
     ) {

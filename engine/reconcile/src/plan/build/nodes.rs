@@ -21,7 +21,7 @@ impl PlanBuilder<'_> {
             let ready = match self.condition(&node.id).clone() {
                 MachineCondition::Held(_) => continue,
                 MachineCondition::Stopped => {
-                    self.start_machine((&node.id, &node.provider), "the machine is powered off");
+                    self.start_machine(&node.id, &node.provider, "the machine is powered off");
                     continue;
                 }
                 MachineCondition::Silent => {
@@ -51,7 +51,7 @@ impl PlanBuilder<'_> {
     }
 
     /// Switches a stopped machine on, and waits until it runs.
-    pub(super) fn start_machine(&mut self, (machine, provider): (&ResourceId, &str), why: &str) {
+    pub(super) fn start_machine(&mut self, machine: &ResourceId, provider: &str, why: &str) {
         if let Some(refusal) = self.observed.history.refused_starts.get(machine) {
             return self.draft.hold(machine, format!("{why}; {refusal}"));
         }
@@ -101,8 +101,8 @@ impl PlanBuilder<'_> {
                 self.draft.after(delete, step);
             }
             let first = node_deleted.unwrap_or(delete);
-            self.take_turn((&node.id, Disruption::Destroy), first, delete);
-            let gone = self.await_deletion((&node.id, &node.provider), delete);
+            self.take_turn(&node.id, Disruption::Destroy, first, delete);
+            let gone = self.await_deletion(&node.id, &node.provider, delete);
             before.push(match node_goes_last {
                 true => self.delete_node_last(&node.id, gone),
                 false => gone,
@@ -116,7 +116,8 @@ impl PlanBuilder<'_> {
     /// Waits until a deleted machine is gone, and its name and address are free again.
     pub(super) fn await_deletion(
         &mut self,
-        (machine, provider): (&ResourceId, &str),
+        machine: &ResourceId,
+        provider: &str,
         delete: StepRef,
     ) -> StepRef {
         let why = "the provider deletes it in the background";

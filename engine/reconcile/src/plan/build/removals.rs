@@ -84,7 +84,8 @@ impl PlanBuilder<'_> {
             && listed.state == MachineState::Stopped
         {
             self.start_machine(
-                (machine, provider),
+                machine,
+                provider,
                 "the machine is powered off, and its data is needed",
             );
         }
@@ -195,14 +196,14 @@ impl PlanBuilder<'_> {
         }
         let first = first.unwrap_or(last);
         if let RemovalMethod::Delete(provider) = how {
-            last = self.await_deletion((machine, provider), last);
+            last = self.await_deletion(machine, provider, last);
             self.draft.register(Milestone::Gone(machine.clone()), last);
         }
         if self.node_outlasts(machine) {
             last = self.delete_node_last(machine, last);
         }
         let last = self.forget_storage_node(machine, &[last]).unwrap_or(last);
-        self.take_turn((machine, Disruption::Destroy), first, last);
+        self.take_turn(machine, Disruption::Destroy, first, last);
         earlier.api_removals.extend(member_removed.map(|_| last));
     }
 

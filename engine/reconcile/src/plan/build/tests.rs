@@ -5,10 +5,11 @@ use crate::plan::{Plan, Step, WaitCondition, critical_path};
 use quorate_manifest::manifest::{self, Manifest, Role};
 use quorate_manifest::time::Span;
 use quorate_model::call::{ApiError, ErrorClass, ProviderResource};
+use quorate_model::fixtures::manifest as small_manifest;
 use quorate_model::graph::Desired;
 use quorate_model::observation::Observation;
 use quorate_model::resource::{Kind, ResourceSpec};
-use quorate_model::topology::{Topology, TopologyInputs, tests::manifest as small_manifest};
+use quorate_model::topology::{Topology, TopologyInputs};
 use std::sync::Arc;
 
 mod advice;
@@ -57,17 +58,17 @@ fn at(plan: &Plan, title: &str) -> usize {
 
 /// Asserts that a step begins only after another one has succeeded.
 fn assert_requires(plan: &Plan, step: &str, earlier: &str) {
-    assert_waits(plan, (step, earlier), |it| it.after.clone());
+    assert_waits(plan, step, earlier, |it| it.after.clone());
 }
 
 /// Asserts that a step begins only after another one has ended, in whichever way.
 fn assert_follows(plan: &Plan, step: &str, earlier: &str) {
-    assert_waits(plan, (step, earlier), |it| {
+    assert_waits(plan, step, earlier, |it| {
         [&it.after[..], &it.settled].concat()
     });
 }
 
-fn assert_waits(plan: &Plan, (step, earlier): (&str, &str), edges: fn(&Step) -> Vec<u32>) {
+fn assert_waits(plan: &Plan, step: &str, earlier: &str, edges: fn(&Step) -> Vec<u32>) {
     let (wanted, mut open) = (at(plan, earlier), vec![at(plan, step)]);
     while let Some(next) = open.pop() {
         if next == wanted {

@@ -115,7 +115,7 @@ impl PlanBuilder<'_> {
         }
         if let Some(drain) = drain {
             self.draft.after(step, drain);
-            self.take_turn((&machine, Disruption::Interrupt), drain, step);
+            self.take_turn(&machine, Disruption::Interrupt, drain, step);
         }
         self.draft.guard_as(step, MemberChange::Restart(machine));
         self.draft.serialise(step);
@@ -144,7 +144,7 @@ impl PlanBuilder<'_> {
         if runs_pods && let Some(drain) = self.drain_control_plane(&id, steps.last_update) {
             // The join resets the node and starts the new kubelet.
             self.draft.after(join.unwrap_or(step), drain);
-            self.take_turn((machine, Disruption::Interrupt), drain, step);
+            self.take_turn(machine, Disruption::Interrupt, drain, step);
             steps.last_update = Some(step);
         }
     }
@@ -329,7 +329,7 @@ impl PlanBuilder<'_> {
                     true => &mut all_joins,
                     false => joins.entry(self.pool_of(*step)).or_default(),
                 };
-                self.order_drain((drain, *step), joins, last_control_plane_update);
+                self.order_drain(drain, *step, joins, last_control_plane_update);
             } else if self.changes_kubelet(*step) {
                 self.in_turn((*step, *step), StepEdge::After);
             }
@@ -359,7 +359,8 @@ impl PlanBuilder<'_> {
     /// succeeded: if one fails, the others keep running.
     fn order_drain(
         &mut self,
-        (drain, step): (StepRef, StepRef),
+        drain: StepRef,
+        step: StepRef,
         joins: &mut Vec<StepRef>,
         last_control_plane_update: Option<StepRef>,
     ) {
@@ -376,7 +377,7 @@ impl PlanBuilder<'_> {
         }
         self.after_room(drain);
         self.in_turn((drain, step), StepEdge::After);
-        self.take_turn((&id.machine(), Disruption::Interrupt), drain, step);
+        self.take_turn(&id.machine(), Disruption::Interrupt, drain, step);
     }
 }
 

@@ -107,8 +107,10 @@ fn should_run(desired: &Desired, node: &Node, index: &ObservationIndex<'_>) -> b
 
 /// Why a lost machine is not deleted, or one that is gone not made again: its data may be needed.
 pub(super) fn reason_to_keep_copies(
-    (desired, node): (&Desired, &Node),
-    (observed, index): (&Observation, &ObservationIndex<'_>),
+    desired: &Desired,
+    node: &Node,
+    observed: &Observation,
+    index: &ObservationIndex<'_>,
     copies: Option<&Copies<'_>>,
 ) -> Option<String> {
     let spec = &desired.topology.manifest.spec;
@@ -156,7 +158,8 @@ pub(super) fn reason_to_keep_copies(
 /// restarts, and control planes before the others.
 pub(super) fn limit_repairs(
     desired: &Desired,
-    (observed, index): (&Observation, &ObservationIndex<'_>),
+    observed: &Observation,
+    index: &ObservationIndex<'_>,
     copies: Option<&Copies<'_>>,
     conditions: &mut BTreeMap<ResourceId, MachineCondition>,
 ) {

@@ -1,0 +1,202 @@
+//! The resources of each node, and those of the whole cluster.
+
+use super::access::machine_access;
+use super::builder::GraphBuilder;
+use super::load_balancing::{backends, forwards};
+use super::machine::machine;
+use super::metadata::node_metadata;
+use super::networks::{mesh_mtu, network_ids, pod_subnet};
+use super::{API_PROXY_PORT, api_name, certificate_names, has_longhorn};
+use crate::resource::{NodeSettings, PodBridge, ProxyBackend, ResourceId, ResourceSpec};
+use crate::storage;
+use crate::timing::EtcdTiming;
+use crate::topology::{Node, Topology};
+use quorate_manifest::manifest::{CniName, Kubernetes, Mtu, Role};
+use std::net::Ipv4Addr;
+
+/// What is the same on every node: it is computed once, because a cluster has thousands.
+struct SharedSettings {
+    timing: EtcdTiming,
+    mesh_mtu: u16,
+    api_name: String,
+    api_servers: Vec<ProxyBackend>,
+    certificate_names: Vec<String>,
+    control_plane: NodeSettings,
+    worker: NodeSettings,
+}
+
+impl GraphBuilder<'_> {
+    pub(super) fn nodes(&mut self) {
+        let shared = SharedSettings::of(self.topology);
+        for node in &self.topology.nodes {
+            self.node(node, &shared);
+        }
+    }
+
+    fn node(&mut self, node: &Node, shared: &SharedSettings) {
+        let (network, firewall) = network_ids(self.topology, &node.provider, &node.region);
+        let needs: &[&ResourceId] = if node.existing.is_some() {
+            &[]
+        } else {
+            &[&network, &firewall]
+        };
+        self.add(
+            &node.id,
+            &node.provider,
+            machine(self.topology, node),
+            needs,
+        );
+        let settings = self.topology.manifest.spec.kubernetes.as_ref();
+        let kubernetes = settings.map(|k| k.version.clone()).unwrap_or_default();
+        let kubernetes_node = node.has_role(Role::ControlPlane) || node.has_role(Role::Worker);
+        let host = node.id.child("host");
+        let spec = ResourceSpec::Host {
+            kubernetes: if kubernetes_node {
+                kubernetes.clone()
+            } else {
+                String::new()
+            },
+            plane: !kubernetes.is_empty() && node.has_role(Role::ControlPlane),
+            pods: self.pods(node, shared),
+            iscsi: node.has_role(Role::Worker) && has_longhorn(self.topology),
+            egress: self.topology.manifest.spec.egress.clone(),
+        };
+        self.add(&host, &node.provider, spec, &[&node.id]);
+        let peer = node.id.child("peer");
+        let mesh = &self.topology.manifest.spec.mesh;
+        let spec = ResourceSpec::Peer {
+            address: node.mesh_address,
+            port: mesh.port,
+            mtu: shared.mesh_mtu,
+            underlay: node.underlay(),
+            dial_out: node.behind_nat,
+            pods: self.pods(node, shared).map(|bridge| bridge.subnet),
+            access: machine_access(self.topology, node),
+        };
+        self.add(&peer, &node.provider, spec, &[&host]);
+        let links = node.id.child("links");
+        let spec = ResourceSpec::Links {
+            keepalive_s: mesh.keepalive.0.as_secs() as u16,
+        };
+        self.add(&links, &node.provider, spec, &[&peer]);
+        if let Some(settings) = settings.filter(|_| kubernetes_node) {
+            self.kubernetes(node, settings, &links, shared);
+        }
+        if node.has_role(Role::LoadBalancer) {
+            let spec = ResourceSpec::LoadBalancer {
+                forwards: forwards(self.topology, node),
+            };
+            self.add(&node.id.child("balancer"), &node.provider, spec, &[&links]);
+        }
+    }
+
+    /// Adds what makes a machine a Kubernetes node.
+    fn kubernetes(
+        &mut self,
+        node: &Node,
+        settings: &Kubernetes,
+        links: &ResourceId,
+        shared: &SharedSettings,
+    ) {
+        let (provider, version) = (&node.provider, settings.version.clone());
+        let proxy = node.id.child("api-proxy");
+        let spec = ResourceSpec::ApiProxy {
+            name: shared.api_name.clone(),
+            port: API_PROXY_PORT,
+            servers: shared.api_servers.clone(),
+        };
+        self.add(&proxy, provider, spec, &[links]);
+        let place = node_metadata(self.topology, node);
+        let control_plane = node.id.child("control-plane");
+        if node.has_role(Role::ControlPlane) {
+            let member = node.id.child("etcd");
+            let spec = member_spec(&shared.timing, node.mesh_address);
+            self.add(&member, provider, spec, &[links, &proxy]);
+            let spec = ResourceSpec::ControlPlane {
+                version: version.clone(),
+                address: node.mesh_address,
+                names: shared.certificate_names.clone(),
+                place: place.clone(),
+                settings: shared.control_plane.clone(),
+            };
+            self.add(&control_plane, provider, spec, &[&member]);
+        }
+        if node.has_role(Role::Worker) {
+            // A control plane has its own settings, for its kubelet, too.
+            let (need, settings) = if node.has_role(Role::ControlPlane) {
+                (&control_plane, NodeSettings::default())
+            } else {
+                (&proxy, shared.worker.clone())
+            };
+            let spec = ResourceSpec::Worker {
+                version,
+                address: node.mesh_address,
+                place,
+                settings,
+            };
+            self.add(&node.id.child("worker"), provider, spec, &[links, need]);
+        }
+    }
+
+    /// The pods' network on a node, if the `bridge` CNI is used. The number of its /24 is that of
+    /// the node's mesh address, so it never changes either.
+    fn pods(&self, node: &Node, shared: &SharedSettings) -> Option<PodBridge> {
+        let settings = self.topology.manifest.spec.kubernetes.as_ref()?;
+        let kubernetes_node = node.has_role(Role::ControlPlane) || node.has_role(Role::Worker);
+        if settings.cni.name != CniName::Bridge || !kubernetes_node {
+            return None;
+        }
+        let mesh = &self.topology.manifest.spec.mesh;
+        let mtu = match settings.cni.mtu {
+            Mtu::Auto => shared.mesh_mtu,
+            Mtu::Fixed(bytes) => bytes,
+        };
+        Some(PodBridge {
+            subnet: pod_subnet(mesh.cidr, settings.pod_cidr, node.mesh_address),
+            all: settings.pod_cidr,
+            mtu,
+        })
+    }
+
+    pub(super) fn storage(&mut self) {
+        if let Some(storage) = &self.topology.manifest.spec.storage {
+            let spec = ResourceSpec::StoragePool {
+                engine: storage.engine,
+                replicas: storage.replicas,
+                spread: storage.spread,
+                manifest: storage.manifest.clone(),
+                near: storage::local_volumes(&self.topology.manifest),
+                keeps_pods: has_longhorn(self.topology)
+                    && !self.topology.manifest.spec.moves_volumes_by_force(),
+            };
+            self.add(&self.topology.id("storage"), "", spec, &[]);
+        }
+    }
+}
+
+impl SharedSettings {
+    fn of(topology: &Topology) -> Self {
+        let manifest = &topology.manifest;
+        let kubernetes = manifest.spec.kubernetes.as_ref();
+        let names = kubernetes.map(|settings| certificate_names(manifest, settings));
+        Self {
+            timing: EtcdTiming::of(manifest),
+            mesh_mtu: mesh_mtu(manifest),
+            api_name: api_name(manifest),
+            api_servers: backends(topology.with_role(Role::ControlPlane)),
+            certificate_names: names.unwrap_or_default(),
+            control_plane: kubernetes
+                .map(NodeSettings::of_control_plane)
+                .unwrap_or_default(),
+            worker: kubernetes.map(NodeSettings::of_worker).unwrap_or_default(),
+        }
+    }
+}
+
+fn member_spec(timing: &EtcdTiming, address: Ipv4Addr) -> ResourceSpec {
+    ResourceSpec::EtcdMember {
+        address,
+        heartbeat_ms: timing.heartbeat.as_ms() as u32,
+        election_ms: timing.election.as_ms() as u32,
+    }
+}
