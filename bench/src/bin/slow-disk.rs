@@ -49,7 +49,7 @@ fn main() -> Result<(), String> {
         let leader = cluster.leader();
         cluster.slow_down(known, leader);
         let real = [leader, leader % 3 + 1].map(|member| median(known, series, member));
-        let model = writes_on(known, (1, 1_000));
+        let model = writes_on(known, 1, 1_000);
         let model = [model.at_leader, model.at_follower].map(|sorted| quantile(&sorted, 0.5));
         let whose = if known.all { "every" } else { "the leader's" };
         let (sync, interval) = (known.sync_ms, known.interval_ms);
