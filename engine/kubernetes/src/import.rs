@@ -26,7 +26,7 @@ use admission::ClusterWebhook;
 use found::{ImportFindings, entry_path, sources_path};
 use quorate_manifest::diagnostic::{Finding, nearest};
 use quorate_manifest::manifest::{Manifest, Resources, Workload};
-use source::Source;
+use source::ImportSource;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use workload::WorkloadInput;
@@ -62,7 +62,7 @@ pub fn import(manifest: &mut Manifest, files: &[ObjectFile<'_>]) -> Vec<Finding>
         }
     }
     let entries = manifest.spec.workloads.len();
-    let sources = Source::all(&objects, &manifest.spec.workloads);
+    let sources = ImportSource::all(&objects, &manifest.spec.workloads);
     let webhooks = ClusterWebhook::all(&objects, &sources);
     let input = WorkloadInput {
         objects: &objects,
@@ -140,7 +140,7 @@ fn not_judged(manifest: &Manifest, entries: usize) -> Vec<Finding> {
 }
 
 /// Whether other pods or clients call the pods of this controller.
-fn takes_traffic(objects: &Objects, source: &Source<'_>, pods: u32) -> bool {
+fn takes_traffic(objects: &Objects, source: &ImportSource<'_>, pods: u32) -> bool {
     let mut all = objects.services.iter();
     let mut ports = source.controller.pod.template.host_ports.iter();
     ports.any(|it| pods > 1 || matches!(it.port, 80 | 443))

@@ -44,7 +44,7 @@ pub use metadata::{Name, Owner, OwnerKind};
 pub use node::{Node, node_from_json};
 pub use objects::{InputFile, Objects};
 pub use pod::{Pod, pod_from_json};
-pub use pod_spec::{ContainerImage, PodSpec};
+pub use pod_spec::{ContainerImage, ContainerLifetime, PodSpec, peak_of_containers};
 pub use quantity::thousandths;
 pub use service::{Budget, Service, ServicePort, ServiceType};
 pub use unknown::{Unknown, UnknownReason};

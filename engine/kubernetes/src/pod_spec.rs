@@ -8,6 +8,7 @@ mod volumes;
 
 pub use containers::ContainerImage;
 pub(crate) use containers::ContainerStatus;
+pub use resources::{ContainerLifetime, peak_of_containers};
 pub(crate) use resources::{PodResources, Resources};
 pub(crate) use security::Violations;
 

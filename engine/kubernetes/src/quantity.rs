@@ -64,6 +64,19 @@ impl<'de> Deserialize<'de> for Quantity {
 pub(crate) struct Quantities(BTreeMap<String, Quantity>);
 
 impl Quantities {
+    /// `amount` is called once for each distinct name, and returns thousandths.
+    pub(crate) fn from_names<'a>(
+        names: impl Iterator<Item = &'a str>,
+        amount: impl Fn(&str) -> u128,
+    ) -> Self {
+        let mut all = BTreeMap::new();
+        for name in names {
+            all.entry(name.to_owned())
+                .or_insert_with(|| Quantity(amount(name)));
+        }
+        Self(all)
+    }
+
     /// In thousandths.
     pub(crate) fn get(&self, name: &str) -> Option<u128> {
         self.0.get(name).map(|it| it.0)

@@ -14,6 +14,10 @@ pub use disks::{DiskRoom, copies_fit};
 pub use load::{ForeignFormat, Loaded, TranslatedCluster, load, load_from, load_with};
 pub use types::*;
 
+/// `apiVersion` and `kind` of our own format.
+const API_VERSION: &str = "quorate.dev/v1";
+const KIND: &str = "Cluster";
+
 /// The JSON Schema of a manifest. Editors get it through [`crate::document::with_aliases`].
 #[must_use]
 pub fn schema_of_manifest() -> serde_json::Value {

@@ -1,7 +1,7 @@
 //! What can keep a new pod from being created: webhooks, ResourceQuotas and the manifest's Pod Security Standard.
 
 use super::found::{ImportFindings, warning};
-use super::source::Source;
+use super::source::ImportSource;
 use super::unknown::not_understood;
 use crate::objects::Objects;
 use crate::webhook::Webhook;
@@ -15,7 +15,7 @@ pub(super) struct ClusterWebhook<'a> {
 }
 
 impl<'a> ClusterWebhook<'a> {
-    pub(super) fn all(objects: &'a Objects, sources: &[Source<'_>]) -> Vec<Self> {
+    pub(super) fn all(objects: &'a Objects, sources: &[ImportSource<'_>]) -> Vec<Self> {
         let all = objects.webhooks.values().flatten();
         let closed = all
             .filter(|it| it.scope.fails_closed && (it.scope.admits_pods || it.scope.admits_nodes));
@@ -35,7 +35,7 @@ impl<'a> ClusterWebhook<'a> {
         resolved.collect()
     }
 
-    fn blocks(&self, objects: &Objects, source: &Source<'_>) -> Option<bool> {
+    fn blocks(&self, objects: &Objects, source: &ImportSource<'_>) -> Option<bool> {
         let pod = &source.controller.pod.template;
         let scope = &self.webhook.scope;
         scope.blocks_pod(&pod.labels, |it| {
@@ -47,7 +47,7 @@ impl<'a> ClusterWebhook<'a> {
     pub(super) fn of_source(
         &self,
         objects: &Objects,
-        source: &Source<'_>,
+        source: &ImportSource<'_>,
     ) -> Option<WorkloadWebhook> {
         let is_needed = !self.backends.is_empty() && self.blocks(objects, source) == Some(true);
         is_needed.then(|| WorkloadWebhook {
@@ -60,7 +60,7 @@ impl<'a> ClusterWebhook<'a> {
     pub(super) fn validate(
         &self,
         manifest: &Manifest,
-        sources: &[Source<'_>],
+        sources: &[ImportSource<'_>],
         found: &mut ImportFindings<'_>,
     ) {
         let running = sources.iter().filter(|it| it.is_running());
@@ -136,7 +136,7 @@ pub(super) fn quotas(manifest: &Manifest, found: &mut ImportFindings<'_>) {
 
 pub(super) fn pod_security(
     manifest: &Manifest,
-    source: &Source<'_>,
+    source: &ImportSource<'_>,
     found: &mut ImportFindings<'_>,
 ) {
     let kubernetes = manifest.spec.kubernetes.as_ref();

@@ -1,7 +1,7 @@
 //! PodDisruptionBudgets with all their pods, and what else holds up a drain.
 
 use super::found::{ImportFindings, warning};
-use super::source::Source;
+use super::source::ImportSource;
 use super::unknown::not_understood;
 use crate::metadata::Name;
 use crate::objects::Objects;
@@ -27,10 +27,10 @@ impl<'a> SourceBudget<'a> {
     /// The budgets that limit the drains of this controller's nodes.
     pub(super) fn all(
         objects: &'a Objects,
-        source: &Source<'_>,
-        sources: &[Source<'_>],
+        source: &ImportSource<'_>,
+        sources: &[ImportSource<'_>],
     ) -> Vec<Self> {
-        let is_evicted = |it: &Source<'_>| it.is_running() && !it.is_daemon_set();
+        let is_evicted = |it: &ImportSource<'_>| it.is_running() && !it.is_daemon_set();
         if !is_evicted(source)
             || recognize(Some(source.kind), &source.controller.pod).any(|it| it.releases_budget)
         {
@@ -71,8 +71,8 @@ impl<'a> SourceBudget<'a> {
 
 /// The simulation requires pods of each workload, so it cannot require a sum over several.
 pub(super) fn shared_requirement(
-    source: &Source<'_>,
-    sources: &[Source<'_>],
+    source: &ImportSource<'_>,
+    sources: &[ImportSource<'_>],
     found: &mut ImportFindings<'_>,
 ) {
     let all = SourceBudget::all(found.objects, source, sources);
@@ -93,7 +93,7 @@ pub(super) fn shared_requirement(
     }
 }
 
-pub(super) fn grace_period(source: &Source<'_>, found: &mut ImportFindings<'_>) {
+pub(super) fn grace_period(source: &ImportSource<'_>, found: &mut ImportFindings<'_>) {
     let grace = source.controller.pod.grace;
     if grace < DRAIN_TIMEOUT || !source.is_running() || source.is_daemon_set() {
         return;

@@ -1,7 +1,7 @@
 //! DaemonSets: they take their part of every node, and can be workloads that others need.
 
 use super::found::ImportFindings;
-use super::source::Source;
+use super::source::ImportSource;
 use super::unknown::not_understood;
 use quorate_manifest::manifest::{Manifest, Resources, Role, Workload};
 use quorate_model::scheduling::{LOWEST_PRIORITY_TO_GROW, NodeSite, pool_node};
@@ -85,7 +85,7 @@ pub(super) fn one_pod_on_each_node(manifest: &Manifest, workload: &mut Workload)
 }
 
 /// Names a DaemonSet that takes traffic, but has no pod to evaluate.
-pub(super) fn without_nodes(source: &Source<'_>, found: &mut ImportFindings<'_>) {
+pub(super) fn without_nodes(source: &ImportSource<'_>, found: &mut ImportFindings<'_>) {
     let title = source.title();
     let message =
         format!("the {title} runs only in node pools with `min: 0`, so it is not evaluated");

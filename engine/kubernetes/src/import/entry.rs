@@ -1,7 +1,7 @@
 //! An entry of `workloads` with the name of an object: it adds what the object does not say.
 
 use super::found::entry_path;
-use super::source::Source;
+use super::source::ImportSource;
 use quorate_manifest::diagnostic::Finding;
 use quorate_manifest::manifest::{Resources, Workload};
 
@@ -9,7 +9,7 @@ use quorate_manifest::manifest::{Resources, Workload};
 pub(super) fn add_to(
     entry: &mut Workload,
     read: Workload,
-    source: &Source<'_>,
+    source: &ImportSource<'_>,
     found: &mut Vec<Finding>,
 ) {
     let (Some(object), Some(at)) = (&read.object, source.entry) else {

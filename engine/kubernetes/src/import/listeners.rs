@@ -2,7 +2,7 @@
 
 use super::found::{ImportFindings, warning};
 use super::services::is_backend;
-use super::source::Source;
+use super::source::ImportSource;
 use crate::metadata::Name;
 use crate::{Service, ServicePort, ServiceType};
 use quorate_manifest::manifest::{LbKind, LbRole, Manifest};
@@ -51,7 +51,7 @@ impl IngressListener<'_> {
 
 pub(super) fn validate(
     manifest: &Manifest,
-    sources: &[Source<'_>],
+    sources: &[ImportSource<'_>],
     found: &mut ImportFindings<'_>,
 ) {
     let objects = found.objects;
@@ -131,7 +131,7 @@ fn claim_ports<'a>(
 fn backend(
     manifest: &Manifest,
     listener: &IngressListener<'_>,
-    sources: &[Source<'_>],
+    sources: &[ImportSource<'_>],
     found: &mut ImportFindings<'_>,
 ) {
     let (services, target) = (&found.objects.services, listener.target());

@@ -1,21 +1,17 @@
 //! How many pods a workload needs, by annotations and the table of known software.
 
 use super::found::{ImportFindings, sources_path};
-use super::source::Source;
+use super::source::ImportSource;
 use super::unknown::not_understood;
 use crate::software::{Declared, Needed, is_stateful, traits};
 use quorate_manifest::diagnostic::Finding;
-use quorate_manifest::manifest::{Manifest, PodsNeeded, Workload};
-use quorate_manifest::time::Span;
+use quorate_manifest::manifest::{Manifest, PodsNeeded, Resilience, Workload};
 use quorate_manifest::units::Duration;
 use quorate_rules::Timers;
 
-/// The objective of a manifest without `resilience.rto`.
-const USUAL_RTO: Span = Span::from_secs(600);
-
 /// None if the usual rule for workloads applies.
 pub(super) fn pods(
-    source: &Source<'_>,
+    source: &ImportSource<'_>,
     declared: &Declared,
     entry: Option<&Workload>,
 ) -> Option<PodsNeeded> {
@@ -32,7 +28,7 @@ pub(super) fn pods(
 }
 
 /// Says which workloads are only assumed to need more than half of their pods.
-pub(super) fn assumption(manifest: &Manifest, sources: &[Source<'_>]) -> Option<Finding> {
+pub(super) fn assumption(manifest: &Manifest, sources: &[ImportSource<'_>]) -> Option<Finding> {
     let assumed = sources.iter().filter(|source| {
         let declared = traits(source.kind, source.controller);
         let entry = source.entry.map(|at| &manifest.spec.workloads[at]);
@@ -53,7 +49,7 @@ pub(super) fn assumption(manifest: &Manifest, sources: &[Source<'_>]) -> Option<
 /// Names the times that the simulation does not use, if they could change the verdict.
 pub(super) fn validate_times(
     manifest: &Manifest,
-    source: &Source<'_>,
+    source: &ImportSource<'_>,
     found: &mut ImportFindings<'_>,
 ) {
     let (spec, title, line) = (&manifest.spec, source.title(), source.controller.line);
@@ -61,7 +57,10 @@ pub(super) fn validate_times(
         return;
     };
     let declared = traits(source.kind, source.controller);
-    let rto = spec.resilience.rto.map_or(USUAL_RTO, |it| it.0);
+    let rto = spec
+        .resilience
+        .rto
+        .map_or(Resilience::DEFAULT_RTO, |it| it.0);
     if let Some(own) = declared.rto.filter(|own| *own != rto) {
         let message = format!(
             "the {title} has an RTO of {}, but the manifest's RTO of {} applies to all workloads",

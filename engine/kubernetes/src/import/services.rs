@@ -1,7 +1,7 @@
 //! The workloads behind Services, so that `needs` can name a Service.
 
 use super::found::{ImportFindings, warning};
-use super::source::{Source, is_reserved};
+use super::source::{ImportSource, is_reserved};
 use super::unknown::is_described;
 use crate::metadata::{Name, OwnerKind};
 use crate::service::Service;
@@ -10,7 +10,7 @@ use quorate_manifest::manifest::Manifest;
 use std::collections::BTreeMap;
 
 /// Whether a Service selects some pod of a controller, also by labels that pods only get at run time.
-pub(super) fn is_backend(source: &Source<'_>, name: &Name, service: &Service) -> bool {
+pub(super) fn is_backend(source: &ImportSource<'_>, name: &Name, service: &Service) -> bool {
     let Some(selector) = service
         .selector
         .as_ref()
@@ -54,7 +54,7 @@ fn selects_kubernetes(name: &Name, service: &Service) -> bool {
 /// Lets `needs` name Services, and finds those that select no pod.
 pub(super) fn resolve(
     manifest: &mut Manifest,
-    sources: &[Source<'_>],
+    sources: &[ImportSource<'_>],
     found: &mut ImportFindings<'_>,
 ) {
     let objects = found.objects;

@@ -11,7 +11,7 @@ use std::collections::BTreeMap;
 const NAME_MAX: usize = 63;
 
 /// A controller that no other controller in the files manages.
-pub(super) struct Source<'a> {
+pub(super) struct ImportSource<'a> {
     pub(super) kind: &'a OwnerKind,
     pub(super) name: &'a Name,
     pub(super) controller: &'a Controller,
@@ -23,7 +23,7 @@ pub(super) struct Source<'a> {
     pub(super) replicas: u32,
 }
 
-impl<'a> Source<'a> {
+impl<'a> ImportSource<'a> {
     pub(super) fn all(objects: &'a Objects, entries: &[Workload]) -> Vec<Self> {
         let own = objects.controllers.iter().filter(|((kind, name), it)| {
             !has_controller(objects, name, it.owner.as_ref()) && !is_referenced(objects, kind, name)
@@ -110,8 +110,8 @@ pub(super) fn is_referenced(objects: &Objects, kind: &OwnerKind, name: &Name) ->
 
 /// Each gets its own name; with its namespace and then its kind in front, as far as others have the same.
 /// `api` and `etcd` are parts of the cluster.
-fn name_workloads(sources: &mut [Source<'_>]) {
-    let choices = |it: &Source<'_>| {
+fn name_workloads(sources: &mut [ImportSource<'_>]) {
+    let choices = |it: &ImportSource<'_>| {
         let (Name { namespace, name }, kind) = (it.name, it.kind);
         let all = [
             name.clone(),

@@ -1,7 +1,7 @@
 //! Names the objects that no workload accounts for.
 
 use super::found::{ImportFindings, warning};
-use super::source::{Source, has_controller, is_referenced};
+use super::source::{ImportSource, has_controller, is_referenced};
 use crate::metadata::Name;
 use crate::{Unknown, UnknownReason};
 use quorate_manifest::diagnostic::Finding;
@@ -25,7 +25,7 @@ pub(super) fn is_described(manifest: &Manifest, name: &Name) -> bool {
 
 pub(super) fn validate(
     manifest: &Manifest,
-    sources: &[Source<'_>],
+    sources: &[ImportSource<'_>],
     found: &mut ImportFindings<'_>,
 ) {
     for unknown in found.objects.unknown() {
@@ -111,7 +111,11 @@ fn uncounted_pods(manifest: &Manifest, found: &mut ImportFindings<'_>) {
     }
 }
 
-fn missing_targets(manifest: &Manifest, sources: &[Source<'_>], found: &mut ImportFindings<'_>) {
+fn missing_targets(
+    manifest: &Manifest,
+    sources: &[ImportSource<'_>],
+    found: &mut ImportFindings<'_>,
+) {
     let objects = found.objects;
     let finding = |message: String| {
         warning("object-without-target", message)

@@ -1,6 +1,6 @@
 //! The claims of a controller as the data of a workload, where each pod has volumes of its own.
 
-use super::source::Source;
+use super::source::ImportSource;
 use crate::objects::Objects;
 use crate::volume::Claim;
 use quorate_manifest::manifest::{DataSet, Manifest, Role, StorageEngine};
@@ -28,15 +28,15 @@ fn is_on_all_workers(manifest: &Manifest, class: &str) -> bool {
 pub(super) fn data(
     manifest: &Manifest,
     objects: &Objects,
-    source: &Source<'_>,
-    all: &[Source<'_>],
+    source: &ImportSource<'_>,
+    all: &[ImportSource<'_>],
 ) -> Result<Option<DataSet>, String> {
     let templates = &source.controller.claim_templates;
     let mut claims: Vec<(&String, &Claim)> = templates.iter().collect();
     // A template takes the place of a volume with its name.
     let named = source.controller.pod.claims.iter();
     for name in named.filter(|name| !templates.contains_key(*name)) {
-        let mounts = |it: &&Source<'_>| {
+        let mounts = |it: &&ImportSource<'_>| {
             it.name.namespace == source.name.namespace && it.controller.pod.claims.contains(name)
         };
         let claim = objects.claims.get(&source.name.sibling(name));

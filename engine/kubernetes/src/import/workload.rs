@@ -2,7 +2,7 @@
 
 use super::admission::ClusterWebhook;
 use super::budgets::SourceBudget;
-use super::source::Source;
+use super::source::ImportSource;
 use super::{needs, volumes};
 use crate::objects::Objects;
 use crate::pod_spec::PodSpec;
@@ -21,13 +21,17 @@ use std::sync::Arc;
 /// Everything that the files say about workloads.
 pub(super) struct WorkloadInput<'a> {
     pub(super) objects: &'a Objects,
-    pub(super) sources: &'a [Source<'a>],
+    pub(super) sources: &'a [ImportSource<'a>],
     pub(super) webhooks: &'a [ClusterWebhook<'a>],
     /// Helm's template of each document, by the file and the line at which the document begins.
     pub(super) templates: BTreeMap<(&'a str, usize), Option<String>>,
 }
 
-pub(super) fn of(manifest: &Manifest, input: &WorkloadInput<'_>, source: &Source<'_>) -> Workload {
+pub(super) fn of(
+    manifest: &Manifest,
+    input: &WorkloadInput<'_>,
+    source: &ImportSource<'_>,
+) -> Workload {
     let (objects, controller) = (input.objects, source.controller);
     // The manifest says where volumes are.
     let mut spec = objects.resolve(&PodSpec {
@@ -86,7 +90,7 @@ pub(super) fn of(manifest: &Manifest, input: &WorkloadInput<'_>, source: &Source
 }
 
 /// The first setting of its pods that is not modeled.
-fn unknown_rule(source: &Source<'_>, spec: &PodSpec) -> Option<String> {
+fn unknown_rule(source: &ImportSource<'_>, spec: &PodSpec) -> Option<String> {
     let moves = !source.is_daemon_set();
     let host_path = spec.host_paths.first().filter(|_| moves);
     let rules = [

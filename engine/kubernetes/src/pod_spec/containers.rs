@@ -1,6 +1,6 @@
 //! What the containers of a pod need together: requests, ports, and time for probes.
 
-use super::resources::{Lifetime, PodResources, Resources};
+use super::resources::{ContainerLifetime, PodResources, Resources};
 use super::security::SecurityContext;
 use super::{RawPodSpec, seconds};
 use crate::quantity::Quantities;
@@ -116,13 +116,13 @@ impl RawPodSpec {
             .init_containers
             .iter_mut()
             .map(|it| match it.is_sidecar() {
-                true => (Lifetime::Pod, it.take_resources()),
-                false => (Lifetime::Init, it.take_resources()),
+                true => (ContainerLifetime::Pod, it.take_resources()),
+                false => (ContainerLifetime::Init, it.take_resources()),
             });
         let main = self
             .containers
             .iter_mut()
-            .map(|it| (Lifetime::Pod, it.take_resources()));
+            .map(|it| (ContainerLifetime::Pod, it.take_resources()));
         PodResources {
             containers: init.chain(main).collect(),
             own: take(&mut self.resources),

@@ -13,7 +13,7 @@ pub(crate) struct Resources {
 
 /// How long a container runs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Lifetime {
+pub enum ContainerLifetime {
     /// It ends before the next one starts.
     Init,
     /// It runs as long as the pod.
@@ -23,7 +23,7 @@ pub(crate) enum Lifetime {
 #[derive(Debug, Clone, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct PodResources {
     /// In the order in which they start.
-    pub(crate) containers: Vec<(Lifetime, Resources)>,
+    pub(crate) containers: Vec<(ContainerLifetime, Resources)>,
     /// Those of the pod itself, which replace those of its containers.
     pub(super) own: Resources,
     pub(super) overhead: Quantities,
@@ -42,24 +42,42 @@ impl PodResources {
         }
     }
 
-    /// The most at any time. An init container runs beside the sidecars that start before it.
+    /// The most of each resource at any time.
     fn peak(&self, part: fn(&Resources) -> &Quantities) -> Quantities {
-        let (mut running, mut starting) = (Quantities::default(), Quantities::default());
-        for (lifetime, resources) in &self.containers {
-            match lifetime {
-                Lifetime::Pod => running.add(part(resources)),
-                Lifetime::Init => {
-                    let mut now = running.clone();
-                    now.add(part(resources));
-                    starting.raise_to(&now);
-                }
-            }
-        }
-        running.raise_to(&starting);
+        let parts = self
+            .containers
+            .iter()
+            .map(|(lifetime, it)| (*lifetime, part(it)));
+        let names = parts
+            .clone()
+            .flat_map(|(_, it)| it.iter().map(|(name, _)| name));
+        let running = Quantities::from_names(names, |name| {
+            peak_of_containers(
+                parts
+                    .clone()
+                    .map(|(lifetime, it)| (lifetime, it.get(name).unwrap_or(0))),
+            )
+        });
         let mut peak = part(&self.own).clone();
         peak.fill_from(&running);
         peak.fill_from(&self.own.limits);
         peak.add(&self.overhead);
         peak
     }
+}
+
+/// The most of one resource that a pod's containers need at any time. `amounts` are in the order in which the
+/// containers start, because an init container runs beside the sidecars that start before it
+/// (<https://kubernetes.io/docs/concepts/workloads/pods/init-containers/#resource-sharing-within-containers>).
+#[must_use]
+pub fn peak_of_containers(amounts: impl Iterator<Item = (ContainerLifetime, u128)>) -> u128 {
+    let (mut running, mut peak) = (0_u128, 0_u128);
+    for (lifetime, amount) in amounts {
+        let now = running.saturating_add(amount);
+        peak = peak.max(now);
+        if lifetime == ContainerLifetime::Pod {
+            running = now;
+        }
+    }
+    peak
 }

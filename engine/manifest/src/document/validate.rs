@@ -1,7 +1,7 @@
 //! Compares a YAML tree with a JSON Schema and reports every difference.
 
+mod mappings;
 mod mismatch;
-mod objects;
 
 use super::alternatives::{ResolvedSchema, SchemaDefinitions, accepts, bounds, json_type};
 use super::schema::SchemaKeywords;

@@ -2,16 +2,12 @@
 //!
 //! Knows the format of Quorate. The caller brings others as [`ForeignFormat`]s.
 
-use super::Manifest;
 use super::compose::{BaseFile, ManifestSources, compose};
+use super::{API_VERSION, KIND, Manifest};
 use crate::diagnostic::{Diagnostic, Finding, Path, Severity, TextSpan, in_order, nearest};
 use crate::document;
 use crate::yaml::{self, YamlNode, quote};
 use std::collections::BTreeMap;
-
-/// `apiVersion` and `kind` of our own format.
-pub(super) const API_VERSION: &str = "quorate.dev/v1";
-pub(super) const KIND: &str = "Cluster";
 
 /// The manifest of an input, and all that is to be said about it.
 #[derive(Debug, Clone, PartialEq)]

@@ -2,7 +2,7 @@
 
 use super::{Findings, IDENTITY, Layer, ManifestSources};
 use crate::diagnostic::{Diagnostic, TextSpan};
-use crate::manifest::load::{API_VERSION, KIND};
+use crate::manifest::{API_VERSION, KIND};
 use crate::text::plain;
 use crate::yaml::{self, ParsedYaml, YamlNode, YamlScalar, YamlValue, quote};
 

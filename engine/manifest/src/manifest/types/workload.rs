@@ -1,6 +1,10 @@
 //! What the cluster carries and must survive: storage, workloads, objectives.
 
-use super::{DataSet, PodsNeeded, Resources, Toleration, WorkloadObject};
+use super::{
+    DataSet, Domain, PodsNeeded, Resources, Spread, Toleration, WhenUnsatisfiable, WorkloadObject,
+    WorkloadWebhook,
+};
+use crate::quorum::quorum;
 use crate::time::Span;
 use crate::units::{Bytes, Duration, Percent, Rate};
 use schemars::JsonSchema;
@@ -66,23 +70,6 @@ impl StorageEngine {
             Self::RookCeph => "rook-ceph-block",
         }
     }
-}
-
-/// A failure domain. Providers contain regions, regions contain zones, and zones contain nodes.
-#[derive(
-    Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default, Serialize, Deserialize, JsonSchema,
-)]
-#[serde(rename_all = "lowercase")]
-pub enum Domain {
-    /// One machine.
-    Node,
-    /// One zone.
-    Zone,
-    /// One region.
-    Region,
-    /// One provider.
-    #[default]
-    Provider,
 }
 
 /// A workload that will run in the cluster.
@@ -270,6 +257,31 @@ impl Workload {
             when_unsatisfiable: WhenUnsatisfiable::DoNotSchedule,
         })
     }
+
+    /// Whether it has one pod on each of its nodes, which a drain leaves there.
+    #[must_use]
+    pub fn is_daemon_set(&self) -> bool {
+        self.is_object("DaemonSet")
+    }
+
+    /// The webhooks that must be up for its pods to be replaced.
+    #[must_use]
+    pub fn webhooks(&self) -> &[WorkloadWebhook] {
+        self.object.as_ref().map_or(&[], |it| &it.webhooks)
+    }
+
+    /// The majority of its replicas, if none of its pods serves without that.
+    #[must_use]
+    pub fn quorum(&self) -> Option<u32> {
+        (self.object.as_ref()?.needs? == PodsNeeded::Majority).then(|| quorum(self.replicas))
+    }
+
+    /// The time that probes add to each start of a pod.
+    #[must_use]
+    pub fn ready_delay(&self) -> Span {
+        let delay = self.object.as_ref().and_then(|it| it.ready_delay);
+        delay.map_or(Span::ZERO, |delay| delay.0)
+    }
 }
 
 /// How many of so many pods a drain leaves: what is asked for, by default all but one.
@@ -277,30 +289,6 @@ impl Workload {
 pub fn disruption_budget(replicas: u32, min_available: Option<u32>) -> u32 {
     let usual = replicas.saturating_sub(1);
     min_available.unwrap_or(usual).min(replicas)
-}
-
-/// A topology spread constraint for the pods of a workload.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(rename_all = "camelCase", deny_unknown_fields)]
-pub struct Spread {
-    /// The kind of failure domain across which the pods are spread.
-    pub across: Domain,
-    /// The maximum difference in the number of pods between any two failure domains.
-    #[serde(default = "one")]
-    pub max_skew: u32,
-    /// How to handle a pod that would violate the constraint.
-    #[serde(default)]
-    pub when_unsatisfiable: WhenUnsatisfiable,
-}
-
-/// How Kubernetes handles a pod that would violate a topology spread constraint.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
-pub enum WhenUnsatisfiable {
-    /// The pod stays pending.
-    #[default]
-    DoNotSchedule,
-    /// The pod is scheduled where it causes the least skew.
-    ScheduleAnyway,
 }
 
 fn one() -> u32 {
@@ -376,6 +364,12 @@ pub struct Resilience {
     /// The availability objective, as a percentage of time or of requests.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub availability: Option<Percent>,
+}
+
+impl Resilience {
+    /// The recovery time objective if none is set. It is longer than the six minutes that Kubernetes needs to evict the
+    /// pods of a lost node.
+    pub const DEFAULT_RTO: Span = Span::from_secs(600);
 }
 
 #[cfg(test)]

@@ -1,8 +1,6 @@
 //! What Kubernetes' own objects say of a workload, beyond the fields of a manifest.
 
-use super::{Spread, Workload, WorkloadBudget};
-use crate::quorum::quorum;
-use crate::time::Span;
+use super::{Spread, WorkloadBudget};
 use crate::units::Duration;
 use quorate_placement::PodTemplate;
 use serde::{Deserialize, Serialize};
@@ -68,33 +66,6 @@ pub enum PodsNeeded {
     Majority,
     /// This number. It is 0 for pods that are meant to disappear.
     Count(u32),
-}
-
-impl Workload {
-    /// Whether it has one pod on each of its nodes, which a drain leaves there.
-    #[must_use]
-    pub fn is_daemon_set(&self) -> bool {
-        self.is_object("DaemonSet")
-    }
-
-    /// The webhooks that must be up for its pods to be replaced.
-    #[must_use]
-    pub fn webhooks(&self) -> &[WorkloadWebhook] {
-        self.object.as_ref().map_or(&[], |it| &it.webhooks)
-    }
-
-    /// The majority of its replicas, if none of its pods serves without that.
-    #[must_use]
-    pub fn quorum(&self) -> Option<u32> {
-        (self.object.as_ref()?.needs? == PodsNeeded::Majority).then(|| quorum(self.replicas))
-    }
-
-    /// The time that probes add to each start of a pod.
-    #[must_use]
-    pub fn ready_delay(&self) -> Span {
-        let delay = self.object.as_ref().and_then(|it| it.ready_delay);
-        delay.map_or(Span::ZERO, |delay| delay.0)
-    }
 }
 
 /// Shown as `Deployment shop/web, k8s/web.yaml:12`.
