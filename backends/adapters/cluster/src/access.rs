@@ -10,9 +10,9 @@ mod credentials;
 mod known;
 mod pem;
 mod route;
+mod turns;
 
 pub use authorities::ClusterAuthorities;
-pub(crate) use clients::with_timeout;
 #[cfg(test)]
 pub(crate) use credentials::tests::test_credentials;
 pub(crate) use credentials::{ClientCredentials, ClusterCredentials};
@@ -20,9 +20,9 @@ use known::KnownCa;
 pub use known::KnownCluster;
 pub(crate) use pem::Certificates;
 pub(crate) use route::ControlPlaneRoute;
+pub(crate) use turns::NodeTurns;
 
 use crate::etcd::{EtcdGateway, HealthySince, MemberStatus, SnapshotDir};
-use crate::node::NodeTurns;
 use quorate_hosts::{JobOutput, JobRunner, MachineAdapter, MachineJob, SshTunnel};
 use quorate_manifest::manifest::{Manifest, Role};
 use quorate_model::call::{ApiError, ClusterNetwork, ErrorClass, Verb};

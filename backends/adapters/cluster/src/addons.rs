@@ -1,4 +1,4 @@
-//! Installs network plugin and replicated storage as Kubernetes objects, and spreads CoreDNS.
+//! Cluster add-ons: installs the network plugin and replicated storage, and spreads CoreDNS.
 //!
 //! The modules below make the objects, in pure functions. This file applies them and marks what is
 //! installed.
@@ -13,32 +13,48 @@ mod longhorn;
 mod manifest_text;
 mod mark;
 pub(crate) mod node_labels;
-pub mod placement;
 mod releases;
 mod rook;
-mod services;
-mod workloads;
+mod versions;
 
 pub(crate) use apply::FIELD_MANAGER;
 pub(crate) use cluster_dns::dns_machines;
 pub(crate) use mark::{STORAGE_MARK, marked_fingerprint};
 pub use releases::preflight;
 pub(crate) use rook::{
-    NAMESPACE as CEPH_NAMESPACE, POOL as CEPH_POOL, class_of as ceph_class_of,
+    EVACUATING, NAMESPACE as CEPH_NAMESPACE, POOL as CEPH_POOL, class_of as ceph_class_of,
     provider_of as ceph_provider_of, replicated as ceph_replicated,
 };
-pub use services::services;
-pub use workloads::{storage, workloads};
 
 use crate::ClusterAccess;
-use crate::access::{PublicAddresses, with_timeout};
+use crate::access::PublicAddresses;
+use crate::api::with_timeout;
 use apply::REQUEST_TIMEOUT;
 use k8s_openapi::api::core::v1::ConfigMap;
 use kube::Api;
 use quorate_hosts::JobRunner;
+use quorate_manifest::manifest::{Manifest, StorageEngine};
 use quorate_model::call::{ApiError, Call, CallResult, Reply};
 use quorate_model::resource::ResourceSpec;
-use serde_json::json;
+use quorate_model::storage::local_volumes;
+use serde_json::{Value, json};
+
+/// Quorate's objects for the replicated storage: storage classes, and for Ceph cluster and pools.
+/// The release of the project is not among them.
+#[must_use]
+pub fn storage(manifest: &Manifest) -> Vec<Value> {
+    let Some(storage) = &manifest.spec.storage else {
+        return Vec::new();
+    };
+    let near = local_volumes(manifest);
+    match storage.engine {
+        StorageEngine::Longhorn => longhorn::classes(&near),
+        StorageEngine::RookCeph => {
+            let version = releases::default_release(manifest, storage.engine);
+            rook::cluster(&near, storage.replicas, storage.spread, version)
+        }
+    }
+}
 
 impl<R: JobRunner> ClusterAccess<R> {
     /// Installs the network plugin, or updates its settings. Nodes become ready when its pods run.

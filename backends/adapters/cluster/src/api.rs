@@ -9,8 +9,10 @@ mod error;
 mod exec;
 mod label;
 mod network;
-mod nodes;
+mod node_state;
+mod observe;
 mod pages;
+mod pod_state;
 mod pods;
 mod reboot;
 mod returns;
@@ -18,15 +20,12 @@ mod taints;
 mod takes_pods;
 mod tokens;
 
-pub(crate) use addons::is_ready;
-pub(crate) use drain::{DRAINED, is_terminating, pods_on};
-pub(crate) use error::api_error;
-pub(crate) use exec::{Container, exec};
-pub(crate) use label::{CONTROL_PLANE, WORKER};
-pub(crate) use nodes::{
-    Scope, has_ended, is_control_plane, is_evictable, milli, node_ready, unschedulable,
-};
-pub(crate) use pages::{PAGE_OBJECTS, PAGE_TIMEOUT, Pages};
+pub(crate) use error::{api_error, with_timeout};
+pub(crate) use exec::{ExecTarget, exec};
+pub(crate) use node_state::{CONTROL_PLANE, DRAINED, is_control_plane, node_ready, unschedulable};
+pub(crate) use observe::Scope;
+pub(crate) use pages::{PAGE_OBJECTS, PAGE_TIMEOUT, Pages, pods_on};
+pub(crate) use pod_state::{has_ended, is_evictable, is_ready, is_terminating, milli};
 
 #[cfg(test)]
 mod tests;

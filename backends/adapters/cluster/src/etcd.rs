@@ -18,7 +18,6 @@ pub(crate) use healthy_since::HealthySince;
 pub(crate) use needed_keys::needed_keys;
 #[cfg(test)]
 pub(crate) use needed_keys::tests::snapshot as test_snapshot;
-pub use quorate_node::paths::RESTORE as RESTORE_DIR;
 pub use restore_progress::RestoreProgress;
 pub use snapshot::TakenSnapshot;
 pub use snapshot_dir::{SnapshotDamage, SnapshotDir, StoredSnapshot, verify_snapshot};

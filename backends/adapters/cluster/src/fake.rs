@@ -1,207 +1,23 @@
-//! A cluster for tests: machines without ssh, whose tunnels lead to servers on this computer; real
-//! etcd with TLS, if it is installed; and an API server that keeps objects in memory.
-
-mod api;
-mod etcd;
-mod exec;
-mod list;
-
-pub(crate) use api::{FakeApi, merge};
-pub(crate) use etcd::{TestEtcd, TestPki};
-pub(crate) use exec::FakeProgram;
+//! Connects unit tests to the machines and servers of `quorate-fake-cluster`.
 
 use crate::ClusterAccess;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
-use quorate_hosts::{
-    HostKeyStore, JobOutput, JobRunner, MachineAdapter, MachineJob, MachineSettings,
-    SshDestination, SshTimeouts, SshTunnel,
+use quorate_fake_cluster::{
+    FakeApi, FakeMachines, FakeRunner, machine_adapter, manifest, serve_control_plane,
 };
-use quorate_manifest::manifest::{Manifest, load};
-use quorate_model::call::{AdapterId, ApiError, Call, ErrorClass, IdempotencyKey, Verb};
-use quorate_model::mesh::PeerTable;
-use quorate_model::resource::{Kind, ResourceId};
-use serde_json::json;
-use std::collections::{BTreeMap, BTreeSet};
-use std::net::{Ipv4Addr, SocketAddr, SocketAddrV4};
-use std::sync::{Arc, Mutex};
-use tokio::net::{TcpStream, UnixListener};
-
-/// The machines and their answers.
-#[derive(Default)]
-pub(crate) struct FakeMachines {
-    /// The output of the job that reads credentials, by machine.
-    pub(crate) credentials: BTreeMap<ResourceId, String>,
-    /// The output of other jobs, by title.
-    pub(crate) output: BTreeMap<&'static str, String>,
-    /// Where a tunnel from a machine to an address leads. Others lead to the address itself.
-    pub(crate) routes: BTreeMap<(ResourceId, SocketAddrV4), SocketAddr>,
-    /// Machines that do not answer.
-    pub(crate) dead: Mutex<BTreeSet<ResourceId>>,
-    /// Machines on which a job was started, in order.
-    pub(crate) asked: Mutex<Vec<ResourceId>>,
-}
-
-impl FakeMachines {
-    pub(crate) fn kill(&self, machine: &ResourceId) {
-        self.dead.lock().unwrap().insert(machine.clone());
-    }
-
-    async fn reach(&self, machine: &ResourceId) {
-        if self.dead.lock().unwrap().contains(machine) {
-            std::future::pending::<()>().await;
-        }
-    }
-}
-
-/// Runs jobs on the machines, which the test can still change.
-#[derive(Clone)]
-pub(crate) struct FakeRunner(pub(crate) Arc<FakeMachines>);
-
-impl JobRunner for FakeRunner {
-    async fn run(
-        &self,
-        machine: &ResourceId,
-        _: &SshDestination,
-        job: &MachineJob<'_>,
-    ) -> Result<JobOutput, ApiError> {
-        self.0.asked.lock().unwrap().push(machine.clone());
-        self.0.reach(machine).await;
-        let other = self.0.output.get(job.title);
-        let output = other.or_else(|| self.0.credentials.get(machine));
-        let stdout = output.ok_or_else(|| {
-            let message = format!("{machine}: it is not a control plane node");
-            ApiError::new(ErrorClass::Busy, message)
-        })?;
-        Ok(JobOutput {
-            stdout: stdout.clone(),
-            stderr: String::new(),
-        })
-    }
-
-    async fn tunnel(
-        &self,
-        machine: &ResourceId,
-        _: &SshDestination,
-        to: SocketAddrV4,
-    ) -> Result<SshTunnel, ApiError> {
-        self.0.reach(machine).await;
-        let route = self.0.routes.get(&(machine.clone(), to)).copied();
-        let to = route.unwrap_or(SocketAddr::V4(to));
-        let tunnel = SshTunnel::new().unwrap();
-        let listener = UnixListener::bind(tunnel.socket()).unwrap();
-        tokio::spawn(async move {
-            while let Ok((mut near, _)) = listener.accept().await {
-                tokio::spawn(async move {
-                    if let Ok(mut far) = TcpStream::connect(to).await {
-                        drop(tokio::io::copy_bidirectional(&mut near, &mut far).await);
-                    }
-                });
-            }
-        });
-        Ok(tunnel)
-    }
-}
-
-struct NoHostKeys;
-
-impl HostKeyStore for NoHostKeys {
-    fn get(&self, _: &ResourceId) -> Option<String> {
-        None
-    }
-
-    fn put(&self, _: &ResourceId, _: &str) -> std::io::Result<()> {
-        Ok(())
-    }
-}
-
-/// The cluster `shop` with three control planes and a worker, all static hosts.
-pub(crate) fn manifest() -> Arc<Manifest> {
-    let text = r#"
-apiVersion: quorate.dev/v1
-kind: Cluster
-metadata: {name: shop}
-spec:
-  kubernetes: {version: 1.30.4}
-  providers: [{name: own, type: static}]
-  nodePools:
-    - name: cp
-      provider: own
-      roles: [control-plane]
-      hosts: [{address: 192.0.2.1}, {address: 192.0.2.2}, {address: 192.0.2.3}]
-    - name: w
-      provider: own
-      roles: [worker]
-      hosts: [{address: 192.0.2.4}]
-"#;
-    let loaded = load(text.as_bytes(), None);
-    Arc::new(
-        loaded
-            .manifest
-            .unwrap_or_else(|| panic!("{:?}", loaded.diagnostics)),
-    )
-}
+use quorate_manifest::manifest::Manifest;
+use std::sync::Arc;
 
 /// Access to the cluster on these machines.
 pub(crate) fn access(lab: &Arc<FakeMachines>) -> ClusterAccess<FakeRunner> {
-    let settings = MachineSettings {
-        cluster: "shop".to_owned(),
-        uid: 7,
-        destinations: Arc::new(|_: &ResourceId, _: &[(ResourceId, Ipv4Addr)]| {
-            Some(SshDestination {
-                address: "192.0.2.1".to_owned(),
-                port: None,
-                user: None,
-                key: quorate_hosts::SshIdentity::Agent,
-            })
-        }),
-        host_keys: Arc::new(NoHostKeys),
-        agent_binary: None,
-        packages: None,
-        image_repository: None,
-        parallel: 4,
-        timeouts: SshTimeouts::default(),
-    };
-    let hosts = MachineAdapter::with_runner(FakeRunner(Arc::clone(lab)), settings);
-    ClusterAccess::new(Arc::new(hosts), manifest())
+    ClusterAccess::new(machine_adapter(lab), manifest())
 }
 
 /// An API server that also answers as the etcd member of control plane 1, and access through it.
 pub(crate) async fn serve_api(manifest: Manifest) -> (FakeApi, ClusterAccess<FakeRunner>) {
-    let pki = TestPki::new(&[]);
-    let api = FakeApi::serve(&pki).await;
-    let member = json!({"header": {"member_id": "7"}, "leader": "7"});
-    api.put("/v3/maintenance/status", member);
-    let mut lab = FakeMachines::default();
-    for port in [2379, 6443] {
-        let here = SocketAddrV4::new(Ipv4Addr::LOCALHOST, port);
-        lab.routes.insert((control_plane(1), here), api.at);
-    }
-    lab.credentials.insert(control_plane(1), credentials(&pki));
-    let mut access = access(&Arc::new(lab));
-    access.manifest = Arc::new(manifest);
-    (api, access)
-}
-
-/// `shop/cp/1` for 1.
-pub(crate) fn control_plane(number: u32) -> ResourceId {
-    ResourceId::new(format!("shop/cp/{number}"))
-}
-
-/// A call for the cluster that has the addresses of these machines.
-pub(crate) fn call(verb: Verb, machine: &ResourceId, known: &[ResourceId]) -> Call {
-    let address = |id: &ResourceId| (id.clone(), Ipv4Addr::new(192, 0, 2, 1));
-    Call {
-        adapter: AdapterId::Cluster,
-        verb,
-        target: machine.child("etcd"),
-        kind: Kind::EtcdMember,
-        resource: None,
-        key: IdempotencyKey(1),
-        addresses: known.iter().map(address).collect(),
-        peers: PeerTable::default(),
-        serial: None,
-    }
+    let (api, hosts) = serve_control_plane().await;
+    (api, ClusterAccess::new(hosts, Arc::new(manifest)))
 }
 
 /// The output of the step that reads files, on a prepared machine with these paths and texts.
@@ -213,19 +29,5 @@ pub(crate) fn node_files(files: &[(String, String)]) -> String {
         "{}name {}\n\n0 ",
         texts.collect::<Vec<_>>().concat(),
         quorate_node::paths::OWNER
-    )
-}
-
-/// The output of the job that reads credentials, on a control plane.
-pub(crate) fn credentials(pki: &TestPki) -> String {
-    let (ca, certificate, key) = (
-        pki.text("ca.crt"),
-        pki.text("node.crt"),
-        pki.text("node.key"),
-    );
-    let [ca, certificate, key] = [ca, certificate, key].map(|text| STANDARD.encode(text));
-    format!(
-        "ca {ca}\ncertificate {certificate}\nkey {key}\n\
-         etcd-ca {ca}\netcd-certificate {certificate}\netcd-key {key}\n"
     )
 }

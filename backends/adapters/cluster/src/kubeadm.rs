@@ -22,7 +22,7 @@ use std::time::Duration;
 
 /// How long one call waits for the network plugin on a new worker. The engine repeats the call, and
 /// lets other workers join meanwhile.
-const PLUGIN_PATIENCE: Duration = Duration::from_secs(2);
+const PLUGIN_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Time between observations of a cluster during a join.
 const WATCH_INTERVAL: Duration = Duration::from_secs(2);
@@ -30,7 +30,7 @@ const WATCH_INTERVAL: Duration = Duration::from_secs(2);
 impl<R: JobRunner> ClusterAdapter<R> {
     /// Answers a call that needs procedures.
     pub(crate) async fn run_procedures(&self, call: &Call) -> CallResult {
-        let cluster = LiveCluster {
+        let cluster = RealCluster {
             access: &self.access,
             call,
             machine: call.target.machine(),
@@ -57,13 +57,13 @@ impl<R: JobRunner> ClusterAdapter<R> {
 }
 
 /// The real cluster, for one call.
-struct LiveCluster<'a, R> {
+struct RealCluster<'a, R> {
     access: &'a ClusterAccess<R>,
     call: &'a Call,
     machine: ResourceId,
 }
 
-impl<R: JobRunner> LiveCluster<'_, R> {
+impl<R: JobRunner> RealCluster<'_, R> {
     async fn install_addons(&self) -> NodeResult {
         self.access.install_network(&self.call.addresses).await?;
         match self.access.install_cluster_dns(&self.call.addresses).await {
@@ -74,7 +74,7 @@ impl<R: JobRunner> LiveCluster<'_, R> {
     }
 }
 
-impl<R: JobRunner> ClusterDriver for LiveCluster<'_, R> {
+impl<R: JobRunner> ClusterDriver for RealCluster<'_, R> {
     fn node(&self, machine: &ResourceId, patience: Span) -> NodeResult<Node<'_>> {
         self.access.node(machine, &self.call.addresses, patience)
     }
@@ -97,7 +97,7 @@ impl<R: JobRunner> ClusterDriver for LiveCluster<'_, R> {
                 ClusterStep::DeleteToken(token) => access.delete_token(addresses, token).await,
                 ClusterStep::InstallAddons => self.install_addons().await?,
                 ClusterStep::AwaitTakesPods => {
-                    let wait = access.await_takes_pods(addresses, machine, PLUGIN_PATIENCE);
+                    let wait = access.await_takes_pods(addresses, machine, PLUGIN_TIMEOUT);
                     wait.await?;
                 }
                 ClusterStep::Label(place) => access.label(addresses, machine, place).await?,

@@ -6,6 +6,7 @@
 //! engine decides when to call, in which order, and what to do about an error.
 
 mod access;
+pub mod addons;
 mod api;
 #[cfg(test)]
 mod classification_tests;
@@ -16,14 +17,14 @@ mod kubeadm;
 mod listing;
 mod names;
 mod node;
-pub mod objects;
 mod pushgateway;
 mod storage;
+pub mod workloads;
 
 pub use access::{ClusterAccess, ClusterAuthorities, KnownCluster};
 pub use etcd::{
-    RESTORE_DIR, RestoreProgress, SnapshotDamage, SnapshotDir, StoredSnapshot, SurveyedMachine,
-    SurvivingMember, TakenSnapshot, verify_snapshot,
+    RestoreProgress, SnapshotDamage, SnapshotDir, StoredSnapshot, SurveyedMachine, SurvivingMember,
+    TakenSnapshot, verify_snapshot,
 };
 pub use kubeadm::{
     EncryptionKeys, InvalidUser, RestoredKeys, UnreadableSecrets, UserCertificate, check_keys,
@@ -35,7 +36,7 @@ use quorate_hosts::{JobRunner, MachineAdapter, SshRunner};
 use quorate_manifest::manifest::Manifest;
 use quorate_model::call::{ApiError, Call, CallResult, ErrorClass, Reply, Verb};
 use quorate_model::resource::{Kind, ResourceId, ResourceSpec};
-use quorate_node::SHORT_PATIENCE;
+use quorate_node::{RestoreStep, SHORT_PATIENCE};
 use std::net::Ipv4Addr;
 use std::sync::Arc;
 

@@ -1,7 +1,6 @@
-//! The names of machines in Kubernetes and etcd.
+//! Finds the machine behind a name in Kubernetes or etcd.
 
 use quorate_model::resource::ResourceId;
-pub(crate) use quorate_node::node_name;
 
 /// The machine of a node; none if the node's name is not one that Quorate gives.
 #[must_use]
@@ -18,6 +17,7 @@ pub(crate) fn machine_of_node(cluster: &str, node: &str) -> Option<ResourceId> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use quorate_node::node_name;
 
     #[test]
     fn machine_of_node_reverses_node_name() {

@@ -6,32 +6,16 @@ mod answer;
 mod script;
 
 use crate::ClusterAccess;
-use crate::access::PublicAddresses;
+use crate::access::{NodeTurns, PublicAddresses};
 use quorate_hosts::{JobRunner, MachineAdapter};
 use quorate_manifest::time::{Span, Time};
 use quorate_model::call::{ApiError, ErrorClass};
 use quorate_model::resource::ResourceId;
 use quorate_node::{Node, NodeAnswer, NodeDriver, NodeStep, Pending, SystemStep, paths};
 use script::StepScript;
-use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 use tokio::sync::OwnedMutexGuard;
 use zeroize::Zeroize as _;
-
-/// For each machine, whose turn it is in this process. The lock on a machine is free between two steps.
-#[derive(Default)]
-pub(crate) struct NodeTurns(Mutex<BTreeMap<ResourceId, Arc<tokio::sync::Mutex<()>>>>);
-
-impl NodeTurns {
-    async fn take(&self, machine: &ResourceId) -> OwnedMutexGuard<()> {
-        let turn = {
-            let mut all = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-            Arc::clone(all.entry(machine.clone()).or_default())
-        };
-        turn.lock_owned().await
-    }
-}
 
 struct SshNode<'a, R> {
     hosts: &'a MachineAdapter<R>,

@@ -1,7 +1,7 @@
 //! Where the data of a cluster are, and how a machine leaves its replicated storage.
 //!
 //! Reads whatever is installed, and tells it in the engine's terms. Does not decide whether a machine
-//! may leave: the engine's guard does. [`crate::objects`] installs the storage.
+//! may leave: the engine's guard does. [`crate::addons`] installs the storage.
 
 mod ceph;
 mod databases;
@@ -15,11 +15,11 @@ mod writers;
 #[cfg(test)]
 mod tests;
 
-pub(crate) use ceph::{EVACUATING, osd_zones};
+pub(crate) use ceph::osd_zones;
 
+use crate::ClusterAccess;
 use crate::access::PublicAddresses;
 use crate::api::Pages;
-use crate::{ClusterAccess, names};
 use ceph::Ceph;
 use databases::{DatabaseAnswers, Databases};
 use k8s_openapi::api::core::v1::{Node, PersistentVolume, Pod};
@@ -33,7 +33,8 @@ use quorate_model::call::{
     ApiError, Call, CallResult, DataView, ErrorClass, Reply, StorageNodeView, Verb,
 };
 use quorate_model::resource::ResourceId;
-use requests::Requests;
+use quorate_node::node_name;
+use requests::ApiRequests;
 use std::time::Duration;
 
 /// The limit for all requests of an observation, which has 15 s with the search for a control plane.
@@ -55,7 +56,7 @@ pub(crate) struct StorageAnswers {
 /// # Errors
 /// Only if the PersistentVolumes or the objects of databases cannot be listed.
 pub(crate) async fn read(client: &Client) -> Result<StorageAnswers, ApiError> {
-    let requests = Requests::new(client, READ_TIMEOUT);
+    let requests = ApiRequests::new(client, READ_TIMEOUT);
     let (volumes, longhorn, ceph) = tokio::join!(
         Box::pin(volumes_and_databases(&requests)),
         Box::pin(Longhorn::read(&requests)),
@@ -71,7 +72,7 @@ pub(crate) async fn read(client: &Client) -> Result<StorageAnswers, ApiError> {
 }
 
 async fn volumes_and_databases(
-    requests: &Requests,
+    requests: &ApiRequests,
 ) -> Result<(Vec<PersistentVolume>, DatabaseAnswers), ApiError> {
     let volumes = volumes::list(requests).await?;
     let databases = DatabaseAnswers::read(requests, &volumes).await?;
@@ -83,7 +84,8 @@ impl<R: JobRunner> ClusterAccess<R> {
     pub(crate) fn data_view(
         &self,
         answers: &StorageAnswers,
-        (nodes, pods): (&[Node], &[Pod]),
+        nodes: &[Node],
+        pods: &[Pod],
         addresses: &PublicAddresses,
     ) -> DataView {
         let places = Places::new(self.cluster(), nodes);
@@ -107,7 +109,7 @@ impl<R: JobRunner> ClusterAccess<R> {
         let wanted = self.manifest.spec.storage.as_ref().map(|it| it.engine);
         let mut view = merge(systems, wanted);
         let mut local = local::volumes(&places, volumes, pods);
-        let databases = Databases::new(&answers.databases, (&places, pods), (volumes, &local));
+        let databases = Databases::new(&answers.databases, &places, pods, volumes, &local);
         let remnants = volumes.iter().filter(|it| databases.is_remnant(it));
         let remnants: Vec<_> = remnants.map(|volume| volume.name_any()).collect();
         local.retain(|volume| !remnants.contains(&volume.name));
@@ -138,13 +140,13 @@ impl<R: JobRunner> ClusterAccess<R> {
             return Box::pin(self.look_after_ceph(call)).await;
         }
         let client = self.api(&call.addresses).await?;
-        let requests = Requests::new(&client, CHANGE_TIMEOUT);
+        let requests = ApiRequests::new(&client, CHANGE_TIMEOUT);
         let machine = call.target.machine();
         let done = match call.verb {
             Verb::SwitchOver | Verb::Retire => {
                 Box::pin(self.change_databases(&requests, call.verb, &machine)).await
             }
-            verb => (self.change(&requests, verb, &names::node_name(&machine))).await,
+            verb => (self.change(&requests, verb, &node_name(&machine))).await,
         };
         self.forget_route_on_error(done)?;
         Ok(Reply::Done)
@@ -152,7 +154,7 @@ impl<R: JobRunner> ClusterAccess<R> {
 
     async fn change_databases(
         &self,
-        requests: &Requests,
+        requests: &ApiRequests,
         verb: Verb,
         machine: &ResourceId,
     ) -> Result<(), ApiError> {
@@ -164,15 +166,15 @@ impl<R: JobRunner> ClusterAccess<R> {
         let (volumes, answers) = volumes_and_databases(requests).await?;
         let places = Places::new(self.cluster(), &nodes);
         let local = local::volumes(&places, &volumes, &pods);
-        let databases = Databases::new(&answers, (&places, &pods), (&volumes, &local));
+        let databases = Databases::new(&answers, &places, &pods, &volumes, &local);
         if verb == Verb::Retire {
             return databases.retire(requests, &places, machine).await;
         }
         let is_kept = |machine: &ResourceId| self.has_role(machine, Role::Worker);
-        (databases.switch_over((requests, &places), machine, is_kept)).await
+        (databases.switch_over(requests, &places, machine, is_kept)).await
     }
 
-    async fn change(&self, requests: &Requests, verb: Verb, node: &str) -> Result<(), ApiError> {
+    async fn change(&self, requests: &ApiRequests, verb: Verb, node: &str) -> Result<(), ApiError> {
         if matches!(verb, Verb::Evict | Verb::Detach) {
             return Box::pin(writers::change(requests, self.cluster(), verb, node)).await;
         }
@@ -198,7 +200,7 @@ impl<R: JobRunner> ClusterAccess<R> {
             }
         }
         for ceph in &ceph {
-            let change = ceph.change(requests, &self.manifest, (&places, &volumes), node);
+            let change = ceph.change(requests, &self.manifest, &places, &volumes, node);
             match verb {
                 Verb::Evacuate => Box::pin(change.evacuate()).await?,
                 Verb::Delete => Box::pin(change.forget()).await?,

@@ -3,11 +3,14 @@
 //! They have only the fields that follow from the manifest, so that server-side apply can merge
 //! them into the workloads that the user deploys.
 
-use super::placement::{NAME, affinity, disruption_budget, priority_class};
-use super::releases::default_release;
-use super::{longhorn, rook};
-use quorate_manifest::manifest::{Manifest, StorageEngine, Workload};
-use quorate_model::storage::local_volumes;
+pub(crate) mod placement;
+mod services;
+
+pub use services::services;
+
+use placement::{affinity, disruption_budget, priority_class};
+use quorate_manifest::manifest::{Manifest, Workload};
+use quorate_model::scheduling::NAME;
 use serde_json::{Value, json};
 
 /// The priority classes, and for each workload its placement and its PodDisruptionBudget. One with
@@ -47,21 +50,4 @@ fn part(manifest: &Manifest, workload: &Workload) -> Value {
             "spec": affinity(manifest, workload),
         }},
     })
-}
-
-/// Quorate's objects for the replicated storage: storage classes, and for Ceph cluster and pools.
-/// The release of the project is not among them.
-#[must_use]
-pub fn storage(manifest: &Manifest) -> Vec<Value> {
-    let Some(storage) = &manifest.spec.storage else {
-        return Vec::new();
-    };
-    let near = local_volumes(manifest);
-    match storage.engine {
-        StorageEngine::Longhorn => longhorn::classes(&near),
-        StorageEngine::RookCeph => {
-            let version = default_release(manifest, storage.engine);
-            rook::cluster(&near, storage.replicas, storage.spread, version)
-        }
-    }
 }

@@ -2,15 +2,20 @@
 //! delete, evict, exec and dry runs of create. Objects under the paths of etcd's gateway make it answer
 //! as a member of etcd, too.
 
-use super::TestPki;
-use super::exec::{FakeProgram, exec};
-use super::list::{list, pod_page};
+mod exec;
+mod list;
+
+pub use exec::FakeProgram;
+
+use crate::TestPki;
 use axum::Router;
 use axum::body::Bytes;
 use axum::extract::State;
 use axum::http::request::Parts;
 use axum::http::{Method, StatusCode};
 use axum::response::{IntoResponse as _, Json, Response};
+use exec::exec;
+use list::{list, pod_page};
 use rustls::pki_types::pem::PemObject as _;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use serde_json::{Value, json};
@@ -23,35 +28,38 @@ use tokio_rustls::server::TlsStream;
 
 /// Objects by path, and recorded requests.
 #[derive(Default)]
-pub(crate) struct FakeObjects {
-    pub(crate) objects: BTreeMap<String, Value>,
+pub struct FakeObjects {
+    /// Each object, by the path at which it is served.
+    pub objects: BTreeMap<String, Value>,
     /// Method, path and query.
-    pub(crate) asked: Vec<String>,
+    pub asked: Vec<String>,
     /// Bodies of all requests but `GET`.
-    pub(crate) bodies: Vec<Value>,
+    pub bodies: Vec<Value>,
     /// Names of pods that a disruption budget protects.
-    pub(crate) guarded: Vec<String>,
+    pub guarded: Vec<String>,
     /// Names of objects that an admission webhook refuses.
-    pub(crate) denied: Vec<String>,
+    pub denied: Vec<String>,
     /// Whether to behave as a release before 1.22.
-    pub(crate) old: bool,
+    pub old: bool,
     /// The API groups whose custom resources are defined.
-    pub(crate) groups: Vec<&'static str>,
+    pub groups: Vec<&'static str>,
     /// Collections that cannot be listed.
-    pub(crate) broken: Vec<&'static str>,
+    pub broken: Vec<&'static str>,
     /// If there are any, the compressed pages of all pods. They take less memory than as many objects.
-    pub(crate) pod_pages: Vec<Vec<u8>>,
+    pub pod_pages: Vec<Vec<u8>>,
     /// What commands in pods do, by their words without options. Others succeed and print nothing.
-    pub(crate) programs: BTreeMap<String, FakeProgram>,
+    pub programs: BTreeMap<String, FakeProgram>,
     /// The commands that were run, without options.
-    pub(crate) ran: Vec<String>,
+    pub ran: Vec<String>,
 }
 
 /// The running server.
 #[derive(Clone)]
-pub(crate) struct FakeApi {
-    pub(crate) at: SocketAddr,
-    pub(crate) store: Arc<Mutex<FakeObjects>>,
+pub struct FakeApi {
+    /// The loopback address on which it listens.
+    pub at: SocketAddr,
+    /// What it serves and what it has received.
+    pub store: Arc<Mutex<FakeObjects>>,
 }
 
 struct TlsTestListener(TcpListener, TlsAcceptor);
@@ -77,7 +85,8 @@ impl axum::serve::Listener for TlsTestListener {
 }
 
 impl FakeApi {
-    pub(crate) async fn serve(pki: &TestPki) -> Self {
+    /// Starts a server that requires a client certificate from this CA.
+    pub async fn serve(pki: &TestPki) -> Self {
         drop(rustls::crypto::ring::default_provider().install_default());
         let pem = |file: &str| pki.text(file).into_bytes();
         let chain = CertificateDer::pem_slice_iter(&pem("node.crt"))
@@ -108,7 +117,7 @@ impl FakeApi {
     }
 
     /// Stores an object at a path.
-    pub(crate) fn put(&self, path: &str, object: Value) {
+    pub fn put(&self, path: &str, object: Value) {
         self.store
             .lock()
             .unwrap()
@@ -116,12 +125,13 @@ impl FakeApi {
             .insert(path.to_owned(), object);
     }
 
-    pub(crate) fn get(&self, path: &str) -> Option<Value> {
+    /// A copy of the object at a path.
+    pub fn get(&self, path: &str) -> Option<Value> {
         self.store.lock().unwrap().objects.get(path).cloned()
     }
 
     /// Adds a ready node with this address.
-    pub(crate) fn node(&self, name: &str, address: &str, labels: Value) {
+    pub fn node(&self, name: &str, address: &str, labels: Value) {
         let node = json!({
             "apiVersion": "v1", "kind": "Node",
             "metadata": {"name": name, "labels": labels, "resourceVersion": "1"},
@@ -136,7 +146,7 @@ impl FakeApi {
     }
 
     /// Adds a pod on a node, with more fields.
-    pub(crate) fn pod(&self, name: &str, node: &str, more: Value) {
+    pub fn pod(&self, name: &str, node: &str, more: Value) {
         let mut pod = json!({
             "apiVersion": "v1", "kind": "Pod",
             "metadata": {"name": name, "namespace": "default"},
@@ -290,7 +300,7 @@ fn patch(store: &mut FakeObjects, path: &str, kind: &str, body: &Value) -> Respo
     Json(object.clone()).into_response()
 }
 
-pub(super) fn status(code: u16, reason: &str, message: &str) -> Response {
+fn status(code: u16, reason: &str, message: &str) -> Response {
     let body = json!({
         "kind": "Status", "apiVersion": "v1", "status": "Failure", "message": message,
         "reason": reason, "code": code,
@@ -299,7 +309,7 @@ pub(super) fn status(code: u16, reason: &str, message: &str) -> Response {
 }
 
 /// JSON Merge Patch (RFC 7386).
-pub(crate) fn merge(into: &mut Value, patch: &Value) {
+pub fn merge(into: &mut Value, patch: &Value) {
     let (Some(fields), true) = (patch.as_object(), into.is_object()) else {
         *into = patch.clone();
         return;

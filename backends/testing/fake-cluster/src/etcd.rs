@@ -27,17 +27,18 @@ fn installed(programs: &[&str]) -> bool {
 }
 
 /// A certificate authority, and one certificate for all members and clients.
-pub(crate) struct TestPki {
+pub struct TestPki {
     folder: TempDir,
 }
 
 impl TestPki {
     /// Whether one can be made; says so where not.
-    pub(crate) fn is_available() -> bool {
+    pub fn is_available() -> bool {
         installed(&["openssl"])
     }
 
-    pub(crate) fn new(addresses: &[Ipv4Addr]) -> Self {
+    /// Creates both with `openssl`. The certificate is also valid for these addresses.
+    pub fn new(addresses: &[Ipv4Addr]) -> Self {
         let folder = tempfile::Builder::new()
             .prefix("quorate-pki-")
             .tempdir()
@@ -72,11 +73,13 @@ impl TestPki {
         Self { folder }
     }
 
-    pub(crate) fn path(&self) -> &Path {
+    /// The temporary directory with the certificates and keys.
+    pub fn path(&self) -> &Path {
         self.folder.path()
     }
 
-    pub(crate) fn text(&self, file: &str) -> String {
+    /// The content of a file in that directory, such as `ca.crt`.
+    pub fn text(&self, file: &str) -> String {
         fs::read_to_string(self.folder.path().join(file)).unwrap()
     }
 }
@@ -85,8 +88,9 @@ impl TestPki {
 static CLUSTERS: AtomicU32 = AtomicU32::new(0);
 
 /// The members of one cluster.
-pub(crate) struct TestEtcd {
-    pub(crate) pki: TestPki,
+pub struct TestEtcd {
+    /// The certificates of members and clients.
+    pub pki: TestPki,
     folder: TempDir,
     net: (u8, u8),
     _reserved: TcpListener,
@@ -112,12 +116,12 @@ fn reserve_network() -> ((u8, u8), TcpListener) {
 
 impl TestEtcd {
     /// Whether etcd and openssl are there; says so where not.
-    pub(crate) fn is_available() -> bool {
+    pub fn is_available() -> bool {
         installed(&["etcd", "etcdctl", "openssl"])
     }
 
     /// Starts a cluster with the members `shop-cp-1` to `shop-cp-N`.
-    pub(crate) fn start_cluster(count: u32) -> Self {
+    pub fn start_cluster(count: u32) -> Self {
         let (net, reserved) = reserve_network();
         let all: Vec<_> = (1..=9)
             .map(|n| Ipv4Addr::new(127, net.0, net.1, n))
@@ -141,7 +145,7 @@ impl TestEtcd {
     }
 
     /// A member's mesh address.
-    pub(crate) fn address(&self, member: u32) -> Ipv4Addr {
+    pub fn address(&self, member: u32) -> Ipv4Addr {
         Ipv4Addr::new(127, self.net.0, self.net.1, member as u8)
     }
 
@@ -150,7 +154,7 @@ impl TestEtcd {
     }
 
     /// Starts a member that knows these members.
-    pub(crate) fn start(&mut self, member: u32, state: &str, members: &[u32]) {
+    pub fn start(&mut self, member: u32, state: &str, members: &[u32]) {
         let pki = |file: &str| self.pki.path().join(file).display().to_string();
         let (client, peer) = (self.url(member, 2379), self.url(member, 2380));
         let name = |n: &u32| format!("shop-cp-{n}={}", self.url(*n, 2380));
@@ -205,7 +209,7 @@ impl TestEtcd {
     }
 
     /// The data directory of a member.
-    pub(crate) fn data(&self, member: u32) -> String {
+    pub fn data(&self, member: u32) -> String {
         self.folder
             .path()
             .join(member.to_string())
@@ -214,7 +218,7 @@ impl TestEtcd {
     }
 
     /// Kills a member's process.
-    pub(crate) fn kill(&mut self, member: u32) {
+    pub fn kill(&mut self, member: u32) {
         for (_, process) in self
             .processes
             .extract_if(.., |(number, _)| *number == member)
@@ -224,7 +228,7 @@ impl TestEtcd {
     }
 
     /// Runs `etcdctl` against a member.
-    pub(crate) fn ctl(&self, member: u32, arguments: &[&str]) -> Result<String, String> {
+    pub fn ctl(&self, member: u32, arguments: &[&str]) -> Result<String, String> {
         let pki = |file: &str| self.pki.path().join(file);
         let output = Command::new("etcdctl")
             .env("ETCDCTL_API", "3")
@@ -247,7 +251,7 @@ impl TestEtcd {
     }
 
     /// Adds a learner without starting it.
-    pub(crate) fn add_learner(&self, member: u32) {
+    pub fn add_learner(&self, member: u32) {
         let url = format!("--peer-urls={}", self.url(member, 2380));
         let name = format!("shop-cp-{member}");
         let limit = Instant::now() + Duration::from_secs(60);
@@ -263,7 +267,7 @@ impl TestEtcd {
 
     /// Waits until every running voter has applied what is committed. Before 3.5, etcd answers a change of its
     /// membership when one member has applied it, and the others list their own members without asking a quorum.
-    pub(crate) fn await_applied(&self) {
+    pub fn await_applied(&self) {
         let limit = Instant::now() + Duration::from_secs(60);
         for (member, _) in &self.processes {
             // A linearizable read waits for that. A learner refuses it.
@@ -278,7 +282,7 @@ impl TestEtcd {
     }
 
     /// Waits until a member accepts writes.
-    pub(crate) fn await_leader(&self, member: u32) {
+    pub fn await_leader(&self, member: u32) {
         let limit = Instant::now() + Duration::from_secs(60);
         while let Err(why) = self.ctl(member, &["put", "q", "1"]) {
             assert!(Instant::now() < limit, "{why}");
@@ -287,7 +291,7 @@ impl TestEtcd {
     }
 
     /// The current leader.
-    pub(crate) fn leader(&self) -> u32 {
+    pub fn leader(&self) -> u32 {
         let running = self.processes.iter().map(|(number, _)| *number);
         let leads = |member: &u32| {
             let text = self.ctl(*member, &["endpoint", "status", "-w", "json"]);
@@ -302,7 +306,7 @@ impl TestEtcd {
     }
 
     /// The machine of a member.
-    pub(crate) fn machine(member: u32) -> ResourceId {
+    pub fn machine(member: u32) -> ResourceId {
         super::control_plane(member)
     }
 }

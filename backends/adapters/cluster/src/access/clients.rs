@@ -1,7 +1,6 @@
 //! Clients of etcd and of the Kubernetes API that connect through a tunnel.
 
 use super::{ClusterAccess, ControlPlaneRoute, LOCAL_API, PublicAddresses};
-use crate::api::api_error;
 use crate::etcd::EtcdGateway;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
@@ -10,40 +9,13 @@ use kube::client::ConfigExt as _;
 use kube::config::AuthInfo;
 use quorate_hosts::JobRunner;
 use quorate_model::call::{ApiError, ErrorClass};
-use std::future::Future;
 use std::net::SocketAddrV4;
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Instant;
 use tokio::net::UnixStream;
 
 /// A name of the API server that is in every certificate of kubeadm.
 const API_URL: &str = "https://kubernetes:6443/";
-
-/// Waits for an answer of the Kubernetes API, up to a limit.
-///
-/// # Errors
-/// See [`api_error`]. After the limit: `Unknown` if the request `mutates`, else `Retryable`.
-pub(crate) async fn with_timeout<T>(
-    limit: Duration,
-    mutates: bool,
-    asked: impl Future<Output = kube::Result<T>>,
-) -> Result<T, ApiError> {
-    match tokio::time::timeout(limit, asked).await {
-        Ok(answer) => answer.map_err(|error| api_error(&error, mutates)),
-        Err(_) => {
-            let class = if mutates {
-                ErrorClass::Unknown
-            } else {
-                ErrorClass::Retryable
-            };
-            let message = format!(
-                "the API server did not respond within {} s",
-                limit.as_secs()
-            );
-            Err(ApiError::new(class, message))
-        }
-    }
-}
 
 impl<R: JobRunner> ClusterAccess<R> {
     /// The gateway of etcd at an address that the route's machine can reach.

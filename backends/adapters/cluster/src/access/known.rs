@@ -8,7 +8,6 @@ use quorate_manifest::manifest::Role;
 use quorate_model::call::{ApiError, ClusterCa, ErrorClass};
 use quorate_model::resource::ResourceId;
 use quorate_node::InitialAuthorities;
-use quorate_reconcile::journal::JournalState;
 use std::collections::BTreeSet;
 use std::sync::{MutexGuard, PoisonError};
 
@@ -21,18 +20,6 @@ pub struct KnownCluster {
     pub next_ca: Option<ClusterCa>,
     /// Machines that have joined as control planes, also if the manifest no longer has their pool.
     pub control_planes: BTreeSet<ResourceId>,
-}
-
-impl KnownCluster {
-    /// From the journal.
-    #[must_use]
-    pub fn of(journal: &JournalState) -> Self {
-        Self {
-            ca: journal.ca,
-            next_ca: journal.next_ca,
-            control_planes: journal.control_planes().collect(),
-        }
-    }
 }
 
 impl<R: JobRunner> ClusterAccess<R> {
@@ -146,7 +133,8 @@ mod tests {
     use super::*;
     use crate::access::pem::tests::pem;
     use crate::access::{Certificates, test_credentials};
-    use crate::fake::{access, control_plane};
+    use crate::fake::access;
+    use quorate_fake_cluster::control_plane;
     use quorate_model::call::CertificateHash;
     use std::sync::Arc;
 

@@ -3,8 +3,9 @@
 use super::concurrent::{BoxedFuture, FutureGroup, first_good};
 use super::{
     ClusterAccess, ClusterCredentials, LOCAL_ETCD, PING_TIMEOUT, PublicAddresses, ROUTE_LIFETIME,
-    credentials, with_timeout,
+    credentials,
 };
+use crate::api::with_timeout;
 use quorate_hosts::JobRunner;
 use quorate_model::call::{ApiError, ErrorClass};
 use quorate_model::resource::ResourceId;

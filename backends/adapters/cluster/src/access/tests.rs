@@ -1,10 +1,11 @@
 use super::route::no_control_plane;
 use super::*;
-use crate::fake::{self, FakeApi, FakeMachines, TestEtcd, access, control_plane, credentials};
+use crate::fake::access;
+use quorate_fake_cluster::{FakeApi, FakeMachines, TestEtcd, control_plane, credentials};
 use quorate_model::call::Verb;
 use std::net::SocketAddr;
 
-impl ClusterAccess<fake::FakeRunner> {
+impl ClusterAccess<quorate_fake_cluster::FakeRunner> {
     /// The machine of a route.
     async fn route_machine(
         &self,
@@ -33,7 +34,7 @@ async fn lab(etcd: &TestEtcd) -> (FakeMachines, FakeApi) {
 }
 
 fn known(machines: &[ResourceId]) -> Vec<(ResourceId, Ipv4Addr)> {
-    fake::call(Verb::Read, &control_plane(1), machines).addresses
+    quorate_fake_cluster::call(Verb::Read, &control_plane(1), machines).addresses
 }
 
 #[tokio::test]

@@ -1,7 +1,8 @@
 //! Applies objects with server-side apply, in the order of their dependencies.
 
 use crate::ClusterAccess;
-use crate::access::{PublicAddresses, with_timeout};
+use crate::access::PublicAddresses;
+use crate::api::with_timeout;
 use kube::api::{ApiResource, DeleteParams, DynamicObject, Patch, PatchParams, PostParams};
 use kube::core::GroupVersionKind;
 use kube::{Api, Client};

@@ -82,7 +82,7 @@ pub(super) fn verify(url: &str, bytes: &[u8], instead: &str) -> Result<(), ApiEr
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::objects::{cni, longhorn, rook};
+    use crate::addons::{cni, longhorn, rook};
     use quorate_manifest::manifest::{CniName, StorageEngine};
     use quorate_model::storage::release;
 

@@ -9,8 +9,8 @@
 use super::apply::REQUEST_TIMEOUT;
 use super::installed::get_object;
 use super::mark::FINGERPRINT;
-use crate::access::{PublicAddresses, with_timeout};
-use crate::api::is_ready;
+use crate::access::PublicAddresses;
+use crate::api::{is_ready, with_timeout};
 use crate::{ClusterAccess, names};
 use k8s_openapi::api::apps::v1::Deployment;
 use k8s_openapi::api::core::v1::{Pod, Service};

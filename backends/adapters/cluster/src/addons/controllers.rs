@@ -1,8 +1,8 @@
 //! Controllers of network plugins and storage systems. The files of these projects keep pods on
 //! different nodes at most, which may all be at one provider.
 
-use super::placement::constraint;
 use crate::api::CONTROL_PLANE;
+use crate::workloads::placement::constraint;
 use quorate_manifest::manifest::{Manifest, NodePool, Role, Spread, WhenUnsatisfiable};
 use quorate_model::scheduling::{EVENLY, has_minor};
 use serde_json::{Value, json};
@@ -67,7 +67,7 @@ fn providers_for(manifest: &Manifest, pod: &Value) -> usize {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::fake::manifest;
+    use quorate_fake_cluster::manifest;
 
     #[test]
     fn controllers_are_spread_over_providers() {

@@ -1,8 +1,8 @@
 //! Reads the installed replicated storage, and keeps settings that an apply must not undo.
 
 use super::apply::REQUEST_TIMEOUT;
-use super::{STORAGE_MARK, releases, rook};
-use crate::access::with_timeout;
+use super::{STORAGE_MARK, releases, rook, versions};
+use crate::api::with_timeout;
 use k8s_openapi::api::core::v1::ConfigMap;
 use kube::api::{ApiResource, DynamicObject};
 use kube::core::GroupVersionKind;
@@ -25,7 +25,7 @@ pub(super) async fn installed_release(
         "metadata": {"name": name, "namespace": namespace},
     });
     if let Some(runs) = get_object(client, &controller).await? {
-        let version = releases::release_version(engine, &[runs]);
+        let version = versions::release_version(engine, &[runs]);
         if !version.is_empty() {
             return Ok(Some(version));
         }

@@ -4,7 +4,7 @@
 //! <https://longhorn.io/docs/1.11.2/references/storage-class-parameters/>.
 
 use super::manifest_text::parse_documents;
-use super::releases::version_numbers;
+use super::versions::version_numbers;
 use quorate_manifest::manifest::Domain;
 use quorate_model::call::{ApiError, ErrorClass};
 use quorate_model::resource::LocalVolumes;

@@ -1,6 +1,6 @@
 //! The mark: a ConfigMap that says which storage is installed.
 
-use super::releases::image;
+use super::versions::image;
 use k8s_openapi::api::core::v1::ConfigMap;
 use kube::ResourceExt as _;
 use quorate_manifest::manifest::StorageEngine;

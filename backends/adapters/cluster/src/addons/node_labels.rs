@@ -1,9 +1,8 @@
 //! The labels by which the replicated storage spreads copies, where they differ from a node's real place.
 
 use super::apply::REQUEST_TIMEOUT;
-use super::placement::{PROVIDER, REGION, ZONE};
-use crate::access::{PublicAddresses, with_timeout};
-use crate::api::Pages;
+use crate::access::PublicAddresses;
+use crate::api::{Pages, with_timeout};
 use crate::storage::osd_zones;
 use crate::{ClusterAccess, names};
 use k8s_openapi::api::core::v1::Node;
@@ -13,9 +12,10 @@ use quorate_hosts::JobRunner;
 use quorate_manifest::manifest::{Manifest, StorageEngine};
 use quorate_model::call::ApiError;
 use quorate_model::resource::{NodeMetadata, ResourceId};
-use quorate_model::scheduling::with_storage_labels;
+use quorate_model::scheduling::{PROVIDER, with_storage_labels};
 use quorate_model::topology::{Topology, TopologyInputs};
 use quorate_node::region_and_zone;
+use quorate_placement::label::{REGION, ZONE};
 use serde_json::json;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;

@@ -4,13 +4,13 @@
 //! Does not know how they are applied.
 
 use super::mark::RELEASE_ANNOTATION;
+use super::versions::{image, release_version, version_numbers};
 use super::{cni, longhorn, manifest_text, rook};
 use k8s_openapi::api::core::v1::ConfigMap;
 use quorate_manifest::manifest::{CniName, Kubernetes, Manifest, StorageEngine};
-use quorate_model::call::{ApiError, ErrorClass, Verb};
-use quorate_model::resource::{Kind, ResourceSpec};
+use quorate_model::call::{ApiError, ErrorClass};
+use quorate_model::resource::ResourceSpec;
 use quorate_model::storage::{first_release, release};
-use quorate_reconcile::plan::Plan;
 use serde_json::Value;
 
 /// The objects of the network plugin; none for the built-in bridge.
@@ -42,32 +42,6 @@ pub(super) async fn network(manifest: &Manifest) -> Result<Vec<Value>, ApiError>
         CniName::Cilium => cni::cilium(objects, manifest),
         CniName::Bridge => Ok(objects),
     }
-}
-
-/// The name of the project's own image, up to the version.
-pub(super) fn image(engine: StorageEngine) -> &'static str {
-    match engine {
-        StorageEngine::Longhorn => "longhorn-manager:",
-        StorageEngine::RookCeph => "rook/ceph:",
-    }
-}
-
-/// The version of a release, from the tag of its own image; empty if there is no such image.
-pub(super) fn release_version(engine: StorageEngine, objects: &[Value]) -> String {
-    let pods = objects.iter().map(|object| &object["spec"]["template"]);
-    let mut containers = pods.filter_map(|pod| pod["spec"]["containers"].as_array());
-    let found = containers.find_map(|all| {
-        let mut images = all.iter().filter_map(|one| one["image"].as_str());
-        images.find_map(|name| name.split_once(image(engine)))
-    });
-    let tag = found.and_then(|(_, tag)| tag.split('@').next());
-    tag.unwrap_or_default().to_owned()
-}
-
-/// The numbers of a version, for comparison: 1, 12 and 0 for `v1.12.0-rc1`.
-pub(super) fn version_numbers(version: &str) -> Option<Vec<u32>> {
-    let core = version.trim_start_matches('v').split(['-', '+']).next()?;
-    core.split('.').map(|part| part.parse().ok()).collect()
 }
 
 /// The installed release according to the mark.
@@ -144,32 +118,31 @@ pub(super) async fn storage(
     Ok((objects, format!("{}{version}", image(*engine))))
 }
 
-/// Checks the user's files that a plan will need. Returns errors with the manifest field that names
-/// the file. Downloads nothing.
-pub async fn preflight(manifest: &Manifest, plan: &Plan) -> Vec<(&'static str, ApiError)> {
+/// Checks the user's files for the network plugin and for a storage `pool` that are about to be installed. Returns
+/// errors with the manifest field that names the file. Downloads nothing.
+pub async fn preflight(
+    manifest: &Manifest,
+    installs_network: bool,
+    pool: Option<&ResourceSpec>,
+) -> Vec<(&'static str, ApiError)> {
     let mut found = Vec::new();
-    let installs = |kind: Kind| {
-        let mut steps = plan.steps.iter();
-        steps.find(|step| step.kind == kind && matches!(step.verb, Verb::Create | Verb::Update))
-    };
     let settings = manifest.spec.kubernetes.as_ref().map(|k| &k.cni);
     let here = settings.is_some_and(|it| it.manifest.is_some() || cni::release(it.name).is_none());
     if here
-        && installs(Kind::ControlPlane).is_some()
+        && installs_network
         && let Err(error) = network(manifest).await
     {
         found.push(("spec.kubernetes.cni.manifest", error));
     }
-    let pool = installs(Kind::StoragePool).and_then(|step| step.desired.as_ref());
     if let Some(pool) = pool
         && matches!(
-            &pool.spec,
+            pool,
             ResourceSpec::StoragePool {
                 manifest: Some(_),
                 ..
             }
         )
-        && let Err(error) = storage(manifest, &pool.spec, None).await
+        && let Err(error) = storage(manifest, pool, None).await
     {
         found.push(("spec.storage.manifest", error));
     }

@@ -2,8 +2,7 @@
 //!
 //! Objects: <https://rook.io/docs/rook/v1.20/CRDs/Cluster/ceph-cluster-crd/>.
 
-use super::releases::version_numbers;
-use crate::storage::EVACUATING;
+use super::versions::version_numbers;
 use quorate_manifest::manifest::{Domain, StorageEngine};
 use quorate_model::resource::LocalVolumes;
 use quorate_model::scheduling::storage_key;
@@ -12,6 +11,8 @@ use serde_json::{Value, json};
 pub(crate) const NAMESPACE: &str = "rook-ceph";
 /// The pool of the default storage class.
 pub(crate) const POOL: &str = "replicated";
+/// The label of a node that is evacuated. It keeps new monitors away.
+pub(crate) const EVACUATING: &str = "quorate.dev/evacuating";
 const CLASS: &str = quorate_manifest::manifest::StorageEngine::RookCeph.class();
 
 /// Whether a release such as `v1.20.6` is 1.18 or later. Since then Ceph's CSI drivers have their

@@ -2,9 +2,9 @@ mod labels;
 mod workloads;
 
 use super::*;
-use crate::fake::{
-    FakeApi, FakeMachines, TestEtcd, TestPki, access, call, control_plane, credentials, manifest,
-    serve_api,
+use crate::fake::{access, serve_api};
+use quorate_fake_cluster::{
+    FakeApi, FakeMachines, TestEtcd, TestPki, call, control_plane, credentials, manifest,
 };
 use quorate_manifest::manifest::{
     CniName, DataSet, Domain, Manifest, Mtu, Preference, ProviderKind, Spread, Storage,
@@ -13,7 +13,9 @@ use quorate_manifest::manifest::{
 use quorate_manifest::units::Bytes;
 use quorate_model::call::{ErrorClass, Verb};
 use quorate_model::resource::NodeMetadata;
+use quorate_model::scheduling::PROVIDER;
 use quorate_model::storage::local_volumes;
+use quorate_placement::label::{REGION, ZONE};
 use serde_json::Value;
 use std::net::{Ipv4Addr, SocketAddr, SocketAddrV4};
 use std::sync::Arc;
@@ -138,7 +140,7 @@ fn flannel_keeps_the_selector_of_its_published_release() {
 fn flannel_returns_with_the_mesh_interface() {
     let url = cni::release(CniName::Flannel).unwrap();
     let tag = url.split('/').find(|part| part.starts_with('v')).unwrap();
-    let version = releases::version_numbers(tag).unwrap();
+    let version = versions::version_numbers(tag).unwrap();
     assert!(version[..] >= [0, 27, 4][..], "{tag}");
 }
 
@@ -460,13 +462,9 @@ fn ceph_spreads_replicas_by_the_manifest() {
 #[test]
 fn workplace_sets_the_storage_label_to_the_spread_domain() {
     let place = NodeMetadata {
-        labels: [
-            (placement::PROVIDER, "own"),
-            (placement::REGION, "r"),
-            (placement::ZONE, "z"),
-        ]
-        .map(|(key, value)| (key.to_owned(), value.to_owned()))
-        .to_vec(),
+        labels: [(PROVIDER, "own"), (REGION, "r"), (ZONE, "z")]
+            .map(|(key, value)| (key.to_owned(), value.to_owned()))
+            .to_vec(),
         annotations: Vec::new(),
         taints: Vec::new(),
     };

@@ -4,6 +4,7 @@
 //! Workloads have disruption budgets, and add-ons have none. Without this order, all pods of an
 //! add-on that are on the same node would stop at the same time.
 
+use super::pod_state::is_ready;
 use k8s_openapi::api::core::v1::{ContainerStatus, Pod};
 use std::collections::BTreeSet;
 
@@ -51,13 +52,6 @@ fn is_starting(pod: &Pod) -> bool {
         .iter()
         .flat_map(|it| it.container_statuses.iter().flatten());
     placed && !is_ready(pod) && pod.metadata.deletion_timestamp.is_none() && !containers.any(fails)
-}
-
-/// Whether a pod is ready to serve requests.
-pub(crate) fn is_ready(pod: &Pod) -> bool {
-    let status = pod.status.iter();
-    let mut conditions = status.flat_map(|it| it.conditions.iter().flatten());
-    conditions.any(|it| it.type_ == "Ready" && it.status == "True")
 }
 
 fn fails(container: &ContainerStatus) -> bool {

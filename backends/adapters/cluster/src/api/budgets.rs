@@ -1,8 +1,7 @@
 //! Finds the disruption budgets that would hold up the drain of a node.
 
-use super::drain::is_terminating;
-use super::nodes::{is_evictable, phase};
 use super::pages::Pages;
+use super::pod_state::{is_evictable, is_ready, is_terminating, phase};
 use k8s_openapi::api::core::v1::Pod;
 use k8s_openapi::api::policy::v1::PodDisruptionBudget;
 use kube::api::ListParams;
@@ -21,20 +20,20 @@ const PRIMARY: (&str, &str) = ("cnpg.io/instanceRole", "primary");
 const ROOK_BUDGETS: [&str; 2] = ["rook-ceph-osd", "rook-ceph-mon-pdb"];
 
 /// A PodDisruptionBudget and the labels of its pods.
-pub(super) struct Budget {
+pub(super) struct ListedBudget {
     object: PodDisruptionBudget,
     pods: Selector,
 }
 
 /// All budgets of the cluster. Before 1.21, Kubernetes has none of this version, and none is named.
-pub(super) async fn budgets(client: &Client) -> Result<Vec<Budget>, ApiError> {
+pub(super) async fn budgets(client: &Client) -> Result<Vec<ListedBudget>, ApiError> {
     let pages = Pages::new(
         client,
         "/apis/policy/v1/poddisruptionbudgets",
         ListParams::default(),
     );
     match pages.all(|_: &mut PodDisruptionBudget| ()).await {
-        Ok(listed) => Ok(listed.into_iter().filter_map(Budget::of).collect()),
+        Ok(listed) => Ok(listed.into_iter().filter_map(ListedBudget::of).collect()),
         Err(error) if error.class == ErrorClass::NotFound => Ok(Vec::new()),
         Err(error) => Err(error),
     }
@@ -44,10 +43,10 @@ pub(super) async fn budgets(client: &Client) -> Result<Vec<Budget>, ApiError> {
 type BudgetKey<'a> = (Option<&'a str>, Option<(&'a String, &'a String)>);
 
 /// Budgets by their namespace and by one label that their pods must have, so that a pod is compared with few of them.
-pub(super) struct BudgetIndex<'a>(BTreeMap<BudgetKey<'a>, Vec<&'a Budget>>);
+pub(super) struct BudgetIndex<'a>(BTreeMap<BudgetKey<'a>, Vec<&'a ListedBudget>>);
 
 impl<'a> BudgetIndex<'a> {
-    pub(super) fn of(budgets: &'a [Budget]) -> Self {
+    pub(super) fn of(budgets: &'a [ListedBudget]) -> Self {
         let mut index = BTreeMap::<_, Vec<_>>::new();
         for budget in budgets {
             let namespace = budget.object.metadata.namespace.as_deref();
@@ -63,7 +62,7 @@ impl<'a> BudgetIndex<'a> {
         Self(index)
     }
 
-    fn of_pod(&self, pod: &'a Pod) -> Vec<&'a Budget> {
+    fn of_pod(&self, pod: &'a Pod) -> Vec<&'a ListedBudget> {
         let namespace = pod.metadata.namespace.as_deref();
         let labels = pod.labels().iter().map(Some).chain([None]);
         let found = labels.filter_map(|label| self.0.get(&(namespace, label)));
@@ -94,7 +93,7 @@ pub(super) fn blocking_budgets(budgets: &BudgetIndex<'_>, pods: &[&Pod]) -> Vec<
     blocking.into_iter().collect()
 }
 
-impl Budget {
+impl ListedBudget {
     /// None for a budget without a selector, which has no pods, and for one of [`INSTANCE_MANAGER`].
     pub(super) fn of(object: PodDisruptionBudget) -> Option<Self> {
         let selector = object.spec.as_ref()?.selector.clone()?;
@@ -155,16 +154,11 @@ fn selects(budget: &PodDisruptionBudget, (key, value): (&str, &str)) -> bool {
     labels.any(|all| all.get(key).is_some_and(|it| it == value))
 }
 
-fn is_ready(pod: &Pod) -> bool {
-    let status = pod.status.iter();
-    let mut conditions = status.flat_map(|status| status.conditions.iter().flatten());
-    conditions.any(|condition| condition.type_ == "Ready" && condition.status == "True")
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::fake::{TestPki, control_plane, manifest, serve_api};
+    use crate::fake::serve_api;
+    use quorate_fake_cluster::{TestPki, control_plane, manifest};
     use quorate_manifest::manifest::Manifest;
     use serde_json::{Value, json};
     use std::net::Ipv4Addr;
@@ -188,12 +182,12 @@ mod tests {
         })
     }
 
-    fn budget(app: &str, counts: [u32; 4]) -> Budget {
+    fn budget(app: &str, counts: [u32; 4]) -> ListedBudget {
         let object = serde_json::from_value(object(app, counts)).unwrap();
-        Budget::of(object).expect("it has a selector")
+        ListedBudget::of(object).expect("it has a selector")
     }
 
-    fn causes(budgets: &[Budget], pod: &Pod) -> Vec<BudgetCause> {
+    fn causes(budgets: &[ListedBudget], pod: &Pod) -> Vec<BudgetCause> {
         let found = blocking_budgets(&BudgetIndex::of(budgets), &[pod, pod]);
         found.into_iter().map(|budget| budget.cause).collect()
     }
@@ -233,7 +227,7 @@ mod tests {
             let mut object = object("any", [0, 1, 1, 1]);
             object["metadata"]["name"] = json!(name);
             object["spec"]["selector"]["matchLabels"] = labels.clone();
-            let budgets = Vec::from_iter(Budget::of(serde_json::from_value(object).unwrap()));
+            let budgets = Vec::from_iter(ListedBudget::of(serde_json::from_value(object).unwrap()));
             causes(&budgets, &pod(labels, "True"))
         };
         let manager = json!({"longhorn.io/component": "instance-manager"});

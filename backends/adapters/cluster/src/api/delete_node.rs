@@ -1,13 +1,14 @@
 //! Deletes a node from the Kubernetes API, and from kubeadm's own list.
 
-use crate::access::with_timeout;
-use crate::{ClusterAccess, names};
+use super::error::with_timeout;
+use crate::ClusterAccess;
 use k8s_openapi::api::core::v1::{ConfigMap, Node};
 use kube::api::{DeleteParams, Patch, PatchParams};
 use kube::{Api, Client};
 use quorate_hosts::JobRunner;
 use quorate_model::call::{ApiError, Call, CallResult, ErrorClass, Reply};
 use quorate_model::resource::ResourceId;
+use quorate_node::node_name;
 use serde_json::json;
 use std::time::Duration;
 
@@ -18,7 +19,7 @@ impl<R: JobRunner> ClusterAccess<R> {
     /// Deletes a node. It is no error if there is none.
     pub(crate) async fn delete_node(&self, call: &Call, machine: &ResourceId) -> CallResult {
         let client = self.api(&call.addresses).await?;
-        self.forget_route_on_error(delete_node(&client, &names::node_name(machine)).await)
+        self.forget_route_on_error(delete_node(&client, &node_name(machine)).await)
     }
 }
 

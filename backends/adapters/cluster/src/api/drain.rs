@@ -1,11 +1,12 @@
 //! Drains a node, one round of evictions for each call. Evictions respect disruption budgets.
 
 use super::addons;
-use super::nodes::{is_evictable, node_ready, unschedulable};
-use super::pages::Pages;
+use super::error::with_timeout;
+use super::node_state::{DRAINED, node_ready, unschedulable};
+use super::pages::{Pages, pods_on};
+use super::pod_state::{is_evictable, is_terminating};
 use super::taints::is_evicted_by;
-use crate::access::with_timeout;
-use crate::{ClusterAccess, names};
+use crate::ClusterAccess;
 use futures_util::future::join_all;
 use k8s_openapi::api::core::v1::{Node, Pod};
 use kube::api::{ListParams, Patch, PatchParams, PostParams};
@@ -15,12 +16,11 @@ use quorate_hosts::JobRunner;
 use quorate_model::call::{ApiError, Call, CallResult, ErrorClass, Reply};
 use quorate_model::resource::ResourceId;
 use quorate_model::scheduling::drained_for;
+use quorate_node::node_name;
 use quorate_placement::Taint;
 use serde_json::json;
 use std::time::Duration;
 
-/// The annotation of a node that Quorate has cordoned. Its value may list the replicas that were given up there.
-pub(crate) const DRAINED: &str = "quorate.dev/drained";
 /// The limit for one request.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
 /// How many evictions run at the same time.
@@ -34,7 +34,7 @@ impl<R: JobRunner> ClusterAccess<R> {
     /// of cluster add-ons go one by one. A drain for new taints leaves the pods that tolerate them.
     pub(crate) async fn drain(&self, call: &Call, machine: &ResourceId) -> CallResult {
         let client = self.api(&call.addresses).await?;
-        let (name, taints) = (names::node_name(machine), drained_for(call));
+        let (name, taints) = (node_name(machine), drained_for(call));
         self.forget_route_on_error(drain(&client, &name, taints.as_deref()).await)
     }
 }
@@ -48,12 +48,6 @@ async fn cordon(nodes: &Api<Node>, name: &str) -> Result<(), ApiError> {
     let params = PatchParams::default();
     let done = with_timeout(REQUEST_TIMEOUT, true, nodes.patch(name, &params, &patch));
     done.await.map(drop)
-}
-
-/// The pods of one node.
-pub(crate) async fn pods_on(client: &Client, node: &str) -> Result<Vec<Pod>, ApiError> {
-    let here = ListParams::default().fields(&format!("spec.nodeName={node}"));
-    Pages::pods(client, here).await
 }
 
 async fn drain(client: &Client, name: &str, taints: Option<&[Taint]>) -> CallResult {
@@ -103,11 +97,6 @@ async fn drain(client: &Client, name: &str, taints: Option<&[Taint]>) -> CallRes
         (false, more) => format!("{}; and {more} more", budgets.join("; ")),
     };
     Err(ApiError::new(ErrorClass::Busy, message))
-}
-
-/// Whether a pod is being deleted.
-pub(crate) fn is_terminating(pod: &Pod) -> bool {
-    pod.metadata.deletion_timestamp.is_some()
 }
 
 /// The API version of evictions that the server accepts: `policy/v1` since 1.22

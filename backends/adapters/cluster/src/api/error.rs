@@ -1,7 +1,34 @@
-//! Translates errors of the Kubernetes API into the engine's error classes.
+//! Translates errors and timeouts of the Kubernetes API into the engine's error classes.
 
 use quorate_manifest::time::Span;
 use quorate_model::call::{ApiError, ErrorClass};
+use std::time::Duration;
+
+/// Waits for an answer of the Kubernetes API, up to a limit.
+///
+/// # Errors
+/// See [`api_error`]. After the limit: `Unknown` if the request `mutates`, else `Retryable`.
+pub(crate) async fn with_timeout<T>(
+    limit: Duration,
+    mutates: bool,
+    asked: impl Future<Output = kube::Result<T>>,
+) -> Result<T, ApiError> {
+    match tokio::time::timeout(limit, asked).await {
+        Ok(answer) => answer.map_err(|error| api_error(&error, mutates)),
+        Err(_) => {
+            let class = if mutates {
+                ErrorClass::Unknown
+            } else {
+                ErrorClass::Retryable
+            };
+            let message = format!(
+                "the API server did not respond within {} s",
+                limit.as_secs()
+            );
+            Err(ApiError::new(class, message))
+        }
+    }
+}
 
 /// Translates an error. Without an answer, the result of a request that `mutates` is unknown.
 pub(crate) fn api_error(error: &kube::Error, mutates: bool) -> ApiError {

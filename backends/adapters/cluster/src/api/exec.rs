@@ -12,7 +12,7 @@ const MAX_BYTES: u64 = 256 << 20;
 
 /// A container of a running pod.
 #[derive(Debug, Clone)]
-pub(crate) struct Container {
+pub(crate) struct ExecTarget {
     pub(crate) namespace: String,
     pub(crate) pod: String,
     pub(crate) name: String,
@@ -24,7 +24,7 @@ pub(crate) struct Container {
 /// `Invalid` if it fails, with its last line on standard error. Others as for the API.
 pub(crate) async fn exec(
     client: &Client,
-    container: &Container,
+    container: &ExecTarget,
     command: Vec<String>,
 ) -> Result<Vec<u8>, ApiError> {
     let pods: Api<Pod> = Api::namespaced(client.clone(), &container.namespace);

@@ -3,13 +3,13 @@
 //! An annotation lists those that Quorate has set. So obsolete ones can be removed, and all others
 //! stay.
 
-use super::drain::DRAINED;
-use super::nodes::is_control_plane;
+use super::error::with_timeout;
+use super::node_state::{CONTROL_PLANE, DRAINED, MASTER, is_control_plane, is_drained};
 use super::returns::spread_again;
 use super::taints::ensure_drained;
-use crate::access::{PublicAddresses, with_timeout};
-use crate::objects::node_labels;
-use crate::{ClusterAccess, names};
+use crate::ClusterAccess;
+use crate::access::PublicAddresses;
+use crate::addons::node_labels;
 use k8s_openapi::api::core::v1::Node;
 use kube::Api;
 use kube::api::{Patch, PatchParams};
@@ -17,6 +17,8 @@ use quorate_hosts::JobRunner;
 use quorate_manifest::manifest::{Role, TaintEffect};
 use quorate_model::call::{ApiError, ErrorClass};
 use quorate_model::resource::{NodeMetadata, ResourceId};
+use quorate_model::scheduling::WORKER;
+use quorate_node::node_name;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value, json};
 use std::collections::BTreeMap;
@@ -28,10 +30,6 @@ const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
 const ATTEMPTS: usize = 4;
 /// The annotation with [`OwnedLabels`].
 const OWNED: &str = "quorate.dev/labels";
-pub(crate) use quorate_model::scheduling::WORKER;
-/// kubeadm's labels and taints of control planes; the second one until 1.24.
-pub(crate) const CONTROL_PLANE: &str = "node-role.kubernetes.io/control-plane";
-const MASTER: &str = "node-role.kubernetes.io/master";
 /// With this label kubeadm keeps control planes out of Services' load balancers.
 const NOT_BALANCED: &str = "node.kubernetes.io/exclude-from-external-load-balancers";
 /// Labels that every kubelet sets. They stay even if Quorate has set them, too: without them, DaemonSets that
@@ -64,7 +62,7 @@ impl<R: JobRunner> ClusterAccess<R> {
     ) -> Result<(), ApiError> {
         let client = self.api(addresses).await?;
         let nodes: Api<Node> = Api::all(client.clone());
-        let name = names::node_name(machine);
+        let name = node_name(machine);
         let works = self.has_role(machine, Role::Worker);
         let place = &Box::pin(self.storage_place(addresses, place)).await?;
         let tags = node_labels::tags(&self.manifest, place);
@@ -100,12 +98,6 @@ impl<R: JobRunner> ClusterAccess<R> {
         let message = format!("another program keeps changing the node {name}");
         Err(ApiError::new(ErrorClass::Busy, message))
     }
-}
-
-/// Whether Quorate has drained a node.
-pub(super) fn is_drained(node: &Node) -> bool {
-    let annotations = node.metadata.annotations.as_ref();
-    annotations.is_some_and(|all| all.contains_key(DRAINED))
 }
 
 /// Whether a node takes pods without tolerations.

@@ -1,8 +1,8 @@
 //! The network of a cluster as its own objects show it. An adopted cluster has no other memory of
 //! it.
 
+use super::error::with_timeout;
 use crate::ClusterAccess;
-use crate::access::with_timeout;
 use k8s_openapi::api::core::v1::ConfigMap;
 use kube::{Api, Client};
 use quorate_hosts::JobRunner;

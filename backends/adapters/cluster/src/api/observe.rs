@@ -1,31 +1,23 @@
 //! Observes nodes and pods, and converts them into the engine's types.
 
-use super::budgets::{Budget, BudgetIndex, blocking_budgets, budgets};
-use super::label::is_drained;
+use super::budgets::{BudgetIndex, ListedBudget, blocking_budgets, budgets};
+use super::error::with_timeout;
+use super::node_state::{is_control_plane, is_drained, node_ready, unschedulable};
 use super::pages::{PAGE_TIMEOUT, Pages};
+use super::pod_state::{has_ended, is_evictable, is_unschedulable, milli, pod_requests};
 use super::pods::{pods_view, related_objects};
 use super::taints::evicting_taints_of;
-use crate::access::{PublicAddresses, with_timeout};
-use crate::objects::{STORAGE_MARK, dns_machines, marked_fingerprint};
+use crate::access::PublicAddresses;
+use crate::addons::{STORAGE_MARK, dns_machines, marked_fingerprint};
 use crate::{ClusterAccess, names, storage};
-use k8s_openapi::api::core::v1::{ConfigMap, Container, Node, Pod, PodSpec};
-use k8s_openapi::apimachinery::pkg::api::resource::Quantity;
+use k8s_openapi::api::core::v1::{ConfigMap, Node, Pod};
 use kube::Api;
 use kube::api::ListParams;
 use quorate_hosts::JobRunner;
 use quorate_model::call::{ApiError, ClusterDns, ClusterNetwork, DataView, NodeView, PodsView};
 use quorate_model::resource::ResourceId;
-use quorate_rules::DrainedPod;
 use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
-
-/// The kubelet's annotation of static pods (`pkg/kubelet/types`).
-const MIRROR_ANNOTATION: &str = "kubernetes.io/config.mirror";
-/// Labels of control planes: the current one, and that of kubeadm before 1.24.
-const CONTROL_PLANE_LABELS: [&str; 2] = [
-    "node-role.kubernetes.io/control-plane",
-    "node-role.kubernetes.io/master",
-];
 
 /// How much an observation reads.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -95,10 +87,10 @@ impl<R: JobRunner> ClusterAccess<R> {
         );
         let nodes = nodes?;
         let view = view(self.cluster(), &nodes, &pods, &budgets?);
-        let data = data?.map(|answers| self.data_view(&answers, (&nodes, &pods), addresses));
+        let data = data?.map(|answers| self.data_view(&answers, &nodes, &pods, addresses));
         // Repairs go on without the autoscaler.
         let placed = related.and_then(|objects| {
-            let placed = pods_view(self.cluster(), (&nodes, &pods), objects);
+            let placed = pods_view(self.cluster(), &nodes, &pods, objects);
             placed
                 .inspect_err(|error| {
                     tracing::warn!("autoscaling and new NoExecute taints are blocked: {error}")
@@ -119,36 +111,7 @@ impl<R: JobRunner> ClusterAccess<R> {
     }
 }
 
-/// Whether a drain moves a pod: it has not ended, and is neither static nor part of a DaemonSet.
-pub(crate) fn is_evictable(pod: &Pod) -> bool {
-    let meta = &pod.metadata;
-    let mirror = meta
-        .annotations
-        .as_ref()
-        .is_some_and(|all| all.contains_key(MIRROR_ANNOTATION));
-    let mut owners = meta.owner_references.iter().flatten();
-    let daemon = owners.any(|owner| owner.kind == "DaemonSet" && owner.controller == Some(true));
-    let drained = DrainedPod {
-        is_daemon: daemon,
-        is_static: mirror,
-        is_finished: has_ended(pod),
-    };
-    drained.is_evicted()
-}
-
-pub(super) fn phase(pod: &Pod) -> &str {
-    let phase = pod
-        .status
-        .as_ref()
-        .and_then(|status| status.phase.as_deref());
-    phase.unwrap_or_default()
-}
-
-pub(crate) fn has_ended(pod: &Pod) -> bool {
-    matches!(phase(pod), "Succeeded" | "Failed")
-}
-
-fn view(cluster: &str, nodes: &[Node], pods: &[Pod], budgets: &[Budget]) -> KubernetesView {
+fn view(cluster: &str, nodes: &[Node], pods: &[Pod], budgets: &[ListedBudget]) -> KubernetesView {
     let budgets = BudgetIndex::of(budgets);
     let mut on: BTreeMap<&str, Vec<&Pod>> = BTreeMap::new();
     for pod in pods.iter().filter(|pod| !has_ended(pod)) {
@@ -200,46 +163,6 @@ fn is_version(text: &str) -> bool {
     text.len() <= 64 && text.bytes().all(fits)
 }
 
-/// Whether the scheduler found no node for a pod.
-pub(super) fn is_unschedulable(pod: &Pod) -> bool {
-    let conditions = pod
-        .status
-        .iter()
-        .flat_map(|status| status.conditions.iter().flatten());
-    let mut placed = conditions.filter(|condition| condition.type_ == "PodScheduled");
-    phase(pod) == "Pending"
-        && placed.any(|condition| {
-            condition.status == "False" && condition.reason.as_deref() == Some("Unschedulable")
-        })
-}
-
-/// Whether a node is ready; none if its kubelet has stopped reporting.
-pub(crate) fn node_ready(node: &Node) -> Option<bool> {
-    let conditions = node
-        .status
-        .iter()
-        .flat_map(|status| status.conditions.iter().flatten());
-    let mut ready = conditions.filter(|condition| condition.type_ == "Ready");
-    match ready.next()?.status.as_str() {
-        "True" => Some(true),
-        "False" => Some(false),
-        _ => None,
-    }
-}
-
-pub(crate) fn unschedulable(node: &Node) -> bool {
-    node.spec.as_ref().and_then(|spec| spec.unschedulable) == Some(true)
-}
-
-pub(crate) fn is_control_plane(node: &Node) -> bool {
-    let labels = node.metadata.labels.as_ref();
-    labels.is_some_and(|labels| {
-        CONTROL_PLANE_LABELS
-            .iter()
-            .any(|label| labels.contains_key(*label))
-    })
-}
-
 fn internal_addresses(node: &Node) -> impl Iterator<Item = Ipv4Addr> {
     let addresses = node
         .status
@@ -263,34 +186,6 @@ fn load_permille(node: &Node, pods: &[&Pod]) -> u32 {
         (asked * 1000).checked_div(has).unwrap_or(0)
     };
     u32::try_from(share("cpu").max(share("memory"))).unwrap_or(u32::MAX)
-}
-
-/// The request of a pod as the scheduler counts it: the sum of its containers, or its largest init
-/// container with the sidecars that run by then, whichever is larger; plus its overhead
-/// (<https://kubernetes.io/docs/concepts/workloads/pods/init-containers/#resource-sharing-within-containers>).
-fn pod_requests(spec: &PodSpec, resource: &str) -> u128 {
-    let of = |container: &Container| {
-        let resources = container.resources.as_ref();
-        let requests = resources.and_then(|resources| resources.requests.as_ref());
-        requests.and_then(|all| all.get(resource)).map_or(0, milli)
-    };
-    let (mut sidecars, mut before) = (0, 0);
-    for container in spec.init_containers.iter().flatten() {
-        if container.restart_policy.as_deref() == Some("Always") {
-            sidecars += of(container);
-            before = before.max(sidecars);
-        } else {
-            before = before.max(sidecars + of(container));
-        }
-    }
-    let containers: u128 = spec.containers.iter().map(of).sum();
-    let overhead = spec.overhead.as_ref().and_then(|all| all.get(resource));
-    before.max(sidecars + containers) + overhead.map_or(0, milli)
-}
-
-/// A quantity in thousandths; 0 for an invalid one, which the API server does not accept.
-pub(crate) fn milli(quantity: &Quantity) -> u128 {
-    quorate_kubernetes::thousandths(quantity.0.trim()).unwrap_or(0)
 }
 
 #[cfg(test)]

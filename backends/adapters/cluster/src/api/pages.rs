@@ -1,6 +1,6 @@
 //! Lists of any length. They are read in compressed pages, and each page has its own time limit.
 
-use crate::access::with_timeout;
+use super::error::with_timeout;
 use flate2::read::GzDecoder;
 use futures_util::AsyncReadExt as _;
 use http::header::{ACCEPT_ENCODING, HeaderValue};
@@ -147,6 +147,12 @@ impl<'a> Pages<'a> {
         let message = format!("{} has an unexpected format: {error}", self.path);
         ApiError::new(ErrorClass::Invalid, message)
     }
+}
+
+/// The pods of one node.
+pub(crate) async fn pods_on(client: &Client, node: &str) -> Result<Vec<Pod>, ApiError> {
+    let here = ListParams::default().fields(&format!("spec.nodeName={node}"));
+    Pages::pods(client, here).await
 }
 
 fn trim_node(node: &mut Node) {

@@ -1,7 +1,7 @@
 //! Nodes and pods in the scheduler's terms, for the autoscaler and for new taints.
 
-use super::nodes::{has_ended, is_evictable, is_unschedulable};
 use super::pages::Pages;
+use super::pod_state::{has_ended, is_evictable, is_unschedulable};
 use crate::names;
 use k8s_openapi::api::core::v1::{Node, Pod};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
@@ -51,7 +51,8 @@ pub(super) async fn related_objects(client: &Client) -> Objects {
 /// A node or a pod has a value that cannot be read.
 pub(super) fn pods_view(
     cluster: &str,
-    (nodes, pods): (&[Node], &[Pod]),
+    nodes: &[Node],
+    pods: &[Pod],
     mut objects: Objects,
 ) -> Result<PodsView, ApiError> {
     let mut templates = Templates::default();

@@ -1,11 +1,10 @@
 //! What a node's API object says after a reboot, and the end of its drain.
 
-use super::drain::DRAINED;
-use super::label::is_drained;
-use super::nodes::node_ready;
+use super::error::with_timeout;
+use super::node_state::{DRAINED, is_drained, node_ready};
 use super::returns::spread_again;
-use crate::access::{PublicAddresses, with_timeout};
-use crate::{ClusterAccess, names};
+use crate::ClusterAccess;
+use crate::access::PublicAddresses;
 use k8s_openapi::api::core::v1::Node;
 use kube::Api;
 use kube::api::{Patch, PatchParams};
@@ -13,6 +12,7 @@ use quorate_hosts::JobRunner;
 use quorate_manifest::manifest::Role;
 use quorate_model::call::ApiError;
 use quorate_model::resource::ResourceId;
+use quorate_node::node_name;
 use serde_json::json;
 use std::time::Duration;
 
@@ -29,7 +29,7 @@ impl<R: JobRunner> ClusterAccess<R> {
         boot_id: &str,
     ) -> Result<bool, ApiError> {
         let nodes: Api<Node> = Api::all(self.api(addresses).await?);
-        let name = names::node_name(machine);
+        let name = node_name(machine);
         let node = with_timeout(REQUEST_TIMEOUT, false, nodes.get_opt(&name)).await?;
         Ok(node.is_none_or(|node| {
             let info = node.status.iter().flat_map(|status| &status.node_info);
@@ -47,7 +47,7 @@ impl<R: JobRunner> ClusterAccess<R> {
     ) -> Result<(), ApiError> {
         let client = self.api(addresses).await?;
         let nodes: Api<Node> = Api::all(client.clone());
-        let name = names::node_name(machine);
+        let name = node_name(machine);
         let node = with_timeout(REQUEST_TIMEOUT, false, nodes.get_opt(&name)).await?;
         if !node.as_ref().is_some_and(is_drained) {
             return Ok(());
@@ -71,7 +71,8 @@ impl<R: JobRunner> ClusterAccess<R> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::fake::{TestPki, control_plane, manifest, serve_api};
+    use crate::fake::serve_api;
+    use quorate_fake_cluster::{TestPki, control_plane, manifest};
     use quorate_manifest::manifest::Manifest;
     use std::net::Ipv4Addr;
 

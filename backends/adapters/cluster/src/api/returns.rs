@@ -3,14 +3,14 @@
 //! The scheduler never moves running pods. While the only worker of a provider is drained, all pods
 //! of a workload can get into one other place, whose loss would then stop the workload.
 
-use super::drain::{evict, eviction, is_terminating};
-use super::nodes::is_evictable;
+use super::drain::{evict, eviction};
 use super::pages::Pages;
-use crate::objects::placement::{NAME, PROVIDER};
+use super::pod_state::{is_evictable, is_terminating};
 use k8s_openapi::api::core::v1::{Node, Pod};
 use kube::Client;
 use kube::api::ListParams;
 use quorate_model::call::ApiError;
+use quorate_model::scheduling::{NAME, PROVIDER};
 use std::collections::BTreeMap;
 
 /// Evicts one pod of each of these workloads that is at one provider only, if its strict rule and

@@ -1,7 +1,7 @@
 //! NoExecute taints of real nodes, and the pods that they evict.
 
-use super::drain::{is_terminating, pods_on};
-use super::nodes::is_evictable;
+use super::pages::pods_on;
+use super::pod_state::{is_evictable, is_terminating};
 use k8s_openapi::api::core::v1::{Node, Pod};
 use kube::{Client, ResourceExt as _};
 use quorate_kubernetes::pod_from_json;

@@ -1,15 +1,17 @@
 //! Waits until a new worker takes pods. Plans drain old nodes as soon as new ones have joined, and
 //! a network plugin may need a minute more on those.
 
+use super::error::with_timeout;
 use super::network::has_plugin;
-use super::nodes::node_ready;
-use crate::access::{PublicAddresses, with_timeout};
-use crate::{ClusterAccess, names};
+use super::node_state::node_ready;
+use crate::ClusterAccess;
+use crate::access::PublicAddresses;
 use k8s_openapi::api::core::v1::Node;
 use kube::Api;
 use quorate_hosts::JobRunner;
 use quorate_model::call::{ApiError, ErrorClass};
 use quorate_model::resource::ResourceId;
+use quorate_node::node_name;
 use std::time::Duration;
 use tokio::time::Instant;
 
@@ -43,7 +45,7 @@ impl<R: JobRunner> ClusterAccess<R> {
             return Ok(());
         }
         let nodes: Api<Node> = Api::all(client);
-        let name = names::node_name(machine);
+        let name = node_name(machine);
         let end = Instant::now() + patience;
         loop {
             let node = with_timeout(REQUEST_TIMEOUT, false, nodes.get_opt(&name)).await?;
@@ -75,7 +77,8 @@ fn obstacle(node: Option<&Node>) -> Option<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::fake::{TestPki, control_plane, manifest, serve_api};
+    use crate::fake::serve_api;
+    use quorate_fake_cluster::{TestPki, control_plane, manifest};
     use quorate_manifest::manifest::{CniName, Manifest};
     use serde_json::json;
     use std::net::Ipv4Addr;

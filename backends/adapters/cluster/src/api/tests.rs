@@ -1,6 +1,7 @@
 use crate::ClusterAccess;
-use crate::fake::{
-    FakeApi, FakeMachines, FakeRunner, TestEtcd, access, call, control_plane, credentials,
+use crate::fake::access;
+use quorate_fake_cluster::{
+    FakeApi, FakeMachines, FakeRunner, TestEtcd, call, control_plane, credentials,
 };
 use quorate_model::call::{Call, ErrorClass, Reply, Verb};
 use quorate_model::resource::ResourceId;

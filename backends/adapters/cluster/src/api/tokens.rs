@@ -1,7 +1,8 @@
 //! Deletes the bootstrap token of a finished join.
 
+use super::error::with_timeout;
 use crate::ClusterAccess;
-use crate::access::{PublicAddresses, with_timeout};
+use crate::access::PublicAddresses;
 use k8s_openapi::api::core::v1::Secret;
 use kube::Api;
 use kube::api::DeleteParams;

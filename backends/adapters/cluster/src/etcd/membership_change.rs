@@ -1,7 +1,7 @@
 //! Changes of etcd's membership. If etcd refuses one, the error is [`ErrorClass::Refused`] with
 //! etcd's own message. A change that was made before counts as done.
 
-use super::observe::{MachinesByAddress, Membership, machine_of};
+use super::observe::{MachinesByAddress, ObservedMembers, machine_of};
 use super::snapshot::ChangeAttempt;
 use super::{EtcdError, EtcdGateway, ListedMember, STATUS_TIMEOUT};
 use crate::ClusterAccess;
@@ -224,7 +224,7 @@ fn is_voter(refusal: &EtcdError) -> bool {
 }
 
 /// The voter with the longest log; among equals the one with the smallest id.
-fn successor(membership: &Membership, leader: u64) -> Option<u64> {
+fn successor(membership: &ObservedMembers, leader: u64) -> Option<u64> {
     let voters = membership.members.iter().filter(|member| !member.learner);
     let able = voters.filter(|member| member.id != leader && membership.is_answering(member.id));
     let rank = |id: u64| (membership.statuses[&id].index, std::cmp::Reverse(id));

@@ -20,7 +20,7 @@ const MEMBERS_RECENT: Duration = Duration::from_secs(2);
 pub(super) type MachinesByAddress = BTreeMap<Ipv4Addr, ResourceId>;
 
 /// The members of etcd and their statuses.
-pub(super) struct Membership {
+pub(super) struct ObservedMembers {
     pub(super) members: Vec<ListedMember>,
     /// By id; only members that answer.
     pub(super) statuses: BTreeMap<u64, MemberStatus>,
@@ -30,7 +30,7 @@ pub(super) struct Membership {
     pub(super) leader: u64,
 }
 
-impl Membership {
+impl ObservedMembers {
     /// Whether a member answers, follows the same leader, and reports no error of its own.
     pub(super) fn is_answering(&self, id: u64) -> bool {
         let own = |error: &String| {
@@ -120,7 +120,7 @@ impl<R: JobRunner> ClusterAccess<R> {
         &self,
         route: &ControlPlaneRoute,
         addresses: &PublicAddresses,
-    ) -> Result<(Membership, Option<String>), ApiError> {
+    ) -> Result<(ObservedMembers, Option<String>), ApiError> {
         let gateway = self.local_etcd(route, addresses).await?;
         let membership = self.members(route, addresses, &gateway).await?;
         let metrics = if self.with_healthy_since(|sight| sight.is_new()) {
@@ -138,7 +138,7 @@ impl<R: JobRunner> ClusterAccess<R> {
         route: &ControlPlaneRoute,
         addresses: &PublicAddresses,
         gateway: &EtcdGateway,
-    ) -> Result<Membership, ApiError> {
+    ) -> Result<ObservedMembers, ApiError> {
         let (list, status) = tokio::join!(
             gateway.members(STATUS_TIMEOUT * 2),
             gateway.status(STATUS_TIMEOUT)
@@ -164,7 +164,7 @@ impl<R: JobRunner> ClusterAccess<R> {
         // Another member may have this address by now.
         statuses.retain(|id, status| status.header.member_id == *id);
         statuses.insert(local, status);
-        Ok(Membership {
+        Ok(ObservedMembers {
             members,
             statuses,
             local,
@@ -172,7 +172,11 @@ impl<R: JobRunner> ClusterAccess<R> {
         })
     }
 
-    fn healthy_members(&self, membership: &Membership, metrics: Option<&str>) -> BTreeSet<u64> {
+    fn healthy_members(
+        &self,
+        membership: &ObservedMembers,
+        metrics: Option<&str>,
+    ) -> BTreeSet<u64> {
         let ids = membership.members.iter().map(|member| member.id);
         let answering: BTreeSet<_> = ids.filter(|id| membership.is_answering(*id)).collect();
         let connected = metrics.map(active_peers).unwrap_or_default();
@@ -248,7 +252,7 @@ mod tests {
             version: "3.4.23".to_owned(),
         };
         let alarm = ["memberID:2 alarm:NOSPACE "];
-        let membership = Membership {
+        let membership = ObservedMembers {
             members: Vec::new(),
             statuses: BTreeMap::from([
                 (1, status(1, 1, &alarm)),

@@ -113,7 +113,7 @@ impl RestoreProgress {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::fake::control_plane;
+    use quorate_fake_cluster::control_plane;
 
     #[test]
     fn restore_progress_survives_a_crash() {

@@ -1,10 +1,10 @@
-use crate::fake::{
-    FakeApi, FakeMachines, TestEtcd, TestPki, access, call, control_plane, credentials, manifest,
-    node_files,
-};
+use crate::fake::{access, node_files};
 use crate::{ClusterAccess, ClusterAdapter, SnapshotDir};
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
+use quorate_fake_cluster::{
+    FakeApi, FakeMachines, TestEtcd, TestPki, call, control_plane, credentials, manifest,
+};
 use quorate_model::call::{Call, ClusterView, ErrorClass, MemberView, Reply, Verb};
 use quorate_model::resource::{Resource, ResourceId, ResourceSpec};
 use serde_json::json;
@@ -18,7 +18,7 @@ type EtcdLab = (
     TestEtcd,
     FakeApi,
     Arc<FakeMachines>,
-    ClusterAccess<crate::fake::FakeRunner>,
+    ClusterAccess<quorate_fake_cluster::FakeRunner>,
 );
 
 /// Real etcd with this many members, and their nodes.
@@ -46,14 +46,17 @@ fn known(count: u32) -> Vec<ResourceId> {
     (1..=count).map(control_plane).collect()
 }
 
-async fn observe(access: &ClusterAccess<crate::fake::FakeRunner>, count: u32) -> ClusterView {
+async fn observe(
+    access: &ClusterAccess<quorate_fake_cluster::FakeRunner>,
+    count: u32,
+) -> ClusterView {
     let call = call(Verb::Read, &control_plane(1), &known(count));
     access.observe(&call).await.unwrap()
 }
 
 /// Observes the cluster until a member has died and the others are healthy.
 async fn observe_death(
-    access: &ClusterAccess<crate::fake::FakeRunner>,
+    access: &ClusterAccess<quorate_fake_cluster::FakeRunner>,
     count: u32,
     dead: u32,
 ) -> ClusterView {

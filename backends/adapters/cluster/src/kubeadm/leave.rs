@@ -7,7 +7,7 @@ use quorate_manifest::time::Span;
 use quorate_model::call::{Call, CallResult};
 
 /// How long the removal of a member waits for its machine, which is often dead.
-const MACHINE_PATIENCE: Span = Span::from_secs(8);
+const MACHINE_TIMEOUT: Span = Span::from_secs(8);
 
 impl<R: JobRunner> ClusterAdapter<R> {
     /// Removes a machine's member. If the machine does not answer, the kubelet there ends the API server after
@@ -17,9 +17,9 @@ impl<R: JobRunner> ClusterAdapter<R> {
         let removed = self.access.remove_member(call, &machine).await?;
         let node = self
             .access
-            .node(&machine, &call.addresses, MACHINE_PATIENCE)?;
+            .node(&machine, &call.addresses, MACHINE_TIMEOUT)?;
         let stop = quorate_node::stop_api_server(node);
-        drop(tokio::time::timeout(duration(MACHINE_PATIENCE), stop).await);
+        drop(tokio::time::timeout(duration(MACHINE_TIMEOUT), stop).await);
         Ok(removed)
     }
 }

@@ -97,19 +97,19 @@ impl<R: JobRunner> ClusterAdapter<R> {
         let first = self.access.route(addresses, None).await?.machine;
         let all = self.access.control_planes(addresses).into_iter();
         let others: Vec<_> = all.filter(|id| **id != first).cloned().collect();
-        let control_planes = (&first, &others[..]);
-        self.find_copied_keys(addresses, control_planes, snapshot)
+        self.find_copied_keys(addresses, &first, &others, snapshot)
             .await
     }
 
     async fn find_copied_keys(
         &self,
         addresses: &PublicAddresses,
-        control_planes: (&ResourceId, &[ResourceId]),
+        first: &ResourceId,
+        others: &[ResourceId],
         snapshot: &Path,
     ) -> Result<Option<EncryptionKeys>, ApiError> {
         let needed = read_needed(snapshot).await;
-        let found = self.find_keys(addresses, control_planes, None, &needed);
+        let found = self.find_keys(addresses, first, others, None, &needed);
         let found = found.await?;
         let missing = found.missing(&needed);
         if !missing.is_empty() {
@@ -132,12 +132,13 @@ impl<R: JobRunner> ClusterAdapter<R> {
     pub async fn find_restored_keys(
         &self,
         addresses: &[(ResourceId, Ipv4Addr)],
-        (onto, others): (&ResourceId, &[ResourceId]),
+        onto: &ResourceId,
+        others: &[ResourceId],
         snapshot: &Path,
         given: Option<&EncryptionKeys>,
     ) -> Result<Option<RestoredKeys>, ApiError> {
         let needed = read_needed(snapshot).await;
-        let found = self.find_keys(addresses, (onto, others), given, &needed);
+        let found = self.find_keys(addresses, onto, others, given, &needed);
         let found = found.await?;
         let missing = found.missing(&needed);
         let encrypted = !needed.is_empty();
@@ -183,7 +184,8 @@ impl<R: JobRunner> ClusterAdapter<R> {
     async fn find_keys(
         &self,
         addresses: &PublicAddresses,
-        (first, others): (&ResourceId, &[ResourceId]),
+        first: &ResourceId,
+        others: &[ResourceId],
         given: Option<&EncryptionKeys>,
         needed: &BTreeSet<String>,
     ) -> Result<StoredKeys, ApiError> {

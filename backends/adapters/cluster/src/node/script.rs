@@ -14,9 +14,9 @@ const STEPS: &str = include_str!("../../scripts/steps.sh");
 /// The limit of a step that does not work on data and runs no kubeadm.
 const STEP_LIMIT: Duration = Duration::from_secs(45);
 /// How long a step waits for the lock. The call is repeated.
-const LOCK_PATIENCE: Duration = Duration::from_secs(60);
+const LOCK_TIMEOUT: Duration = Duration::from_secs(60);
 /// The same for a failsafe, which has one attempt.
-const FAILSAFE_PATIENCE: Duration = Duration::from_secs(3_600);
+const FAILSAFE_TIMEOUT: Duration = Duration::from_secs(3_600);
 /// How long a script needs at most to end after its own limit.
 const MARGIN: Duration = Duration::from_secs(15);
 
@@ -71,7 +71,7 @@ impl StepScript {
         left: Duration,
     ) -> MachineJob<'a> {
         let mut text = "check_owner\n".to_owned();
-        text.extend(self.lock.iter().map(|it| hold(it, left.min(LOCK_PATIENCE))));
+        text.extend(self.lock.iter().map(|it| hold(it, left.min(LOCK_TIMEOUT))));
         let (mut release, mut limit, mut input) = (&self.release, left + MARGIN, None);
         match step {
             NodeStep::Kubeadm(run) if run.command.changes_node() => {
@@ -89,7 +89,7 @@ impl StepScript {
             NodeStep::Etcd(_)
             | NodeStep::Change(_)
             | NodeStep::Api(_, ApiRequest::RewriteSecrets) => {}
-            _ if self.lock.is_some() => limit = limit.min(STEP_LIMIT + LOCK_PATIENCE),
+            _ if self.lock.is_some() => limit = limit.min(STEP_LIMIT + LOCK_TIMEOUT),
             _ => limit = limit.min(STEP_LIMIT),
         }
         MachineJob {
@@ -151,8 +151,7 @@ impl StepScript {
                 condition,
                 steps,
             } => {
-                let mut later =
-                    hold(&self.run, FAILSAFE_PATIENCE) + &line("is_due", [&**condition]);
+                let mut later = hold(&self.run, FAILSAFE_TIMEOUT) + &line("is_due", [&**condition]);
                 // The journal of the machine gets its errors, and nothing else.
                 later += "exec >/dev/null\n";
                 later.extend(steps.iter().map(|it| self.calls(it)));

@@ -15,20 +15,19 @@ pub(crate) use rook::osd_zones;
 
 use super::CHANGE_TIMEOUT;
 use super::places::Places;
-use super::requests::Requests;
-use crate::{ClusterAccess, names};
+use super::requests::ApiRequests;
+use crate::ClusterAccess;
 use answers::{CephState, OsdMap, PgList};
 use command::{CephCommand, Question};
 use k8s_openapi::api::core::v1::{Node, PersistentVolume};
 use quorate_hosts::JobRunner;
 use quorate_manifest::manifest::Manifest;
 use quorate_model::call::{ApiError, Call, CallResult, ErrorClass, Reply};
+use quorate_node::node_name;
 use rook::Rook;
 
 /// The end of the names of its CSI drivers.
 pub(super) const DRIVERS: &str = ".csi.ceph.com";
-/// The label of a node that is evacuated. It keeps new monitors away.
-pub(crate) const EVACUATING: &str = "quorate.dev/evacuating";
 
 /// One cluster of Ceph.
 pub(super) struct Ceph {
@@ -40,7 +39,7 @@ pub(super) struct Ceph {
 /// What is needed to evacuate a node, or to forget it.
 pub(super) struct NodeChange<'a> {
     ceph: &'a Ceph,
-    requests: &'a Requests,
+    requests: &'a ApiRequests,
     manifest: &'a Manifest,
     places: &'a Places<'a>,
     volumes: &'a [PersistentVolume],
@@ -54,7 +53,7 @@ impl<R: JobRunner> ClusterAccess<R> {
     /// `Busy`: Ceph does not answer, or the operator restarts. Others as for the API.
     pub(super) async fn look_after_ceph(&self, call: &Call) -> CallResult {
         let client = self.api(&call.addresses).await?;
-        let requests = Requests::new(&client, CHANGE_TIMEOUT);
+        let requests = ApiRequests::new(&client, CHANGE_TIMEOUT);
         let work = async {
             let (nodes, all) = tokio::try_join!(
                 requests.list::<Node>("/api/v1/nodes", ""),
@@ -63,7 +62,7 @@ impl<R: JobRunner> ClusterAccess<R> {
             let places = Places::new(self.cluster(), &nodes);
             for ceph in &all {
                 if call.target.is_monitor() {
-                    let node = names::node_name(&call.target.machine());
+                    let node = node_name(&call.target.machine());
                     ceph.move_monitor(&requests, &places, &node).await?;
                 } else {
                     ceph.find_new_workers(&requests, &places).await?;
@@ -86,7 +85,7 @@ impl Ceph {
     ///
     /// # Errors
     /// If Rook's objects cannot be listed. That Ceph does not answer is no error.
-    pub(super) async fn read(requests: &Requests) -> Result<Vec<Self>, ApiError> {
+    pub(super) async fn read(requests: &ApiRequests) -> Result<Vec<Self>, ApiError> {
         let mut all = Vec::new();
         for rook in Rook::read(requests).await? {
             let state = Box::pin(read_state(requests, &rook)).await;
@@ -97,9 +96,10 @@ impl Ceph {
 
     pub(super) fn change<'a>(
         &'a self,
-        requests: &'a Requests,
+        requests: &'a ApiRequests,
         manifest: &'a Manifest,
-        (places, volumes): (&'a Places<'a>, &'a [PersistentVolume]),
+        places: &'a Places<'a>,
+        volumes: &'a [PersistentVolume],
         node: &'a str,
     ) -> NodeChange<'a> {
         NodeChange {
@@ -119,7 +119,7 @@ impl Ceph {
     }
 }
 
-async fn read_state(requests: &Requests, rook: &Rook) -> Result<CephState, ApiError> {
+async fn read_state(requests: &ApiRequests, rook: &Rook) -> Result<CephState, ApiError> {
     let ceph = CephCommand::new(requests, rook)?;
     let mut questions =
         Vec::from(["osd dump", "osd tree", "quorum_status"].map(Question::to_monitor));

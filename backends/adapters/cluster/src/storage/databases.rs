@@ -3,6 +3,7 @@
 //! What is not understood here is no replica. Its volumes remain plain local volumes, which block their machine.
 
 mod cnpg;
+mod marks;
 mod retirement;
 mod stateful_set;
 mod successor;
@@ -12,7 +13,7 @@ mod view;
 pub(super) use view::Databases;
 
 use super::local::may_be_local;
-use super::requests::Requests;
+use super::requests::ApiRequests;
 use super::volumes::was_claimed;
 use k8s_openapi::api::core::v1::{PersistentVolume, PersistentVolumeClaim, Pod};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
@@ -23,14 +24,14 @@ use std::collections::{BTreeMap, BTreeSet};
 /// What the API server and the primaries say about the databases.
 #[derive(Default)]
 pub(super) struct DatabaseAnswers {
-    workloads: Vec<Workload>,
+    workloads: Vec<DatabaseObject>,
     claims: Vec<PersistentVolumeClaim>,
     placement: successor::PlacementAnswers,
 }
 
 /// The object that controls a database.
-enum Workload {
-    Cnpg(Box<cnpg::Cluster>),
+enum DatabaseObject {
+    Cnpg(Box<cnpg::CnpgCluster>),
     StatefulSet(Box<k8s_openapi::api::apps::v1::StatefulSet>),
 }
 
@@ -53,7 +54,7 @@ impl DatabaseAnswers {
     /// # Errors
     /// A list cannot be read. A primary that does not answer is no error.
     pub(super) async fn read(
-        requests: &Requests,
+        requests: &ApiRequests,
         volumes: &[PersistentVolume],
     ) -> Result<Self, ApiError> {
         let local = volumes
@@ -65,8 +66,11 @@ impl DatabaseAnswers {
         }
         let (clusters, sets) =
             tokio::try_join!(cnpg::list(requests), stateful_set::list(requests))?;
-        let clusters = clusters.into_iter().map(Box::new).map(Workload::Cnpg);
-        let sets = sets.into_iter().map(Box::new).map(Workload::StatefulSet);
+        let clusters = clusters.into_iter().map(Box::new).map(DatabaseObject::Cnpg);
+        let sets = sets
+            .into_iter()
+            .map(Box::new)
+            .map(DatabaseObject::StatefulSet);
         let mut workloads: Vec<_> = clusters.chain(sets).collect();
         if workloads.is_empty() {
             return Ok(Self::default());
@@ -80,8 +84,8 @@ impl DatabaseAnswers {
             own.any(|claim| volume_name(claim).is_some_and(|name| local.contains(name)))
         });
         let questions = workloads.iter_mut().filter_map(|workload| match workload {
-            Workload::Cnpg(cluster) => Some(cluster.ask_primary(requests)),
-            Workload::StatefulSet(_) => None,
+            DatabaseObject::Cnpg(cluster) => Some(cluster.ask_primary(requests)),
+            DatabaseObject::StatefulSet(_) => None,
         });
         futures_util::future::join_all(questions.collect::<Vec<_>>()).await;
         Ok(Self {
@@ -94,14 +98,14 @@ impl DatabaseAnswers {
     /// What new replicas still have to copy.
     pub(super) fn bytes_to_copy(&self) -> u64 {
         let bytes = self.workloads.iter().map(|workload| match workload {
-            Workload::Cnpg(cluster) => cluster.bytes_to_copy(),
-            Workload::StatefulSet(_) => 0,
+            DatabaseObject::Cnpg(cluster) => cluster.bytes_to_copy(),
+            DatabaseObject::StatefulSet(_) => 0,
         });
         bytes.sum()
     }
 }
 
-impl Workload {
+impl DatabaseObject {
     fn metadata(&self) -> &ObjectMeta {
         match self {
             Self::Cnpg(cluster) => &cluster.metadata,
@@ -168,6 +172,6 @@ fn volume_name(claim: &PersistentVolumeClaim) -> Option<&str> {
     claim.spec.as_ref()?.volume_name.as_deref()
 }
 
-fn node_name(pod: &Pod) -> Option<&str> {
+fn node_of(pod: &Pod) -> Option<&str> {
     pod.spec.as_ref()?.node_name.as_deref()
 }

@@ -1,12 +1,12 @@
 //! Longhorn: reads its nodes, volumes, replicas and engines.
 
-mod objects;
 mod removal;
+mod resources;
 mod view;
 
-use super::requests::Requests;
-use objects::{Engine, Node, Replica, Volume};
+use super::requests::ApiRequests;
 use quorate_model::call::ApiError;
+use resources::{LonghornEngine, LonghornNode, LonghornReplica, LonghornVolume};
 
 /// The name of its CSI driver.
 pub(super) const DRIVER: &str = "driver.longhorn.io";
@@ -14,15 +14,15 @@ const API: &str = "/apis/longhorn.io/v1beta2";
 
 /// The objects of an installed Longhorn.
 pub(super) struct Longhorn {
-    nodes: Vec<Node>,
-    volumes: Vec<Volume>,
-    replicas: Vec<Replica>,
-    engines: Vec<Engine>,
+    nodes: Vec<LonghornNode>,
+    volumes: Vec<LonghornVolume>,
+    replicas: Vec<LonghornReplica>,
+    engines: Vec<LonghornEngine>,
 }
 
 impl Longhorn {
     /// None if it is not installed.
-    pub(super) async fn read(requests: &Requests) -> Result<Option<Self>, ApiError> {
+    pub(super) async fn read(requests: &ApiRequests) -> Result<Option<Self>, ApiError> {
         let [nodes, volumes, replicas, engines] =
             ["nodes", "volumes", "replicas", "engines"].map(|kind| format!("{API}/{kind}"));
         let Some(nodes) = requests.list_custom(&nodes).await? else {
@@ -42,7 +42,7 @@ impl Longhorn {
         }))
     }
 
-    fn node(&self, name: &str) -> Option<&Node> {
+    fn node(&self, name: &str) -> Option<&LonghornNode> {
         self.nodes.iter().find(|node| node.name() == name)
     }
 }

@@ -1,11 +1,12 @@
 //! From the names of nodes to machines, also after the nodes are deleted, and what a copy is worth there.
 
-use crate::api::{WORKER, is_control_plane, node_ready};
+use crate::api::{is_control_plane, node_ready};
 use crate::names;
 use k8s_openapi::api::core::v1::Node;
 use kube::ResourceExt as _;
 use quorate_model::call::{CopyState, CopyView};
 use quorate_model::resource::ResourceId;
+use quorate_model::scheduling::WORKER;
 use std::collections::BTreeMap;
 
 /// The label by which pods and volumes are bound to a node.

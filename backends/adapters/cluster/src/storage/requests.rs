@@ -1,7 +1,6 @@
 //! Requests to the Kubernetes API that share one deadline, for objects of any kind by their paths.
 
-use crate::access::with_timeout;
-use crate::api::{PAGE_TIMEOUT, Pages};
+use crate::api::{PAGE_TIMEOUT, Pages, with_timeout};
 use k8s_openapi::api::core::v1::Pod;
 use kube::api::{DeleteParams, GetParams, ListParams, Patch, PatchParams, Preconditions};
 use kube::core::Request;
@@ -13,12 +12,12 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
 /// A client and the time at which its caller needs all answers.
-pub(super) struct Requests {
+pub(super) struct ApiRequests {
     pub(super) client: Client,
     deadline: Mutex<Instant>,
 }
 
-impl Requests {
+impl ApiRequests {
     pub(super) fn new(client: &Client, limit: Duration) -> Self {
         Self {
             client: client.clone(),
@@ -90,7 +89,7 @@ impl Requests {
     /// Creates an object, or sets its fields.
     pub(super) async fn apply(&self, collection: &str, object: &Value) -> Result<(), ApiError> {
         let name = object["metadata"]["name"].as_str().unwrap_or_default();
-        let params = PatchParams::apply(crate::objects::FIELD_MANAGER).force();
+        let params = PatchParams::apply(crate::addons::FIELD_MANAGER).force();
         let request = Request::new(collection).patch(name, &params, &Patch::Apply(object));
         self.send(request, true).await.map(drop)
     }

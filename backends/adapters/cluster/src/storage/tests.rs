@@ -10,12 +10,14 @@ mod writers;
 
 use super::*;
 use crate::api::Scope;
-use crate::fake::{
-    FakeApi, FakeRunner, TestPki, call, control_plane, manifest, merge as merge_json, serve_api,
+use crate::fake::serve_api;
+use quorate_fake_cluster::{
+    FakeApi, FakeRunner, TestPki, call, control_plane, manifest, merge as merge_json,
 };
 use quorate_manifest::manifest::Manifest;
 use quorate_model::call::VolumeView;
 use quorate_model::resource::Kind;
+use quorate_node::node_name;
 use serde_json::{Value, json};
 
 /// An API server with a control plane and the workers 1 to 4.
@@ -131,7 +133,7 @@ fn worker(number: u32) -> ResourceId {
 }
 
 fn node(number: u32) -> String {
-    names::node_name(&worker(number))
+    node_name(&worker(number))
 }
 
 fn node_path(number: u32) -> String {

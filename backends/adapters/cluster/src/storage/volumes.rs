@@ -1,11 +1,11 @@
 //! What a PersistentVolume says about its claim and its driver.
 
-use super::requests::Requests;
+use super::requests::ApiRequests;
 use k8s_openapi::api::core::v1::{CSIPersistentVolumeSource, PersistentVolume, Pod, Volume};
 use kube::ResourceExt as _;
 use quorate_model::call::ApiError;
 
-pub(super) async fn list(requests: &Requests) -> Result<Vec<PersistentVolume>, ApiError> {
+pub(super) async fn list(requests: &ApiRequests) -> Result<Vec<PersistentVolume>, ApiError> {
     requests.list("/api/v1/persistentvolumes", "").await
 }
 

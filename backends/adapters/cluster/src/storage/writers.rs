@@ -4,7 +4,7 @@
 //! but only once the node is NotReady, and it would also evict the storage's own pods from a machine that starts again.
 
 use super::places::Places;
-use super::requests::Requests;
+use super::requests::ApiRequests;
 use super::{local, volumes};
 use crate::api::{is_evictable, is_terminating, node_ready, pods_on};
 use k8s_openapi::api::core::v1::{Node, Pod};
@@ -58,7 +58,7 @@ pub(super) fn by_machine(
 
 /// Carries out [`Verb::Evict`] or [`Verb::Detach`].
 pub(super) async fn change(
-    requests: &Requests,
+    requests: &ApiRequests,
     cluster: &str,
     verb: Verb,
     name: &str,

@@ -2,10 +2,9 @@
 //! place.
 
 use quorate_manifest::manifest::{Manifest, Spread, Workload};
-pub(crate) use quorate_model::scheduling::NAME;
-pub use quorate_model::scheduling::PROVIDER;
-use quorate_model::scheduling::{TAINTS_POLICY, has_minor, pod_template, spread_key, spreads};
-pub(crate) use quorate_placement::label::{REGION, ZONE};
+use quorate_model::scheduling::{
+    NAME, TAINTS_POLICY, has_minor, pod_template, spread_key, spreads,
+};
 use serde_json::{Value, json};
 
 /// The minor release since which Kubernetes uses `matchLabelKeys`.
@@ -14,7 +13,7 @@ const MATCH_LABEL_KEYS: u32 = 27;
 /// The fields of a workload's pod template that choose nodes. They are preferences, unless the
 /// manifest demands more: after the loss of a provider, its pods have to start at the others.
 #[must_use]
-pub fn affinity(manifest: &Manifest, workload: &Workload) -> Value {
+pub(crate) fn affinity(manifest: &Manifest, workload: &Workload) -> Value {
     let mut fields = json!({});
     let preferred = pod_template(manifest, workload).preferred_nodes;
     if !preferred.is_empty() {
@@ -66,7 +65,7 @@ fn selector(workload: &Workload) -> Value {
 
 /// A topology spread constraint (kubernetes.io, "Pod Topology Spread Constraints") for the pods that
 /// `selector` finds. `stateful`: they belong to a StatefulSet, and not to a Deployment.
-pub(super) fn constraint(
+pub(crate) fn constraint(
     manifest: &Manifest,
     spread: Spread,
     selector: &Value,
@@ -95,7 +94,7 @@ pub(super) fn constraint(
 /// if that is zero. Its API version is v1 since Kubernetes 1.21, v1beta1 before
 /// (<https://kubernetes.io/docs/reference/using-api/deprecation-guide/>).
 #[must_use]
-pub fn disruption_budget(manifest: &Manifest, workload: &Workload) -> Option<Value> {
+pub(crate) fn disruption_budget(manifest: &Manifest, workload: &Workload) -> Option<Value> {
     let kubernetes = manifest.spec.kubernetes.as_ref()?;
     let kept = workload.disruption_budget();
     (kept > 0).then(|| {

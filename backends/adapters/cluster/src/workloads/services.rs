@@ -1,8 +1,8 @@
 //! Services for the user's workloads, with the settings that keep requests on nodes that work.
 
-use super::placement::NAME;
 use quorate_manifest::manifest::{LbRole, Manifest, Workload, major_minor};
 use quorate_model::graph::node_ports;
+use quorate_model::scheduling::NAME;
 use serde_json::{Value, json};
 
 /// One for each workload that has clients, or that another one calls. A database has those of its operator.

@@ -1,7 +1,7 @@
 //! Commands in pods of the fake API server, over WebSocket with the protocol `v4.channel.k8s.io`.
 
-use super::api::{FakeObjects, status};
 use super::list::parameter;
+use super::{FakeObjects, status};
 use axum::http::StatusCode;
 use axum::http::request::Parts;
 use axum::response::{IntoResponse as _, Response};
@@ -19,7 +19,7 @@ const STATUS: u8 = 3;
 
 /// What a command does.
 #[derive(Clone)]
-pub(crate) enum FakeProgram {
+pub enum FakeProgram {
     /// It succeeds with this output.
     Prints(String),
     /// It fails with this on standard error.

@@ -1,6 +1,6 @@
 //! Lists of the fake API server: in one namespace or in all, with selectors, in pages.
 
-use super::api::{FakeObjects, status};
+use super::{FakeObjects, status};
 use axum::http::request::Parts;
 use axum::response::{IntoResponse as _, Json, Response};
 use serde_json::{Value, json};

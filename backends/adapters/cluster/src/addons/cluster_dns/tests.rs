@@ -1,5 +1,6 @@
 use super::*;
-use crate::fake::{TestPki, control_plane, manifest, serve_api};
+use crate::fake::serve_api;
+use quorate_fake_cluster::{TestPki, control_plane, manifest};
 use quorate_manifest::manifest::Manifest;
 use std::net::Ipv4Addr;
 

@@ -1,11 +1,12 @@
 use super::*;
 use crate::ClusterAccess;
-use crate::fake::{
-    FakeApi, FakeMachines, FakeRunner, TestPki, access, call, control_plane, credentials,
+use crate::addons::installed;
+use crate::fake::access;
+use quorate_fake_cluster::{
+    FakeApi, FakeMachines, FakeRunner, TestPki, call, control_plane, credentials,
 };
-use crate::objects::installed;
 use quorate_manifest::manifest::Domain;
-use quorate_model::call::Call;
+use quorate_model::call::{Call, Verb};
 use quorate_model::resource::LocalVolumes;
 use serde_json::json;
 use std::net::{Ipv4Addr, SocketAddrV4};

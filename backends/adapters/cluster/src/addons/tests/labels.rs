@@ -1,6 +1,6 @@
 use super::*;
-use placement::{PROVIDER, REGION, ZONE};
-use quorate_model::scheduling::EVICTION_ZONE;
+use quorate_model::scheduling::{EVICTION_ZONE, PROVIDER};
+use quorate_placement::label::{REGION, ZONE};
 
 /// Workers in these regions and zones, in the pools `p0`, `p1` and so on. The control planes have
 /// neither, so both are `own`.

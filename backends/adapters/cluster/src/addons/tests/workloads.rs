@@ -1,6 +1,7 @@
 //! Where pods of workloads are placed, and how many of them a drain leaves.
 
 use super::*;
+use crate::workloads::placement;
 
 fn web(replicas: u32, provider: Option<&str>) -> Workload {
     Workload {
@@ -22,7 +23,7 @@ fn affinity_prefers_the_data_provider_and_spreads_pods() {
     let spread = &fields["topologySpreadConstraints"][0];
     assert_eq!(
         (&spread["maxSkew"], &spread["topologyKey"]),
-        (&json!(2), &json!(placement::PROVIDER))
+        (&json!(2), &json!(PROVIDER))
     );
     // As a preference it loses against the affinity: 1.36's scheduler puts all pods at one provider.
     assert_eq!(spread["whenUnsatisfiable"], "DoNotSchedule");
@@ -82,10 +83,10 @@ fn affinity_follows_the_spread_of_the_workload() {
         ..web(replicas, None)
     };
     for (storage, across, key) in [
-        (Domain::Zone, Domain::Zone, placement::ZONE),
+        (Domain::Zone, Domain::Zone, ZONE),
         (Domain::Provider, Domain::Zone, "quorate.dev/zone"),
-        (Domain::Provider, Domain::Region, placement::REGION),
-        (Domain::Provider, Domain::Provider, placement::PROVIDER),
+        (Domain::Provider, Domain::Region, REGION),
+        (Domain::Provider, Domain::Provider, PROVIDER),
         (Domain::Provider, Domain::Node, "kubernetes.io/hostname"),
     ] {
         let mut manifest = with_storage(Longhorn, storage);
@@ -111,13 +112,9 @@ fn affinity_follows_the_spread_of_the_workload() {
         // Nodes have the label that it reads.
         manifest.spec.workloads = vec![workload(across, 3)];
         let place = NodeMetadata {
-            labels: [
-                (placement::PROVIDER, "own"),
-                (placement::REGION, "r"),
-                (placement::ZONE, "z"),
-            ]
-            .map(|(key, value)| (key.to_owned(), value.to_owned()))
-            .to_vec(),
+            labels: [(PROVIDER, "own"), (REGION, "r"), (ZONE, "z")]
+                .map(|(key, value)| (key.to_owned(), value.to_owned()))
+                .to_vec(),
             annotations: Vec::new(),
             taints: Vec::new(),
         };
@@ -173,7 +170,7 @@ fn objects_have_selector_tolerations_and_one_class_for_each_priority() {
     });
     let mut manifest = Manifest::clone(&manifest());
     manifest.spec.workloads = serde_json::from_value(json!([train, train])).unwrap();
-    let objects = crate::objects::workloads::workloads(&manifest);
+    let objects = crate::workloads::workloads(&manifest);
     let name = "quorate-priority-minus-5";
     assert_eq!(objects[0]["metadata"]["name"], name);
     let expected = json!({

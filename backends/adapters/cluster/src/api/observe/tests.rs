@@ -1,4 +1,6 @@
 use super::*;
+use crate::api::pod_state::MIRROR_ANNOTATION;
+use k8s_openapi::apimachinery::pkg::api::resource::Quantity;
 use serde_json::{Value, json};
 
 fn pod(more: Value) -> Pod {

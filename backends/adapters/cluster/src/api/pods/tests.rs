@@ -37,7 +37,7 @@ fn view(pods: &[Pod], related: &str) -> PodsView {
     ];
     let mut objects = Objects::default();
     objects.read(&mut related.as_bytes()).unwrap();
-    pods_view("shop", (&nodes, pods), objects).unwrap()
+    pods_view("shop", &nodes, pods, objects).unwrap()
 }
 
 #[test]

@@ -1,7 +1,8 @@
 //! A node of the fake API server gets a NoExecute taint.
 
 use crate::api::Scope;
-use crate::fake::{TestPki, call, control_plane, manifest, serve_api};
+use crate::fake::serve_api;
+use quorate_fake_cluster::{TestPki, call, control_plane, manifest};
 use quorate_manifest::manifest::Manifest;
 use quorate_model::call::{ErrorClass, Reply, Verb};
 use quorate_model::resource::{NodeMetadata, NodeSettings, Resource, ResourceId, ResourceSpec};

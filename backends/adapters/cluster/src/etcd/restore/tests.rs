@@ -1,9 +1,9 @@
 use super::*;
 use crate::SnapshotDir;
-use crate::fake::{FakeMachines, TestEtcd, access, call, control_plane, credentials, manifest};
+use crate::fake::access;
 use crate::node::tests::LocalShell;
-use quorate_model::call::ErrorClass;
-use quorate_model::call::Verb;
+use quorate_fake_cluster::{FakeMachines, TestEtcd, call, control_plane, credentials, manifest};
+use quorate_model::call::{ErrorClass, Verb};
 use quorate_node::{
     EtcdPaths, EtcdRestoreSource, Node, RestoreAction, StoppedMember, restore_plan,
 };
@@ -124,7 +124,7 @@ fn has_bump_revision() -> bool {
 struct LostQuorum {
     etcd: TestEtcd,
     machines: Vec<EtcdMachine>,
-    access: ClusterAccess<crate::fake::FakeRunner>,
+    access: ClusterAccess<quorate_fake_cluster::FakeRunner>,
     snapshot: PathBuf,
     /// The last revision that was written.
     revision: u64,

@@ -1,8 +1,9 @@
 use super::*;
 use crate::etcd::test_snapshot;
-use crate::fake::{FakeMachines, FakeRunner, access, call, control_plane, manifest, node_files};
+use crate::fake::{access, node_files};
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
+use quorate_fake_cluster::{FakeMachines, FakeRunner, call, control_plane, manifest};
 use quorate_model::call::Verb;
 use quorate_node::{Component, paths};
 use std::sync::Arc;
@@ -75,10 +76,10 @@ impl TestCluster {
     }
 
     async fn copied(&self, needs: &[u8]) -> Result<Option<EncryptionKeys>, ApiError> {
-        let control_planes = (&self.machines[0], &self.machines[1..]);
+        let (first, others) = (&self.machines[0], &self.machines[1..]);
         let snapshot = snapshot(needs);
         self.adapter
-            .find_copied_keys(&self.addresses, control_planes, snapshot.path())
+            .find_copied_keys(&self.addresses, first, others, snapshot.path())
             .await
     }
 
@@ -87,10 +88,10 @@ impl TestCluster {
         needs: &[u8],
         given: Option<&EncryptionKeys>,
     ) -> Result<Option<RestoredKeys>, ApiError> {
-        let control_planes = (&self.machines[0], &self.machines[1..]);
+        let (first, others) = (&self.machines[0], &self.machines[1..]);
         let snapshot = snapshot(needs);
         self.adapter
-            .find_restored_keys(&self.addresses, control_planes, snapshot.path(), given)
+            .find_restored_keys(&self.addresses, first, others, snapshot.path(), given)
             .await
     }
 }

@@ -4,8 +4,8 @@
 //! much for several in each observation. So questions are asked together, through the library beneath it.
 
 use super::rook::Rook;
-use crate::api::{Container, exec};
-use crate::storage::requests::Requests;
+use crate::api::{ExecTarget, exec};
+use crate::storage::requests::ApiRequests;
 use quorate_model::call::{ApiError, ErrorClass};
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
@@ -18,8 +18,8 @@ const CONNECT_TIMEOUT: u64 = 5;
 /// The access to one cluster. All its errors are `Busy`: they say nothing about the route to the API
 /// server, and every command here can be repeated.
 pub(super) struct CephCommand<'a> {
-    requests: &'a Requests,
-    operator: &'a Container,
+    requests: &'a ApiRequests,
+    operator: &'a ExecTarget,
     config: String,
 }
 
@@ -32,7 +32,7 @@ pub(super) struct Question {
 
 /// The answer to a [`Question`].
 #[derive(Deserialize)]
-pub(super) struct Answer {
+pub(super) struct CephResponse {
     /// The words of the command.
     #[serde(skip)]
     prefix: String,
@@ -66,7 +66,7 @@ impl Question {
     }
 }
 
-impl Answer {
+impl CephResponse {
     /// Why Ceph says no, if it does.
     pub(super) fn refusal(&self) -> Option<String> {
         let why = match self.message.trim() {
@@ -93,7 +93,7 @@ impl Answer {
 }
 
 impl<'a> CephCommand<'a> {
-    pub(super) fn new(requests: &'a Requests, rook: &'a Rook) -> Result<Self, ApiError> {
+    pub(super) fn new(requests: &'a ApiRequests, rook: &'a Rook) -> Result<Self, ApiError> {
         let missing = || busy("the Rook operator is not running".to_owned());
         Ok(Self {
             requests,
@@ -103,7 +103,7 @@ impl<'a> CephCommand<'a> {
     }
 
     /// One answer for each question, in their order.
-    pub(super) async fn ask(&self, questions: &[Question]) -> Result<Vec<Answer>, ApiError> {
+    pub(super) async fn ask(&self, questions: &[Question]) -> Result<Vec<CephResponse>, ApiError> {
         let mut command = ["python3", "-c", ASK, &self.config]
             .map(str::to_owned)
             .to_vec();
@@ -116,12 +116,12 @@ impl<'a> CephCommand<'a> {
             .exec(command)
             .await
             .map_err(|why| failed(&why.detail))?;
-        let mut answers = serde_json::Deserializer::from_slice(&output).into_iter::<Answer>();
+        let mut answers = serde_json::Deserializer::from_slice(&output).into_iter::<CephResponse>();
         let answer = |question: &Question| match answers.next() {
             Some(Ok(answer)) => {
                 let prefix = question.command["prefix"].as_str().unwrap_or_default();
                 let prefix = prefix.to_owned();
-                Ok(Answer { prefix, ..answer })
+                Ok(CephResponse { prefix, ..answer })
             }
             Some(Err(_)) | None => Err(failed("its output is incomplete")),
         };

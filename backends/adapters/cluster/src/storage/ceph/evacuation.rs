@@ -6,9 +6,10 @@
 //! A monitor is removed from Ceph's map. Rook then replaces it at its next health check
 //! (`pkg/operator/ceph/cluster/mon/health.go`); for one that is only stopped it waits ten minutes.
 
+use super::NodeChange;
 use super::answers::CephState;
-use super::{EVACUATING, NodeChange};
-use crate::storage::requests::Requests;
+use crate::addons::EVACUATING;
+use crate::storage::requests::ApiRequests;
 use k8s_openapi::api::core::v1::ConfigMap;
 use quorate_model::call::{ApiError, ErrorClass};
 use serde::{Deserialize, Serialize};
@@ -34,7 +35,7 @@ pub(super) struct OsdBefore {
 impl Evacuation {
     /// By node.
     pub(super) async fn list(
-        requests: &Requests,
+        requests: &ApiRequests,
         namespace: &str,
     ) -> Result<BTreeMap<String, Self>, ApiError> {
         let maps: Vec<ConfigMap> = requests.list(&config_maps(namespace), EVACUATING).await?;

@@ -10,7 +10,7 @@ use super::command::CephCommand;
 use super::rook::Rook;
 use crate::api::unschedulable;
 use crate::storage::places::Places;
-use crate::storage::requests::Requests;
+use crate::storage::requests::ApiRequests;
 use k8s_openapi::api::core::v1::Node;
 use k8s_openapi::jiff::Timestamp;
 use kube::ResourceExt as _;
@@ -77,7 +77,7 @@ impl Ceph {
     /// `Busy`: Ceph does not answer.
     pub(super) async fn move_monitor(
         &self,
-        requests: &Requests,
+        requests: &ApiRequests,
         places: &Places<'_>,
         node: &str,
     ) -> Result<(), ApiError> {

@@ -3,7 +3,7 @@
 use super::Ceph;
 use crate::api::unschedulable;
 use crate::storage::places::Places;
-use crate::storage::requests::Requests;
+use crate::storage::requests::ApiRequests;
 use k8s_openapi::api::core::v1::Node;
 use kube::ResourceExt as _;
 use quorate_model::call::{ApiError, ErrorClass};
@@ -37,7 +37,7 @@ impl Ceph {
     /// `Busy` until Ceph answers through the new operator: later steps cannot read it before.
     pub(super) async fn find_new_workers(
         &self,
-        requests: &Requests,
+        requests: &ApiRequests,
         places: &Places<'_>,
     ) -> Result<(), ApiError> {
         let nodes: Vec<_> = self.overlooked(places).collect();

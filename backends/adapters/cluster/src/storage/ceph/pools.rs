@@ -7,7 +7,7 @@ use super::answers::{CephState, PlacementGroup, Pool};
 use super::command::CephCommand;
 use super::rook::{API, Rook};
 use super::{DRIVERS, NodeChange};
-use crate::objects::{ceph_class_of, ceph_provider_of, ceph_replicated};
+use crate::addons::{ceph_class_of, ceph_provider_of, ceph_replicated};
 use crate::storage::volumes::of_driver;
 use k8s_openapi::api::core::v1::PersistentVolume;
 use quorate_model::call::{ApiError, ErrorClass};
@@ -55,7 +55,8 @@ pub(super) struct UnusedPool<'a> {
 impl<'a> UnusedPool<'a> {
     pub(super) fn of(
         pool: &'a Pool,
-        (rook, state): (&Rook, &CephState),
+        rook: &Rook,
+        state: &CephState,
         volumes: &[PersistentVolume],
     ) -> Option<Self> {
         let provider = ceph_provider_of(&pool.name)?;
@@ -90,7 +91,7 @@ impl<'a> UnusedPool<'a> {
 impl NodeChange<'_> {
     fn unused_pools<'s>(&'s self, state: &'s CephState) -> impl Iterator<Item = UnusedPool<'s>> {
         let pools = state.map.pools.iter();
-        pools.filter_map(move |pool| UnusedPool::of(pool, (&self.ceph.rook, state), self.volumes))
+        pools.filter_map(move |pool| UnusedPool::of(pool, &self.ceph.rook, state, self.volumes))
     }
 
     /// Lets the placement groups of empty pools leave the last OSDs of their provider.

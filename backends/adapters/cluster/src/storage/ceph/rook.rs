@@ -1,13 +1,12 @@
 //! What Kubernetes knows of a Ceph cluster: Rook's objects, and Quorate's records of evacuations.
 
-use super::EVACUATING;
 use super::answers::{OsdMap, OsdTree};
 use super::evacuation::Evacuation;
-use crate::api::{Container, is_ready};
-use crate::objects::{CEPH_NAMESPACE, FIELD_MANAGER};
+use crate::addons::{CEPH_NAMESPACE, EVACUATING, FIELD_MANAGER};
+use crate::api::{ExecTarget, is_ready};
 use crate::storage::READ_TIMEOUT;
 use crate::storage::places::HOSTNAME;
-use crate::storage::requests::Requests;
+use crate::storage::requests::ApiRequests;
 use k8s_openapi::api::apps::v1::Deployment;
 use k8s_openapi::api::core::v1::Pod;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
@@ -26,7 +25,7 @@ const OSD: &str = "rook-ceph-osd";
 pub(super) struct Rook {
     pub(super) namespace: String,
     /// None if it does not run.
-    pub(super) operator: Option<Container>,
+    pub(super) operator: Option<ExecTarget>,
     pub(super) wanted_monitors: u32,
     /// Whether the placement of monitors excludes nodes with the label [`EVACUATING`].
     pub(super) spares_evacuated_nodes: bool,
@@ -79,7 +78,7 @@ struct ExternalSpec {
 
 impl Rook {
     /// All clusters but those that run outside of Kubernetes.
-    pub(super) async fn read(requests: &Requests) -> Result<Vec<Self>, ApiError> {
+    pub(super) async fn read(requests: &ApiRequests) -> Result<Vec<Self>, ApiError> {
         let clusters = format!("{API}/cephclusters");
         let clusters = requests.list_custom::<RookObject>(&clusters).await?;
         let mut all = Vec::new();
@@ -91,7 +90,7 @@ impl Rook {
         Ok(all)
     }
 
-    async fn of(requests: &Requests, cluster: &RookObject) -> Result<Self, ApiError> {
+    async fn of(requests: &ApiRequests, cluster: &RookObject) -> Result<Self, ApiError> {
         let namespace = cluster.metadata.namespace.clone().unwrap_or_default();
         let pools = format!("{API}/namespaces/{namespace}/cephblockpools");
         let (deployments, operator) = (deployments(&namespace), format!("app={OPERATOR}"));
@@ -146,7 +145,7 @@ impl Rook {
 /// The regions and zones in which Quorate's Ceph has OSDs. Rook leaves out a region that has the name
 /// of its zone.
 pub(crate) async fn osd_zones(client: &Client) -> Result<BTreeSet<(String, String)>, ApiError> {
-    let requests = Requests::new(client, READ_TIMEOUT);
+    let requests = ApiRequests::new(client, READ_TIMEOUT);
     let (all, osds) = (deployments(CEPH_NAMESPACE), format!("app={OSD}"));
     let place = |osd: &Deployment| {
         let zone = label(osd, "topology-location-zone")?;
@@ -171,8 +170,8 @@ fn node(deployment: &Deployment) -> Option<String> {
     pod.node_selector.as_ref()?.get(HOSTNAME).cloned()
 }
 
-fn running_operator(pod: &Pod) -> Option<Container> {
-    (is_ready(pod) && pod.metadata.deletion_timestamp.is_none()).then(|| Container {
+fn running_operator(pod: &Pod) -> Option<ExecTarget> {
+    (is_ready(pod) && pod.metadata.deletion_timestamp.is_none()).then(|| ExecTarget {
         namespace: pod.namespace().unwrap_or_default(),
         pod: pod.name_any(),
         name: OPERATOR.to_owned(),

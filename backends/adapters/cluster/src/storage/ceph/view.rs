@@ -4,7 +4,7 @@ use super::answers::{CephState, Pool};
 use super::groups::{Osds, bytes_to_copy};
 use super::pools::UnusedPool;
 use super::{Ceph, pools};
-use crate::objects::CEPH_POOL;
+use crate::addons::CEPH_POOL;
 use crate::storage::places::Places;
 use crate::storage::unread;
 use crate::storage::volumes::claim;
@@ -54,11 +54,17 @@ impl Ceph {
         let osds = Osds::of(state);
         let mut volumes = Vec::new();
         for pool in &state.map.pools {
-            let unused = UnusedPool::of(pool, (&self.rook, state), all);
+            let unused = UnusedPool::of(pool, &self.rook, state, all);
             if unused.as_ref().is_none_or(|it| !it.is_empty) {
                 let claims = claims(pools::volumes_in(pool, &self.rook, all));
-                let pool = (pool, unused.as_ref());
-                volumes.extend(pool_volumes(pool, &claims, (state, &osds), places));
+                volumes.extend(pool_volumes(
+                    pool,
+                    unused.as_ref(),
+                    &claims,
+                    state,
+                    &osds,
+                    places,
+                ));
             }
         }
         volumes.push(self.monitors(state, places, all));
@@ -185,9 +191,11 @@ impl Ceph {
 
 /// One entry for the placement groups of a pool that have the same copies.
 fn pool_volumes(
-    (pool, unused): (&Pool, Option<&UnusedPool<'_>>),
+    pool: &Pool,
+    unused: Option<&UnusedPool<'_>>,
     claims: &[String],
-    (state, osds): (&CephState, &Osds),
+    state: &CephState,
+    osds: &Osds,
     places: &Places,
 ) -> Vec<VolumeView> {
     let mut by_copies = BTreeMap::new();

@@ -5,8 +5,8 @@
 
 use super::successor::ClaimTemplate;
 use super::{Description, controls};
-use crate::api::{Container, exec, is_ready, is_terminating};
-use crate::storage::requests::Requests;
+use crate::api::{ExecTarget, exec, is_ready, is_terminating};
+use crate::storage::requests::ApiRequests;
 use k8s_openapi::api::core::v1::{PersistentVolumeClaim, PersistentVolumeClaimSpec, Pod};
 use k8s_openapi::apimachinery::pkg::api::resource::Quantity;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
@@ -49,7 +49,7 @@ const QUERY: &str = "SELECT json_build_object('position', pg_current_wal_lsn(), 
     'backups', (SELECT sum(backup_total - backup_streamed)::bigint FROM pg_stat_progress_basebackup))";
 
 #[derive(Deserialize)]
-pub(super) struct Cluster {
+pub(super) struct CnpgCluster {
     pub(super) metadata: ObjectMeta,
     #[serde(default)]
     spec: Spec,
@@ -131,9 +131,9 @@ impl Sender {
 }
 
 /// The Clusters that have more than one instance.
-pub(super) async fn list(requests: &Requests) -> Result<Vec<Cluster>, ApiError> {
+pub(super) async fn list(requests: &ApiRequests) -> Result<Vec<CnpgCluster>, ApiError> {
     let all = requests.list_custom(&format!("{API}/clusters")).await?;
-    let mut all: Vec<Cluster> = all.unwrap_or_default();
+    let mut all: Vec<CnpgCluster> = all.unwrap_or_default();
     all.retain(|cluster| cluster.spec.instances >= 2);
     Ok(all)
 }
@@ -144,12 +144,12 @@ pub(super) fn is_working_operator(pod: &Pod) -> bool {
     name.is_some_and(|it| it == "cloudnative-pg") && is_ready(pod) && !is_terminating(pod)
 }
 
-impl Cluster {
-    pub(super) async fn ask_primary(&mut self, requests: &Requests) {
+impl CnpgCluster {
+    pub(super) async fn ask_primary(&mut self, requests: &ApiRequests) {
         if self.status.primaries.current_primary.is_empty() {
             return;
         }
-        let container = Container {
+        let container = ExecTarget {
             namespace: self.metadata.namespace.clone().unwrap_or_default(),
             pod: self.status.primaries.current_primary.clone(),
             name: "postgres".to_owned(),
@@ -247,7 +247,11 @@ impl Cluster {
 
     /// Asks the instances for a switchover, as `kubectl cnpg promote` does, unless the Cluster has changed since it
     /// was read.
-    pub(super) async fn promote(&self, requests: &Requests, replica: &str) -> Result<(), ApiError> {
+    pub(super) async fn promote(
+        &self,
+        requests: &ApiRequests,
+        replica: &str,
+    ) -> Result<(), ApiError> {
         let [namespace, name] = [&self.metadata.namespace, &self.metadata.name]
             .map(|it| it.as_deref().unwrap_or_default());
         let fields = json!({
@@ -262,7 +266,7 @@ impl Cluster {
         let clusters = format!("{API}/namespaces/{namespace}/clusters");
         (requests.merge(&clusters, &format!("{name}/status"), fields)).await?;
         let pods = format!("/api/v1/namespaces/{namespace}/pods");
-        let labelled = label_primary(requests, (&clusters, name), (&pods, replica));
+        let labelled = label_primary(requests, &clusters, name, &pods, replica);
         // If this fails, the operator sets the label a few seconds later.
         drop(tokio::time::timeout(PROMOTION_TIME, labelled).await);
         Ok(())
@@ -271,14 +275,16 @@ impl Cluster {
 
 /// Adds a replica to the Service for writes as soon as it reports its promotion.
 async fn label_primary(
-    requests: &Requests,
-    (clusters, name): (&str, &str),
-    (pods, replica): (&str, &str),
+    requests: &ApiRequests,
+    clusters: &str,
+    name: &str,
+    pods: &str,
+    replica: &str,
 ) -> Result<(), ApiError> {
     loop {
         tokio::time::sleep(PROMOTION_POLL).await;
         let pod: Pod = requests.get(pods, replica).await?;
-        let Cluster { status, .. } = requests.get(clusters, name).await?;
+        let CnpgCluster { status, .. } = requests.get(clusters, name).await?;
         if status.primaries.is_promoted(replica) {
             let patch = primary_patch(pod.metadata.resource_version.as_deref());
             requests.merge(pods, replica, patch).await?;
@@ -288,7 +294,7 @@ async fn label_primary(
 }
 
 async fn replace_endpoint(
-    requests: &Requests,
+    requests: &ApiRequests,
     service: &str,
     primary: &Pod,
 ) -> Result<(), ApiError> {

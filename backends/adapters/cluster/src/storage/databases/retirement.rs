@@ -3,74 +3,19 @@
 //! The marks come first, so a call that follows a killed one finds what is left to delete. They name claims by UID,
 //! because the successor's claims have the same names.
 
-use super::view::{Database, Databases, Replica};
-use crate::access::with_timeout;
-use crate::api::{DRAINED, has_ended, unschedulable};
-use crate::names;
+use super::marks::{RETIRED, Retirement};
+use super::view::{Database, DatabaseReplica, Databases};
+use crate::api::{DRAINED, has_ended, with_timeout};
 use crate::storage::places::Places;
-use crate::storage::requests::Requests;
+use crate::storage::requests::ApiRequests;
 use k8s_openapi::NamespaceResourceScope;
-use k8s_openapi::api::core::v1::{Node, PersistentVolume, PersistentVolumeClaim, Pod};
+use k8s_openapi::api::core::v1::{Node, PersistentVolume};
 use kube::api::{DeleteParams, Preconditions};
 use kube::{Api, Resource, ResourceExt as _};
 use quorate_model::call::{ApiError, ErrorClass, ReplicaState};
 use quorate_model::resource::ResourceId;
-use serde::{Deserialize, Serialize};
+use quorate_node::node_name;
 use serde_json::json;
-use std::collections::BTreeMap;
-
-/// The annotation of the PersistentVolumes of such a replica. A provisioner may delete those with their claims, so
-/// the node lists its retirements, too: in the value of [`DRAINED`], which ends with the cordon.
-const RETIRED: &str = "quorate.dev/retired";
-
-/// The mark of a replica that is given up.
-#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-pub(super) struct Retirement {
-    /// The UID of the database's object.
-    pub(super) owner: String,
-    pub(super) replica: String,
-    pub(super) machine: ResourceId,
-    /// The UIDs of its claims.
-    claims: Vec<String>,
-    pub(super) volumes: Vec<String>,
-}
-
-impl Retirement {
-    pub(super) fn has(&self, claim: &PersistentVolumeClaim) -> bool {
-        claim.uid().is_some_and(|uid| self.claims.contains(&uid))
-    }
-
-    /// Whether a pod runs on another node than the replica did.
-    pub(super) fn is_elsewhere(&self, pod: &Pod) -> bool {
-        super::node_name(pod).is_some_and(|node| node != names::node_name(&self.machine))
-    }
-
-    /// The mark of a volume, unless the volume has been given to another claim since.
-    fn of_volume(volume: &PersistentVolume) -> Option<Self> {
-        let mark: Self = serde_json::from_str(volume.annotations().get(RETIRED)?).ok()?;
-        let claim = volume.spec.as_ref()?.claim_ref.as_ref()?.uid.as_ref()?;
-        mark.claims.contains(claim).then_some(mark)
-    }
-
-    fn of_node(node: &Node) -> Vec<Self> {
-        let text = node.annotations().get(DRAINED);
-        let text = text.filter(|_| unschedulable(node));
-        let marks = text.and_then(|text| serde_json::from_str(text).ok());
-        marks.unwrap_or_default()
-    }
-}
-
-/// All marks, and for each whether a cordoned node has it.
-pub(super) fn retirements(
-    nodes: &[Node],
-    volumes: &[PersistentVolume],
-) -> BTreeMap<Retirement, bool> {
-    let of_volumes = volumes.iter().filter_map(Retirement::of_volume);
-    let of_nodes = nodes.iter().flat_map(Retirement::of_node);
-    (of_volumes.map(|mark| (mark, false)))
-        .chain(of_nodes.map(|mark| (mark, true)))
-        .collect()
-}
 
 impl Databases<'_> {
     /// Whether a volume remains of a replica whose retirement is over. It has no data to protect, and a later machine
@@ -89,7 +34,7 @@ impl Databases<'_> {
     /// `Refused`: a database cannot spare its replica, and nothing has been changed. `Busy`: claims or pods are left.
     pub(in crate::storage) async fn retire(
         &self,
-        requests: &Requests,
+        requests: &ApiRequests,
         places: &Places<'_>,
         machine: &ResourceId,
     ) -> Result<(), ApiError> {
@@ -100,7 +45,7 @@ impl Databases<'_> {
         if chosen.is_empty() {
             return Ok(());
         }
-        if let Some(node) = places.node(&names::node_name(machine)) {
+        if let Some(node) = places.node(&node_name(machine)) {
             let marks = chosen.iter().map(|(_, mark)| mark.clone()).collect();
             cordon(requests, node, marks).await?;
         }
@@ -134,7 +79,7 @@ impl<'a> Database<'a> {
     fn to_retire(
         &self,
         machine: &ResourceId,
-    ) -> Result<Option<(&Replica<'a>, Retirement)>, ApiError> {
+    ) -> Result<Option<(&DatabaseReplica<'a>, Retirement)>, ApiError> {
         let view = self.view();
         let next = view.next_to_retire(machine);
         let Some(replica) = self.replicas.iter().find(|it| Some(&it.view) == next) else {
@@ -166,7 +111,7 @@ impl<'a> Database<'a> {
 
 /// Keeps successors off a node, and adds these marks to it.
 async fn cordon(
-    requests: &Requests,
+    requests: &ApiRequests,
     node: &Node,
     mut new: Vec<Retirement>,
 ) -> Result<(), ApiError> {
@@ -184,7 +129,7 @@ async fn cordon(
 }
 
 /// Deletes this very object with its own grace period, and no later one of its name.
-pub(super) async fn delete<K>(requests: &Requests, object: &K) -> Result<(), ApiError>
+pub(super) async fn delete<K>(requests: &ApiRequests, object: &K) -> Result<(), ApiError>
 where
     K: Resource<Scope = NamespaceResourceScope, DynamicType = ()>,
     K: Clone + std::fmt::Debug + serde::de::DeserializeOwned,

@@ -3,7 +3,7 @@
 use super::Description;
 use super::successor::ClaimTemplate;
 use crate::api::is_terminating;
-use crate::storage::requests::Requests;
+use crate::storage::requests::ApiRequests;
 use k8s_openapi::api::apps::v1::StatefulSet;
 use k8s_openapi::api::core::v1::{PersistentVolumeClaim, Pod};
 use kube::ResourceExt as _;
@@ -16,7 +16,7 @@ const NEEDED: &str = "quorate.dev/replicas-needed";
 const PRIMARY_LABEL: &str = "quorate.dev/primary-label";
 
 /// Those that have the annotation and more than one replica.
-pub(super) async fn list(requests: &Requests) -> Result<Vec<StatefulSet>, ApiError> {
+pub(super) async fn list(requests: &ApiRequests) -> Result<Vec<StatefulSet>, ApiError> {
     let all = requests.list_custom("/apis/apps/v1/statefulsets").await?;
     let mut all: Vec<StatefulSet> = all.unwrap_or_default();
     all.retain(|set| set.annotations().contains_key(NEEDED) && wanted(set) >= 2);

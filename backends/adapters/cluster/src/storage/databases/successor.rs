@@ -1,9 +1,9 @@
 //! Whether another node could take the successor of a replica: its pod, and new volumes for it.
 
-use super::node_name;
+use super::node_of;
 use crate::api::{is_terminating, milli, node_ready, unschedulable};
 use crate::storage::local::reaches;
-use crate::storage::requests::Requests;
+use crate::storage::requests::ApiRequests;
 use crate::storage::volumes::is_available;
 use k8s_openapi::api::core::v1::{
     Namespace, Node, PersistentVolume, PersistentVolumeClaimSpec, Pod,
@@ -13,7 +13,7 @@ use k8s_openapi::apimachinery::pkg::api::resource::Quantity;
 use kube::ResourceExt as _;
 use quorate_kubernetes::{Objects, PodSpec, ReadError, node_from_json, pod_from_json};
 use quorate_model::call::ApiError;
-use quorate_placement::{self, Cluster, NodeId};
+use quorate_placement::{Cluster, NodeId};
 use serde::Serialize;
 use std::collections::BTreeMap;
 
@@ -28,7 +28,7 @@ pub(super) struct PlacementAnswers {
 }
 
 impl PlacementAnswers {
-    pub(super) async fn read(requests: &Requests) -> Result<Self, ApiError> {
+    pub(super) async fn read(requests: &ApiRequests) -> Result<Self, ApiError> {
         let (classes, namespaces) = tokio::try_join!(
             requests.list("/apis/storage.k8s.io/v1/storageclasses", ""),
             requests.list("/api/v1/namespaces", ""),
@@ -85,14 +85,15 @@ pub(super) struct Scheduler<'a> {
     classes: &'a [StorageClass],
     nodes: BTreeMap<String, (NodeId, &'a Node)>,
     /// By namespace and name.
-    bound: BTreeMap<(Option<String>, String), (placement::Pod, NodeId)>,
+    bound: BTreeMap<(Option<String>, String), (quorate_placement::Pod, NodeId)>,
     free: Vec<&'a PersistentVolume>,
 }
 
 impl<'a> Scheduler<'a> {
     pub(super) fn new(
         answers: &'a PlacementAnswers,
-        (nodes, pods): (&'a [Node], &[Pod]),
+        nodes: &'a [Node],
+        pods: &[Pod],
         volumes: &'a [PersistentVolume],
     ) -> Result<Self, ReadError> {
         let mut objects = Objects::default();
@@ -108,13 +109,13 @@ impl<'a> Scheduler<'a> {
         let (mut templates, mut bound) = (BTreeMap::new(), BTreeMap::new());
         for (id, pod) in pods.iter().enumerate() {
             let read = pod_from_json(&json(pod))?;
-            let node = node_name(pod).and_then(|name| by_name.get(name));
+            let node = node_of(pod).and_then(|name| by_name.get(name));
             let Some(&(node, _)) = node.filter(|_| !read.has_ended) else {
                 continue;
             };
             let template = templates.entry(objects.resolve(&read.spec).template);
             let template = *template.or_insert_with_key(|it| cluster.add_template(it.clone()));
-            let placed = placement::Pod { template, id };
+            let placed = quorate_placement::Pod { template, id };
             cluster.bind(placed, node);
             if is_terminating(pod) {
                 cluster.terminate(placed, node);
@@ -134,7 +135,8 @@ impl<'a> Scheduler<'a> {
     /// Succeeds if a node other than `leaving` could take a pod like this one, with new claims in place of `claims`.
     pub(super) fn place(
         &mut self,
-        (pod, leaving): (&Pod, &str),
+        pod: &Pod,
+        leaving: &str,
         claims: &[String],
         templates: &[ClaimTemplate],
     ) -> Result<(), String> {

@@ -1,11 +1,11 @@
 //! Moves the primaries of databases off a machine.
 
 use super::retirement::delete;
-use super::view::{Database, Databases, Replica};
-use super::{Workload, node_name};
+use super::view::{Database, DatabaseReplica, Databases};
+use super::{DatabaseObject, node_of};
 use crate::api::unschedulable;
 use crate::storage::places::Places;
-use crate::storage::requests::Requests;
+use crate::storage::requests::ApiRequests;
 use k8s_openapi::api::core::v1::{Node, Pod};
 use k8s_openapi::jiff::{SignedDuration, Timestamp};
 use kube::ResourceExt as _;
@@ -25,13 +25,14 @@ impl Databases<'_> {
     /// `Busy`: a switchover is in progress, or cannot begin yet. `Refused`: a StatefulSet does not hand over.
     pub(in crate::storage) async fn switch_over(
         &self,
-        (requests, places): (&Requests, &Places<'_>),
+        requests: &ApiRequests,
+        places: &Places<'_>,
         machine: &ResourceId,
         is_kept: impl Fn(&ResourceId) -> bool,
     ) -> Result<(), ApiError> {
         let mut waits = Vec::new();
         for database in &self.0 {
-            let wait = database.switch_over((requests, places), machine, &is_kept);
+            let wait = database.switch_over(requests, places, machine, &is_kept);
             let name = database.workload.name();
             waits.extend(wait.await?.map(|why| format!("{name}: {why}")));
         }
@@ -46,14 +47,16 @@ impl Database<'_> {
     /// Returns what there is to wait for.
     async fn switch_over(
         &self,
-        (requests, places): (&Requests, &Places<'_>),
+        requests: &ApiRequests,
+        places: &Places<'_>,
         machine: &ResourceId,
         is_kept: &impl Fn(&ResourceId) -> bool,
     ) -> Result<Option<String>, ApiError> {
         let description = &self.description;
-        let here = |it: &&Replica| it.view.machine == *machine && it.pod.is_some();
+        let here = |it: &&DatabaseReplica| it.view.machine == *machine && it.pod.is_some();
         let here: Vec<_> = self.replicas.iter().filter(here).collect();
-        let is_primary = |it: &&&Replica| description.primary.as_ref() == Some(&it.view.name);
+        let is_primary =
+            |it: &&&DatabaseReplica| description.primary.as_ref() == Some(&it.view.name);
         let primary = here.iter().find(is_primary);
         let Some((primary, pod)) = primary.and_then(|it| Some((it, it.pod?))) else {
             // A drain could evict the operator before it has finished.
@@ -65,7 +68,7 @@ impl Database<'_> {
             return Ok(description.unsettled.clone());
         }
         let candidates = self.replicas.iter().filter_map(|replica| {
-            let node = places.node(node_name(replica.pod?)?)?;
+            let node = places.node(node_of(replica.pod?)?)?;
             let view = &replica.view;
             let fits = view.state == ReplicaState::Current && view.machine != *machine;
             (fits && !unschedulable(node)).then_some((view, node))
@@ -84,15 +87,19 @@ impl Database<'_> {
             ));
         };
         match self.workload {
-            Workload::Cnpg(cluster) => cluster.promote(requests, &target.name).await?,
-            Workload::StatefulSet(_) => hand_over(requests, primary, pod).await?,
+            DatabaseObject::Cnpg(cluster) => cluster.promote(requests, &target.name).await?,
+            DatabaseObject::StatefulSet(_) => hand_over(requests, primary, pod).await?,
         }
         Ok(Some("a switchover is in progress".to_owned()))
     }
 }
 
 /// Deletes the primary's pod, but not again and again if it keeps its role.
-async fn hand_over(requests: &Requests, primary: &Replica<'_>, pod: &Pod) -> Result<(), ApiError> {
+async fn hand_over(
+    requests: &ApiRequests,
+    primary: &DatabaseReplica<'_>,
+    pod: &Pod,
+) -> Result<(), ApiError> {
     let (uid, now) = (pod.uid().unwrap_or_default(), Timestamp::now());
     if let Some(claim) = primary.claims.first() {
         let earlier = claim.annotations().get(HANDED_OVER);

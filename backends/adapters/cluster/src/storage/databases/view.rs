@@ -1,10 +1,9 @@
 //! From claims, pods and marks to the engine's view of each database.
 
-use super::retirement::{Retirement, retirements};
+use super::marks::{Retirement, retirements};
 use super::successor::Scheduler;
-use super::{DatabaseAnswers, Description, Workload, cnpg, controls, full_name, volume_name};
+use super::{DatabaseAnswers, DatabaseObject, Description, cnpg, controls, full_name, volume_name};
 use crate::api::{is_ready, is_terminating};
-use crate::names;
 use crate::storage::places::Places;
 use crate::storage::volumes::claims_of;
 use k8s_openapi::api::core::v1::{PersistentVolume, PersistentVolumeClaim, Pod};
@@ -12,6 +11,7 @@ use kube::ResourceExt as _;
 use quorate_model::call::{
     CopyState, CopyView, DatabaseView, ReplicaState, ReplicaView, VolumeView,
 };
+use quorate_node::node_name;
 
 /// Why a container waits that will start by itself.
 const STARTING: [&str; 2] = ["ContainerCreating", "PodInitializing"];
@@ -20,13 +20,13 @@ const STARTING: [&str; 2] = ["ContainerCreating", "PodInitializing"];
 pub(in crate::storage) struct Databases<'a>(pub(super) Vec<Database<'a>>);
 
 pub(super) struct Database<'a> {
-    pub(super) workload: &'a Workload,
+    pub(super) workload: &'a DatabaseObject,
     pub(super) description: Description,
-    pub(super) replicas: Vec<Replica<'a>>,
+    pub(super) replicas: Vec<DatabaseReplica<'a>>,
 }
 
 /// A replica with its objects.
-pub(super) struct Replica<'a> {
+pub(super) struct DatabaseReplica<'a> {
     pub(super) view: ReplicaView,
     pub(super) claims: Vec<&'a PersistentVolumeClaim>,
     pub(super) pod: Option<&'a Pod>,
@@ -39,13 +39,15 @@ impl<'a> Databases<'a> {
     /// `local` are the volumes on the disk of a node.
     pub(in crate::storage) fn new(
         answers: &'a DatabaseAnswers,
-        (places, pods): (&Places<'a>, &'a [Pod]),
-        (volumes, local): (&'a [PersistentVolume], &[VolumeView]),
+        places: &Places<'a>,
+        pods: &'a [Pod],
+        volumes: &'a [PersistentVolume],
+        local: &[VolumeView],
     ) -> Self {
         if answers.workloads.is_empty() {
             return Self(Vec::new());
         }
-        let mut scheduler = Scheduler::new(&answers.placement, (places.nodes, pods), volumes);
+        let mut scheduler = Scheduler::new(&answers.placement, places.nodes, pods, volumes);
         let has_operator = pods.iter().any(cnpg::is_working_operator);
         let marks = retirements(places.nodes, volumes);
         let mut found = Vec::new();
@@ -69,12 +71,12 @@ impl<'a> Databases<'a> {
                     // The successor has the same name. The pod is the successor's as soon as that has a claim.
                     let pod = pod_of(&mark.replica);
                     let pod = pod.filter(|pod| of_name.is_empty() && !mark.is_elsewhere(pod));
-                    database.add_marked((mark, *is_cordoned), (old, pod), &near, local);
+                    database.add_marked(mark, *is_cordoned, old, pod, &near, local);
                 }
             }
             for (name, claims) in claims {
                 let pod = pod_of(&name);
-                let replica = database.replica(name, (claims, pod), &near, local);
+                let replica = database.replica(name, claims, pod, &near, local);
                 database.replicas.extend(replica);
             }
             database.find_successors(scheduler.as_mut().map_err(|it| it.to_string()));
@@ -106,10 +108,11 @@ impl<'a> Database<'a> {
     fn replica(
         &self,
         name: String,
-        (claims, pod): (Vec<&'a PersistentVolumeClaim>, Option<&'a Pod>),
+        claims: Vec<&'a PersistentVolumeClaim>,
+        pod: Option<&'a Pod>,
         near: &[&'a Pod],
         local: &[VolumeView],
-    ) -> Option<Replica<'a>> {
+    ) -> Option<DatabaseReplica<'a>> {
         let volumes: Vec<_> = claims.iter().filter_map(|it| volume_name(it)).collect();
         let copy = only_copy(volumes.first()?, local)?;
         let is_there =
@@ -139,7 +142,7 @@ impl<'a> Database<'a> {
             state,
             no_successor: None,
         };
-        Some(Replica {
+        Some(DatabaseReplica {
             view,
             claims,
             pod,
@@ -151,15 +154,17 @@ impl<'a> Database<'a> {
     /// Adds what is left of a replica that Quorate has begun to give up.
     fn add_marked(
         &mut self,
-        (mark, is_cordoned): (&Retirement, bool),
-        (claims, pod): (Vec<&'a PersistentVolumeClaim>, Option<&'a Pod>),
+        mark: &Retirement,
+        is_cordoned: bool,
+        claims: Vec<&'a PersistentVolumeClaim>,
+        pod: Option<&'a Pod>,
         near: &[&'a Pod],
         local: &[VolumeView],
     ) {
         let is_left = !claims.is_empty() || pod.is_some();
         let state = if is_left && self.description.primary.as_ref() == Some(&mark.replica) {
             // A failover has chosen it since. It must not go before another switchover.
-            let found = self.replica(mark.replica.clone(), (claims.clone(), pod), near, local);
+            let found = self.replica(mark.replica.clone(), claims.clone(), pod, near, local);
             found.map_or(ReplicaState::Unknown, |it| it.view.state)
         } else if is_left {
             ReplicaState::Retiring
@@ -169,7 +174,7 @@ impl<'a> Database<'a> {
             return;
         };
         let exists = |name: &&String| local.iter().any(|volume| volume.name == **name);
-        self.replicas.push(Replica {
+        self.replicas.push(DatabaseReplica {
             view: ReplicaView {
                 name: mark.replica.clone(),
                 machine: mark.machine.clone(),
@@ -188,7 +193,7 @@ impl<'a> Database<'a> {
         let undecided = self.replicas.iter_mut();
         for replica in undecided.filter(|it| it.retirement.is_none()) {
             let claims: Vec<_> = replica.claims.iter().map(|it| it.name_any()).collect();
-            let node = names::node_name(&replica.view.machine);
+            let node = node_name(&replica.view.machine);
             replica.view.no_successor = match (&mut scheduler, replica.pod) {
                 (Err(error), _) => Some(format!("a node or a pod cannot be read: {error}")),
                 (_, None) => Some(
@@ -196,7 +201,7 @@ impl<'a> Database<'a> {
                 ),
                 (Ok(scheduler), Some(pod)) => {
                     let templates = &self.description.templates;
-                    scheduler.place((pod, &node), &claims, templates).err()
+                    scheduler.place(pod, &node, &claims, templates).err()
                 }
             };
         }
@@ -226,7 +231,7 @@ fn is_starting(pod: &Pod) -> bool {
     let states = containers.into_iter().flatten().flatten();
     let waiting = states.filter_map(|it| it.state.as_ref()?.waiting.as_ref());
     let mut reasons = waiting.filter_map(|it| it.reason.as_deref());
-    super::node_name(pod).is_some()
+    super::node_of(pod).is_some()
         && status.phase.as_deref() != Some("Failed")
         && reasons.all(|reason| STARTING.contains(&reason))
 }

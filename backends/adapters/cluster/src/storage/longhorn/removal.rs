@@ -1,8 +1,8 @@
 //! Removes a node from Longhorn, by the steps of its documentation ("Removing a Node").
 
 use super::Longhorn;
-use super::objects::{EVACUATED, Node};
-use crate::storage::requests::Requests;
+use super::resources::{EVACUATED, LonghornNode};
+use crate::storage::requests::ApiRequests;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 use k8s_openapi::jiff::Timestamp;
 use quorate_model::call::{ApiError, ErrorClass};
@@ -12,7 +12,7 @@ impl Longhorn {
     /// Asks Longhorn to move all replicas away from a node.
     pub(in crate::storage) async fn evacuate(
         &self,
-        requests: &Requests,
+        requests: &ApiRequests,
         name: &str,
     ) -> Result<(), ApiError> {
         let Some(node) = self.node(name) else {
@@ -29,7 +29,7 @@ impl Longhorn {
     /// Undoes [`Self::evacuate`]. An eviction that somebody else has requested goes on.
     pub(in crate::storage) async fn end_evacuation(
         &self,
-        requests: &Requests,
+        requests: &ApiRequests,
         name: &str,
     ) -> Result<(), ApiError> {
         let node = self.node(name);
@@ -47,7 +47,7 @@ impl Longhorn {
     /// Longhorn would refuse the empty disk of a successor with the same name.
     pub(in crate::storage) async fn forget(
         &self,
-        requests: &Requests,
+        requests: &ApiRequests,
         name: &str,
     ) -> Result<(), ApiError> {
         let node = self.node(name);
@@ -86,7 +86,11 @@ impl Longhorn {
     }
 }
 
-async fn change(requests: &Requests, node: &Node, fields: Value) -> Result<(), ApiError> {
+async fn change(
+    requests: &ApiRequests,
+    node: &LonghornNode,
+    fields: Value,
+) -> Result<(), ApiError> {
     let nodes = node.collection("nodes");
     requests.merge(&nodes, node.name(), fields).await
 }

@@ -10,7 +10,7 @@ use std::collections::BTreeMap;
 pub(super) const EVACUATED: &str = "quorate.dev/allowed-scheduling";
 
 #[derive(Deserialize)]
-pub(super) struct Object<Spec: Default, Status: Default> {
+pub(super) struct LonghornObject<Spec: Default, Status: Default> {
     pub(super) metadata: ObjectMeta,
     #[serde(default)]
     pub(super) spec: Spec,
@@ -18,12 +18,12 @@ pub(super) struct Object<Spec: Default, Status: Default> {
     pub(super) status: Status,
 }
 
-pub(super) type Node = Object<NodeSpec, NodeStatus>;
-pub(super) type Volume = Object<VolumeSpec, VolumeStatus>;
-pub(super) type Replica = Object<InstanceSpec, serde::de::IgnoredAny>;
-pub(super) type Engine = Object<InstanceSpec, EngineStatus>;
+pub(super) type LonghornNode = LonghornObject<LonghornNodeSpec, LonghornNodeStatus>;
+pub(super) type LonghornVolume = LonghornObject<VolumeSpec, VolumeStatus>;
+pub(super) type LonghornReplica = LonghornObject<InstanceSpec, serde::de::IgnoredAny>;
+pub(super) type LonghornEngine = LonghornObject<InstanceSpec, EngineStatus>;
 
-impl<Spec: Default, Status: Default> Object<Spec, Status> {
+impl<Spec: Default, Status: Default> LonghornObject<Spec, Status> {
     pub(super) fn name(&self) -> &str {
         self.metadata.name.as_deref().unwrap_or_default()
     }
@@ -41,14 +41,14 @@ impl<Spec: Default, Status: Default> Object<Spec, Status> {
 
 #[derive(Default, Deserialize)]
 #[serde(default, rename_all = "camelCase")]
-pub(super) struct NodeSpec {
+pub(super) struct LonghornNodeSpec {
     pub(super) allow_scheduling: bool,
     pub(super) eviction_requested: bool,
 }
 
 #[derive(Default, Deserialize)]
 #[serde(default, rename_all = "camelCase")]
-pub(super) struct NodeStatus {
+pub(super) struct LonghornNodeStatus {
     conditions: Conditions,
     disk_status: Option<BTreeMap<String, DiskStatus>>,
 }
@@ -61,7 +61,7 @@ struct DiskStatus {
     uuid: String,
 }
 
-impl Node {
+impl LonghornNode {
     /// If Quorate evacuates it: whether it allowed scheduling before.
     pub(super) fn evacuation(&self) -> Option<bool> {
         let before = self.metadata.annotations.as_ref()?.get(EVACUATED)?;
@@ -101,7 +101,7 @@ pub(super) struct VolumeStatus {
     conditions: Conditions,
 }
 
-impl Volume {
+impl LonghornVolume {
     pub(super) fn is_detached(&self) -> bool {
         matches!(self.status.state.as_str(), "" | "creating" | "detached")
     }

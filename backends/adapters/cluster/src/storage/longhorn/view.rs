@@ -1,6 +1,6 @@
 //! Tells Longhorn's objects in the engine's terms.
 
-use super::objects::{Engine, Node, Replica, Volume};
+use super::resources::{LonghornEngine, LonghornNode, LonghornReplica, LonghornVolume};
 use super::{DRIVER, Longhorn};
 use crate::api::is_ready;
 use crate::storage::places::Places;
@@ -13,12 +13,12 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// A volume with all that belongs to it.
 struct Parts<'a> {
-    volume: &'a Volume,
+    volume: &'a LonghornVolume,
     persistent: Option<&'a PersistentVolume>,
     /// Those that have a node and are not being deleted.
-    replicas: Vec<&'a Replica>,
+    replicas: Vec<&'a LonghornReplica>,
     /// The one that serves it now.
-    engine: Option<&'a Engine>,
+    engine: Option<&'a LonghornEngine>,
 }
 
 impl Longhorn {
@@ -60,10 +60,10 @@ impl Longhorn {
         view.details.shared_claims = shared.filter_map(claim).collect();
         let with_replicas = self.replicas.iter().map(|it| it.spec.node.as_str());
         let names: BTreeSet<_> = with_replicas
-            .chain(self.nodes.iter().map(Node::name))
+            .chain(self.nodes.iter().map(LonghornNode::name))
             .collect();
         let node = |name| {
-            let evacuating = self.node(name).and_then(Node::evacuation).is_some();
+            let evacuating = self.node(name).and_then(LonghornNode::evacuation).is_some();
             Some(StorageNodeView {
                 machine: places.machine(name)?,
                 evacuating,
@@ -77,7 +77,7 @@ impl Longhorn {
     /// The volumes that are not being deleted.
     fn parts<'a>(&'a self, persistent: &'a [PersistentVolume]) -> Vec<Parts<'a>> {
         let volumes = self.volumes.iter().filter(|it| !it.is_being_deleted());
-        let bare = |volume: &'a Volume| {
+        let bare = |volume: &'a LonghornVolume| {
             let parts = Parts {
                 volume,
                 persistent: None,
@@ -113,13 +113,13 @@ impl Longhorn {
     }
 
     /// The node of a replica, and what the replica is worth. A running engine knows that first.
-    fn copy<'a>(&self, parts: &Parts, replica: &'a Replica) -> (&'a str, CopyState) {
+    fn copy<'a>(&self, parts: &Parts, replica: &'a LonghornReplica) -> (&'a str, CopyState) {
         let spec = &replica.spec;
         let node = self.node(&spec.node);
         let has_disk = node.is_some_and(|node| node.has_ready_disk(&spec.disk));
         let modes = parts.engine.map(|it| it.status.replica_mode_map.as_ref());
         let mode = modes.map(|modes| modes?.get(replica.name()).map(String::as_str));
-        let was_written = |replica: &&Replica| {
+        let was_written = |replica: &&LonghornReplica| {
             !replica.spec.healthy_at.is_empty() || !replica.spec.last_healthy_at.is_empty()
         };
         let state = match mode {
@@ -166,7 +166,7 @@ impl Longhorn {
         };
         let why = match () {
             () if !runs("longhorn-manager") => "no pod of longhorn-manager is ready",
-            () if !self.nodes.iter().any(Node::is_schedulable) => {
+            () if !self.nodes.iter().any(LonghornNode::is_schedulable) => {
                 "Longhorn has no schedulable node with a schedulable disk"
             }
             () if !runs("csi-provisioner") => "no pod of Longhorn's csi-provisioner is ready",
@@ -179,7 +179,7 @@ impl Longhorn {
 /// Why a replica cannot leave this node.
 fn why_in_use(all: &[Parts], node: &str) -> Option<String> {
     let is_here =
-        |replica: &&Replica| replica.spec.node == node && replica.spec.failed_at.is_empty();
+        |replica: &&LonghornReplica| replica.spec.node == node && replica.spec.failed_at.is_empty();
     let mut here = all.iter().filter(|it| it.replicas.iter().any(is_here));
     here.find_map(|parts| {
         let (why, name) = (parts.volume.scheduling_failure()?, parts.volume.name());

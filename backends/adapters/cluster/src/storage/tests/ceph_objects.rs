@@ -1,7 +1,7 @@
 //! Rook's objects, and Ceph's answers. The OSD with a number is on the worker with that number.
 
 use super::*;
-use crate::fake::FakeProgram;
+use quorate_fake_cluster::FakeProgram;
 
 pub(super) const CLUSTER: &str =
     "/apis/ceph.rook.io/v1/namespaces/rook-ceph/cephclusters/rook-ceph";
@@ -58,7 +58,7 @@ impl Lab {
         let mut manifest = Manifest::clone(&manifest());
         manifest.spec.storage = serde_json::from_value(json!({"engine": "rook-ceph"})).unwrap();
         self.api
-            .put(CLUSTER, crate::objects::storage(&manifest).remove(0));
+            .put(CLUSTER, crate::addons::storage(&manifest).remove(0));
         self.ready_pod("rook-ceph", "rook-ceph-operator");
         for name in ["replicated", FAR] {
             let managers = json!([{"manager": "quorate", "operation": "Apply"}]);

@@ -2,7 +2,8 @@ use super::ceph_objects::{
     CLUSTER, FAR, OPERATOR, clean, deployment_path, empty_far, group, pool_path, unknown_far,
 };
 use super::*;
-use crate::fake::FakeProgram;
+use crate::addons::EVACUATING;
+use quorate_fake_cluster::FakeProgram;
 
 const ALL: [u32; 4] = [1, 2, 3, 4];
 

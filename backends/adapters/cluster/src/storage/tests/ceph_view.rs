@@ -2,7 +2,7 @@ use super::ceph_objects::{
     CLUSTER, FAR, OPERATOR, clean, deployment_path, empty_far, group, unknown_far,
 };
 use super::*;
-use crate::fake::FakeProgram;
+use quorate_fake_cluster::FakeProgram;
 use quorate_model::call::VolumeSystem;
 
 const NO_QUORUM: FakeProgram = FakeProgram::Fails(

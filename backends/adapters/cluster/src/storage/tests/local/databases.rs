@@ -1,10 +1,8 @@
 //! How databases are read. Replica N of `db` is on worker N, and worker 4 is empty.
 
 use super::*;
-use crate::fake::FakeProgram;
-use quorate_manifest::manifest::VolumeConsent;
-use quorate_model::call::{ClusterView, DatabaseView};
-use quorate_reconcile::copies::{Copies, Disruption};
+use quorate_fake_cluster::FakeProgram;
+use quorate_model::call::DatabaseView;
 
 pub(super) const CLUSTER: &str = "/apis/postgresql.cnpg.io/v1/namespaces/default/clusters/db";
 pub(super) const SET: &str = "/apis/apps/v1/namespaces/default/statefulsets/db";
@@ -382,43 +380,4 @@ async fn primary_whose_pod_is_not_ready_is_not_given_up() {
         let refusal = database.reason_not_to_retire(&database.replicas[0].machine);
         assert!(refusal.is_some_and(|it| it.contains("its primary db-1 is not ready")));
     }
-}
-
-#[tokio::test]
-#[ignore = "needs openssl"]
-async fn advice_to_annotate_a_stateful_set_lets_its_replica_move() {
-    const NEEDED: &str = "quorate.dev/replicas-needed";
-    let Some(lab) = Lab::with_stateful_set().await else {
-        return;
-    };
-    // What the data guard says to the removal of worker 2.
-    let removal = async |steps: &[Disruption]| {
-        let view = ClusterView {
-            data: Box::new(lab.data().await),
-            ..ClusterView::default()
-        };
-        let (mut copies, machine) = (Copies::of(&view), worker(2));
-        for &step in steps {
-            let allowed = copies.allow(&machine, step, &VolumeConsent::default());
-            allowed.map_err(|refusal| refusal.with_way_out(&machine))?;
-            copies.disrupt(&machine, step);
-        }
-        Ok::<(), String>(())
-    };
-    let annotate = |all: Value| lab.edit(SET, json!({"metadata": {"annotations": all}}));
-    let steps = [
-        Disruption::Interrupt,
-        Disruption::Retire,
-        Disruption::Destroy,
-    ];
-    annotate(Value::Null);
-    let advice = removal(&[Disruption::Destroy]).await.unwrap_err();
-    assert!(advice.contains(NEEDED), "{advice}");
-    annotate(json!({NEEDED: "true"}));
-    // An invalid number counts as all replicas, so the drain is blocked.
-    let refusal = removal(&steps).await.unwrap_err();
-    assert!(refusal.contains("would not be writable"), "{refusal}");
-    assert!(refusal.contains("a number from 1 to 3"), "{refusal}");
-    annotate(json!({NEEDED: "2"}));
-    assert_eq!(removal(&steps).await, Ok(()));
 }

@@ -1,0 +1,42 @@
+//! Reads the role, the readiness and the cordon of one node.
+
+use k8s_openapi::api::core::v1::Node;
+
+/// kubeadm's labels and taints of control planes; the second one until 1.24.
+pub(crate) const CONTROL_PLANE: &str = "node-role.kubernetes.io/control-plane";
+pub(super) const MASTER: &str = "node-role.kubernetes.io/master";
+/// The annotation of a node that Quorate has cordoned. Its value may list the replicas that were given up there.
+pub(crate) const DRAINED: &str = "quorate.dev/drained";
+
+/// Whether a node is ready; none if its kubelet has stopped reporting.
+pub(crate) fn node_ready(node: &Node) -> Option<bool> {
+    let conditions = node
+        .status
+        .iter()
+        .flat_map(|status| status.conditions.iter().flatten());
+    let mut ready = conditions.filter(|condition| condition.type_ == "Ready");
+    match ready.next()?.status.as_str() {
+        "True" => Some(true),
+        "False" => Some(false),
+        _ => None,
+    }
+}
+
+pub(crate) fn unschedulable(node: &Node) -> bool {
+    node.spec.as_ref().and_then(|spec| spec.unschedulable) == Some(true)
+}
+
+pub(crate) fn is_control_plane(node: &Node) -> bool {
+    let labels = node.metadata.labels.as_ref();
+    labels.is_some_and(|labels| {
+        [CONTROL_PLANE, MASTER]
+            .iter()
+            .any(|label| labels.contains_key(*label))
+    })
+}
+
+/// Whether Quorate has drained a node.
+pub(super) fn is_drained(node: &Node) -> bool {
+    let annotations = node.metadata.annotations.as_ref();
+    annotations.is_some_and(|all| all.contains_key(DRAINED))
+}

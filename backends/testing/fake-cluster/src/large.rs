@@ -1,0 +1,109 @@
+//! Fills the API server with the nodes and pods of a large cluster.
+
+use crate::FakeApi;
+use flate2::{Compression, write::GzEncoder};
+use quorate_model::random::mix;
+use serde_json::{Value, json};
+use std::io::Write as _;
+
+/// How many pods [`fill`] puts on each node.
+pub const PODS_OF_NODE: usize = 50;
+/// How many of those pods share one PodDisruptionBudget.
+pub const PODS_OF_WORKLOAD: usize = 25;
+/// The page size that kubectl and the cluster adapter request.
+const PAGE_OBJECTS: usize = 500;
+
+/// A pod of about 8 kB, with words in capitals for what differs between pods.
+fn pod_pattern() -> String {
+    let variable =
+        |at| json!({"name": format!("SETTING_{at}"), "value": format!("value-{at}-of-appAPP")});
+    let field = |at| {
+        (
+            format!("k:{{\"name\":\"SETTING_{at}\"}}"),
+            json!({".": {}, "f:name": {}, "f:value": {}}),
+        )
+    };
+    let condition = |kind| json!({"type": kind, "status": "True", "lastTransitionTime": "2026-01-01T00:00:00Z"});
+    let toleration = |key| json!({"key": key, "operator": "Exists", "effect": "NoExecute", "tolerationSeconds": 300});
+    let fields = Value::from_iter((0..55).map(field));
+    let conditions = ["Initialized", "Ready", "ContainersReady", "PodScheduled"].map(condition);
+    let tolerations = [
+        "node.kubernetes.io/not-ready",
+        "node.kubernetes.io/unreachable",
+    ]
+    .map(toleration);
+    json!({
+        "metadata": {
+            "name": "appAPP-7d9-UID", "namespace": "default", "uid": "UID-UID",
+            "labels": {"app": "appAPP", "pod-template-hash": "7d9"},
+            "ownerReferences": [{"apiVersion": "apps/v1", "kind": "ReplicaSet", "name": "appAPP-7d9",
+                                 "uid": "APP", "controller": true}],
+            "managedFields": [{"manager": "kube-controller-manager", "fieldsV1": {"f:env": fields}}],
+        },
+        "spec": {
+            "nodeName": "shop-w-NODE", "priority": 0, "tolerations": tolerations,
+            "containers": [{"name": "app", "image": "registry.example.com/appAPP:1",
+                            "env": Value::from_iter((0..55).map(variable)),
+                            "resources": {"requests": {"cpu": "10m", "memory": "16Mi"}}}],
+            "volumes": [{"name": "token", "projected": {"sources": [{"serviceAccountToken": {"path": "token"}}]}}],
+        },
+        "status": {
+            "phase": "Running", "conditions": conditions,
+            "containerStatuses": [{"name": "app", "ready": true, "restartCount": 0, "image": "appAPP:1",
+                                   "imageID": "sha256:APP", "containerID": "containerd://UIDUIDUIDUID"}],
+        },
+    })
+    .to_string()
+}
+
+/// Fills the server with nodes, pods, and a budget for each workload. That of `app0` lets no pod go.
+pub fn fill(api: &FakeApi, nodes: usize) {
+    for node in 1..=nodes {
+        let (name, path) = (
+            format!("shop-w-{node}"),
+            format!("/api/v1/nodes/shop-w-{node}"),
+        );
+        api.node(&name, "10.88.0.4", json!({"kubernetes.io/hostname": name}));
+        let mut object = api.get(&path).unwrap();
+        object["status"]["allocatable"]["pods"] = json!("110");
+        api.put(&path, object);
+    }
+    let pods = nodes * PODS_OF_NODE;
+    for app in 0..pods / PODS_OF_WORKLOAD {
+        let budget = json!({
+            "metadata": {"name": format!("app{app}"), "namespace": "default"},
+            "spec": {"selector": {"matchLabels": {"app": format!("app{app}")}}},
+            "status": {"disruptionsAllowed": app.min(1), "currentHealthy": 25, "desiredHealthy": 24, "expectedPods": 25},
+        });
+        api.put(
+            &format!("/apis/policy/v1/namespaces/default/poddisruptionbudgets/app{app}"),
+            budget,
+        );
+    }
+    let (pattern, size) = (pod_pattern(), PAGE_OBJECTS);
+    let pod = |at: usize| {
+        let pod = pattern.replace("APP", &(at / PODS_OF_WORKLOAD).to_string());
+        let pod = pod.replace("NODE", &(at % nodes + 1).to_string());
+        pod.replace("UID", &format!("{:016x}", mix(at as u64)))
+    };
+    let page = |number: usize| {
+        let end = pods.min((number + 1) * size);
+        let next = match end < pods {
+            true => (number + 1).to_string(),
+            false => String::new(),
+        };
+        let items = Vec::from_iter((number * size..end).map(pod)).join(",");
+        let mut gzip = GzEncoder::new(Vec::new(), Compression::fast());
+        let json = format!(r#"{{"metadata": {{"continue": "{next}"}}, "items": [{items}]}}"#);
+        gzip.write_all(json.as_bytes()).unwrap();
+        gzip.finish().unwrap()
+    };
+    let pages: Vec<_> = (0..pods.div_ceil(size)).map(page).collect();
+    let sent: usize = pages.iter().map(Vec::len).sum();
+    println!(
+        "{pods} pods: {} MB of JSON, {} MB compressed",
+        pods * pod(0).len() / 1_000_000,
+        sent / 1_000_000
+    );
+    api.store.lock().unwrap().pod_pages = pages;
+}

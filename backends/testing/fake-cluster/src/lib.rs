@@ -1,0 +1,13 @@
+//! A cluster for tests: machines without ssh, an API server that keeps objects in memory, and real etcd with TLS if
+//! it is installed. Must not know the cluster adapter, whose unit tests use it.
+
+mod api;
+mod etcd;
+pub mod large;
+mod machines;
+mod shop;
+
+pub use api::{FakeApi, FakeObjects, FakeProgram, merge};
+pub use etcd::{TestEtcd, TestPki};
+pub use machines::{FakeMachines, FakeRunner, credentials, machine_adapter, serve_control_plane};
+pub use shop::{call, control_plane, manifest};

@@ -1,0 +1,158 @@
+//! Machines without ssh, whose tunnels lead to servers on this computer.
+
+use crate::{FakeApi, TestPki, control_plane};
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD;
+use quorate_hosts::{
+    HostKeyStore, JobOutput, JobRunner, MachineAdapter, MachineJob, MachineSettings,
+    SshDestination, SshTimeouts, SshTunnel,
+};
+use quorate_model::call::{ApiError, ErrorClass};
+use quorate_model::resource::ResourceId;
+use serde_json::json;
+use std::collections::{BTreeMap, BTreeSet};
+use std::net::{Ipv4Addr, SocketAddr, SocketAddrV4};
+use std::sync::{Arc, Mutex};
+use tokio::net::{TcpStream, UnixListener};
+
+/// The machines and their answers.
+#[derive(Default)]
+pub struct FakeMachines {
+    /// The output of the job that reads credentials, by machine.
+    pub credentials: BTreeMap<ResourceId, String>,
+    /// The output of other jobs, by title.
+    pub output: BTreeMap<&'static str, String>,
+    /// Where a tunnel from a machine to an address leads. Others lead to the address itself.
+    pub routes: BTreeMap<(ResourceId, SocketAddrV4), SocketAddr>,
+    /// Machines that do not answer.
+    pub dead: Mutex<BTreeSet<ResourceId>>,
+    /// Machines on which a job was started, in order.
+    pub asked: Mutex<Vec<ResourceId>>,
+}
+
+impl FakeMachines {
+    /// Makes a machine stop responding.
+    pub fn kill(&self, machine: &ResourceId) {
+        self.dead.lock().unwrap().insert(machine.clone());
+    }
+
+    async fn reach(&self, machine: &ResourceId) {
+        if self.dead.lock().unwrap().contains(machine) {
+            std::future::pending::<()>().await;
+        }
+    }
+}
+
+/// Runs jobs on the machines, which the test can still change.
+#[derive(Clone)]
+pub struct FakeRunner(pub Arc<FakeMachines>);
+
+impl JobRunner for FakeRunner {
+    async fn run(
+        &self,
+        machine: &ResourceId,
+        _: &SshDestination,
+        job: &MachineJob<'_>,
+    ) -> Result<JobOutput, ApiError> {
+        self.0.asked.lock().unwrap().push(machine.clone());
+        self.0.reach(machine).await;
+        let other = self.0.output.get(job.title);
+        let output = other.or_else(|| self.0.credentials.get(machine));
+        let stdout = output.ok_or_else(|| {
+            let message = format!("{machine}: it is not a control plane node");
+            ApiError::new(ErrorClass::Busy, message)
+        })?;
+        Ok(JobOutput {
+            stdout: stdout.clone(),
+            stderr: String::new(),
+        })
+    }
+
+    async fn tunnel(
+        &self,
+        machine: &ResourceId,
+        _: &SshDestination,
+        to: SocketAddrV4,
+    ) -> Result<SshTunnel, ApiError> {
+        self.0.reach(machine).await;
+        let route = self.0.routes.get(&(machine.clone(), to)).copied();
+        let to = route.unwrap_or(SocketAddr::V4(to));
+        let tunnel = SshTunnel::new().unwrap();
+        let listener = UnixListener::bind(tunnel.socket()).unwrap();
+        tokio::spawn(async move {
+            while let Ok((mut near, _)) = listener.accept().await {
+                tokio::spawn(async move {
+                    if let Ok(mut far) = TcpStream::connect(to).await {
+                        drop(tokio::io::copy_bidirectional(&mut near, &mut far).await);
+                    }
+                });
+            }
+        });
+        Ok(tunnel)
+    }
+}
+
+struct NoHostKeys;
+
+impl HostKeyStore for NoHostKeys {
+    fn get(&self, _: &ResourceId) -> Option<String> {
+        None
+    }
+
+    fn put(&self, _: &ResourceId, _: &str) -> std::io::Result<()> {
+        Ok(())
+    }
+}
+
+/// The adapter for these machines.
+pub fn machine_adapter(lab: &Arc<FakeMachines>) -> Arc<MachineAdapter<FakeRunner>> {
+    let settings = MachineSettings {
+        cluster: "shop".to_owned(),
+        uid: 7,
+        destinations: Arc::new(|_: &ResourceId, _: &[(ResourceId, Ipv4Addr)]| {
+            Some(SshDestination {
+                address: "192.0.2.1".to_owned(),
+                port: None,
+                user: None,
+                key: quorate_hosts::SshIdentity::Agent,
+            })
+        }),
+        host_keys: Arc::new(NoHostKeys),
+        agent_binary: None,
+        packages: None,
+        image_repository: None,
+        parallel: 4,
+        timeouts: SshTimeouts::default(),
+    };
+    let hosts = MachineAdapter::with_runner(FakeRunner(Arc::clone(lab)), settings);
+    Arc::new(hosts)
+}
+
+/// An API server that also answers as the etcd member of control plane 1, and machines that lead to it.
+pub async fn serve_control_plane() -> (FakeApi, Arc<MachineAdapter<FakeRunner>>) {
+    let pki = TestPki::new(&[]);
+    let api = FakeApi::serve(&pki).await;
+    let member = json!({"header": {"member_id": "7"}, "leader": "7"});
+    api.put("/v3/maintenance/status", member);
+    let mut lab = FakeMachines::default();
+    for port in [2379, 6443] {
+        let here = SocketAddrV4::new(Ipv4Addr::LOCALHOST, port);
+        lab.routes.insert((control_plane(1), here), api.at);
+    }
+    lab.credentials.insert(control_plane(1), credentials(&pki));
+    (api, machine_adapter(&Arc::new(lab)))
+}
+
+/// The output of the job that reads credentials, on a control plane.
+pub fn credentials(pki: &TestPki) -> String {
+    let (ca, certificate, key) = (
+        pki.text("ca.crt"),
+        pki.text("node.crt"),
+        pki.text("node.key"),
+    );
+    let [ca, certificate, key] = [ca, certificate, key].map(|text| STANDARD.encode(text));
+    format!(
+        "ca {ca}\ncertificate {certificate}\nkey {key}\n\
+         etcd-ca {ca}\netcd-certificate {certificate}\netcd-key {key}\n"
+    )
+}
