@@ -1,44 +1,48 @@
 //! OpenStack: networks, security groups and servers, by Keystone, Neutron, Nova and Glance.
 //!
 //! A provider is one project in one region. No name is unique there and nothing takes an idempotency
-//! key, so every creation looks first, and continues what an earlier attempt began (`parts.rs`).
+//! key, so every creation looks first, and continues what an earlier attempt began (`creation.rs`).
 //! Machines have a floating address, or one of a public network itself.
 //!
 //! Does not know Designate, Octavia and Cinder. Sources: the API references of the services, and what a
 //! Nova 26 and a Neutron 21 answer.
 
 mod account;
-mod answers;
+mod creation;
+mod dependents;
+mod dialect;
 mod groups;
 mod machines;
 mod networks;
-mod parts;
+mod ownership;
 mod ports;
 mod power;
 mod quota;
+mod responses;
 mod services;
 #[cfg(test)]
 mod tests;
 
+use crate::access::VendorAccess;
 use crate::cloud::{
     ApiChange, ApiCollection, ApiObject, CloudAdapter, DesiredObject, FirewallRule, ImageOffer,
     LabelMap, MachineOrder, MachinePower, MachineTypeOffer, MachineView, ObjectFilter, VendorApi,
 };
-use crate::http::{
-    ApiClient, ApiDialect, ApiRequest, ApiTimeouts, Authorize, FieldError, QueryPairs,
-    RequestLimit, typed_field,
-};
-use crate::open::VendorAccess;
-use crate::{Owner, PreflightProblem, ProviderInstance, labels};
 use account::Account;
-use answers::DIALECT;
+use dependents::DEPENDENTS;
+use dialect::DIALECT;
 use ipnet::Ipv4Net;
-use machines::Server;
 use networks::PublicNetwork;
-use parts::PARTS;
+use ownership::LabeledObject;
+use quorate_adapter_contract::{Owner, PreflightProblem, ProviderInstance, labels};
 use quorate_model::call::ApiError;
 use quorate_model::resource::{Resource, ResourceId};
+use quorate_vendor_http::http::{
+    ApiClient, ApiDialect, ApiRequest, ApiTimeouts, Authorize, FieldError, QueryPairs,
+    RequestLimit, typed, typed_field,
+};
 use reqwest::Method;
+use responses::Server;
 use serde_json::{Value, json};
 use services::{Services, services};
 use std::collections::BTreeSet;
@@ -88,7 +92,7 @@ impl VendorApi for OpenStackApi {
     const NETWORKS: ApiCollection = ApiCollection::new("/networks", "networks", "network");
     const FIREWALLS: ApiCollection =
         ApiCollection::new("/security-groups", "security_groups", "security_group");
-    const REGION_EXTRAS: &'static [ApiCollection] = &[PARTS];
+    const REGION_EXTRAS: &'static [ApiCollection] = DEPENDENTS;
     const REGIONS: ApiCollection = ApiCollection::new("/regions", "regions", "region");
 
     fn connect(
@@ -142,7 +146,9 @@ impl VendorApi for OpenStackApi {
         } = services(cloud).await?;
         let api = match *of {
             Self::REGIONS => return Ok(vec![json!({ "name": region })]),
-            PARTS => return parts::list_parts(cloud, !query.is_empty()).await,
+            _ if DEPENDENTS.contains(of) => {
+                return dependents::list(cloud, of, !query.is_empty()).await;
+            }
             Self::MACHINES => compute,
             _ => network,
         };
@@ -151,7 +157,7 @@ impl VendorApi for OpenStackApi {
             .map(|(name, value)| (name.as_str(), value.as_str()))
             .collect();
         let mut found: Vec<Value> = api.list(of.path, &query, of.many).await?;
-        found.retain(|object| !parts::is_part(object));
+        found.retain(|object| !LabeledObject::read(object).is_dependent());
         Ok(found)
     }
 
@@ -161,9 +167,9 @@ impl VendorApi for OpenStackApi {
         body: &Value,
     ) -> Result<Value, ApiError> {
         match *of {
-            Self::MACHINES => machines::create(cloud, body).await,
-            Self::NETWORKS => networks::create(cloud, body).await,
-            _ => groups::create(cloud, body).await,
+            Self::MACHINES => machines::create(cloud, &typed(body)?).await,
+            Self::NETWORKS => networks::create(cloud, &typed(body)?).await,
+            _ => groups::create(cloud, &typed(body)?).await,
         }
     }
 
@@ -191,7 +197,7 @@ impl VendorApi for OpenStackApi {
         match *of {
             Self::MACHINES => machines::delete(cloud, object).await,
             Self::FIREWALLS => groups::delete(cloud, &object.id).await,
-            PARTS => parts::delete_part(cloud, object).await,
+            _ if DEPENDENTS.contains(of) => dependents::delete(cloud, of, object).await,
             _ => {
                 let Services { network, .. } = services(cloud).await?;
                 let path = format!("{}/{}", of.path, object.id);
@@ -230,21 +236,21 @@ impl VendorApi for OpenStackApi {
                 vec![named(&labels::object_name(id)), QueryPairs::new()]
             }
             // For the deletion of its network.
-            ObjectFilter::Id(id) if *of == PARTS => vec![named(id.as_str())],
+            ObjectFilter::Id(id) if DEPENDENTS.contains(of) => vec![named(id.as_str())],
             ObjectFilter::Name(name) => vec![named(name)],
             _ => vec![QueryPairs::new()],
         }
     }
 
     fn labels_of(body: &Value) -> LabelMap {
-        parts::labels_of(body)
+        LabeledObject::read(body).labels()
     }
 
     /// Without its labels an object would look like one of somebody else.
     fn check_listed(of: &ApiCollection, object: &ApiObject) -> Result<(), FieldError> {
         match *of {
             Self::MACHINES => typed_field::<LabelMap>(&object.body, "metadata").map(drop),
-            PARTS => Ok(()),
+            _ if DEPENDENTS.contains(of) => Ok(()),
             _ => typed_field::<Option<&str>>(&object.body, "description").map(drop),
         }
     }

@@ -3,8 +3,9 @@
 //!
 //! Sends nothing. The settings travel as JSON, in place of a token.
 
-use crate::{PreflightProblem, Secret, UserEnvironment};
+use quorate_adapter_contract::{PreflightProblem, Secret};
 use quorate_manifest::yaml::{self, YamlNode, YamlValue};
+use quorate_vendor_http::UserEnvironment;
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use std::fs;

@@ -1,9 +1,9 @@
 //! Refusals and pages of OpenStack's services. Each service has its own form.
 
-use crate::http::{
-    AnswerFormat, ApiDialect, ApiRefusal, QueryPairs, RateLimitReset, RefusalMeaning,
-};
 use quorate_model::call::ErrorClass;
+use quorate_vendor_http::http::{
+    ApiDialect, ApiRefusal, QueryPairs, RateLimitReset, RefusalMeaning, ResponseFormat,
+};
 use reqwest::Url;
 use serde_json::Value;
 
@@ -12,7 +12,7 @@ pub(super) const DIALECT: ApiDialect = ApiDialect {
     token_fix: "set a clouds.yaml in the provider's `credentials`, or select a cloud of your \
          clouds.yaml with OS_CLOUD, or source the openrc file of your project; Quorate uses only \
          the first of these that is set, and the user needs the role `member` in the project",
-    answers: AnswerFormat::Json,
+    answers: ResponseFormat::Json,
     refusal,
     meaning,
     next_page,

@@ -1,16 +1,17 @@
 //! Security groups: from rules to requests, and from answers to rules.
 
-use super::OpenStackAdapter;
-use super::parts::{begun, made, part_description, step};
-use super::ports::Port;
+use super::creation::{create_dependent, find_unfinished, retry_if_unknown};
+use super::ownership::{dependent_description, described_labels};
+use super::responses::Port;
 use super::services::{Services, services};
-use crate::cloud::{ApiChange, ApiObject, DesiredObject, FirewallRule};
-use crate::http::{FieldError, typed, typed_field, unless_missing};
-use crate::labels::{self, region_of};
+use super::{OpenStackAdapter, OpenStackApi};
+use crate::cloud::{ApiChange, ApiObject, DesiredObject, FirewallRule, VendorApi};
 use ipnet::IpNet;
+use quorate_adapter_contract::labels::{self, region_of};
 use quorate_model::call::{ApiError, ErrorClass};
+use quorate_vendor_http::http::{FieldError, unless_missing};
 use reqwest::Method;
-use serde::Deserialize;
+use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
@@ -24,10 +25,19 @@ struct Group {
     security_group_rules: Vec<Rule>,
 }
 
+/// A security group that is to be created.
+#[derive(Serialize, Deserialize)]
+pub(super) struct NewGroup {
+    name: String,
+    description: String,
+    /// The description that it has until it is finished.
+    dependent_description: String,
+    rules: BTreeSet<Allowed>,
+}
+
 /// What is null stands for all.
 #[derive(Deserialize)]
 struct Rule {
-    /// One that is only wanted has none yet.
     id: Option<String>,
     direction: String,
     ethertype: String,
@@ -39,7 +49,7 @@ struct Rule {
 }
 
 /// What a rule of a group allows, so that ours and Neutron's can be compared.
-#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 struct Allowed {
     inbound: bool,
     /// Empty for all.
@@ -176,43 +186,37 @@ pub(super) fn body(
     rules: &BTreeSet<FirewallRule>,
 ) -> Value {
     let (rules, region) = (Allowed::wanted(rules), region_of(&wanted.resource.id));
-    json!({
-        "name": wanted.name,
-        "description": labels::encode_word(wanted.labels),
-        "part": part_description(cloud.owner(), region),
-        "rules": rules.iter().map(|rule| rule.request("")).collect::<Vec<_>>(),
+    json!(NewGroup {
+        name: wanted.name.to_owned(),
+        description: labels::encode_word(wanted.labels),
+        dependent_description: dependent_description(cloud.owner(), region),
+        rules,
     })
 }
 
 /// Creates a group with its rules. Its own labels come last.
-pub(super) async fn create(cloud: &OpenStackAdapter, body: &Value) -> Result<Value, ApiError> {
+pub(super) async fn create(cloud: &OpenStackAdapter, new: &NewGroup) -> Result<Value, ApiError> {
     let Services { network: api, .. } = services(cloud).await?;
-    let path = "/security-groups";
-    let found: Vec<Value> = api.list(path, &[], "security_groups").await?;
-    let group: Group = match begun(cloud, found, body)? {
-        Some(group) => typed(&group)?,
+    let (of, label_map) = (&OpenStackApi::FIREWALLS, described_labels(&new.description));
+    let group: Group = match find_unfinished(api, of, cloud.owner(), &new.name, &label_map).await? {
+        Some(group) => group,
         None => {
-            let wanted = json!({"name": body["name"], "description": body["part"]});
-            let wanted = json!({ "security_group": wanted });
-            made(
-                api.change(Method::POST, path, Some(&wanted)).await,
-                "security_group",
-            )?
+            let fields = json!({"name": new.name, "description": new.dependent_description});
+            create_dependent(api, of, fields).await?
         }
     };
-    let wanted: Vec<Rule> = typed_field(body, "rules").expect("`body` wrote them");
-    let (id, wanted) = (&group.id, wanted.iter().map(Allowed::read).collect());
-    if let Some(change) = opening(id, &wanted, &existing(&group)?) {
+    let id = &group.id;
+    if let Some(change) = add_missing_rules(id, &new.rules, &existing(&group)?) {
         let ApiChange { method, path, body } = change;
-        step(api.change(method, &path, Some(&body)).await)?;
+        retry_if_unknown(api.change(method, &path, Some(&body)).await)?;
     }
-    let wanted = json!({"security_group": {"description": body["description"]}});
-    let path = format!("{path}/{id}");
+    let wanted = json!({"security_group": {"description": new.description}});
+    let path = format!("{}/{id}", of.path);
     api.change(Method::PUT, &path, Some(&wanted)).await
 }
 
 /// Creates the rules that are missing, all or none.
-fn opening(
+fn add_missing_rules(
     group: &str,
     wanted: &BTreeSet<Allowed>,
     existing: &BTreeMap<Allowed, &str>,
@@ -234,7 +238,9 @@ pub(super) fn changes(
 ) -> Result<Vec<ApiChange>, FieldError> {
     let group: Group = group.read()?;
     let (rules, existing) = (Allowed::wanted(rules), existing(&group)?);
-    let mut changes: Vec<_> = opening(&group.id, &rules, &existing).into_iter().collect();
+    let mut changes: Vec<_> = add_missing_rules(&group.id, &rules, &existing)
+        .into_iter()
+        .collect();
     let surplus = existing.iter().filter(|(rule, _)| !rules.contains(*rule));
     changes.extend(surplus.map(|(_, id)| ApiChange {
         method: Method::DELETE,
@@ -288,7 +294,7 @@ mod tests {
             .for_each(|entry| entry["id"] = json!("r"));
         let body =
             json!({"id": "g", "name": "g", "description": "", "security_group_rules": entries});
-        rules(&ApiObject::parse::<super::super::OpenStackApi>(body).unwrap()).unwrap()
+        rules(&ApiObject::parse::<OpenStackApi>(body).unwrap()).unwrap()
     }
 
     fn rule(protocol: &str, port: Option<&str>, peers: &[&str]) -> FirewallRule {

@@ -1,53 +1,42 @@
 //! Servers, each with a port and a public address that are created before it, so that a server is whole
 //! from its first moment.
 
+use super::creation::find_unfinished;
+use super::dependents::delete_if_there;
 use super::networks::public_network;
-use super::parts::{begun, delete_if_there, is_uuid, key_pair_name, metadata, part_description};
+use super::ownership::{dependent_description, key_pair_name, metadata};
 use super::ports::{
-    PORT, PUBLIC_PORT, delete_ports, floating_address, port, ports_without_addresses,
+    PORT, PUBLIC_PORT, ServerDependents, delete_floating_addresses, delete_ports,
+    ensure_floating_address, ensure_port,
 };
+use super::responses::{Server, is_uuid};
 use super::services::{Services, services};
-use super::{OpenStackAdapter, power};
-use crate::cloud::{ApiObject, MachineOrder, MachineView, ObjectFilter, VendorApi, ends_creation};
-use crate::http::{ApiRefusal, FieldError, Identified, Named, typed_field, unless_missing};
-use crate::labels;
+use super::{OpenStackAdapter, OpenStackApi, power};
+use crate::cloud::{
+    ApiObject, LabelMap, MachineOrder, MachineView, ObjectFilter, VendorApi, ends_creation,
+};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
+use quorate_adapter_contract::labels;
 use quorate_model::call::{ApiError, ErrorClass};
 use quorate_model::random::hash_name;
+use quorate_vendor_http::http::{ApiRefusal, FieldError, Identified, typed_field, unless_missing};
 use reqwest::Method;
-use serde::Deserialize;
+use serde::de::IgnoredAny;
+use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
-use std::collections::BTreeMap;
 use std::net::{IpAddr, Ipv4Addr};
 
-/// The fields of a server on which Quorate decides.
-#[derive(Deserialize)]
-pub(super) struct Server {
-    pub(super) id: String,
-    pub(super) status: String,
-    #[serde(rename = "OS-EXT-STS:task_state")]
-    pub(super) task: Option<String>,
-    #[serde(rename = "OS-SRV-USG:launched_at")]
-    pub(super) launched_at: Option<String>,
-    /// By the names of networks. Missing while the server's cell does not answer.
-    #[serde(default)]
-    addresses: BTreeMap<String, Vec<Address>>,
-    flavor: Option<ServerFlavor>,
-    /// Missing while it has no port.
-    #[serde(default)]
-    pub(super) security_groups: Vec<Named>,
-    fault: Option<Fault>,
-}
-
-#[derive(Deserialize)]
-struct ServerFlavor {
-    original_name: Option<String>,
-}
-
-#[derive(Deserialize)]
-struct Fault {
-    message: String,
+/// A server that is to be created.
+#[derive(Serialize, Deserialize)]
+pub(super) struct NewServer {
+    name: String,
+    labels: LabelMap,
+    /// The request for Nova, without the ports.
+    server: Value,
+    /// The id of its private network.
+    network: String,
+    dependents: ServerDependents,
 }
 
 #[derive(Deserialize)]
@@ -68,13 +57,6 @@ impl Image {
     pub(super) fn is_ready(&self) -> bool {
         self.status == "active"
     }
-}
-
-#[derive(Deserialize)]
-struct Address {
-    addr: IpAddr,
-    #[serde(rename = "OS-EXT-IPS:type")]
-    kind: Option<String>,
 }
 
 /// Reads a server. Nova lists addresses by the names of networks.
@@ -177,15 +159,22 @@ pub(super) async fn body(
     if !order.disks_gib.is_empty() {
         server["block_device_mapping_v2"] = disks(&image.id, order.disks_gib);
     }
-    if let Some(key) = &cloud.vendor().ssh_key {
-        let name = key_pair_name(cloud.owner(), order.region, hash_name(key));
+    let key = cloud.vendor().ssh_key.as_ref();
+    let key_name = key.map(|key| key_pair_name(cloud.owner(), order.region, hash_name(key)));
+    if let Some(name) = &key_name {
         server["key_name"] = json!(name);
     }
-    Ok(json!({
-        "server": server,
-        "network": order.network.id,
-        "groups": groups(cloud, order).await?,
-        "part": part_description(cloud.owner(), order.region),
+    let dependents = ServerDependents {
+        description: dependent_description(cloud.owner(), order.region),
+        groups: groups(cloud, order).await?,
+        key_name,
+    };
+    Ok(json!(NewServer {
+        name: order.machine.name.to_owned(),
+        labels: label_map,
+        server,
+        network: order.network.id.clone(),
+        dependents
     }))
 }
 
@@ -208,7 +197,7 @@ async fn groups(
     let mut groups = vec![order.firewall.id.clone()];
     let wanted = order.role_firewalls();
     if !wanted.is_empty() {
-        let of = super::OpenStackApi::FIREWALLS;
+        let of = OpenStackApi::FIREWALLS;
         let ours = cloud.search(&of, ObjectFilter::Ours).await?;
         let behind = ours.into_iter().filter(|group| {
             let labels = group.ownership.as_ref();
@@ -220,42 +209,53 @@ async fn groups(
 }
 
 /// Creates a server, after its port and its public address. If it cannot be made, these are deleted.
-pub(super) async fn create(cloud: &OpenStackAdapter, body: &Value) -> Result<Value, ApiError> {
-    let made = create_whole(cloud, body).await;
-    if made.as_ref().is_err_and(ends_creation) {
-        let name = body["server"]["name"].as_str().unwrap_or_default();
+pub(super) async fn create(cloud: &OpenStackAdapter, new: &NewServer) -> Result<Value, ApiError> {
+    let created = create_with_ports(cloud, new).await;
+    if created.as_ref().is_err_and(ends_creation) {
+        let name = &new.name;
         // What cannot be deleted now goes with the network.
-        if let Ok(ports) = ports_without_addresses(cloud, name).await {
+        if let Ok(ports) = delete_floating_addresses(cloud, name).await {
             let _ = delete_ports(cloud, &ports).await;
         }
     }
-    made
+    created
 }
 
-async fn create_whole(cloud: &OpenStackAdapter, body: &Value) -> Result<Value, ApiError> {
+async fn create_with_ports(cloud: &OpenStackAdapter, new: &NewServer) -> Result<Value, ApiError> {
     let public = public_network(cloud).await?;
     let Services { compute, .. } = services(cloud).await?;
-    let there: Vec<Value> = compute.list("/servers/detail", &[], "servers").await?;
+    let of = &OpenStackApi::MACHINES;
     // Nova would create a second server of the same name.
-    begun(cloud, there, &body["server"])?;
-    let name = body["server"]["name"].as_str().unwrap_or_default();
-    let port = port(cloud, body, &format!("{name}{PORT}"), &body["network"]).await?;
+    find_unfinished::<IgnoredAny>(compute, of, cloud.owner(), &new.name, &new.labels).await?;
+    let name = &new.name;
+    let port = ensure_port(
+        cloud,
+        &new.dependents,
+        &format!("{name}{PORT}"),
+        &new.network,
+    )
+    .await?;
     let mut networks = vec![json!({ "port": port })];
     if public.direct {
-        let outside = json!(public.id);
-        let port = self::port(cloud, body, &format!("{name}{PUBLIC_PORT}"), &outside).await?;
+        let port = ensure_port(
+            cloud,
+            &new.dependents,
+            &format!("{name}{PUBLIC_PORT}"),
+            &public.id,
+        )
+        .await?;
         networks.insert(0, json!({ "port": port }));
     } else {
-        floating_address(cloud, body, &port, public).await?;
+        ensure_floating_address(cloud, &new.dependents, &port, public).await?;
     }
-    let mut wanted = body["server"].clone();
+    let mut wanted = new.server.clone();
     wanted["networks"] = json!(networks);
     let wanted = json!({ "server": wanted });
-    let made = compute
+    let created = compute
         .change(Method::POST, "/servers", Some(&wanted))
         .await?;
     let Identified::<String> { id } =
-        typed_field(&made, "server").map_err(FieldError::after_change)?;
+        typed_field(&created, "server").map_err(FieldError::after_change)?;
     let path = format!("/servers/{id}");
     // The server exists, whatever happens from here on.
     let unknown = |error: ApiError| ApiError {
@@ -293,7 +293,7 @@ pub(super) async fn delete(
         || server.name.clone(),
         |labels| labels::object_name(&labels.id),
     );
-    let ports = ports_without_addresses(cloud, &name).await?;
+    let ports = delete_floating_addresses(cloud, &name).await?;
     delete_if_there(compute, &format!("/servers/{}", server.id)).await?;
     delete_ports(cloud, &ports).await?;
     Ok(Value::Null)

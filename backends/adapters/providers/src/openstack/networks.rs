@@ -3,18 +3,32 @@
 //! The description of a network has its address range after the labels, so that a list shows it
 //! without the subnets.
 
-use super::OpenStackAdapter;
-use super::parts::{begun, is_uuid, made, part_description, step};
-use super::ports::Port;
+use super::creation::{create_dependent, find_unfinished, retry_if_unknown};
+use super::ownership::{dependent_description, described_labels};
+use super::responses::{Port, is_uuid};
 use super::services::{Services, services};
-use crate::cloud::{ApiObject, DesiredObject};
-use crate::http::{FieldError, Identified, typed, typed_field};
-use crate::labels;
+use super::{OpenStackAdapter, OpenStackApi};
+use crate::cloud::{ApiCollection, ApiObject, DesiredObject, VendorApi};
 use ipnet::Ipv4Net;
+use quorate_adapter_contract::labels;
 use quorate_model::call::{ApiError, ErrorClass};
+use quorate_vendor_http::http::{FieldError, Identified, typed_field};
 use reqwest::Method;
-use serde::Deserialize;
+use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
+
+const SUBNETS: ApiCollection = ApiCollection::new("/subnets", "subnets", "subnet");
+const ROUTERS: ApiCollection = ApiCollection::new("/routers", "routers", "router");
+
+/// A private network that is to be created.
+#[derive(Serialize, Deserialize)]
+pub(super) struct NewNetwork {
+    name: String,
+    description: String,
+    /// The description that it has until it is finished, and that its dependent objects keep.
+    dependent_description: String,
+    cidr: Ipv4Net,
+}
 
 #[derive(Deserialize)]
 struct Network {
@@ -92,11 +106,11 @@ pub(super) fn body(
     region: &str,
     cidr: Ipv4Net,
 ) -> Value {
-    json!({
-        "name": wanted.name,
-        "description": description(wanted, &cidr.to_string()),
-        "part": part_description(cloud.owner(), region),
-        "cidr": cidr,
+    json!(NewNetwork {
+        name: wanted.name.to_owned(),
+        description: description(wanted, &cidr.to_string()),
+        dependent_description: dependent_description(cloud.owner(), region),
+        cidr,
     })
 }
 
@@ -106,23 +120,21 @@ pub(super) fn new_description(
     wanted: DesiredObject<'_>,
 ) -> Result<Option<Value>, FieldError> {
     let text = description(wanted, &cidr(network)?);
-    Ok((network.body["description"] != text).then(|| json!({"network": {"description": text}})))
+    let current: &str = typed_field(&network.body, "description")?;
+    Ok((current != text).then(|| json!({"network": {"description": text}})))
 }
 
 /// Creates a network with its subnet and router. Its own labels come last.
-pub(super) async fn create(cloud: &OpenStackAdapter, body: &Value) -> Result<Value, ApiError> {
+pub(super) async fn create(cloud: &OpenStackAdapter, new: &NewNetwork) -> Result<Value, ApiError> {
     let public = public_network(cloud).await?;
     let Services { network: api, .. } = services(cloud).await?;
-    let (name, part) = (&body["name"], &body["part"]);
-    let found: Vec<Value> = api.list("/networks", &[], "networks").await?;
-    let network: Network = match begun(cloud, found, body)? {
-        Some(network) => typed(&network)?,
+    let (of, label_map) = (&OpenStackApi::NETWORKS, described_labels(&new.description));
+    let found = find_unfinished(api, of, cloud.owner(), &new.name, &label_map).await?;
+    let network: Network = match found {
+        Some(network) => network,
         None => {
-            let wanted = json!({"network": {"name": name, "description": part}});
-            made(
-                api.change(Method::POST, "/networks", Some(&wanted)).await,
-                "network",
-            )?
+            let fields = json!({"name": new.name, "description": new.dependent_description});
+            create_dependent(api, of, fields).await?
         }
     };
     let id = network.id.as_str();
@@ -130,27 +142,23 @@ pub(super) async fn create(cloud: &OpenStackAdapter, body: &Value) -> Result<Val
         Some(subnet) => subnet.clone(),
         None => {
             let mut wanted = json!({
-                "name": name,
+                "name": new.name,
                 "network_id": id,
                 "ip_version": 4,
-                "cidr": body["cidr"],
+                "cidr": new.cidr,
             });
             if public.direct {
                 // The way out is the other interface.
                 wanted["gateway_ip"] = Value::Null;
             }
-            let wanted = json!({ "subnet": wanted });
-            made::<Identified>(
-                api.change(Method::POST, "/subnets", Some(&wanted)).await,
-                "subnet",
-            )?
-            .id
+            let subnet: Identified = create_dependent(api, &SUBNETS, wanted).await?;
+            subnet.id
         }
     };
     if !public.direct {
-        connect(cloud, body, id, &subnet, &public.id).await?;
+        connect(cloud, new, id, &subnet, &public.id).await?;
     }
-    let wanted = json!({"network": {"description": body["description"]}});
+    let wanted = json!({"network": {"description": new.description}});
     let path = format!("/networks/{id}");
     api.change(Method::PUT, &path, Some(&wanted)).await
 }
@@ -158,25 +166,23 @@ pub(super) async fn create(cloud: &OpenStackAdapter, body: &Value) -> Result<Val
 /// Connects a subnet with the public network, by a router of its own.
 async fn connect(
     cloud: &OpenStackAdapter,
-    body: &Value,
+    new: &NewNetwork,
     network: &str,
     subnet: &str,
     public: &str,
 ) -> Result<(), ApiError> {
     let Services { network: api, .. } = services(cloud).await?;
-    let found: Vec<Value> = api.list("/routers", &[], "routers").await?;
-    let router: Identified = match begun(cloud, found, body)? {
-        Some(router) => typed(&router)?,
+    let label_map = described_labels(&new.description);
+    let found = find_unfinished(api, &ROUTERS, cloud.owner(), &new.name, &label_map).await?;
+    let router: Identified = match found {
+        Some(router) => router,
         None => {
-            let wanted = json!({"router": {
-                "name": body["name"],
-                "description": body["part"],
+            let fields = json!({
+                "name": new.name,
+                "description": new.dependent_description,
                 "external_gateway_info": {"network_id": public},
-            }});
-            made(
-                api.change(Method::POST, "/routers", Some(&wanted)).await,
-                "router",
-            )?
+            });
+            create_dependent(api, &ROUTERS, fields).await?
         }
     };
     let id = router.id.as_str();
@@ -185,7 +191,7 @@ async fn connect(
     if !ports.iter().any(Port::is_interface) {
         let path = format!("/routers/{id}/add_router_interface");
         let wanted = json!({ "subnet_id": subnet });
-        step(api.change(Method::PUT, &path, Some(&wanted)).await)?;
+        retry_if_unknown(api.change(Method::PUT, &path, Some(&wanted)).await)?;
     }
     Ok(())
 }

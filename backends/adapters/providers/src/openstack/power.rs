@@ -2,7 +2,7 @@
 //!
 //! Nova keeps a status until a task has ended, and refuses other actions meanwhile.
 
-use super::machines::Server;
+use super::responses::Server;
 use crate::cloud::{ApiChange, MachinePower, PowerRequest};
 use quorate_model::call::MachineState;
 use reqwest::Method;
@@ -94,7 +94,7 @@ pub(super) fn of(server: &Server) -> MachinePower {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::http::typed;
+    use quorate_vendor_http::http::typed;
 
     #[test]
     fn each_status_has_its_state_and_its_action() {

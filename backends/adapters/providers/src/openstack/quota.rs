@@ -3,8 +3,8 @@
 use super::OpenStackAdapter;
 use super::machines::flavors;
 use super::services::{Services, services};
-use crate::PreflightProblem;
 use crate::cloud::QuotaNeed;
+use quorate_adapter_contract::PreflightProblem;
 use quorate_model::call::ApiError;
 use quorate_model::resource::{Resource, ResourceSpec};
 use serde::Deserialize;

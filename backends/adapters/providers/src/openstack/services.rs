@@ -1,15 +1,16 @@
 //! Keystone's tokens and catalogue, and a client for each service of one region.
 
 use super::account::Account;
-use super::answers::DIALECT;
+use super::dialect::DIALECT;
+use super::responses::if_readable;
 use super::{OpenStackAdapter, OpenStackApi};
-use crate::http::{
-    ApiBody, ApiClient, ApiRequest, ApiTimeouts, Authorize, ExpiringToken, FetchedToken,
-    SecretsInBody, TokenSource, WithHeader,
-};
-use crate::{BoxFuture, PreflightProblem, Secret};
 use jiff::Timestamp;
+use quorate_adapter_contract::{BoxFuture, PreflightProblem, Secret};
 use quorate_model::call::{ApiError, ErrorClass};
+use quorate_vendor_http::http::{
+    ApiBody, ApiClient, ApiRequest, ApiTimeouts, Authorize, ExpiringToken, FetchedToken,
+    Identified, SecretsInBody, TokenSource, WithHeader, typed_field,
+};
 use reqwest::Method;
 use reqwest::header::{HeaderName, HeaderValue};
 use serde::Deserialize;
@@ -53,6 +54,18 @@ struct Endpoint {
     region: Option<String>,
 }
 
+/// What Keystone says about a token.
+#[derive(Default, Deserialize)]
+#[serde(default)]
+struct Token {
+    #[serde(deserialize_with = "if_readable")]
+    issued_at: Option<String>,
+    #[serde(deserialize_with = "if_readable")]
+    expires_at: Option<String>,
+    #[serde(deserialize_with = "if_readable")]
+    project: Option<Identified>,
+}
+
 /// Fetches tokens with a password or an application credential.
 struct Keystone {
     api: ApiClient,
@@ -71,7 +84,7 @@ impl TokenSource for Keystone {
             };
             Ok(ExpiringToken {
                 token: Secret::new(token),
-                valid: validity(&answer.body["token"]),
+                valid: validity(&typed_field(&answer.body, "token").unwrap_or_default()),
             })
         })
     }
@@ -95,15 +108,16 @@ pub(super) async fn project(cloud: &OpenStackAdapter) -> Result<String, ApiError
     let body = cloud.vendor().account.token_request();
     let body = body.map_err(|setting| invalid(&setting))?;
     let answer = cloud.api().send(login(&body)).await?.body;
-    let id = answer["token"]["project"]["id"].as_str().map(str::to_owned);
+    let token: Token = typed_field(&answer, "token").unwrap_or_default();
+    let id = token.project.map(|project| project.id);
     id.ok_or_else(|| invalid("the token has no project"))
 }
 
 /// Both dates are the server's, so that a wrong clock here does no harm.
-fn validity(token: &Value) -> Duration {
-    let date = |name: &str| token[name].as_str()?.parse::<Timestamp>().ok();
-    let seconds = date("expires_at")
-        .zip(date("issued_at"))
+fn validity(token: &Token) -> Duration {
+    let date = |text: &Option<String>| text.as_ref()?.parse::<Timestamp>().ok();
+    let seconds = date(&token.expires_at)
+        .zip(date(&token.issued_at))
         .and_then(|(end, begin)| u64::try_from(end.as_second() - begin.as_second()).ok());
     seconds.map_or(VALID, Duration::from_secs)
 }
@@ -251,6 +265,7 @@ mod tests {
             "issued_at": "2026-12-21T10:00:00.000000Z",
             "expires_at": "2026-12-21T11:00:00.000000Z",
         });
+        let validity = |token: &Value| validity(&Token::deserialize(token).unwrap());
         assert_eq!(validity(&token), Duration::from_secs(3_600));
         assert_eq!(validity(&json!({})), VALID);
     }

@@ -1,0 +1,74 @@
+//! The fields of servers and ports on which Quorate decides.
+
+use quorate_vendor_http::http::{Named, or_empty};
+use serde::de::DeserializeOwned;
+use serde::{Deserialize, Deserializer};
+use serde_json::Value;
+use std::collections::BTreeMap;
+use std::net::IpAddr;
+
+/// The fields of a server on which Quorate decides.
+#[derive(Deserialize)]
+pub(super) struct Server {
+    pub(super) id: String,
+    pub(super) status: String,
+    #[serde(rename = "OS-EXT-STS:task_state")]
+    pub(super) task: Option<String>,
+    #[serde(rename = "OS-SRV-USG:launched_at")]
+    pub(super) launched_at: Option<String>,
+    /// By the names of networks. Missing while the server's cell does not answer.
+    #[serde(default)]
+    pub(super) addresses: BTreeMap<String, Vec<Address>>,
+    pub(super) flavor: Option<ServerFlavor>,
+    /// Missing while it has no port.
+    #[serde(default)]
+    pub(super) security_groups: Vec<Named>,
+    pub(super) fault: Option<Fault>,
+}
+
+#[derive(Deserialize)]
+pub(super) struct ServerFlavor {
+    pub(super) original_name: Option<String>,
+}
+
+#[derive(Deserialize)]
+pub(super) struct Fault {
+    pub(super) message: String,
+}
+
+#[derive(Deserialize)]
+pub(super) struct Address {
+    pub(super) addr: IpAddr,
+    #[serde(rename = "OS-EXT-IPS:type")]
+    pub(super) kind: Option<String>,
+}
+
+#[derive(Deserialize)]
+pub(super) struct Port {
+    pub(super) id: String,
+    #[serde(deserialize_with = "or_empty")]
+    pub(super) description: String,
+    pub(super) network_id: String,
+    pub(super) device_owner: String,
+    pub(super) security_groups: Vec<String>,
+}
+
+impl Port {
+    /// Whether it connects a router with a network. Routers of some clouds are distributed or have a standby.
+    pub(super) fn is_interface(&self) -> bool {
+        self.device_owner.starts_with("network:") && self.device_owner.contains("interface")
+    }
+}
+
+/// For `deserialize_with`: a value of another type counts as missing, and does not hide the other fields.
+pub(super) fn if_readable<'de, D: Deserializer<'de>, T: DeserializeOwned>(
+    from: D,
+) -> Result<Option<T>, D::Error> {
+    Ok(serde_json::from_value(Value::deserialize(from)?).ok())
+}
+
+/// Whether a name is an id.
+pub(super) fn is_uuid(name: &str) -> bool {
+    let allowed = |byte: u8| byte == b'-' || byte.is_ascii_hexdigit();
+    name.len() == 36 && name.bytes().all(allowed)
+}
