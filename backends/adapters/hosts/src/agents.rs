@@ -18,10 +18,19 @@ use std::time::Duration;
 const UPLOAD_LIMIT: Duration = Duration::from_secs(180);
 
 /// The title of an upload, and the name of its file.
-type AgentUpload = (&'static str, &'static str);
+pub(crate) struct AgentUpload {
+    pub(crate) title: &'static str,
+    pub(crate) file: &'static str,
+}
 
-pub(crate) const MESH_AGENT: AgentUpload = ("upload the mesh agent", "quorate");
-const FAILOVER_AGENT: AgentUpload = ("upload the failover agent", "quorate-failover");
+pub(crate) const MESH_AGENT: AgentUpload = AgentUpload {
+    title: "upload the mesh agent",
+    file: "quorate",
+};
+const FAILOVER_AGENT: AgentUpload = AgentUpload {
+    title: "upload the failover agent",
+    file: "quorate-failover",
+};
 
 impl<R: JobRunner> MachineAdapter<R> {
     /// The agent reads the spec as its settings.
@@ -90,7 +99,7 @@ impl<R: JobRunner> MachineAdapter<R> {
         &self,
         at: &RemoteMachine<'_, R>,
         job: MachineJob<'_>,
-        (title, file): AgentUpload,
+        AgentUpload { title, file }: AgentUpload,
     ) -> Result<JobOutput, ApiError> {
         let digest = self.agent_binary.as_deref().map(file_digest).transpose()?;
         let job = job.with("Q_AGENT", digest.clone().unwrap_or_default());

@@ -1,4 +1,4 @@
-//! The packet filter of a machine: the chains of its own table, in the words of nft.
+//! The host firewall of a machine: the chains of its own table, in the words of nft.
 //!
 //! Makes text from a spec. Does not know how it is loaded. The ports of ssh are `$ssh`, because only
 //! the machine knows them.
@@ -26,7 +26,7 @@ const POD_INTERFACES: [&str; 9] = [
 /// Packets are filtered before addresses are translated: the port of a service on a node leads to a
 /// pod, which may be on another machine.
 #[must_use]
-pub(crate) fn filter_rules(mesh_port: u16, access: &MachineAccess) -> String {
+pub(crate) fn firewall_rules(mesh_port: u16, access: &MachineAccess) -> String {
     let Some(dropped) = dropped(&access.filter) else {
         return String::new();
     };
@@ -135,7 +135,7 @@ mod tests {
     use quorate_model::resource::{ClusterPorts, OpenPort};
 
     #[test]
-    fn filter_rules_open_what_the_spec_opens() {
+    fn firewall_rules_open_what_the_spec_opens() {
         let office = vec![
             "192.0.2.0/24".parse().unwrap(),
             "10.0.0.0/8".parse().unwrap(),
@@ -159,7 +159,7 @@ mod tests {
                 .to_vec(),
             ..MachineAccess::default()
         };
-        let text = filter_rules(51_820, &access);
+        let text = firewall_rules(51_820, &access);
         for rule in [
             "udp dport 51820 accept",
             "ip saddr { 192.0.2.0/24, 10.0.0.0/8 } tcp dport $ssh accept",
@@ -174,7 +174,7 @@ mod tests {
                 "{rule}: {text}"
             );
         }
-        let plain = filter_rules(51_820, &MachineAccess::default());
+        let plain = firewall_rules(51_820, &MachineAccess::default());
         assert!(
             plain.contains(" tcp dport $ssh accept\n        drop\n"),
             "{plain}"
@@ -182,12 +182,12 @@ mod tests {
     }
 
     #[test]
-    fn filter_rules_follow_the_switches_of_the_manifest() {
+    fn firewall_rules_follow_the_switches_of_the_manifest() {
         let metadata = MachineAccess {
             metadata: true,
             ..MachineAccess::default()
         };
-        assert!(!filter_rules(1, &metadata).contains("169.254"));
+        assert!(!firewall_rules(1, &metadata).contains("169.254"));
         for filter in [
             PacketFilter::Off,
             PacketFilter::Later,
@@ -197,7 +197,7 @@ mod tests {
                 filter,
                 ..MachineAccess::default()
             };
-            assert_eq!(filter_rules(1, &open), "", "{open:?}");
+            assert_eq!(firewall_rules(1, &open), "", "{open:?}");
         }
     }
 
@@ -235,7 +235,7 @@ mod tests {
             return;
         }
         // The server of this test stands in for the service.
-        let rules = filter_rules(51_820, &MachineAccess::default());
+        let rules = firewall_rules(51_820, &MachineAccess::default());
         let rules = rules
             .replace("169.254.169.254", "192.0.2.254")
             .replace("$ssh", "22");
@@ -257,11 +257,11 @@ mod tests {
             ]),
             ..MachineAccess::default()
         };
-        let text = filter_rules(51_820, &own);
+        let text = firewall_rules(51_820, &own);
         let last = "tcp dport 2379-2380 drop\n        udp dport 8472 drop\n    }\n}";
         assert!(text.ends_with(last), "{text}");
         // What is open is the same as on a closed machine.
-        let closed = filter_rules(51_820, &MachineAccess::default());
+        let closed = firewall_rules(51_820, &MachineAccess::default());
         let (open, _) = text.split_once("        tcp dport 2379").unwrap();
         assert!(closed.starts_with(open), "{closed}");
     }

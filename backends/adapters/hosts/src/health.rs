@@ -4,7 +4,7 @@
 
 use crate::job::JobRunner;
 use crate::links;
-use crate::routes::{Detours, parse_detour};
+use crate::routes::{Relays, parse_relay};
 use crate::{LIMIT, MachineAdapter, MachineJob};
 use quorate_model::call::ApiError;
 use quorate_model::mesh::MeshPeer;
@@ -22,7 +22,7 @@ const PING_OVERHEAD: u16 = 28;
 pub struct LinkHealth {
     /// The peer's machine.
     pub machine: ResourceId,
-    /// The time since the last handshake. None: there was none, or the two peers use a hub. A
+    /// The time since the last handshake. None: there was none, or the two peers use a relay node. A
     /// tunnel in use has a handshake every 2 minutes; an idle one has not.
     pub handshake_age: Option<Duration>,
     /// Bytes received from it.
@@ -35,7 +35,7 @@ pub struct LinkHealth {
     pub ping_large_ok: Option<bool>,
     /// The average round trip of small packets.
     pub rtt: Option<Duration>,
-    /// The hub, if the failover agent has set a detour around their tunnel. Between NATs any hub is as good as another.
+    /// The relay node, if the failover agent routes around their tunnel. Between NATs, any relay node will do.
     pub detour: Option<ResourceId>,
 }
 
@@ -78,7 +78,7 @@ fn peer_health(peer: &MeshPeer, all: &[&MeshPeer], output: &str) -> LinkHealth {
     let now: Option<u64> = facts("now").next().and_then(|now| now.parse().ok());
     let key = peer.key.to_string();
     let live = facts("live-peer")
-        .filter_map(links::parse_live_peer)
+        .filter_map(links::parse_active_peer)
         .find(|live| live.key == key);
     let shaken = live
         .as_ref()
@@ -90,11 +90,12 @@ fn peer_health(peer: &MeshPeer, all: &[&MeshPeer], output: &str) -> LinkHealth {
     let ping = ping.find(|words| words.len() == 4 && words[0] == address);
     let got = |place: usize| ping.as_ref().map(|words| words[place] != "0");
     let rtt_ms: Option<f64> = ping.as_ref().and_then(|words| words[3].parse().ok());
-    let detours: Detours = facts("detour").filter_map(parse_detour).collect();
-    let hub = detours.get(&peer.address).filter(|_| live.is_some());
-    let hub = hub.and_then(|hub| all.iter().find(|it| it.address == *hub));
+    let relays: Relays = facts("detour").filter_map(parse_relay).collect();
+    let relay_node = relays.get(&peer.address).filter(|_| live.is_some());
+    let relay_node =
+        relay_node.and_then(|relay_node| all.iter().find(|it| it.address == *relay_node));
     LinkHealth {
-        detour: hub.map(|hub| hub.machine.clone()),
+        detour: relay_node.map(|relay_node| relay_node.machine.clone()),
         machine: peer.machine.clone(),
         handshake_age: age.map(Duration::from_secs),
         rx: live.as_ref().map_or(0, |live| live.received),

@@ -1,6 +1,6 @@
 //! Installs and removes resources on a machine, with one or more jobs for each kind.
 
-use crate::kubernetes;
+use crate::egress::with_egress;
 use crate::machine::RemoteMachine;
 use crate::scripts::{
     ACCESS, EGRESS, FAILOVER_LIB, HAPROXY_LIB, INSTALL_HAPROXY, MARK_PREPARED, MESH_DOWN, MESH_UP,
@@ -9,9 +9,9 @@ use crate::scripts::{
     STANDBY_LIB,
 };
 use crate::{
-    JobRunner, LIMIT, MachineAdapter, MachineJob, PREPARE_LIMIT, haproxy, links, unsupported_call,
+    JobRunner, LIMIT, MachineAdapter, MachineJob, PREPARE_LIMIT, haproxy, kubernetes, links,
+    unsupported_call,
 };
-use quorate_manifest::manifest::Egress;
 use quorate_model::call::{ApiError, Call, CallResult, ErrorClass, Reply};
 use quorate_model::graph::internal_api_name;
 use quorate_model::mesh::{links_fingerprint, tunnels};
@@ -163,14 +163,6 @@ impl<R: JobRunner> MachineAdapter<R> {
         at.run(job).await?;
         Ok(Reply::Done)
     }
-}
-
-/// Adds the arguments of `egress.sh`.
-pub(crate) fn with_egress(job: MachineJob<'static>, egress: &Egress) -> MachineJob<'static> {
-    let resolvers: Vec<_> = egress.resolvers.iter().map(ToString::to_string).collect();
-    job.with("Q_HTTP_PROXY", egress.proxy.clone().unwrap_or_default())
-        .with("Q_NO_PROXY", egress.no_proxy.join(","))
-        .with("Q_RESOLVERS", resolvers.join(" "))
 }
 
 /// Sets the peers of a machine.

@@ -3,7 +3,7 @@
 //! The scripts in `scripts/` do the work. kubeadm runs later, from another crate.
 
 use crate::containerd::ContainerdVersions;
-use crate::install::with_egress;
+use crate::egress::with_egress;
 use crate::machine::RemoteMachine;
 use crate::package_source::{Binaries, PackageSource};
 use crate::scripts::{

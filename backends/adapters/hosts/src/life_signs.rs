@@ -28,7 +28,7 @@ pub(crate) async fn handshakes<R: JobRunner>(at: &RemoteMachine<'_, R>) -> CallR
 pub(crate) fn handshake_ages(output: &str) -> Vec<(MeshKey, Span)> {
     let facts = |name| output.lines().filter_map(move |it| it.strip_prefix(name));
     let now: Option<u64> = facts("now ").next().and_then(|now| now.parse().ok());
-    let peers = facts("live-peer ").filter_map(links::parse_live_peer);
+    let peers = facts("live-peer ").filter_map(links::parse_active_peer);
     let ages = peers.filter(|it| it.handshake_s > 0).filter_map(|peer| {
         let seconds = u32::try_from(now?.saturating_sub(peer.handshake_s)).ok()?;
         Some((peer.key.parse().ok()?, Span::from_secs(seconds.into())))

@@ -61,7 +61,7 @@ pub(crate) fn read_links(list: &str) -> Option<(u64, LinkPeers)> {
 
 /// A peer in the output of `wg show quorate0 dump`.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct LivePeer {
+pub(crate) struct ActivePeer {
     pub(crate) key: String,
     /// Whether it has a preshared key. Quorate sets none, so such a peer cannot be reached.
     pub(crate) preshared: bool,
@@ -76,7 +76,7 @@ pub(crate) struct LivePeer {
 
 /// Reads a line: key, preshared key, endpoint, addresses, last handshake, bytes received, bytes
 /// sent, keepalive.
-pub(crate) fn parse_live_peer(line: &str) -> Option<LivePeer> {
+pub(crate) fn parse_active_peer(line: &str) -> Option<ActivePeer> {
     let words: Vec<_> = line.split('\t').collect();
     let [
         key,
@@ -92,7 +92,7 @@ pub(crate) fn parse_live_peer(line: &str) -> Option<LivePeer> {
         return None;
     };
     let allowed = allowed.split(',').filter(|net| *net != "(none)");
-    Some(LivePeer {
+    Some(ActivePeer {
         key: key.to_owned(),
         preshared: preshared != "(none)",
         peer: LinkPeer {
@@ -164,7 +164,7 @@ mod tests {
     fn parse_live_peer_reads_wg_dump() {
         let line =
             "KEY=\t(none)\t192.0.2.1:51820\t10.88.0.1/32,10.88.0.9/32\t1700000000\t3\t4\toff";
-        let live = parse_live_peer(line).unwrap();
+        let live = parse_active_peer(line).unwrap();
         assert_eq!(
             (live.handshake_s, live.received, live.sent),
             (1_700_000_000, 3, 4)
@@ -172,8 +172,8 @@ mod tests {
         assert_eq!(live.peer.allowed.len(), 2);
         assert!(!live.preshared);
         let none = "KEY=\tSECRET=\t(none)\t(none)\t0\t0\t0\t25";
-        let none = super::parse_live_peer(none).unwrap();
+        let none = super::parse_active_peer(none).unwrap();
         assert!(none.preshared && none.peer.allowed.is_empty());
-        assert_eq!(super::parse_live_peer("quorate0\tx"), None);
+        assert_eq!(super::parse_active_peer("quorate0\tx"), None);
     }
 }

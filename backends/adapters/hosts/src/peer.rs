@@ -4,7 +4,7 @@
 //! unless a job confirms them over a new connection.
 
 use crate::agents::MESH_AGENT;
-use crate::filter::{client_ports, filter_rules, inside_interfaces};
+use crate::firewall::{client_ports, firewall_rules, inside_interfaces};
 use crate::machine::RemoteMachine;
 use crate::scripts::{
     ACCESS, CONFIRM_ACCESS, INSTALL_PEER, MESH_DOWN, MESH_UP, OTHER_CLUSTER, OTHER_FIREWALLS,
@@ -60,7 +60,7 @@ fn peer_job(
         .with("Q_PORT", port.to_string())
         .with("Q_MTU", mtu.to_string())
         .with("Q_UP", job::standalone_script(&[MESH_UP, "mesh_up"]))
-        .with("Q_RULES", filter_rules(*port, access))
+        .with("Q_RULES", firewall_rules(*port, access))
         .with("Q_INSIDE", inside_interfaces(access, cni).to_owned())
         .with("Q_CLIENTS", client_ports(access))
         .with("Q_LATER", yes(access.filter == PacketFilter::Later))

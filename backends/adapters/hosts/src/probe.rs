@@ -2,8 +2,8 @@
 //!
 //! A resource that does not work as it was installed has the fingerprint 0.
 
-use crate::links::{self, LivePeer};
-use crate::routes::{MeshRoutes, parse_detour};
+use crate::links::{self, ActivePeer};
+use crate::routes::{MeshRoutes, parse_relay};
 use quorate_model::call::{MachineReport, StateSerial};
 use quorate_model::resource::{Kind, NodeSettings};
 use std::collections::BTreeMap;
@@ -201,26 +201,26 @@ impl<'a> ProbeFacts<'a> {
     }
 
     /// The fingerprint of the stored list, if the interface has exactly its peers and routes, with the
-    /// detours of the failover agent.
+    /// relays of the failover agent.
     fn links_print(&self) -> u64 {
         let list = self.all("links").join("\n");
         let Some((fingerprint, mut wanted)) = links::read_links(&list) else {
             return 0;
         };
-        let live: Option<Vec<LivePeer>> = self
+        let live: Option<Vec<ActivePeer>> = self
             .all("live-peer")
             .iter()
-            .map(|l| links::parse_live_peer(l))
+            .map(|l| links::parse_active_peer(l))
             .collect();
         let Some(live) = live else { return 0 };
         let routes = self.all("live-route");
         let routed = |net: &String| routes.contains(&net.strip_suffix("/32").unwrap_or(net));
         let is_routed = wanted.values().flat_map(|peer| &peer.allowed).all(routed);
-        let detours = self
+        let relays = self
             .all("detour")
             .iter()
-            .filter_map(|line| parse_detour(line));
-        let allowed = MeshRoutes::read(&list).map(|routes| routes.allowed(&detours.collect()));
+            .filter_map(|line| parse_relay(line));
+        let allowed = MeshRoutes::read(&list).map(|routes| routes.allowed(&relays.collect()));
         for (key, allowed) in allowed.into_iter().flatten() {
             wanted.entry(key).and_modify(|peer| peer.allowed = allowed);
         }

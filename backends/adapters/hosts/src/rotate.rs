@@ -149,7 +149,7 @@ impl Rotation {
             (RotationPhase::Announcing, RotationAction::Announce) => self.announced(step, answer),
             (RotationPhase::Switching, RotationAction::Switch) => self.switched(answer),
             (RotationPhase::KeyUnknown { change, asked, why }, RotationAction::QueryKey) => {
-                self.key_queried((change, asked), why, answer)
+                self.key_queried(change, asked, why, answer)
             }
             (RotationPhase::Moving, RotationAction::MoveAddresses) => self.moved(answer),
             (RotationPhase::Checking { asked }, RotationAction::CheckHandshake) => {

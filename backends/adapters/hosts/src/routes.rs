@@ -1,17 +1,17 @@
-//! Which tunnel leads to which machine, with and without detours. The failover agent sets this, and an
+//! Which tunnel leads to which machine, with and without relays. The failover agent sets this, and an
 //! observation compares the interface with it.
 
 use crate::links::read_links;
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::Ipv4Addr;
 
-/// The hub for each machine to which traffic takes a detour, by mesh addresses.
-pub type Detours = BTreeMap<Ipv4Addr, Ipv4Addr>;
+/// The relay node for each machine to which traffic is relayed, by mesh addresses.
+pub type Relays = BTreeMap<Ipv4Addr, Ipv4Addr>;
 
 /// WireGuard's allowed addresses, by public key.
 pub type AllowedAddresses = BTreeMap<String, BTreeSet<String>>;
 
-/// A second address of a machine, in a reserved range (RFC 1112). It stays with the direct tunnel during a detour,
+/// A second address of a machine, in a reserved range (RFC 1112). It stays with the direct tunnel during a relay,
 /// so that pings show when the tunnel works again.
 #[must_use]
 pub fn tunnel_address(machine: Ipv4Addr) -> Ipv4Addr {
@@ -19,10 +19,10 @@ pub fn tunnel_address(machine: Ipv4Addr) -> Ipv4Addr {
     Ipv4Addr::new(254, b, c, d)
 }
 
-/// From a line of the agent's file: a machine, and its hub.
-pub(crate) fn parse_detour(line: &str) -> Option<(Ipv4Addr, Ipv4Addr)> {
-    let (to, hub) = line.split_once(' ')?;
-    Some((to.parse().ok()?, hub.parse().ok()?))
+/// From a line of the agent's file: a machine, and its relay node.
+pub(crate) fn parse_relay(line: &str) -> Option<(Ipv4Addr, Ipv4Addr)> {
+    let (to, relay_node) = line.split_once(' ')?;
+    Some((to.parse().ok()?, relay_node.parse().ok()?))
 }
 
 /// The other machines in the stored links of one.
@@ -33,7 +33,7 @@ pub struct MeshRoutes(BTreeMap<Ipv4Addr, Route>);
 struct Route {
     /// That of the tunnel.
     key: String,
-    /// The tunnel ends at this machine, and not at a hub between NATs.
+    /// The tunnel ends at this machine, and not at a relay node between NATs.
     is_direct: bool,
     /// Its own address, and that of its pods.
     networks: Vec<String>,
@@ -76,13 +76,15 @@ impl MeshRoutes {
 
     /// What each tunnel carries.
     #[must_use]
-    pub fn allowed(&self, detours: &Detours) -> AllowedAddresses {
+    pub fn allowed(&self, relays: &Relays) -> AllowedAddresses {
         let mut allowed = AllowedAddresses::new();
         for (address, route) in &self.0 {
-            let hub = detours.get(address).and_then(|hub| self.0.get(hub));
-            let used = allowed.entry(hub.unwrap_or(route).key.clone());
+            let relay_node = relays
+                .get(address)
+                .and_then(|relay_node| self.0.get(relay_node));
+            let used = allowed.entry(relay_node.unwrap_or(route).key.clone());
             used.or_default().extend(route.networks.iter().cloned());
-            if hub.is_some() && route.is_direct {
+            if relay_node.is_some() && route.is_direct {
                 let unused = allowed.entry(route.key.clone()).or_default();
                 unused.insert(format!("{}/32", tunnel_address(*address)));
             }
@@ -99,7 +101,7 @@ mod tests {
     use quorate_model::resource::ResourceId;
 
     #[test]
-    fn a_detour_moves_a_machine_with_its_pods() {
+    fn a_relay_moves_a_machine_with_its_pods() {
         let address = |n| Ipv4Addr::new(10, 88, 0, n);
         // 1 and 2 are behind different NATs.
         let peers = [1, 2, 3, 4].map(|n| MeshPeer {
@@ -120,7 +122,7 @@ mod tests {
         assert!(routes.machines().eq(machines));
         let stored = read_links(&list).unwrap().1.into_iter();
         let stored: AllowedAddresses = stored.map(|(key, peer)| (key, peer.allowed)).collect();
-        assert_eq!(routes.allowed(&Detours::new()), stored);
+        assert_eq!(routes.allowed(&Relays::new()), stored);
         let allowed = routes.allowed(&[2, 3].map(|n| (address(n), address(4))).into());
         let of = |n| Vec::from_iter(allowed[&MeshKey([n; 32]).to_string()].clone()).join(" ");
         assert_eq!(of(3), "254.88.0.3/32");

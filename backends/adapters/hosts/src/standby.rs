@@ -1,5 +1,6 @@
 //! Installs Quorate on a machine as a standby, with the folder that the user has made for it.
 
+use crate::agents::AgentUpload;
 use crate::machine::RemoteMachine;
 use crate::scripts::{INSTALL_STANDBY, STANDBY_LIB};
 use crate::{JobRunner, MachineAdapter, MachineJob, PREPARE_LIMIT};
@@ -142,8 +143,15 @@ impl<R: JobRunner> MachineAdapter<R> {
             input: archive.as_ref().map(NamedTempFile::path),
             ..job
         };
-        self.run_with_agent(at, job, ("upload the standby", "quorate-standby"))
-            .await?;
+        self.run_with_agent(
+            at,
+            job,
+            AgentUpload {
+                title: "upload the standby",
+                file: "quorate-standby",
+            },
+        )
+        .await?;
         Ok(Reply::Done)
     }
 }

@@ -52,12 +52,12 @@ pub(crate) fn is_object_name(name: &str) -> bool {
 
 /// The token of the agent's ServiceAccount, and the CA certificates of the cluster.
 #[derive(serde::Serialize, serde::Deserialize)]
-pub(crate) struct Credentials {
+pub(crate) struct ServiceAccountToken {
     pub(crate) token: String,
     pub(crate) ca: String,
 }
 
-impl Credentials {
+impl ServiceAccountToken {
     pub(crate) fn read() -> io::Result<Self> {
         let text = std::fs::read(CREDENTIALS).ok();
         let found = text.and_then(|text| serde_json::from_slice(&text).ok());
@@ -78,7 +78,7 @@ impl Credentials {
 
 /// A client with the agent's own identity.
 pub(crate) async fn connect(own: Ipv4Addr) -> io::Result<Client> {
-    let Credentials { token, ca } = Credentials::read()?;
+    let ServiceAccountToken { token, ca } = ServiceAccountToken::read()?;
     let cluster = json!({"server": server(own), "certificate-authority-data": BASE64.encode(ca)});
     let kubeconfig = serde_json::from_value(json!({
         "clusters": [{"name": "own", "cluster": cluster}],
@@ -138,7 +138,8 @@ pub(crate) async fn pods_on(client: &Client, node: &str) -> io::Result<Vec<Pod>>
 /// One attempt. Returns whether it has made the change: another control plane may have been faster.
 pub(crate) async fn send(
     client: &Client,
-    (method, path): (Method, &str),
+    method: Method,
+    path: &str,
     body: &Value,
 ) -> io::Result<bool> {
     let content_type = match method {

@@ -1,13 +1,13 @@
 //! The loop around the agent's decisions.
 
 use crate::connections::{self, DeadEnds};
+use crate::exchange::{self, AgentMessage, WithdrawnPods};
 use crate::ping::Pinger;
-use crate::reports::{self, Report, WithdrawnPods};
 use crate::situation::Situation;
 use crate::system::{ErrorLog, Stored, list};
 use crate::{endpoints, evictions, leaders, services, tunnels};
 use quorate_failover::{FailoverAgent, MachineState, TICK_MS};
-use quorate_hosts::{Detours, tunnel_address};
+use quorate_hosts::{Relays, tunnel_address};
 use quorate_model::graph::FAILOVER_PORT;
 use std::collections::{BTreeMap, BTreeSet};
 use std::convert::Infallible;
@@ -43,7 +43,7 @@ struct Driver {
     /// What `endpoints` and `leaders` say.
     withdrawn: [watch::Receiver<WithdrawnPods>; 2],
     situation: watch::Sender<Situation>,
-    detours: watch::Sender<Detours>,
+    relays: watch::Sender<Relays>,
     dead_ends: watch::Sender<DeadEnds>,
 }
 
@@ -53,7 +53,7 @@ struct Driver {
 /// Quorate has not set it up on this machine, or it cannot open its sockets.
 pub async fn run() -> io::Result<Infallible> {
     let stored = Stored::read()?;
-    let listener = reports::listen(stored.settings.address, FAILOVER_PORT).await?;
+    let listener = exchange::listen(stored.settings.address, FAILOVER_PORT).await?;
     let pinger = Pinger::open()?;
     let mut tasks = JoinSet::new();
     let mut driver = Driver::start(stored, &mut tasks);
@@ -68,7 +68,7 @@ pub async fn run() -> io::Result<Infallible> {
                 let direct = messages.direct_pings.into_iter().map(tunnel_address);
                 pinger.send(messages.pings.into_iter().chain(direct));
                 for agent in messages.questions {
-                    questions.spawn(reports::ask(agent, FAILOVER_PORT));
+                    questions.spawn(exchange::ask(agent, FAILOVER_PORT));
                 }
                 driver.publish();
             }
@@ -103,7 +103,7 @@ impl Driver {
             withdrawn_by_others: BTreeMap::new(),
             withdrawn: [of_endpoints.subscribe(), of_leaders.subscribe()],
             situation: watch::Sender::default(),
-            detours: watch::Sender::default(),
+            relays: watch::Sender::default(),
             dead_ends: watch::Sender::default(),
         };
         let own = stored.settings.address;
@@ -114,7 +114,7 @@ impl Driver {
         tasks.spawn(leaders::keep(stored.clone(), situation.clone(), of_leaders));
         tasks.spawn(evictions::keep(stored, situation));
         tasks.spawn(services::keep(driver.shared.subscribe()));
-        tasks.spawn(tunnels::keep(driver.detours.subscribe()));
+        tasks.spawn(tunnels::keep(driver.relays.subscribe()));
         tasks.spawn(connections::keep(driver.dead_ends.subscribe()));
         driver
     }
@@ -129,8 +129,8 @@ impl Driver {
         }
         self.shared.send_replace(stored.clone());
         self.stored = stored;
-        // New links have ended all detours.
-        self.detours.send_if_modified(|it| !it.is_empty());
+        // New links have ended all relays.
+        self.relays.send_if_modified(|it| !it.is_empty());
     }
 
     /// Without failover an agent only serves load balancers, once it has taken back what it did before.
@@ -141,7 +141,7 @@ impl Driver {
             && self.removed.is_empty()
             && self.lost.is_empty()
             && self.situation.borrow().states.is_empty()
-            && self.detours.borrow().is_empty())
+            && self.relays.borrow().is_empty())
     }
 
     fn peers(&self) -> impl Iterator<Item = Ipv4Addr> {
@@ -149,8 +149,8 @@ impl Driver {
     }
 
     fn ping_answered(&mut self, from: Ipv4Addr) {
-        let detours = self.detours.borrow();
-        match detours.keys().find(|it| tunnel_address(**it) == from) {
+        let relays = self.relays.borrow();
+        match relays.keys().find(|it| tunnel_address(**it) == from) {
             Some(machine) => self.agent.direct_ping_answered(*machine),
             None => self.agent.ping_answered(from),
         }
@@ -158,15 +158,15 @@ impl Driver {
 
     fn answer(&mut self, stream: TcpStream, from: SocketAddr) {
         if self.peers().any(|peer| peer == from.ip()) {
-            let report = Report {
+            let report = AgentMessage {
                 machines: self.agent.answer(),
                 withdrawn: self.own_withdrawn(),
             };
-            tokio::spawn(reports::send(stream, report));
+            tokio::spawn(exchange::send(stream, report));
         }
     }
 
-    fn reported(&mut self, from: Ipv4Addr, report: Report) {
+    fn reported(&mut self, from: Ipv4Addr, report: AgentMessage) {
         self.agent.reported(from, report.machines);
         if self.stored.settings.witnesses.contains(&from) {
             self.withdrawn_by_others.insert(from, report.withdrawn);
@@ -187,7 +187,7 @@ impl Driver {
         self.withdrawn_by_others
             .retain(|from, _| has_loss && agent.state_of(*from) == MachineState::Answers);
         update(&self.situation, self.find_situation());
-        update(&self.detours, agent.detours().collect());
+        update(&self.relays, agent.detours().collect());
         update(&self.dead_ends, self.find_dead_ends());
     }
 

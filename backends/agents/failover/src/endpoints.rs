@@ -9,8 +9,8 @@ mod slice;
 pub(crate) mod webhook;
 
 use crate::api::{self, cached};
+use crate::exchange::WithdrawnPods;
 use crate::readiness::not_ready;
-use crate::reports::WithdrawnPods;
 use crate::situation::{Share, Situation};
 use crate::system::{ErrorLog, Intent};
 use crate::writes::{PatchSequence, Writer};

@@ -55,7 +55,7 @@ pub(crate) async fn evict(client: &kube::Client, pod: &Pod) -> io::Result<()> {
     let (namespace, name) = (pod.namespace().unwrap_or_default(), pod.name_any());
     let path = format!("/api/v1/namespaces/{namespace}/pods/{name}");
     let options = json!({"preconditions": {"resourceVersion": pod.resource_version()}});
-    if api::send(client, (Method::DELETE, &path), &options).await? {
+    if api::send(client, Method::DELETE, &path, &options).await? {
         eprintln!("{namespace}/{name} is evicted from a lost node");
     }
     Ok(())

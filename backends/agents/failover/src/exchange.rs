@@ -23,7 +23,7 @@ pub(crate) type WithdrawnPods = BTreeMap<Ipv4Addr, BTreeSet<Ipv4Addr>>;
 
 /// Agents of different releases exchange it: add fields only with a default.
 #[derive(Debug, Serialize, Deserialize)]
-pub(crate) struct Report {
+pub(crate) struct AgentMessage {
     pub(crate) machines: AgentReport,
     pub(crate) withdrawn: WithdrawnPods,
 }

@@ -33,7 +33,7 @@ async fn delete() -> io::Result<()> {
         "validatingadmissionpolicybindings",
     ] {
         let path = format!("/apis/admissionregistration.k8s.io/v1/{plural}/quorate-avoided-pods");
-        api::send(&client, (Method::DELETE, &path), &json!({})).await?;
+        api::send(&client, Method::DELETE, &path, &json!({})).await?;
     }
     INTENT.remove()
 }

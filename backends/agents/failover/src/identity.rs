@@ -3,7 +3,7 @@
 //! It keeps the agent's ServiceAccount and ClusterRole, stores a token for the agent, and serves the webhook. It runs in a
 //! unit of its own and listens only on loopback, so the agent, which talks to every machine, can be confined.
 
-use crate::api::{self, Credentials};
+use crate::api::{self, ServiceAccountToken};
 use crate::endpoints::webhook;
 use crate::former_policy;
 use crate::system::{ErrorLog, Stored};
@@ -62,7 +62,7 @@ async fn round(set_up: &mut Option<(Instant, bool)>) -> io::Result<()> {
     );
     let ca = std::fs::read_to_string(webhook::CA)?;
     if set_up.is_some_and(|(at, was_witness)| at.elapsed() < RENEWAL && was_witness == is_witness)
-        && Credentials::read().is_ok_and(|it| it.ca == ca)
+        && ServiceAccountToken::read().is_ok_and(|it| it.ca == ca)
         && !is_refused(&api::connect(own).await?, is_witness).await
     {
         return Ok(());
@@ -74,7 +74,7 @@ async fn round(set_up: &mut Option<(Instant, bool)>) -> io::Result<()> {
         false => webhook::unregister(&admin).await?,
     }
     let token = new_token(&admin).await?;
-    Credentials { token, ca }.store()?;
+    ServiceAccountToken { token, ca }.store()?;
     *set_up = Some((Instant::now(), is_witness));
     Ok(())
 }
@@ -121,7 +121,7 @@ fn objects() -> Vec<ObjectPatch> {
     let rbac = |kind: &str, mut body: Value| {
         body["apiVersion"] = json!(format!("{RBAC}/v1"));
         let plural = kind.to_lowercase();
-        ObjectPatch::apply(&format!("/apis/{RBAC}/v1/{plural}s"), (kind, NAME), body)
+        ObjectPatch::apply(&format!("/apis/{RBAC}/v1/{plural}s"), kind, NAME, body)
     };
     let accounts = format!("/api/v1/namespaces/{NAMESPACE}/serviceaccounts");
     let account = json!({"apiVersion": "v1", "automountServiceAccountToken": false});
@@ -130,7 +130,7 @@ fn objects() -> Vec<ObjectPatch> {
         "subjects": [{"kind": "ServiceAccount", "namespace": NAMESPACE, "name": NAME}],
     });
     vec![
-        ObjectPatch::apply(&accounts, ("ServiceAccount", NAME), account),
+        ObjectPatch::apply(&accounts, "ServiceAccount", NAME, account),
         rbac("ClusterRole", json!({"rules": rules()})),
         rbac("ClusterRoleBinding", binding),
     ]

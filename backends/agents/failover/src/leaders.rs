@@ -12,8 +12,8 @@ mod taints;
 use crate::api::{self, cached};
 use crate::endpoints::webhook;
 use crate::evictions::{self, is_stateless};
+use crate::exchange::WithdrawnPods;
 use crate::readiness::{is_ready, not_ready};
-use crate::reports::WithdrawnPods;
 use crate::situation::{Share, Situation};
 use crate::system::{ErrorLog, Stored};
 use crate::writes::Writer;
@@ -51,7 +51,7 @@ struct Witness {
     share: Share,
     leases: LeaseWatch,
     /// Those of the last round.
-    failovers: Vec<primaries::Failover>,
+    failovers: Vec<primaries::DatabaseFailover>,
 }
 
 pub(crate) async fn keep(

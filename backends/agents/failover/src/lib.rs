@@ -1,7 +1,7 @@
 //! The failover agent on a real machine: `quorate failover run`.
 //!
 //! [`quorate_failover`] decides. `driver` gives it ticks, pings and reports, and publishes what should be. Tasks
-//! make that true, each at its own pace, so that nothing slow delays a ping: `tunnels` sets detours, `endpoints`
+//! make that true, each at its own pace, so that nothing slow delays a ping: `tunnels` sets relays, `endpoints`
 //! takes pods out of Services, `connections` ends connections to them, and `evictions` deletes them later. `leaders`
 //! lets databases and controllers fail over sooner. `services` sets up the ports of load balancers that are for
 //! Services or UDP. `identity` is a process of its own, which gives the agent its credentials.
@@ -14,12 +14,12 @@ mod connections;
 mod driver;
 mod endpoints;
 mod evictions;
+mod exchange;
 mod former_policy;
 mod identity;
 mod leaders;
 mod ping;
 mod readiness;
-mod reports;
 mod services;
 mod situation;
 mod system;
@@ -51,7 +51,7 @@ async fn undo_in_cluster() -> std::io::Result<()> {
         .filter(|it| **it != settings.address)
     {
         let port = quorate_model::graph::FAILOVER_PORT;
-        if reports::ask::<reports::Report>(*witness, port)
+        if exchange::ask::<exchange::AgentMessage>(*witness, port)
             .await
             .is_some()
         {

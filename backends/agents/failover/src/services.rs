@@ -9,7 +9,7 @@ mod controller;
 mod forwarder;
 mod udp;
 
-use crate::reports;
+use crate::exchange;
 use crate::system::{ErrorLog, Stored};
 use quorate_hosts::ServiceOptions;
 use quorate_manifest::manifest::Protocol;
@@ -84,9 +84,10 @@ async fn answer(
             news.wait_for(|it| it.table.is_some() || it.entry.is_some())
                 .await,
         );
-        if let Some(listener) =
-            errors.check("report Services", reports::listen(own, SERVICES_PORT).await)
-        {
+        if let Some(listener) = errors.check(
+            "report Services",
+            exchange::listen(own, SERVICES_PORT).await,
+        ) {
             while let Ok((stream, from)) = listener.accept().await {
                 if stored
                     .borrow()
@@ -94,7 +95,7 @@ async fn answer(
                     .machines()
                     .any(|(peer, _)| peer == from.ip())
                 {
-                    tokio::spawn(reports::send(stream, report.borrow().clone()));
+                    tokio::spawn(exchange::send(stream, report.borrow().clone()));
                 }
             }
         }
@@ -105,11 +106,12 @@ async fn answer(
 /// The reports of those of these machines that answer.
 async fn ask_all(
     machines: &[Ipv4Addr],
-    (own, report): (Ipv4Addr, &watch::Sender<ServiceReport>),
+    own: Ipv4Addr,
+    report: &watch::Sender<ServiceReport>,
 ) -> BTreeMap<Ipv4Addr, ServiceReport> {
     let others = machines.iter().filter(|it| **it != own);
     let asked: tokio::task::JoinSet<_> =
-        others.map(|it| reports::ask(*it, SERVICES_PORT)).collect();
+        others.map(|it| exchange::ask(*it, SERVICES_PORT)).collect();
     let answers = asked.join_all().await.into_iter().flatten();
     answers.chain([(own, report.borrow().clone())]).collect()
 }

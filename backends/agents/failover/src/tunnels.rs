@@ -1,7 +1,7 @@
-//! Sets detours in WireGuard: the addresses of a machine move to the tunnel of its hub.
+//! Sets relays in WireGuard: the addresses of a machine move to the tunnel of its relay node.
 
 use crate::system::{ErrorLog, INTERFACE, Stored, list, run};
-use quorate_hosts::{AllowedAddresses, Detours, tunnel_address};
+use quorate_hosts::{AllowedAddresses, Relays, tunnel_address};
 use std::convert::Infallible;
 use std::io;
 use std::path::Path;
@@ -9,63 +9,63 @@ use std::time::Duration;
 use tokio::sync::watch;
 
 /// Exists as long as the interface may differ from the stored links. Observations and `quorate status` read it.
-const DETOURS: &str = "/run/quorate-failover/detours";
+const RELAYS_FILE: &str = "/run/quorate-failover/detours";
 
 /// Marks our routes. They are in the table `local`, because the links own the interface's routes in `main`.
 const OURS: &str = "table local proto 113";
 
-/// A restart of the mesh ends all detours, so they are set again after this time.
+/// A restart of the mesh ends all relays, so they are set again after this time.
 const AGAIN: Duration = Duration::from_secs(1);
 
-pub(crate) async fn keep(mut wanted: watch::Receiver<Detours>) -> Infallible {
+pub(crate) async fn keep(mut wanted: watch::Receiver<Relays>) -> Infallible {
     let mut errors = ErrorLog::default();
     loop {
-        let detours = wanted.borrow_and_update().clone();
-        let result = match detours.is_empty() {
+        let relays = wanted.borrow_and_update().clone();
+        let result = match relays.is_empty() {
             true => undo().await,
-            false => set(&detours).await,
+            false => set(&relays).await,
         };
         errors.check("configure the relays", result);
         let _ = tokio::time::timeout(AGAIN, wanted.changed()).await;
     }
 }
 
-async fn set(detours: &Detours) -> io::Result<()> {
+async fn set(relays: &Relays) -> io::Result<()> {
     let stored = Stored::read()?;
-    let lines: String = detours
+    let lines: String = relays
         .iter()
-        .map(|(to, hub)| format!("{to} {hub}\n"))
+        .map(|(to, relay_node)| format!("{to} {relay_node}\n"))
         .collect();
-    let new = format!("{DETOURS}.new");
+    let new = format!("{RELAYS_FILE}.new");
     std::fs::write(&new, lines)?;
-    std::fs::rename(new, DETOURS)?;
+    std::fs::rename(new, RELAYS_FILE)?;
     let own = tunnel_address(stored.settings.address);
     let mut routes = format!("route replace local {own} dev lo {OURS}\n");
-    for to in detours.keys().copied().map(tunnel_address) {
+    for to in relays.keys().copied().map(tunnel_address) {
         routes += &format!("route replace {to} dev {INTERFACE} src {own} {OURS}\n");
     }
     run("ip -batch -", &routes).await?;
-    set_allowed(&stored, detours).await
+    set_allowed(&stored, relays).await
 }
 
 pub(crate) async fn undo() -> io::Result<()> {
-    if !Path::new(DETOURS).exists() {
+    if !Path::new(RELAYS_FILE).exists() {
         return Ok(());
     }
-    set_allowed(&Stored::read()?, &Detours::new()).await?;
+    set_allowed(&Stored::read()?, &Relays::new()).await?;
     run(&format!("ip route flush {OURS}"), "").await?;
-    std::fs::remove_file(DETOURS)
+    std::fs::remove_file(RELAYS_FILE)
 }
 
-async fn set_allowed(stored: &Stored, detours: &Detours) -> io::Result<()> {
+async fn set_allowed(stored: &Stored, relays: &Relays) -> io::Result<()> {
     let live = run(&format!("wg show {INTERFACE} allowed-ips"), "").await?;
-    let changes = changes(&live, &stored.routes.allowed(detours))?;
+    let changes = changes(&live, &stored.routes.allowed(relays))?;
     if !changes.is_empty() {
         run(&format!("wg set {INTERFACE}{changes}"), "").await?;
-        let detours = detours
+        let relays = relays
             .iter()
-            .map(|(to, hub)| format!("{to} through {hub}"));
-        eprintln!("relays: [{}]", list(detours));
+            .map(|(to, relay_node)| format!("{to} through {relay_node}"));
+        eprintln!("relays: [{}]", list(relays));
     }
     Ok(())
 }

@@ -33,7 +33,7 @@ const APPLY: &str = "application/apply-patch+yaml";
 
 impl ObjectPatch {
     /// Creates an object in this collection, or takes over its fields. `body` lacks the kind and the name.
-    pub(crate) fn apply(collection: &str, (kind, name): (&str, &str), mut body: Value) -> Self {
+    pub(crate) fn apply(collection: &str, kind: &str, name: &str, mut body: Value) -> Self {
         body["kind"] = kind.into();
         body["metadata"]["name"] = name.into();
         Self {

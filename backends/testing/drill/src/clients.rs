@@ -154,7 +154,7 @@ pub async fn run_clients<A: RequestSender>(
         let (sender, populations) = (Arc::clone(sender), Arc::clone(populations));
         let (log, stop) = (log.clone(), stop.clone());
         senders.spawn(async move {
-            population(&sender, &populations, number, (seed, clock), &log, stop).await;
+            population(&sender, &populations, number, seed, clock, &log, stop).await;
         });
     }
     while senders.join_next().await.is_some() {}
@@ -164,7 +164,8 @@ async fn population<A: RequestSender>(
     sender: &Arc<A>,
     populations: &Arc<Vec<DrillPopulation>>,
     index: usize,
-    (seed, clock): (u64, DrillClock),
+    seed: u64,
+    clock: DrillClock,
     log: &ClientRequestLog,
     mut stop: watch::Receiver<bool>,
 ) {

@@ -60,7 +60,7 @@ impl Rotation {
         match answer {
             Ok(_) => self.move_on(),
             Err(why) if why.class == ErrorClass::Unknown => {
-                self.query_key((KeyChange::Switch, 1), why, Duration::ZERO)
+                self.query_key(KeyChange::Switch, 1, why, Duration::ZERO)
             }
             // The node may have switched before it failed.
             Err(why) => self.revert(why),
@@ -70,7 +70,8 @@ impl Rotation {
     /// Asks the node for its key, for the `asked`th time after a change without an answer.
     fn query_key(
         &mut self,
-        (change, asked): (KeyChange, u32),
+        change: KeyChange,
+        asked: u32,
         why: ApiError,
         wait: Duration,
     ) -> Vec<RotationStep> {
@@ -81,7 +82,8 @@ impl Rotation {
     /// A node that has the new key has made the change. One that does not answer is asked again.
     pub(super) fn key_queried(
         &mut self,
-        (change, asked): (KeyChange, u32),
+        change: KeyChange,
+        asked: u32,
         why: ApiError,
         answer: Result<RotationAnswer, ApiError>,
     ) -> Vec<RotationStep> {
@@ -94,7 +96,7 @@ impl Rotation {
                     KeyChange::Switch => Duration::from_secs(2),
                     KeyChange::Confirm => Duration::from_secs(10),
                 };
-                self.query_key((change, asked + 1), why, wait)
+                self.query_key(change, asked + 1, why, wait)
             }
             (_, KeyChange::Switch) => self.revert(why),
             (Ok(false), KeyChange::Confirm) => self.revert_peers(why),
@@ -170,7 +172,7 @@ impl Rotation {
             Err(why) => {
                 // The node has confirmed, or the dead man's switch restores the old key: ask after
                 // that.
-                self.query_key((KeyChange::Confirm, 1), why, DEAD_MAN_TIMEOUT)
+                self.query_key(KeyChange::Confirm, 1, why, DEAD_MAN_TIMEOUT)
             }
         }
     }

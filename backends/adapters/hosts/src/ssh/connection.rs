@@ -4,19 +4,18 @@
 //! `openssh` crate runs commands over it. What an error means is decided in `error.rs`.
 
 use super::SshTimeouts;
-use super::master::{SHOWN_KEY, key_file, master_command};
+use super::master::{ConnectError, SHOWN_KEY, key_file, master_command};
 use crate::destination::{SshDestination, SshIdentity};
-use crate::host_keys::{self, AcceptedKeys, InvalidHostKey};
+use crate::host_keys::{self, AcceptedKeys};
 use crate::job::{JobOutput, MachineJob};
 use openssh::{Error, Session, Stdio};
 use quorate_model::resource::ResourceId;
-use std::fs;
-use std::io;
 use std::net::{SocketAddr, SocketAddrV4};
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 use std::process::ExitStatus;
 use std::time::Duration;
+use std::{fs, io};
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWriteExt};
 
 /// How many bytes at the end of standard error are kept.
@@ -27,21 +26,6 @@ const STDOUT_MOST: u64 = 8 << 20;
 
 /// How long to wait beyond a job's limit, in which the machine kills it and reports that.
 const GRACE: Duration = Duration::from_secs(15);
-
-/// Why a connection cannot be opened.
-#[derive(Debug, PartialEq, Eq)]
-pub(super) enum ConnectError {
-    /// ssh failed with these messages.
-    Ssh(String),
-    /// It took longer than this.
-    Timeout(Duration),
-    /// Something is wrong on this computer.
-    Local(String),
-    /// The private key file is missing or not readable.
-    KeyFile(String),
-    /// A key that the machine has to show cannot be read.
-    HostKey(InvalidHostKey),
-}
 
 /// Why a socket is not forwarded.
 #[derive(Debug, thiserror::Error)]

@@ -3,7 +3,8 @@
 //! OpenSSH has only one exit code for its own errors, so they are recognised by their messages.
 //! Those are listed in this file only.
 
-use super::connection::{ConnectError, JobEnd};
+use super::connection::JobEnd;
+use super::master::ConnectError;
 use crate::destination::SshDestination;
 use crate::host_keys::{AcceptedKeys, key_fingerprint};
 use crate::job::{JobOutput, MachineJob};

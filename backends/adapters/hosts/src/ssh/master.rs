@@ -1,19 +1,34 @@
-//! The command line of OpenSSH's master process.
+//! The command line of OpenSSH's master process, and why that process may fail to connect.
 
 use super::SshTimeouts;
-use super::connection::ConnectError;
 use crate::destination::{SshDestination, SshIdentity};
-use crate::host_keys::{self, AcceptedKeys};
+use crate::host_keys::{self, AcceptedKeys, InvalidHostKey};
 use quorate_model::resource::ResourceId;
 use std::fs;
 use std::io::Write;
 use std::os::unix::fs::OpenOptionsExt;
 use std::path::{Path, PathBuf};
 use std::process::Stdio;
+use std::time::Duration;
 use tokio::process::Command;
 
 /// The file with the host key that the machine has shown, if one of several was expected.
 pub(super) const SHOWN_KEY: &str = "shown";
+
+/// Why a connection cannot be opened.
+#[derive(Debug, PartialEq, Eq)]
+pub(super) enum ConnectError {
+    /// ssh failed with these messages.
+    Ssh(String),
+    /// It took longer than this.
+    Timeout(Duration),
+    /// Something is wrong on this computer.
+    Local(String),
+    /// The private key file is missing or not readable.
+    KeyFile(String),
+    /// A key that the machine has to show cannot be read.
+    HostKey(InvalidHostKey),
+}
 
 /// The file with the private key for ssh. The text of a key goes into a private temporary file.
 pub(super) fn key_file(key: &SshIdentity, folder: &Path) -> Result<Option<PathBuf>, ConnectError> {

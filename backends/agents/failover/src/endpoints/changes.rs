@@ -2,7 +2,7 @@
 
 use super::slice::{Cause, Endpoint, Metadata, Record, Slice};
 use crate::api::is_object_name;
-use crate::reports::WithdrawnPods;
+use crate::exchange::WithdrawnPods;
 use crate::situation::Situation;
 use crate::writes::{ObjectPatch, PatchSequence};
 use quorate_failover::{MachineState, ServiceEndpoint, pods_to_withdraw};
@@ -17,13 +17,13 @@ const CONTROLLER: &str = "endpointslice-controller.k8s.io";
 pub(super) struct ClusterLists {
     /// The mesh address of each node.
     pub(super) nodes: BTreeMap<String, Ipv4Addr>,
-    pub(super) services: Vec<Service>,
+    pub(super) services: Vec<WatchedService>,
     pub(super) slices: Vec<Slice>,
 }
 
 #[derive(Debug, Default, Deserialize)]
 #[serde(default)]
-pub(super) struct Service {
+pub(super) struct WatchedService {
     metadata: Metadata,
     spec: ServiceSpec,
 }
@@ -59,7 +59,7 @@ pub(super) struct PodRef<'a> {
 /// Slices whose endpoints can stand in for each other. Not every pod of a Service need have each of its ports and
 /// families of addresses.
 struct SliceGroup<'a> {
-    service: &'a Service,
+    service: &'a WatchedService,
     /// Each with its record.
     slices: Vec<(&'a Slice, Record)>,
 }

@@ -43,7 +43,7 @@ pub(super) struct Endpoint {
     conditions: Conditions,
     pub(super) hostname: Option<String>,
     pub(super) node_name: String,
-    pub(super) target_ref: Target,
+    pub(super) target_ref: EndpointTarget,
 }
 
 #[derive(Debug, Default, Deserialize)]
@@ -53,7 +53,7 @@ struct Conditions {
 
 #[derive(Debug, Default, Deserialize)]
 #[serde(default)]
-pub(super) struct Target {
+pub(super) struct EndpointTarget {
     pub(super) name: String,
     pub(super) uid: String,
 }

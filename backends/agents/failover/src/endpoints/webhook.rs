@@ -82,11 +82,11 @@ pub(crate) fn registration(ca: &str) -> ObjectPatch {
         "admissionReviewVersions": ["v1"],
     });
     let body = json!({"apiVersion": GROUP, "webhooks": [webhook]});
-    ObjectPatch::apply(&collection(), ("MutatingWebhookConfiguration", NAME), body)
+    ObjectPatch::apply(&collection(), "MutatingWebhookConfiguration", NAME, body)
 }
 
 pub(crate) async fn unregister(client: &kube::Client) -> io::Result<()> {
-    api::send(client, (http::Method::DELETE, &path()), &json!({}))
+    api::send(client, http::Method::DELETE, &path(), &json!({}))
         .await
         .map(drop)
 }
@@ -101,7 +101,7 @@ pub(crate) async fn keep() -> Infallible {
 
 async fn serve() -> io::Result<()> {
     let listener = TlsListener {
-        tcp: crate::reports::listen(Ipv4Addr::LOCALHOST, FAILOVER_PORT).await?,
+        tcp: crate::exchange::listen(Ipv4Addr::LOCALHOST, FAILOVER_PORT).await?,
         handshakes: JoinSet::new(),
         errors: ErrorLog::default(),
     };

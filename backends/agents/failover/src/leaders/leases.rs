@@ -86,7 +86,7 @@ pub(super) async fn release(client: &Client, lease: &Lease) -> io::Result<()> {
         "metadata": {"resourceVersion": lease.resource_version()},
         "spec": {"holderIdentity": "", "leaseDurationSeconds": 1},
     });
-    if api::send(client, (Method::PATCH, &path(lease)), &patch).await? {
+    if api::send(client, Method::PATCH, &path(lease), &patch).await? {
         let namespace = lease.namespace().unwrap_or_default();
         eprintln!(
             "the expired Lease {namespace}/{} is released",

@@ -27,7 +27,7 @@ use tokio::time::{Instant, sleep};
 const POLL: Duration = Duration::from_millis(200);
 
 /// A Cluster that has an instance on a node that is gone, and no pod with the label of the primary.
-pub(super) struct Failover {
+pub(super) struct DatabaseFailover {
     /// The path of the Cluster.
     cluster: String,
     /// Its instances on nodes that answer.
@@ -40,7 +40,7 @@ pub(super) fn failovers(
     addresses: &BTreeMap<String, Ipv4Addr>,
     now: &Situation,
     own: Ipv4Addr,
-) -> Vec<Failover> {
+) -> Vec<DatabaseFailover> {
     let mut clusters = BTreeMap::<String, Vec<&Pod>>::new();
     for pod in pods {
         if let Some(name) = cluster_of(pod.labels()).filter(|it| is_object_name(it)) {
@@ -58,7 +58,7 @@ pub(super) fn failovers(
     let failover = |(cluster, pods): (String, Vec<&Pod>)| {
         let candidates = pods.into_iter().filter(|it| !state(it).is_lost());
         let candidates = candidates.cloned().collect();
-        Failover {
+        DatabaseFailover {
             cluster,
             candidates,
         }
@@ -66,7 +66,7 @@ pub(super) fn failovers(
     clusters.into_iter().map(failover).collect()
 }
 
-impl Failover {
+impl DatabaseFailover {
     fn promoted(&self, primaries: &Primaries) -> Option<&Pod> {
         let mut candidates = self.candidates.iter();
         candidates.find(|it| primaries.is_promoted(&it.name_any()))
@@ -87,7 +87,7 @@ impl Failover {
         let (namespace, name) = (pod.namespace().unwrap_or_default(), pod.name_any());
         let path = format!("/api/v1/namespaces/{namespace}/pods/{name}");
         let patch = primary_patch(pod.metadata.resource_version.as_deref());
-        if api::send(client, (Method::PATCH, &path), &patch).await? {
+        if api::send(client, Method::PATCH, &path, &patch).await? {
             eprintln!("the promoted instance {namespace}/{name} is labeled as the primary");
             replace_endpoint(client, &status.write_service, pod).await?;
         }
@@ -104,7 +104,7 @@ async fn replace_endpoint(client: &Client, service: &str, primary: &Pod) -> io::
     for slice in api::list::<EndpointSlice>(client, &list).await? {
         if let Some(patch) = endpoint_patch(&json!(slice), &json!(primary)) {
             let path = format!("{slices}/{}", slice.name_any());
-            api::send(client, (Method::PATCH, &path), &patch).await?;
+            api::send(client, Method::PATCH, &path, &patch).await?;
         }
     }
     Ok(())
@@ -114,7 +114,7 @@ async fn replace_endpoint(client: &Client, service: &str, primary: &Pod) -> io::
 /// must not be cancelled: a failover is no longer found once its pod has the label, so its slice would stay as it is.
 pub(super) async fn label(
     client: &Client,
-    mut failovers: Vec<Failover>,
+    mut failovers: Vec<DatabaseFailover>,
     time: Duration,
 ) -> io::Result<()> {
     let end = Instant::now() + time;
@@ -187,7 +187,7 @@ mod tests {
             "metadata": {"name": "db-1", "namespace": "shop", "uid": "new"},
             "status": {"podIP": "10.244.1.5", "conditions": [{"type": "Ready", "status": "True"}]},
         });
-        let failover = Failover {
+        let failover = DatabaseFailover {
             cluster: "/db".to_owned(),
             candidates: vec![from_value(pod).unwrap()],
         };

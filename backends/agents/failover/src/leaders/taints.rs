@@ -71,7 +71,8 @@ async fn send(client: &Client, patches: Vec<(String, Value)>) -> io::Result<()> 
     for (name, patch) in patches {
         api::send(
             client,
-            (Method::PATCH, &format!("/api/v1/nodes/{name}")),
+            Method::PATCH,
+            &format!("/api/v1/nodes/{name}"),
             &patch,
         )
         .await?;

@@ -26,7 +26,7 @@ const PROXY_PROTOCOL: &str = "quorate.dev/proxy-protocol";
 const SOURCE_RANGES: &str = "service.beta.kubernetes.io/load-balancer-source-ranges";
 
 /// What a Service gets.
-pub(super) struct Claim<'a> {
+pub(super) struct PortAssignment<'a> {
     pub(super) service: &'a Service,
     balancer: Option<&'a ServiceBalancer>,
     pub(super) ports: Vec<ServicePort>,
@@ -53,7 +53,7 @@ type Owners<'a> = BTreeMap<(&'a str, Port), Option<String>>;
 pub(super) fn claims<'a>(
     services: &'a [Service],
     balancers: &'a [ServiceBalancer],
-) -> Vec<Claim<'a>> {
+) -> Vec<PortAssignment<'a>> {
     let ours = services.iter().filter_map(|service| {
         let spec = service.spec.as_ref()?;
         let is_ours = spec
@@ -81,14 +81,14 @@ pub(super) fn claims<'a>(
         let allowed = balancers
             .iter()
             .filter(|it| class.is_none_or(|name| name == it.name));
-        let offers = allowed.map(|balancer| offer((service, spec), balancer, &owners));
+        let offers = allowed.map(|balancer| offer(service, spec, balancer, &owners));
         let best = offers.min_by_key(|it| {
             let stays = it
                 .balancer
                 .is_some_and(|it| Some(&*it.name) == current_balancer(service));
             Reverse((stays, it.ports.len()))
         });
-        let best = best.unwrap_or_else(|| Claim {
+        let best = best.unwrap_or_else(|| PortAssignment {
             service,
             balancer: None,
             ports: Vec::new(),
@@ -104,10 +104,11 @@ pub(super) fn claims<'a>(
 
 /// What it would get at one load balancer.
 fn offer<'a>(
-    (service, spec): (&'a Service, &ServiceSpec),
+    service: &'a Service,
+    spec: &ServiceSpec,
     balancer: &'a ServiceBalancer,
     owners: &Owners<'_>,
-) -> Claim<'a> {
+) -> PortAssignment<'a> {
     let (name, mut ports, mut refusals) = (&balancer.name, Vec::new(), Vec::new());
     let proxy_protocol = service.annotations().get(PROXY_PROTOCOL).and_then(|text| {
         let value = text.trim().to_lowercase().parse().ok();
@@ -153,7 +154,7 @@ fn offer<'a>(
             Err(why) => refusals.push(format!("{protocol} port {} {why}", wanted.port)),
         }
     }
-    Claim {
+    PortAssignment {
         service,
         balancer: (!ports.is_empty()).then_some(balancer),
         ports,
@@ -206,7 +207,7 @@ fn current_balancer(service: &Service) -> Option<&str> {
     name.filter(|it| *it != NO_BALANCER)
 }
 
-impl Claim<'_> {
+impl PortAssignment<'_> {
     /// The merge patch for its status, unless that is right. `entries`: the load balancers that answer.
     pub(super) fn status_patch(
         &self,

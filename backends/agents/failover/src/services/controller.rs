@@ -1,6 +1,6 @@
 //! The part of a control plane: reads Services, offers the table, and writes their status.
 
-use super::claims::{Claim, claims};
+use super::claims::{PortAssignment, claims};
 use super::{EntryPoint, INTERVAL, ServiceReport, ServiceTable, ask_all};
 use crate::api;
 use crate::system::{ErrorLog, Stored};
@@ -45,7 +45,7 @@ pub(super) async fn keep(
             false => reads.check("read Services", read(own, session.take()).await),
         };
         if let Some((open, services)) = read {
-            let written = round(&open, (&services, &balancers), (own, report)).await;
+            let written = round(&open, &services, &balancers, own, report).await;
             writes.check("write the status of a Service", written);
             session = Some(open);
         } else {
@@ -91,20 +91,22 @@ async fn load_balancers(client: &Client) -> io::Result<Vec<Service>> {
 
 async fn round(
     session: &Session,
-    (services, balancers): (&[Service], &[ServiceBalancer]),
-    own: (Ipv4Addr, &watch::Sender<ServiceReport>),
+    services: &[Service],
+    balancers: &[ServiceBalancer],
+    own: Ipv4Addr,
+    report: &watch::Sender<ServiceReport>,
 ) -> io::Result<()> {
     let claims = claims(services, balancers);
     let table = ServiceTable {
         ports: claims.iter().flat_map(|it| it.ports.clone()).collect(),
         nodes: session.nodes.clone(),
     };
-    own.1.send_modify(|it| it.table = Some(table));
+    report.send_modify(|it| it.table = Some(table));
     let machines: Vec<_> = balancers
         .iter()
         .flat_map(|it| it.machines.clone())
         .collect();
-    let reports = ask_all(&machines, own).await.into_iter();
+    let reports = ask_all(&machines, own, report).await.into_iter();
     let entries = reports
         .filter_map(|(at, it)| Some((at, it.entry?)))
         .collect();
@@ -117,7 +119,7 @@ async fn round(
 
 async fn write_status(
     client: &Client,
-    claim: &Claim<'_>,
+    claim: &PortAssignment<'_>,
     entries: &BTreeMap<Ipv4Addr, EntryPoint>,
 ) -> io::Result<()> {
     let (service, now) = (claim.service, Time(jiff::Timestamp::now()));
@@ -130,18 +132,13 @@ async fn write_status(
     );
     let path = format!("{namespace}/services/{}/status", service.name_any());
     // `kubectl describe` shows no conditions of a Service.
-    if api::send(client, (Method::PATCH, &path), &patch).await? && !claim.refusals.is_empty() {
+    if api::send(client, Method::PATCH, &path, &patch).await? && !claim.refusals.is_empty() {
         let event = json!({
             "metadata": {"generateName": "quorate-"}, "involvedObject": service.object_ref(&()),
             "type": "Warning", "reason": "PortsRefused", "message": claim.refusals.join("; "),
             "source": {"component": "quorate"}, "firstTimestamp": now, "lastTimestamp": now,
         });
-        api::send(
-            client,
-            (Method::POST, &format!("{namespace}/events")),
-            &event,
-        )
-        .await?;
+        api::send(client, Method::POST, &format!("{namespace}/events"), &event).await?;
     }
     Ok(())
 }

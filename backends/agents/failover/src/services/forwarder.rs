@@ -31,7 +31,7 @@ pub(super) async fn keep(
     let mut in_haproxy = None;
     loop {
         let controllers = stored.borrow().duties.controllers.clone();
-        let reports = ask_all(&controllers, (own, report)).await;
+        let reports = ask_all(&controllers, own, report).await;
         if let Some(new) = reports.into_values().find_map(|it| it.table)
             && !controllers.is_empty()
             && table.as_ref() != Some(&new)

@@ -268,7 +268,9 @@ impl TestContainer {
             container: true,
         });
         if !made {
-            eprintln!("SKIPPED: no container can be made; `ci/lab/libvirt start` brings libvirt");
+            eprintln!(
+                "SKIPPED: no container can be made; `ci/lab/tools/libvirt start` brings libvirt"
+            );
             return None;
         }
         Some(container)

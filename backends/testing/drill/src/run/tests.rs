@@ -9,7 +9,7 @@ use crate::observer::ObservedMember;
 use crate::targets::tests::targets;
 use crate::undo_list::UndoList;
 use quorate_chaos::outcome::{RunOutcome, Verdict};
-use quorate_chaos::report::{ChaosCampaign, ScenarioRuns, headline};
+use quorate_chaos::results::{ChaosCampaign, ScenarioRuns, headline};
 use quorate_model::resource::ResourceId;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Mutex;

@@ -44,7 +44,7 @@ fn round(services: &mut [Service], balancers: &[ServiceBalancer], serving: &[u8]
         )
     };
     let (entries, before) = (serving.iter().map(entry).collect(), services.to_vec());
-    let write = |claim: Claim<'_>| {
+    let write = |claim: PortAssignment<'_>| {
         let mut patch = claim.status_patch(&entries, Time(jiff::Timestamp::now()))?;
         let service = services
             .iter_mut()
