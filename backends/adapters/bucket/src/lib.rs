@@ -2,9 +2,9 @@
 //! store.
 //!
 //! Does not know what the objects are. Reading order: this file (the trait), `url` (`s3://…`),
-//! `s3` (requests), `answer` (errors and lists).
+//! `s3` (requests), `response` (errors and lists).
 
-mod answer;
+mod response;
 mod s3;
 mod url;
 

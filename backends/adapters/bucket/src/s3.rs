@@ -6,13 +6,12 @@
 mod connect;
 mod request;
 
-use crate::answer::{KeyPage, code, refusal};
+use crate::response::{KeyPage, code, refusal};
 use crate::{ObjectError, ObjectStore};
 use async_trait::async_trait;
-use quorate_providers::aws::AwsKeySource;
+use quorate_vendor_http::aws::AwsSignature;
 use request::{S3Request, next_part, text, too_long};
-use reqwest::{Body, Client, Response, StatusCode};
-use rusty_s3::{Bucket, Method};
+use reqwest::{Body, Client, Method, Response, StatusCode, Url};
 use std::fmt;
 use std::path::Path;
 use tokio::fs::File;
@@ -28,14 +27,15 @@ const FILE_BYTES_MAX: u64 = 20 << 30;
 /// A place in a bucket, with its credentials.
 pub struct S3Bucket {
     client: Client,
-    bucket: Bucket,
-    credentials: AwsKeySource,
+    /// The URL of the bucket, which ends with a slash.
+    base: Url,
+    signer: AwsSignature,
     prefix: String,
 }
 
 impl fmt::Debug for S3Bucket {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "S3Bucket({}{})", self.bucket.base_url(), self.prefix)
+        write!(f, "S3Bucket({}{})", self.base, self.prefix)
     }
 }
 
@@ -48,7 +48,7 @@ impl S3Bucket {
         let unreadable = |error| ObjectError::Refused(format!("{}: {error}", path.display()));
         let file = File::open(path).await.map_err(unreadable)?;
         let length = file.metadata().await.map_err(unreadable)?.len();
-        self.write(key, false, (file.into(), length)).await?;
+        self.write(key, false, file.into(), length).await?;
         Ok(())
     }
 
@@ -75,7 +75,7 @@ impl S3Bucket {
     }
 
     async fn read(&self, key: &str) -> Result<Option<Response>, ObjectError> {
-        let answer = self.send(S3Request::new(Method::Get, key)).await?;
+        let answer = self.send(S3Request::new(Method::GET, key)).await?;
         match answer.status() {
             StatusCode::OK => Ok(Some(answer)),
             status => {
@@ -95,9 +95,12 @@ impl S3Bucket {
         &self,
         key: &str,
         creates: bool,
-        body: (Body, u64),
+        body: Body,
+        length: u64,
     ) -> Result<bool, ObjectError> {
-        let answer = self.send(S3Request::put(key, creates, body)).await?;
+        let answer = self
+            .send(S3Request::put(key, creates, body, length))
+            .await?;
         match answer.status() {
             StatusCode::OK => Ok(true),
             StatusCode::PRECONDITION_FAILED if creates => Ok(false),
@@ -113,12 +116,12 @@ impl S3Bucket {
 impl ObjectStore for S3Bucket {
     async fn create(&self, key: &str, bytes: &[u8]) -> Result<bool, ObjectError> {
         let length = bytes.len() as u64;
-        self.write(key, true, (bytes.to_vec().into(), length)).await
+        self.write(key, true, bytes.to_vec().into(), length).await
     }
 
     async fn put(&self, key: &str, bytes: &[u8]) -> Result<(), ObjectError> {
-        let body = (bytes.to_vec().into(), bytes.len() as u64);
-        self.write(key, false, body).await.map(drop)
+        let (body, length) = (bytes.to_vec().into(), bytes.len() as u64);
+        self.write(key, false, body, length).await.map(drop)
     }
 
     async fn get(&self, key: &str) -> Result<Option<Vec<u8>>, ObjectError> {
@@ -160,7 +163,7 @@ impl ObjectStore for S3Bucket {
     }
 
     async fn delete(&self, key: &str) -> Result<(), ObjectError> {
-        let answer = self.send(S3Request::new(Method::Delete, key)).await?;
+        let answer = self.send(S3Request::new(Method::DELETE, key)).await?;
         let status = answer.status();
         if status.is_success() || status == StatusCode::NOT_FOUND {
             return Ok(());

@@ -2,14 +2,13 @@
 //! tools.
 
 use super::S3Bucket;
-use crate::answer::unanswered;
+use crate::response::unanswered;
 use crate::{BucketUrl, ObjectError};
-use quorate_providers::aws::{AwsKeySource, UserKey, user_key};
-use quorate_providers::{PreflightProblem, UserEnvironment};
-use reqwest::redirect::Policy;
-use reqwest::{Client, Url};
-use rusty_s3::{Bucket, UrlStyle};
-use std::net::Ipv4Addr;
+use quorate_adapter_contract::PreflightProblem;
+use quorate_vendor_http::UserEnvironment;
+use quorate_vendor_http::aws::{AwsKeySource, AwsSignature, UserKey, user_key};
+use quorate_vendor_http::http::{client_builder, is_loopback};
+use reqwest::Url;
 use std::time::Duration;
 
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
@@ -49,28 +48,15 @@ impl S3Bucket {
         credentials: AwsKeySource,
     ) -> Result<Self, ObjectError> {
         // A certificate for `*.s3…` has no name with more dots.
-        let style = match endpoint.is_some() || place.bucket.contains('.') {
-            true => UrlStyle::Path,
-            false => UrlStyle::VirtualHost,
-        };
+        let path_style = endpoint.is_some() || place.bucket.contains('.');
         let vendor = || format!("https://s3.{region}.amazonaws.com");
         let endpoint = endpoint.map_or_else(vendor, str::to_owned);
         let wrong = || {
             let why = format!("the endpoint `{endpoint}` is not a URL like `https://host`");
             ObjectError::Refused(why)
         };
-        let url = Url::parse(&endpoint).map_err(|_| wrong())?;
-        let local = is_loopback(&url);
-        let bucket = Bucket::new(url, style, place.bucket.clone(), region).map_err(|_| wrong())?;
-        // Fails if this process has a TLS provider already, which is as good.
-        let _ = rustls::crypto::ring::default_provider().install_default();
-        let builder = match local {
-            true => Client::builder().no_proxy(),
-            false => Client::builder(),
-        };
-        let client = builder
-            .user_agent(concat!("quorate/", env!("CARGO_PKG_VERSION")))
-            .redirect(Policy::none())
+        let base = base_url(&endpoint, &place.bucket, path_style).ok_or_else(wrong)?;
+        let client = client_builder(&base)
             .connect_timeout(CONNECT_TIMEOUT)
             .build()
             .map_err(|error| unanswered("the TLS client cannot start", error))?;
@@ -80,8 +66,12 @@ impl S3Bucket {
         };
         Ok(Self {
             client,
-            bucket,
-            credentials,
+            base,
+            signer: AwsSignature {
+                key: credentials,
+                region,
+                service: "s3",
+            },
             prefix,
         })
     }
@@ -94,6 +84,20 @@ impl BucketUrl {
         let endpoint = UserEnvironment::of_process().first(&ENDPOINT);
         endpoint.filter(|endpoint| self.endpoint.is_none() && is_unencrypted(endpoint))
     }
+}
+
+/// The URL of a bucket: its name is in the path, or else in front of the endpoint's host.
+fn base_url(endpoint: &str, bucket: &str, path_style: bool) -> Option<Url> {
+    let mut url = Url::parse(endpoint).ok()?;
+    if !matches!(url.scheme(), "http" | "https") {
+        return None;
+    }
+    if path_style {
+        return url.join(&format!("{bucket}/")).ok();
+    }
+    let host = format!("{bucket}.{}", url.host_str()?);
+    url.set_host(Some(&host)).ok()?;
+    Some(url)
 }
 
 fn access_key(place: &BucketUrl, user: &UserEnvironment) -> Result<UserKey, ObjectError> {
@@ -113,13 +117,6 @@ pub(super) fn no_credentials(problem: PreflightProblem) -> ObjectError {
 
 fn is_unencrypted(endpoint: &str) -> bool {
     Url::parse(endpoint).is_ok_and(|url| url.scheme() == "http" && !is_loopback(&url))
-}
-
-/// Whether the URL leads to this machine, which a proxy cannot reach.
-fn is_loopback(url: &Url) -> bool {
-    let host = url.host_str().unwrap_or_default();
-    let address = host.parse::<Ipv4Addr>();
-    host == "localhost" || host == "[::1]" || address.is_ok_and(|it| it.is_loopback())
 }
 
 #[cfg(test)]
@@ -154,7 +151,7 @@ mod tests {
         );
         std::fs::write(&file, PROFILES).unwrap();
         let bucket = open().unwrap();
-        let id = || bucket.credentials.current().unwrap().id;
+        let id = || bucket.signer.key.current().unwrap().id;
         assert_eq!(id(), "usual");
         std::fs::write(&file, PROFILES.replace("usual", "renewed")).unwrap();
         wait_until("the new key is used", || id() == "renewed");
@@ -172,13 +169,9 @@ mod tests {
             home: Some(home.path().to_owned()),
         };
         let opened = S3Bucket::of_user(&BucketUrl::parse(place).unwrap(), &user);
-        let S3Bucket {
-            bucket,
-            credentials,
-            ..
-        } = opened.map_err(|error| error.to_string())?;
-        let (key, region) = (credentials.current().unwrap().id, bucket.region());
-        Ok(format!("{key} {region} {}", bucket.base_url()))
+        let S3Bucket { base, signer, .. } = opened.map_err(|error| error.to_string())?;
+        let (key, region) = (signer.key.current().unwrap().id, signer.region);
+        Ok(format!("{key} {region} {base}"))
     }
 
     #[test]
@@ -221,7 +214,7 @@ printf '{"Version": 1, "AccessKeyId": "%s", "SecretAccessKey": "a", "Expiration"
         };
         let place = format!("s3://b?endpoint=http://{}", nobody.port(8333));
         let bucket = S3Bucket::of_user(&BucketUrl::parse(&place).unwrap(), &user).unwrap();
-        let id = || bucket.credentials.current().ok().map(|key| key.id);
+        let id = || bucket.signer.key.current().ok().map(|key| key.id);
         assert_eq!(id().as_deref(), Some("first"));
         write("keys.next", "");
         wait_until("the key is renewed", || id().as_deref() == Some("second"));

@@ -5,13 +5,11 @@
 use super::S3Bucket;
 use super::connect::no_credentials;
 use crate::ObjectError;
-use crate::answer::unanswered;
+use crate::response::unanswered;
 use jiff::Timestamp;
-use quorate_providers::Secret;
-use reqwest::header::{CONTENT_LENGTH, IF_NONE_MATCH};
-use reqwest::{Body, Response};
-use rusty_s3::Method;
-use rusty_s3::signing::sign;
+use quorate_vendor_http::aws::encode_path;
+use reqwest::header::{CONTENT_LENGTH, HeaderMap, HeaderValue, IF_NONE_MATCH};
+use reqwest::{Body, Method, Response};
 use std::time::Duration;
 use tokio::time::timeout;
 
@@ -19,8 +17,8 @@ use tokio::time::timeout;
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(60);
 /// Bytes a second of the slowest connection that is enough.
 const SLOWEST: u64 = 100_000;
-/// How long a signature is valid, in seconds. It is checked when a request begins.
-const SIGNATURE_LIFETIME: u64 = 900;
+/// How long a signature is valid. It is checked when a request begins.
+const SIGNATURE_LIFETIME: Duration = Duration::from_secs(900);
 /// A page of a list has 1,000 keys, in less than 2 MB.
 const TEXT_BYTES_MAX: u64 = 8 << 20;
 
@@ -29,7 +27,6 @@ pub(super) struct S3Request<'a> {
     method: Method,
     /// None for the bucket itself.
     key: Option<&'a str>,
-    /// Sorted by name.
     query: &'a [(&'a str, &'a str)],
     creates: bool,
     body: Option<(Body, u64)>,
@@ -46,19 +43,19 @@ impl<'a> S3Request<'a> {
         }
     }
 
-    /// With `creates` only if there is no object with this key. A body comes with its length.
-    pub(super) fn put(key: &'a str, creates: bool, body: (Body, u64)) -> Self {
+    /// With `creates` only if there is no object with this key.
+    pub(super) fn put(key: &'a str, creates: bool, body: Body, length: u64) -> Self {
         Self {
             creates,
-            body: Some(body),
-            ..Self::new(Method::Put, key)
+            body: Some((body, length)),
+            ..Self::new(Method::PUT, key)
         }
     }
 
     /// Asks for a page of the bucket's list.
     pub(super) fn list(query: &'a [(&'a str, &'a str)]) -> Self {
         Self {
-            method: Method::Get,
+            method: Method::GET,
             key: None,
             query,
             creates: false,
@@ -122,39 +119,23 @@ impl S3Bucket {
             body,
         } = request;
         let url = match key {
-            Some(key) => self.bucket.object_url(&format!("{}{key}", self.prefix)),
-            None => Ok(self.bucket.base_url().clone()),
+            Some(key) => self
+                .base
+                .join(&encode_path(&format!("{}{key}", self.prefix))),
+            None => Ok(self.base.clone()),
         };
-        let url = url.expect("keys are made of letters, digits and a few signs");
-        let headers: &[(&str, &str)] = if creates {
-            &[("if-none-match", "*")]
-        } else {
-            &[]
-        };
-        let access = self.credentials.current().map_err(no_credentials)?;
-        let url = sign(
-            &Timestamp::now(),
-            method,
-            url,
-            &access.id,
-            access.secret.reveal(),
-            access.session.as_ref().map(Secret::reveal),
-            self.bucket.region(),
-            SIGNATURE_LIFETIME,
-            query.iter().copied(),
-            headers.iter().copied(),
-        );
-        let verb = match method {
-            Method::Get => reqwest::Method::GET,
-            Method::Put => reqwest::Method::PUT,
-            Method::Delete => reqwest::Method::DELETE,
-            Method::Head | Method::Post => unreachable!("no request here has this method"),
-        };
-        let length = body.as_ref().map_or(0, |(_, length)| *length);
-        let mut sending = self.client.request(verb, url);
+        let mut url = url.expect("keys are made of letters, digits and a few signs");
+        url.query_pairs_mut().clear().extend_pairs(query);
+        let mut headers = HeaderMap::new();
         if creates {
-            sending = sending.header(IF_NONE_MATCH, "*");
+            headers.insert(IF_NONE_MATCH, HeaderValue::from_static("*"));
         }
+        let url = self
+            .signer
+            .presign(&method, url, &headers, Timestamp::now(), SIGNATURE_LIFETIME)
+            .map_err(no_credentials)?;
+        let length = body.as_ref().map_or(0, |(_, length)| *length);
+        let mut sending = self.client.request(method.clone(), url).headers(headers);
         if let Some((body, length)) = body {
             sending = sending.header(CONTENT_LENGTH, length).body(body);
         }

@@ -6,8 +6,8 @@ use axum::Router;
 use axum::body::Bytes;
 use axum::extract::State;
 use axum::http::{HeaderMap, Method as Verb, StatusCode as Status, Uri};
-use quorate_providers::Secret;
-use quorate_providers::aws::AwsKey;
+use quorate_adapter_contract::Secret;
+use quorate_vendor_http::aws::{AwsKey, AwsKeySource};
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
 

@@ -1,27 +1,21 @@
-//! AWS signature version 4, over the whole request: for EC2, Route 53 and all other services but S3.
+//! AWS signature version 4: in the URL for S3, and in a header for all other services.
 //!
-//! Source: "Create a signed AWS API request" in the IAM user guide.
+//! Sources: "Create a signed AWS API request" in the IAM user guide, and "Authenticating Requests: Using Query
+//! Parameters" in the S3 API reference.
 
-use super::AwsKeySource;
+use super::{AwsKey, AwsKeySource};
 use crate::http::Authorize;
-use crate::{BoxFuture, Secret};
 use jiff::Timestamp;
+use quorate_adapter_contract::{BoxFuture, PreflightProblem, Secret};
 use quorate_model::call::{ApiError, ErrorClass};
-use reqwest::header::{AUTHORIZATION, HeaderValue};
-use reqwest::{Request, Url};
+use reqwest::header::{AUTHORIZATION, HeaderMap, HeaderValue};
+use reqwest::{Method, Request, Url};
 use ring::{digest, hmac};
 use std::collections::BTreeMap;
+use std::time::Duration;
 
-/// An access key of an AWS account.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct AwsKey {
-    /// `AKIA...`; it is no secret.
-    pub id: String,
-    /// The secret access key.
-    pub secret: Secret,
-    /// The session token of temporary credentials.
-    pub session: Option<Secret>,
-}
+const ALGORITHM: &str = "AWS4-HMAC-SHA256";
+const TIME_FORMAT: &str = "%Y%m%dT%H%M%SZ";
 
 /// Signs requests to one service in one region.
 pub struct AwsSignature {
@@ -29,13 +23,13 @@ pub struct AwsSignature {
     pub key: AwsKeySource,
     /// `eu-central-1`; for Route 53 `us-east-1`.
     pub region: String,
-    /// `ec2`, `route53`.
+    /// `ec2`, `route53` or `s3`.
     pub service: &'static str,
 }
 
 impl Authorize for AwsSignature {
     fn authorize<'a>(&'a self, request: &'a mut Request) -> BoxFuture<'a, Result<(), ApiError>> {
-        let now = Timestamp::now().strftime("%Y%m%dT%H%M%SZ").to_string();
+        let now = Timestamp::now().strftime(TIME_FORMAT).to_string();
         let signed = self.sign(request, &now);
         Box::pin(async move { signed })
     }
@@ -69,35 +63,85 @@ impl AwsSignature {
         // A form's `+` for a space would be signed as a plus.
         let query = canonical_query(request.url());
         request.url_mut().set_query(query.as_deref());
-        let (names, headers) = canonical_headers(request);
+        let (names, headers) = canonical_headers(request.url(), request.headers());
         let body = request.body().and_then(|body| body.as_bytes());
         let canonical = format!(
             "{}\n{}\n{}\n{headers}\n{names}\n{}",
             request.method(),
-            encoded(request.url().path(), "/"),
+            encode_path(request.url().path()),
             query.unwrap_or_default(),
             hash(body.unwrap_or_default()),
         );
-        let (day, _) = now.split_once('T').expect("a time has a date");
-        let scope = format!("{day}/{}/{}/aws4_request", self.region, self.service);
-        let text = format!(
-            "AWS4-HMAC-SHA256\n{now}\n{scope}\n{}",
-            hash(canonical.as_bytes())
-        );
-        let first = format!("AWS4{}", access.secret.reveal()).into_bytes();
-        let parts = [day, &self.region, self.service, "aws4_request", &text];
-        let signature = parts.iter().fold(first, |key, part| {
-            let key = hmac::Key::new(hmac::HMAC_SHA256, &key);
-            hmac::sign(&key, part.as_bytes()).as_ref().to_vec()
-        });
         let proof = header(&format!(
-            "AWS4-HMAC-SHA256 Credential={}/{scope}, SignedHeaders={names}, Signature={}",
+            "{ALGORITHM} Credential={}/{}, SignedHeaders={names}, Signature={}",
             access.id,
-            hex(&signature),
+            self.scope(now).join("/"),
+            self.signature(&access, now, &canonical),
         ))?;
         request.headers_mut().insert(AUTHORIZATION, proof);
         Ok(())
     }
+
+    /// Returns a presigned URL for S3, which is valid for `lifetime` from `now`. The request must have these
+    /// `headers`, and may have others. Its body is not signed, so it can be a stream.
+    ///
+    /// # Errors
+    /// The access key has expired and cannot be renewed.
+    pub fn presign(
+        &self,
+        method: &Method,
+        mut url: Url,
+        headers: &HeaderMap,
+        now: Timestamp,
+        lifetime: Duration,
+    ) -> Result<Url, PreflightProblem> {
+        let access = self.key.current()?;
+        let now = now.strftime(TIME_FORMAT).to_string();
+        let (names, headers) = canonical_headers(&url, headers);
+        let credential = format!("{}/{}", access.id, self.scope(&now).join("/"));
+        url.query_pairs_mut()
+            .append_pair("X-Amz-Algorithm", ALGORITHM)
+            .append_pair("X-Amz-Credential", &credential)
+            .append_pair("X-Amz-Date", &now)
+            .append_pair("X-Amz-Expires", &lifetime.as_secs().to_string())
+            .append_pair("X-Amz-SignedHeaders", &names);
+        if let Some(session) = &access.session {
+            url.query_pairs_mut()
+                .append_pair("X-Amz-Security-Token", session.reveal());
+        }
+        let query = canonical_query(&url).unwrap_or_default();
+        // Unlike the other services, S3 does not encode the path a second time.
+        let path = url.path();
+        let canonical = format!("{method}\n{path}\n{query}\n{headers}\n{names}\nUNSIGNED-PAYLOAD");
+        let signature = self.signature(&access, &now, &canonical);
+        url.set_query(Some(&format!("{query}&X-Amz-Signature={signature}")));
+        Ok(url)
+    }
+
+    /// The parts of the credential scope.
+    fn scope<'a>(&'a self, now: &'a str) -> [&'a str; 4] {
+        let (day, _) = now.split_once('T').expect("a time has a date");
+        [day, &self.region, self.service, "aws4_request"]
+    }
+
+    /// Signs a canonical request.
+    fn signature(&self, access: &AwsKey, now: &str, canonical: &str) -> String {
+        let scope = self.scope(now);
+        let digest = hash(canonical.as_bytes());
+        let text = format!("{ALGORITHM}\n{now}\n{}\n{digest}", scope.join("/"));
+        let first = format!("AWS4{}", access.secret.reveal()).into_bytes();
+        let parts = scope.into_iter().chain([text.as_str()]);
+        hex(&parts.fold(first, |key, part| {
+            let key = hmac::Key::new(hmac::HMAC_SHA256, &key);
+            hmac::sign(&key, part.as_bytes()).as_ref().to_vec()
+        }))
+    }
+}
+
+/// Percent-encodes a path or an object's key as signatures require it. Slashes stay.
+#[must_use]
+pub fn encode_path(path: &str) -> String {
+    encoded(path, "/")
 }
 
 /// Names and values in their order; `None` without a query.
@@ -115,14 +159,14 @@ fn canonical_query(url: &Url) -> Option<String> {
 }
 
 /// All headers so far and the host: their names, and a line for each.
-fn canonical_headers(request: &Request) -> (String, String) {
-    let host = request.url().host_str().unwrap_or_default().to_owned();
-    let host = match request.url().port() {
+fn canonical_headers(url: &Url, headers: &HeaderMap) -> (String, String) {
+    let host = url.host_str().unwrap_or_default().to_owned();
+    let host = match url.port() {
         Some(port) => format!("{host}:{port}"),
         None => host,
     };
     let mut all = BTreeMap::from([("host", host)]);
-    for (name, value) in request.headers() {
+    for (name, value) in headers {
         let value = String::from_utf8_lossy(value.as_bytes());
         all.insert(name.as_str(), value.trim().to_owned());
     }
@@ -154,7 +198,6 @@ fn hex(bytes: &[u8]) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use reqwest::Method;
 
     /// The signature of a request, with the credentials of the vendor's test suite.
     fn signature(request: &mut Request, session: Option<&str>) -> String {
@@ -213,5 +256,53 @@ mod tests {
         signature(&mut spaced, None);
         assert_eq!(spaced.url().query(), Some("empty=&name=a%20b"));
         assert_eq!(encoded(spaced.url().path(), "/"), "/a%253D");
+    }
+
+    /// Presigns with the key, time and lifetime of the example in the S3 API reference.
+    fn presigned(method: Method, url: &str, headers: &HeaderMap, session: Option<&str>) -> String {
+        let signer = AwsSignature {
+            key: AwsKeySource::fixed(AwsKey {
+                id: "AKIAIOSFODNN7EXAMPLE".to_owned(),
+                secret: Secret::new("wJalrXUtnFEMI/K7MDENG/bPxRfiCYEXAMPLEKEY"),
+                session: session.map(Secret::new),
+            }),
+            region: "us-east-1".to_owned(),
+            service: "s3",
+        };
+        let now = "2013-05-24T00:00:00Z".parse().unwrap();
+        let day = Duration::from_secs(86_400);
+        let url = signer.presign(&method, url.parse().unwrap(), headers, now, day);
+        url.unwrap().into()
+    }
+
+    #[test]
+    fn presigned_url_is_that_of_the_s3_reference() {
+        let url = "https://examplebucket.s3.amazonaws.com/test.txt";
+        let expected = format!(
+            "{url}?X-Amz-Algorithm=AWS4-HMAC-SHA256\
+             &X-Amz-Credential=AKIAIOSFODNN7EXAMPLE%2F20130524%2Fus-east-1%2Fs3%2Faws4_request\
+             &X-Amz-Date=20130524T000000Z&X-Amz-Expires=86400&X-Amz-SignedHeaders=host\
+             &X-Amz-Signature=aeeed9bbccd4d02ee5c0109b86d86835f995330da4c265957d157751f604d404"
+        );
+        assert_eq!(
+            presigned(Method::GET, url, &HeaderMap::new(), None),
+            expected
+        );
+    }
+
+    /// The expected signatures are from botocore's `S3SigV4QueryAuth`.
+    #[test]
+    fn presigned_urls_cover_ports_headers_queries_and_sessions() {
+        let mut headers = HeaderMap::new();
+        let list = "https://store.test/b/?continuation-token=1%2F%2B%3D%20~%2A&list-type=2&prefix=";
+        let url = presigned(Method::GET, list, &headers, Some("a/b+c="));
+        let expected = "3fc1e185b4af23670c57d72a455ee9a1e8bcb66f9a35067c49b77eb0f6eb13d3";
+        assert!(url.ends_with(expected), "{url}");
+
+        headers.insert("if-none-match", HeaderValue::from_static("*"));
+        let object = format!("http://127.0.0.1:8333/b/{}", encode_path("log/a b:c+~"));
+        let url = presigned(Method::PUT, &object, &headers, None);
+        let expected = "20ed8976c9698096e39c8751fb21ecd3124e6cbfc1d823f71ea95129c28741f2";
+        assert!(url.ends_with(expected), "{url}");
     }
 }

@@ -1,0 +1,14 @@
+//! The access key that signs requests.
+
+use quorate_adapter_contract::Secret;
+
+/// An access key of an AWS account.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct AwsKey {
+    /// `AKIA...`; it is no secret.
+    pub id: String,
+    /// The secret access key.
+    pub secret: Secret,
+    /// The session token of temporary credentials.
+    pub session: Option<Secret>,
+}
