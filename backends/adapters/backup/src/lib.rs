@@ -3,13 +3,13 @@
 //!
 //! Nothing but standard formats: `age -d -i key.txt COPY | tar xz` opens one without Quorate. This
 //! crate does not know what a snapshot is, nor which keys belong to it. Reading order: this file (the
-//! bucket), `copy` (whose a copy is), `seal` (what is in it).
+//! bucket), `stored` (which cluster a backup belongs to), `seal` (what is in it).
 
-mod copy;
 mod seal;
+mod stored;
 
-pub use copy::BackupCopy;
 pub use seal::{OpenedBackup, Recipients, SecretFile};
+pub use stored::BackupCopy;
 
 use quorate_bucket::{BucketUrl, ObjectError, ObjectStore as _, S3Bucket};
 use std::io;
@@ -82,7 +82,7 @@ impl BackupBucket {
     /// # Errors
     /// If the bucket does not answer.
     pub async fn list(&self) -> Result<Vec<BackupCopy>, BackupError> {
-        let keys = self.bucket.list(&copy::folder(&self.cluster)).await;
+        let keys = self.bucket.list(&stored::folder(&self.cluster)).await;
         let keys = keys.map_err(|error| self.failed(error))?;
         Ok(BackupCopy::all_at(&self.cluster, &keys))
     }
@@ -97,7 +97,8 @@ impl BackupBucket {
     /// If `keep` is 0.
     pub async fn store(
         &self,
-        (uid, name): (u64, &str),
+        uid: u64,
+        name: &str,
         snapshot: &Path,
         beside: Vec<SecretFile>,
         recipients: &Recipients,
@@ -112,7 +113,7 @@ impl BackupBucket {
         let key = copy.key(&self.cluster);
         let put = self.bucket.put_file(&key, sealed.path()).await;
         put.map_err(|error| self.failed(error))?;
-        for old in copy::surplus(self.list().await?, uid, keep) {
+        for old in stored::surplus(self.list().await?, uid, keep) {
             let deleted = self.bucket.delete(&old.key(&self.cluster)).await;
             deleted.map_err(|error| self.failed(error))?;
         }

@@ -1,47 +1,19 @@
-//! Provider adapters for clouds and libvirt: they carry out the engine's calls, one file per
-//! provider.
+//! The contract of all provider adapters, for machines and for DNS records: the trait that they implement, the
+//! labels that mark what they own, and the conformance suite that they pass.
 //!
-//! An adapter sends the request and returns the answer. It never retries or polls: the engine waits, and
-//! the engine decides what an error means. A request waits only for its turn, where the vendor limits their
-//! rate.
+//! An adapter sends a request and returns the response. It never retries or polls: the engine waits, and
+//! the engine decides what an error means.
 
-pub mod aws;
-pub mod azure;
-pub mod cloud;
 pub mod conformance;
-pub mod digitalocean;
-#[cfg(test)]
-mod discovery;
-mod environment;
-#[cfg(test)]
-mod fake_server;
-pub mod first_boot;
-pub mod google;
-pub mod hetzner;
-pub mod host_key;
-pub mod http;
 pub mod labels;
-mod libvirt;
-mod open;
-#[cfg(test)]
-mod openapi;
-pub mod openstack;
-pub mod prices;
-mod requirements;
 mod secret;
 mod ssh_address;
-pub mod xml;
 
-pub use environment::UserEnvironment;
-pub use libvirt::{ContainerHost, ContainerInterface, ContainerOrder, LibvirtAdapter};
-pub use open::{credentials, endpoint, open};
-pub use requirements::{ProviderRequirements, ProviderSupport};
 pub use secret::Secret;
 pub use ssh_address::SshAddress;
 
 use quorate_manifest::manifest;
-use quorate_model::call::AdapterLimits;
-use quorate_model::call::{Call, CallResult};
+use quorate_model::call::{AdapterLimits, Call, CallResult};
 use quorate_model::resource::Resource;
 use std::collections::BTreeSet;
 use std::future::Future;

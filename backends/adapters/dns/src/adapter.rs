@@ -1,21 +1,19 @@
 //! What all adapters share: reading a call's record set, and reporting an existing one to the engine.
 
-use crate::config::parse_fqdn;
+use crate::OWNER_PREFIX;
 use crate::name_error::NameError;
 use hickory_proto::rr::Name;
+use quorate_adapter_contract::Owner;
+use quorate_adapter_contract::labels::OwnershipLabels;
 use quorate_model::call::{ApiError, Call, ErrorClass, MachineState, ProviderResource, Verb};
 use quorate_model::resource::{Kind, Resource, ResourceSpec};
-use quorate_providers::Owner;
-use quorate_providers::labels::OwnershipLabels;
+use quorate_name_server::config::parse_fqdn;
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::Ipv4Addr;
 
 /// The label with the addresses that a record set was made with: another value means that it was
 /// changed outside of quorate.
 pub(crate) const ADDRESSES: &str = "quorate.dev/addresses";
-
-/// Prefix of the TXT record that names a record set's owner.
-pub(crate) const OWNER_PREFIX: &str = "_quorate";
 
 /// The name of the TXT record that names the owner of `name`.
 ///

@@ -21,13 +21,15 @@ mod store;
 pub use health_checks::{checks_at, health_checks};
 
 use crate::adapter::{unsupported_verb, wanted_record_set};
-use crate::check::HealthCheck;
 use apex::ApexRecords;
 use editor::{RecordEditor, find_zone};
+use quorate_adapter_contract::{
+    BoxFuture, Owner, PreflightProblem, ProviderAdapter, ProviderInstance,
+};
 use quorate_model::call::{ApiError, Call, CallResult, ErrorClass, ProviderResource, Reply, Verb};
 use quorate_model::resource::{Resource, ResourceId};
-use quorate_providers::{BoxFuture, Owner, PreflightProblem, ProviderAdapter, ProviderInstance};
-use servers::NameServers;
+use quorate_name_server::check::HealthCheck;
+use servers::ZoneStores;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use store::{EndpointError, ZoneStore};
@@ -35,7 +37,7 @@ use store::{EndpointError, ZoneStore};
 /// A provider for the files of one or several name servers.
 #[derive(Debug)]
 pub struct Builtin {
-    servers: NameServers,
+    servers: ZoneStores,
     ours: Arc<RecordEditor>,
 }
 
@@ -63,7 +65,7 @@ impl Builtin {
                 .to_owned(),
         })?;
         Ok(Self {
-            servers: NameServers::new(stores),
+            servers: ZoneStores::new(stores),
             ours: Arc::new(RecordEditor {
                 apex: ApexRecords::new(&provider.name_servers),
                 owner: site.owner,

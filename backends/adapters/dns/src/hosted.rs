@@ -14,13 +14,12 @@ mod digitalocean;
 mod found;
 mod google;
 mod hetzner;
-mod machines_and_names;
+mod machines_and_dns;
 mod preflight;
 mod provider_checks;
 mod search;
 mod single_records;
 mod text;
-mod token;
 mod watch;
 mod zones;
 
@@ -32,14 +31,15 @@ pub use delegation::system_resolver;
 pub use digitalocean::DigitalOceanDns;
 pub use google::CloudDns;
 pub use hetzner::HetznerDns;
-pub use machines_and_names::MachinesAndNames;
+pub use machines_and_dns::MachinesAndDns;
 pub use text::{quoted, unquoted};
 pub use zones::ClusterZones;
 
-use crate::check::CheckTarget;
+use quorate_adapter_contract::{PreflightProblem, ProviderAdapter, ProviderInstance};
 use quorate_manifest::manifest::ProviderKind;
 use quorate_model::call::{ApiError, ErrorClass};
-use quorate_providers::{PreflightProblem, ProviderAdapter, ProviderInstance, UserEnvironment};
+use quorate_name_server::check::CheckTarget;
+use quorate_vendor_http::UserEnvironment;
 use std::sync::Arc;
 
 /// A zone at a provider.
@@ -77,7 +77,7 @@ pub struct HostedCheck {
     pub reference: String,
 }
 
-/// The API of one provider. Its errors have the class that [`quorate_providers::http::ApiClient`] gives
+/// The API of one provider. Its errors have the class that [`quorate_vendor_http::http::ApiClient`] gives
 /// them.
 pub trait HostedZoneApi: Send + Sync + 'static {
     /// For messages: `Route 53`.
@@ -174,7 +174,7 @@ pub trait HostedZoneApi: Send + Sync + 'static {
     ) -> impl Future<Output = Result<(), ApiError>> + Send;
 }
 
-type OpenNames = fn(
+type OpenDns = fn(
     &ProviderInstance,
     Option<String>,
     ClusterZones,
@@ -183,7 +183,7 @@ type OpenNames = fn(
 /// How names at one provider are reached.
 struct HostedAccess {
     /// Opens the adapter for names, with an endpoint if one is given; none if there is no adapter yet.
-    open: Option<OpenNames>,
+    open: Option<OpenDns>,
     /// Environment variables with the address of the API for names. The first one that is set counts.
     endpoint: &'static [&'static str],
 }
@@ -226,7 +226,8 @@ fn access(kind: ProviderKind) -> HostedAccess {
     }
 }
 
-/// Opens the adapter of a provider for machines, names or both.
+/// Opens the adapter of a provider for machines, DNS records or both. `open_machines` opens the part for
+/// machines, and refuses a type that has no adapter.
 ///
 /// # Errors
 /// The provider's type has no adapter, its credentials are missing, or an endpoint is not a URL.
@@ -234,6 +235,7 @@ pub fn open(
     site: ProviderInstance,
     user: &UserEnvironment,
     zones: ClusterZones,
+    open_machines: impl FnOnce(ProviderInstance) -> Result<Arc<dyn ProviderAdapter>, PreflightProblem>,
 ) -> Result<Arc<dyn ProviderAdapter>, PreflightProblem> {
     let kind = site.provider.kind;
     let access = access(kind);
@@ -251,9 +253,9 @@ pub fn open(
     match names {
         Some(names) if !kind.has_machines() => Ok(names),
         names => {
-            let machines = quorate_providers::open(site, quorate_providers::endpoint(kind, user))?;
+            let machines = open_machines(site)?;
             let adapter: Arc<dyn ProviderAdapter> = match names {
-                Some(names) => Arc::new(MachinesAndNames::new(machines, names)),
+                Some(names) => Arc::new(MachinesAndDns::new(machines, names)),
                 None => machines,
             };
             Ok(adapter)

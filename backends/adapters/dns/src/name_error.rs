@@ -1,9 +1,9 @@
 //! Why a record set cannot have its name, and how to fix that.
 
-use crate::adapter::{OWNER_PREFIX, invalid};
-use quorate_model::call::ApiError;
+use crate::OWNER_PREFIX;
+use quorate_adapter_contract::PreflightProblem;
+use quorate_model::call::{ApiError, ErrorClass};
 use quorate_model::resource::Kind;
-use quorate_providers::PreflightProblem;
 
 /// A mistake in the manifest. No change at the provider helps.
 #[derive(Debug, thiserror::Error)]
@@ -24,7 +24,7 @@ pub(crate) enum NameError {
 
 impl From<NameError> for ApiError {
     fn from(error: NameError) -> Self {
-        invalid(error.to_string())
+        Self::new(ErrorClass::Invalid, error.to_string())
     }
 }
 

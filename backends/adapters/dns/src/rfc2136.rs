@@ -16,14 +16,16 @@ mod update;
 pub use key::{TsigKey, TsigKeyError};
 
 use crate::adapter::{WantedRecordSet, owner_record_name, unsupported_verb, wanted_record_set};
-use crate::config::parse_fqdn;
 use connection::UpdateConnection;
 use hickory_proto::op::ResponseCode;
 use hickory_proto::rr::{Name, RData, RecordType};
+use quorate_adapter_contract::labels::OwnershipLabels;
+use quorate_adapter_contract::{
+    BoxFuture, Owner, PreflightProblem, ProviderAdapter, ProviderInstance,
+};
 use quorate_model::call::{ApiError, Call, CallResult, ErrorClass, Reply, Verb};
 use quorate_model::resource::Resource;
-use quorate_providers::labels::OwnershipLabels;
-use quorate_providers::{BoxFuture, Owner, PreflightProblem, ProviderAdapter, ProviderInstance};
+use quorate_name_server::config::parse_fqdn;
 use records::NameOwnership;
 use std::collections::BTreeSet;
 use std::sync::Arc;

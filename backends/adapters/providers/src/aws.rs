@@ -8,13 +8,10 @@
 //! Does not know Route 53, which has an adapter for names. Sources: the vendor's service description (that
 //! of its Python client) and the EC2 user guide.
 
-mod answers;
 mod changes;
-mod credentials;
+mod dialect;
 mod images;
 mod instances;
-mod key_command;
-mod key_source;
 mod limits;
 mod listing;
 mod machine_types;
@@ -23,36 +20,31 @@ mod network;
 mod permissions;
 mod power;
 mod prices;
-mod profile;
 mod query;
 mod security_groups;
-mod signature;
 mod subnets;
 #[cfg(test)]
 mod tests;
 
-pub use credentials::{UserKey, key, user_key};
-pub use key_source::AwsKeySource;
 pub(crate) use prices::list_prices;
-pub use signature::{AwsKey, AwsSignature};
 
+use crate::access::VendorAccess;
 use crate::cloud::{
     ApiChange, ApiCollection, ApiObject, CloudAdapter, DesiredObject, FirewallRule, ImageOffer,
     LabelMap, MachineOrder, MachinePower, MachineTypeOffer, MachineView, ObjectFilter, VendorApi,
 };
-use crate::http::{
-    ApiClient, ApiDialect, ApiRequest, ApiTimeouts, FieldError, QueryPairs, RequestLimit,
-};
-use crate::open::VendorAccess;
-use crate::{Owner, PreflightProblem, ProviderInstance};
-use credentials::AwsAccess;
 use ipnet::Ipv4Net;
 use listing::Located;
 use memory::Memory;
 use network::{NetworkOrder, Vpc};
 use query::{AwsClients, Parameters};
+use quorate_adapter_contract::{Owner, PreflightProblem, ProviderInstance};
 use quorate_model::call::ApiError;
 use quorate_model::resource::{Resource, ResourceId, ResourceSpec};
+use quorate_vendor_http::aws::{AwsAccess, credentials};
+use quorate_vendor_http::http::{
+    ApiClient, ApiDialect, ApiRequest, ApiTimeouts, FieldError, QueryPairs, RequestLimit,
+};
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -72,7 +64,7 @@ pub struct AwsApi {
 
 pub(crate) const ACCESS: VendorAccess = VendorAccess {
     open: |instance, endpoint| Ok(Arc::new(AwsAdapter::new(instance, endpoint)?)),
-    credentials: credentials::find,
+    credentials,
     endpoint: &["AWS_ENDPOINT_URL_EC2", "AWS_ENDPOINT_URL"],
 };
 
@@ -94,7 +86,7 @@ const GATEWAYS: ApiCollection = ApiCollection::new(
 const PREFIXES: std::ops::RangeInclusive<u8> = 16..=25;
 
 impl VendorApi for AwsApi {
-    const DIALECT: ApiDialect = answers::DIALECT;
+    const DIALECT: ApiDialect = dialect::DIALECT;
     const ENDPOINT: &'static str = "https://ec2.us-east-1.amazonaws.com";
     const ENDPOINT_FIX: &'static str = "check that the provider's `endpoint` (or else AWS_ENDPOINT_URL_EC2, or else \
          AWS_ENDPOINT_URL) is an EC2-compatible API, or leave it out";

@@ -7,47 +7,42 @@
 //! Sources: the models and operations of the vendor's Python packages (azure-mgmt-compute 39,
 //! azure-mgmt-network 33, azure-mgmt-resource 26), and its documentation of limits and error codes.
 
-mod account;
-mod answers;
 mod arm;
-mod cli_login;
 mod firewalls;
 mod groups;
 mod images;
 mod leftovers;
 mod machine_body;
 mod machines;
-mod managed_identity;
 mod networks;
-mod objects;
 mod offers;
 mod power;
 mod prices;
 mod quota;
+mod resources;
 mod role_change;
 mod rules;
-mod service_principal;
 mod tags;
 #[cfg(test)]
 mod tests;
 
-pub use account::{AzureAccount, account};
 pub(crate) use prices::list_prices;
 
+use crate::access::VendorAccess;
 use crate::cloud::{
     ApiChange, ApiCollection, ApiObject, CloudAdapter, DesiredObject, FirewallRule, ImageOffer,
     LabelMap, MachineOrder, MachinePower, MachineTypeOffer, MachineView, ObjectFilter, VendorApi,
 };
-use crate::http::{
-    ApiClient, ApiDialect, ApiRequest, ApiTimeouts, FieldError, QueryPairs, RequestLimit,
-};
-use crate::open::VendorAccess;
-use crate::{Owner, PreflightProblem, ProviderInstance};
 use groups::GROUPS;
 use ipnet::Ipv4Net;
+use quorate_adapter_contract::{Owner, PreflightProblem, ProviderInstance};
 use quorate_manifest::manifest::Role;
 use quorate_model::call::ApiError;
 use quorate_model::resource::{Resource, ResourceId};
+use quorate_vendor_http::azure::{AzureAccount, DIALECT, MANAGER, account_at, credentials};
+use quorate_vendor_http::http::{
+    ApiClient, ApiDialect, ApiRequest, ApiTimeouts, FieldError, QueryPairs, RequestLimit,
+};
 use reqwest::Method;
 use rules::SecurityGroup;
 use serde_json::Value;
@@ -69,7 +64,7 @@ pub struct AzureApi {
 
 pub(crate) const ACCESS: VendorAccess = VendorAccess {
     open: |instance, endpoint| Ok(Arc::new(AzureAdapter::new(instance, endpoint)?)),
-    credentials: account::credentials,
+    credentials,
     endpoint: &["AZURE_RESOURCE_MANAGER_ENDPOINT"],
 };
 
@@ -81,8 +76,8 @@ impl AzureApi {
 }
 
 impl VendorApi for AzureApi {
-    const DIALECT: ApiDialect = answers::DIALECT;
-    const ENDPOINT: &'static str = account::MANAGER;
+    const DIALECT: ApiDialect = DIALECT;
+    const ENDPOINT: &'static str = MANAGER;
     const ENDPOINT_FIX: &'static str = "check that the provider's `endpoint` (or AZURE_RESOURCE_MANAGER_ENDPOINT) is Azure \
          Resource Manager";
     const IMAGE_FIX: &'static str = "specify an image by its URN as `az vm image list --all` shows it, such as \
@@ -112,7 +107,7 @@ impl VendorApi for AzureApi {
         endpoint: Option<String>,
         timeouts: ApiTimeouts,
     ) -> Result<(Self, ApiClient), PreflightProblem> {
-        let account = account::account_at(instance, endpoint, timeouts)?;
+        let account = account_at(instance, endpoint, timeouts)?;
         let AzureAccount {
             subscription,
             endpoint,
@@ -141,7 +136,7 @@ impl VendorApi for AzureApi {
         of: &ApiCollection,
         query: &[(String, String)],
     ) -> Result<Vec<Value>, ApiError> {
-        objects::list(cloud, of, query).await
+        resources::list(cloud, of, query).await
     }
 
     async fn create_object(
@@ -149,7 +144,7 @@ impl VendorApi for AzureApi {
         of: &ApiCollection,
         body: &Value,
     ) -> Result<Value, ApiError> {
-        objects::create(cloud, of, body).await
+        resources::create(cloud, of, body).await
     }
 
     async fn send_change(
@@ -194,7 +189,7 @@ impl VendorApi for AzureApi {
     }
 
     fn queries(of: &ApiCollection, owner: &Owner, search: ObjectFilter<'_>) -> Vec<QueryPairs> {
-        vec![objects::query(of, owner, search)]
+        vec![resources::query(of, owner, search)]
     }
 
     fn labels_of(body: &Value) -> LabelMap {

@@ -16,17 +16,14 @@
 //! place, so that a cleanup finds them. An ssh key that the account has already is reused.
 
 mod account_check;
-#[cfg(test)]
-mod advice_tests;
 mod api_object;
 mod choices;
 mod collections;
+mod convert;
 mod create;
 mod date;
 mod delete;
 mod firewall_rule;
-#[cfg(test)]
-mod first_apply_tests;
 mod machine_reads;
 mod machine_view;
 mod observe;
@@ -41,28 +38,28 @@ mod role_firewalls;
 mod update;
 mod vendor;
 
-pub use api_object::ApiObject;
+pub use api_object::{ApiObject, LabelMap};
 pub use collections::{ApiChange, ApiCollection, ObjectFilter};
 pub use create::ends_creation;
 pub use date::is_past;
 pub use firewall_rule::{FirewallRule, without_closed};
-pub use machine_view::{ImageOffer, MachineTypeOffer, MachineView};
+pub use machine_view::{ImageOffer, MachinePower, MachineTypeOffer, MachineView, PowerRequest};
 pub use offered_zones::{OfferedZones, has_planned_zone};
-pub use orders::{DesiredObject, LabelMap, MachineOrder};
-pub use power::{MachinePower, PowerRequest};
+pub use orders::{DesiredObject, MachineOrder};
 pub use quota_need::QuotaNeed;
 pub use vendor::VendorApi;
 
-use crate::http::{ApiClient, ApiTimeouts, unless_missing};
-use crate::labels::OwnershipLabels;
-use crate::{BoxFuture, Owner, PreflightProblem, ProviderAdapter, ProviderInstance, Secret};
 use choices::SoldOutChoices;
 use machine_reads::MachineReads;
 use offered_zones::number_in_pool;
+use quorate_adapter_contract::labels::OwnershipLabels;
+use quorate_adapter_contract::{
+    BoxFuture, Owner, PreflightProblem, ProviderAdapter, ProviderInstance,
+};
 use quorate_manifest::time::Span;
-use quorate_model::call::AdapterLimits;
-use quorate_model::call::{ApiError, Call, CallResult, ErrorClass, Verb};
+use quorate_model::call::{AdapterLimits, ApiError, Call, CallResult, ErrorClass, Verb};
 use quorate_model::resource::{Kind, Resource};
+use quorate_vendor_http::http::{ApiClient, ApiTimeouts, unless_missing};
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 use std::collections::BTreeSet;
@@ -251,28 +248,6 @@ impl<V: VendorApi> ProviderAdapter for CloudAdapter<V> {
             poll: Some(POLL),
         })
     }
-}
-
-/// The client for a vendor with one endpoint and a token that never changes.
-///
-/// # Errors
-/// The token is missing or malformed, or the endpoint is not a URL.
-pub fn token_client<V: VendorApi>(
-    instance: &ProviderInstance,
-    endpoint: Option<String>,
-    timeouts: ApiTimeouts,
-) -> Result<ApiClient, PreflightProblem> {
-    let secret = instance.secret.as_ref();
-    let token = secret.map(|secret| secret.reveal().trim());
-    let Some(token) = token.filter(|token| !token.is_empty()) else {
-        let (name, vendor) = (&instance.provider.name, V::DIALECT.vendor);
-        return Err(PreflightProblem {
-            what: format!("{name}: no token for {vendor}"),
-            fix: V::DIALECT.token_fix.to_owned(),
-        });
-    };
-    let endpoint = endpoint.unwrap_or_else(|| V::ENDPOINT.to_owned());
-    ApiClient::new(&endpoint, Secret::new(token), V::DIALECT, timeouts)
 }
 
 fn collection_of<V: VendorApi>(kind: Kind) -> ApiCollection {

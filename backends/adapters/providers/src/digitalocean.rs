@@ -14,37 +14,35 @@
 //! Does not know domains, load balancers and volumes of the same API. Sources: the vendor's OpenAPI
 //! document; its guide to planning a VPC; messages of refusals as users of its clients report them.
 
-mod answers;
 mod firewalls;
-mod objects;
 mod power;
 mod prices;
+mod responses;
 mod tags;
 #[cfg(test)]
 mod tests;
 
 pub(crate) use prices::list_prices;
 
+use crate::access::VendorAccess;
 use crate::cloud::{
     ApiChange, ApiCollection, ApiObject, CloudAdapter, DesiredObject, FirewallRule, ImageOffer,
     LabelMap, MachineOrder, MachinePower, MachineTypeOffer, MachineView, ObjectFilter, VendorApi,
-    token_client,
 };
-use crate::http::{
-    ApiClient, ApiDialect, ApiRequest, ApiTimeouts, FieldError, Identified, QueryPairs,
-    RequestLimit, typed_field,
-};
-use crate::open::VendorAccess;
-use crate::{Owner, PreflightProblem, ProviderInstance, labels};
-use answers::DIALECT;
 use firewalls::{Firewall, firewall_request};
 use ipnet::Ipv4Net;
-use objects::{Droplet, Image, Vpc};
+use quorate_adapter_contract::{Owner, PreflightProblem, ProviderInstance, labels};
 use quorate_manifest::manifest::ProviderKind;
 use quorate_model::call::{ApiError, ErrorClass};
 use quorate_model::catalog;
 use quorate_model::resource::{Resource, ResourceId};
+use quorate_vendor_http::digitalocean::{DIALECT, ENDPOINT, token};
+use quorate_vendor_http::http::{
+    ApiClient, ApiDialect, ApiRequest, ApiTimeouts, FieldError, Identified, QueryPairs,
+    RequestLimit, token_client, typed_field,
+};
 use reqwest::Method;
+use responses::{Droplet, Image, Vpc};
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -60,10 +58,7 @@ pub struct DigitalOceanApi;
 
 pub(crate) const ACCESS: VendorAccess = VendorAccess {
     open: |instance, endpoint| Ok(Arc::new(DigitalOceanAdapter::new(instance, endpoint)?)),
-    credentials: |named, user| {
-        let tokens = ["DIGITALOCEAN_TOKEN", "DIGITALOCEAN_ACCESS_TOKEN"];
-        Ok(named.or_else(|| user.first(&tokens)))
-    },
+    credentials: |named, user| Ok(token(named, user)),
     endpoint: &["DIGITALOCEAN_API_URL"],
 };
 
@@ -74,7 +69,7 @@ const TYPES: ApiCollection = ApiCollection::new("/v2/sizes", "sizes", "size");
 
 impl VendorApi for DigitalOceanApi {
     const DIALECT: ApiDialect = DIALECT;
-    const ENDPOINT: &'static str = "https://api.digitalocean.com";
+    const ENDPOINT: &'static str = ENDPOINT;
     const ENDPOINT_FIX: &'static str = "check that the provider's `endpoint` (or DIGITALOCEAN_API_URL) is DigitalOcean's API, \
          without its version";
     const IMAGE_FIX: &'static str =
@@ -95,7 +90,10 @@ impl VendorApi for DigitalOceanApi {
         endpoint: Option<String>,
         timeouts: ApiTimeouts,
     ) -> Result<(Self, ApiClient), PreflightProblem> {
-        Ok((Self, token_client::<Self>(instance, endpoint, timeouts)?))
+        Ok((
+            Self,
+            token_client(instance, endpoint, ENDPOINT, DIALECT, timeouts)?,
+        ))
     }
 
     /// 5,000 an hour, and 250 a minute: the hourly limit earns 83 of them in the same minute.
@@ -154,7 +152,7 @@ impl VendorApi for DigitalOceanApi {
 
     /// Leaves the image out: the vendor moves an image's name to its successor.
     fn machine(droplet: &ApiObject) -> Result<MachineView, FieldError> {
-        objects::view(droplet)
+        responses::view(droplet)
     }
 
     async fn quota_problems(
@@ -165,7 +163,7 @@ impl VendorApi for DigitalOceanApi {
             return Ok(Vec::new());
         }
         Ok(Vec::from_iter(
-            objects::limit_problem(cloud, machines.len()).await?,
+            responses::limit_problem(cloud, machines.len()).await?,
         ))
     }
 
@@ -190,7 +188,7 @@ impl VendorApi for DigitalOceanApi {
         _: &[Arc<Resource>],
     ) -> Result<Vec<MachineTypeOffer>, ApiError> {
         let found = cloud.list_by_get(&TYPES, &[]).await?;
-        Ok(found.into_iter().map(objects::machine_type).collect())
+        Ok(found.into_iter().map(responses::machine_type).collect())
     }
 
     async fn images(

@@ -4,8 +4,8 @@
 //! Everything else is done over ssh afterwards. The text is JSON, which is valid YAML and needs no
 //! quoting of our own. Knows no provider.
 
-use crate::Secret;
 use crate::host_key::HostKey;
+use quorate_adapter_contract::Secret;
 use serde_json::{Value, json};
 
 const LONGHORN_DISK: &str = include_str!("first_boot/longhorn_disk.sh");

@@ -7,12 +7,10 @@
 //! Does not know the order in which resources are created and deleted: see [`crate::cloud`]. Sources: the
 //! vendor's discovery document, and errors as users of its clients report them.
 
-mod answers;
-mod credentials;
 mod firewall_rules;
 mod firewalls;
 mod images;
-mod impersonation;
+mod leftovers;
 mod machines;
 mod names;
 mod networks;
@@ -22,32 +20,30 @@ mod quota;
 mod requests;
 #[cfg(test)]
 mod tests;
-mod tokens;
 mod types;
-mod workload_identity;
 mod zones;
 
-pub use answers::DIALECT;
-pub use credentials::{GoogleAccount, account};
 pub(crate) use prices::list_prices;
-pub use requests::list;
 
+use crate::access::VendorAccess;
 use crate::cloud::{
     ApiChange, ApiCollection, ApiObject, CloudAdapter, DesiredObject, FirewallRule, ImageOffer,
     LabelMap, MachineOrder, MachinePower, MachineTypeOffer, MachineView, ObjectFilter, VendorApi,
 };
-use crate::http::{
-    ApiClient, ApiDialect, ApiRefusal, ApiRequest, ApiTimeouts, FieldError, QueryPairs,
-    RequestLimit, typed_field,
-};
-use crate::open::VendorAccess;
-use crate::{Owner, PreflightProblem, ProviderInstance, labels};
 use ipnet::Ipv4Net;
 use machines::Instance;
 use names::{path_of, vendor_label, vendor_name};
 use networks::{Subnet, UNFINISHED};
+use quorate_adapter_contract::{Owner, PreflightProblem, ProviderInstance, labels};
 use quorate_model::call::ApiError;
 use quorate_model::resource::{Resource, ResourceId};
+use quorate_vendor_http::google::{
+    DIALECT, GoogleAccount, account, credentials, failed_operation, host, list,
+};
+use quorate_vendor_http::http::{
+    ApiClient, ApiDialect, ApiRefusal, ApiRequest, ApiTimeouts, FieldError, QueryPairs,
+    RequestLimit, typed_field,
+};
 use reqwest::Method;
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
@@ -69,7 +65,7 @@ pub struct GoogleApi {
 
 pub(crate) const ACCESS: VendorAccess = VendorAccess {
     open: |instance, endpoint| Ok(Arc::new(GoogleAdapter::new(instance, endpoint)?)),
-    credentials: credentials::find,
+    credentials,
     endpoint: &["CLOUDSDK_API_ENDPOINT_OVERRIDES_COMPUTE"],
 };
 
@@ -81,13 +77,6 @@ const LONGEST_PREFIX: u8 = 29;
 
 /// The end of the API's address.
 const VERSION: &str = "/compute/v1";
-
-/// An endpoint without the version of Compute Engine or Cloud DNS: a provider has one for both.
-#[must_use]
-pub fn host(endpoint: &str) -> &str {
-    let host = endpoint.trim_end_matches('/');
-    host.trim_end_matches(VERSION).trim_end_matches("/dns/v1")
-}
 
 impl VendorApi for GoogleApi {
     const DIALECT: ApiDialect = DIALECT;
@@ -152,7 +141,7 @@ impl VendorApi for GoogleApi {
         match *of {
             Self::MACHINES => machines::machines(cloud, query).await,
             Self::NETWORKS => networks::networks(cloud, query).await,
-            UNFINISHED => networks::unfinished(cloud, query).await,
+            UNFINISHED => leftovers::unfinished(cloud, query).await,
             Self::FIREWALLS => firewalls::firewalls(cloud).await,
             _ => list(cloud.api(), of.path, query, of.many).await,
         }
@@ -364,6 +353,6 @@ impl VendorApi for GoogleApi {
     }
 
     fn failed_action(answer: &Value) -> Option<(String, ApiRefusal)> {
-        answers::failed_operation(answer)
+        failed_operation(answer)
     }
 }

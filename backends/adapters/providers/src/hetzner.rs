@@ -8,35 +8,33 @@
 //! deleted: see [`crate::cloud`]. Sources: the vendor's OpenAPI document, `error.go` of its Go
 //! client, and its documentation of networks, firewalls and placement groups.
 
-mod answers;
 mod firewalls;
 mod networks;
-mod objects;
 mod offers;
 mod prices;
+mod responses;
 mod servers;
 #[cfg(test)]
 mod tests;
 
 pub(crate) use prices::list_prices;
 
+use crate::access::VendorAccess;
 use crate::cloud::{
     ApiChange, ApiCollection, ApiObject, CloudAdapter, DesiredObject, FirewallRule, ImageOffer,
     LabelMap, MachineOrder, MachinePower, MachineTypeOffer, MachineView, ObjectFilter, VendorApi,
-    token_client,
 };
-use crate::http::{
-    ApiClient, ApiDialect, ApiRefusal, ApiRequest, ApiTimeouts, FieldError, QueryPairs,
-    RequestLimit,
-};
-use crate::open::VendorAccess;
-use crate::{Owner, PreflightProblem, ProviderInstance, labels};
-use answers::DIALECT;
 use ipnet::Ipv4Net;
-use objects::{Application, Firewall, Network};
+use quorate_adapter_contract::{Owner, PreflightProblem, ProviderInstance, labels};
 use quorate_model::call::ApiError;
 use quorate_model::resource::{Resource, ResourceId};
+use quorate_vendor_http::hetzner::{DIALECT, ENDPOINT, failed_action, token};
+use quorate_vendor_http::http::{
+    ApiClient, ApiDialect, ApiRefusal, ApiRequest, ApiTimeouts, FieldError, QueryPairs,
+    RequestLimit, token_client,
+};
 use reqwest::Method;
+use responses::{Application, Firewall, Network};
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -51,7 +49,7 @@ pub struct HetznerApi;
 
 pub(crate) const ACCESS: VendorAccess = VendorAccess {
     open: |instance, endpoint| Ok(Arc::new(HetznerAdapter::new(instance, endpoint)?)),
-    credentials: |named, user| Ok(named.or_else(|| user.first(&["HCLOUD_TOKEN"]))),
+    credentials: |named, user| Ok(token(named, user)),
     endpoint: &["HCLOUD_ENDPOINT"],
 };
 
@@ -62,7 +60,7 @@ const TYPES: ApiCollection = ApiCollection::new("/server_types", "server_types",
 
 impl VendorApi for HetznerApi {
     const DIALECT: ApiDialect = DIALECT;
-    const ENDPOINT: &'static str = "https://api.hetzner.cloud/v1";
+    const ENDPOINT: &'static str = ENDPOINT;
     const ENDPOINT_FIX: &'static str = "check that the provider's `endpoint` (or HCLOUD_ENDPOINT) is Hetzner's API, with its \
          version at the end";
     const IMAGE_FIX: &'static str =
@@ -83,7 +81,10 @@ impl VendorApi for HetznerApi {
         endpoint: Option<String>,
         timeouts: ApiTimeouts,
     ) -> Result<(Self, ApiClient), PreflightProblem> {
-        Ok((Self, token_client::<Self>(instance, endpoint, timeouts)?))
+        Ok((
+            Self,
+            token_client(instance, endpoint, ENDPOINT, DIALECT, timeouts)?,
+        ))
     }
 
     /// A project has 3,600 requests, and earns one each second. Three quarters are left to other programs.
@@ -113,7 +114,7 @@ impl VendorApi for HetznerApi {
     }
 
     fn check_listed(of: &ApiCollection, object: &ApiObject) -> Result<(), FieldError> {
-        objects::check(of, object)
+        responses::check(of, object)
     }
 
     fn machine(server: &ApiObject) -> Result<MachineView, FieldError> {
@@ -191,7 +192,7 @@ impl VendorApi for HetznerApi {
         region: &str,
         cidr: Ipv4Net,
     ) -> Result<Vec<ApiChange>, ApiError> {
-        networks::changes(cloud, network, wanted, (region, cidr)).await
+        networks::changes(cloud, network, wanted, region, cidr).await
     }
 
     async fn firewall_changes(
@@ -231,7 +232,7 @@ impl VendorApi for HetznerApi {
     }
 
     fn failed_action(answer: &Value) -> Option<(String, ApiRefusal)> {
-        answers::failed_action(answer)
+        failed_action(answer)
     }
 }
 

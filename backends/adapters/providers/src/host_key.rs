@@ -4,9 +4,9 @@
 //! The private half goes only into the machine's first boot. The public half stays with the machine
 //! at its provider, as a label if there is no better place.
 
-use crate::Secret;
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
+use quorate_adapter_contract::Secret;
 use ssh_key::private::{Ed25519Keypair, KeypairData};
 use ssh_key::public::KeyData;
 use ssh_key::{LineEnding, PrivateKey, PublicKey};

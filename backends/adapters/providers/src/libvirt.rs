@@ -56,11 +56,13 @@ mod xdr;
 
 pub use containers::{ContainerHost, ContainerInterface, ContainerOrder};
 
-use crate::{BoxFuture, Owner, PreflightProblem, ProviderAdapter, ProviderInstance, xml};
+use quorate_adapter_contract::{
+    BoxFuture, Owner, PreflightProblem, ProviderAdapter, ProviderInstance,
+};
 use quorate_manifest::time::Span;
-use quorate_model::call::AdapterLimits;
-use quorate_model::call::{ApiError, Call, CallResult, ErrorClass, Verb};
+use quorate_model::call::{AdapterLimits, ApiError, Call, CallResult, ErrorClass, Verb};
 use quorate_model::resource::{Kind, Resource, ResourceId};
+use quorate_vendor_http::xml;
 use rpc::RpcError;
 use session::HypervisorSession;
 use std::collections::BTreeMap;

@@ -2,36 +2,12 @@
 //!
 //! What a vendor has of its own is in the `ACCESS` of its module.
 
-use crate::{
-    LibvirtAdapter, PreflightProblem, ProviderAdapter, ProviderInstance, Secret, UserEnvironment,
-    aws, azure, digitalocean, google, hetzner, openstack,
-};
+use crate::access::{VendorAccess, no_adapter};
+use crate::{LibvirtAdapter, aws, azure, digitalocean, google, hetzner, openstack};
+use quorate_adapter_contract::{PreflightProblem, ProviderAdapter, ProviderInstance, Secret};
 use quorate_manifest::manifest::{Provider, ProviderKind};
+use quorate_vendor_http::{UserEnvironment, cloudflare};
 use std::sync::Arc;
-
-/// An adapter, or why there is none.
-type Opened = Result<Arc<dyn ProviderAdapter>, PreflightProblem>;
-
-/// How providers of one type are reached from the user's machine.
-pub(crate) struct VendorAccess {
-    /// Opens the adapter. The second argument is an endpoint from outside the manifest.
-    pub(crate) open: fn(ProviderInstance, Option<String>) -> Opened,
-    /// The credentials for the adapter: from the text that the manifest refers to, or, without one, from
-    /// where the vendor's own tools read them.
-    pub(crate) credentials:
-        fn(Option<String>, &UserEnvironment) -> Result<Option<String>, PreflightProblem>,
-    /// Environment variables with the address of the API. The first one that is set counts.
-    pub(crate) endpoint: &'static [&'static str],
-}
-
-impl VendorAccess {
-    /// For types without an adapter here.
-    pub(crate) const NONE: Self = Self {
-        open: |instance, _| Err(no_adapter(&instance.provider.name, instance.provider.kind)),
-        credentials: |named, _| Ok(named),
-        endpoint: &[],
-    };
-}
 
 const LIBVIRT: VendorAccess = VendorAccess {
     open: |instance, _| Ok(Arc::new(LibvirtAdapter::new(instance))),
@@ -40,7 +16,7 @@ const LIBVIRT: VendorAccess = VendorAccess {
 
 /// It keeps only names: the adapter is in another crate.
 const CLOUDFLARE: VendorAccess = VendorAccess {
-    credentials: |named, user| Ok(named.or_else(|| user.first(&["CLOUDFLARE_API_TOKEN"]))),
+    credentials: |named, user| Ok(cloudflare::token(named, user)),
     ..VendorAccess::NONE
 };
 
@@ -104,16 +80,6 @@ pub fn credentials(
 #[must_use]
 pub fn endpoint(kind: ProviderKind, user: &UserEnvironment) -> Option<String> {
     user.first(access(kind).endpoint)
-}
-
-fn no_adapter(name: &str, kind: ProviderKind) -> PreflightProblem {
-    let with = ProviderKind::WITH_ADAPTER.map(|kind| kind.to_string());
-    PreflightProblem {
-        what: format!(
-            "provider {name}: Quorate can only plan and simulate providers of type {kind} so far"
-        ),
-        fix: format!("use a provider of type {}", with.join(", ")),
-    }
 }
 
 #[cfg(test)]
@@ -188,6 +154,7 @@ mod tests {
         let set = [
             ("DIGITALOCEAN_ACCESS_TOKEN", "second"),
             ("DIGITALOCEAN_TOKEN", " first\n"),
+            ("CLOUDFLARE_API_TOKEN", "third"),
             ("HCLOUD_ENDPOINT", "http://127.0.0.1:1"),
         ];
         let user = UserEnvironment {
@@ -203,6 +170,7 @@ mod tests {
         assert_eq!(of("digitalocean", None), Some(Secret::new("first")));
         assert_eq!(of("digitalocean", Some("own")), Some(Secret::new("own")));
         assert_eq!(of("hetzner", None), None);
+        assert_eq!(of("cloudflare", None), Some(Secret::new("third")));
         let found = endpoint(ProviderKind::Hetzner, &user);
         assert_eq!(found.as_deref(), Some("http://127.0.0.1:1"));
         assert_eq!(endpoint(ProviderKind::Digitalocean, &user), None);

@@ -1,17 +1,28 @@
-//! Refusals and pages of DigitalOcean's API.
+//! The token, errors and pagination of DigitalOcean's API.
 
+use crate::UserEnvironment;
 use crate::http::{
-    AnswerFormat, ApiDialect, ApiRefusal, QueryPairs, RateLimitReset, RefusalMeaning,
+    ApiDialect, ApiRefusal, QueryPairs, RateLimitReset, RefusalMeaning, ResponseFormat,
 };
 use quorate_model::call::ErrorClass;
 use reqwest::Url;
 use serde_json::Value;
 
-pub(super) const DIALECT: ApiDialect = ApiDialect {
+/// The default address of the API.
+pub const ENDPOINT: &str = "https://api.digitalocean.com";
+
+/// Returns the API token: `named` from the manifest, or else the one in the environment.
+#[must_use]
+pub fn token(named: Option<String>, user: &UserEnvironment) -> Option<String> {
+    named.or_else(|| user.first(&["DIGITALOCEAN_TOKEN", "DIGITALOCEAN_ACCESS_TOKEN"]))
+}
+
+/// How DigitalOcean reports errors, pages and rate limits.
+pub const DIALECT: ApiDialect = ApiDialect {
     vendor: "DigitalOcean",
     token_fix: "create a token with full access in the control panel (API, Tokens), and set it in the \
          provider's `credentials` or, without that field, in DIGITALOCEAN_TOKEN",
-    answers: AnswerFormat::Json,
+    answers: ResponseFormat::Json,
     refusal,
     meaning,
     next_page,
@@ -22,7 +33,7 @@ const DEFAULT_VPC_FIX: &str = "it is the default VPC of its region, which cannot
      (doctl vpcs update <id> --default), and run again";
 
 /// Most refusals have a message; some parts of the API list causes instead.
-pub(super) fn refusal(body: &Value) -> Option<ApiRefusal> {
+fn refusal(body: &Value) -> Option<ApiRefusal> {
     let code = body["id"].as_str().or_else(|| body["error"].as_str())?;
     let message = body["message"].as_str().map(str::to_owned);
     let causes = || {
@@ -37,7 +48,7 @@ pub(super) fn refusal(body: &Value) -> Option<ApiRefusal> {
 }
 
 /// Codes say no more than the HTTP status, so the class comes from the message.
-pub(super) fn meaning(refusal: &ApiRefusal) -> Option<RefusalMeaning> {
+fn meaning(refusal: &ApiRefusal) -> Option<RefusalMeaning> {
     let message = refusal.message.to_lowercase();
     let says = |words: &[&str]| words.iter().any(|word| message.contains(word));
     let class = if says(&["droplet limit"]) {
@@ -62,7 +73,7 @@ pub(super) fn meaning(refusal: &ApiRefusal) -> Option<RefusalMeaning> {
 }
 
 /// Each page links to the next one.
-pub(super) fn next_page(body: &Value) -> Option<QueryPairs> {
+fn next_page(body: &Value) -> Option<QueryPairs> {
     let next = Url::parse(body.pointer("/links/pages/next")?.as_str()?).ok()?;
     let pairs = next.query_pairs();
     Some(
@@ -70,4 +81,58 @@ pub(super) fn next_page(body: &Value) -> Option<QueryPairs> {
             .map(|(name, value)| (name.into(), value.into()))
             .collect(),
     )
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use serde_json::json;
+
+    #[test]
+    fn meaning_reads_the_class_from_the_message() {
+        use ErrorClass::{Busy, Capacity, Exists, Invalid, Quota};
+        let table = [
+            (
+                "creating this/these droplet(s) will exceed your droplet limit",
+                Quota,
+            ),
+            ("Size is not available in this region.", Capacity),
+            ("Droplet already has a pending event.", Busy),
+            ("Droplet is already powered on.", Busy),
+            ("Can not delete VPC with members", Busy),
+            ("Can not delete default VPCs", Invalid),
+            (
+                "289794 are invalid key identifiers for Droplet creation.",
+                Busy,
+            ),
+            ("SSH Key is already in use on your account", Exists),
+            ("duplicate name", Exists),
+        ];
+        for (message, class) in table {
+            let code = match class {
+                Invalid => "forbidden",
+                _ => "unprocessable_entity",
+            };
+            let parsed = refusal(&json!({"id": code, "message": message})).unwrap();
+            let meaning = meaning(&parsed).unwrap_or_else(|| panic!("{message}"));
+            assert_eq!(meaning.class(true), class, "{message}");
+        }
+        let other =
+            json!({"id": "unprocessable_entity", "message": "You specified an invalid image"});
+        assert_eq!(meaning(&refusal(&other).unwrap()), None);
+        let causes = json!({"error": "bad_request", "root_causes": ["no such port", "no rule"]});
+        let parsed = refusal(&causes).unwrap();
+        assert_eq!(parsed.to_string(), "no such port; no rule (bad_request)");
+        assert_eq!(refusal(&json!({"droplets": []})), None);
+    }
+
+    #[test]
+    fn next_page_reads_the_link_to_the_next_page() {
+        let next = "https://api.digitalocean.com/v2/droplets?page=2&per_page=200";
+        let body = json!({"links": {"pages": {"next": next}}});
+        let pair = |name: &str, value: &str| (name.to_owned(), value.to_owned());
+        let expected = vec![pair("page", "2"), pair("per_page", "200")];
+        assert_eq!(next_page(&body), Some(expected));
+        assert_eq!(next_page(&json!({"links": {}})), None);
+    }
 }

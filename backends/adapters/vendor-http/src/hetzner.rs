@@ -1,16 +1,27 @@
-//! Refusals and pages of Hetzner Cloud's API.
+//! The token, errors and pagination of Hetzner Cloud's API.
 
+use crate::UserEnvironment;
 use crate::http::{
-    AnswerFormat, ApiDialect, ApiRefusal, QueryPairs, RateLimitReset, RefusalMeaning,
+    ApiDialect, ApiRefusal, QueryPairs, RateLimitReset, RefusalMeaning, ResponseFormat,
 };
 use quorate_model::call::ErrorClass;
 use serde_json::Value;
 
-pub(super) const DIALECT: ApiDialect = ApiDialect {
+/// The default address of the API.
+pub const ENDPOINT: &str = "https://api.hetzner.cloud/v1";
+
+/// Returns the API token: `named` from the manifest, or else the one in the environment.
+#[must_use]
+pub fn token(named: Option<String>, user: &UserEnvironment) -> Option<String> {
+    named.or_else(|| user.first(&["HCLOUD_TOKEN"]))
+}
+
+/// How Hetzner Cloud reports errors, pages and rate limits.
+pub const DIALECT: ApiDialect = ApiDialect {
     vendor: "Hetzner Cloud",
     token_fix: "create a token with read and write permission in the project (Security, API tokens), \
          and set it in the provider's `credentials` or, without that field, in HCLOUD_TOKEN",
-    answers: AnswerFormat::Json,
+    answers: ResponseFormat::Json,
     refusal,
     meaning: |refusal| match refusal.message.contains("location disabled") {
         true => Some(RefusalMeaning::Fix(ErrorClass::Capacity, CLOSED_FIX)),
@@ -27,7 +38,7 @@ const CLOSED_FIX: &str = "Hetzner has closed this location for new servers of al
 const UNPROTECT_FIX: &str = "it is protected from deletion: disable the protection (`hcloud server disable-protection \
      <name> delete rebuild` or `hcloud network disable-protection <name> delete`), and run again";
 
-pub(super) fn refusal(body: &Value) -> Option<ApiRefusal> {
+fn refusal(body: &Value) -> Option<ApiRefusal> {
     let error = body.get("error")?;
     Some(ApiRefusal {
         code: error["code"].as_str()?.to_owned(),
@@ -36,7 +47,7 @@ pub(super) fn refusal(body: &Value) -> Option<ApiRefusal> {
 }
 
 /// The meaning of a code, for every HTTP status. For other codes the status decides.
-pub(super) fn meaning(code: &str) -> Option<RefusalMeaning> {
+fn meaning(code: &str) -> Option<RefusalMeaning> {
     use ErrorClass::{Auth, Busy, Capacity, Exists, Invalid, NotFound, Quota, Retryable};
     let class = match code {
         "rate_limit_exceeded" => return Some(RefusalMeaning::Throttled),
@@ -60,13 +71,13 @@ pub(super) fn meaning(code: &str) -> Option<RefusalMeaning> {
 }
 
 /// Each page names the next one; the last names none.
-pub(super) fn next_page(body: &Value) -> Option<QueryPairs> {
+fn next_page(body: &Value) -> Option<QueryPairs> {
     let next = body.pointer("/meta/pagination/next_page")?.as_u64()?;
     Some(vec![("page".to_owned(), next.to_string())])
 }
 
 /// The failed action in a successful answer, and why it failed.
-pub(super) fn failed_action(answer: &Value) -> Option<(String, ApiRefusal)> {
+pub fn failed_action(answer: &Value) -> Option<(String, ApiRefusal)> {
     let many = ["actions", "next_actions"].into_iter();
     let many = many.filter_map(|field| answer[field].as_array()).flatten();
     let mut all = answer.get("action").into_iter().chain(many);
@@ -97,5 +108,53 @@ mod tests {
             meaning("error during placement"),
             RefusalMeaning::Class(ErrorClass::Capacity)
         );
+    }
+
+    #[test]
+    fn meaning_gives_each_code_its_class() {
+        use ErrorClass::*;
+        let table = [
+            ("unauthorized", Auth, Auth),
+            ("forbidden", Auth, Auth),
+            ("token_readonly", Auth, Auth),
+            ("resource_limit_exceeded", Quota, Quota),
+            ("resource_unavailable", Capacity, Capacity),
+            ("placement_error", Capacity, Capacity),
+            ("no_space_left_in_location", Capacity, Capacity),
+            ("uniqueness_error", Exists, Exists),
+            ("locked", Busy, Busy),
+            ("conflict", Busy, Busy),
+            ("resource_in_use", Busy, Busy),
+            ("rate_limit_exceeded", Retryable, Retryable),
+            ("maintenance", Retryable, Retryable),
+            ("unavailable", Retryable, Retryable),
+            ("invalid_input", Invalid, Invalid),
+            ("json_error", Invalid, Invalid),
+            ("protected", Invalid, Invalid),
+            ("no_subnet_available", Invalid, Invalid),
+            ("not_found", NotFound, NotFound),
+            ("timeout", Retryable, Unknown),
+            ("bad_gateway", Retryable, Unknown),
+            ("service_error", Retryable, Unknown),
+        ];
+        for (code, reading, changing) in table {
+            let meaning = meaning(code).unwrap_or_else(|| panic!("{code} is known"));
+            assert_eq!(meaning.class(false), reading, "{code}, reading");
+            assert_eq!(meaning.class(true), changing, "{code}, changing");
+        }
+        assert_eq!(meaning("something_new"), None);
+    }
+
+    #[test]
+    fn refusal_and_next_page_read_answers() {
+        let body = json!({"error": {"code": "locked", "message": "is locked", "details": null}});
+        let parsed = refusal(&body).unwrap();
+        assert_eq!(parsed.to_string(), "is locked (locked)");
+        assert_eq!(refusal(&json!({"servers": []})), None);
+        let page = |next: Value| json!({"meta": {"pagination": {"page": 1, "next_page": next}}});
+        let expected = vec![("page".to_owned(), "2".to_owned())];
+        assert_eq!(next_page(&page(json!(2))), Some(expected));
+        assert_eq!(next_page(&page(Value::Null)), None);
+        assert_eq!(next_page(&json!({"servers": []})), None);
     }
 }

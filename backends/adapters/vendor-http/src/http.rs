@@ -5,36 +5,38 @@
 //! codes. An [`Authorize`] proves who sends a request. The client knows no vendor, and does not retry. It
 //! waits only for a request's turn, where the vendor limits their rate ([`RequestLimit`]).
 
-mod answer_format;
 mod authorize;
 mod endpoint;
 mod error_class;
 mod fetched_token;
+mod fixed_token;
 mod log;
 mod rate_limit;
 mod request;
+mod response_format;
 mod send;
 #[cfg(test)]
 mod tests;
 mod turns;
 mod typed;
 
-pub use answer_format::AnswerFormat;
 pub use authorize::{Authorize, BearerToken, SecretsInBody, WithHeader};
+pub use endpoint::{client_builder, is_loopback};
 pub use error_class::{ApiRefusal, RefusalMeaning, unless_missing};
 pub use fetched_token::{ExpiringToken, FetchedToken, TokenSource};
+pub use fixed_token::token_client;
 pub use rate_limit::{ApiRateLimit, RateLimitReset};
 pub use request::{ApiBody, ApiRequest};
-pub use send::ApiAnswer;
+pub use response_format::ResponseFormat;
+pub use send::ApiResponse;
 pub use turns::RequestLimit;
 pub use typed::{FieldError, Identified, Named, from_text, or_empty, typed, typed_field};
 
-use crate::{PreflightProblem, Secret};
-use endpoint::{check_endpoint, is_loopback};
+use endpoint::check_endpoint;
+use quorate_adapter_contract::{PreflightProblem, Secret};
 use quorate_model::call::{ApiError, ErrorClass};
 use request::owned;
 use reqwest::header::{ACCEPT, HeaderMap, HeaderValue};
-use reqwest::redirect::Policy;
 use reqwest::{Client, Method};
 use serde::de::DeserializeOwned;
 use serde_json::Value;
@@ -61,7 +63,7 @@ pub struct ApiDialect {
     /// How the user gets and sets a valid token.
     pub token_fix: &'static str,
     /// The format of answers, refusals included.
-    pub answers: AnswerFormat,
+    pub answers: ResponseFormat,
     /// Reads code and message from the body of a refusal.
     pub refusal: fn(&Value) -> Option<ApiRefusal>,
     /// The meaning of a refusal; `None` if the HTTP status decides.
@@ -149,18 +151,8 @@ impl ApiClient {
         let url = check_endpoint(&base)?;
         let accept = HeaderValue::from_static(dialect.answers.media());
         let headers = HeaderMap::from_iter([(ACCEPT, accept)]);
-        // Fails if this process has a TLS provider already, which is as good.
-        let _ = rustls::crypto::ring::default_provider().install_default();
-        let builder = match is_loopback(&url) {
-            // A proxy would get the token unencrypted, and cannot reach this machine's loopback.
-            true => Client::builder().no_proxy(),
-            false => Client::builder(),
-        };
-        let client = builder
-            .user_agent(concat!("quorate/", env!("CARGO_PKG_VERSION")))
+        let client = client_builder(&url)
             .default_headers(headers)
-            // A redirect would send the token, or keys in the body, to another server.
-            .redirect(Policy::none())
             .connect_timeout(timeouts.connect)
             .timeout(timeouts.whole)
             .build()
@@ -218,7 +210,9 @@ impl ApiClient {
         read.map_err(|error| self.unreadable(path, error))
     }
 
-    pub(crate) fn unreadable(&self, path: &str, error: FieldError) -> ApiError {
+    /// The error for a response to `GET path` that has a missing or malformed field.
+    #[must_use]
+    pub fn unreadable(&self, path: &str, error: FieldError) -> ApiError {
         let error = ApiError::from(error.of(&format!("GET {path}")));
         ApiError::new(error.class, self.detail(&error.detail))
     }
@@ -294,3 +288,4 @@ impl ApiClient {
         ApiError::new(class, self.redact(&format!("{about}: {refusal}")))
     }
 }
+

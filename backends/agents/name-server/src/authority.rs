@@ -20,7 +20,8 @@ pub fn answer_packet(
     view: &ServedZones,
     known: &mut AnswerTable,
     allowance: Allowance,
-    (packet, from): (&[u8], SocketAddr),
+    packet: &[u8],
+    from: SocketAddr,
     to: &mut Vec<u8>,
 ) {
     match allowance {

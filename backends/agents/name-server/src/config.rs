@@ -10,7 +10,7 @@ mod tests;
 mod txt;
 
 pub use record_args::{RecordArgumentError, from_lines};
-pub(crate) use records::name_in_zone;
+pub use records::name_in_zone;
 
 use crate::check::HealthCheck;
 use crate::limit::RateLimit;
@@ -18,10 +18,9 @@ use crate::zone::{DnsZone, DnsZones};
 use hickory_proto::rr::rdata::{NS, SOA};
 use hickory_proto::rr::{LowerName, Name, RData, RecordType};
 use quorate_manifest::diagnostic::{Diagnostic, Finding, Path};
-use quorate_manifest::document;
 use quorate_manifest::time::Span;
 use quorate_manifest::units::Duration;
-use quorate_manifest::yaml;
+use quorate_manifest::{document, yaml};
 use quorate_model::random::hash_name;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};

@@ -4,6 +4,7 @@
 //! queries; a broken one is refused, and the old one stays.
 
 mod checks;
+mod client;
 mod counters;
 mod limited;
 mod metrics;
@@ -18,7 +19,7 @@ mod tests;
 mod udp;
 
 pub use counters::QueryCounters;
-pub(crate) use probe::HealthProber;
+pub use probe::{HealthProber, ProbeError};
 
 use crate::config::{self, DnsConfig};
 use crate::health::HealthChange;

@@ -6,7 +6,7 @@
 use crate::FakeCloudSettings;
 use crate::clock::ScaledCalendar;
 use crate::faults::{VendorFault, VendorFaultTarget, VendorFaultVerb, VendorFaults};
-use crate::wire::{RequestFaults, VendorAnswer, VendorRequest};
+use crate::wire::{RequestFaults, VendorRequest, VendorResponse};
 use ipnet::Ipv4Net;
 use quorate_manifest::manifest::ProviderKind;
 use quorate_manifest::time::{Span, Time};
@@ -166,8 +166,8 @@ impl FakeAccount {
         &self,
         now: Time,
         interference: &RequestFaults,
-        mut answer: VendorAnswer,
-    ) -> VendorAnswer {
+        mut answer: VendorResponse,
+    ) -> VendorResponse {
         let throttled = interference.throttled;
         let bucket = &self.buckets[0];
         let reset = match self.reports_next_request {
@@ -277,12 +277,13 @@ impl FakeAccount {
     pub(crate) fn keep_listed(
         &mut self,
         context: &mut VendorContext<'_>,
-        of: (&'static str, &'static str),
+        kind: &'static str,
+        collection: &'static str,
         name: &str,
         shown: Value,
     ) {
-        let linger = self.lag(context, of.0, name, "linger");
-        self.list_until(context.now + linger, of.1, shown);
+        let linger = self.lag(context, kind, name, "linger");
+        self.list_until(context.now + linger, collection, shown);
     }
 
     pub(crate) fn list_until(&mut self, until: Time, plural: &'static str, shown: Value) {

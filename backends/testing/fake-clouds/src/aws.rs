@@ -26,7 +26,7 @@ use crate::clock::ScaledCalendar;
 use crate::cloud::{ServedApi, VendorModel};
 use crate::faults::VendorFaults;
 use crate::machines::SimulatedMachine;
-use crate::wire::{RequestFaults, VendorAnswer, VendorRequest};
+use crate::wire::{RequestFaults, VendorRequest, VendorResponse};
 use crate::{FakeCloudObject, FakeCloudSettings};
 use form::{Ec2Refusal, Ec2Result, Form, xml};
 use limits::ActionLimits;
@@ -251,7 +251,7 @@ impl VendorModel for FakeAws {
         request: &VendorRequest,
         faults: &mut VendorFaults,
         interference: &RequestFaults,
-    ) -> VendorAnswer {
+    ) -> VendorResponse {
         self.store.pass(now);
         let proof = Credential::of(request);
         let region = proof.as_ref().map_or("", |proof| proof.region);
@@ -273,11 +273,11 @@ impl VendorModel for FakeAws {
             false => self.route(&mut context, region, action),
         });
         match outcome {
-            Ok(body) if as_json => VendorAnswer::new(200, body),
+            Ok(body) if as_json => VendorResponse::new(200, body),
             Ok(mut body) => {
                 body["requestId"] = json!("5ca1ab1e-0000-4000-8000-000000000000");
                 let document = xml(&format!("{action}Response"), &body);
-                VendorAnswer::new(200, Value::String(document))
+                VendorResponse::new(200, Value::String(document))
             }
             Err(refused) => refused.answer(as_json),
         }

@@ -13,9 +13,9 @@ mod interfaces;
 mod machine_parts;
 mod machines;
 mod network;
-mod objects;
 mod power;
 mod refusal;
+mod resources;
 mod route;
 mod store;
 mod subnets;
@@ -28,7 +28,7 @@ use crate::clock::ScaledCalendar;
 use crate::cloud::{ServedApi, VendorModel};
 use crate::faults::VendorFaults;
 use crate::machines::SimulatedMachine;
-use crate::wire::{RequestFaults, VendorAnswer, VendorRequest};
+use crate::wire::{RequestFaults, VendorRequest, VendorResponse};
 use crate::{FakeCloudObject, FakeCloudSettings};
 use quorate_manifest::manifest::ProviderKind;
 use quorate_manifest::time::{Span, Time};
@@ -122,7 +122,7 @@ impl VendorModel for FakeAzure {
         request: &VendorRequest,
         faults: &mut VendorFaults,
         interference: &RequestFaults,
-    ) -> VendorAnswer {
+    ) -> VendorResponse {
         self.store.pass(now);
         let wanted = token::wanted(request);
         let given = wanted.as_deref().or_else(|| request.bearer());

@@ -5,7 +5,7 @@
 use crate::clock::ScaledCalendar;
 use crate::faults::{VendorFaultTarget, VendorFaultVerb, VendorFaults};
 use crate::machines::SimulatedMachine;
-use crate::wire::{RequestFaults, VendorAnswer, VendorRequest};
+use crate::wire::{RequestFaults, VendorRequest, VendorResponse};
 use crate::{FakeCloudObject, FakeCloudSettings, LoggedEnd, LoggedRequest};
 use quorate_manifest::time::{Span, Time};
 use quorate_model::random::{Seed, hash_name, mix};
@@ -30,7 +30,7 @@ pub(crate) trait VendorModel: Send {
         request: &VendorRequest,
         faults: &mut VendorFaults,
         interference: &RequestFaults,
-    ) -> VendorAnswer;
+    ) -> VendorResponse;
     /// All objects, in the order of their creation.
     fn things(&mut self, now: Time) -> Vec<FakeCloudObject>;
     /// The servers for which machines run, if there is a host for them.
@@ -65,9 +65,9 @@ pub(crate) fn new_vendor_model(
 
 /// What the client gets.
 #[derive(Debug, Clone, PartialEq)]
-pub(crate) enum AnswerDelivery {
+pub(crate) enum ResponseDelivery {
     /// An answer.
-    Answered(VendorAnswer),
+    Answered(VendorResponse),
     /// A closed connection.
     Cut,
     /// Nothing, for a long time.
@@ -103,7 +103,7 @@ impl FakeCloudModel {
     }
 
     /// Carries out a request, as far as the faults allow.
-    pub(crate) fn receive(&mut self, now: Time, request: &VendorRequest) -> AnswerDelivery {
+    pub(crate) fn receive(&mut self, now: Time, request: &VendorRequest) -> ResponseDelivery {
         let (fate, ended) = self.decide(now, request);
         self.requests.push(LoggedRequest {
             at: now,
@@ -114,7 +114,7 @@ impl FakeCloudModel {
         fate
     }
 
-    fn decide(&mut self, now: Time, request: &VendorRequest) -> (AnswerDelivery, LoggedEnd) {
+    fn decide(&mut self, now: Time, request: &VendorRequest) -> (ResponseDelivery, LoggedEnd) {
         let target = VendorFaultTarget {
             method: &request.method,
             path: &request.path,
@@ -123,13 +123,13 @@ impl FakeCloudModel {
         let mut interference = RequestFaults::default();
         if let Some(outage) = self.faults.strikes(now, VendorFaultVerb::Outage, target) {
             let Some(status) = outage.status else {
-                return (AnswerDelivery::Silence, LoggedEnd::Ignored);
+                return (ResponseDelivery::Silence, LoggedEnd::Ignored);
             };
             interference.failed = Some((status, outage.code.clone()));
         }
         let lost = self.faults.lost_reply(now, target);
         if lost == Some(false) {
-            return (AnswerDelivery::Cut, LoggedEnd::Dropped);
+            return (ResponseDelivery::Cut, LoggedEnd::Dropped);
         }
         interference.throttled = self.faults.throttled(now, target);
         if interference.failed.is_none()
@@ -140,11 +140,11 @@ impl FakeCloudModel {
         let faults = &mut self.faults;
         let answer = self.vendor.answer(now, request, faults, &interference);
         if lost == Some(true) {
-            return (AnswerDelivery::Cut, LoggedEnd::Unheard(answer.status));
+            return (ResponseDelivery::Cut, LoggedEnd::Unheard(answer.status));
         }
         let status = answer.status;
         (
-            AnswerDelivery::Answered(answer),
+            ResponseDelivery::Answered(answer),
             LoggedEnd::Answered(status),
         )
     }

@@ -5,8 +5,8 @@
 //!
 //! Missing: proxied records and everything that is not DNS.
 
-mod answers;
 mod records;
+mod responses;
 #[cfg(test)]
 mod tests;
 
@@ -14,13 +14,13 @@ use crate::account::{DeniedRequest, FakeAccount};
 use crate::clock::ScaledCalendar;
 use crate::cloud::{ServedApi, VendorModel};
 use crate::faults::VendorFaults;
-use crate::wire::{RequestFaults, VendorAnswer, VendorRequest};
+use crate::wire::{RequestFaults, VendorRequest, VendorResponse};
 use crate::{FakeCloudObject, FakeCloudSettings};
-use answers::{CloudflareRefusal, CloudflareResult, listed, success};
 use quorate_manifest::manifest::ProviderKind;
 use quorate_manifest::time::Time;
 use quorate_world::cloud::ProviderProfile;
 use records::DnsRecord;
+use responses::{CloudflareRefusal, CloudflareResult, listed, success};
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 
@@ -87,7 +87,7 @@ impl FakeCloudflare {
         self.ids
     }
 
-    fn route(&mut self, now: Time, request: &VendorRequest) -> CloudflareResult<VendorAnswer> {
+    fn route(&mut self, now: Time, request: &VendorRequest) -> CloudflareResult<VendorResponse> {
         let parts: Vec<&str> = request.path.split('/').skip(1).collect();
         match (request.method.as_str(), parts.as_slice()) {
             ("GET", ["accounts"]) => {
@@ -120,7 +120,7 @@ impl FakeCloudflare {
         }
     }
 
-    fn create_zone(&mut self, body: &[u8]) -> CloudflareResult<VendorAnswer> {
+    fn create_zone(&mut self, body: &[u8]) -> CloudflareResult<VendorResponse> {
         let body: Value = serde_json::from_slice(body).unwrap_or_default();
         let name = body["name"].as_str().unwrap_or_default();
         if !name.contains('.') {
@@ -172,7 +172,7 @@ impl VendorModel for FakeCloudflare {
         request: &VendorRequest,
         _: &mut VendorFaults,
         interference: &RequestFaults,
-    ) -> VendorAnswer {
+    ) -> VendorResponse {
         let admitted = self
             .account
             .admit(now, request, request.bearer(), interference);

@@ -27,7 +27,7 @@ use crate::clock::ScaledCalendar;
 use crate::cloud::{ServedApi, VendorModel};
 use crate::faults::VendorFaults;
 use crate::machines::SimulatedMachine;
-use crate::wire::{RequestFaults, VendorAnswer, VendorRequest};
+use crate::wire::{RequestFaults, VendorRequest, VendorResponse};
 use crate::{FakeCloudObject, FakeCloudSettings};
 use quorate_manifest::manifest::ProviderKind;
 use quorate_manifest::time::{Span, Time};
@@ -99,7 +99,7 @@ impl VendorModel for FakeGoogle {
         request: &VendorRequest,
         faults: &mut VendorFaults,
         interference: &RequestFaults,
-    ) -> VendorAnswer {
+    ) -> VendorResponse {
         self.pass(now);
         if request.path == "/token" {
             return self.give_token(request);

@@ -20,6 +20,7 @@ mod listing;
 mod networks;
 mod offers;
 mod primary_ips;
+mod reference;
 mod refusal;
 mod route;
 mod servers;
@@ -32,7 +33,7 @@ use crate::clock::ScaledCalendar;
 use crate::cloud::{ServedApi, VendorModel};
 use crate::faults::VendorFaults;
 use crate::machines::SimulatedMachine;
-use crate::wire::{RequestFaults, VendorAnswer, VendorRequest};
+use crate::wire::{RequestFaults, VendorRequest, VendorResponse};
 use crate::{FakeCloudObject, FakeCloudSettings};
 use quorate_manifest::manifest::ProviderKind;
 use quorate_manifest::time::Time;
@@ -88,7 +89,7 @@ impl VendorModel for FakeHetzner {
         request: &VendorRequest,
         faults: &mut VendorFaults,
         interference: &RequestFaults,
-    ) -> VendorAnswer {
+    ) -> VendorResponse {
         self.pass(now);
         let admitted = match route::known(&request.path) {
             false => Err(HetznerRefusal::new(404, "not_found", "404 page not found")),

@@ -47,13 +47,14 @@ impl SimulatedMachine {
     pub(crate) fn behind_nat(
         thing: FakeCloudObject,
         public: &Value,
-        network: (&str, &Value),
+        network: &str,
+        range: &Value,
         disks_gib: Vec<u64>,
     ) -> Self {
-        let range = network.1.as_str().and_then(|range| range.parse().ok());
+        let range = range.as_str().and_then(|range| range.parse().ok());
         let private = thing.private.first().zip(range);
         let private = private.map(|(address, range)| PrivateAddress {
-            network: network.0.to_owned(),
+            network: network.to_owned(),
             range,
             address: *address,
         });

@@ -10,11 +10,13 @@ mod catalog;
 mod create;
 mod groups;
 mod identity;
+mod ids;
 mod networks;
 mod ports;
 mod power;
 mod refusal;
 mod routers;
+mod server_state;
 mod servers;
 mod store;
 #[cfg(test)]
@@ -26,7 +28,7 @@ use crate::clock::ScaledCalendar;
 use crate::cloud::{ServedApi, VendorModel};
 use crate::faults::VendorFaults;
 use crate::machines::SimulatedMachine;
-use crate::wire::{RequestFaults, VendorAnswer, VendorRequest};
+use crate::wire::{RequestFaults, VendorRequest, VendorResponse};
 use crate::{FakeCloudObject, FakeCloudSettings};
 use quorate_manifest::manifest::ProviderKind;
 use quorate_manifest::time::{Span, Time};
@@ -77,7 +79,7 @@ impl FakeOpenStack {
         &mut self,
         context: &mut VendorContext<'_>,
         service: OpenStackService,
-    ) -> OpenStackResult<VendorAnswer> {
+    ) -> OpenStackResult<VendorResponse> {
         let request = context.request;
         // The service and the version stand first.
         let parts: Vec<&str> = request.path.split('/').skip(3).collect();
@@ -123,14 +125,14 @@ impl VendorModel for FakeOpenStack {
         request: &VendorRequest,
         faults: &mut VendorFaults,
         interference: &RequestFaults,
-    ) -> VendorAnswer {
+    ) -> VendorResponse {
         self.pass(now);
         let Some(service) = OpenStackService::of(&request.path) else {
             return OpenStackRefusal::of(404, "Not Found").answer(OpenStackService::Identity);
         };
         if let Some(document) = versions::document(request, service) {
             return match interference.failed.clone() {
-                None => VendorAnswer::new(200, document),
+                None => VendorResponse::new(200, document),
                 Some((status, code)) => {
                     refusal(DeniedRequest::Failed(status, code)).answer(service)
                 }

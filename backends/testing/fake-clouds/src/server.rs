@@ -16,11 +16,11 @@ mod control;
 mod machines;
 
 use crate::clock::ScaledClock;
-use crate::cloud::{AnswerDelivery, FakeCloudModel, new_vendor_model};
+use crate::cloud::{FakeCloudModel, ResponseDelivery, new_vendor_model};
 use crate::cuttable::{ConnectionCutter, CuttableListener};
 use crate::faults::{VendorFault, VendorFaultId, VendorFaults};
 use crate::machines::{MachineHost, SimulatedMachine};
-use crate::wire::{VendorAnswer, VendorRequest};
+use crate::wire::{VendorRequest, VendorResponse};
 use crate::{CloudVendor, FakeCloudObject, FakeCloudSettings, LoggedRequest};
 use axum::Router;
 use axum::body::{Body, Bytes, to_bytes};
@@ -239,7 +239,7 @@ async fn receive(
 ) -> Response {
     let (parts, body) = request.into_parts();
     let Ok(body) = to_bytes(body, BODY_BYTES).await else {
-        return response(&VendorAnswer {
+        return response(&VendorResponse {
             status: 413,
             headers: Vec::new(),
             body: None,
@@ -276,12 +276,12 @@ async fn receive(
         world.receive(now, &request)
     };
     match fate {
-        AnswerDelivery::Answered(answer) => {
+        ResponseDelivery::Answered(answer) => {
             tokio::time::sleep(shared.clock.real(leg)).await;
             return response(&answer);
         }
-        AnswerDelivery::Cut => tokio::time::sleep(shared.clock.real(leg)).await,
-        AnswerDelivery::Silence => {
+        ResponseDelivery::Cut => tokio::time::sleep(shared.clock.real(leg)).await,
+        ResponseDelivery::Silence => {
             let mut closing = shared.closing.clone();
             tokio::select! {
                 () = tokio::time::sleep(shared.clock.real(OUTAGE_HANG)) => {}
@@ -317,7 +317,7 @@ fn read(
     }
 }
 
-fn response(answer: &VendorAnswer) -> Response {
+fn response(answer: &VendorResponse) -> Response {
     let (body, media) = match &answer.body {
         None => (Body::empty(), None),
         Some(Value::String(xml)) => (Body::from(xml.clone()), Some("text/xml")),

@@ -4,7 +4,7 @@ use crate::FakeCloudSettings;
 use crate::clock::ScaledCalendar;
 use crate::cloud::{VendorModel, new_vendor_model};
 use crate::faults::VendorFaults;
-use crate::wire::{RequestFaults, VendorAnswer, VendorRequest};
+use crate::wire::{RequestFaults, VendorRequest, VendorResponse};
 use quorate_manifest::time::{Span, Time};
 use quorate_model::random::Seed;
 use serde_json::Value;
@@ -38,7 +38,7 @@ impl VendorTestAccount {
         path: &str,
         bearer: Option<&str>,
         body: Vec<u8>,
-    ) -> VendorAnswer {
+    ) -> VendorResponse {
         let (path, query) = path.split_once('?').unwrap_or((path, ""));
         let pairs = query.split('&').filter_map(|pair| pair.split_once('='));
         let request = VendorRequest {

@@ -40,7 +40,7 @@ impl VendorRequest {
 }
 
 #[derive(Debug, Clone, PartialEq)]
-pub(crate) struct VendorAnswer {
+pub(crate) struct VendorResponse {
     /// HTTP status.
     pub(crate) status: u16,
     /// Additional headers.
@@ -49,7 +49,7 @@ pub(crate) struct VendorAnswer {
     pub(crate) body: Option<Value>,
 }
 
-impl VendorAnswer {
+impl VendorResponse {
     pub(crate) fn new(status: u16, body: Value) -> Self {
         Self {
             status,

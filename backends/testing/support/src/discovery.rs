@@ -1,32 +1,32 @@
 //! Requests and answers against Google's own descriptions of its APIs, the discovery documents in the
 //! folder `$QUORATE_SPECS/google`.
-//!
-//! Knows no API, and of the rest of the program nothing: the tests for names have this file, too.
 
 use serde_json::Value;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
 /// A discovery document.
-pub(crate) struct Discovery {
+pub struct Discovery {
     document: Value,
     methods: Vec<Value>,
 }
 
 /// A request to an API, or the answer to it.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct Exchange<'a> {
-    pub(crate) method: &'a str,
+pub struct Exchange<'a> {
+    /// The HTTP method, such as `GET`.
+    pub method: &'a str,
     /// Below the API's service path, without a leading slash.
-    pub(crate) path: &'a str,
+    pub path: &'a str,
     /// The names of the URL's parameters.
-    pub(crate) query: &'a [&'a str],
-    pub(crate) body: &'a Value,
+    pub query: &'a [&'a str],
+    /// The JSON body, or null if there is none.
+    pub body: &'a Value,
 }
 
 impl Discovery {
     /// Reads a document, which may be compressed; none and a message without `$QUORATE_SPECS`.
-    pub(crate) fn open(file: &str) -> Option<Self> {
+    pub fn open(file: &str) -> Option<Self> {
         let Some(folder) = std::env::var_os("QUORATE_SPECS") else {
             eprintln!("SKIPPED: set QUORATE_SPECS to the folder of the vendors' contract files");
             return None;
@@ -38,7 +38,7 @@ impl Discovery {
     }
 
     /// The mistakes in a request.
-    pub(crate) fn request_mistakes(&self, request: Exchange<'_>) -> Vec<String> {
+    pub fn request_mistakes(&self, request: Exchange<'_>) -> Vec<String> {
         let Exchange { method, path, .. } = request;
         let Some(known) = self.method(request) else {
             return vec![format!("there is no {method} {path}")];
@@ -65,7 +65,7 @@ impl Discovery {
     }
 
     /// The mistakes in an answer to a request, given as its body.
-    pub(crate) fn answer_mistakes(&self, answer: Exchange<'_>) -> Vec<String> {
+    pub fn answer_mistakes(&self, answer: Exchange<'_>) -> Vec<String> {
         let Some(known) = self.method(answer) else {
             return vec![format!("there is no {} {}", answer.method, answer.path)];
         };

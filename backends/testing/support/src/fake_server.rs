@@ -11,20 +11,25 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::task::JoinHandle;
 
+/// A request as the server received it.
 #[derive(Debug, Clone)]
-pub(crate) struct ReceivedRequest {
-    pub(crate) method: String,
-    pub(crate) path: String,
-    pub(crate) query: BTreeMap<String, String>,
-    pub(crate) headers: BTreeMap<String, String>,
+pub struct ReceivedRequest {
+    /// The HTTP method, such as `GET`.
+    pub method: String,
+    /// The path of the URL, without the query.
+    pub path: String,
+    /// The decoded query parameters.
+    pub query: BTreeMap<String, String>,
+    /// The headers, with names in lowercase.
+    pub headers: BTreeMap<String, String>,
     /// Null if it is no JSON.
-    pub(crate) body: Value,
+    pub body: Value,
     /// The body as it came.
-    pub(crate) text: String,
+    pub text: String,
 }
 
 /// What the server does with a request.
-pub(crate) enum FakeReaction {
+pub enum FakeReaction {
     /// Status, headers, body.
     Answer(u16, Vec<(&'static str, String)>, String),
     /// Closes the connection without an answer.
@@ -36,7 +41,8 @@ pub(crate) enum FakeReaction {
 }
 
 impl FakeReaction {
-    pub(crate) fn json(status: u16, body: &Value) -> Self {
+    /// Responds with a JSON body and no extra headers.
+    pub fn json(status: u16, body: &Value) -> Self {
         Self::Answer(status, Vec::new(), body.to_string())
     }
 }
@@ -45,8 +51,9 @@ type FakeServerLog = Arc<Mutex<Vec<ReceivedRequest>>>;
 type FakeServerHandler = dyn Fn(&ReceivedRequest) -> FakeReaction + Send + Sync;
 
 /// Runs until it is dropped.
-pub(crate) struct FakeHttpServer {
-    pub(crate) address: SocketAddr,
+pub struct FakeHttpServer {
+    /// The loopback address on which the server listens.
+    pub address: SocketAddr,
     log: FakeServerLog,
     task: JoinHandle<()>,
 }
@@ -58,39 +65,41 @@ impl Drop for FakeHttpServer {
 }
 
 impl FakeHttpServer {
-    pub(crate) async fn start(
-        mind: impl Fn(&ReceivedRequest) -> FakeReaction + Send + Sync + 'static,
+    /// Starts a server on a free port. `handler` decides what happens to each request.
+    pub async fn start(
+        handler: impl Fn(&ReceivedRequest) -> FakeReaction + Send + Sync + 'static,
     ) -> Self {
         let listener = TcpListener::bind(("127.0.0.1", 0)).await.unwrap();
         let address = listener.local_addr().unwrap();
-        let (log, mind) = (FakeServerLog::default(), Arc::new(mind));
+        let (log, handler) = (FakeServerLog::default(), Arc::new(handler));
         let heard = Arc::clone(&log);
         let task = tokio::spawn(async move {
             while let Ok((line, _)) = listener.accept().await {
-                let (heard, mind) = (Arc::clone(&heard), Arc::clone(&mind));
-                tokio::spawn(async move { serve(line, &heard, &*mind).await });
+                let (heard, handler) = (Arc::clone(&heard), Arc::clone(&handler));
+                tokio::spawn(async move { serve(line, &heard, &*handler).await });
             }
         });
         Self { address, log, task }
     }
 
-    pub(crate) fn url(&self) -> String {
+    /// The base URL for clients, which ends with `/v1`.
+    pub fn url(&self) -> String {
         format!("http://{}/v1", self.address)
     }
 
     /// All requests so far, in order.
-    pub(crate) fn requests(&self) -> Vec<ReceivedRequest> {
+    pub fn requests(&self) -> Vec<ReceivedRequest> {
         self.log.lock().unwrap().clone()
     }
 }
 
 /// Serves one request per connection.
-async fn serve(mut line: TcpStream, heard: &FakeServerLog, mind: &FakeServerHandler) {
+async fn serve(mut line: TcpStream, heard: &FakeServerLog, handler: &FakeServerHandler) {
     let Some(request) = read(&mut line).await else {
         return;
     };
     heard.lock().unwrap().push(request.clone());
-    let (status, headers, body) = match mind(&request) {
+    let (status, headers, body) = match handler(&request) {
         FakeReaction::Answer(status, headers, body) => (status, headers, body),
         FakeReaction::Cut => return,
         FakeReaction::Hang => {
@@ -153,7 +162,7 @@ async fn read(line: &mut TcpStream) -> Option<ReceivedRequest> {
 }
 
 /// Forwards a request to a fake cloud, and returns its answer. Blocks the thread until then.
-pub(crate) fn forward(request: &ReceivedRequest, to: SocketAddr) -> FakeReaction {
+pub fn forward(request: &ReceivedRequest, to: SocketAddr) -> FakeReaction {
     let path = request
         .path
         .strip_prefix("/v1")
@@ -175,7 +184,7 @@ pub(crate) fn forward(request: &ReceivedRequest, to: SocketAddr) -> FakeReaction
 }
 
 /// Sends the text of a request, and returns status, head and body of the answer. Blocks the thread until then.
-pub(crate) fn exchange(request: &str, to: SocketAddr) -> (u16, String, String) {
+pub fn exchange(request: &str, to: SocketAddr) -> (u16, String, String) {
     let mut line = std::net::TcpStream::connect(to).unwrap();
     // When a test ends, its runtime stops the server and then waits for this thread.
     let limit = std::time::Duration::from_secs(30);

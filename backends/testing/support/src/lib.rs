@@ -1,7 +1,17 @@
 //! What tests of several crates need from the machine they run on: programs that stand in for
 //! others, addresses that no other test uses, and time.
 //!
-//! For tests only, and without dependencies, so that every crate can use it.
+//! It depends on no other crate of Quorate, so every crate's tests can use it. The feature `vendor-apis` adds an
+//! HTTP server, and checks against the vendors' API descriptions.
+
+#[cfg(feature = "vendor-apis")]
+pub mod discovery;
+#[cfg(feature = "vendor-apis")]
+pub mod fake_server;
+#[cfg(feature = "vendor-apis")]
+pub mod nova;
+#[cfg(feature = "vendor-apis")]
+pub mod openapi;
 
 use std::ffi::OsStr;
 use std::net::{Ipv4Addr, SocketAddr, TcpListener};
@@ -9,8 +19,11 @@ use std::path::Path;
 use std::process::Command;
 use std::time::{Duration, Instant};
 
+/// An RSA private key in PEM format that protects nothing.
+pub const RSA_KEY: &str = include_str!("rsa_key.pem");
+
 /// How long a condition may take on a machine that is busy with other tests.
-const PATIENCE: Duration = Duration::from_secs(180);
+const TIMEOUT: Duration = Duration::from_secs(180);
 
 /// The port that reserves an address; outside the range that Linux gives to clients.
 const RESERVING_PORT: u16 = 20_999;
@@ -97,7 +110,7 @@ pub fn wait_until(what: &str, mut holds: impl FnMut() -> bool) {
     let begun = Instant::now();
     while !holds() {
         assert!(
-            begun.elapsed() < PATIENCE,
+            begun.elapsed() < TIMEOUT,
             "after three minutes, not yet: {what}"
         );
         std::thread::sleep(Duration::from_millis(20));

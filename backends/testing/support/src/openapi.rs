@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 use std::path::{Path, PathBuf};
 
 /// The folder of a vendor's files; `None` and a message if it is not set.
-pub(crate) fn specs_folder(vendor: &str) -> Option<PathBuf> {
+pub fn specs_folder(vendor: &str) -> Option<PathBuf> {
     let folder = std::env::var_os("QUORATE_SPECS");
     if folder.is_none() {
         eprintln!(
@@ -19,7 +19,8 @@ pub(crate) fn specs_folder(vendor: &str) -> Option<PathBuf> {
     Some(PathBuf::from(folder?).join(vendor))
 }
 
-pub(crate) fn read(path: &Path) -> Value {
+/// Reads a JSON file, and panics if that fails.
+pub fn read(path: &Path) -> Value {
     let text = std::fs::read_to_string(path);
     let text = text.unwrap_or_else(|error| panic!("{}: {error}", path.display()));
     serde_json::from_str(&text).unwrap()
@@ -45,7 +46,7 @@ fn strict(schema: &Value, document: &Value) -> Value {
 }
 
 /// Follows a reference; returns any other value itself.
-pub(crate) fn resolved<'a>(value: &'a Value, document: &'a Value) -> &'a Value {
+pub fn resolved<'a>(value: &'a Value, document: &'a Value) -> &'a Value {
     let Some(reference) = value["$ref"].as_str() else {
         return value;
     };
@@ -54,7 +55,7 @@ pub(crate) fn resolved<'a>(value: &'a Value, document: &'a Value) -> &'a Value {
 }
 
 /// The same for a part of a schema: resolves references and replaces `nullable`.
-pub(crate) fn plain(schema: &Value, document: &Value) -> Value {
+pub fn plain(schema: &Value, document: &Value) -> Value {
     let schema = resolved(schema, document);
     let Value::Object(map) = schema else {
         return schema.clone();
@@ -84,7 +85,7 @@ pub(crate) fn plain(schema: &Value, document: &Value) -> Value {
 }
 
 /// The mistakes in a request to a [`crate::fake_server::FakeHttpServer`].
-pub(crate) fn violations(request: &ReceivedRequest, document: &Value) -> Vec<String> {
+pub fn violations(request: &ReceivedRequest, document: &Value) -> Vec<String> {
     let path = request
         .path
         .strip_prefix("/v1")

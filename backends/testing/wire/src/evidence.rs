@@ -1,8 +1,8 @@
 //! The evidence of a run on the wire.
 
+use crate::WARM_UP;
 use crate::hosts::WireHosts;
 use crate::log::WireLogEntries;
-use crate::run::WARM_UP;
 use crate::run::setup::TICK;
 use quorate_chaos::outcome::RunOutcome;
 use quorate_chaos::run::{self, ClientEvidence, RunEvidence, RunFacts, unsteady, validity};

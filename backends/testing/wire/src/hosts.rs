@@ -3,10 +3,8 @@
 //! There are two name servers for each DNS provider, each load balancer that clients use, and one host
 //! for each population. Must not know sockets or time.
 
-use crate::supported::unsupported;
+use crate::finding::unsupported;
 use quorate_chaos::scenario::Scenario;
-use quorate_dns::check::{CheckProtocol, HealthCheck};
-use quorate_dns::config::{DnsConfig, RecordKind, RecordSetConfig, ZoneConfig};
 use quorate_manifest::diagnostic::{Finding, Path};
 use quorate_manifest::manifest::{
     self, Dns, DnsCheck, LbKind, LbRole, LoadBalancer, Manifest, Role,
@@ -14,6 +12,8 @@ use quorate_manifest::manifest::{
 use quorate_model::random::SeededRng;
 use quorate_model::resource::ResourceId;
 use quorate_model::topology::{Node, Topology, TopologyInputs};
+use quorate_name_server::check::{CheckProtocol, HealthCheck};
+use quorate_name_server::config::{DnsConfig, RecordKind, RecordSetConfig, ZoneConfig};
 use quorate_world::fault::{FaultTarget, TargetCandidate};
 use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
@@ -99,8 +99,8 @@ impl WireHosts {
         for (index, clients) in scenario.clients.iter().enumerate() {
             let at = Path::root().field("clients").index(index).field("through");
             let refused = |why: &str, fix: &str| Box::new(unsupported(&at, why, fix));
-            let through = clients.through.split_once('/').unwrap_or_default();
-            let (balancer, role) = find_role(&manifest, through).ok_or_else(|| {
+            let (balancer, role) = clients.through.split_once('/').unwrap_or_default();
+            let (balancer, role) = find_role(&manifest, balancer, role).ok_or_else(|| {
                 refused(
                     "there is no such load balancer listener",
                     "name a `balancer/role`",
@@ -293,7 +293,8 @@ impl WireHosts {
 
 fn find_role<'a>(
     manifest: &'a Manifest,
-    (balancer, role): (&str, &str),
+    balancer: &str,
+    role: &str,
 ) -> Option<(&'a LoadBalancer, &'a LbRole)> {
     let balancers = &manifest.spec.load_balancers;
     let balancer = balancers.iter().find(|known| known.name == balancer)?;

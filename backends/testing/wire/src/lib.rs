@@ -9,12 +9,13 @@
 //! scenarios that need them; expectations that need them are skipped.
 //!
 //! The hosted code uses tokio's clock, tasks and sockets, which turmoil makes virtual: hence a crate of
-//! its own, outside `ci/purity`. A run is a function of its seed all the same: seeds and epoch are set,
+//! its own, outside `ci/checks/purity`. A run is a function of its seed all the same: seeds and epoch are set,
 //! nothing reads the system's clock or entropy, and every `select!` of the hosted code is biased,
 //! because tokio's random choice has a seed under `tokio_unstable` only.
 
 mod client;
 mod evidence;
+mod finding;
 mod hosts;
 mod load_balancer;
 mod log;
@@ -29,7 +30,11 @@ pub use supported::find_unsupported;
 use quorate_chaos::outcome::RunOutcome;
 use quorate_chaos::scenario::Scenario;
 use quorate_manifest::manifest::Manifest;
+use quorate_manifest::time::Span;
 use std::sync::Arc;
+
+/// How long clients are observed before the first phase.
+const WARM_UP: Span = Span::from_secs(60);
 
 /// A scenario that this world supports, ready to run.
 #[derive(Debug, Clone)]

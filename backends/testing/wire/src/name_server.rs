@@ -2,9 +2,9 @@
 
 use crate::log::{WireLog, now};
 use crate::net::WireNetwork;
-use quorate_dns::config::DnsConfig;
-use quorate_dns::health::HealthChange;
-use quorate_dns::serve::{DnsServerEvent, ListenSettings, serve_on};
+use quorate_name_server::config::DnsConfig;
+use quorate_name_server::health::HealthChange;
+use quorate_name_server::serve::{DnsServerEvent, ListenSettings, serve_on};
 use quorate_world::timeline::TimelineTrack;
 use std::collections::BTreeMap;
 use std::net::SocketAddr;

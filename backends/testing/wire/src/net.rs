@@ -1,6 +1,6 @@
 //! turmoil's sockets for the name server, instead of the kernel's. Must not know DNS.
 
-use quorate_dns::net::{
+use quorate_name_server::net::{
     DatagramSocket, NetworkStack, OutgoingDatagrams, ReceivedDatagrams, StreamListener,
 };
 use std::io;

@@ -3,6 +3,7 @@
 mod faults;
 pub(crate) mod setup;
 
+use crate::WARM_UP;
 use crate::evidence::conclude;
 use crate::hosts::WireHosts;
 use crate::load_balancer::HasBackend;
@@ -19,9 +20,6 @@ use std::collections::BTreeMap;
 use std::net::IpAddr;
 use std::sync::Arc;
 use turmoil::Sim;
-
-/// How long clients are observed before the first phase.
-pub(crate) const WARM_UP: Span = Span::from_secs(60);
 
 /// One run.
 pub(crate) struct WireRun<'a> {

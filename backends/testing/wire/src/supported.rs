@@ -1,13 +1,11 @@
 //! Whether this world supports a scenario, and what is missing if not.
 
+use crate::finding::unsupported;
 use crate::hosts::WireHosts;
 use quorate_chaos::scenario::{Clients, Scenario, ScenarioPhase, ScenarioStart};
 use quorate_manifest::diagnostic::{Finding, Path};
 use quorate_manifest::manifest::Manifest;
 use quorate_world::fault::{Fault, FaultVerb, ProviderPlane, TargetPick};
-
-/// The code of all findings.
-const CODE: &str = "not-on-the-wire";
 
 /// What a scenario needs and this world lacks, each with its place. Validate the scenario itself
 /// before, by [`quorate_chaos::run::validate`].
@@ -40,10 +38,6 @@ pub fn find_unsupported(scenario: &Scenario, manifest: &Manifest) -> Vec<Finding
         found.push(*finding);
     }
     found
-}
-
-pub(crate) fn unsupported(at: &Path, message: impl Into<String>, fix: &str) -> Finding {
-    Finding::error(CODE, at, message).fix(fix)
 }
 
 fn unsupported_clients(clients: &Clients, at: &Path) -> Option<Finding> {

@@ -266,8 +266,8 @@ fn find_unsupported_names_each_reason() {
 }
 
 /// The first finding has the advice, and none is left in `followed`.
-fn assert_helps(wrong: (&Scenario, &Manifest), advice: &str, followed: &Scenario) {
-    let found = find_unsupported(wrong.0, wrong.1);
+fn assert_helps(wrong: &Scenario, its_manifest: &Manifest, advice: &str, followed: &Scenario) {
+    let found = find_unsupported(wrong, its_manifest);
     assert!(found[0].fix.contains(advice), "{advice}: {found:#?}");
     assert_eq!(find_unsupported(followed, &manifest()), [], "{advice}");
 }
@@ -283,7 +283,7 @@ fn advice_on_unsupported_fields_helps() {
         of_phase("unavailableByDesign: true"),
         of_phase("skipQuietTime: true"),
     ] {
-        assert_helps((&wrong, &manifest()), "remove the field", &of_phase(""));
+        assert_helps(&wrong, &manifest(), "remove the field", &of_phase(""));
     }
     let kill = |rest: &str| {
         of_phase(&format!(
@@ -297,7 +297,7 @@ fn advice_on_unsupported_fields_helps() {
         (", workload: web}", "remove `workload`", "}"),
         (", pick: leader}", "another `pick`", ", pick: one}"),
     ] {
-        assert_helps((&kill(wrong), &manifest()), advice, &kill(right));
+        assert_helps(&kill(wrong), &manifest(), advice, &kill(right));
     }
 }
 
@@ -307,7 +307,7 @@ fn advice_on_the_start_and_on_clients_helps() {
     let helps = |advice: &str, mistake: fn(&mut Scenario, &mut Manifest)| {
         let (mut scenario, mut manifest) = (right.clone(), manifest());
         mistake(&mut scenario, &mut manifest);
-        assert_helps((&scenario, &manifest), advice, &right);
+        assert_helps(&scenario, &manifest, advice, &right);
     };
     helps("`start: built`", |it, _| it.start = ScenarioStart::Empty);
     helps("add clients", |it, _| it.clients.clear());

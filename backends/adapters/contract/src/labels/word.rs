@@ -71,7 +71,8 @@ mod tests {
         let network = label_map("shop/network.do/fra1", Kind::Network, "do");
         assert_eq!(decode_word(&encode_word(&network)), Some(network));
         let mut machine = label_map("shop/cp/1", Kind::Machine, "do");
-        let key = crate::host_key::HostKey::generate().label();
+        // A host key has each kind of character in URL-safe Base64.
+        let key = "knSzkyWpt1RMFGSo91CrTGtEZPNnqep3g-fukxyx_he4k".to_owned();
         machine.insert(HOST_KEY.to_owned(), key);
         assert_eq!(decode_word(&encode_word(&machine)), Some(machine.clone()));
         machine.insert(REGION.to_owned(), "fra1".to_owned());

@@ -1,9 +1,11 @@
 //! Records that all name servers of a zone have in common: NS records, their own addresses, and the
 //! peers whose health checks count.
 
-use crate::config::{DnsConfig, RecordKind, RecordSetConfig, name_in_zone, parse_fqdn};
 use hickory_proto::rr::Name;
 use quorate_manifest::manifest::NameServer;
+use quorate_name_server::config::{
+    DnsConfig, RecordKind, RecordSetConfig, name_in_zone, parse_fqdn,
+};
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
 

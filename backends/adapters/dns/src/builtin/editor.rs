@@ -2,15 +2,17 @@
 
 use super::apex::ApexRecords;
 use crate::adapter::{OwnedRecordSet, WantedRecordSet, owner_labels, zone_and_name};
-use crate::check::{CheckProtocol, HealthCheck};
-use crate::config::{DnsConfig, RecordKind, RecordSetConfig, ZoneConfig, name_in_zone, parse_fqdn};
 use hickory_proto::rr::Name;
+use quorate_adapter_contract::labels::OwnershipLabels;
+use quorate_adapter_contract::{Owner, PreflightProblem};
 use quorate_manifest::time::Span;
 use quorate_manifest::units::Duration;
 use quorate_model::call::{ApiError, ErrorClass, ProviderResource};
 use quorate_model::resource::{Resource, ResourceId};
-use quorate_providers::labels::OwnershipLabels;
-use quorate_providers::{Owner, PreflightProblem};
+use quorate_name_server::check::{CheckProtocol, HealthCheck};
+use quorate_name_server::config::{
+    DnsConfig, RecordKind, RecordSetConfig, ZoneConfig, name_in_zone, parse_fqdn,
+};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 

@@ -1,7 +1,7 @@
 //! The health checks of names: requests that only a backend behind the load balancer can answer.
 
-use crate::check::{CheckProtocol, HealthCheck};
 use quorate_manifest::manifest::{self, LbKind, LbRole, Manifest};
+use quorate_name_server::check::{CheckProtocol, HealthCheck};
 use std::collections::BTreeMap;
 
 /// The status codes of a working web server: any answer, except the load balancer's 503 for "no

@@ -1,11 +1,13 @@
 //! The configuration file in a directory of this machine.
 
-use super::store::FILE_NAME;
 use quorate_model::call::{ApiError, ErrorClass};
 use std::fs;
 use std::io::{self, Write as _};
 use std::os::unix::fs::PermissionsExt as _;
 use std::path::{Path, PathBuf};
+
+/// The file that name servers read.
+pub(super) const FILE_NAME: &str = "zones.json";
 
 /// A directory of this machine.
 #[derive(Debug, Clone)]

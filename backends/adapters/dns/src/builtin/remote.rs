@@ -5,8 +5,8 @@
 //! connection could outlive it, so the file is replaced under a short lock, and only if it has not
 //! changed since it was read.
 
+use quorate_adapter_contract::SshAddress;
 use quorate_model::call::{ApiError, ErrorClass};
-use quorate_providers::SshAddress;
 use sha2::{Digest, Sha256};
 use std::fmt;
 use std::io::{self, Write as _};

@@ -15,7 +15,7 @@ const SLOW_AFTER: Duration = Duration::from_secs(1);
 const ASK_AGAIN_AFTER: Duration = Duration::from_secs(60);
 
 #[derive(Debug)]
-pub(super) struct NameServers {
+pub(super) struct ZoneStores {
     stores: Vec<Arc<ZoneStore>>,
     /// Name servers that did not respond, by index, and since when.
     unresponsive: Mutex<BTreeMap<usize, Instant>>,
@@ -23,13 +23,13 @@ pub(super) struct NameServers {
 
 /// The answers of the name servers: at least one.
 #[derive(Debug)]
-pub(super) struct ServerAnswers<T> {
+pub(super) struct ServerResponses<T> {
     pub(super) answers: Vec<T>,
     /// Errors that do not go away by themselves: a user has to help.
     pub(super) errors: Vec<ApiError>,
 }
 
-impl<T> ServerAnswers<T> {
+impl<T> ServerResponses<T> {
     /// # Errors
     /// The first error that does not go away by itself.
     pub(super) fn into_result(self) -> Result<(), ApiError> {
@@ -37,7 +37,7 @@ impl<T> ServerAnswers<T> {
     }
 }
 
-impl NameServers {
+impl ZoneStores {
     pub(super) fn new(stores: Vec<ZoneStore>) -> Self {
         Self {
             stores: stores.into_iter().map(Arc::new).collect(),
@@ -52,7 +52,7 @@ impl NameServers {
     pub(super) async fn each<T: Send + 'static>(
         &self,
         work: impl Fn(&ZoneStore) -> Result<T, ApiError> + Clone + Send + 'static,
-    ) -> Result<ServerAnswers<T>, ApiError> {
+    ) -> Result<ServerResponses<T>, ApiError> {
         let begin = |number| {
             let (store, work) = (Arc::clone(&self.stores[number]), work.clone());
             let task = tokio::task::spawn_blocking(move || {
@@ -81,7 +81,7 @@ impl NameServers {
             let why = errors.into_iter().next().or(silence);
             return Err(why.expect("at least one name server is asked"));
         }
-        Ok(ServerAnswers { answers, errors })
+        Ok(ServerResponses { answers, errors })
     }
 
     /// The name servers to ask: all of them if none is known to respond.
@@ -110,7 +110,7 @@ mod tests {
     #[tokio::test]
     async fn each_skips_unresponsive_servers_for_a_while() {
         let stores = ["/one", "/two"].map(|place| ZoneStore::new(place).unwrap());
-        let servers = NameServers::new(stores.into());
+        let servers = ZoneStores::new(stores.into());
         let asked = Arc::new(AtomicUsize::new(0));
         let work = |silent: &'static str| {
             let asked = Arc::clone(&asked);

@@ -1,15 +1,12 @@
 //! The configuration file, local or remote: read, and replaced as a whole.
 
-use super::local::{DirectoryLock, LocalDirectory};
+use super::local::{DirectoryLock, FILE_NAME, LocalDirectory};
 use super::remote::{RemoteDirectory, RemoteDirectoryError};
-use crate::config::{self, DnsConfig};
 use quorate_manifest::diagnostic::Diagnostic;
 use quorate_manifest::document;
 use quorate_model::call::{ApiError, ErrorClass};
+use quorate_name_server::config::{self, DnsConfig};
 use std::fmt;
-
-/// The file that name servers read.
-pub(super) const FILE_NAME: &str = "zones.json";
 
 #[derive(Debug, Clone)]
 pub(super) enum ZoneStore {

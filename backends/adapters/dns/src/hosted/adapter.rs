@@ -7,10 +7,10 @@ use crate::adapter::{
     wanted_any_record_set, without_last_dot,
 };
 use hickory_proto::rr::Name;
+use quorate_adapter_contract::{BoxFuture, NoteHandler, Owner, PreflightProblem, ProviderAdapter};
 use quorate_model::call::{ApiError, Call, CallResult, ErrorClass, ProviderResource, Reply, Verb};
 use quorate_model::resource::Resource;
-use quorate_providers::http::unless_missing;
-use quorate_providers::{BoxFuture, NoteHandler, Owner, PreflightProblem, ProviderAdapter};
+use quorate_vendor_http::http::unless_missing;
 use std::collections::BTreeSet;
 use std::net::Ipv4Addr;
 use std::sync::Arc;

@@ -9,16 +9,16 @@ mod records;
 use super::{
     HostedAccess, HostedCheck, HostedRecordSet, HostedZone, HostedZoneApi, hosted_adapter,
 };
-use crate::check::CheckTarget;
+use quorate_adapter_contract::{PreflightProblem, ProviderInstance};
 use quorate_manifest::time::Span;
 use quorate_model::call::{ApiError, ErrorClass};
-use quorate_providers::aws::{self, AwsSignature};
-use quorate_providers::http::{
-    AnswerFormat, ApiBody, ApiClient, ApiDialect, ApiRefusal, ApiRequest, ApiTimeouts, FieldError,
-    QueryPairs, RateLimitReset, RefusalMeaning, RequestLimit, from_text, typed_field,
+use quorate_name_server::check::CheckTarget;
+use quorate_vendor_http::aws::{self, AwsSignature};
+use quorate_vendor_http::http::{
+    ApiBody, ApiClient, ApiDialect, ApiRefusal, ApiRequest, ApiTimeouts, FieldError, QueryPairs,
+    RateLimitReset, RefusalMeaning, RequestLimit, ResponseFormat, from_text, typed_field,
 };
-use quorate_providers::xml::{XmlElement, element};
-use quorate_providers::{PreflightProblem, ProviderInstance};
+use quorate_vendor_http::xml::{XmlElement, element};
 use records::{RecordSet, plain_name, read_all, record_sets};
 use reqwest::Method;
 use serde::Deserialize;
@@ -53,7 +53,7 @@ const DIALECT: ApiDialect = ApiDialect {
     vendor: "Route 53",
     token_fix: "set an access key that can list and change the zone's records in the provider's \
          `credentials` or, without that field, in AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY",
-    answers: AnswerFormat::Xml {
+    answers: ResponseFormat::Xml {
         items: &[
             "HostedZone",
             "ResourceRecordSet",

@@ -4,13 +4,12 @@
 //! set is still as it was read.
 
 use super::{HostedAccess, HostedRecordSet, HostedZone, HostedZoneApi, hosted_adapter};
+use quorate_adapter_contract::{PreflightProblem, ProviderInstance};
 use quorate_model::call::{ApiError, ErrorClass};
-use quorate_providers::azure::{AzureAccount, AzureApi, account};
-use quorate_providers::cloud::VendorApi;
-use quorate_providers::http::{
+use quorate_vendor_http::azure::{AzureAccount, DIALECT, account};
+use quorate_vendor_http::http::{
     ApiBody, ApiClient, ApiRequest, ApiTimeouts, FieldError, typed, typed_field,
 };
-use quorate_providers::{PreflightProblem, ProviderInstance};
 use reqwest::Method;
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
@@ -62,7 +61,7 @@ impl AzureDns {
             authorization,
         } = account(&site, timeouts)?;
         Ok(Self {
-            api: ApiClient::authorized(&endpoint, authorization, AzureApi::DIALECT, timeouts)?,
+            api: ApiClient::authorized(&endpoint, authorization, DIALECT, timeouts)?,
             subscription,
         })
     }

@@ -4,16 +4,15 @@
 //! or not at all. Source: the vendor's OpenAPI document and its page on batches of changes.
 
 use super::single_records::{RecordChanges, SingleRecord, record_sets};
-use super::token::token_client;
 use super::{
     HostedAccess, HostedRecordSet, HostedZone, HostedZoneApi, hosted_adapter, quoted, unquoted,
 };
+use quorate_adapter_contract::{PreflightProblem, ProviderInstance};
 use quorate_model::call::{ApiError, ErrorClass};
-use quorate_providers::http::{
-    AnswerFormat, ApiClient, ApiDialect, ApiRefusal, Identified, QueryPairs, RateLimitReset,
-    RefusalMeaning,
+use quorate_vendor_http::http::{
+    ApiClient, ApiDialect, ApiRefusal, ApiTimeouts, Identified, QueryPairs, RateLimitReset,
+    RefusalMeaning, ResponseFormat, token_client,
 };
-use quorate_providers::{PreflightProblem, ProviderInstance};
 use reqwest::Method;
 use serde::Deserialize;
 use serde_json::{Value, json};
@@ -39,7 +38,7 @@ const DIALECT: ApiDialect = ApiDialect {
     token_fix: "create an API token with the permissions Zone Read and DNS Write for the zone (My \
          Profile, API Tokens), and set it in the provider's `credentials` or, without that \
          field, in CLOUDFLARE_API_TOKEN",
-    answers: AnswerFormat::Json,
+    answers: ResponseFormat::Json,
     refusal,
     meaning,
     next_page,
@@ -117,7 +116,7 @@ impl CloudflareDns {
         site: &ProviderInstance,
         endpoint: Option<String>,
     ) -> Result<Self, PreflightProblem> {
-        let api = token_client(site, endpoint, ENDPOINT, DIALECT)?;
+        let api = token_client(site, endpoint, ENDPOINT, DIALECT, ApiTimeouts::default())?;
         Ok(Self { api })
     }
 

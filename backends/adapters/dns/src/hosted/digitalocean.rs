@@ -6,11 +6,10 @@
 use super::single_records::{RecordChanges, SingleRecord, record_sets};
 use super::text::{relative_name, whole_name};
 use super::{HostedAccess, HostedRecordSet, HostedZone, HostedZoneApi, hosted_adapter, unquoted};
+use quorate_adapter_contract::{PreflightProblem, ProviderInstance};
 use quorate_model::call::ApiError;
-use quorate_providers::cloud::token_client;
-use quorate_providers::digitalocean::DigitalOceanApi;
-use quorate_providers::http::{ApiClient, ApiTimeouts, unless_missing};
-use quorate_providers::{PreflightProblem, ProviderInstance};
+use quorate_vendor_http::digitalocean::{DIALECT, ENDPOINT};
+use quorate_vendor_http::http::{ApiClient, ApiTimeouts, token_client, unless_missing};
 use reqwest::Method;
 use serde::Deserialize;
 use serde_json::{Value, json};
@@ -55,7 +54,7 @@ impl DigitalOceanDns {
         site: &ProviderInstance,
         endpoint: Option<String>,
     ) -> Result<Self, PreflightProblem> {
-        let api = token_client::<DigitalOceanApi>(site, endpoint, ApiTimeouts::default())?;
+        let api = token_client(site, endpoint, ENDPOINT, DIALECT, ApiTimeouts::default())?;
         Ok(Self { api })
     }
 

@@ -1,16 +1,17 @@
 //! A name as a provider shows it: its record sets, and its owner by the TXT record below it.
 
 use super::{HostedRecordSet, HostedZone};
+use crate::OWNER_PREFIX;
 use crate::adapter::{
-    OWNER_PREFIX, OwnedRecordSet, WantedRecordSet, invalid, owner_labels, owner_record_name,
-    too_long, without_last_dot,
+    OwnedRecordSet, WantedRecordSet, invalid, owner_labels, owner_record_name, too_long,
+    without_last_dot,
 };
-use crate::config::parse_fqdn;
 use crate::name_error::NameError;
 use hickory_proto::rr::Name;
+use quorate_adapter_contract::Owner;
+use quorate_adapter_contract::labels::OwnershipLabels;
 use quorate_model::call::ApiError;
-use quorate_providers::Owner;
-use quorate_providers::labels::OwnershipLabels;
+use quorate_name_server::config::parse_fqdn;
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::Ipv4Addr;
 
@@ -55,7 +56,8 @@ impl FoundName {
     /// `sets` are those of the name itself, `origin` is its zone, and `us` are we.
     pub(super) fn new(
         zone: HostedZone,
-        (origin, name): (&Name, &Name),
+        origin: &Name,
+        name: &Name,
         sets: Vec<HostedRecordSet>,
         mark: Option<HostedRecordSet>,
         us: &Owner,

@@ -4,10 +4,10 @@
 use super::{
     HostedAccess, HostedRecordSet, HostedZone, HostedZoneApi, hosted_adapter, quoted, unquoted,
 };
+use quorate_adapter_contract::{PreflightProblem, ProviderInstance};
 use quorate_model::call::ApiError;
-use quorate_providers::google::{self, GoogleAccount};
-use quorate_providers::http::{ApiClient, ApiTimeouts};
-use quorate_providers::{PreflightProblem, ProviderInstance};
+use quorate_vendor_http::google::{self, GoogleAccount};
+use quorate_vendor_http::http::{ApiClient, ApiTimeouts};
 use reqwest::Method;
 use serde::Deserialize;
 use serde_json::{Value, json};

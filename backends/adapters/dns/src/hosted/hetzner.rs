@@ -7,11 +7,10 @@ use super::text::{relative_name, whole_name};
 use super::{
     HostedAccess, HostedRecordSet, HostedZone, HostedZoneApi, hosted_adapter, quoted, unquoted,
 };
+use quorate_adapter_contract::{PreflightProblem, ProviderInstance};
 use quorate_model::call::ApiError;
-use quorate_providers::cloud::{VendorApi as _, token_client};
-use quorate_providers::hetzner::HetznerApi;
-use quorate_providers::http::{ApiClient, ApiTimeouts, Identified, unless_missing};
-use quorate_providers::{PreflightProblem, ProviderInstance};
+use quorate_vendor_http::hetzner::{DIALECT, ENDPOINT, failed_action};
+use quorate_vendor_http::http::{ApiClient, ApiTimeouts, Identified, token_client, unless_missing};
 use reqwest::Method;
 use serde::Deserialize;
 use serde_json::{Value, json};
@@ -59,7 +58,7 @@ impl HetznerDns {
         site: &ProviderInstance,
         endpoint: Option<String>,
     ) -> Result<Self, PreflightProblem> {
-        let api = token_client::<HetznerApi>(site, endpoint, ApiTimeouts::default())?;
+        let api = token_client(site, endpoint, ENDPOINT, DIALECT, ApiTimeouts::default())?;
         Ok(Self { api })
     }
 
@@ -70,7 +69,7 @@ impl HetznerDns {
         body: Option<&Value>,
     ) -> Result<(), ApiError> {
         let answer = self.api.change(method, path, body).await?;
-        match HetznerApi::failed_action(&answer) {
+        match failed_action(&answer) {
             Some((command, why)) => Err(self.api.action_error(&why, &command)),
             None => Ok(()),
         }

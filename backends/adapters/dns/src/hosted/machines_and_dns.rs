@@ -1,19 +1,18 @@
 //! One provider for machines and names, whose adapters know nothing of each other.
 
-use quorate_model::call::AdapterLimits;
-use quorate_model::call::{ApiError, Call, CallResult, Reply, Verb};
+use quorate_adapter_contract::{BoxFuture, NoteHandler, Owner, PreflightProblem, ProviderAdapter};
+use quorate_model::call::{AdapterLimits, ApiError, Call, CallResult, Reply, Verb};
 use quorate_model::resource::{Kind, Resource};
-use quorate_providers::{BoxFuture, NoteHandler, Owner, PreflightProblem, ProviderAdapter};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
 /// Sends each call to the adapter for its kind of resource.
-pub struct MachinesAndNames {
+pub struct MachinesAndDns {
     machines: Arc<dyn ProviderAdapter>,
     names: Arc<dyn ProviderAdapter>,
 }
 
-impl MachinesAndNames {
+impl MachinesAndDns {
     /// From both adapters of one provider instance.
     #[must_use]
     pub fn new(machines: Arc<dyn ProviderAdapter>, names: Arc<dyn ProviderAdapter>) -> Self {
@@ -38,7 +37,7 @@ impl MachinesAndNames {
     }
 }
 
-impl ProviderAdapter for MachinesAndNames {
+impl ProviderAdapter for MachinesAndDns {
     fn call<'a>(&'a self, call: &'a Call) -> BoxFuture<'a, CallResult> {
         Box::pin(self.answer(call))
     }

@@ -4,9 +4,9 @@ use super::adapter::{missing_zone, taken};
 use super::found::mark_name;
 use super::{HostedAdapter, HostedZoneApi};
 use crate::adapter::zone_and_any_name;
+use quorate_adapter_contract::PreflightProblem;
 use quorate_model::call::{ApiError, ErrorClass};
 use quorate_model::resource::{Kind, Resource};
-use quorate_providers::PreflightProblem;
 use std::sync::Arc;
 
 impl<A: HostedZoneApi> HostedAdapter<A> {

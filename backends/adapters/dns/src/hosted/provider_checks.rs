@@ -5,11 +5,11 @@
 
 use super::{HostedAdapter, HostedCheck, HostedRecordSet, HostedZoneApi};
 use crate::adapter::{WantedRecordSet, invalid};
-use crate::check::CheckTarget;
 use hickory_proto::rr::Name;
 use quorate_model::call::{ApiError, ErrorClass};
 use quorate_model::random::hash_name;
-use quorate_providers::http::unless_missing;
+use quorate_name_server::check::CheckTarget;
+use quorate_vendor_http::http::unless_missing;
 use std::net::IpAddr;
 use std::time::SystemTime;
 

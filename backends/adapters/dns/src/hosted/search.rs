@@ -33,13 +33,7 @@ impl<A: HostedZoneApi> HostedAdapter<A> {
         let sets = self.sets_at(&zone, name).await?;
         let marks = self.sets_at(&zone, &mark_name(name)?).await?;
         let mark = marks.into_iter().find(|set| set.kind == "TXT");
-        Ok(FoundName::new(
-            zone,
-            (origin, name),
-            sets,
-            mark,
-            &self.owner,
-        ))
+        Ok(FoundName::new(zone, origin, name, sets, mark, &self.owner))
     }
 
     /// All names that any cluster has created.
@@ -62,10 +56,10 @@ impl<A: HostedZoneApi> HostedAdapter<A> {
                     .filter(|set| set.name == text)
                     .cloned()
                     .collect();
-                let place = (origin, &name);
                 let found = FoundName::new(
                     zone.clone(),
-                    place,
+                    origin,
+                    &name,
                     at_name,
                     Some(mark.clone()),
                     &self.owner,

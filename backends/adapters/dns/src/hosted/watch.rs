@@ -6,15 +6,15 @@
 
 use super::{HostedAdapter, HostedRecordSet, HostedZoneApi};
 use crate::adapter::{made_with, without_last_dot};
-use crate::check::{CheckTarget, HealthCheck};
-use crate::health::{HealthChange, HealthTracker};
-use crate::net::KernelNetwork;
-use crate::serve::HealthProber;
 use hickory_proto::rr::Name;
+use quorate_adapter_contract::NoteHandler;
 use quorate_manifest::time::Time;
 use quorate_model::call::ApiError;
 use quorate_model::random::hash_name;
-use quorate_providers::NoteHandler;
+use quorate_name_server::check::{CheckTarget, HealthCheck};
+use quorate_name_server::health::{HealthChange, HealthTracker};
+use quorate_name_server::net::KernelNetwork;
+use quorate_name_server::serve::HealthProber;
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::{IpAddr, Ipv4Addr};
 use std::time::Duration;

@@ -1,9 +1,9 @@
 //! The zones of a cluster at one provider, and what its manifest says about their names.
 
-use crate::check::HealthCheck;
-use crate::config::parse_fqdn;
 use hickory_proto::rr::Name;
-use quorate_providers::PreflightProblem;
+use quorate_adapter_contract::PreflightProblem;
+use quorate_name_server::check::HealthCheck;
+use quorate_name_server::config::parse_fqdn;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The zones that may have names of a cluster.

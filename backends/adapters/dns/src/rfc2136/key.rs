@@ -51,7 +51,7 @@ impl TsigKey {
             "hmac-sha512" => TsigAlgorithm::HmacSha512,
             _ => return Err(TsigKeyError::Algorithm),
         };
-        let name = crate::config::parse_fqdn(name).ok_or(TsigKeyError::Name)?;
+        let name = quorate_name_server::config::parse_fqdn(name).ok_or(TsigKeyError::Name)?;
         let secret = STANDARD.decode(secret).map_err(|_| TsigKeyError::Secret)?;
         if secret.is_empty() {
             return Err(TsigKeyError::Secret);

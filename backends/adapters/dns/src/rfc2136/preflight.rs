@@ -3,9 +3,9 @@
 use super::Rfc2136;
 use super::records::NameOwnership;
 use crate::adapter::{owner_record_name, zone_and_name};
+use quorate_adapter_contract::PreflightProblem;
 use quorate_model::call::ApiError;
 use quorate_model::resource::Resource;
-use quorate_providers::PreflightProblem;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 

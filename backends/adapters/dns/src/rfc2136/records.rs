@@ -4,11 +4,11 @@ use super::Rfc2136;
 use super::connection::UpdateConnection;
 use super::update::{index_record_name, parse_owner_record};
 use crate::adapter::{OwnedRecordSet, owner_record_name, zone_and_name};
-use crate::config::parse_fqdn;
 use hickory_proto::rr::{Name, RData, Record, RecordType};
+use quorate_adapter_contract::labels::OwnershipLabels;
 use quorate_model::call::ApiError;
 use quorate_model::resource::{Resource, ResourceId};
-use quorate_providers::labels::OwnershipLabels;
+use quorate_name_server::config::parse_fqdn;
 use std::collections::BTreeSet;
 
 /// The owner of a name.

@@ -5,9 +5,9 @@ use super::update::{create, delete, replace};
 use super::*;
 use crate::adapter::OwnedRecordSet;
 use hickory_proto::rr::{DNSClass, Record};
+use quorate_adapter_contract::Secret;
 use quorate_model::call::IdempotencyKey as CallKey;
 use quorate_model::resource::{Kind, ResourceId};
-use quorate_providers::Secret;
 use serde_json::json;
 
 fn site(endpoint: Option<&str>, secret: Option<&str>) -> ProviderInstance {

@@ -1,8 +1,7 @@
 //! Builds updates: conditions and changes in one message.
 
-use crate::adapter::{
-    OWNER_PREFIX, OwnedRecordSet, WantedRecordSet, owner_labels, owner_record_name, too_long,
-};
+use crate::OWNER_PREFIX;
+use crate::adapter::{OwnedRecordSet, WantedRecordSet, owner_labels, owner_record_name, too_long};
 use hickory_proto::rr::rdata::TXT;
 use hickory_proto::rr::{DNSClass, Name, RData, Record, RecordType};
 use quorate_model::call::ApiError;

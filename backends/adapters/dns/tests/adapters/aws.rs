@@ -5,11 +5,11 @@ mod simulated;
 
 use super::credentials::Logins;
 use super::{owner, record, sample, site};
+use quorate_adapter_contract::ProviderAdapter;
+use quorate_adapter_contract::conformance::conform;
 use quorate_dns::hosted::{ClusterZones, HostedAdapter, Route53};
 use quorate_model::call::{ErrorClass, Verb};
-use quorate_providers::ProviderAdapter;
-use quorate_providers::conformance::conform;
-use quorate_providers::xml::{XmlElement, element};
+use quorate_vendor_http::xml::{XmlElement, element};
 use serde_json::Value;
 use simulated::{SimulatedZone, place};
 use std::process::Command;
@@ -57,12 +57,12 @@ async fn advice_on_the_access_key_helps() {
     logins.follow_advice(Route53::new).await;
 }
 
-/// `ci/contract/moto_aws.py` starts moto and makes the zone.
+/// `ci/vendors/contract/moto_aws.py` starts moto and makes the zone.
 #[tokio::test]
-#[ignore = "needs moto: run `ci/cloud-contract moto`"]
+#[ignore = "needs moto: run `ci/vendors/cloud-contract moto`"]
 async fn route53_works_with_moto() {
     let Ok(endpoint) = std::env::var("QUORATE_MOTO") else {
-        eprintln!("SKIPPED: needs moto, which `ci/cloud-contract moto` starts");
+        eprintln!("SKIPPED: needs moto, which `ci/vendors/cloud-contract moto` starts");
         return;
     };
     let (ours, other) = (adapter(&endpoint, 1), adapter(&endpoint, 2));

@@ -5,10 +5,10 @@ use axum::Router;
 use axum::body::Bytes;
 use axum::extract::{Query, State};
 use axum::http::{HeaderMap, Method, StatusCode, Uri};
+use quorate_adapter_contract::ProviderAdapter;
+use quorate_adapter_contract::conformance::conform;
 use quorate_dns::hosted::{AzureDns, ClusterZones, HostedAdapter, HostedZoneApi};
 use quorate_model::call::{ErrorClass, Reply, Verb};
-use quorate_providers::ProviderAdapter;
-use quorate_providers::conformance::conform;
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
@@ -100,8 +100,13 @@ async fn serve(
     if rest == "/recordsets" {
         return zone.page(&uri, query.get("$skiptoken"));
     }
-    let conditions = (header("if-match"), header("if-none-match"));
-    zone.change(&method, rest, conditions, &body)
+    zone.change(
+        &method,
+        rest,
+        header("if-match"),
+        header("if-none-match"),
+        &body,
+    )
 }
 
 impl FakeZone {
@@ -122,7 +127,8 @@ impl FakeZone {
         &mut self,
         method: &Method,
         rest: &str,
-        (if_match, if_none_match): (Option<&str>, Option<&str>),
+        if_match: Option<&str>,
+        if_none_match: Option<&str>,
         body: &[u8],
     ) -> FakeDnsAnswer {
         let there = self.sets.get(rest).map(|set| set["etag"].clone());
@@ -161,7 +167,7 @@ impl FakeAzureDns {
         let made = zone
             .lock()
             .unwrap()
-            .change(&Method::PUT, "/NS/@", (None, None), &own);
+            .change(&Method::PUT, "/NS/@", None, None, &own);
         assert_eq!(made.0, StatusCode::CREATED);
         Self {
             address,

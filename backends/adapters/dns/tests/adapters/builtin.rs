@@ -1,12 +1,12 @@
 //! The `builtin` provider with one directory.
 
 use super::{TAKEN_FIX, advises, call, creates, record, sample, site};
+use quorate_adapter_contract::ProviderAdapter as _;
+use quorate_adapter_contract::conformance::conform;
 use quorate_dns::builtin::{Builtin, health_checks};
-use quorate_dns::check::CheckProtocol;
-use quorate_dns::config;
 use quorate_model::call::{ErrorClass, Reply, Verb};
-use quorate_providers::ProviderAdapter as _;
-use quorate_providers::conformance::conform;
+use quorate_name_server::check::CheckProtocol;
+use quorate_name_server::config;
 use std::collections::BTreeMap;
 use std::fs::Permissions;
 use std::os::unix::fs::PermissionsExt as _;

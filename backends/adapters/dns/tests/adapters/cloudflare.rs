@@ -2,13 +2,13 @@
 //! OpenAPI document.
 
 use super::credentials::Logins;
-use super::fake_server::{FakeReaction, ReceivedRequest};
-use super::openapi::{read, specs_folder, violations};
 use super::vendor::{TOKEN, Vendor, VendorModel, ZONE, page};
 use super::{call, creates, record};
+use quorate_adapter_contract::ProviderAdapter as _;
 use quorate_dns::hosted::{CloudflareDns, HostedZone, HostedZoneApi as _};
 use quorate_model::call::{ErrorClass, Verb};
-use quorate_providers::ProviderAdapter as _;
+use quorate_testing::fake_server::{FakeReaction, ReceivedRequest};
+use quorate_testing::openapi::{read, specs_folder, violations};
 use serde_json::{Value, json};
 
 /// One zone with the id 7.
@@ -266,7 +266,7 @@ async fn recorded_answers_of_cloudflare_are_read() {
         return;
     };
     let recorded = folder.join("recorded");
-    let server = super::fake_server::FakeHttpServer::start(move |request| {
+    let server = quorate_testing::fake_server::FakeHttpServer::start(move |request| {
         let second = request.query.get("page").is_some_and(|page| page == "2");
         let file = match (request.path.ends_with("/zones"), second) {
             (true, _) => "zones_GET.json",

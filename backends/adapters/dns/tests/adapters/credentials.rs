@@ -2,8 +2,9 @@
 
 use super::vendor::{OpenApi, ZONE};
 use super::{creates, owner, record, site};
+use quorate_adapter_contract::{ProviderAdapter as _, Secret};
 use quorate_dns::hosted::{ClusterZones, HostedAdapter, HostedZoneApi};
-use quorate_providers::{ProviderAdapter as _, UserEnvironment, credentials};
+use quorate_vendor_http::{UserEnvironment, aws, cloudflare};
 use std::sync::Arc;
 
 /// The ways to log in to a fake account.
@@ -29,7 +30,13 @@ impl Logins<'_> {
                 home: None,
             };
             let mut site = site(self.kind, 1, self.endpoint, None);
-            site.secret = credentials(&site.provider, field.map(str::to_owned), &user).unwrap();
+            let named = field.map(str::to_owned);
+            let secret = match self.kind {
+                "aws" => aws::credentials(named, &user).unwrap(),
+                "cloudflare" => cloudflare::token(named, &user),
+                other => panic!("this test has no login for {other}"),
+            };
+            site.secret = secret.map(Secret::new);
             let api = open(&site, Some(self.endpoint.to_owned())).unwrap();
             let zones = ClusterZones::new(&[ZONE.to_owned()], &[]).unwrap();
             HostedAdapter::new(api, owner(1), zones)

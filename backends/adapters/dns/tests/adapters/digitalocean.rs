@@ -1,10 +1,10 @@
 //! The adapter for DigitalOcean's DNS with a small model of its API, and its requests against the
 //! vendor's OpenAPI document.
 
-use super::fake_server::{FakeReaction, ReceivedRequest};
-use super::openapi::{read, specs_folder, violations};
 use super::vendor::{Vendor, VendorModel, ZONE, page};
 use quorate_dns::hosted::{DigitalOceanDns, HostedZoneApi as _};
+use quorate_testing::fake_server::{FakeReaction, ReceivedRequest};
+use quorate_testing::openapi::{read, specs_folder, violations};
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
 
@@ -142,7 +142,7 @@ async fn recorded_records_of_digitalocean_are_read() {
         return;
     };
     let recorded = folder.join("recorded");
-    let server = super::fake_server::FakeHttpServer::start(move |request| {
+    let server = quorate_testing::fake_server::FakeHttpServer::start(move |request| {
         let file = match request.path.ends_with("/records") {
             true => "_v2_domains_testdomain_records.json",
             false => "_v2_domains_testdomain.json",

@@ -1,15 +1,15 @@
 //! The adapter for Google Cloud DNS with a small model of its API, and both against the vendor's discovery
 //! document.
 
-use super::discovery::{Discovery, Exchange};
 use super::{call, owner, record, sample, site};
 use axum::extract::{Query, Request, State};
 use axum::http::StatusCode;
 use axum::{Json, Router};
+use quorate_adapter_contract::ProviderAdapter;
+use quorate_adapter_contract::conformance::conform;
 use quorate_dns::hosted::{CloudDns, ClusterZones, HostedAdapter};
 use quorate_model::call::{ErrorClass, Verb};
-use quorate_providers::ProviderAdapter;
-use quorate_providers::conformance::conform;
+use quorate_testing::discovery::{Discovery, Exchange};
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};

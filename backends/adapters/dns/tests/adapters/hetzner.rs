@@ -1,10 +1,10 @@
 //! The adapter for Hetzner's DNS with a small model of its API, and its requests against the vendor's
 //! OpenAPI document.
 
-use super::fake_server::{FakeReaction, ReceivedRequest};
-use super::openapi::{read, specs_folder, violations};
 use super::vendor::{Vendor, VendorModel, ZONE, page};
 use quorate_dns::hosted::{HetznerDns, HostedZone, HostedZoneApi as _};
+use quorate_testing::fake_server::{FakeReaction, ReceivedRequest};
+use quorate_testing::openapi::{read, specs_folder, violations};
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
 
@@ -146,7 +146,7 @@ async fn recorded_record_sets_of_hetzner_are_read() {
     let fixture = |name: &str| read(&folder.join("fixtures").join(name));
     let sets = json!({"rrsets": [fixture("zones.zone_rrset1.json")], "meta": {}});
     let zone = json!({ "zone": fixture("zones.zone1.json") });
-    let server = super::fake_server::FakeHttpServer::start(move |request| {
+    let server = quorate_testing::fake_server::FakeHttpServer::start(move |request| {
         let of_zone = !request.path.ends_with("/rrsets");
         FakeReaction::json(200, if of_zone { &zone } else { &sets })
     });

@@ -1,18 +1,20 @@
 //! The adapter for DNS providers over HTTP, with zones in memory.
 
 use super::{TAKEN_FIX, advises, call, creates, machine, owner, record, sample};
-use quorate_dns::check::{CheckProtocol, HealthCheck};
-use quorate_dns::config;
+use quorate_adapter_contract::ProviderAdapter;
+use quorate_adapter_contract::conformance::conform;
 use quorate_dns::hosted::{
-    ClusterZones, HostedAdapter, HostedRecordSet, HostedZone, HostedZoneApi, MachinesAndNames,
+    ClusterZones, HostedAdapter, HostedRecordSet, HostedZone, HostedZoneApi, MachinesAndDns,
 };
-use quorate_dns::serve::{DnsServerEvent, DnsServerHandle, DnsServerSettings, ZoneSource, serve};
 use quorate_manifest::time::Span;
 use quorate_manifest::units::Duration;
 use quorate_model::call::{ApiError, ErrorClass, ProviderResource, Reply, Verb};
 use quorate_model::resource::Kind;
-use quorate_providers::ProviderAdapter;
-use quorate_providers::conformance::conform;
+use quorate_name_server::check::{CheckProtocol, HealthCheck};
+use quorate_name_server::config;
+use quorate_name_server::serve::{
+    DnsServerEvent, DnsServerHandle, DnsServerSettings, ZoneSource, serve,
+};
 use quorate_testing::{Loopback, wait_until};
 use std::collections::BTreeMap;
 use std::net::TcpListener;
@@ -301,7 +303,7 @@ async fn dead_addresses_leave_the_answer_and_the_last_one_stays() {
 #[tokio::test]
 async fn each_call_gets_to_the_adapter_of_its_kind() {
     let (machines, names) = (MemoryZone::default(), MemoryZone::default());
-    let both = MachinesAndNames::new(Arc::new(machines.adapter(1)), Arc::new(names.adapter(1)));
+    let both = MachinesAndDns::new(Arc::new(machines.adapter(1)), Arc::new(names.adapter(1)));
     let resource = record("www.example.test", ZONE, 30, &[1]);
     let create = call(Verb::Create, &resource, true);
     both.call(&create).await.unwrap();

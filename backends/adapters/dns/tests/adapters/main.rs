@@ -8,27 +8,20 @@ mod cloudflare;
 mod credentials;
 mod daemon;
 mod digitalocean;
-#[path = "../../../providers/src/discovery.rs"]
-mod discovery;
-#[expect(dead_code, reason = "other tests use the rest")]
-#[path = "../../../providers/src/fake_server.rs"]
-mod fake_server;
 mod google;
 mod hetzner;
 mod hosted;
 mod name_servers;
-#[path = "../../../providers/src/openapi.rs"]
-mod openapi;
 mod rfc2136;
 mod unusable_names;
 mod vendor;
 
+use quorate_adapter_contract::conformance::ConformanceSample;
+use quorate_adapter_contract::{Owner, ProviderAdapter, ProviderInstance, Secret};
 use quorate_manifest::manifest::DnsCheck;
 use quorate_model::call::{AdapterId, Call, ErrorClass, IdempotencyKey, Verb};
 use quorate_model::mesh::PeerTable;
 use quorate_model::resource::{Resource, ResourceId, ResourceSpec};
-use quorate_providers::conformance::ConformanceSample;
-use quorate_providers::{Owner, ProviderAdapter, ProviderInstance, Secret};
 use serde_json::json;
 use std::net::Ipv4Addr;
 use std::sync::Arc;

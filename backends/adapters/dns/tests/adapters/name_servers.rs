@@ -1,13 +1,13 @@
 //! The `builtin` provider with several name servers: two directories, and one behind ssh that does not answer.
 
 use super::{call, record, sample, site};
+use quorate_adapter_contract::ProviderAdapter as _;
+use quorate_adapter_contract::conformance::conform;
 use quorate_dns::builtin::Builtin;
-use quorate_dns::config::{self, DnsConfig};
-use quorate_dns::zone::DnsZones;
 use quorate_model::call::{ErrorClass, ProviderResource, Reply, Verb};
 use quorate_model::resource::Resource;
-use quorate_providers::ProviderAdapter as _;
-use quorate_providers::conformance::conform;
+use quorate_name_server::config::{self, DnsConfig};
+use quorate_name_server::zone::DnsZones;
 use serde_json::json;
 use std::collections::BTreeMap;
 use std::fs;

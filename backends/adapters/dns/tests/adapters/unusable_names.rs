@@ -2,7 +2,7 @@
 
 use super::vendor::ZONE;
 use super::{advises, creates, record};
-use quorate_providers::ProviderAdapter;
+use quorate_adapter_contract::ProviderAdapter;
 
 async fn follow(adapter: &dyn ProviderAdapter, wrong: &str, advice: &str, right: &str) {
     let named = |hostname: &str| record(&format!("{hostname}.{ZONE}"), ZONE, 60, &[1]);

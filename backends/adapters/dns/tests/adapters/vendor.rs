@@ -1,12 +1,12 @@
 //! What the tests of all vendors share: a model of the API behind a server on loopback, and the
 //! conformance suite in front of it.
 
-use super::fake_server::{FakeHttpServer, FakeReaction, ReceivedRequest};
 use super::{call, owner, record, sample, site};
+use quorate_adapter_contract::conformance::conform;
+use quorate_adapter_contract::{PreflightProblem, ProviderAdapter as _, ProviderInstance};
 use quorate_dns::hosted::{ClusterZones, HostedAdapter, HostedZoneApi};
 use quorate_model::call::{ErrorClass, Reply, Verb};
-use quorate_providers::conformance::conform;
-use quorate_providers::{PreflightProblem, ProviderAdapter as _, ProviderInstance};
+use quorate_testing::fake_server::{FakeHttpServer, FakeReaction, ReceivedRequest};
 use serde_json::Value;
 use std::sync::{Arc, Mutex};
 

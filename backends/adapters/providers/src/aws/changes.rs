@@ -5,10 +5,10 @@ use super::network::NetworkOrder;
 use super::query::Parameters;
 use super::security_groups::Member;
 use crate::cloud::{ApiChange, ApiObject};
-use crate::http::FieldError;
-use crate::labels;
+use quorate_adapter_contract::labels;
 use quorate_model::call::ApiError;
 use quorate_model::resource::ResourceId;
+use quorate_vendor_http::http::FieldError;
 use reqwest::Method;
 use serde_json::{Value, json};
 
@@ -16,12 +16,6 @@ use serde_json::{Value, json};
 const COMPLETE_NETWORK: &str = "complete network";
 const MOVE_INSTANCE: &str = "move instance";
 const EMPTY_GROUP: &str = "empty group";
-
-/// A change by one action.
-pub(super) fn change(action: &str, region: &str, parameters: &Parameters) -> ApiChange {
-    let parameters = parameters.to_json();
-    several(action, json!({"region": region, "parameters": parameters}))
-}
 
 fn several(name: &str, body: Value) -> ApiChange {
     ApiChange {

@@ -2,15 +2,17 @@
 //!
 //! Source: "Error codes for the Amazon EC2 API" in the EC2 API reference.
 
-use super::credentials::KEY_FIX;
-use crate::http::{AnswerFormat, ApiDialect, ApiRefusal, RateLimitReset, RefusalMeaning};
 use quorate_model::call::{ApiError, ErrorClass};
+use quorate_vendor_http::aws::KEY_FIX;
+use quorate_vendor_http::http::{
+    ApiDialect, ApiRefusal, RateLimitReset, RefusalMeaning, ResponseFormat,
+};
 use serde_json::Value;
 
 pub(super) const DIALECT: ApiDialect = ApiDialect {
     vendor: "AWS",
     token_fix: KEY_FIX,
-    answers: AnswerFormat::Xml { items: &["item"] },
+    answers: ResponseFormat::Xml { items: &["item"] },
     refusal,
     meaning: |refusal| meaning(&refusal.code),
     // Its requests are forms, so pages are read by `query.rs`.
@@ -20,7 +22,7 @@ pub(super) const DIALECT: ApiDialect = ApiDialect {
 
 /// Systems Manager, which knows the newest image of a distribution.
 pub(super) const PARAMETERS: ApiDialect = ApiDialect {
-    answers: AnswerFormat::Json,
+    answers: ResponseFormat::Json,
     refusal: |body| {
         let code = body["__type"].as_str()?;
         let message = body["message"]

@@ -3,8 +3,8 @@
 use super::AwsApi;
 use super::query::Parameters;
 use crate::cloud::ImageOffer;
-use crate::http::{from_text, or_empty};
 use quorate_model::call::ApiError;
+use quorate_vendor_http::http::{from_text, or_empty};
 use serde::Deserialize;
 
 /// How RunInstances and manifests name a parameter of Systems Manager.

@@ -1,6 +1,6 @@
 //! Instances: what they are created from, and how a repeated creation finds the first one.
 
-use super::answers::not_known_yet;
+use super::dialect::not_known_yet;
 use super::images::Image;
 use super::listing::{Located, Reservation, created, shown};
 use super::machine_types::zones_with;
@@ -9,14 +9,14 @@ use super::{AwsApi, GROUPS};
 use crate::cloud::{
     ApiCollection, ApiObject, CloudAdapter, LabelMap, MachineOrder, MachineView, VendorApi,
 };
-use crate::http::{FieldError, typed};
-use crate::labels;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
+use quorate_adapter_contract::labels;
 use quorate_model::call::{ApiError, ErrorClass, MachineState};
 use quorate_model::catalog::AWS_BOOT_GIB;
 use quorate_model::random::hash_name;
 use quorate_model::resource::ResourceId;
+use quorate_vendor_http::http::{FieldError, typed};
 use serde::Deserialize;
 use serde_json::{Value, json};
 use std::collections::BTreeSet;

@@ -3,8 +3,8 @@
 //! Sources: "Request throttling for the Amazon EC2 API" in the EC2 developer guide; for parameters, the quotas
 //! of Systems Manager.
 
-use crate::http::{ApiRequest, RequestLimit};
 use quorate_manifest::time::Span;
+use quorate_vendor_http::http::{ApiRequest, RequestLimit};
 use std::time::Duration;
 
 /// Most buckets have earned a request again by then.

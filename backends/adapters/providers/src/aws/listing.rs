@@ -6,12 +6,12 @@
 
 use super::query::Parameters;
 use super::{AwsApi, GATEWAYS, GROUPS};
-use crate::Owner;
 use crate::cloud::{ApiCollection, LabelMap, ObjectFilter, VendorApi};
-use crate::http::{FieldError, QueryPairs, or_empty, typed, typed_field};
-use crate::labels::{FINGERPRINT, ID, PROVIDER, UID};
 use futures_util::future::join_all;
+use quorate_adapter_contract::Owner;
+use quorate_adapter_contract::labels::{FINGERPRINT, ID, PROVIDER, UID};
 use quorate_model::call::{ApiError, ErrorClass};
+use quorate_vendor_http::http::{FieldError, QueryPairs, or_empty, typed, typed_field};
 use serde::Deserialize;
 use serde_json::{Value, json};
 use std::time::Duration;

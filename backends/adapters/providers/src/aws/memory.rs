@@ -6,7 +6,7 @@
 use super::AwsApi;
 use super::listing::labels_of;
 use crate::cloud::{ApiCollection, VendorApi};
-use crate::labels::ID;
+use quorate_adapter_contract::labels::ID;
 use serde_json::Value;
 use std::collections::BTreeMap;
 use std::sync::{Mutex, MutexGuard, PoisonError};

@@ -3,15 +3,15 @@
 //! Each part is looked up before it is made, so that a repetition continues where the last attempt ended.
 //! The fingerprint comes last: a VPC without it is not complete.
 
-use super::answers::not_known_yet;
+use super::dialect::not_known_yet;
 use super::listing::{Located, created, labels_of};
 use super::query::Parameters;
 use super::{AwsApi, GATEWAYS};
 use crate::cloud::{ApiObject, LabelMap, VendorApi};
-use crate::http::{or_empty, typed, unless_missing};
-use crate::labels::{FINGERPRINT, ID, PROVIDER, UID};
 use ipnet::Ipv4Net;
+use quorate_adapter_contract::labels::{FINGERPRINT, ID, PROVIDER, UID};
 use quorate_model::call::{ApiError, ErrorClass};
+use quorate_vendor_http::http::{or_empty, typed, unless_missing};
 use serde::Deserialize;
 use serde_json::{Value, json};
 

@@ -2,11 +2,10 @@
 //!
 //! Sends nothing. Outgoing traffic is free in every new group.
 
-use super::changes::change;
 use super::listing::Located;
-use super::query::Parameters;
+use super::query::{Parameters, change};
 use crate::cloud::{ApiChange, FirewallRule};
-use crate::http::{FieldError, from_text, or_empty, typed};
+use quorate_vendor_http::http::{FieldError, from_text, or_empty, typed};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};

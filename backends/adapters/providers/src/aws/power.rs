@@ -3,12 +3,11 @@
 //! EC2 has no reset. A reboot asks the system to shut down, and becomes a hard one after a few minutes. A
 //! stop and a start would give the instance another public address.
 
-use super::changes::change;
 use super::instances::Instance;
 use super::listing::Located;
-use super::query::Parameters;
+use super::query::{Parameters, change};
 use crate::cloud::{ApiObject, MachinePower, PowerRequest};
-use crate::http::FieldError;
+use quorate_vendor_http::http::FieldError;
 
 pub(super) fn of(instance: &ApiObject) -> Result<MachinePower, FieldError> {
     let region = &instance.read::<Located>()?.region;

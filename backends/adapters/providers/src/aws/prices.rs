@@ -1,14 +1,14 @@
 //! The prices of instances and volumes from the Price List API, and spot prices from EC2.
 
-use super::AwsSignature;
-use super::answers::PARAMETERS;
-use super::credentials;
+use super::dialect::PARAMETERS;
 use super::query::{AwsClients, Parameters};
-use crate::http::{ApiBody, ApiClient, ApiRequest, ApiTimeouts, from_text, typed};
 use crate::prices::{ListedPrices, MachineItem, PriceQuestion, failed};
-use crate::{PreflightProblem, ProviderInstance};
 use jiff::Timestamp;
+use quorate_adapter_contract::{PreflightProblem, ProviderInstance};
 use quorate_model::call::{ApiError, ErrorClass};
+use quorate_vendor_http::aws;
+use quorate_vendor_http::aws::AwsSignature;
+use quorate_vendor_http::http::{ApiBody, ApiClient, ApiRequest, ApiTimeouts, from_text, typed};
 use reqwest::Method;
 use serde::Deserialize;
 use serde_json::{Value, json};
@@ -84,7 +84,7 @@ pub(crate) async fn list_prices(
     endpoint: Option<String>,
     question: &PriceQuestion,
 ) -> Result<ListedPrices, PreflightProblem> {
-    let (key, timeouts) = (credentials::key(instance)?, ApiTimeouts::default());
+    let (key, timeouts) = (aws::key(instance)?, ApiTimeouts::default());
     let signature = AwsSignature {
         key: key.clone(),
         region: "us-east-1".to_owned(),

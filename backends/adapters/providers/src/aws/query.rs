@@ -2,15 +2,15 @@
 //!
 //! Knows no kind of object.
 
-use super::answers::{DIALECT, PARAMETERS};
+use super::dialect::{DIALECT, PARAMETERS};
 use super::limits::limit;
-use super::{AwsKeySource, AwsSignature};
-use crate::PreflightProblem;
-use crate::cloud::LabelMap;
-use crate::http::{
+use crate::cloud::{ApiChange, LabelMap};
+use quorate_adapter_contract::PreflightProblem;
+use quorate_model::call::{ApiError, ErrorClass};
+use quorate_vendor_http::aws::{AwsKeySource, AwsSignature};
+use quorate_vendor_http::http::{
     ApiBody, ApiClient, ApiDialect, ApiRequest, ApiTimeouts, typed_field, unless_missing,
 };
-use quorate_model::call::{ApiError, ErrorClass};
 use reqwest::Method;
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
@@ -245,6 +245,16 @@ fn domain(region: &str) -> &'static str {
         Some("cn") => "amazonaws.com.cn",
         Some("eusc") => "amazonaws.eu",
         _ => "amazonaws.com",
+    }
+}
+
+/// A change by one action.
+pub(super) fn change(action: &str, region: &str, parameters: &Parameters) -> ApiChange {
+    let parameters = parameters.to_json();
+    ApiChange {
+        method: Method::POST,
+        path: action.to_owned(),
+        body: json!({"region": region, "parameters": parameters}),
     }
 }
 

@@ -3,17 +3,16 @@
 //! A group is complete when it has its fingerprint, which comes last.
 
 use super::AwsApi;
-use super::answers::not_known_yet;
-use super::changes::change;
+use super::dialect::not_known_yet;
 use super::listing::shown;
 use super::network::is_begun;
 use super::permissions::{Permissions, permissions_of, rule_changes};
-use super::query::Parameters;
+use super::query::{Parameters, change};
 use crate::cloud::{ApiChange, ApiObject, FirewallRule, LabelMap, VendorApi};
-use crate::http::{FieldError, or_empty, typed, typed_field, unless_missing};
-use crate::labels::{self, ID, OwnershipLabels, UID};
+use quorate_adapter_contract::labels::{self, ID, OwnershipLabels, UID};
 use quorate_model::call::{ApiError, ErrorClass};
 use quorate_model::resource::ResourceId;
+use quorate_vendor_http::http::{FieldError, or_empty, typed, typed_field, unless_missing};
 use serde::Deserialize;
 use serde_json::{Value, json};
 use std::collections::BTreeSet;

@@ -1,15 +1,15 @@
 //! The subnets of a VPC: one in each zone, and another one where that is full.
 
 use super::AwsApi;
-use super::answers::not_known_yet;
+use super::dialect::not_known_yet;
 use super::network::{NetworkOrder, Vpc};
 use super::query::Parameters;
 use crate::cloud::{LabelMap, MachineOrder};
-use crate::http::{FieldError, from_text, typed_field};
 use futures_util::future::join_all;
 use ipnet::Ipv4Net;
 use quorate_manifest::manifest::ProviderKind;
 use quorate_model::call::{ApiError, ErrorClass};
+use quorate_vendor_http::http::{FieldError, from_text, typed_field};
 use serde::Deserialize;
 
 use std::collections::BTreeSet;
@@ -76,8 +76,7 @@ impl AwsApi {
                 break;
             };
             taken.push(part);
-            let place = (region, vpc, zone);
-            missing.push(self.create_subnet(place, part, &order.name, &labels));
+            missing.push(self.create_subnet(region, vpc, zone, part, &order.name, &labels));
         }
         let made: Result<Vec<_>, _> = join_all(missing).await.into_iter().collect();
         made.map(drop)
@@ -86,12 +85,13 @@ impl AwsApi {
     /// `place` is the region, the VPC and the zone.
     async fn create_subnet(
         &self,
-        place: (&str, &str, &str),
+        region: &str,
+        vpc: &str,
+        zone: &str,
         part: Ipv4Net,
         name: &str,
         labels: &LabelMap,
     ) -> Result<Subnet, ApiError> {
-        let (region, vpc, zone) = place;
         let parameters = Parameters::default()
             .with("VpcId", vpc)
             .with("CidrBlock", part)
@@ -134,8 +134,14 @@ impl AwsApi {
             let detail = format!("the network {} has no addresses left for {zone}", vpc.name);
             return Err(ApiError::new(ErrorClass::Quota, detail));
         };
-        let place = (region, vpc.id.as_str(), zone.as_str());
-        let made = self.create_subnet(place, part, &vpc.name, &order.extra_labels);
+        let made = self.create_subnet(
+            region,
+            vpc.id.as_str(),
+            zone.as_str(),
+            part,
+            &vpc.name,
+            &order.extra_labels,
+        );
         Ok(made.await.map_err(not_known_yet)?.subnet_id)
     }
 }

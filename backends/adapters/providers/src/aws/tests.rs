@@ -1,9 +1,9 @@
 //! What the adapter makes of answers that the fake cloud does not give.
 
 use super::*;
-use crate::Secret;
-use crate::fake_server::{FakeHttpServer, FakeReaction, ReceivedRequest};
+use quorate_adapter_contract::Secret;
 use quorate_model::call::ErrorClass;
+use quorate_testing::fake_server::{FakeHttpServer, FakeReaction, ReceivedRequest};
 
 /// An adapter for a cluster with machines in these regions.
 fn adapter(fake: &FakeHttpServer, regions: &[&str]) -> AwsAdapter {

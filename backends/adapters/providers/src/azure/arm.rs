@@ -1,8 +1,10 @@
 //! Requests to Azure Resource Manager: every path has its own version of the API, and every object the
 //! path as its id.
 
-use crate::http::{ApiBody, ApiClient, ApiRequest, RequestLimit, typed, unless_missing};
 use quorate_model::call::ApiError;
+use quorate_vendor_http::http::{
+    ApiBody, ApiClient, ApiRequest, RequestLimit, typed, unless_missing,
+};
 use reqwest::Method;
 use serde::Deserialize;
 use serde::de::DeserializeOwned;

@@ -3,8 +3,8 @@
 use super::rules::SecurityGroup;
 use super::{AzureAdapter, groups, rules, tags};
 use crate::cloud::{ApiChange, ApiObject, DesiredObject, FirewallRule};
-use crate::http::FieldError;
 use quorate_model::call::ApiError;
+use quorate_vendor_http::http::FieldError;
 use reqwest::Method;
 use serde_json::{Value, json};
 use std::collections::BTreeSet;

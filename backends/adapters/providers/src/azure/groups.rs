@@ -7,10 +7,10 @@
 use super::arm::{self, Listed, is_deleting};
 use super::{AzureAdapter, tags};
 use crate::cloud::{ApiCollection, ApiObject, DesiredObject};
-use crate::http::typed;
-use crate::labels::{self, OwnershipLabels};
+use quorate_adapter_contract::labels::{self, OwnershipLabels};
 use quorate_model::call::{ApiError, ErrorClass};
 use quorate_model::resource::ResourceId;
+use quorate_vendor_http::http::typed;
 use reqwest::Method;
 use serde::Deserialize;
 use serde_json::{Value, json};

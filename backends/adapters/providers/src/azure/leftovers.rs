@@ -3,9 +3,9 @@
 
 use super::arm::Listed;
 use super::{AzureAdapter, arm, tags};
-use crate::http::{typed, unless_missing};
-use crate::labels;
+use quorate_adapter_contract::labels;
 use quorate_model::call::ApiError;
+use quorate_vendor_http::http::{typed, unless_missing};
 use reqwest::Method;
 use serde_json::Value;
 

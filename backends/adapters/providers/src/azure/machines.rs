@@ -3,14 +3,29 @@
 
 use super::arm::{self, ArmObject, same_id};
 use super::images::image_name;
-use super::power::{NO_POWER, state};
 use super::{AzureAdapter, tags};
 use crate::cloud::{ApiObject, MachineView};
-use crate::http::{FieldError, Identified, typed};
-use quorate_model::call::ApiError;
+use quorate_model::call::{ApiError, MachineState};
+use quorate_vendor_http::http::{FieldError, Identified, typed};
 use serde::Deserialize;
 use serde_json::{Value, json};
 use std::net::Ipv4Addr;
+
+/// In place of the power state of a machine that is known to have none: it never got a host.
+const NO_POWER: &str = "none";
+
+/// `power` is missing if the list of states is older than that of machines.
+fn state(provisioning: &str, power: Option<&str>) -> MachineState {
+    match (provisioning, power) {
+        ("Creating", _) => MachineState::Building,
+        ("Deleting", _) => MachineState::Error,
+        (_, Some("running")) | ("Succeeded", None | Some(NO_POWER)) => MachineState::Running,
+        (_, Some("stopping" | "stopped" | "deallocating" | "deallocated"))
+        | ("Failed" | "Canceled", Some("starting")) => MachineState::Stopped,
+        ("Failed" | "Canceled", Some(NO_POWER | "creating")) => MachineState::Error,
+        _ => MachineState::Building,
+    }
+}
 
 /// Machines with what belongs to them: their power state in `power`, their interface in `interface`, and
 /// its public address in `public`.
@@ -186,4 +201,33 @@ pub(super) fn view(machine: &ApiObject) -> Result<MachineView, FieldError> {
             .storage_profile
             .and_then(|it| image_name(&it.image_reference)),
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn states_follow_provisioning_and_power() {
+        use MachineState::{Building, Error, Running, Stopped};
+        let table = [
+            ("Creating", Some("running"), Building),
+            ("Succeeded", Some("running"), Running),
+            ("Updating", Some("running"), Running),
+            ("Failed", Some("running"), Running),
+            ("Failed", Some(NO_POWER), Error),
+            ("Failed", Some("deallocated"), Stopped),
+            ("Failed", Some("starting"), Stopped),
+            ("Failed", Some("unknown"), Building),
+            ("Failed", None, Building),
+            ("Succeeded", Some("deallocated"), Stopped),
+            ("Succeeded", Some("starting"), Building),
+            ("Succeeded", None, Running),
+            ("Deleting", Some("running"), Error),
+        ];
+        for (provisioning, power, expected) in table {
+            let state = state(provisioning, power);
+            assert_eq!(state, expected, "{provisioning} {power:?}");
+        }
+    }
 }

@@ -3,9 +3,9 @@
 use super::arm::ArmObject;
 use super::{AzureAdapter, groups, tags};
 use crate::cloud::{ApiChange, ApiObject, DesiredObject};
-use crate::http::FieldError;
 use ipnet::Ipv4Net;
 use quorate_model::call::ApiError;
+use quorate_vendor_http::http::FieldError;
 use reqwest::Method;
 use serde::Deserialize;
 use serde_json::{Value, json};

@@ -4,10 +4,10 @@ use super::arm::ArmObject;
 use super::images::{own_image, urn};
 use super::{AzureAdapter, arm};
 use crate::cloud::{ImageOffer, MachineTypeOffer};
-use crate::http::{FieldError, Named, or_empty};
 use quorate_model::call::{ApiError, ErrorClass};
 use quorate_model::catalog::normal_name;
 use quorate_model::resource::{Resource, ResourceSpec};
+use quorate_vendor_http::http::{FieldError, Named, or_empty};
 use serde::Deserialize;
 use serde::de::IgnoredAny;
 use std::collections::{BTreeMap, BTreeSet};
@@ -265,7 +265,7 @@ async fn image_in(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::http::typed;
+    use quorate_vendor_http::http::typed;
     use serde_json::{Value, json};
 
     #[test]

@@ -1,11 +1,11 @@
 //! The prices of machines and managed disks, from the Retail Prices API. It needs no credentials.
 
-use super::answers::DIALECT;
-use crate::http::{ApiClient, ApiDialect, ApiTimeouts, SecretsInBody};
 use crate::prices::{ListedPrices, PriceQuestion, failed};
-use crate::{PreflightProblem, ProviderInstance};
 use jiff::Timestamp;
+use quorate_adapter_contract::{PreflightProblem, ProviderInstance};
 use quorate_model::call::ApiError;
+use quorate_vendor_http::azure::DIALECT;
+use quorate_vendor_http::http::{ApiClient, ApiDialect, ApiTimeouts, SecretsInBody};
 use serde::Deserialize;
 use serde_json::json;
 use std::sync::Arc;

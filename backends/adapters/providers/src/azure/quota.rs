@@ -1,8 +1,8 @@
 //! Whether a subscription may have the wanted machines: their cores, and their zones.
 
 use super::{AzureAdapter, arm};
-use crate::PreflightProblem;
 use crate::cloud::QuotaNeed;
+use quorate_adapter_contract::PreflightProblem;
 use quorate_model::call::ApiError;
 use quorate_model::catalog::normal_name;
 use quorate_model::resource::{Resource, ResourceSpec};

@@ -3,9 +3,9 @@
 use super::groups::{self, GROUPS};
 use super::{AzureAdapter, AzureApi, arm, leftovers, machines};
 use crate::cloud::{ApiCollection, ObjectFilter, VendorApi, ends_creation};
-use crate::http::QueryPairs;
-use crate::{Owner, labels};
+use quorate_adapter_contract::{Owner, labels};
 use quorate_model::call::{ApiError, ErrorClass};
+use quorate_vendor_http::http::QueryPairs;
 use reqwest::Method;
 use serde_json::{Value, json};
 

@@ -5,10 +5,10 @@ use super::machines::{VirtualMachine, ip_configuration};
 use super::rules::{ensure_role_group, role_group};
 use super::{AzureAdapter, tags};
 use crate::cloud::{ApiChange, ApiObject};
-use crate::http::{FieldError, typed_field};
-use crate::labels::{self, OwnershipLabels};
+use quorate_adapter_contract::labels::{self, OwnershipLabels};
 use quorate_model::call::ApiError;
 use quorate_model::resource::{Kind, ResourceId};
+use quorate_vendor_http::http::{FieldError, typed_field};
 use reqwest::Method;
 use serde_json::{Value, json};
 

@@ -6,10 +6,10 @@
 use super::arm::{self, ArmObject, group_of};
 use super::{AzureAdapter, tags};
 use crate::cloud::{ApiObject, DesiredObject, FirewallRule, LabelMap, without_closed};
-use crate::http::{FieldError, Identified, typed};
 use quorate_manifest::manifest::Role;
 use quorate_model::call::ApiError;
 use quorate_model::resource::{ANYWHERE, ResourceSpec, RolePorts};
+use quorate_vendor_http::http::{FieldError, Identified, typed};
 use reqwest::Method;
 use serde::Deserialize;
 use serde::de::IgnoredAny;

@@ -41,7 +41,7 @@ pub(super) fn change(object: &ApiObject, wanted: DesiredObject<'_>) -> Option<Ap
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::labels;
+    use quorate_adapter_contract::labels;
 
     #[test]
     fn labels_survive_as_tags() {

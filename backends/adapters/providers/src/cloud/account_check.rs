@@ -3,9 +3,8 @@
 //! Makes no requests: `preflight.rs` collects the data.
 
 use super::{MachineTypeOffer, VendorApi};
-use crate::PreflightProblem;
-use crate::labels;
 use ipnet::Ipv4Net;
+use quorate_adapter_contract::{PreflightProblem, labels};
 use quorate_model::resource::{Kind, Resource, ResourceId, ResourceSpec};
 use std::collections::{BTreeMap, BTreeSet};
 use std::marker::PhantomData;

@@ -2,15 +2,15 @@
 //!
 //! The vendor's file reads the rest into its own types.
 
-use super::firewall_rule::show_rules;
-use super::{CloudAdapter, LabelMap, VendorApi};
-use crate::http::{FieldError, Named, typed};
-use crate::labels::{HOST_KEY, OwnershipLabels};
-use quorate_model::call::{MachineState, ProviderResource};
-use quorate_model::drift::RULES;
-use quorate_model::resource::{FirewallRules, Kind, ResourceSpec};
+use quorate_adapter_contract::labels::OwnershipLabels;
+use quorate_model::resource::ResourceSpec;
+use quorate_vendor_http::http::{FieldError, typed};
 use serde::Deserialize;
 use serde_json::Value;
+use std::collections::BTreeMap;
+
+/// Labels by name.
+pub type LabelMap = BTreeMap<String, String>;
 
 /// An object of a cloud's API.
 #[derive(Debug, Clone, PartialEq)]
@@ -28,23 +28,6 @@ pub struct ApiObject {
 }
 
 impl ApiObject {
-    pub(crate) fn parse<V: VendorApi>(body: Value) -> Result<Self, FieldError> {
-        let Named { name } = typed(&body)?;
-        let id = match &body["id"] {
-            Value::Number(id) => id.to_string(),
-            Value::String(id) => id.clone(),
-            _ => name.clone(),
-        };
-        let label_map = V::labels_of(&body);
-        Ok(Self {
-            id,
-            name,
-            ownership: OwnershipLabels::from_map(&label_map),
-            all_labels: label_map,
-            body,
-        })
-    }
-
     /// Whether it was last brought to this spec.
     pub(super) fn is_of(&self, spec: &ResourceSpec) -> bool {
         let labels = self.ownership.as_ref();
@@ -57,59 +40,5 @@ impl ApiObject {
     /// A field is missing, or has another type.
     pub fn read<'a, T: Deserialize<'a>>(&'a self) -> Result<T, FieldError> {
         typed(&self.body).map_err(|error| error.of(&self.name))
-    }
-}
-
-impl<V: VendorApi> CloudAdapter<V> {
-    /// One of our objects as the engine expects it.
-    pub(super) fn to_resource(
-        &self,
-        kind: Kind,
-        object: &ApiObject,
-    ) -> Result<ProviderResource, FieldError> {
-        let labels = object
-            .ownership
-            .as_ref()
-            .expect("it was found by its labels");
-        let host_key = object.all_labels.get(HOST_KEY);
-        let mut observed = ProviderResource {
-            id: labels.id.clone(),
-            kind,
-            provider_id: object.id.clone(),
-            fingerprint: labels.fingerprint,
-            state: MachineState::Running,
-            address: None,
-            private: None,
-            powered_off: false,
-            host_key: host_key.and_then(|label| crate::host_key::public_key_from_label(label)),
-            fields: LabelMap::new(),
-        };
-        match kind {
-            Kind::Machine => {
-                let shows = V::machine(object)?;
-                observed.state = shows.state;
-                observed.powered_off = shows.powered_off && shows.state == MachineState::Stopped;
-                (observed.address, observed.private) = (shows.public, shows.private);
-                let fields = [
-                    ("region", shows.region),
-                    ("machine_type", shows.machine_type),
-                    ("image", shows.image),
-                ];
-                let fields = fields.into_iter();
-                observed.fields = fields
-                    .filter_map(|(name, value)| Some((name.to_owned(), value?)))
-                    .collect();
-            }
-            Kind::Firewall => {
-                let mut rules = FirewallRules::default();
-                show_rules(&mut rules, None, &V::rules(object)?);
-                observed.fields.insert(RULES.to_owned(), rules.to_text());
-            }
-            _ => {
-                let cidr = V::machine_cidr(object)?;
-                observed.fields.insert("cidr".to_owned(), cidr);
-            }
-        }
-        Ok(observed)
     }
 }

@@ -10,10 +10,10 @@ use super::{
 };
 use crate::first_boot::user_data;
 use crate::host_key::HostKey;
-use crate::http::{FieldError, typed_field};
-use crate::labels::{self, FIREWALL, HOST_KEY};
+use quorate_adapter_contract::labels::{self, FIREWALL, HOST_KEY};
 use quorate_model::call::{ApiError, Call, CallResult, ErrorClass, Reply};
 use quorate_model::resource::{Kind, ResourceId, ResourceSpec};
+use quorate_vendor_http::http::{FieldError, typed_field};
 use serde_json::Value;
 
 impl<V: VendorApi> CloudAdapter<V> {

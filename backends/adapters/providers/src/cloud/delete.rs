@@ -2,9 +2,9 @@
 //! extras are deleted before it, so that nothing is left unlisted.
 
 use super::{ApiCollection, ApiObject, CloudAdapter, ObjectFilter, VendorApi, collection_of};
-use crate::http::unless_missing;
 use quorate_model::call::{ApiError, CallResult, ErrorClass, Reply};
 use quorate_model::resource::{Kind, ResourceId};
+use quorate_vendor_http::http::unless_missing;
 
 impl<V: VendorApi> CloudAdapter<V> {
     pub(super) async fn delete(&self, kind: Kind, id: &ResourceId) -> CallResult {

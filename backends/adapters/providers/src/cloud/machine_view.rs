@@ -1,5 +1,6 @@
 //! What a vendor shows of machines, and of the types and images from which it makes them.
 
+use super::ApiChange;
 use quorate_model::call::MachineState;
 use std::net::Ipv4Addr;
 
@@ -43,4 +44,28 @@ pub struct ImageOffer {
     pub architecture: Option<String>,
     /// It can be used now.
     pub ready: bool,
+}
+
+/// What can be done with a machine in its present state.
+#[derive(Debug, Clone, PartialEq)]
+pub enum MachinePower {
+    /// It runs, and this request resets it.
+    On(PowerRequest),
+    /// It does not run, and this request starts it.
+    Off(PowerRequest),
+    /// It boots already.
+    Starting,
+    /// It stops, is moved or repaired, or the vendor does not know: its word for the state.
+    Changing(String),
+    /// Only a person can start it, for this reason.
+    Blocked(&'static str),
+}
+
+/// A request that starts or resets a machine.
+#[derive(Debug, Clone, PartialEq)]
+pub struct PowerRequest {
+    /// The request.
+    pub change: ApiChange,
+    /// What the credentials need for it, in the vendor's words.
+    pub permission: &'static str,
 }

@@ -2,7 +2,7 @@
 
 use super::api_object::ApiObject;
 use super::{ApiCollection, CloudAdapter, ObjectFilter, VendorApi, collection_of};
-use crate::Owner;
+use quorate_adapter_contract::Owner;
 use quorate_model::call::{ApiError, CallResult, ProviderResource, Reply};
 use quorate_model::resource::{Kind, ResourceId};
 use std::collections::BTreeSet;
@@ -23,7 +23,10 @@ impl<V: VendorApi> CloudAdapter<V> {
         objects.map_err(|error| self.api().unreadable(of.path, error.of(of.one)))
     }
 
-    pub(crate) async fn search(
+    ///
+    /// # Errors
+    /// The list cannot be read.
+    pub async fn search(
         &self,
         of: &ApiCollection,
         search: ObjectFilter<'_>,

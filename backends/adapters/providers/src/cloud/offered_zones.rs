@@ -3,7 +3,7 @@
 //!
 //! Asks no vendor.
 
-use crate::PreflightProblem;
+use quorate_adapter_contract::PreflightProblem;
 use quorate_manifest::manifest::ProviderKind;
 use quorate_model::catalog::ZoneSpread;
 use quorate_model::resource::{Resource, ResourceSpec};

@@ -1,15 +1,13 @@
 //! What a vendor gets to create: an object with its name and labels, and for a machine all that it refers to.
 
 use super::ApiObject;
+use super::api_object::LabelMap;
 use super::offered_zones::open_zone;
-use crate::Secret;
-use crate::labels::role_firewall;
+use quorate_adapter_contract::Secret;
+use quorate_adapter_contract::labels::role_firewall;
 use quorate_manifest::manifest::{ProviderKind, Role};
 use quorate_model::resource::{Resource, ResourceId, ResourceSpec};
-use std::collections::{BTreeMap, BTreeSet};
-
-/// Labels by name.
-pub type LabelMap = BTreeMap<String, String>;
+use std::collections::BTreeSet;
 
 /// An object to create, or to update to.
 #[derive(Debug, Clone, Copy)]

@@ -3,33 +3,10 @@
 //! No request carries the call's key, which a later restart of the same machine may have, too. A repeated
 //! start finds the machine starting. A restart whose answer was lost may be made twice.
 
-use super::{ApiChange, CloudAdapter, VendorApi};
+use super::machine_view::MachinePower;
+use super::{CloudAdapter, VendorApi};
 use quorate_model::call::{ApiError, CallResult, ErrorClass, Reply, Verb};
 use quorate_model::resource::{Kind, ResourceId};
-
-/// What can be done with a machine in its present state.
-#[derive(Debug, Clone, PartialEq)]
-pub enum MachinePower {
-    /// It runs, and this request resets it.
-    On(PowerRequest),
-    /// It does not run, and this request starts it.
-    Off(PowerRequest),
-    /// It boots already.
-    Starting,
-    /// It stops, is moved or repaired, or the vendor does not know: its word for the state.
-    Changing(String),
-    /// Only a person can start it, for this reason.
-    Blocked(&'static str),
-}
-
-/// A request that starts or resets a machine.
-#[derive(Debug, Clone, PartialEq)]
-pub struct PowerRequest {
-    /// The request.
-    pub change: ApiChange,
-    /// What the credentials need for it, in the vendor's words.
-    pub permission: &'static str,
-}
 
 impl<V: VendorApi> CloudAdapter<V> {
     /// Carries out [`Verb::Start`] or [`Verb::Restart`]. Both start a machine that is off.

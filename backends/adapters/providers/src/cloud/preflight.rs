@@ -6,7 +6,7 @@
 use super::account_check::{AccountInventory, problem};
 use super::choices::with_further_types;
 use super::{ApiObject, CloudAdapter, ImageOffer, ObjectFilter, VendorApi};
-use crate::{PreflightProblem, labels};
+use quorate_adapter_contract::{PreflightProblem, labels};
 use quorate_model::call::{ApiError, ErrorClass};
 use quorate_model::resource::{Kind, Resource, ResourceSpec};
 use std::collections::{BTreeMap, BTreeSet};

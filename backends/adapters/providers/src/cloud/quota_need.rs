@@ -1,7 +1,7 @@
 //! A quota of an account, and what new machines need of it.
 
 use super::account_check::problem;
-use crate::PreflightProblem;
+use quorate_adapter_contract::PreflightProblem;
 
 /// What new machines need of one quota.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -8,7 +8,7 @@
 use super::firewall_rule::{FirewallRule, show_rules, without_closed};
 use super::region_extras::leftover;
 use super::{ApiObject, CloudAdapter, DesiredObject, ObjectFilter, VendorApi};
-use crate::labels::{self, role_firewall, role_of_firewall};
+use quorate_adapter_contract::labels::{self, role_firewall, role_of_firewall};
 use quorate_manifest::manifest::Role;
 use quorate_model::call::{ApiError, Call, ErrorClass, ProviderResource};
 use quorate_model::drift::RULES;

@@ -3,7 +3,7 @@
 
 use super::firewall_rule::{FirewallRule, without_closed};
 use super::{ApiObject, CloudAdapter, DesiredObject, ObjectFilter, VendorApi, invalid};
-use crate::labels;
+use quorate_adapter_contract::labels;
 use quorate_model::call::{ApiError, Call, CallResult, ErrorClass, Reply};
 use quorate_model::resource::{Resource, ResourceId, ResourceSpec};
 

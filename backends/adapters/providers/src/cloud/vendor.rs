@@ -12,15 +12,15 @@ use super::{
     ApiChange, ApiCollection, ApiObject, CloudAdapter, DesiredObject, FirewallRule, ImageOffer,
     LabelMap, MachineOrder, MachinePower, MachineTypeOffer, MachineView, ObjectFilter,
 };
-use crate::http::{
-    ApiClient, ApiDialect, ApiRefusal, ApiRequest, ApiTimeouts, FieldError, Named, QueryPairs,
-    RequestLimit, typed,
-};
-use crate::{Owner, PreflightProblem, ProviderInstance};
 use ipnet::Ipv4Net;
+use quorate_adapter_contract::{Owner, PreflightProblem, ProviderInstance};
 use quorate_manifest::manifest::Role;
 use quorate_model::call::ApiError;
 use quorate_model::resource::{Resource, ResourceId};
+use quorate_vendor_http::http::{
+    ApiClient, ApiDialect, ApiRefusal, ApiRequest, ApiTimeouts, FieldError, Named, QueryPairs,
+    RequestLimit, typed,
+};
 use serde_json::Value;
 use std::collections::BTreeSet;
 use std::future::Future;
@@ -34,7 +34,7 @@ use std::sync::Arc;
 pub trait VendorApi: Sized + Send + Sync + 'static {
     /// How the API refuses requests and returns pages.
     const DIALECT: ApiDialect;
-    /// The default endpoint, for [`super::token_client`].
+    /// The default endpoint, for [`quorate_vendor_http::http::token_client`].
     const ENDPOINT: &'static str;
     /// What to do if something else answers at the endpoint.
     const ENDPOINT_FIX: &'static str;
@@ -75,7 +75,7 @@ pub trait VendorApi: Sized + Send + Sync + 'static {
     const REGIONS: ApiCollection;
 
     /// Checks the credentials, as far as that needs no request, and makes the client for the API. Most
-    /// vendors need only [`super::token_client`]. `endpoint` is that of the manifest or of the
+    /// vendors need only [`quorate_vendor_http::http::token_client`]. `endpoint` is that of the manifest or of the
     /// environment.
     ///
     /// # Errors
@@ -89,7 +89,7 @@ pub trait VendorApi: Sized + Send + Sync + 'static {
     /// The vendor's rate limit for a request; `None` if none is known. Requests wait for their turn.
     fn rate_limit<'a>(request: &ApiRequest<'a>) -> Option<RequestLimit<'a>>;
 
-    /// See [`crate::ProviderAdapter::account`].
+    /// See [`quorate_adapter_contract::ProviderAdapter::account`].
     fn account(
         _cloud: &CloudAdapter<Self>,
     ) -> impl Future<Output = Result<Option<String>, ApiError>> + Send {
@@ -126,7 +126,7 @@ pub trait VendorApi: Sized + Send + Sync + 'static {
     }
 
     /// Deletes an object, with all that was created for it alone. If the object itself is missing: class
-    /// not found. A missing part of it is no error: see [`crate::http::unless_missing`].
+    /// not found. A missing part of it is no error: see [`quorate_vendor_http::http::unless_missing`].
     fn delete_object(
         cloud: &CloudAdapter<Self>,
         of: &ApiCollection,

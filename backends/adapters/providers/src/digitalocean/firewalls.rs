@@ -3,9 +3,9 @@
 use super::DigitalOceanAdapter;
 use super::tags::TAGS;
 use crate::cloud::{ApiObject, DesiredObject, FirewallRule};
-use crate::http::{FieldError, or_empty};
-use crate::labels;
+use quorate_adapter_contract::labels;
 use quorate_model::call::ApiError;
+use quorate_vendor_http::http::{FieldError, or_empty};
 use serde::Deserialize;
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};

@@ -1,9 +1,9 @@
 //! The actions that start and reset a droplet. While another action locks it, the API refuses them.
 
-use super::objects::Droplet;
+use super::responses::Droplet;
 use super::{DigitalOceanApi, change};
 use crate::cloud::{ApiObject, MachinePower, PowerRequest, VendorApi};
-use crate::http::FieldError;
+use quorate_vendor_http::http::FieldError;
 use reqwest::Method;
 use serde_json::json;
 

@@ -2,7 +2,7 @@
 
 use super::{DIALECT, DigitalOceanAdapter, TYPES};
 use crate::prices::{ListedPrices, PriceQuestion, failed};
-use crate::{PreflightProblem, ProviderInstance};
+use quorate_adapter_contract::{PreflightProblem, ProviderInstance};
 use serde::Deserialize;
 
 #[derive(Deserialize)]

@@ -1,10 +1,10 @@
 //! The fields of DigitalOcean's objects on which Quorate decides, as the vendor's OpenAPI document requires them.
 
 use super::{DigitalOceanAdapter, DigitalOceanApi};
-use crate::PreflightProblem;
 use crate::cloud::{ApiObject, MachineTypeOffer, MachineView, ObjectFilter, QuotaNeed, VendorApi};
-use crate::http::FieldError;
+use quorate_adapter_contract::PreflightProblem;
 use quorate_model::call::{ApiError, ErrorClass, MachineState};
+use quorate_vendor_http::http::FieldError;
 use serde::Deserialize;
 use std::net::Ipv4Addr;
 

@@ -1,8 +1,8 @@
 //! Tags, which hold ownership labels and connect droplets with their firewall.
 
-use crate::Owner;
 use crate::cloud::{ApiCollection, LabelMap};
-use crate::labels::{self, OwnershipLabels, region_of, role_of_firewall};
+use quorate_adapter_contract::Owner;
+use quorate_adapter_contract::labels::{self, OwnershipLabels, region_of, role_of_firewall};
 use quorate_model::call::IdempotencyKey;
 use quorate_model::resource::{Kind, ResourceId};
 use serde_json::Value;

@@ -9,10 +9,10 @@
 use super::names::{described_labels, full_name, last_part, role_tag, vendor_name};
 use super::networks::network_name;
 use crate::cloud::{ApiObject, DesiredObject, FirewallRule, LabelMap};
-use crate::http::FieldError;
-use crate::{Owner, labels};
 use ipnet::Ipv6Net;
+use quorate_adapter_contract::{Owner, labels};
 use quorate_model::resource::ResourceSpec;
+use quorate_vendor_http::http::FieldError;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
@@ -48,7 +48,7 @@ struct Allowed {
 
 /// All rules of a firewall, as the shared adapter gets them.
 #[derive(Serialize, Deserialize)]
-pub(super) struct Firewall {
+pub(super) struct GoogleFirewall {
     name: String,
     network: String,
     description: String,
@@ -102,7 +102,7 @@ pub(super) fn firewall_of(rules: &[Rule]) -> Option<Value> {
         .iter()
         .find_map(|rule| Some((rule.firewall_name()?, rule)))?;
     let parts = rules.iter().filter(|rule| rule.name != main.name);
-    Some(json!(Firewall {
+    Some(json!(GoogleFirewall {
         name,
         network: last_part(&main.network).to_owned(),
         description: main.description.clone(),
@@ -113,7 +113,7 @@ pub(super) fn firewall_of(rules: &[Rule]) -> Option<Value> {
 
 /// What an existing firewall lets in.
 pub(super) fn rules(firewall: &ApiObject) -> Result<BTreeSet<FirewallRule>, FieldError> {
-    let parts = firewall.read::<Firewall>()?.parts;
+    let parts = firewall.read::<GoogleFirewall>()?.parts;
     Ok(parts.iter().flat_map(Rule::lets_in).collect())
 }
 

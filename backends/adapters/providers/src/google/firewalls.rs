@@ -4,14 +4,17 @@
 //! unfinished: another creation completes them, and otherwise they go with their network.
 
 use super::GoogleAdapter;
-use super::firewall_rules::{Firewall, Rule, firewall_of, region, unfinished_word, vendor_rules};
+use super::firewall_rules::{
+    GoogleFirewall, Rule, firewall_of, region, unfinished_word, vendor_rules,
+};
 use super::names::described_labels;
 use super::networks::ensure_vpc;
-use super::requests::{complete, list, read};
+use super::requests::{complete, read};
 use crate::cloud::{ApiChange, ApiObject, DesiredObject, FirewallRule};
-use crate::http::{FieldError, typed_field, unless_missing};
-use crate::{Owner, labels};
+use quorate_adapter_contract::{Owner, labels};
 use quorate_model::call::{ApiError, ErrorClass};
+use quorate_vendor_http::google::list;
+use quorate_vendor_http::http::{FieldError, typed_field, unless_missing};
 use reqwest::Method;
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};
@@ -147,7 +150,7 @@ pub(super) fn firewall_changes(
 ) -> Result<Vec<ApiChange>, FieldError> {
     let mut new = vendor_rules(owner, wanted, rules);
     let main = new.pop().expect("the last rule has the labels");
-    let Firewall {
+    let GoogleFirewall {
         main: old_main,
         parts,
         ..
@@ -172,7 +175,7 @@ pub(super) async fn delete_firewall(
     cloud: &GoogleAdapter,
     firewall: &ApiObject,
 ) -> Result<Value, ApiError> {
-    let Firewall { main, parts, .. } = firewall.read()?;
+    let GoogleFirewall { main, parts, .. } = firewall.read()?;
     let word = unfinished_word(&firewall.all_labels);
     let path = path_of_rule(&main);
     if main.description != word {

@@ -9,12 +9,12 @@ use super::names::{
 use super::requests::{self, NewObject, list_everywhere};
 use super::zones::zone_of;
 use crate::cloud::{ApiChange, ApiObject, MachineOrder, MachineView};
-use crate::http::{FieldError, Named, typed};
-use crate::labels::{self, HOST_KEY};
+use quorate_adapter_contract::labels::{self, HOST_KEY};
 use quorate_manifest::manifest::Role;
 use quorate_model::call::{ApiError, ErrorClass, MachineState};
 use quorate_model::catalog::{GCP_BOOT_GIB, gcp_disk_type};
 use quorate_model::resource::ResourceId;
+use quorate_vendor_http::http::{FieldError, Named, typed};
 use reqwest::Method;
 use serde::Deserialize;
 use serde_json::{Value, json};

@@ -4,7 +4,7 @@
 //! only a description, which begins with the labels as one word.
 
 use crate::cloud::LabelMap;
-use crate::labels::{self, HOST_KEY};
+use quorate_adapter_contract::labels::{self, HOST_KEY};
 use quorate_manifest::manifest::Role;
 use quorate_model::random::hash_name;
 use serde_json::Value;

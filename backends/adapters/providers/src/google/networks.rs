@@ -5,16 +5,16 @@
 //! an extra of its region, and is deleted with it.
 
 use super::GoogleAdapter;
-use super::firewalls::{path_of_rule, unfinished_rules};
 use super::names::{described_labels, known_name, last_part, path_of, vendor_name};
-use super::requests::{self, NewObject, finish, list, list_everywhere, read};
-use crate::Owner;
+use super::requests::{self, NewObject, finish, list_everywhere, read};
 use crate::cloud::{ApiCollection, ApiObject, DesiredObject};
-use crate::http::{FieldError, typed, unless_missing};
-use crate::labels::{self, OwnershipLabels};
 use ipnet::Ipv4Net;
+use quorate_adapter_contract::Owner;
+use quorate_adapter_contract::labels::{self, OwnershipLabels};
 use quorate_model::call::{ApiError, ErrorClass, IdempotencyKey};
 use quorate_model::resource::ResourceSpec;
+use quorate_vendor_http::google::list;
+use quorate_vendor_http::http::{FieldError, typed, unless_missing};
 use reqwest::Method;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
@@ -24,13 +24,13 @@ pub(super) const UNFINISHED: ApiCollection =
     ApiCollection::new("/global/networks", "networks", "VPC network");
 
 #[derive(Deserialize)]
-struct Vpc {
-    id: Value,
-    name: String,
+pub(super) struct Vpc {
+    pub(super) id: Value,
+    pub(super) name: String,
     #[serde(default)]
-    description: String,
+    pub(super) description: String,
     #[serde(default)]
-    subnetworks: Vec<String>,
+    pub(super) subnetworks: Vec<String>,
 }
 
 #[derive(Serialize, Deserialize)]
@@ -73,32 +73,8 @@ pub(super) async fn networks(
     Ok(whole.iter().filter_map(one).collect())
 }
 
-/// What is there of ours without being whole: VPC networks without a subnet, and rules of firewalls. Each
-/// has the labels of the network with which it is deleted.
-pub(super) async fn unfinished(
-    cloud: &GoogleAdapter,
-    query: &[(String, String)],
-) -> Result<Vec<Value>, ApiError> {
-    let (rules, whole): (_, Vec<Vpc>) = tokio::try_join!(
-        unfinished_rules(cloud),
-        list(cloud.api(), UNFINISHED.path, query, "items"),
-    )?;
-    let rules = rules.iter().filter_map(|rule| {
-        let labels = OwnershipLabels::from_map(&described_labels(&rule.description)?)?;
-        let word = network_word(&labels.owner, labels::region_of(&labels.id));
-        Some(json!({"name": rule.name, "description": word, "network": last_part(&rule.network), "path": path_of_rule(rule)}))
-    });
-    let is_unfinished =
-        |vpc: &&Vpc| vpc.subnetworks.is_empty() && described_labels(&vpc.description).is_some();
-    let networks = whole.iter().filter(is_unfinished).map(|vpc| {
-        let path = format!("{}/{}", UNFINISHED.path, vpc.name);
-        json!({"id": vpc.id, "name": vpc.name, "description": vpc.description, "network": vpc.name, "path": path})
-    });
-    Ok(rules.chain(networks).collect())
-}
-
 /// The labels of a region's network on its parts.
-fn network_word(owner: &Owner, region: &str) -> String {
+pub(super) fn network_word(owner: &Owner, region: &str) -> String {
     let labels = labels::part_of_network(owner, region, IdempotencyKey(0));
     labels::encode_word(&labels.to_map())
 }

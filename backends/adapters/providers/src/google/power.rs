@@ -5,8 +5,8 @@ use super::machines::Instance;
 use super::names::path_of;
 use super::requests::{finish, post_nothing};
 use crate::cloud::{ApiChange, ApiObject, MachinePower, PowerRequest};
-use crate::http::FieldError;
 use quorate_model::call::ApiError;
+use quorate_vendor_http::http::FieldError;
 use reqwest::Method;
 use serde_json::Value;
 

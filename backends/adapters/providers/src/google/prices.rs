@@ -3,14 +3,14 @@
 //! The catalog has no machine types. It prices a core, a GiB of memory and a GPU of each series, and says which
 //! only in its descriptions. Compute Engine says how many of them a type has.
 
-use super::credentials::account_with_scopes;
+use super::GoogleAdapter;
 use super::requests::read;
 use super::zones::zones;
-use super::{DIALECT, GoogleAdapter, host};
-use crate::http::{ApiClient, ApiTimeouts, from_text};
 use crate::prices::{ListedPrices, MachineItem, PriceQuestion, failed};
-use crate::{PreflightProblem, ProviderInstance};
+use quorate_adapter_contract::{PreflightProblem, ProviderInstance};
 use quorate_model::call::ApiError;
+use quorate_vendor_http::google::{DIALECT, account_with_scopes, host};
+use quorate_vendor_http::http::{ApiClient, ApiTimeouts, from_text};
 use serde::Deserialize;
 use serde::de::IgnoredAny;
 
@@ -134,7 +134,7 @@ async fn ask(
     }
     for item in &question.disks {
         let name = item.disk_type.as_deref().and_then(catalog_name);
-        let price = |name| rate(&skus, (&item.region, "OnDemand"), &[name]);
+        let price = |name| rate(&skus, &item.region, "OnDemand", &[name]);
         listed.add_disk(item, name.and_then(price));
     }
     Ok(listed)
@@ -166,7 +166,7 @@ fn machine_price(
     shape: &MachineShape,
     usage: &str,
 ) -> Option<f64> {
-    let (name, place) = (item.machine_type.as_str(), (item.region.as_str(), usage));
+    let name = item.machine_type.as_str();
     // Custom types, and local disks, have prices of their own.
     if name.contains("custom") || name.ends_with("lssd") || shape.bundled_local_ssds.is_some() {
         return None;
@@ -181,7 +181,7 @@ fn machine_price(
                 .map(|it| format!("{series} {it}Instance {part}"))
                 .into(),
         };
-        rate(skus, place, &names)
+        rate(skus, &item.region, usage, &names)
     };
     let cores = match shape.is_shared_cpu {
         true => SHARED_CORES.into_iter().find(|(it, _)| *it == name)?.1,
@@ -190,13 +190,13 @@ fn machine_price(
     let mut sum = cores * part("Core")? + shape.memory_mb / 1_024.0 * part("Ram")?;
     for gpu in &shape.accelerators {
         let name = catalog_name(&gpu.guest_accelerator_type)?;
-        sum += gpu.guest_accelerator_count * rate(skus, place, &[name])?;
+        sum += gpu.guest_accelerator_count * rate(skus, &item.region, usage, &[name])?;
     }
     Some(sum)
 }
 
 /// The price of a unit of what has one of these names. If a region has it twice, the higher one.
-fn rate(skus: &[Sku], (region, usage): (&str, &str), names: &[String]) -> Option<f64> {
+fn rate(skus: &[Sku], region: &str, usage: &str, names: &[String]) -> Option<f64> {
     let fits = |sku: &&Sku| {
         sku.category.usage_type == usage
             && sku.service_regions.iter().any(|it| it == region)

@@ -5,8 +5,8 @@
 use super::GoogleAdapter;
 use super::machines::{has_gpus, ssd_gb};
 use super::requests::read;
-use crate::PreflightProblem;
 use crate::cloud::QuotaNeed;
+use quorate_adapter_contract::PreflightProblem;
 use quorate_manifest::manifest::ProviderKind;
 use quorate_model::call::{ApiError, ErrorClass};
 use quorate_model::catalog;
@@ -130,7 +130,7 @@ fn cores_metric(machine_type: &str, spot: bool) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::http::typed;
+    use quorate_vendor_http::http::typed;
     use serde_json::{Value, json};
 
     #[test]

@@ -4,66 +4,18 @@
 //! the work. So it is followed by a request that the vendor answers when the operation has ended.
 
 use super::GoogleAdapter;
-use super::answers::{failed_operation, next_page};
 use super::names::{path_of, region_of};
-use crate::http::{
-    ApiBody, ApiClient, ApiRequest, FieldError, QueryPairs, or_empty, typed, typed_field,
-    unless_missing,
-};
 use quorate_model::call::{ApiError, ErrorClass};
 use quorate_model::random::{hash_name, mix};
+use quorate_vendor_http::google::{entries, failed_operation, pages};
+use quorate_vendor_http::http::{
+    ApiBody, ApiClient, ApiRequest, FieldError, or_empty, typed, typed_field, unless_missing,
+};
 use reqwest::Method;
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 use std::collections::BTreeMap;
-
-/// More pages than any list of one project has.
-const PAGES_MAX: usize = 1_000;
-
-async fn pages(
-    api: &ApiClient,
-    path: &str,
-    query: &[(String, String)],
-) -> Result<Vec<Value>, ApiError> {
-    let mut pages = Vec::new();
-    let mut next = QueryPairs::new();
-    while pages.len() < PAGES_MAX {
-        let pairs = query.iter().chain(&next);
-        let pairs: Vec<_> = pairs.map(|(name, value)| (&**name, &**value)).collect();
-        let page = api.get(path, &pairs).await?;
-        let token = next_page(&page);
-        pages.push(page);
-        match token {
-            Some(token) => next = token,
-            None => return Ok(pages),
-        }
-    }
-    let detail = format!("Google Cloud: GET {path} returned too many pages");
-    Err(ApiError::new(ErrorClass::Invalid, detail))
-}
-
-/// Reads a list with all its pages: `field` of every page. Google leaves out the field of an empty list.
-///
-/// # Errors
-/// Every class except unknown; invalid if the list has no end or is unreadable.
-pub async fn list<T: DeserializeOwned>(
-    api: &ApiClient,
-    path: &str,
-    query: &[(String, String)],
-    field: &str,
-) -> Result<Vec<T>, ApiError> {
-    let mut all = Vec::new();
-    for page in pages(api, path, query).await? {
-        all.extend(entries(&page, field).map_err(|error| api.unreadable(path, error))?);
-    }
-    Ok(all)
-}
-
-fn entries<T: DeserializeOwned>(page: &Value, field: &str) -> Result<Vec<T>, FieldError> {
-    page.get(field)
-        .map_or(Ok(Vec::new()), |_| typed_field(page, field))
-}
 
 /// A page of a list of all zones or regions.
 #[derive(Deserialize)]

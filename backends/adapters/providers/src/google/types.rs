@@ -1,20 +1,13 @@
 //! Whether regions offer the machine types that are wanted.
 
 use super::GoogleAdapter;
-use super::requests::list;
-use super::zones::{types_in, zones};
+use super::zones::{MachineType, types_in, zones};
 use crate::cloud::MachineTypeOffer;
 use quorate_model::call::ApiError;
 use quorate_model::resource::{Resource, ResourceSpec};
-use serde::Deserialize;
+use quorate_vendor_http::google::list;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
-
-#[derive(Deserialize)]
-pub(super) struct MachineType {
-    name: String,
-    architecture: Option<String>,
-}
 
 /// The wanted types, each with the regions that have it in a zone. If a type is nowhere, those that are like
 /// it come, too: a message names them.

@@ -3,12 +3,17 @@
 use super::GoogleAdapter;
 use super::names::last_part;
 use super::requests::read;
-use super::types::MachineType;
 use crate::cloud::{MachineOrder, has_planned_zone};
 use quorate_manifest::manifest::ProviderKind;
 use quorate_model::call::{ApiError, ErrorClass};
 use serde::Deserialize;
 use std::collections::BTreeMap;
+
+#[derive(Deserialize)]
+pub(super) struct MachineType {
+    pub(super) name: String,
+    pub(super) architecture: Option<String>,
+}
 
 #[derive(Deserialize)]
 struct Region {

@@ -1,12 +1,12 @@
 //! Firewalls of Hetzner Cloud: their rules, and the label selectors that apply them to servers.
 
-use super::objects::{Firewall, Rule};
+use super::responses::{Firewall, Rule};
 use super::{HetznerApi, action, label_change, of_cluster};
-use crate::Owner;
 use crate::cloud::{ApiChange, ApiObject, DesiredObject, FirewallRule, VendorApi};
-use crate::http::FieldError;
-use crate::labels::{self, FIREWALL};
+use quorate_adapter_contract::Owner;
+use quorate_adapter_contract::labels::{self, FIREWALL};
 use quorate_model::resource::ResourceId;
+use quorate_vendor_http::http::FieldError;
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
 

@@ -1,11 +1,11 @@
 //! Networks: each has one subnet for servers, over its whole range.
 
-use super::objects::Network;
+use super::responses::Network;
 use super::{HetznerAdapter, HetznerApi, action, label_change};
 use crate::cloud::{ApiChange, ApiObject, DesiredObject, VendorApi};
-use crate::http::FieldError;
 use ipnet::Ipv4Net;
 use quorate_model::call::{ApiError, ErrorClass};
+use quorate_vendor_http::http::FieldError;
 use serde::Deserialize;
 use serde_json::{Value, json};
 use std::net::Ipv4Addr;
@@ -73,7 +73,8 @@ pub(super) async fn changes(
     cloud: &HetznerAdapter,
     network: &ApiObject,
     wanted: DesiredObject<'_>,
-    (region, cidr): (&str, Ipv4Net),
+    region: &str,
+    cidr: Ipv4Net,
 ) -> Result<Vec<ApiChange>, ApiError> {
     let mut changes = Vec::new();
     if subnet_range(network)? != cidr.to_string() {

@@ -1,9 +1,9 @@
 //! The prices of server types and volumes, in the currency of the account.
 
 use super::{DIALECT, HetznerAdapter};
-use crate::http::from_text;
 use crate::prices::{ListedPrices, PriceQuestion, failed};
-use crate::{PreflightProblem, ProviderInstance};
+use quorate_adapter_contract::{PreflightProblem, ProviderInstance};
+use quorate_vendor_http::http::from_text;
 use serde::Deserialize;
 
 #[derive(Deserialize)]

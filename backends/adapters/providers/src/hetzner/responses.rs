@@ -2,7 +2,7 @@
 
 use super::HetznerApi;
 use crate::cloud::{ApiCollection, ApiObject, LabelMap, VendorApi};
-use crate::http::{FieldError, or_empty, typed_field};
+use quorate_vendor_http::http::{FieldError, or_empty, typed_field};
 use serde::Deserialize;
 use serde::de::IgnoredAny;
 use std::collections::BTreeSet;

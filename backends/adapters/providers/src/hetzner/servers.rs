@@ -1,14 +1,14 @@
 //! Servers: their request, their state, and the labels that put them behind firewalls.
 
-use super::objects::{Named, Server};
+use super::responses::{Named, Server};
 use super::{GROUPS, HetznerAdapter, HetznerApi, action};
 use crate::cloud::{
     ApiChange, ApiObject, MachineOrder, MachinePower, MachineView, PowerRequest, VendorApi,
 };
-use crate::http::{FieldError, Identified};
-use crate::labels;
+use quorate_adapter_contract::labels;
 use quorate_model::call::{ApiError, MachineState};
 use quorate_model::resource::ResourceId;
+use quorate_vendor_http::http::{FieldError, Identified};
 use reqwest::Method;
 use serde_json::{Value, json};
 

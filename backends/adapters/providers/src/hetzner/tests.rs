@@ -1,21 +1,20 @@
 //! The adapter against a small project in memory, which knows names and labels: enough to check
 //! what is requested and what is left. The fake cloud tests the vendor's behaviour.
 
-mod codes;
 mod lifecycle;
 mod observation;
 mod openapi;
 mod refusals;
 
 use super::*;
-use crate::fake_server::{FakeHttpServer, FakeReaction, ReceivedRequest};
-use crate::labels::HOST_KEY;
-use crate::{PreflightProblem, ProviderAdapter, ProviderInstance, Secret};
+use quorate_adapter_contract::labels::HOST_KEY;
+use quorate_adapter_contract::{PreflightProblem, ProviderAdapter, ProviderInstance, Secret};
 use quorate_model::call::{
     AdapterId, Call, CallResult, ErrorClass, IdempotencyKey, ProviderResource, Reply, Verb,
 };
 use quorate_model::mesh::PeerTable;
 use quorate_model::resource::{FirewallRules, Kind, OpenPort, Resource, ResourceSpec};
+use quorate_testing::fake_server::{FakeHttpServer, FakeReaction, ReceivedRequest};
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
 

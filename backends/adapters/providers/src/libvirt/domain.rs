@@ -11,8 +11,8 @@ pub(super) use size::{MachineSize, TYPE_FORM};
 use super::metadata::{LibvirtMetadata, interface_name, uuid, uuid_text};
 use super::uri::HypervisorDriver;
 use super::xml::{XmlElement, element};
-use crate::labels;
 use ipnet::Ipv4Net;
+use quorate_adapter_contract::labels;
 use std::net::Ipv4Addr;
 
 /// Everything that a domain's XML contains.
@@ -131,8 +131,8 @@ impl DomainSpec {
             DomainStorage::Volumes {
                 pool, disk, seed, ..
             } => vec![
-                volume_disk(pool, disk, ("qcow2", "vda")),
-                volume_disk(pool, seed, ("raw", "vdb")).with_children([element("readonly")]),
+                volume_disk(pool, disk, "qcow2", "vda"),
+                volume_disk(pool, seed, "raw", "vdb").with_children([element("readonly")]),
                 element("serial").with_attribute("type", "pty"),
                 element("console").with_attribute("type", "pty"),
                 element("rng")
@@ -217,7 +217,7 @@ pub(super) fn container_devices(folder: &str) -> Vec<XmlElement> {
     ]
 }
 
-fn volume_disk(pool: &str, volume: &str, (format, target): (&str, &str)) -> XmlElement {
+fn volume_disk(pool: &str, volume: &str, format: &str, target: &str) -> XmlElement {
     element("disk")
         .with_attribute("type", "volume")
         .with_attribute("device", "disk")

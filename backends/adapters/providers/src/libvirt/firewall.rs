@@ -11,8 +11,8 @@ use super::network::not_found;
 use super::session::{HypervisorSession, LibvirtObject};
 use super::xml::XmlElement;
 use super::{LibvirtAdapter, error_while, name_taken};
-use crate::labels;
 use document::{filter_document, ports, record_network_document, record_of};
+use quorate_adapter_contract::labels;
 use quorate_model::call::{
     ApiError, CallResult, ErrorClass, IdempotencyKey, MachineState, ProviderResource, Reply,
 };

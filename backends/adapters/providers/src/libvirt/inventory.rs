@@ -9,7 +9,7 @@ use super::session::HypervisorSession;
 use super::uri::HypervisorDriver;
 use super::xml::XmlElement;
 use super::{LibvirtAdapter, error_while, rootfs, volumes};
-use crate::Owner;
+use quorate_adapter_contract::Owner;
 use quorate_model::call::{ApiError, CallResult, MachineState, ProviderResource, Reply};
 use quorate_model::resource::{Kind, ResourceId};
 use std::collections::BTreeSet;

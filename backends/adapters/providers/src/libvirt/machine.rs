@@ -15,11 +15,10 @@ pub(super) use observed::LibvirtDomain;
 use super::domain::MachineSize;
 use super::metadata::{LibvirtMetadata, machine_folder, note, owner_folder};
 use super::network::{not_found, start_network};
-use super::rootfs;
 use super::session::HypervisorSession;
 use super::uri::{HypervisorDriver, LibvirtHost};
 use super::xml::XmlElement;
-use super::{LibvirtAdapter, error_while, volumes};
+use super::{LibvirtAdapter, error_while, rootfs, volumes};
 use crate::host_key::HostKey;
 use observed::with_record;
 use quorate_model::call::{ApiError, CallResult, ErrorClass, IdempotencyKey, MachineState, Reply};
@@ -56,7 +55,7 @@ impl LibvirtAdapter {
         }
         let host_key = HostKey::generate();
         let kept = found.as_ref().map(|domain| &domain.xml);
-        let blueprint = self.define(&session, (&wanted, &net), record, (kept, &host_key));
+        let blueprint = self.define(&session, &wanted, &net, record, kept, &host_key);
         let blueprint = blueprint.await?;
         self.make_files(&session, &wanted, &blueprint, host_key)
             .await?;
@@ -158,7 +157,7 @@ impl LibvirtAdapter {
                     .map_err(error_while(&doing))?;
                 if let Some(pool) = pool {
                     let (disk, seed) = volumes::names(&self.instance.owner, id);
-                    volumes::remove(&session, &pool, (&disk, &seed)).await?;
+                    volumes::remove(&session, &pool, &disk, &seed).await?;
                 }
             }
             (HypervisorDriver::Test, _) | (HypervisorDriver::Lxc, LibvirtHost::Ssh { .. }) => {}
@@ -194,7 +193,7 @@ fn resized(domain: &XmlElement, record: &LibvirtMetadata, size: MachineSize) -> 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::labels;
+    use quorate_adapter_contract::labels;
 
     #[test]
     fn resized_changes_only_size_and_metadata() {
@@ -204,7 +203,7 @@ mod tests {
         )
         .unwrap();
         let record = LibvirtMetadata::new(labels::OwnershipLabels {
-            owner: crate::Owner {
+            owner: quorate_adapter_contract::Owner {
                 cluster: "shop".to_owned(),
                 uid: 1,
                 provider: "a".to_owned(),

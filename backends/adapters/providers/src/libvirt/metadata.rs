@@ -3,8 +3,8 @@
 //! Knows no connection and no other part of a machine.
 
 use super::xml::{XmlElement, element};
-use crate::Owner;
-use crate::labels::OwnershipLabels;
+use quorate_adapter_contract::Owner;
+use quorate_adapter_contract::labels::OwnershipLabels;
 use quorate_model::random::hash_name;
 use quorate_model::resource::{Kind, ResourceId};
 use std::collections::BTreeMap;

@@ -5,8 +5,8 @@ use super::metadata::{LibvirtMetadata, interface_name, note, uuid, uuid_text};
 use super::session::{HypervisorSession, LibvirtObject};
 use super::xml::{XmlElement, element};
 use super::{LibvirtAdapter, error_while, name_taken};
-use crate::labels::{self, OwnershipLabels};
 use ipnet::Ipv4Net;
+use quorate_adapter_contract::labels::{self, OwnershipLabels};
 use quorate_model::call::{
     ApiError, CallResult, ErrorClass, IdempotencyKey, MachineState, ProviderResource, Reply,
 };
@@ -251,7 +251,7 @@ pub(super) async fn start_network(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::Owner;
+    use quorate_adapter_contract::Owner;
 
     #[test]
     fn network_document_survives_a_round_trip() {

@@ -10,8 +10,8 @@ use super::transport::INSTALL_SSH_FIX;
 use super::uri::{HypervisorDriver, LibvirtHost, LibvirtUri};
 use super::xml::XmlElement;
 use super::{LibvirtAdapter, rootfs, volumes};
-use crate::{PreflightProblem, labels};
 use ipnet::Ipv4Net;
+use quorate_adapter_contract::{PreflightProblem, labels};
 use quorate_model::call::{ApiError, ErrorClass};
 use quorate_model::resource::{Kind, Resource, ResourceSpec};
 use std::collections::{BTreeMap, BTreeSet};
@@ -152,7 +152,7 @@ impl LibvirtAdapter {
                     Err(error) => return Ok(vec![problem(error.detail, pool_fix(target))]),
                 };
                 for image in images {
-                    if let Err(error) = volumes::image(session, &pool, (image, place)).await {
+                    if let Err(error) = volumes::image(session, &pool, image, place).await {
                         let fix = "`image` must be a cloud image: a volume of the pool or, if libvirt \
                              runs on this host, the absolute path of a file";
                         problems.push(problem(error.detail, fix));

@@ -14,8 +14,8 @@ use super::xml::XmlElement;
 use super::{LibvirtAdapter, address, error_while, volumes};
 use crate::first_boot::user_data;
 use crate::host_key::HostKey;
-use crate::labels;
 use ipnet::Ipv4Net;
+use quorate_adapter_contract::labels;
 use quorate_model::call::{ApiError, ErrorClass};
 use quorate_model::resource::ResourceId;
 use std::collections::BTreeSet;
@@ -41,9 +41,11 @@ impl LibvirtAdapter {
     pub(super) async fn define(
         &self,
         session: &HypervisorSession,
-        (wanted, net): (&DesiredMachine<'_>, &LibvirtNetwork),
+        wanted: &DesiredMachine<'_>,
+        net: &LibvirtNetwork,
         record: LibvirtMetadata,
-        (kept, host_key): (Option<&XmlElement>, &HostKey),
+        kept: Option<&XmlElement>,
+        host_key: &HostKey,
     ) -> Result<DomainSpec, ApiError> {
         let id = wanted.id;
         let Some(cidr) = cidr(&net.xml) else {
@@ -54,7 +56,7 @@ impl LibvirtAdapter {
         let filter = self.filter_of(session, wanted).await?;
         let _choosing = self.address_lock.lock().await;
         let name = &net.named.name;
-        let address = self.address(session, (id, name, cidr), kept).await?;
+        let address = self.address(session, id, name, cidr, kept).await?;
         let record = record
             .with_note(note::UNFINISHED, true)
             .with_note(note::ADDRESS, address)
@@ -94,7 +96,9 @@ impl LibvirtAdapter {
     async fn address(
         &self,
         session: &HypervisorSession,
-        (id, network, cidr): (&ResourceId, &str, Ipv4Net),
+        id: &ResourceId,
+        network: &str,
+        cidr: Ipv4Net,
         kept: Option<&XmlElement>,
     ) -> Result<Ipv4Addr, ApiError> {
         let name = labels::object_name(id);
@@ -148,7 +152,7 @@ impl LibvirtAdapter {
             }
             HypervisorDriver::Qemu => {
                 let pool = self.pool(session).await?;
-                volumes::image(session, &pool, (wanted.image, &target.place)).await?;
+                volumes::image(session, &pool, wanted.image, &target.place).await?;
                 let host = session.capabilities().await;
                 let host = host.map_err(error_while("reading the host's capabilities"))?;
                 let (accelerator, arch) = hypervisor(&host, target.emulated);
@@ -187,8 +191,7 @@ impl LibvirtAdapter {
             DomainStorage::Volumes { disk, seed, .. } => {
                 let target = self.target()?;
                 let pool = self.pool(session).await?;
-                let at = (wanted.image, &target.place);
-                let image = volumes::image(session, &pool, at).await?;
+                let image = volumes::image(session, &pool, wanted.image, &target.place).await?;
                 let content = CloudInitSeed {
                     instance: uuid_text(uuid(&instance.owner, id)),
                     hostname: labels::object_name(id),
@@ -202,8 +205,7 @@ impl LibvirtAdapter {
                     let message = format!("writing the cloud-init seed image of {id}: {error}");
                     ApiError::new(ErrorClass::Invalid, message)
                 })?;
-                let names = (disk.as_str(), seed.as_str());
-                volumes::make(session, &pool, names, &image, &content).await?;
+                volumes::make(session, &pool, disk, seed, &image, &content).await?;
             }
         }
         Ok(())

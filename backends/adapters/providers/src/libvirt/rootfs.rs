@@ -14,13 +14,12 @@ use super::metadata::id_of_folder;
 use crate::host_key::HostKey;
 use quorate_model::call::{ApiError, ErrorClass};
 use quorate_model::resource::ResourceId;
-use std::fs;
-use std::io;
 use std::net::Ipv4Addr;
 use std::os::unix::fs::{MetadataExt as _, PermissionsExt as _, chown, lchown};
 use std::path::{Path, PathBuf};
 use std::process::Stdio;
 use std::time::Instant;
+use std::{fs, io};
 use tokio::process::Command;
 
 const MAKING: &str = "~making";

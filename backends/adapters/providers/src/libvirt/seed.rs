@@ -4,9 +4,9 @@
 //! The files are JSON, which is valid YAML and needs no quoting of our own. Does not know the
 //! content of the user data.
 
-use crate::Secret;
 use fatfs::{FileSystem, FormatVolumeOptions, FsOptions};
 use ipnet::Ipv4Net;
+use quorate_adapter_contract::Secret;
 use serde_json::json;
 use std::io::{self, Cursor, Write as _};
 use std::net::Ipv4Addr;

@@ -10,8 +10,8 @@ mod real;
 mod virtual_machines;
 
 use super::{HypervisorSession, LibvirtAdapter, LibvirtUri};
-use crate::conformance::{ConformanceSample, SwitchOff};
-use crate::{Owner, ProviderAdapter as _, ProviderInstance, labels};
+use quorate_adapter_contract::conformance::{ConformanceSample, SwitchOff};
+use quorate_adapter_contract::{Owner, ProviderAdapter as _, ProviderInstance, labels};
 use quorate_manifest::manifest;
 use quorate_model::call::{AdapterId, Call, CallResult, ErrorClass, IdempotencyKey, Verb};
 use quorate_model::mesh::PeerTable;
@@ -65,7 +65,7 @@ pub(super) fn firewall(cluster: &str, public_ports: &[u16]) -> Arc<Resource> {
     resource(format!("{cluster}/firewall.lab/r1"), spec)
 }
 
-pub(super) fn machine(cluster: &str, number: usize, (size, image): (&str, &str)) -> Arc<Resource> {
+pub(super) fn machine(cluster: &str, number: usize, size: &str, image: &str) -> Arc<Resource> {
     let spec = ResourceSpec::Machine {
         region: "r1".to_owned(),
         zone: "r1".to_owned(),
@@ -131,13 +131,14 @@ fn switch_off(target: LibvirtUri) -> SwitchOff {
 pub(super) fn sample<'a>(
     cluster: &str,
     cidr: &str,
-    (image, other): (&str, &'a LibvirtAdapter),
+    image: &str,
+    other: &'a LibvirtAdapter,
 ) -> ConformanceSample<'a> {
     let resources = vec![
         network(cluster, cidr),
         firewall(cluster, &[443]),
-        machine(cluster, 1, ("1x128MiB", image)),
-        machine(cluster, 2, ("1x128MiB", image)),
+        machine(cluster, 1, "1x128MiB", image),
+        machine(cluster, 2, "1x128MiB", image),
     ];
     let nowhere = ResourceSpec::Machine {
         region: "nowhere".to_owned(),
@@ -160,7 +161,7 @@ pub(super) fn sample<'a>(
         updates: vec![firewall(cluster, &[80, 443])],
         in_use: vec![resources[0].id.clone()],
         refused: vec![
-            (machine(cluster, 8, ("cx22", image)), ErrorClass::Invalid),
+            (machine(cluster, 8, "cx22", image), ErrorClass::Invalid),
             (
                 resource(format!("{cluster}/w/9"), nowhere),
                 ErrorClass::NotFound,

@@ -2,7 +2,7 @@
 //!
 //! Opens no connection.
 
-use crate::SshAddress;
+use quorate_adapter_contract::SshAddress;
 
 /// The hypervisor's driver.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

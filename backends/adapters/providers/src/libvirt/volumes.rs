@@ -6,7 +6,7 @@ use super::metadata::{machine_folder, owner_folder};
 use super::session::{HypervisorSession, LibvirtObject, VolumeRef};
 use super::uri::LibvirtHost;
 use super::xml::{XmlElement, element};
-use crate::Owner;
+use quorate_adapter_contract::Owner;
 use quorate_model::call::{ApiError, ErrorClass};
 use quorate_model::resource::ResourceId;
 use std::fs::File;
@@ -48,7 +48,8 @@ pub(super) struct VolumeImage {
 pub(super) async fn image(
     session: &HypervisorSession,
     pool: &LibvirtObject,
-    (name, place): (&str, &LibvirtHost),
+    name: &str,
+    place: &LibvirtHost,
 ) -> Result<VolumeImage, ApiError> {
     let doing = format!("looking for the image {name}");
     let found = match name.starts_with('/') {
@@ -138,11 +139,12 @@ fn seed_document(name: &str, size: usize) -> String {
 pub(super) async fn make(
     session: &HypervisorSession,
     pool: &LibvirtObject,
-    (disk, seed): (&str, &str),
+    disk: &str,
+    seed: &str,
     image: &VolumeImage,
     content: &[u8],
 ) -> Result<(), ApiError> {
-    remove(session, pool, (disk, seed)).await?;
+    remove(session, pool, disk, seed).await?;
     let doing = format!("creating the volume {disk}");
     let made = session
         .create_volume(pool, &disk_document(disk, image))
@@ -164,7 +166,8 @@ pub(super) async fn make(
 pub(super) async fn remove(
     session: &HypervisorSession,
     pool: &LibvirtObject,
-    (disk, seed): (&str, &str),
+    disk: &str,
+    seed: &str,
 ) -> Result<(), ApiError> {
     let refreshed = session.refresh_pool(pool).await;
     refreshed.map_err(error_while(&format!("reading the pool {}", pool.name)))?;

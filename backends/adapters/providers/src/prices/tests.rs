@@ -5,9 +5,9 @@ mod aws;
 mod google;
 
 use super::*;
-use crate::Secret;
-use crate::fake_server::{FakeHttpServer, FakeReaction, ReceivedRequest};
-use crate::openapi::{plain, read, resolved, specs_folder, violations};
+use quorate_adapter_contract::Secret;
+use quorate_testing::fake_server::{FakeHttpServer, FakeReaction, ReceivedRequest};
+use quorate_testing::openapi::{plain, read, resolved, specs_folder, violations};
 use serde_json::{Value, json};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};

@@ -10,12 +10,13 @@ mod tests;
 use super::AwsKeySource;
 use super::key_command::{KeyCommand, KeyFields, LoginMethod};
 use super::profile::{AwsProfile, Settings, file, words};
-use crate::{PreflightProblem, ProviderInstance, UserEnvironment};
+use crate::UserEnvironment;
+use quorate_adapter_contract::{PreflightProblem, ProviderInstance};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 
 /// How a user gets valid credentials; part of refusals, too.
-pub(super) const KEY_FIX: &str = "set an access key in the provider's `credentials`, or in AWS_ACCESS_KEY_ID and \
+pub const KEY_FIX: &str = "set an access key in the provider's `credentials`, or in AWS_ACCESS_KEY_ID and \
      AWS_SECRET_ACCESS_KEY, or use a profile (a key in ~/.aws/credentials, or an AWS CLI login); \
      Quorate uses only the first of these that is set";
 
@@ -33,9 +34,10 @@ const OTHER_HOMES: [(&str, &str); 3] = [
     ("eusc-", "eusc-de-east-1"),
 ];
 
+/// A login, and the region that its settings name.
 #[derive(Serialize, Deserialize)]
 #[serde(rename_all = "PascalCase")]
-pub(super) struct AwsAccess {
+pub struct AwsAccess {
     #[serde(flatten)]
     login: AwsLogin,
     region: Option<String>,
@@ -49,7 +51,11 @@ enum AwsLogin {
 }
 
 impl AwsAccess {
-    pub(super) fn of(instance: &ProviderInstance) -> Result<Self, PreflightProblem> {
+    /// Reads the login from the secret of a provider instance.
+    ///
+    /// # Errors
+    /// The credentials are incomplete or cannot be read.
+    pub fn of(instance: &ProviderInstance) -> Result<Self, PreflightProblem> {
         let name = &instance.provider.name;
         let secret = instance.secret.as_ref();
         let text = secret.map_or("", |secret| secret.reveal().trim());
@@ -61,7 +67,7 @@ impl AwsAccess {
     }
 
     /// The region whose API lists all others. `used` are those of the manifest.
-    pub(super) fn home(&self, used: &BTreeSet<String>) -> &str {
+    pub fn home(&self, used: &BTreeSet<String>) -> &str {
         let is_used = |begin: &str| used.iter().any(|region| region.starts_with(begin));
         let mut others = OTHER_HOMES.iter();
         let other = others.find(|(begin, _)| is_used(begin));
@@ -70,7 +76,7 @@ impl AwsAccess {
     }
 
     /// Runs the login's command, if it has one.
-    pub(super) fn into_key(self) -> AwsKeySource {
+    pub fn into_key(self) -> AwsKeySource {
         match self.login {
             AwsLogin::Key(fields) => AwsKeySource::fixed(fields.into()),
             AwsLogin::Command(command) => AwsKeySource::of_command(command),
@@ -122,8 +128,12 @@ pub fn user_key(
     Ok(Some(UserKey { region, key }))
 }
 
-/// `named` is a credentials file, or the JSON form; without it, the user's own settings count.
-pub(super) fn find(
+/// Returns the login as JSON. `named` is a credentials file, or the JSON form; without it,
+/// the user's own settings count.
+///
+/// # Errors
+/// The credentials are incomplete or cannot be read.
+pub fn credentials(
     named: Option<String>,
     user: &UserEnvironment,
 ) -> Result<Option<String>, PreflightProblem> {

@@ -4,8 +4,8 @@
 //! may contain secrets. Source of the format: `ProcessProvider` of botocore.
 
 use super::AwsKey;
-use crate::{PreflightProblem, Secret};
 use jiff::Timestamp;
+use quorate_adapter_contract::{PreflightProblem, Secret};
 use serde::{Deserialize, Serialize};
 use std::io::{self, ErrorKind};
 use std::process::{Output, Stdio};

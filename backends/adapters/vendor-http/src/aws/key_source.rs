@@ -5,8 +5,8 @@
 
 use super::AwsKey;
 use super::key_command::{ExpiringKey, KeyCommand};
-use crate::{PreflightProblem, Secret};
 use jiff::Timestamp;
+use quorate_adapter_contract::{PreflightProblem, Secret};
 use std::time::Duration;
 use std::{mem, thread};
 use tokio::sync::watch;
@@ -26,11 +26,11 @@ const TICK: Duration = Duration::from_secs(1);
 
 /// The access key of an account over time. Renewal ends when the last clone is dropped.
 #[derive(Debug, Clone)]
-pub struct AwsKeySource(watch::Receiver<HeldKey>);
+pub struct AwsKeySource(watch::Receiver<CachedKey>);
 
 /// Times are in seconds since 1970.
 #[derive(Debug)]
-struct HeldKey {
+struct CachedKey {
     current: Result<AwsKey, PreflightProblem>,
     /// Answers to requests that it signed may still arrive.
     previous: Option<AwsKey>,
@@ -43,14 +43,14 @@ impl AwsKeySource {
     /// A key that never changes.
     #[must_use]
     pub fn fixed(key: AwsKey) -> Self {
-        let held = HeldKey::of(Ok(ExpiringKey { key, expires: None }), now());
+        let held = CachedKey::of(Ok(ExpiringKey { key, expires: None }), now());
         Self(watch::channel(held).1)
     }
 
     /// Blocks until the command has run once. Its failure is an error of each request, so that the other
     /// providers of a cluster stay usable.
     pub(super) fn of_command(command: KeyCommand) -> Self {
-        let first = HeldKey::of(command.run(COMMAND_MAX), now());
+        let first = CachedKey::of(command.run(COMMAND_MAX), now());
         let (sender, receiver) = watch::channel(first);
         thread::spawn(move || renew(&command, &sender));
         Self(receiver)
@@ -63,7 +63,7 @@ impl AwsKeySource {
         read: impl Fn() -> Option<AwsKey> + Send + 'static,
     ) -> Self {
         let lasting = |key| Ok(ExpiringKey { key, expires: None });
-        let (sender, receiver) = watch::channel(HeldKey::of(lasting(key), now()));
+        let (sender, receiver) = watch::channel(CachedKey::of(lasting(key), now()));
         thread::spawn(move || {
             let mut before = None;
             while !sender.is_closed() {
@@ -99,7 +99,7 @@ impl AwsKeySource {
     }
 }
 
-impl HeldKey {
+impl CachedKey {
     fn of(printed: Result<ExpiringKey, PreflightProblem>, now: i64) -> Self {
         let expires = printed.as_ref().ok().and_then(|it| it.expires);
         // A command may print the same key from its cache until shortly before the end.
@@ -131,7 +131,7 @@ fn now() -> i64 {
     Timestamp::now().as_second()
 }
 
-fn renew(command: &KeyCommand, held: &watch::Sender<HeldKey>) {
+fn renew(command: &KeyCommand, held: &watch::Sender<CachedKey>) {
     while !held.is_closed() {
         let due = held.borrow().due;
         match due {
@@ -168,7 +168,7 @@ mod tests {
             what: "it fails".to_owned(),
             fix: "log in".to_owned(),
         };
-        let mut held = HeldKey::of(Ok(key("first", 3_600)), 0);
+        let mut held = CachedKey::of(Ok(key("first", 3_600)), 0);
         assert_eq!(held.due, Some(3_000));
         held.update(Ok(key("first", 3_600)), 3_000);
         assert_eq!(held.due, Some(3_300));

@@ -3,18 +3,20 @@
 //! Machines and names use the same account. Nothing is asked of a metadata server unless the credentials
 //! name a managed identity.
 
-use super::answers::DIALECT;
 use super::cli_login::{CliLogin, subscriptions};
+use super::dialect::DIALECT;
 use super::managed_identity::ManagedIdentity;
 use super::service_principal::{PrincipalProof, ServicePrincipal};
+use crate::UserEnvironment;
 use crate::http::{ApiTimeouts, Authorize, FetchedToken};
-use crate::{PreflightProblem, ProviderInstance, Secret, UserEnvironment};
+use quorate_adapter_contract::{PreflightProblem, ProviderInstance, Secret};
 use reqwest::header::AUTHORIZATION;
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 
-/// Azure Resource Manager, and Microsoft's token service.
-pub(super) const MANAGER: &str = "https://management.azure.com";
+/// The address of Azure Resource Manager in the public cloud.
+pub const MANAGER: &str = "https://management.azure.com";
+/// Microsoft's token service.
 const AUTHORITY: &str = "https://login.microsoftonline.com";
 
 /// Azure's other clouds: the name in the Azure CLI, the Resource Manager, and the token service.
@@ -136,7 +138,10 @@ fn problem(what: String) -> PreflightProblem {
 /// All that the adapters need, as one JSON object. `named` is such an object, or a client secret alone.
 /// What it lacks comes from the environment variables of Azure's own tools. Without `named` and without a secret or token
 /// in these, the Azure CLI logs in.
-pub(super) fn credentials(
+///
+/// # Errors
+/// The credentials are incomplete or cannot be read.
+pub fn credentials(
     named: Option<String>,
     user: &UserEnvironment,
 ) -> Result<Option<String>, PreflightProblem> {
@@ -206,7 +211,10 @@ pub fn account(
 }
 
 /// The same, with an endpoint that may come from outside the manifest.
-pub(super) fn account_at(
+///
+/// # Errors
+/// The credentials are incomplete or cannot be read.
+pub fn account_at(
     instance: &ProviderInstance,
     endpoint: Option<String>,
     timeouts: ApiTimeouts,
@@ -253,8 +261,14 @@ pub(super) fn account_at(
             "" => PrincipalProof::TokenFile(credentials.federated_token_file.into()),
             secret => PrincipalProof::Secret(Secret::new(secret)),
         };
-        let ids = (&*credentials.tenant_id, &*credentials.client_id);
-        let source = ServicePrincipal::new(ids, proof, &authority, resource, timeouts)?;
+        let source = ServicePrincipal::new(
+            &credentials.tenant_id,
+            &credentials.client_id,
+            proof,
+            &authority,
+            resource,
+            timeouts,
+        )?;
         Arc::new(FetchedToken::new(source, AUTHORIZATION, "Bearer "))
     } else {
         let source = ManagedIdentity::new(&credentials.managed_identity, resource);

@@ -2,9 +2,10 @@
 //!
 //! No message quotes the output of the command. Source of its arguments: `AzureCliCredential` of azure-identity.
 
+use crate::UserEnvironment;
 use crate::http::{ExpiringToken, TokenSource};
-use crate::{BoxFuture, Secret, UserEnvironment};
 use jiff::Timestamp;
+use quorate_adapter_contract::{BoxFuture, Secret};
 use quorate_model::call::{ApiError, ErrorClass};
 use serde::Deserialize;
 use std::path::PathBuf;

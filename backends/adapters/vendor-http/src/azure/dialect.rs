@@ -1,19 +1,20 @@
 //! Refusals and pages of Azure Resource Manager, and refusals of Microsoft's token service.
 
 use crate::http::{
-    AnswerFormat, ApiDialect, ApiRefusal, QueryPairs, RateLimitReset, RefusalMeaning,
+    ApiDialect, ApiRefusal, QueryPairs, RateLimitReset, RefusalMeaning, ResponseFormat,
 };
 use quorate_model::call::ErrorClass;
 use reqwest::Url;
 use serde_json::Value;
 
-pub(super) const DIALECT: ApiDialect = ApiDialect {
+/// How Azure Resource Manager reports errors, pages and rate limits.
+pub const DIALECT: ApiDialect = ApiDialect {
     vendor: "Azure",
     token_fix: "create a service principal with the role that the manual lists (az ad sp \
          create-for-rbac) and set it in the provider's `credentials`, or in AZURE_TENANT_ID, \
          AZURE_CLIENT_ID, AZURE_CLIENT_SECRET and AZURE_SUBSCRIPTION_ID, or run `az login`; \
          Quorate uses only the first of these that is set",
-    answers: AnswerFormat::Json,
+    answers: ResponseFormat::Json,
     refusal,
     meaning,
     next_page,
@@ -28,7 +29,7 @@ const SUBSCRIPTION_FIX: &str = "check that `subscriptionId` in the credentials o
      AZURE_SUBSCRIPTION_ID is a subscription of this tenant";
 
 /// The token service has a word where Resource Manager has an object.
-pub(super) fn refusal(body: &Value) -> Option<ApiRefusal> {
+fn refusal(body: &Value) -> Option<ApiRefusal> {
     let error = body.get("error")?;
     let (code, message) = match error {
         Value::String(_) => (error, &body["error_description"]),
@@ -41,7 +42,7 @@ pub(super) fn refusal(body: &Value) -> Option<ApiRefusal> {
 }
 
 /// The meaning of a code, for every HTTP status. For other codes the status decides.
-pub(super) fn meaning(refusal: &ApiRefusal) -> Option<RefusalMeaning> {
+fn meaning(refusal: &ApiRefusal) -> Option<RefusalMeaning> {
     use ErrorClass::{Auth, Busy, Capacity, Exists, Invalid, NotFound, Quota, Retryable};
     let code = refusal.code.as_str();
     let class = match code {
@@ -74,7 +75,7 @@ pub(super) fn meaning(refusal: &ApiRefusal) -> Option<RefusalMeaning> {
 }
 
 /// Each page links to the next one.
-pub(super) fn next_page(body: &Value) -> Option<QueryPairs> {
+fn next_page(body: &Value) -> Option<QueryPairs> {
     let next = Url::parse(body["nextLink"].as_str()?).ok()?;
     let pairs = next.query_pairs();
     Some(

@@ -3,7 +3,7 @@
 
 use super::service_principal::expiring_token;
 use crate::http::{ExpiringToken, TokenSource};
-use crate::{BoxFuture, Secret};
+use quorate_adapter_contract::{BoxFuture, Secret};
 use quorate_model::call::{ApiError, ErrorClass};
 use reqwest::{Client, StatusCode, Url};
 use serde_json::Value;

@@ -1,11 +1,11 @@
 //! Tokens of a service principal, from Microsoft's token service. It proves itself by a secret, or by a token
 //! of another identity provider that Azure trusts (workload identity federation).
 
-use super::answers::DIALECT;
+use super::dialect::DIALECT;
 use crate::http::{
     ApiBody, ApiClient, ApiRequest, ApiTimeouts, ExpiringToken, SecretsInBody, TokenSource,
 };
-use crate::{BoxFuture, PreflightProblem, Secret};
+use quorate_adapter_contract::{BoxFuture, PreflightProblem, Secret};
 use quorate_model::call::{ApiError, ErrorClass};
 use reqwest::Method;
 use serde_json::Value;
@@ -40,7 +40,8 @@ impl ServicePrincipal {
     /// `authority` is the address of the token service, and `resource` that of the API which gets the
     /// tokens.
     pub(super) fn new(
-        (tenant, client): (&str, &str),
+        tenant: &str,
+        client: &str,
         proof: PrincipalProof,
         authority: &str,
         resource: &str,
@@ -126,7 +127,7 @@ pub(super) fn expiring_token(answer: &Value) -> Result<ExpiringToken, ApiError> 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::fake_server::{FakeHttpServer, FakeReaction, ReceivedRequest};
+    use quorate_testing::fake_server::{FakeHttpServer, FakeReaction, ReceivedRequest};
     use serde_json::json;
 
     #[tokio::test]
@@ -140,7 +141,7 @@ mod tests {
         let proof = PrincipalProof::TokenFile(file.clone());
         let (url, timeouts) = (fake.url(), ApiTimeouts::default());
         let resource = "https://management.azure.com";
-        let source = ServicePrincipal::new(("t", "c"), proof, &url, resource, timeouts);
+        let source = ServicePrincipal::new("t", "c", proof, &url, resource, timeouts);
         let source = source.unwrap_or_else(|problem| panic!("{problem:?}"));
         assert_eq!(source.fetch().await.unwrap_err().class, ErrorClass::Auth);
         for token in ["first", "second"] {

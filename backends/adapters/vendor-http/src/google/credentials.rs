@@ -4,17 +4,21 @@
 //! They stay in the vendor's format, a JSON object. The project is added as its `project_id`, if it has
 //! none. The metadata server of a machine at Google is never asked.
 
-use super::impersonation::{Impersonation, PLATFORM, URL_FIELD};
+mod impersonation;
+mod workload_identity;
+
 use super::tokens::{SCOPES, ServiceAccount, TOKEN_URI, UserAccount, token_client};
-use super::workload_identity::WorkloadIdentity;
 use super::{DIALECT, host};
+use crate::UserEnvironment;
 use crate::http::{ApiTimeouts, Authorize, BearerToken, FetchedToken, TokenSource, WithHeader};
-use crate::{PreflightProblem, ProviderInstance, Secret, UserEnvironment};
+use impersonation::{Impersonation, PLATFORM, URL_FIELD};
+use quorate_adapter_contract::{PreflightProblem, ProviderInstance, Secret};
 use reqwest::header::{AUTHORIZATION, HeaderName, HeaderValue};
 use serde_json::{Value, json};
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
+use workload_identity::WorkloadIdentity;
 
 /// A project, and the right to use it.
 pub struct GoogleAccount {
@@ -46,7 +50,10 @@ fn problem(what: String, fix: &str) -> PreflightProblem {
 
 /// The credentials with their project. `named` is the text that the manifest refers to. Its own project
 /// counts before that of the environment: another provider may have another one.
-pub(super) fn find(
+///
+/// # Errors
+/// The credentials are incomplete or cannot be read.
+pub fn credentials(
     named: Option<String>,
     user: &UserEnvironment,
 ) -> Result<Option<String>, PreflightProblem> {
@@ -149,7 +156,10 @@ pub fn account(
 }
 
 /// The same with tokens for other APIs.
-pub(super) fn account_with_scopes(
+///
+/// # Errors
+/// The credentials are incomplete or cannot be read.
+pub fn account_with_scopes(
     instance: &ProviderInstance,
     endpoint: Option<&str>,
     timeouts: ApiTimeouts,
@@ -162,7 +172,7 @@ pub(super) fn account_with_scopes(
         let what = format!("{provider}: no credentials for Google Cloud");
         return Err(problem(what, DIALECT.token_fix));
     }
-    let credentials = Credentials {
+    let credentials = GoogleCredentials {
         provider,
         fields: parse(secret)?,
         scopes,
@@ -181,32 +191,32 @@ pub(super) fn account_with_scopes(
 }
 
 /// The credentials of one provider.
-pub(super) struct Credentials<'a> {
+struct GoogleCredentials<'a> {
     provider: &'a str,
-    pub(super) fields: Value,
+    fields: Value,
     /// What its tokens may be used for.
-    pub(super) scopes: &'static str,
+    scopes: &'static str,
     /// The endpoint, if it is a simulated Google: plain http leads to this machine. It gives tokens, too, and
     /// a rehearsal asks nobody else.
     simulated: Option<&'a str>,
 }
 
-impl Credentials<'_> {
-    pub(super) fn problem(&self, what: &str) -> PreflightProblem {
+impl GoogleCredentials<'_> {
+    fn problem(&self, what: &str) -> PreflightProblem {
         let provider = self.provider;
         let what = format!("{provider}: the credentials for Google Cloud {what}");
         problem(what, DIALECT.token_fix)
     }
 
     /// A field that must be there.
-    pub(super) fn text(&self, field: &str) -> Result<String, PreflightProblem> {
+    fn text(&self, field: &str) -> Result<String, PreflightProblem> {
         let text = self.fields[field].as_str().filter(|text| !text.is_empty());
         text.map(str::to_owned)
             .ok_or_else(|| self.problem(&format!("have no `{field}`")))
     }
 
     /// A field with an address that gets a token.
-    pub(super) fn url(&self, field: &str) -> Result<String, PreflightProblem> {
+    fn url(&self, field: &str) -> Result<String, PreflightProblem> {
         let url = self.text(field)?;
         if self.simulated.is_some() && !url.starts_with("http://") {
             return Err(self.problem(&format!(
@@ -264,7 +274,7 @@ impl Credentials<'_> {
             }
             "external_account" => Box::new(WorkloadIdentity::new(self, self.scopes, timeouts)?),
             "impersonated_service_account" => {
-                let source = Credentials {
+                let source = GoogleCredentials {
                     fields: self.fields["source_credentials"].clone(),
                     scopes: PLATFORM,
                     ..*self

@@ -1,7 +1,7 @@
 //! Refusals and pages of Google's APIs, and the errors of operations.
 
 use crate::http::{
-    AnswerFormat, ApiDialect, ApiRefusal, QueryPairs, RateLimitReset, RefusalMeaning,
+    ApiDialect, ApiRefusal, QueryPairs, RateLimitReset, RefusalMeaning, ResponseFormat,
 };
 use quorate_model::call::ErrorClass;
 use serde_json::Value;
@@ -13,7 +13,7 @@ pub const DIALECT: ApiDialect = ApiDialect {
          GOOGLE_OAUTH_ACCESS_TOKEN, or the key file in GOOGLE_APPLICATION_CREDENTIALS, or run \
          `gcloud auth application-default login`; Quorate uses only the first of these that is \
          set",
-    answers: AnswerFormat::Json,
+    answers: ResponseFormat::Json,
     refusal,
     meaning: |refusal| meaning(&refusal.code),
     next_page,
@@ -28,7 +28,7 @@ const PROTECTED_FIX: &str = "it is protected from deletion: disable the protecti
      <name> --no-deletion-protection), and run again";
 
 /// The first reason says more than the status, which is a number here.
-pub(super) fn refusal(body: &Value) -> Option<ApiRefusal> {
+fn refusal(body: &Value) -> Option<ApiRefusal> {
     let error = body.get("error")?;
     let reason = error.pointer("/errors/0/reason").and_then(Value::as_str);
     Some(ApiRefusal {
@@ -38,7 +38,7 @@ pub(super) fn refusal(body: &Value) -> Option<ApiRefusal> {
 }
 
 /// The error of an operation, with the work that failed.
-pub(super) fn failed_operation(operation: &Value) -> Option<(String, ApiRefusal)> {
+pub fn failed_operation(operation: &Value) -> Option<(String, ApiRefusal)> {
     let error = operation.pointer("/error/errors/0")?;
     let work = operation["operationType"]
         .as_str()
@@ -51,7 +51,7 @@ pub(super) fn failed_operation(operation: &Value) -> Option<(String, ApiRefusal)
 }
 
 /// The meaning of a reason, and of the code of an operation's error. For others the status decides.
-pub(super) fn meaning(code: &str) -> Option<RefusalMeaning> {
+fn meaning(code: &str) -> Option<RefusalMeaning> {
     use ErrorClass::{Auth, Busy, Capacity, Exists, Invalid, NotFound, Quota};
     let class = match code {
         "rateLimitExceeded" | "userRateLimitExceeded" | "RATE_LIMIT_EXCEEDED" => {
@@ -80,4 +80,38 @@ pub(super) fn next_page(body: &Value) -> Option<QueryPairs> {
     let token = body["nextPageToken"].as_str();
     let token = token.filter(|token| !token.is_empty())?;
     Some(vec![("pageToken".to_owned(), token.to_owned())])
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use serde_json::json;
+
+    #[test]
+    fn meaning_reads_reasons_and_codes_of_operations() {
+        use ErrorClass::{
+            Auth, Busy, Capacity, Exists, Invalid, NotFound, Quota, Retryable, Unknown,
+        };
+        let table = [
+            ("alreadyExists", Exists),
+            ("resourceNotReady", Busy),
+            ("resourceInUseByAnotherResource", Busy),
+            ("rateLimitExceeded", Retryable),
+            ("quotaExceeded", Quota),
+            ("QUOTA_EXCEEDED", Quota),
+            ("ZONE_RESOURCE_POOL_EXHAUSTED_WITH_DETAILS", Capacity),
+            ("accessNotConfigured", Auth),
+            ("notFound", NotFound),
+            ("invalid", Invalid),
+            ("backendError", Unknown),
+        ];
+        for (code, class) in table {
+            let meaning = meaning(code).unwrap_or_else(|| panic!("{code}"));
+            assert_eq!(meaning.class(true), class, "{code}");
+        }
+        let reason = json!({"reason": "notFound", "domain": "global"});
+        let error = json!({"code": 404, "message": "none", "errors": [reason]});
+        let read = refusal(&json!({ "error": error })).unwrap();
+        assert_eq!(read.to_string(), "none (notFound)");
+    }
 }

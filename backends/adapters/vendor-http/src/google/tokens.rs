@@ -4,13 +4,13 @@
 //! Sources: RFC 7523, and "Using OAuth 2.0 for server to server applications".
 
 use crate::http::{
-    AnswerFormat, ApiBody, ApiClient, ApiDialect, ApiRefusal, ApiRequest, ApiTimeouts,
-    ExpiringToken, RateLimitReset, RefusalMeaning, SecretsInBody, TokenSource,
+    ApiBody, ApiClient, ApiDialect, ApiRefusal, ApiRequest, ApiTimeouts, ExpiringToken,
+    RateLimitReset, RefusalMeaning, ResponseFormat, SecretsInBody, TokenSource,
 };
-use crate::{BoxFuture, PreflightProblem, Secret};
 use base64::Engine;
 use base64::engine::general_purpose::{STANDARD, URL_SAFE_NO_PAD};
 use jiff::Timestamp;
+use quorate_adapter_contract::{BoxFuture, PreflightProblem, Secret};
 use quorate_model::call::{ApiError, ErrorClass};
 use reqwest::Method;
 use ring::rand::SystemRandom;
@@ -33,7 +33,7 @@ const DIALECT: ApiDialect = ApiDialect {
     vendor: "Google's OAuth server",
     token_fix: "create a new key for the service account, or run `gcloud auth application-default \
          login` again; check that this machine's clock is correct",
-    answers: AnswerFormat::Json,
+    answers: ResponseFormat::Json,
     refusal,
     meaning,
     next_page: |_| None,
@@ -229,7 +229,7 @@ mod tests {
     fn an_assertion_is_signed_and_names_the_account() {
         let uri = "http://127.0.0.1:9/token";
         let client = token_client(uri, Vec::new(), ApiTimeouts::default()).unwrap();
-        let private = Secret::new(include_str!("tests/key.pem"));
+        let private = Secret::new(quorate_testing::RSA_KEY);
         let email = "quorate@lab.iam.gserviceaccount.com".to_owned();
         let id = Some("4711".to_owned());
         let account =

@@ -2,7 +2,7 @@
 //!
 //! Knows no vendor. Tokens that expire are in `fetched_token.rs`.
 
-use crate::{BoxFuture, Secret};
+use quorate_adapter_contract::{BoxFuture, Secret};
 use quorate_model::call::ApiError;
 use reqwest::Request;
 use reqwest::header::{AUTHORIZATION, HeaderMap, HeaderName, HeaderValue, InvalidHeaderValue};

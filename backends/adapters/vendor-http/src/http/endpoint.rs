@@ -1,11 +1,13 @@
-//! Which endpoints may receive a token.
+//! Which endpoints may receive credentials, and how they are reached.
 
-use crate::PreflightProblem;
-use reqwest::Url;
+use quorate_adapter_contract::PreflightProblem;
+use reqwest::redirect::Policy;
+use reqwest::{Client, ClientBuilder, Url};
 use std::net::Ipv4Addr;
 
 /// Whether the URL leads to this machine.
-pub(super) fn is_loopback(url: &Url) -> bool {
+#[must_use]
+pub fn is_loopback(url: &Url) -> bool {
     let host = url.host_str().unwrap_or_default();
     let address = host.parse::<Ipv4Addr>();
     host == "localhost" || host == "[::1]" || address.is_ok_and(|it| it.is_loopback())
@@ -24,5 +26,22 @@ pub(super) fn check_endpoint(base: &str) -> Result<Url, PreflightProblem> {
         "http" if is_loopback(&url) => Ok(url),
         "http" => Err(wrong("would send the token unencrypted over a network")),
         _ => Err(wrong("is neither https nor http")),
+    }
+}
+
+/// Prepares a client that sends credentials to this endpoint. It uses the proxy of the environment, unless the
+/// endpoint is on this machine.
+pub fn client_builder(endpoint: &Url) -> ClientBuilder {
+    // Fails if this process has a TLS provider already, which is as good.
+    let _ = rustls::crypto::ring::default_provider().install_default();
+    let builder = Client::builder()
+        .user_agent(concat!("quorate/", env!("CARGO_PKG_VERSION")))
+        // A redirect would send the token, or keys in the body, to another server.
+        .redirect(Policy::none());
+    if is_loopback(endpoint) {
+        // A proxy would get the token unencrypted, and cannot reach this machine's loopback.
+        builder.no_proxy()
+    } else {
+        builder
     }
 }

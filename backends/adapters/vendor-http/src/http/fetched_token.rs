@@ -2,7 +2,7 @@
 //! API has refused one.
 
 use super::Authorize;
-use crate::{BoxFuture, Secret};
+use quorate_adapter_contract::{BoxFuture, Secret};
 use quorate_model::call::{ApiError, ErrorClass};
 use reqwest::Request;
 use reqwest::header::{HeaderMap, HeaderName, HeaderValue};
@@ -48,10 +48,10 @@ pub struct FetchedToken<S> {
     prefix: &'static str,
     /// One request fetches a token, and the others wait for it.
     fetching: tokio::sync::Mutex<()>,
-    held: Mutex<Option<HeldToken>>,
+    held: Mutex<Option<CachedToken>>,
 }
 
-struct HeldToken {
+struct CachedToken {
     token: Secret,
     value: HeaderValue,
     since: Instant,
@@ -70,7 +70,7 @@ impl<S: TokenSource> FetchedToken<S> {
         }
     }
 
-    fn held(&self) -> MutexGuard<'_, Option<HeldToken>> {
+    fn held(&self) -> MutexGuard<'_, Option<CachedToken>> {
         self.held.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
@@ -92,7 +92,7 @@ impl<S: TokenSource> FetchedToken<S> {
             ApiError::new(ErrorClass::Invalid, detail)
         })?;
         value.set_sensitive(true);
-        *self.held() = Some(HeldToken {
+        *self.held() = Some(CachedToken {
             token,
             value: value.clone(),
             since: Instant::now(),
@@ -138,8 +138,8 @@ impl<S: TokenSource> Authorize for FetchedToken<S> {
 mod tests {
     use super::super::tests::{DIALECT, SECRET};
     use super::*;
-    use crate::fake_server::{FakeHttpServer, FakeReaction, ReceivedRequest};
     use crate::http::{ApiBody, ApiClient, ApiRequest, ApiTimeouts, SecretsInBody};
+    use quorate_testing::fake_server::{FakeHttpServer, FakeReaction, ReceivedRequest};
     use reqwest::Method;
     use serde_json::json;
     use std::sync::Arc;
@@ -208,7 +208,7 @@ mod tests {
         let tokens = FetchedToken::new(source, header.clone(), "");
         let sent = HeaderMap::from_iter([(header, HeaderValue::from_static("old"))]);
         let hold = |age: Duration| {
-            *tokens.held() = Some(HeldToken {
+            *tokens.held() = Some(CachedToken {
                 token: Secret::new("old"),
                 value: HeaderValue::from_static("old"),
                 since: Instant::now().checked_sub(age).unwrap(),

@@ -1,27 +1,32 @@
 //! The client of providers whose API takes one token that never changes.
 
-use quorate_providers::http::{ApiClient, ApiDialect, ApiTimeouts};
-use quorate_providers::{PreflightProblem, ProviderInstance, Secret};
+use super::{ApiClient, ApiDialect, ApiTimeouts};
+use quorate_adapter_contract::{PreflightProblem, ProviderInstance, Secret};
 
-/// A client with the provider's token. Without an `endpoint` it uses the `vendor`'s own.
-pub(super) fn token_client(
-    site: &ProviderInstance,
+/// Returns a client that sends the provider's token to `endpoint`, or else to `default_endpoint`.
+///
+/// # Errors
+/// The token is missing or malformed, or the endpoint is not a URL.
+pub fn token_client(
+    instance: &ProviderInstance,
     endpoint: Option<String>,
-    vendor: &str,
+    default_endpoint: &str,
     dialect: ApiDialect,
+    timeouts: ApiTimeouts,
 ) -> Result<ApiClient, PreflightProblem> {
-    let token = site.secret.as_ref().map(|secret| secret.reveal().trim());
+    let token = instance
+        .secret
+        .as_ref()
+        .map(|secret| secret.reveal().trim());
     let Some(token) = token.filter(|token| !token.is_empty()) else {
         return Err(PreflightProblem {
-            what: format!("{}: no token for {}", site.provider.name, dialect.vendor),
+            what: format!(
+                "{}: no token for {}",
+                instance.provider.name, dialect.vendor
+            ),
             fix: dialect.token_fix.to_owned(),
         });
     };
-    let endpoint = endpoint.as_deref().unwrap_or(vendor);
-    ApiClient::new(
-        endpoint,
-        Secret::new(token),
-        dialect,
-        ApiTimeouts::default(),
-    )
+    let endpoint = endpoint.as_deref().unwrap_or(default_endpoint);
+    ApiClient::new(endpoint, Secret::new(token), dialect, timeouts)
 }

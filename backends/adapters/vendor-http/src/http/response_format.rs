@@ -5,7 +5,7 @@ use serde_json::{Map, Value};
 
 /// The format of an API's answers.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum AnswerFormat {
+pub enum ResponseFormat {
     /// JSON.
     Json,
     /// XML. The root's children are the fields of an object; an element with text is a string, and
@@ -19,14 +19,14 @@ pub enum AnswerFormat {
 
 /// An answer is not in the format of its API. The message continues a sentence about the request.
 #[derive(Debug, thiserror::Error)]
-pub(super) enum AnswerFormatError {
+pub(super) enum ResponseFormatError {
     #[error("did not return JSON ({0})")]
     Json(#[from] serde_json::Error),
     #[error("did not return XML")]
     Xml,
 }
 
-impl AnswerFormat {
+impl ResponseFormat {
     /// The media types for `accept`.
     pub(super) fn media(self) -> &'static str {
         match self {
@@ -36,13 +36,13 @@ impl AnswerFormat {
     }
 
     /// An answer as JSON.
-    pub(super) fn read(self, bytes: &[u8]) -> Result<Value, AnswerFormatError> {
+    pub(super) fn read(self, bytes: &[u8]) -> Result<Value, ResponseFormatError> {
         match self {
             Self::Json => Ok(serde_json::from_slice(bytes)?),
             Self::Xml { items } => {
                 let text = std::str::from_utf8(bytes).ok();
                 let root = text.and_then(XmlElement::parse);
-                let root = root.ok_or(AnswerFormatError::Xml)?;
+                let root = root.ok_or(ResponseFormatError::Xml)?;
                 Ok(Value::Object(fields(&root, items)))
             }
         }
@@ -81,7 +81,7 @@ mod tests {
     use super::*;
     use serde_json::json;
 
-    const EC2: AnswerFormat = AnswerFormat::Xml { items: &["item"] };
+    const EC2: ResponseFormat = ResponseFormat::Xml { items: &["item"] };
 
     #[test]
     fn xml_is_read_as_json() {
@@ -107,6 +107,6 @@ mod tests {
     fn an_empty_list_is_one_in_xml_only() {
         let read = EC2.read(b"<R><vpcSet/></R>").unwrap();
         assert_eq!(EC2.entries(read["vpcSet"].clone()), Some(Vec::new()));
-        assert_eq!(AnswerFormat::Json.entries(Value::Null), None);
+        assert_eq!(ResponseFormat::Json.entries(Value::Null), None);
     }
 }

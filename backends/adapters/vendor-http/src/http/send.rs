@@ -32,7 +32,7 @@ type RequestTurn<'a> = (RequestLimit<'a>, Instant);
 
 /// A successful answer.
 #[derive(Debug, Clone)]
-pub struct ApiAnswer {
+pub struct ApiResponse {
     /// The HTTP status.
     pub status: u16,
     /// Its headers: some vendors name an operation there.
@@ -46,7 +46,7 @@ impl ApiClient {
     ///
     /// # Errors
     /// Every class; unknown only if the request changes something and may have done so.
-    pub async fn send(&self, request: ApiRequest<'_>) -> Result<ApiAnswer, ApiError> {
+    pub async fn send(&self, request: ApiRequest<'_>) -> Result<ApiResponse, ApiError> {
         let (what, mutates) = (request.name(), request.changes);
         let turn = self.wait_for_turn(&request).await;
         let url = request.url(&self.base);
@@ -69,7 +69,7 @@ impl ApiClient {
             }
             self.body(&what, mutates, response).await
         } else {
-            let error = self.refusal_error(&what, mutates, (&sent, turn), response);
+            let error = self.refusal_error(&what, mutates, &sent, turn, response);
             Err(error.await)
         };
         match &result {
@@ -77,7 +77,7 @@ impl ApiClient {
             Ok(body) => log.answered(status, body),
             Err(error) => log.failed(Some(status), error),
         }
-        result.map(|body| ApiAnswer {
+        result.map(|body| ApiResponse {
             status: status.as_u16(),
             headers,
             body,
@@ -141,7 +141,8 @@ impl ApiClient {
         &self,
         what: &str,
         mutates: bool,
-        (sent, turn): (&HeaderMap, Option<RequestTurn<'_>>),
+        sent: &HeaderMap,
+        turn: Option<RequestTurn<'_>>,
         response: Response,
     ) -> ApiError {
         let status = response.status().as_u16();

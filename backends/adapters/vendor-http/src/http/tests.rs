@@ -1,9 +1,9 @@
 //! The client against a server that fails in all the ways a network can.
 
 use super::*;
-use crate::fake_server::{FakeHttpServer, FakeReaction, ReceivedRequest};
 use quorate_manifest::time::Span;
 use quorate_testing::Loopback;
+use quorate_testing::fake_server::{FakeHttpServer, FakeReaction, ReceivedRequest};
 use serde_json::json;
 
 pub(super) const SECRET: &str = "hunter2-hunter2";
@@ -49,7 +49,7 @@ fn impatient_client_at(endpoint: &str) -> ApiClient {
 pub(super) const DIALECT: ApiDialect = ApiDialect {
     vendor: "Testcloud",
     token_fix: "give another token",
-    answers: AnswerFormat::Json,
+    answers: ResponseFormat::Json,
     refusal,
     meaning,
     next_page,

@@ -216,7 +216,7 @@ fn v6(address: IpAddr) -> Option<RData> {
 
 /// Parses a record's name: complete if it ends in the zone's name or a dot, otherwise inside the
 /// zone.
-pub(crate) fn name_in_zone(text: &str, origin: &Name) -> Option<Name> {
+pub fn name_in_zone(text: &str, origin: &Name) -> Option<Name> {
     if text == "@" {
         return Some(origin.clone());
     }

@@ -1,5 +1,6 @@
 //! Reads the health votes of the other name servers.
 
+use super::client::direct_client;
 use super::state::DnsServerState;
 use super::status::{DnsServerStatus, instance};
 use crate::health::{CheckTarget, HealthVote};
@@ -21,9 +22,7 @@ pub(super) async fn poll_peers(shared: Arc<DnsServerState>) {
     let mut peers = shared.peers.subscribe();
     peers.mark_changed();
     let mut tasks = JoinSet::new();
-    // Another part of this process may have chosen a TLS provider already: that one stays.
-    let _ = rustls::crypto::ring::default_provider().install_default();
-    let client = Client::builder().no_proxy().timeout(POLL_INTERVAL);
+    let client = direct_client().timeout(POLL_INTERVAL);
     let client = client
         .build()
         .expect("a client with default options can be built");

@@ -1,5 +1,6 @@
 //! Checks one address once.
 
+use super::client::direct_client;
 use crate::check::{CheckProtocol, CheckTarget};
 use crate::net::NetworkStack;
 use reqwest::redirect::Policy;
@@ -17,32 +18,37 @@ const HOLD_OPEN: Duration = Duration::from_millis(300);
 
 /// Why an address is not healthy.
 #[derive(Debug, thiserror::Error)]
-pub(crate) enum ProbeError {
+pub enum ProbeError {
     /// The check's certificates, host or path make no HTTP client. All probes share this cause.
     #[error(transparent)]
     Client(Arc<dyn Error + Send + Sync>),
+    /// No result arrived within the timeout.
     #[error("the check timed out")]
     Timeout,
+    /// The TCP connection failed.
     #[error(transparent)]
     Connection(#[from] io::Error),
+    /// The peer accepted the connection and closed it.
     #[error("the connection was closed immediately")]
     Closed,
     /// Only the debug form of reqwest's error has its causes.
     #[error("{0:?}")]
     Request(reqwest::Error),
+    /// The check does not accept this HTTP status.
     #[error("status {0}")]
     Status(u16),
 }
 
 /// A prepared health check.
-pub(crate) struct HealthProber<N> {
+pub struct HealthProber<N> {
     net: N,
     target: CheckTarget,
     client: Result<Option<(Client, Url)>, Arc<dyn Error + Send + Sync>>,
 }
 
 impl<N: NetworkStack> HealthProber<N> {
-    pub(crate) fn new(net: N, target: &CheckTarget) -> Self {
+    /// Prepares the check of one address. It sends nothing yet.
+    pub fn new(net: N, target: &CheckTarget) -> Self {
         let client = match target.check.protocol {
             CheckProtocol::Tcp => Ok(None),
             CheckProtocol::Http | CheckProtocol::Https => {
@@ -60,7 +66,7 @@ impl<N: NetworkStack> HealthProber<N> {
     ///
     /// # Errors
     /// Why the address is not healthy.
-    pub(crate) async fn check(&self) -> Result<(), ProbeError> {
+    pub async fn check(&self) -> Result<(), ProbeError> {
         let most = Duration::from_nanos(self.target.check.timeout.0.0);
         let result = async {
             match &self.client {
@@ -97,12 +103,9 @@ impl<N: NetworkStack> HealthProber<N> {
 }
 
 fn client(target: &CheckTarget) -> Result<(Client, Url), Box<dyn Error + Send + Sync>> {
-    // Another part of this process may have chosen a TLS provider already: that one stays.
-    let _ = rustls::crypto::ring::default_provider().install_default();
     let check = &target.check;
     let at = SocketAddr::new(target.address, check.port);
-    let mut builder = Client::builder()
-        .no_proxy()
+    let mut builder = direct_client()
         .http1_only()
         .redirect(Policy::none())
         .user_agent(concat!("quorate-dns/", env!("CARGO_PKG_VERSION")))

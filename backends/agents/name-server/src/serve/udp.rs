@@ -89,10 +89,10 @@ impl UdpWorker {
         }
         let mut counts = AnswerCounts::default();
         self.answers.clear();
-        for (query, &allowance) in queries().zip(&*allowances) {
+        for ((query, from), &allowance) in queries().zip(&*allowances) {
             let known = &mut self.known;
-            let answer = self.answers.add(query.1, |to| {
-                answer_packet(&serving.view, known, allowance, query, to);
+            let answer = self.answers.add(from, |to| {
+                answer_packet(&serving.view, known, allowance, query, from, to);
             });
             counts.add(answer);
         }

@@ -2,7 +2,7 @@
 //!
 //! Knows no action but by its parameters.
 
-use crate::wire::VendorAnswer;
+use crate::wire::VendorResponse;
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 
@@ -35,14 +35,14 @@ impl Ec2Refusal {
         Self::new("DependencyViolation", message)
     }
 
-    pub(super) fn answer(self, as_json: bool) -> VendorAnswer {
+    pub(super) fn answer(self, as_json: bool) -> VendorResponse {
         if as_json {
             let body = json!({"__type": self.code, "message": self.message});
-            return VendorAnswer::new(self.status, body);
+            return VendorResponse::new(self.status, body);
         }
         let error = json!({"Code": self.code, "Message": self.message});
         let body = json!({"Errors": {"Error": error}, "RequestID": "5ca1ab1e"});
-        VendorAnswer::new(self.status, Value::String(xml("Response", &body)))
+        VendorResponse::new(self.status, Value::String(xml("Response", &body)))
     }
 }
 

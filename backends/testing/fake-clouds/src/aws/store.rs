@@ -19,22 +19,22 @@ const LINGER: Span = Span::from_secs(3_600);
 
 /// A kind of object: its word in tags, the prefix of its ids, and the field with its id.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) struct Kind(
+pub(super) struct Ec2Kind(
     pub(super) &'static str,
     pub(super) &'static str,
     pub(super) &'static str,
 );
 
-pub(super) const GATEWAY: Kind = Kind("internet-gateway", "igw", "internetGatewayId");
-pub(super) const GROUP: Kind = Kind("security-group", "sg", "groupId");
-pub(super) const INSTANCE: Kind = Kind("instance", "i", "instanceId");
-pub(super) const ROUTES: Kind = Kind("route-table", "rtb", "routeTableId");
-pub(super) const SPREAD: Kind = Kind("placement-group", "pg", "groupId");
-pub(super) const SUBNET: Kind = Kind("subnet", "subnet", "subnetId");
-pub(super) const VPC: Kind = Kind("vpc", "vpc", "vpcId");
+pub(super) const GATEWAY: Ec2Kind = Ec2Kind("internet-gateway", "igw", "internetGatewayId");
+pub(super) const GROUP: Ec2Kind = Ec2Kind("security-group", "sg", "groupId");
+pub(super) const INSTANCE: Ec2Kind = Ec2Kind("instance", "i", "instanceId");
+pub(super) const ROUTES: Ec2Kind = Ec2Kind("route-table", "rtb", "routeTableId");
+pub(super) const SPREAD: Ec2Kind = Ec2Kind("placement-group", "pg", "groupId");
+pub(super) const SUBNET: Ec2Kind = Ec2Kind("subnet", "subnet", "subnetId");
+pub(super) const VPC: Ec2Kind = Ec2Kind("vpc", "vpc", "vpcId");
 
 pub(super) struct Ec2Object {
-    pub(super) kind: Kind,
+    pub(super) kind: Ec2Kind,
     number: u64,
     pub(super) region: String,
     /// Lists show it from this time on.
@@ -52,7 +52,7 @@ pub(super) struct Ec2Object {
 }
 
 impl Ec2Object {
-    pub(super) fn new(kind: Kind, region: &str, listed: Time, body: Value) -> Self {
+    pub(super) fn new(kind: Ec2Kind, region: &str, listed: Time, body: Value) -> Self {
         Self {
             kind,
             number: 0,
@@ -223,7 +223,7 @@ impl Ec2Store {
     }
 
     /// An object by its id, also before lists show it.
-    pub(super) fn get(&self, region: &str, kind: Kind, id: &str) -> Ec2Result<&Ec2Object> {
+    pub(super) fn get(&self, region: &str, kind: Ec2Kind, id: &str) -> Ec2Result<&Ec2Object> {
         let found = self.objects.get(id);
         let found = found.filter(|it| it.region == region && it.kind == kind && !it.is_ended());
         found.ok_or_else(|| {
@@ -243,14 +243,14 @@ impl Ec2Store {
     pub(super) fn all<'a>(
         &'a self,
         region: &str,
-        kind: Kind,
+        kind: Ec2Kind,
     ) -> impl Iterator<Item = (&'a String, &'a Ec2Object)> {
         let all = self.objects.iter();
         all.filter(move |(_, it)| it.region == region && it.kind == kind && !it.is_ended())
     }
 
     /// Whether an object of a kind has this value in a field.
-    pub(super) fn any(&self, region: &str, kind: Kind, field: &str, value: &str) -> bool {
+    pub(super) fn any(&self, region: &str, kind: Ec2Kind, field: &str, value: &str) -> bool {
         self.all(region, kind).any(|(_, it)| {
             let found = filtered(field, &it.body);
             found.is_ok_and(|found| found.iter().any(|it| it == value))
@@ -262,7 +262,7 @@ impl Ec2Store {
         &self,
         now: Time,
         region: &str,
-        kind: Kind,
+        kind: Ec2Kind,
         form: &Form,
     ) -> Ec2Result<Vec<Value>> {
         let filters = form.filters();
@@ -315,11 +315,11 @@ impl Ec2Store {
         let machines = instances.map(|it| {
             let vpc = it.body["vpcId"].as_str().unwrap_or_default();
             let range = self.objects.get(vpc).map(|vpc| &vpc.body["cidrBlock"]);
-            let network = (vpc, range.unwrap_or(&Value::Null));
             SimulatedMachine::behind_nat(
                 thing(it),
                 &json!(it.public),
-                network,
+                vpc,
+                range.unwrap_or(&Value::Null),
                 it.disks_gib.clone(),
             )
         });

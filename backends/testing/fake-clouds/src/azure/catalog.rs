@@ -3,7 +3,7 @@
 use super::refusal::{AzureRefusal, AzureResult};
 use super::{FakeAzure, SUBSCRIPTION};
 use crate::account::VendorContext;
-use crate::wire::VendorAnswer;
+use crate::wire::VendorResponse;
 use serde_json::{Value, json};
 
 /// Names and display names.
@@ -97,7 +97,7 @@ pub(super) fn has_image(reference: &Value) -> bool {
 }
 
 impl FakeAzure {
-    pub(super) fn list_locations(&self) -> VendorAnswer {
+    pub(super) fn list_locations(&self) -> VendorResponse {
         let id = |name: &str| format!("/subscriptions/{SUBSCRIPTION}/locations/{name}");
         let physical = LOCATIONS.iter().map(|(name, display)| {
             json!({"id": id(name), "name": name, "displayName": display, "type": "Region",
@@ -106,11 +106,11 @@ impl FakeAzure {
         let logical = json!({"id": id("europe"), "name": "europe", "displayName": "Europe",
             "type": "Region", "metadata": {"regionType": "Logical"}});
         let all: Vec<_> = physical.chain([logical]).collect();
-        VendorAnswer::new(200, json!({ "value": all }))
+        VendorResponse::new(200, json!({ "value": all }))
     }
 
     /// Sizes, and one kind of disk, in the location of the filter or in all.
-    pub(super) fn list_skus(&self, context: &VendorContext<'_>) -> VendorAnswer {
+    pub(super) fn list_skus(&self, context: &VendorContext<'_>) -> VendorResponse {
         let filter = context.request.parameter("$filter").unwrap_or_default();
         let wanted = filter.split('\'').nth(1);
         let here = LOCATIONS.iter().map(|(name, _)| *name);
@@ -142,11 +142,11 @@ impl FakeAzure {
             }
             all.push(json!({"resourceType": "disks", "name": "Premium_LRS", "locations": [place]}));
         }
-        VendorAnswer::new(200, json!({ "value": all }))
+        VendorResponse::new(200, json!({ "value": all }))
     }
 
     /// `path` is `[publisher, "artifacttypes", "vmimage", "offers", offer, "skus", sku, "versions", ..]`.
-    pub(super) fn get_images(&self, region: &str, path: &[&str]) -> AzureResult<VendorAnswer> {
+    pub(super) fn get_images(&self, region: &str, path: &[&str]) -> AzureResult<VendorResponse> {
         let missing = || AzureRefusal::of(404, "NotFound", "Artifact: VMImage was not found.");
         let [
             publisher,
@@ -171,11 +171,11 @@ impl FakeAzure {
         let [.., newest, architecture] = found.ok_or_else(missing)?;
         let mut shown = json!({"location": region, "name": newest});
         match version {
-            [] => Ok(VendorAnswer::new(200, json!([shown]))),
+            [] => Ok(VendorResponse::new(200, json!([shown]))),
             [version] if version == newest => {
                 shown["properties"] = json!({"architecture": architecture, "hyperVGeneration": "V2",
                     "imageDeprecationStatus": {"imageState": "Active"}});
-                Ok(VendorAnswer::new(200, shown))
+                Ok(VendorResponse::new(200, shown))
             }
             _ => Err(missing()),
         }

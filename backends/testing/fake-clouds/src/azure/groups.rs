@@ -2,9 +2,9 @@
 
 use super::refusal::{AzureRefusal, AzureResult};
 use super::store::{ArmEnd, GROUP};
-use super::{FakeAzure, catalog, objects};
+use super::{FakeAzure, catalog, resources};
 use crate::account::VendorContext;
-use crate::wire::VendorAnswer;
+use crate::wire::VendorResponse;
 use quorate_manifest::time::Span;
 use serde_json::{Value, json};
 
@@ -12,13 +12,13 @@ use serde_json::{Value, json};
 const DELETION: Span = Span::from_secs(15);
 
 impl FakeAzure {
-    pub(super) fn list_groups(&self) -> VendorAnswer {
+    pub(super) fn list_groups(&self) -> VendorResponse {
         let all = self.store.all(&GROUP).map(|group| group.body.clone());
-        VendorAnswer::new(200, json!({"value": all.collect::<Vec<_>>()}))
+        VendorResponse::new(200, json!({"value": all.collect::<Vec<_>>()}))
     }
 
     /// Everything in a group, without properties. `path` ends with `/resources`.
-    pub(super) fn list_resources(&self, path: &str) -> AzureResult<VendorAnswer> {
+    pub(super) fn list_resources(&self, path: &str) -> AzureResult<VendorResponse> {
         let inside = path.trim_end_matches("resources");
         self.open_group(inside, false)?;
         let objects = self.store.objects.iter();
@@ -32,17 +32,17 @@ impl FakeAzure {
             }
             shown
         });
-        Ok(VendorAnswer::new(
+        Ok(VendorResponse::new(
             200,
             json!({"value": shown.collect::<Vec<_>>()}),
         ))
     }
 
     /// What the caller may do in a group: everything.
-    pub(super) fn list_permissions(&self, path: &str) -> AzureResult<VendorAnswer> {
+    pub(super) fn list_permissions(&self, path: &str) -> AzureResult<VendorResponse> {
         self.open_group(path, false)?;
         let owner = json!({"actions": ["*"], "notActions": []});
-        Ok(VendorAnswer::new(200, json!({"value": [owner]})))
+        Ok(VendorResponse::new(200, json!({"value": [owner]})))
     }
 
     /// Refuses a request for something in a group that is missing, or that is being deleted if it is to
@@ -66,29 +66,30 @@ impl FakeAzure {
         &mut self,
         context: &mut VendorContext<'_>,
         path: &str,
-    ) -> AzureResult<VendorAnswer> {
+    ) -> AzureResult<VendorResponse> {
         let method = context.request.method.as_str();
         if method == "PUT" {
             return self.put_group(context, path);
         }
         self.open_group(path, method != "GET")?;
         match method {
-            "GET" => Ok(VendorAnswer::new(
+            "GET" => Ok(VendorResponse::new(
                 200,
                 self.store.objects[path].body.clone(),
             )),
             "PATCH" => {
-                let body = objects::read(context.request)?;
+                let body = resources::read(context.request)?;
                 let group = self.store.objects.get_mut(path).expect("it is open");
                 group.body["tags"] = body["tags"].clone();
-                Ok(VendorAnswer::new(200, group.body.clone()))
+                Ok(VendorResponse::new(200, group.body.clone()))
             }
             "DELETE" => {
                 let lasts = context.slowed(DELETION);
-                let end = ("Deleting", ArmEnd::Gone);
-                let operation = self.store.begin(path, context.now, lasts, end);
+                let operation =
+                    self.store
+                        .begin(path, context.now, lasts, "Deleting", ArmEnd::Gone);
                 let result = format!("operationresults/{operation}?api-version=2025-04-01");
-                Ok(VendorAnswer {
+                Ok(VendorResponse {
                     status: 202,
                     headers: self.progress(context, "location", &result, DELETION),
                     body: None,
@@ -99,8 +100,12 @@ impl FakeAzure {
     }
 
     /// Creates a group, or replaces its tags.
-    fn put_group(&mut self, context: &VendorContext<'_>, path: &str) -> AzureResult<VendorAnswer> {
-        let body = objects::read(context.request)?;
+    fn put_group(
+        &mut self,
+        context: &VendorContext<'_>,
+        path: &str,
+    ) -> AzureResult<VendorResponse> {
+        let body = resources::read(context.request)?;
         let location = catalog::location(&body["location"]);
         let location = location.ok_or_else(|| AzureRefusal::invalid("location"))?;
         if self.store.objects.contains_key(path) {
@@ -116,9 +121,9 @@ impl FakeAzure {
                 ));
             }
             group.body["tags"] = body["tags"].clone();
-            return Ok(VendorAnswer::new(200, group.body.clone()));
+            return Ok(VendorResponse::new(200, group.body.clone()));
         }
-        let name = objects::last_part(&context.request.path);
+        let name = resources::last_part(&context.request.path);
         let shown = json!({
             "id": context.request.path,
             "name": name,
@@ -129,6 +134,6 @@ impl FakeAzure {
         });
         self.account.count(GROUP.one, name);
         self.store.add(&GROUP, shown.clone());
-        Ok(VendorAnswer::new(201, shown))
+        Ok(VendorResponse::new(201, shown))
     }
 }

@@ -1,11 +1,11 @@
 //! Virtual machines: possible refusals, the creation with all parts, and the deletion.
 
 use super::refusal::{AzureRefusal, AzureResult};
-use super::store::{ArmEnd, ArmObject, MACHINE};
+use super::store::{ArmEnd, FakeArmObject, MACHINE};
 use super::{FakeAzure, catalog};
 use crate::account::{MachineShortage, VendorContext};
 use crate::faults::VendorFaultTarget;
-use crate::wire::VendorAnswer;
+use crate::wire::VendorResponse;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use quorate_manifest::time::Span;
@@ -36,7 +36,7 @@ fn custom_data(profile: &Value) -> AzureResult<Option<String>> {
 }
 
 /// The state of a machine, as only some answers show it.
-pub(super) fn instance_view(machine: &ArmObject) -> Value {
+pub(super) fn instance_view(machine: &FakeArmObject) -> Value {
     let state = &machine.body["properties"]["provisioningState"];
     let word = state.as_str().unwrap_or_default().to_ascii_lowercase();
     let mut statuses = vec![json!({"code": format!("ProvisioningState/{word}"), "level": "Info"})];
@@ -51,7 +51,7 @@ impl FakeAzure {
         &mut self,
         context: &mut VendorContext<'_>,
         mut body: Value,
-    ) -> AzureResult<VendorAnswer> {
+    ) -> AzureResult<VendorResponse> {
         let user_data = self.check_machine(&body)?;
         let size = catalog::size(&body["properties"]["hardwareProfile"]["vmSize"]);
         let region = catalog::location(&body["location"]);
@@ -83,10 +83,8 @@ impl FakeAzure {
             true => ArmEnd::Powered("running"),
             false => ArmEnd::Failed,
         };
-        let operation = self
-            .store
-            .begin(&key, context.now, lasts, ("Creating", end));
-        let mut answer = VendorAnswer::new(201, self.store.objects[&key].body.clone());
+        let operation = self.store.begin(&key, context.now, lasts, "Creating", end);
+        let mut answer = VendorResponse::new(201, self.store.objects[&key].body.clone());
         answer.headers = self.operation_headers(context, target.region, operation);
         Ok(answer)
     }
@@ -134,7 +132,11 @@ impl FakeAzure {
     }
 
     /// A request for a machine that exists. The same request again changes nothing but the tags.
-    pub(super) fn repeat_machine(&mut self, path: &str, body: &Value) -> AzureResult<VendorAnswer> {
+    pub(super) fn repeat_machine(
+        &mut self,
+        path: &str,
+        body: &Value,
+    ) -> AzureResult<VendorResponse> {
         let data = custom_data(&body["properties"]["osProfile"])?;
         let size = |body: &Value| catalog::size(&body["properties"]["hardwareProfile"]["vmSize"]);
         let machine = self.store.objects.get_mut(path).expect("it was found");
@@ -147,7 +149,7 @@ impl FakeAzure {
             return Err(AzureRefusal::of(409, "PropertyChangeNotAllowed", message));
         }
         machine.body["tags"] = body["tags"].clone();
-        Ok(VendorAnswer::new(200, machine.body.clone()))
+        Ok(VendorResponse::new(200, machine.body.clone()))
     }
 
     pub(super) fn operation_headers(
@@ -171,7 +173,7 @@ impl FakeAzure {
         sizes.map(catalog::cores).sum()
     }
 
-    pub(super) fn list_usages(&self, region: &str) -> VendorAnswer {
+    pub(super) fn list_usages(&self, region: &str) -> VendorResponse {
         let usage = |name: &str, used: u32| {
             json!({"name": {"value": name, "localizedValue": name}, "unit": "Count",
                 "currentValue": used, "limit": CORES})
@@ -180,7 +182,7 @@ impl FakeAzure {
             usage("cores", self.used_cores(region)),
             usage("lowPriorityCores", 0),
         ];
-        VendorAnswer::new(200, json!({ "value": all }))
+        VendorResponse::new(200, json!({ "value": all }))
     }
 
     /// Refuses a valid request if the subscription or the region has no room.
@@ -220,7 +222,7 @@ impl FakeAzure {
         &mut self,
         context: &mut VendorContext<'_>,
         path: &str,
-    ) -> AzureResult<VendorAnswer> {
+    ) -> AzureResult<VendorResponse> {
         let machine = &self.store.objects[path];
         let region = catalog::location(&machine.body["location"]).unwrap_or_default();
         let deleting = machine.body["properties"]["provisioningState"] == "Deleting";
@@ -231,11 +233,11 @@ impl FakeAzure {
                 let mut rng = self.account.rng(MACHINE.one, name, "delete");
                 let lasts = self.account.profile.delete.draw(&mut rng);
                 let lasts = context.slowed(lasts);
-                let end = ("Deleting", ArmEnd::Gone);
-                self.store.begin(path, context.now, lasts, end)
+                self.store
+                    .begin(path, context.now, lasts, "Deleting", ArmEnd::Gone)
             }
         };
-        Ok(VendorAnswer {
+        Ok(VendorResponse {
             status: 202,
             headers: self.operation_headers(context, region, operation),
             body: None,

@@ -4,17 +4,17 @@
 //! Missing: dynamic public addresses, which a deallocation releases.
 
 use super::refusal::{AzureRefusal, AzureResult};
-use super::store::{ArmEnd, ArmObject};
+use super::store::{ArmEnd, FakeArmObject};
 use super::{FakeAzure, catalog};
 use crate::account::VendorContext;
 use crate::faults::{VendorFaultTarget, VendorFaultVerb};
-use crate::wire::VendorAnswer;
+use crate::wire::VendorResponse;
 use quorate_manifest::time::Span;
 
 /// How long each of these operations takes.
 const POWER: Span = Span::from_secs(20);
 
-fn is_sold_out(context: &mut VendorContext<'_>, machine: &ArmObject) -> bool {
+fn is_sold_out(context: &mut VendorContext<'_>, machine: &FakeArmObject) -> bool {
     let size = &machine.body["properties"]["hardwareProfile"]["vmSize"];
     let target = VendorFaultTarget {
         region: catalog::location(&machine.body["location"]).unwrap_or_default(),
@@ -34,7 +34,7 @@ impl FakeAzure {
         &mut self,
         context: &mut VendorContext<'_>,
         path: &str,
-    ) -> AzureResult<VendorAnswer> {
+    ) -> AzureResult<VendorResponse> {
         let (key, action) = path.rsplit_once('/').unwrap_or_default();
         let machine = self.store.objects.get_mut(key);
         let machine = machine.ok_or_else(|| AzureRefusal::missing(key))?;
@@ -59,8 +59,8 @@ impl FakeAzure {
         machine.power = Some(meanwhile);
         let region = catalog::location(&machine.body["location"]).unwrap_or_default();
         let lasts = context.slowed(POWER);
-        let operation = self.store.begin(key, context.now, lasts, ("Updating", end));
-        Ok(VendorAnswer {
+        let operation = self.store.begin(key, context.now, lasts, "Updating", end);
+        Ok(VendorResponse {
             status: 202,
             headers: self.operation_headers(context, region, operation),
             body: None,

@@ -1,6 +1,6 @@
 //! The error answers of Azure Resource Manager: `{"error": {"code", "message"}}`.
 
-use crate::wire::VendorAnswer;
+use crate::wire::VendorResponse;
 use serde_json::{Value, json};
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -61,9 +61,9 @@ impl AzureRefusal {
         Self::of(status, code.unwrap_or(usual), message)
     }
 
-    pub(super) fn answer(self) -> VendorAnswer {
+    pub(super) fn answer(self) -> VendorResponse {
         let error = json!({"code": self.code, "message": self.message});
-        let mut answer = VendorAnswer::new(self.status, json!({ "error": error }));
+        let mut answer = VendorResponse::new(self.status, json!({ "error": error }));
         let after = self.retry_after.map(|seconds| seconds.to_string());
         answer
             .headers

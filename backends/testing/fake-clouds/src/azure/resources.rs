@@ -2,11 +2,11 @@
 
 use super::refusal::{AzureRefusal, AzureResult};
 use super::store::{
-    ADDRESS, ArmKind, ArmObject, DISK, FIREWALL, INTERFACE, MACHINE, NETWORK, key, kind_named,
+    ADDRESS, ArmKind, DISK, FIREWALL, FakeArmObject, INTERFACE, MACHINE, NETWORK, key, kind_named,
 };
 use super::{FakeAzure, catalog};
 use crate::account::VendorContext;
-use crate::wire::{VendorAnswer, VendorRequest};
+use crate::wire::{VendorRequest, VendorResponse};
 use serde_json::{Value, json};
 
 /// What no tag's name may have.
@@ -54,7 +54,7 @@ impl FakeAzure {
         context: &VendorContext<'_>,
         kind: &str,
         below: &str,
-    ) -> AzureResult<VendorAnswer> {
+    ) -> AzureResult<VendorResponse> {
         let known = kind_named(kind).ok_or_else(|| AzureRefusal::missing(kind))?;
         if !below.is_empty() {
             self.open_group(below, false)?;
@@ -70,11 +70,11 @@ impl FakeAzure {
             (context.now, shown)
         });
         let all = self.account.listed(context, known.one, shown);
-        Ok(VendorAnswer::new(200, json!({ "value": all })))
+        Ok(VendorResponse::new(200, json!({ "value": all })))
     }
 
     /// An object with the fields that follow from others.
-    pub(super) fn show(&self, object: &ArmObject, with_state: bool) -> Value {
+    pub(super) fn show(&self, object: &FakeArmObject, with_state: bool) -> Value {
         let mut shown = object.body.clone();
         if object.kind == &MACHINE && with_state {
             shown["properties"]["instanceView"] = super::machines::instance_view(object);
@@ -98,7 +98,7 @@ impl FakeAzure {
         context: &mut VendorContext<'_>,
         kind: &'static ArmKind,
         path: &str,
-    ) -> AzureResult<VendorAnswer> {
+    ) -> AzureResult<VendorResponse> {
         let method = context.request.method.as_str();
         self.open_group(path, method != "GET")?;
         let there = self.store.objects.get(path);
@@ -114,21 +114,21 @@ impl FakeAzure {
         match method {
             "GET" => {
                 let with_state = context.request.parameter("$expand") == Some("instanceView");
-                Ok(VendorAnswer::new(200, self.show(object, with_state)))
+                Ok(VendorResponse::new(200, self.show(object, with_state)))
             }
             "PATCH" => {
                 let body = read(context.request)?;
                 let object = self.store.objects.get_mut(path).expect("it was found");
                 object.body["tags"] = body["tags"].clone();
-                Ok(VendorAnswer::new(200, object.body.clone()))
+                Ok(VendorResponse::new(200, object.body.clone()))
             }
             "DELETE" if kind == &MACHINE => self.delete_machine(context, path),
             "DELETE" => {
                 self.check_unused(object)?;
                 self.store.remove(path);
-                Ok(VendorAnswer {
+                Ok(VendorResponse {
                     status: 200,
-                    ..VendorAnswer::nothing()
+                    ..VendorResponse::nothing()
                 })
             }
             _ => Err(AzureRefusal::missing(path)),
@@ -140,7 +140,7 @@ impl FakeAzure {
         context: &mut VendorContext<'_>,
         kind: &'static ArmKind,
         path: &str,
-    ) -> AzureResult<VendorAnswer> {
+    ) -> AzureResult<VendorResponse> {
         let mut body = read(context.request)?;
         let location = catalog::location(&body["location"]);
         let location = location.ok_or_else(|| AzureRefusal::invalid("location"))?;
@@ -181,11 +181,11 @@ impl FakeAzure {
             self.link_address(path);
         }
         let shown = self.show(&self.store.objects[path], false);
-        Ok(VendorAnswer::new(status, shown))
+        Ok(VendorResponse::new(status, shown))
     }
 
     /// Refuses the deletion of what others use.
-    fn check_unused(&self, object: &ArmObject) -> AzureResult<()> {
+    fn check_unused(&self, object: &FakeArmObject) -> AzureResult<()> {
         let properties = &object.body["properties"];
         let refused = |code: &str| Err(in_use(code));
         let of = object.kind;

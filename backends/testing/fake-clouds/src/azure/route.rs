@@ -4,11 +4,11 @@ use super::refusal::{AzureRefusal, AzureResult};
 use super::store::{ArmEnd, ArmOperation, kind_named};
 use super::{FakeAzure, SUBSCRIPTION};
 use crate::account::VendorContext;
-use crate::wire::VendorAnswer;
+use crate::wire::VendorResponse;
 use serde_json::json;
 
 impl FakeAzure {
-    pub(super) fn route(&mut self, context: &mut VendorContext<'_>) -> AzureResult<VendorAnswer> {
+    pub(super) fn route(&mut self, context: &mut VendorContext<'_>) -> AzureResult<VendorResponse> {
         let request = context.request;
         if request.parameter("api-version").is_none() {
             let message = "The api-version query parameter (?api-version=) is required.";
@@ -83,7 +83,7 @@ impl FakeAzure {
         context: &VendorContext<'_>,
         rest: &[&str],
         path: &str,
-    ) -> AzureResult<VendorAnswer> {
+    ) -> AzureResult<VendorResponse> {
         match rest {
             ["skus"] => Ok(self.list_skus(context)),
             ["locations", region, "publishers", image @ ..] => self.get_images(region, image),
@@ -101,14 +101,14 @@ impl FakeAzure {
     }
 
     /// What a `location` header leads to: 202 until the work has ended.
-    fn get_result(&self, id: &str) -> AzureResult<VendorAnswer> {
-        Ok(VendorAnswer {
+    fn get_result(&self, id: &str) -> AzureResult<VendorResponse> {
+        Ok(VendorResponse {
             status: if self.operation(id)?.over { 200 } else { 202 },
-            ..VendorAnswer::nothing()
+            ..VendorResponse::nothing()
         })
     }
 
-    fn get_operation(&self, id: &str) -> AzureResult<VendorAnswer> {
+    fn get_operation(&self, id: &str) -> AzureResult<VendorResponse> {
         let operation = self.operation(id)?;
         let failed = |code: &str, message: &str| json!({"name": id, "status": "Failed", "error": {"code": code, "message": message}});
         let body = match (operation.over, operation.end) {
@@ -117,6 +117,6 @@ impl FakeAzure {
             (true, ArmEnd::Unallocated) => failed("AllocationFailed", "Allocation failed."),
             (true, _) => json!({"name": id, "status": "Succeeded"}),
         };
-        Ok(VendorAnswer::new(200, body))
+        Ok(VendorResponse::new(200, body))
     }
 }

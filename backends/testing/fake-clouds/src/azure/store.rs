@@ -56,7 +56,7 @@ pub(super) enum ArmEnd {
     Gone,
 }
 
-pub(super) struct ArmObject {
+pub(super) struct FakeArmObject {
     /// In the order of their creation.
     pub(super) serial: u64,
     pub(super) kind: &'static ArmKind,
@@ -81,7 +81,7 @@ pub(super) struct ArmOperation {
 #[derive(Default)]
 pub(super) struct ArmStore {
     serials: u64,
-    pub(super) objects: BTreeMap<String, ArmObject>,
+    pub(super) objects: BTreeMap<String, FakeArmObject>,
     pub(super) operations: BTreeMap<u64, ArmOperation>,
 }
 
@@ -100,7 +100,7 @@ impl ArmStore {
     pub(super) fn add(&mut self, kind: &'static ArmKind, body: Value) -> String {
         let key = key(&body["id"]);
         let serial = self.next_serial();
-        let object = ArmObject {
+        let object = FakeArmObject {
             serial,
             kind,
             body,
@@ -113,14 +113,14 @@ impl ArmStore {
         key
     }
 
-    pub(super) fn all(&self, kind: &ArmKind) -> impl Iterator<Item = &ArmObject> {
+    pub(super) fn all(&self, kind: &ArmKind) -> impl Iterator<Item = &FakeArmObject> {
         self.objects
             .values()
             .filter(move |object| object.kind == kind)
     }
 
     /// The object to which an id refers.
-    pub(super) fn find(&self, id: &Value) -> Option<&ArmObject> {
+    pub(super) fn find(&self, id: &Value) -> Option<&FakeArmObject> {
         self.objects.get(&key(id))
     }
 
@@ -130,7 +130,8 @@ impl ArmStore {
         key: &str,
         now: Time,
         lasts: Span,
-        (state, end): (&str, ArmEnd),
+        state: &str,
+        end: ArmEnd,
     ) -> u64 {
         let id = self.next_serial();
         let operation = ArmOperation {
@@ -223,7 +224,7 @@ impl ArmStore {
         all.into_iter().map(|object| self.thing(object)).collect()
     }
 
-    fn thing(&self, object: &ArmObject) -> FakeCloudObject {
+    fn thing(&self, object: &FakeArmObject) -> FakeCloudObject {
         let text = |value: &Value| value.as_str().unwrap_or_default().to_owned();
         let tags = object.body["tags"].as_object().into_iter().flatten();
         FakeCloudObject {
@@ -259,7 +260,8 @@ impl ArmStore {
             Some(SimulatedMachine::behind_nat(
                 self.thing(machine),
                 public.unwrap_or(&Value::Null),
-                (subnet.as_str(), &found["properties"]["addressPrefix"]),
+                subnet.as_str(),
+                &found["properties"]["addressPrefix"],
                 disks.filter_map(|it| it["diskSizeGB"].as_u64()).collect(),
             ))
         });
@@ -267,13 +269,13 @@ impl ArmStore {
     }
 
     /// The private address of a machine.
-    fn private(&self, machine: &ArmObject) -> Option<Ipv4Addr> {
+    fn private(&self, machine: &FakeArmObject) -> Option<Ipv4Addr> {
         let address = &self.configuration(machine)?["privateIPAddress"];
         address.as_str()?.parse().ok()
     }
 
     /// How a machine's interface is connected.
-    fn configuration(&self, machine: &ArmObject) -> Option<&Value> {
+    fn configuration(&self, machine: &FakeArmObject) -> Option<&Value> {
         let interfaces = &machine.body["properties"]["networkProfile"]["networkInterfaces"];
         let interface = self.find(&interfaces[0]["id"])?;
         Some(&interface.body["properties"]["ipConfigurations"][0]["properties"])

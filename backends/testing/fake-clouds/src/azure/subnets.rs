@@ -2,11 +2,11 @@
 
 use super::FakeAzure;
 use super::network::check_network;
-use super::objects::{in_use, last_part, read};
 use super::refusal::{AzureRefusal, AzureResult};
+use super::resources::{in_use, last_part, read};
 use super::store::key;
 use crate::account::VendorContext;
-use crate::wire::VendorAnswer;
+use crate::wire::VendorResponse;
 use serde_json::{Value, json};
 
 /// The path of the network in that of its subnets, or of one of them.
@@ -28,10 +28,10 @@ impl FakeAzure {
         })
     }
 
-    pub(super) fn list_subnets(&self, path: &str) -> AzureResult<VendorAnswer> {
+    pub(super) fn list_subnets(&self, path: &str) -> AzureResult<VendorResponse> {
         self.open_group(path, false)?;
         let body = json!({"value": self.subnets(path)?});
-        Ok(VendorAnswer::new(200, body))
+        Ok(VendorResponse::new(200, body))
     }
 
     /// Shows a subnet, deletes it, or adds it to its network.
@@ -39,7 +39,7 @@ impl FakeAzure {
         &mut self,
         context: &VendorContext<'_>,
         path: &str,
-    ) -> AzureResult<VendorAnswer> {
+    ) -> AzureResult<VendorResponse> {
         let method = context.request.method.as_str();
         self.open_group(path, method != "GET")?;
         let mut subnets = self.subnets(path)?.into_iter();
@@ -49,7 +49,7 @@ impl FakeAzure {
         let shown = subnets.find(|subnet| key(&subnet["id"]) == path);
         let shown = shown.ok_or_else(|| AzureRefusal::missing(path))?;
         match method {
-            "GET" => return Ok(VendorAnswer::new(200, shown)),
+            "GET" => return Ok(VendorResponse::new(200, shown)),
             "DELETE" => {}
             _ => return Err(AzureRefusal::missing(path)),
         }
@@ -62,14 +62,18 @@ impl FakeAzure {
         if let Some(subnets) = network.body["properties"]["subnets"].as_array_mut() {
             subnets.retain(|subnet| key(&subnet["id"]) != path);
         }
-        Ok(VendorAnswer {
+        Ok(VendorResponse {
             status: 200,
-            ..VendorAnswer::nothing()
+            ..VendorResponse::nothing()
         })
     }
 
     /// Adds a subnet to a network, or changes it.
-    fn put_subnet(&mut self, context: &VendorContext<'_>, path: &str) -> AzureResult<VendorAnswer> {
+    fn put_subnet(
+        &mut self,
+        context: &VendorContext<'_>,
+        path: &str,
+    ) -> AzureResult<VendorResponse> {
         let subnet = read(context.request)?;
         let name = last_part(&context.request.path);
         let object = self.store.objects.get_mut(network_of(path));
@@ -83,6 +87,6 @@ impl FakeAzure {
         check_network(&mut body)?;
         let shown = body["properties"]["subnets"][subnets.len() - 1].clone();
         object.body = body;
-        Ok(VendorAnswer::new(201, shown))
+        Ok(VendorResponse::new(201, shown))
     }
 }

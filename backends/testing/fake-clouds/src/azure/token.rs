@@ -1,6 +1,6 @@
 //! Microsoft's token service: a service principal's secret becomes a token, here the same text.
 
-use crate::wire::{VendorAnswer, VendorRequest};
+use crate::wire::{VendorRequest, VendorResponse};
 use axum::extract::Query;
 use axum::http::Uri;
 use serde_json::json;
@@ -28,13 +28,13 @@ pub(super) fn wanted(request: &VendorRequest) -> Option<String> {
     })
 }
 
-pub(super) fn issued(secret: &str) -> VendorAnswer {
+pub(super) fn issued(secret: &str) -> VendorResponse {
     let body = json!({"token_type": "Bearer", "expires_in": 3_599, "access_token": secret});
-    VendorAnswer::new(200, body)
+    VendorResponse::new(200, body)
 }
 
-pub(super) fn refused() -> VendorAnswer {
+pub(super) fn refused() -> VendorResponse {
     let message = "AADSTS7000215: Invalid client secret provided.";
     let body = json!({"error": "invalid_client", "error_description": message});
-    VendorAnswer::new(401, body)
+    VendorResponse::new(401, body)
 }

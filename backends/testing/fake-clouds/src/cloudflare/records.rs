@@ -1,8 +1,8 @@
 //! The records of a zone: single requests, and batches that are carried out as a whole or not at all.
 
-use super::answers::{CloudflareRefusal, CloudflareResult, listed, success};
+use super::responses::{CloudflareRefusal, CloudflareResult, listed, success};
 use super::{DnsZone, FakeCloudflare, id_of, id_text};
-use crate::wire::{VendorAnswer, VendorRequest};
+use crate::wire::{VendorRequest, VendorResponse};
 use quorate_manifest::time::Time;
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
@@ -169,7 +169,7 @@ impl FakeCloudflare {
         request: &VendorRequest,
         zone_id: u64,
         rest: &[&str],
-    ) -> CloudflareResult<VendorAnswer> {
+    ) -> CloudflareResult<VendorResponse> {
         let zone = &self.zones[&zone_id];
         if let ("GET", []) = (request.method.as_str(), rest) {
             return listed(request, RECORDS_PER_PAGE, zone.matching(request));

@@ -1,6 +1,6 @@
 //! Cloudflare's answers: every body says whether it is a success, and lists have pages.
 
-use crate::wire::{VendorAnswer, VendorRequest};
+use crate::wire::{VendorRequest, VendorResponse};
 use serde_json::{Value, json};
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -29,16 +29,16 @@ impl CloudflareRefusal {
         )
     }
 
-    pub(super) fn answer(self) -> VendorAnswer {
+    pub(super) fn answer(self) -> VendorResponse {
         let errors = json!([{"code": self.code, "message": self.message}]);
         let body = json!({"success": false, "errors": errors, "messages": [], "result": null});
-        VendorAnswer::new(self.status, body)
+        VendorResponse::new(self.status, body)
     }
 }
 
-pub(super) fn success(result: &Value) -> VendorAnswer {
+pub(super) fn success(result: &Value) -> VendorResponse {
     let body = json!({"success": true, "errors": [], "messages": [], "result": result});
-    VendorAnswer::new(200, body)
+    VendorResponse::new(200, body)
 }
 
 /// One page of a list. `per_page`: the default size of a page.
@@ -46,7 +46,7 @@ pub(super) fn listed(
     request: &VendorRequest,
     per_page: usize,
     all: Vec<Value>,
-) -> CloudflareResult<VendorAnswer> {
+) -> CloudflareResult<VendorResponse> {
     let number = |name: &str, default: usize| {
         let given = request.parameter(name).map(str::parse);
         match given.unwrap_or(Ok(default)) {

@@ -2,37 +2,15 @@
 
 use super::catalog::show_region;
 use super::refusal::{DigitalOceanFields, DigitalOceanRefusal, DigitalOceanResult};
-use super::store::DropletStatus;
+use super::store::{DropletAction, DropletActionEnd, DropletStatus};
 use super::{FakeDigitalOcean, listing};
 use crate::account::VendorContext;
-use crate::wire::VendorAnswer;
+use crate::wire::VendorResponse;
 use quorate_manifest::time::{Span, Time};
 use serde_json::{Value, json};
 
 /// How long it takes to switch a droplet on or off.
 const POWER: Span = Span::from_secs(3);
-
-/// What happens to a droplet at the end of an action.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum DropletActionEnd {
-    /// It gets this status.
-    Is(DropletStatus),
-    /// It is deleted.
-    Gone,
-    /// Nothing: the action failed.
-    Failed,
-}
-
-pub(super) struct DropletAction {
-    id: u64,
-    kind: &'static str,
-    droplet: u64,
-    region: &'static str,
-    begun: Time,
-    ends: Time,
-    end: DropletActionEnd,
-    over: bool,
-}
 
 impl FakeDigitalOcean {
     /// Starts an action and returns its id.
@@ -116,10 +94,10 @@ impl FakeDigitalOcean {
         })
     }
 
-    pub(super) fn get_action(&self, id: &str) -> DigitalOceanResult<VendorAnswer> {
+    pub(super) fn get_action(&self, id: &str) -> DigitalOceanResult<VendorResponse> {
         let found = id.parse().ok().and_then(|id| self.store.actions.get(&id));
         let action = found.ok_or_else(DigitalOceanRefusal::not_found)?;
-        Ok(VendorAnswer::new(
+        Ok(VendorResponse::new(
             200,
             json!({"action": self.show_action(action)}),
         ))
@@ -130,7 +108,7 @@ impl FakeDigitalOcean {
         &self,
         context: &VendorContext<'_>,
         droplet: Option<u64>,
-    ) -> DigitalOceanResult<VendorAnswer> {
+    ) -> DigitalOceanResult<VendorResponse> {
         let all = self.store.actions.values().rev();
         let of = all.filter(|action| droplet.is_none_or(|id| id == action.droplet));
         let shown = of.map(|action| self.show_action(action)).collect();
@@ -141,7 +119,7 @@ impl FakeDigitalOcean {
         &mut self,
         context: &mut VendorContext<'_>,
         droplet: u64,
-    ) -> DigitalOceanResult<VendorAnswer> {
+    ) -> DigitalOceanResult<VendorResponse> {
         let fields = DigitalOceanFields::read(&context.request.body)?;
         let (kind, to) = match fields.text("type")? {
             "power_on" => ("power_on", DropletStatus::Active),
@@ -171,7 +149,7 @@ impl FakeDigitalOcean {
         let lasts = Span((POWER.0 as f64 * slow) as u64);
         let id = self.begin(context.now, kind, droplet, lasts, DropletActionEnd::Is(to));
         let action = &self.store.actions[&id];
-        Ok(VendorAnswer::new(
+        Ok(VendorResponse::new(
             201,
             json!({"action": self.show_action(action)}),
         ))

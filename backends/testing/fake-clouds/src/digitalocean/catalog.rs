@@ -6,7 +6,7 @@
 use super::refusal::{DigitalOceanRefusal, DigitalOceanResult};
 use super::{FakeDigitalOcean, listing};
 use crate::account::VendorContext;
-use crate::wire::VendorAnswer;
+use crate::wire::VendorResponse;
 use serde_json::{Value, json};
 
 /// Slugs and names.
@@ -149,7 +149,7 @@ impl FakeDigitalOcean {
         &self,
         context: &VendorContext<'_>,
         plural: &str,
-    ) -> DigitalOceanResult<VendorAnswer> {
+    ) -> DigitalOceanResult<VendorResponse> {
         let (faults, now) = (&context.faults, context.now);
         let all: Vec<Value> = match plural {
             "regions" => REGIONS.iter().map(|(slug, _)| show_region(slug)).collect(),
@@ -162,8 +162,8 @@ impl FakeDigitalOcean {
         listing::answer(context.request, plural, all)
     }
 
-    pub(super) fn get_image(&self, named: &str) -> DigitalOceanResult<VendorAnswer> {
+    pub(super) fn get_image(&self, named: &str) -> DigitalOceanResult<VendorResponse> {
         let found = image_of(&json!(named)).ok_or_else(DigitalOceanRefusal::not_found)?;
-        Ok(VendorAnswer::new(200, json!({"image": found.shown()})))
+        Ok(VendorResponse::new(200, json!({"image": found.shown()})))
     }
 }

@@ -1,13 +1,12 @@
 //! The creation of a droplet: the request, possible refusals, and the start.
 
 use super::FakeDigitalOcean;
-use super::actions::DropletActionEnd;
 use super::catalog::{DropletImage, DropletSize, image_of, region, size_of};
 use super::refusal::{DigitalOceanFields, DigitalOceanRefusal, DigitalOceanResult};
-use super::store::{Droplet, DropletStatus, of_uuid};
+use super::store::{Droplet, DropletActionEnd, DropletStatus, of_uuid};
 use crate::account::{MachineShortage, VendorContext};
 use crate::faults::VendorFaultTarget;
-use crate::wire::VendorAnswer;
+use crate::wire::VendorResponse;
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
 use std::net::Ipv4Addr;
@@ -39,7 +38,7 @@ impl FakeDigitalOcean {
     pub(super) fn create_droplet(
         &mut self,
         context: &mut VendorContext<'_>,
-    ) -> DigitalOceanResult<VendorAnswer> {
+    ) -> DigitalOceanResult<VendorResponse> {
         let fields = DigitalOceanFields::read(&context.request.body)?;
         let order = self.order(&fields)?;
         self.check_availability(context, &order)?;
@@ -70,7 +69,7 @@ impl FakeDigitalOcean {
             "droplet": self.show_droplet(&self.store.droplets[&id]),
             "links": {"actions": [{"id": action, "rel": "create", "href": href}]},
         });
-        Ok(VendorAnswer::new(202, body))
+        Ok(VendorResponse::new(202, body))
     }
 
     fn order(&self, fields: &DigitalOceanFields) -> DigitalOceanResult<DropletOrder> {

@@ -1,12 +1,11 @@
 //! Droplets after their creation.
 
-use super::actions::DropletActionEnd;
 use super::catalog::show_region;
 use super::refusal::{DigitalOceanRefusal, DigitalOceanResult};
-use super::store::{Droplet, DropletStatus, uuid};
+use super::store::{Droplet, DropletActionEnd, DropletStatus, uuid};
 use super::{FakeDigitalOcean, listing};
 use crate::account::VendorContext;
-use crate::wire::VendorAnswer;
+use crate::wire::VendorResponse;
 use quorate_manifest::time::{Span, Time};
 use serde_json::{Value, json};
 
@@ -15,7 +14,7 @@ impl FakeDigitalOcean {
     pub(super) fn list_droplets(
         &self,
         context: &VendorContext<'_>,
-    ) -> DigitalOceanResult<VendorAnswer> {
+    ) -> DigitalOceanResult<VendorResponse> {
         let (name, tag) = (
             context.request.parameter("name"),
             context.request.parameter("tag_name"),
@@ -47,16 +46,16 @@ impl FakeDigitalOcean {
         found.ok_or_else(DigitalOceanRefusal::not_found)
     }
 
-    pub(super) fn get_droplet(&self, id: &str) -> DigitalOceanResult<VendorAnswer> {
+    pub(super) fn get_droplet(&self, id: &str) -> DigitalOceanResult<VendorResponse> {
         let shown = self.show_droplet(self.droplet(id)?);
-        Ok(VendorAnswer::new(200, json!({ "droplet": shown })))
+        Ok(VendorResponse::new(200, json!({ "droplet": shown })))
     }
 
     pub(super) fn delete_droplet(
         &mut self,
         context: &mut VendorContext<'_>,
         id: &str,
-    ) -> DigitalOceanResult<VendorAnswer> {
+    ) -> DigitalOceanResult<VendorResponse> {
         let droplet = self.droplet(id)?;
         let (id, name) = (droplet.id, droplet.name.clone());
         self.unlocked(id)?;
@@ -70,7 +69,7 @@ impl FakeDigitalOcean {
             Span(lasts as u64),
             DropletActionEnd::Gone,
         );
-        Ok(VendorAnswer::nothing())
+        Ok(VendorResponse::nothing())
     }
 
     /// Removes a droplet at the end of its deletion. Its tags stay in the account.

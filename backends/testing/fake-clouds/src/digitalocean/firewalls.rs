@@ -5,7 +5,7 @@ use super::store::{DigitalOceanFirewall, of_uuid, uuid};
 use super::{FakeDigitalOcean, listing};
 use crate::account::VendorContext;
 use crate::fields::is_port_range;
-use crate::wire::VendorAnswer;
+use crate::wire::VendorResponse;
 use ipnet::IpNet;
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
@@ -34,22 +34,22 @@ impl FakeDigitalOcean {
     pub(super) fn list_firewalls(
         &self,
         context: &VendorContext<'_>,
-    ) -> DigitalOceanResult<VendorAnswer> {
+    ) -> DigitalOceanResult<VendorResponse> {
         let all = self.store.firewalls.values();
         let all = all.map(|it| (it.listed, self.show_firewall(it)));
         let all = self.account.listed(context, "firewalls", all);
         listing::answer(context.request, "firewalls", all)
     }
 
-    pub(super) fn get_firewall(&self, id: &str) -> DigitalOceanResult<VendorAnswer> {
+    pub(super) fn get_firewall(&self, id: &str) -> DigitalOceanResult<VendorResponse> {
         let shown = self.show_firewall(self.firewall(id)?);
-        Ok(VendorAnswer::new(200, json!({ "firewall": shown })))
+        Ok(VendorResponse::new(200, json!({ "firewall": shown })))
     }
 
     pub(super) fn create_firewall(
         &mut self,
         context: &mut VendorContext<'_>,
-    ) -> DigitalOceanResult<VendorAnswer> {
+    ) -> DigitalOceanResult<VendorResponse> {
         let wanted = self.wanted_firewall(context, None)?;
         self.account.count("firewall", &wanted.name);
         let lag = self
@@ -67,14 +67,14 @@ impl FakeDigitalOcean {
         };
         let shown = self.show_firewall(&firewall);
         self.store.firewalls.insert(firewall.id, firewall);
-        Ok(VendorAnswer::new(202, json!({ "firewall": shown })))
+        Ok(VendorResponse::new(202, json!({ "firewall": shown })))
     }
 
     pub(super) fn update_firewall(
         &mut self,
         context: &VendorContext<'_>,
         id: &str,
-    ) -> DigitalOceanResult<VendorAnswer> {
+    ) -> DigitalOceanResult<VendorResponse> {
         let own = self.firewall(id)?.id;
         let wanted = self.wanted_firewall(context, Some(own))?;
         let firewall = self.store.firewalls.get_mut(&own).expect("it was found");
@@ -88,14 +88,14 @@ impl FakeDigitalOcean {
         &mut self,
         context: &mut VendorContext<'_>,
         id: &str,
-    ) -> DigitalOceanResult<VendorAnswer> {
+    ) -> DigitalOceanResult<VendorResponse> {
         let firewall = self.firewall(id)?;
         let (id, name) = (firewall.id, firewall.name.clone());
         let shown = self.show_firewall(firewall);
         self.store.firewalls.remove(&id);
-        let of = ("firewall", "firewalls");
-        self.account.keep_listed(context, of, &name, shown);
-        Ok(VendorAnswer::nothing())
+        self.account
+            .keep_listed(context, "firewall", "firewalls", &name, shown);
+        Ok(VendorResponse::nothing())
     }
 
     fn wanted_firewall(

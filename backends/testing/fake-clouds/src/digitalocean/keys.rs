@@ -5,7 +5,7 @@ use super::store::DigitalOceanKey;
 use super::{FakeDigitalOcean, listing};
 use crate::account::VendorContext;
 use crate::key_fingerprint::fingerprint;
-use crate::wire::VendorAnswer;
+use crate::wire::VendorResponse;
 use serde_json::{Value, json};
 
 impl FakeDigitalOcean {
@@ -19,22 +19,22 @@ impl FakeDigitalOcean {
     pub(super) fn list_keys(
         &self,
         context: &VendorContext<'_>,
-    ) -> DigitalOceanResult<VendorAnswer> {
+    ) -> DigitalOceanResult<VendorResponse> {
         let all = self.store.keys.values();
         let all = all.map(|it| (it.listed, show(it)));
         let all = self.account.listed(context, "ssh_keys", all);
         listing::answer(context.request, "ssh_keys", all)
     }
 
-    pub(super) fn get_key(&self, named: &str) -> DigitalOceanResult<VendorAnswer> {
+    pub(super) fn get_key(&self, named: &str) -> DigitalOceanResult<VendorResponse> {
         let shown = show(self.key(named)?);
-        Ok(VendorAnswer::new(200, json!({ "ssh_key": shown })))
+        Ok(VendorResponse::new(200, json!({ "ssh_key": shown })))
     }
 
     pub(super) fn create_key(
         &mut self,
         context: &mut VendorContext<'_>,
-    ) -> DigitalOceanResult<VendorAnswer> {
+    ) -> DigitalOceanResult<VendorResponse> {
         let fields = DigitalOceanFields::read(&context.request.body)?;
         let name = fields.text("name")?.to_owned();
         let line = fields.text("public_key")?.trim().to_owned();
@@ -57,14 +57,14 @@ impl FakeDigitalOcean {
         };
         let shown = show(&key);
         self.store.keys.insert(key.id, key);
-        Ok(VendorAnswer::new(201, json!({ "ssh_key": shown })))
+        Ok(VendorResponse::new(201, json!({ "ssh_key": shown })))
     }
 
     pub(super) fn update_key(
         &mut self,
         context: &VendorContext<'_>,
         named: &str,
-    ) -> DigitalOceanResult<VendorAnswer> {
+    ) -> DigitalOceanResult<VendorResponse> {
         let fields = DigitalOceanFields::read(&context.request.body)?;
         let name = fields.text("name")?.to_owned();
         let id = self.key(named)?.id;
@@ -76,13 +76,13 @@ impl FakeDigitalOcean {
         &mut self,
         context: &mut VendorContext<'_>,
         named: &str,
-    ) -> DigitalOceanResult<VendorAnswer> {
+    ) -> DigitalOceanResult<VendorResponse> {
         let key = self.key(named)?;
         let (id, name, shown) = (key.id, key.name.clone(), show(key));
         self.store.keys.remove(&id);
-        let of = ("ssh_key", "ssh_keys");
-        self.account.keep_listed(context, of, &name, shown);
-        Ok(VendorAnswer::nothing())
+        self.account
+            .keep_listed(context, "ssh_key", "ssh_keys", &name, shown);
+        Ok(VendorResponse::nothing())
     }
 }
 

@@ -1,7 +1,7 @@
 //! Lists with pages, each of which links to the others.
 
 use super::refusal::{DigitalOceanRefusal, DigitalOceanResult};
-use crate::wire::{VendorAnswer, VendorRequest};
+use crate::wire::{VendorRequest, VendorResponse};
 use serde_json::{Map, Value, json};
 
 /// Default and maximum page size.
@@ -12,7 +12,7 @@ pub(super) fn answer(
     request: &VendorRequest,
     key: &str,
     all: Vec<Value>,
-) -> DigitalOceanResult<VendorAnswer> {
+) -> DigitalOceanResult<VendorResponse> {
     let number = |name: &str, default: usize, most: usize| match request.parameter(name) {
         None => Ok(default),
         Some(text) => match text.parse() {
@@ -46,7 +46,7 @@ pub(super) fn answer(
     let skipped = (page - 1).saturating_mul(per_page);
     let shown: Vec<Value> = all.into_iter().skip(skipped).take(per_page).collect();
     let body = json!({key: shown, "links": links, "meta": {"total": total}});
-    Ok(VendorAnswer::new(200, body))
+    Ok(VendorResponse::new(200, body))
 }
 
 /// The link to another page. It has the vendor's own host, because clients only read its query.

@@ -1,7 +1,7 @@
 //! DigitalOcean's error answers: `{"id", "message"}`. The id says no more than the status.
 
 use crate::fields::RequestFieldError;
-use crate::wire::VendorAnswer;
+use crate::wire::VendorResponse;
 use serde_json::json;
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -52,9 +52,9 @@ impl DigitalOceanRefusal {
         Self { id, ..refusal }
     }
 
-    pub(super) fn answer(self) -> VendorAnswer {
+    pub(super) fn answer(self) -> VendorResponse {
         let body = json!({"id": self.id, "message": self.message});
-        VendorAnswer::new(self.status, body)
+        VendorResponse::new(self.status, body)
     }
 }
 

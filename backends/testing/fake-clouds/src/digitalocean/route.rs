@@ -3,13 +3,13 @@
 use super::FakeDigitalOcean;
 use super::refusal::{DigitalOceanRefusal, DigitalOceanResult};
 use crate::account::VendorContext;
-use crate::wire::VendorAnswer;
+use crate::wire::VendorResponse;
 
 impl FakeDigitalOcean {
     pub(super) fn route(
         &mut self,
         context: &mut VendorContext<'_>,
-    ) -> DigitalOceanResult<VendorAnswer> {
+    ) -> DigitalOceanResult<VendorResponse> {
         let request = context.request;
         let parts: Vec<&str> = request.path.split('/').skip(1).collect();
         match (request.method.as_str(), parts.as_slice()) {
@@ -32,7 +32,7 @@ impl FakeDigitalOcean {
                     "email": "shop@example.com", "uuid": "0", "email_verified": true,
                     "status": "active", "status_message": "", "team": {"uuid": "5ca1ab1e", "name": "Shop"},
                 });
-                Ok(VendorAnswer::new(
+                Ok(VendorResponse::new(
                     200,
                     serde_json::json!({ "account": account }),
                 ))
@@ -57,7 +57,7 @@ impl FakeDigitalOcean {
         context: &mut VendorContext<'_>,
         method: &str,
         rest: &[&str],
-    ) -> DigitalOceanResult<VendorAnswer> {
+    ) -> DigitalOceanResult<VendorResponse> {
         match (method, rest) {
             ("GET", []) => self.list_droplets(context),
             ("POST", []) => self.create_droplet(context),
@@ -80,7 +80,7 @@ impl FakeDigitalOcean {
         context: &mut VendorContext<'_>,
         method: &str,
         rest: &[&str],
-    ) -> DigitalOceanResult<VendorAnswer> {
+    ) -> DigitalOceanResult<VendorResponse> {
         match (method, rest) {
             ("GET", []) => self.list_vpcs(context),
             ("POST", []) => self.create_vpc(context),

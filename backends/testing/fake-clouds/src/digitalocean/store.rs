@@ -1,6 +1,5 @@
 //! All objects of an account.
 
-use super::actions::DropletAction;
 use super::catalog::{DropletImage, DropletSize};
 use crate::FakeCloudObject;
 use crate::machines::{PrivateAddress, SimulatedMachine};
@@ -9,6 +8,28 @@ use quorate_manifest::time::Time;
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::Ipv4Addr;
+
+/// What happens to a droplet at the end of an action.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum DropletActionEnd {
+    /// It gets this status.
+    Is(DropletStatus),
+    /// It is deleted.
+    Gone,
+    /// Nothing: the action failed.
+    Failed,
+}
+
+pub(super) struct DropletAction {
+    pub(super) id: u64,
+    pub(super) kind: &'static str,
+    pub(super) droplet: u64,
+    pub(super) region: &'static str,
+    pub(super) begun: Time,
+    pub(super) ends: Time,
+    pub(super) end: DropletActionEnd,
+    pub(super) over: bool,
+}
 
 /// The vendor's states of a droplet.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

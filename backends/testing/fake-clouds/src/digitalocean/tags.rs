@@ -4,7 +4,7 @@
 use super::refusal::{DigitalOceanFields, DigitalOceanRefusal, DigitalOceanResult};
 use super::{FakeDigitalOcean, listing};
 use crate::account::VendorContext;
-use crate::wire::VendorAnswer;
+use crate::wire::VendorResponse;
 use serde_json::{Value, json};
 
 /// Letters, digits, colons, dashes and underscores, 255 at most.
@@ -35,20 +35,20 @@ impl FakeDigitalOcean {
     pub(super) fn list_tags(
         &self,
         context: &VendorContext<'_>,
-    ) -> DigitalOceanResult<VendorAnswer> {
+    ) -> DigitalOceanResult<VendorResponse> {
         let all = self.store.tags.keys().map(|name| self.show_tag(name));
         listing::answer(context.request, "tags", all.collect())
     }
 
-    pub(super) fn get_tag(&self, name: &str) -> DigitalOceanResult<VendorAnswer> {
+    pub(super) fn get_tag(&self, name: &str) -> DigitalOceanResult<VendorResponse> {
         let shown = self.show_tag(&self.known_tag(name)?);
-        Ok(VendorAnswer::new(200, json!({ "tag": shown })))
+        Ok(VendorResponse::new(200, json!({ "tag": shown })))
     }
 
     pub(super) fn create_tag(
         &mut self,
         context: &VendorContext<'_>,
-    ) -> DigitalOceanResult<VendorAnswer> {
+    ) -> DigitalOceanResult<VendorResponse> {
         let fields = DigitalOceanFields::read(&context.request.body)?;
         let name = fields.text("name")?.to_owned();
         if !is_tag(&name) {
@@ -58,10 +58,13 @@ impl FakeDigitalOcean {
             );
         }
         let name = self.tag(&name);
-        Ok(VendorAnswer::new(201, json!({"tag": self.show_tag(&name)})))
+        Ok(VendorResponse::new(
+            201,
+            json!({"tag": self.show_tag(&name)}),
+        ))
     }
 
-    pub(super) fn delete_tag(&mut self, name: &str) -> DigitalOceanResult<VendorAnswer> {
+    pub(super) fn delete_tag(&mut self, name: &str) -> DigitalOceanResult<VendorResponse> {
         let name = self.known_tag(name)?;
         self.store.tags.remove(&name);
         for droplet in self.store.droplets.values_mut() {
@@ -70,7 +73,7 @@ impl FakeDigitalOcean {
         for firewall in self.store.firewalls.values_mut() {
             firewall.tags.remove(&name);
         }
-        Ok(VendorAnswer::nothing())
+        Ok(VendorResponse::nothing())
     }
 
     /// Adds a tag to droplets, or removes it.
@@ -79,7 +82,7 @@ impl FakeDigitalOcean {
         context: &VendorContext<'_>,
         name: &str,
         on: bool,
-    ) -> DigitalOceanResult<VendorAnswer> {
+    ) -> DigitalOceanResult<VendorResponse> {
         let name = self.known_tag(name)?;
         let fields = DigitalOceanFields::read(&context.request.body)?;
         fields.given_list("resources")?;
@@ -94,7 +97,7 @@ impl FakeDigitalOcean {
                 false => droplet.tags.remove(&name),
             };
         }
-        Ok(VendorAnswer::nothing())
+        Ok(VendorResponse::nothing())
     }
 
     fn show_tag(&self, name: &str) -> Value {

@@ -6,7 +6,7 @@ use super::refusal::{DigitalOceanFields, DigitalOceanRefusal, DigitalOceanResult
 use super::store::{Vpc, of_uuid, uuid};
 use super::{FakeDigitalOcean, listing};
 use crate::account::VendorContext;
-use crate::wire::VendorAnswer;
+use crate::wire::VendorResponse;
 use ipnet::Ipv4Net;
 use serde_json::{Value, json};
 use std::net::Ipv4Addr;
@@ -33,22 +33,22 @@ impl FakeDigitalOcean {
     pub(super) fn list_vpcs(
         &self,
         context: &VendorContext<'_>,
-    ) -> DigitalOceanResult<VendorAnswer> {
+    ) -> DigitalOceanResult<VendorResponse> {
         let all = self.store.vpcs.values();
         let all = all.map(|it| (it.listed, self.show_vpc(it)));
         let all = self.account.listed(context, "vpcs", all);
         listing::answer(context.request, "vpcs", all)
     }
 
-    pub(super) fn get_vpc(&self, id: &str) -> DigitalOceanResult<VendorAnswer> {
+    pub(super) fn get_vpc(&self, id: &str) -> DigitalOceanResult<VendorResponse> {
         let shown = self.show_vpc(self.vpc(id)?);
-        Ok(VendorAnswer::new(200, json!({ "vpc": shown })))
+        Ok(VendorResponse::new(200, json!({ "vpc": shown })))
     }
 
     pub(super) fn create_vpc(
         &mut self,
         context: &mut VendorContext<'_>,
-    ) -> DigitalOceanResult<VendorAnswer> {
+    ) -> DigitalOceanResult<VendorResponse> {
         let fields = DigitalOceanFields::read(&context.request.body)?;
         let name = self.vpc_name(&fields, None)?;
         let Some(region) = region(fields.text("region")?) else {
@@ -73,7 +73,7 @@ impl FakeDigitalOcean {
         };
         let shown = self.show_vpc(&vpc);
         self.store.vpcs.insert(vpc.id, vpc);
-        Ok(VendorAnswer::new(201, json!({ "vpc": shown })))
+        Ok(VendorResponse::new(201, json!({ "vpc": shown })))
     }
 
     fn vpc_name(
@@ -129,7 +129,7 @@ impl FakeDigitalOcean {
         context: &VendorContext<'_>,
         id: &str,
         whole: bool,
-    ) -> DigitalOceanResult<VendorAnswer> {
+    ) -> DigitalOceanResult<VendorResponse> {
         let fields = DigitalOceanFields::read(&context.request.body)?;
         let vpc = self.vpc(id)?;
         let (own, region) = (vpc.id, vpc.region);
@@ -163,7 +163,7 @@ impl FakeDigitalOcean {
         &mut self,
         context: &mut VendorContext<'_>,
         id: &str,
-    ) -> DigitalOceanResult<VendorAnswer> {
+    ) -> DigitalOceanResult<VendorResponse> {
         let vpc = self.vpc(id)?;
         if vpc.default {
             return Err(DigitalOceanRefusal::of(403, "Can not delete default VPCs"));
@@ -182,15 +182,15 @@ impl FakeDigitalOcean {
         }
         self.store.vpcs.remove(&id);
         self.account
-            .keep_listed(context, ("vpc", "vpcs"), &name, shown);
-        Ok(VendorAnswer::nothing())
+            .keep_listed(context, "vpc", "vpcs", &name, shown);
+        Ok(VendorResponse::nothing())
     }
 
     pub(super) fn list_members(
         &self,
         context: &VendorContext<'_>,
         id: &str,
-    ) -> DigitalOceanResult<VendorAnswer> {
+    ) -> DigitalOceanResult<VendorResponse> {
         let id = self.vpc(id)?.id;
         let kind = context.request.parameter("resource_type");
         let droplets = self.store.droplets.values();

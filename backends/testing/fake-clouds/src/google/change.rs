@@ -8,7 +8,7 @@ use super::operations::NewOperation;
 use super::refusal::{GoogleFields, GoogleRefusal, GoogleResult};
 use super::store::{GoogleObject, OperationEnd};
 use crate::account::VendorContext;
-use crate::wire::VendorAnswer;
+use crate::wire::VendorResponse;
 use quorate_manifest::time::Span;
 use serde_json::{Value, json};
 
@@ -32,7 +32,7 @@ impl FakeGoogle {
         &mut self,
         context: &mut VendorContext<'_>,
         path: &str,
-    ) -> GoogleResult<VendorAnswer> {
+    ) -> GoogleResult<VendorResponse> {
         let object = self.idle(context, path)?;
         let (id, kind) = (object.id, object.kind);
         let (link, name) = (object.body["selfLink"].clone(), object.body["name"].clone());
@@ -81,7 +81,7 @@ impl FakeGoogle {
         &mut self,
         context: &VendorContext<'_>,
         path: &str,
-    ) -> GoogleResult<VendorAnswer> {
+    ) -> GoogleResult<VendorResponse> {
         let mut body = self.idle(context, path)?.body.clone();
         let fields = GoogleFields::read(&context.request.body)?;
         for name in [
@@ -104,7 +104,7 @@ impl FakeGoogle {
         &mut self,
         context: &VendorContext<'_>,
         path: &str,
-    ) -> GoogleResult<VendorAnswer> {
+    ) -> GoogleResult<VendorResponse> {
         let mut body = self.idle(context, path)?.body.clone();
         let fields = GoogleFields::read(&context.request.body)?;
         if fields.get("fingerprint") != Some(&body["tags"]["fingerprint"]) {
@@ -122,7 +122,7 @@ impl FakeGoogle {
         path: &str,
         work: &'static str,
         body: Value,
-    ) -> GoogleResult<VendorAnswer> {
+    ) -> GoogleResult<VendorResponse> {
         let object = self.store.objects.get_mut(path).expect("it was found");
         object.body = body;
         let target_id = object.id;

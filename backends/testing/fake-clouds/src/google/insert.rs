@@ -4,9 +4,9 @@ use super::FakeGoogle;
 use super::catalog::link;
 use super::operations::NewOperation;
 use super::refusal::{GoogleFields, GoogleRefusal, GoogleResult};
-use super::store::{GoogleKind, GoogleObject, OperationEnd, OperationError};
+use super::store::{GoogleKind, GoogleObject, OperationEnd, OperationError, path_in};
 use crate::account::VendorContext;
-use crate::wire::VendorAnswer;
+use crate::wire::VendorResponse;
 use quorate_manifest::time::{Span, Time};
 use serde_json::{Value, json};
 
@@ -31,21 +31,15 @@ fn is_name(name: &str) -> bool {
         && !name.ends_with('-')
 }
 
-/// The path below the project in a whole or a partial link.
-pub(super) fn path_in(link: &str) -> String {
-    let rest = link.split_once("projects/").map(|(_, rest)| rest);
-    let rest = rest.and_then(|rest| rest.split_once('/').map(|(_, path)| path));
-    format!("/{}", rest.unwrap_or(link))
-}
-
 impl FakeGoogle {
     /// `place` is `/global`, or as `/zones/europe-west3-a`.
     pub(super) fn insert(
         &mut self,
         context: &mut VendorContext<'_>,
-        (project, place): (&str, &str),
+        project: &str,
+        place: &str,
         kind: GoogleKind,
-    ) -> GoogleResult<VendorAnswer> {
+    ) -> GoogleResult<VendorResponse> {
         if let Some(answer) = self.repeated(context.request) {
             return Ok(answer);
         }
@@ -59,12 +53,11 @@ impl FakeGoogle {
             let message = format!("The resource '{path}' already exists");
             return Err(GoogleRefusal::of(409, "alreadyExists", message));
         }
-        let at = (project, place);
         let new = match kind.one {
             "network" => self.network(context),
             "firewall" => self.firewall(context, &fields, project),
-            "subnetwork" => self.subnet(context, &fields, at),
-            _ => self.instance(context, &fields, at),
+            "subnetwork" => self.subnet(context, &fields, project, place),
+            _ => self.instance(context, &fields, project, place),
         }?;
         let id = self.store.next_id();
         let operation = NewOperation {

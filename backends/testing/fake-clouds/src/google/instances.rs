@@ -2,9 +2,9 @@
 
 use super::FakeGoogle;
 use super::catalog::{self, link};
-use super::insert::{Insertion, body_of, path_in};
+use super::insert::{Insertion, body_of};
 use super::refusal::{GoogleFields, GoogleRefusal, GoogleResult};
-use super::store::{GoogleObject, OperationEnd, OperationError};
+use super::store::{GoogleObject, OperationEnd, OperationError, path_in};
 use crate::account::{MachineShortage, VendorContext};
 use crate::faults::VendorFaultTarget;
 use ipnet::Ipv4Net;
@@ -34,7 +34,8 @@ impl FakeGoogle {
         &self,
         context: &mut VendorContext<'_>,
         fields: &GoogleFields,
-        (project, place): (&str, &str),
+        project: &str,
+        place: &str,
     ) -> GoogleResult<Insertion> {
         let zone = last(place);
         let machine_type = last(fields.text("machineType")?);
@@ -50,7 +51,7 @@ impl FakeGoogle {
             let message = "Instances with guest accelerators do not support live migration.";
             return fields.wrong("scheduling.onHostMaintenance", message);
         }
-        self.attach(context, fields, (project, place), &mut body)?;
+        self.attach(context, fields, project, place, &mut body)?;
         body["machineType"] = found["selfLink"].clone();
         body["zone"] = json!(link(project, place));
         body["status"] = json!("PROVISIONING");
@@ -108,7 +109,8 @@ impl FakeGoogle {
         &self,
         context: &VendorContext<'_>,
         fields: &GoogleFields,
-        (project, place): (&str, &str),
+        project: &str,
+        place: &str,
         body: &mut Value,
     ) -> GoogleResult<()> {
         let interfaces = fields.objects("networkInterfaces")?;

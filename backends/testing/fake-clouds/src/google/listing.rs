@@ -1,7 +1,7 @@
 //! Lists: with filters, in pages, and of all places at once.
 
 use super::refusal::{GoogleRefusal, GoogleResult};
-use crate::wire::{VendorAnswer, VendorRequest};
+use crate::wire::{VendorRequest, VendorResponse};
 use serde_json::{Map, Value, json};
 
 /// Default and largest page size.
@@ -62,7 +62,7 @@ fn page(request: &VendorRequest, all: Vec<Value>) -> GoogleResult<(Vec<Value>, O
 }
 
 /// Answers a list. An empty one has no entries at all.
-pub(super) fn list(request: &VendorRequest, all: Vec<Value>) -> GoogleResult<VendorAnswer> {
+pub(super) fn list(request: &VendorRequest, all: Vec<Value>) -> GoogleResult<VendorResponse> {
     let (shown, token) = page(request, all)?;
     let mut body = json!({"kind": "compute#list", "selfLink": request.path});
     if !shown.is_empty() {
@@ -71,7 +71,7 @@ pub(super) fn list(request: &VendorRequest, all: Vec<Value>) -> GoogleResult<Ven
     if let Some(token) = token {
         body["nextPageToken"] = json!(token);
     }
-    Ok(VendorAnswer::new(200, body))
+    Ok(VendorResponse::new(200, body))
 }
 
 /// Answers a list of all places, by place. `many` is the name of the collection.
@@ -79,7 +79,7 @@ pub(super) fn aggregated(
     request: &VendorRequest,
     many: &str,
     all: Vec<Value>,
-) -> GoogleResult<VendorAnswer> {
+) -> GoogleResult<VendorResponse> {
     let (shown, token) = page(request, all)?;
     let nothing = json!({"code": "NO_RESULTS_ON_PAGE", "message": "There are no results."});
     let mut places = Map::from_iter([("global".to_owned(), json!({ "warning": nothing }))]);
@@ -99,7 +99,7 @@ pub(super) fn aggregated(
     if let Some(token) = token {
         body["nextPageToken"] = json!(token);
     }
-    Ok(VendorAnswer::new(200, body))
+    Ok(VendorResponse::new(200, body))
 }
 
 #[cfg(test)]

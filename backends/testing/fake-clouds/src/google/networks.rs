@@ -25,7 +25,8 @@ impl FakeGoogle {
         &self,
         context: &mut VendorContext<'_>,
         fields: &GoogleFields,
-        (project, place): (&str, &str),
+        project: &str,
+        place: &str,
     ) -> GoogleResult<Insertion> {
         let mut new = self.network(context)?;
         let network = self.referred(context.now, project, fields.text("network")?)?;

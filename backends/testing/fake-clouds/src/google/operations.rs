@@ -2,11 +2,10 @@
 
 use super::FakeGoogle;
 use super::catalog::link;
-use super::power::ACCESS_CONFIG;
 use super::refusal::{GoogleRefusal, GoogleResult};
-use super::store::{GoogleOperation, OperationEnd, OperationError};
+use super::store::{ACCESS_CONFIG, GoogleOperation, OperationEnd, OperationError};
 use crate::account::VendorContext;
-use crate::wire::{VendorAnswer, VendorRequest};
+use crate::wire::{VendorRequest, VendorResponse};
 use quorate_manifest::time::{Span, Time};
 use serde_json::{Value, json};
 
@@ -29,7 +28,7 @@ impl FakeGoogle {
         &mut self,
         context: &VendorContext<'_>,
         new: NewOperation<'_>,
-    ) -> VendorAnswer {
+    ) -> VendorResponse {
         let id = self.store.next_id();
         let parts: Vec<_> = new.target.split('/').collect();
         let place = parts[..parts.len() - 2].join("/");
@@ -57,7 +56,7 @@ impl FakeGoogle {
     }
 
     /// The answer to an earlier request with the same id, as it is now.
-    pub(super) fn repeated(&self, request: &VendorRequest) -> Option<VendorAnswer> {
+    pub(super) fn repeated(&self, request: &VendorRequest) -> Option<VendorResponse> {
         let id = self.store.requests.get(request.parameter("requestId")?)?;
         Some(self.answer_operation(request, *id))
     }
@@ -113,16 +112,16 @@ impl FakeGoogle {
         found.ok_or_else(|| GoogleRefusal::not_found(path))
     }
 
-    pub(super) fn get_operation(&self, request: &VendorRequest) -> GoogleResult<VendorAnswer> {
+    pub(super) fn get_operation(&self, request: &VendorRequest) -> GoogleResult<VendorResponse> {
         let path = request.path.trim_end_matches("/wait");
         let id = self.operation(path)?.id;
         Ok(self.answer_operation(request, id))
     }
 
-    fn answer_operation(&self, request: &VendorRequest, id: u64) -> VendorAnswer {
+    fn answer_operation(&self, request: &VendorRequest, id: u64) -> VendorResponse {
         let project = request.path.split('/').nth(2).unwrap_or_default();
         let operation = &self.store.operations[&id];
-        VendorAnswer::new(200, self.show_operation(project, operation))
+        VendorResponse::new(200, self.show_operation(project, operation))
     }
 
     fn show_operation(&self, project: &str, operation: &GoogleOperation) -> Value {

@@ -5,15 +5,12 @@ use super::FakeGoogle;
 use super::instances::{SHORTAGE, last};
 use super::operations::NewOperation;
 use super::refusal::{GoogleRefusal, GoogleResult};
-use super::store::{OperationEnd, OperationError};
+use super::store::{ACCESS_CONFIG, OperationEnd, OperationError};
 use crate::account::VendorContext;
 use crate::faults::VendorFaultTarget;
-use crate::wire::VendorAnswer;
+use crate::wire::VendorResponse;
 use quorate_manifest::time::Span;
 use serde_json::{Value, json};
-
-/// Where an instance has its public address.
-pub(super) const ACCESS_CONFIG: &str = "/networkInterfaces/0/accessConfigs/0";
 
 /// How long each of these operations takes.
 const POWER: Span = Span::from_secs(20);
@@ -26,7 +23,7 @@ impl FakeGoogle {
         context: &mut VendorContext<'_>,
         path: &str,
         method: &str,
-    ) -> GoogleResult<VendorAnswer> {
+    ) -> GoogleResult<VendorResponse> {
         let work = METHODS.into_iter().find(|known| *known == method);
         let work = work.ok_or_else(|| GoogleRefusal::not_found(&context.request.path))?;
         if let Some(answer) = self.repeated(context.request) {

@@ -1,7 +1,7 @@
 //! Google's error answers: a status, a message, and a reason for programs.
 
 use crate::fields::RequestFieldError;
-use crate::wire::VendorAnswer;
+use crate::wire::VendorResponse;
 use serde_json::json;
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -45,10 +45,10 @@ impl GoogleRefusal {
         Self::of(status, reason.unwrap_or("backendError"), "Backend Error")
     }
 
-    pub(super) fn answer(self) -> VendorAnswer {
+    pub(super) fn answer(self) -> VendorResponse {
         let error = json!({"message": self.message, "domain": "global", "reason": self.reason});
         let body = json!({"code": self.status, "message": self.message, "errors": [error]});
-        VendorAnswer::new(self.status, json!({ "error": body }))
+        VendorResponse::new(self.status, json!({ "error": body }))
     }
 }
 

@@ -4,7 +4,7 @@ use super::refusal::{GoogleRefusal, GoogleResult};
 use super::store::{GoogleKind, GoogleObject, KINDS};
 use super::{FakeGoogle, catalog, listing};
 use crate::account::VendorContext;
-use crate::wire::{VendorAnswer, VendorRequest};
+use crate::wire::{VendorRequest, VendorResponse};
 use serde_json::{Value, json};
 
 fn kind_of(many: &str, places: &str) -> Option<GoogleKind> {
@@ -12,12 +12,15 @@ fn kind_of(many: &str, places: &str) -> Option<GoogleKind> {
     all.find(|kind| kind.many == many && kind.places == places)
 }
 
-fn answer(body: Value) -> GoogleResult<VendorAnswer> {
-    Ok(VendorAnswer::new(200, body))
+fn answer(body: Value) -> GoogleResult<VendorResponse> {
+    Ok(VendorResponse::new(200, body))
 }
 
 impl FakeGoogle {
-    pub(super) fn route(&mut self, context: &mut VendorContext<'_>) -> GoogleResult<VendorAnswer> {
+    pub(super) fn route(
+        &mut self,
+        context: &mut VendorContext<'_>,
+    ) -> GoogleResult<VendorResponse> {
         let request = context.request;
         let path = request.path.as_str();
         let parts: Vec<&str> = path.split('/').skip(1).collect();
@@ -85,7 +88,7 @@ impl FakeGoogle {
         places: &str,
         place: &str,
         rest: &[&str],
-    ) -> GoogleResult<VendorAnswer> {
+    ) -> GoogleResult<VendorResponse> {
         let request = context.request;
         let missing = || GoogleRefusal::not_found(&request.path);
         let many = rest.first().copied().unwrap_or_default();
@@ -93,7 +96,7 @@ impl FakeGoogle {
         let object = rest.get(1).map(|name| format!("{place}/{many}/{name}"));
         match (request.method.as_str(), rest.get(2), object) {
             ("GET", None, None) => listing::list(request, self.shown(context, kind, place)),
-            ("POST", None, None) => self.insert(context, (project, place), kind),
+            ("POST", None, None) => self.insert(context, project, place, kind),
             ("GET", None, Some(path)) => {
                 let found = self.store.objects.get(&path).ok_or_else(missing)?;
                 answer(self.show(found))
@@ -133,7 +136,7 @@ impl FakeGoogle {
 
     /// Gives a service account its token, as Google's OAuth server does. Whether the assertion is signed
     /// by the account's key is not checked: this server knows no accounts.
-    pub(super) fn give_token(&self, request: &VendorRequest) -> VendorAnswer {
+    pub(super) fn give_token(&self, request: &VendorRequest) -> VendorResponse {
         let form = String::from_utf8_lossy(&request.body);
         let is_known = ["jwt-bearer", "refresh_token"]
             .iter()
@@ -141,9 +144,9 @@ impl FakeGoogle {
         if !is_known {
             let why =
                 json!({"error": "unsupported_grant_type", "error_description": "Invalid grant"});
-            return VendorAnswer::new(400, why);
+            return VendorResponse::new(400, why);
         }
         let body = json!({"access_token": self.token, "expires_in": 3_599, "token_type": "Bearer"});
-        VendorAnswer::new(200, body)
+        VendorResponse::new(200, body)
     }
 }

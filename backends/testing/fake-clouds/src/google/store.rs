@@ -1,11 +1,13 @@
 //! All objects and operations of a project.
 
-use super::insert::path_in;
 use crate::FakeCloudObject;
 use crate::machines::SimulatedMachine;
 use quorate_manifest::time::{Span, Time};
 use serde_json::Value;
 use std::collections::BTreeMap;
+
+/// Where an instance has its public address.
+pub(super) const ACCESS_CONFIG: &str = "/networkInterfaces/0/accessConfigs/0";
 
 /// A collection of objects.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -111,13 +113,13 @@ impl GoogleStore {
             let interface = &it.body["networkInterfaces"][0];
             let subnet = path_in(interface["subnetwork"].as_str().unwrap_or_default());
             let range = self.objects.get(&subnet).map(|it| &it.body["ipCidrRange"]);
-            let network = (subnet.as_str(), range.unwrap_or(&Value::Null));
+            let range = range.unwrap_or(&Value::Null);
             let public = &interface["accessConfigs"][0]["natIP"];
             let disks = it.body["disks"].as_array().into_iter().flatten().skip(1);
             let disks = disks.filter(|disk| disk["autoDelete"] == true);
             let sizes = disks.filter_map(|disk| disk["initializeParams"]["diskSizeGb"].as_str());
             let sizes = sizes.filter_map(|size| size.parse().ok()).collect();
-            SimulatedMachine::behind_nat(thing(it), public, network, sizes)
+            SimulatedMachine::behind_nat(thing(it), public, &subnet, range, sizes)
         });
         machines.collect()
     }
@@ -142,4 +144,11 @@ fn thing(object: &GoogleObject) -> FakeCloudObject {
         private: private.and_then(|it| it.parse().ok()).into_iter().collect(),
         user_data: metadata.next().map(|entry| text(&entry["value"])),
     }
+}
+
+/// The path below the project in a whole or a partial link.
+pub(super) fn path_in(link: &str) -> String {
+    let rest = link.split_once("projects/").map(|(_, rest)| rest);
+    let rest = rest.and_then(|rest| rest.split_once('/').map(|(_, path)| path));
+    format!("/{}", rest.unwrap_or(link))
 }

@@ -1,73 +1,12 @@
 //! Actions: what takes time, and what it changes at its end.
 
 use super::refusal::{HetznerRefusal, HetznerResult};
-use super::store::HetznerStatus;
+use super::store::{ActionSubject, HetznerAction, HetznerEffect, HetznerEvent, HetznerStatus};
 use super::{FakeHetzner, VendorContext, listing};
 use crate::fields::RequestFieldError;
-use crate::wire::VendorAnswer;
+use crate::wire::VendorResponse;
 use quorate_manifest::time::{Span, Time};
 use serde_json::{Value, json};
-
-/// The object of an action: the vendor's word for its kind, and its id.
-pub(super) type ActionSubject = (&'static str, u64);
-
-#[derive(Debug, Clone)]
-pub(super) struct HetznerAction {
-    pub(super) id: u64,
-    command: &'static str,
-    begun: Time,
-    end: Time,
-    /// It has ended.
-    over: bool,
-    /// Code and message of a failure.
-    error: Option<(&'static str, &'static str)>,
-    on: Vec<ActionSubject>,
-    effect: HetznerEffect,
-}
-
-/// What an action changes at its end.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum HetznerEffect {
-    Nothing,
-    /// The server's disk is ready; the server starts if `starts` is set.
-    Created {
-        server: u64,
-        starts: bool,
-    },
-    /// The creation failed.
-    Failed {
-        server: u64,
-    },
-    Power {
-        server: u64,
-        turn: u32,
-        to: HetznerStatus,
-    },
-    Attached {
-        server: u64,
-        network: u64,
-    },
-    Detached {
-        server: u64,
-        network: u64,
-    },
-    Filtered {
-        server: u64,
-        firewall: u64,
-    },
-    Deleted {
-        server: u64,
-    },
-}
-
-/// What happens at a certain time.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum HetznerEvent {
-    /// An action ends.
-    End(u64),
-    /// A guest has shut itself down.
-    Down { server: u64, turn: u32 },
-}
 
 impl FakeHetzner {
     /// Starts an action that ends after `lasts`, and returns its id.
@@ -233,8 +172,8 @@ impl FakeHetzner {
     }
 
     /// A 201 with one action.
-    pub(super) fn one_action(&self, context: &VendorContext<'_>, id: u64) -> VendorAnswer {
-        VendorAnswer::new(201, json!({"action": self.show_action(context.now, id)}))
+    pub(super) fn one_action(&self, context: &VendorContext<'_>, id: u64) -> VendorResponse {
+        VendorResponse::new(201, json!({"action": self.show_action(context.now, id)}))
     }
 
     pub(super) fn get_action(
@@ -242,10 +181,10 @@ impl FakeHetzner {
         context: &VendorContext<'_>,
         id: u64,
         on: Option<ActionSubject>,
-    ) -> HetznerResult<VendorAnswer> {
+    ) -> HetznerResult<VendorResponse> {
         let found = self.store.actions.get(&id);
         match found.filter(|action| on.is_none_or(|on| action.on.contains(&on))) {
-            Some(_) => Ok(VendorAnswer::new(
+            Some(_) => Ok(VendorResponse::new(
                 200,
                 json!({"action": self.show_action(context.now, id)}),
             )),
@@ -254,7 +193,7 @@ impl FakeHetzner {
     }
 
     /// `GET /actions?id=1&id=2`: ids that do not exist are left out.
-    pub(super) fn get_actions(&self, context: &VendorContext<'_>) -> HetznerResult<VendorAnswer> {
+    pub(super) fn get_actions(&self, context: &VendorContext<'_>) -> HetznerResult<VendorResponse> {
         let ids = context.request.parameters("id").map(str::parse::<u64>);
         let Ok(ids) = ids.collect::<Result<Vec<_>, _>>() else {
             return Err(HetznerRefusal::invalid("id", "must be an integer"));
@@ -268,7 +207,7 @@ impl FakeHetzner {
             .into_iter()
             .filter(|id| self.store.actions.contains_key(id));
         let all: Vec<Value> = there.map(|id| self.show_action(context.now, id)).collect();
-        Ok(VendorAnswer::new(200, json!({"actions": all})))
+        Ok(VendorResponse::new(200, json!({"actions": all})))
     }
 
     /// The actions of one object, or of all objects of a kind.
@@ -277,7 +216,7 @@ impl FakeHetzner {
         context: &VendorContext<'_>,
         kind: &str,
         id: Option<u64>,
-    ) -> HetznerResult<VendorAnswer> {
+    ) -> HetznerResult<VendorResponse> {
         let about = |action: &&HetznerAction| {
             let mut on = action.on.iter();
             on.any(|(k, of)| *k == kind && id.is_none_or(|id| id == *of))

@@ -1,9 +1,8 @@
 //! The addresses of servers in private networks.
 
-use super::actions::HetznerEffect;
 use super::catalog::HetznerLocation;
 use super::refusal::{HetznerFields, HetznerRefusal, HetznerResult};
-use super::store::{HetznerAttachment, HetznerNetwork};
+use super::store::{HetznerAttachment, HetznerEffect, HetznerNetwork};
 use super::{FakeHetzner, VendorContext};
 use ipnet::Ipv4Net;
 use std::net::Ipv4Addr;

@@ -17,9 +17,11 @@ pub(super) struct HetznerLocation {
 
 const fn location(
     id: u64,
-    (name, zone): (&'static str, &'static str),
+    name: &'static str,
+    zone: &'static str,
     description: &'static str,
-    (country, city): (&'static str, &'static str),
+    country: &'static str,
+    city: &'static str,
     at: (f64, f64),
 ) -> HetznerLocation {
     HetznerLocation {
@@ -36,44 +38,56 @@ const fn location(
 pub(super) static LOCATIONS: [HetznerLocation; 6] = [
     location(
         1,
-        ("fsn1", "eu-central"),
+        "fsn1",
+        "eu-central",
         "Falkenstein DC Park 1",
-        ("DE", "Falkenstein"),
+        "DE",
+        "Falkenstein",
         (50.47612, 12.370071),
     ),
     location(
         2,
-        ("nbg1", "eu-central"),
+        "nbg1",
+        "eu-central",
         "Nuremberg DC Park 1",
-        ("DE", "Nuremberg"),
+        "DE",
+        "Nuremberg",
         (49.452102, 11.076665),
     ),
     location(
         3,
-        ("hel1", "eu-central"),
+        "hel1",
+        "eu-central",
         "Helsinki DC Park 1",
-        ("FI", "Helsinki"),
+        "FI",
+        "Helsinki",
         (60.169855, 24.938379),
     ),
     location(
         4,
-        ("ash", "us-east"),
+        "ash",
+        "us-east",
         "Ashburn, VA",
-        ("US", "Ashburn, VA"),
+        "US",
+        "Ashburn, VA",
         (39.045821, -77.487073),
     ),
     location(
         5,
-        ("hil", "us-west"),
+        "hil",
+        "us-west",
         "Hillsboro, OR",
-        ("US", "Hillsboro, OR"),
+        "US",
+        "Hillsboro, OR",
         (45.54222, -122.951924),
     ),
     location(
         6,
-        ("sin", "ap-southeast"),
+        "sin",
+        "ap-southeast",
         "Singapore",
-        ("SG", "Singapore"),
+        "SG",
+        "Singapore",
         (1.283333, 103.833333),
     ),
 ];
@@ -108,40 +122,47 @@ pub(super) struct ServerType {
     cents: u32,
 }
 
-const fn server_type(id: u64, name: &'static str, size: (u32, u32, u32), cents: u32) -> ServerType {
+const fn server_type(
+    id: u64,
+    name: &'static str,
+    cores: u32,
+    memory_gb: u32,
+    disk_gb: u32,
+    cents: u32,
+) -> ServerType {
     ServerType {
         id,
         name,
-        cores: size.0,
-        memory_gb: size.1,
-        disk_gb: size.2,
+        cores,
+        memory_gb,
+        disk_gb,
         cents,
     }
 }
 
 pub(super) static SERVER_TYPES: [ServerType; 22] = [
-    server_type(114, "cx23", (2, 4, 40), 549),
-    server_type(115, "cx33", (4, 8, 80), 849),
-    server_type(116, "cx43", (8, 16, 160), 1_599),
-    server_type(117, "cx53", (16, 32, 320), 2_949),
-    server_type(45, "cax11", (2, 4, 40), 599),
-    server_type(93, "cax21", (4, 8, 80), 1_049),
-    server_type(94, "cax31", (8, 16, 160), 2_099),
-    server_type(95, "cax41", (16, 32, 320), 0),
-    server_type(118, "cpx22", (2, 4, 80), 1_949),
-    server_type(119, "cpx32", (4, 8, 160), 3_549),
-    server_type(120, "cpx42", (8, 16, 320), 6_949),
-    server_type(121, "cpx52", (12, 24, 480), 10_049),
-    server_type(122, "cpx62", (16, 32, 640), 0),
-    server_type(23, "cpx21", (3, 4, 80), 0),
-    server_type(24, "cpx31", (4, 8, 160), 0),
-    server_type(25, "cpx41", (8, 16, 240), 0),
-    server_type(96, "ccx13", (2, 8, 80), 4_299),
-    server_type(97, "ccx23", (4, 16, 160), 0),
-    server_type(98, "ccx33", (8, 32, 240), 13_849),
-    server_type(99, "ccx43", (16, 64, 360), 0),
-    server_type(100, "ccx53", (32, 128, 600), 53_349),
-    server_type(101, "ccx63", (48, 192, 960), 0),
+    server_type(114, "cx23", 2, 4, 40, 549),
+    server_type(115, "cx33", 4, 8, 80, 849),
+    server_type(116, "cx43", 8, 16, 160, 1_599),
+    server_type(117, "cx53", 16, 32, 320, 2_949),
+    server_type(45, "cax11", 2, 4, 40, 599),
+    server_type(93, "cax21", 4, 8, 80, 1_049),
+    server_type(94, "cax31", 8, 16, 160, 2_099),
+    server_type(95, "cax41", 16, 32, 320, 0),
+    server_type(118, "cpx22", 2, 4, 80, 1_949),
+    server_type(119, "cpx32", 4, 8, 160, 3_549),
+    server_type(120, "cpx42", 8, 16, 320, 6_949),
+    server_type(121, "cpx52", 12, 24, 480, 10_049),
+    server_type(122, "cpx62", 16, 32, 640, 0),
+    server_type(23, "cpx21", 3, 4, 80, 0),
+    server_type(24, "cpx31", 4, 8, 160, 0),
+    server_type(25, "cpx41", 8, 16, 240, 0),
+    server_type(96, "ccx13", 2, 8, 80, 4_299),
+    server_type(97, "ccx23", 4, 16, 160, 0),
+    server_type(98, "ccx33", 8, 32, 240, 13_849),
+    server_type(99, "ccx43", 16, 64, 360, 0),
+    server_type(100, "ccx53", 32, 128, 600, 53_349),
+    server_type(101, "ccx63", 48, 192, 960, 0),
 ];
 
 impl ServerType {
@@ -217,45 +238,75 @@ pub(super) struct ServerImage {
     pub(super) architecture: &'static str,
 }
 
-const fn image(
-    id: u64,
-    (name, description): (&'static str, &'static str),
-    (flavor, version): (&'static str, &'static str),
-    architecture: &'static str,
-) -> ServerImage {
+/// A release of an operating system, which has one image for each architecture.
+struct OsRelease {
+    name: &'static str,
+    description: &'static str,
+    flavor: &'static str,
+    version: &'static str,
+}
+
+const fn image(id: u64, release: &OsRelease, architecture: &'static str) -> ServerImage {
     ServerImage {
         id,
-        name,
-        description,
-        flavor,
-        version,
+        name: release.name,
+        description: release.description,
+        flavor: release.flavor,
+        version: release.version,
         architecture,
     }
 }
 
-const UBUNTU_22: ((&str, &str), (&str, &str)) =
-    (("ubuntu-22.04", "Ubuntu 22.04"), ("ubuntu", "22.04"));
-const UBUNTU_24: ((&str, &str), (&str, &str)) =
-    (("ubuntu-24.04", "Ubuntu 24.04"), ("ubuntu", "24.04"));
-const UBUNTU_26: ((&str, &str), (&str, &str)) =
-    (("ubuntu-26.04", "Ubuntu 26.04"), ("ubuntu", "26.04"));
-const DEBIAN_12: ((&str, &str), (&str, &str)) = (("debian-12", "Debian 12"), ("debian", "12"));
-const DEBIAN_13: ((&str, &str), (&str, &str)) = (("debian-13", "Debian 13"), ("debian", "13"));
-const ROCKY_9: ((&str, &str), (&str, &str)) = (("rocky-9", "Rocky Linux 9"), ("rocky", "9"));
+const UBUNTU_22: OsRelease = OsRelease {
+    name: "ubuntu-22.04",
+    description: "Ubuntu 22.04",
+    flavor: "ubuntu",
+    version: "22.04",
+};
+const UBUNTU_24: OsRelease = OsRelease {
+    name: "ubuntu-24.04",
+    description: "Ubuntu 24.04",
+    flavor: "ubuntu",
+    version: "24.04",
+};
+const UBUNTU_26: OsRelease = OsRelease {
+    name: "ubuntu-26.04",
+    description: "Ubuntu 26.04",
+    flavor: "ubuntu",
+    version: "26.04",
+};
+const DEBIAN_12: OsRelease = OsRelease {
+    name: "debian-12",
+    description: "Debian 12",
+    flavor: "debian",
+    version: "12",
+};
+const DEBIAN_13: OsRelease = OsRelease {
+    name: "debian-13",
+    description: "Debian 13",
+    flavor: "debian",
+    version: "13",
+};
+const ROCKY_9: OsRelease = OsRelease {
+    name: "rocky-9",
+    description: "Rocky Linux 9",
+    flavor: "rocky",
+    version: "9",
+};
 
 pub(super) static IMAGES: [ServerImage; 12] = [
-    image(67_794_396, UBUNTU_22.0, UBUNTU_22.1, "x86"),
-    image(103_908_130, UBUNTU_22.0, UBUNTU_22.1, "arm"),
-    image(161_547_269, UBUNTU_24.0, UBUNTU_24.1, "x86"),
-    image(161_547_270, UBUNTU_24.0, UBUNTU_24.1, "arm"),
-    image(391_000_001, UBUNTU_26.0, UBUNTU_26.1, "x86"),
-    image(391_000_002, UBUNTU_26.0, UBUNTU_26.1, "arm"),
-    image(114_690_387, DEBIAN_12.0, DEBIAN_12.1, "x86"),
-    image(114_690_389, DEBIAN_12.0, DEBIAN_12.1, "arm"),
-    image(310_557_660, DEBIAN_13.0, DEBIAN_13.1, "x86"),
-    image(310_557_661, DEBIAN_13.0, DEBIAN_13.1, "arm"),
-    image(134_490_703, ROCKY_9.0, ROCKY_9.1, "x86"),
-    image(134_490_705, ROCKY_9.0, ROCKY_9.1, "arm"),
+    image(67_794_396, &UBUNTU_22, "x86"),
+    image(103_908_130, &UBUNTU_22, "arm"),
+    image(161_547_269, &UBUNTU_24, "x86"),
+    image(161_547_270, &UBUNTU_24, "arm"),
+    image(391_000_001, &UBUNTU_26, "x86"),
+    image(391_000_002, &UBUNTU_26, "arm"),
+    image(114_690_387, &DEBIAN_12, "x86"),
+    image(114_690_389, &DEBIAN_12, "arm"),
+    image(310_557_660, &DEBIAN_13, "x86"),
+    image(310_557_661, &DEBIAN_13, "arm"),
+    image(134_490_703, &ROCKY_9, "x86"),
+    image(134_490_705, &ROCKY_9, "arm"),
 ];
 
 impl ServerImage {

@@ -1,18 +1,18 @@
 //! The creation of a server: the request, possible refusals, and the start.
 
-use super::actions::HetznerEffect;
 use super::catalog::{HetznerLocation, IMAGES, LOCATIONS, SERVER_TYPES, ServerImage, ServerType};
 use super::labels::{self, HetznerLabels};
 use super::primary_ips::PrimaryIpChoice;
+use super::reference::{chosen, names};
 use super::refusal::{HetznerFields, HetznerRefusal, HetznerResult};
 use super::servers::is_host_name;
-use super::store::{FirewallScope, HetznerAttachment, HetznerServer, HetznerStatus};
+use super::store::{FirewallScope, HetznerAttachment, HetznerEffect, HetznerServer, HetznerStatus};
 use super::{FakeHetzner, VendorContext};
 use crate::account::MachineShortage;
 use crate::faults::VendorFaultTarget;
-use crate::wire::VendorAnswer;
+use crate::wire::VendorResponse;
 use quorate_manifest::time::Span;
-use serde_json::{Value, json};
+use serde_json::json;
 
 /// The maximum size of user data (API reference, `user_data`).
 const USER_DATA_BYTES: usize = 32 * 1024;
@@ -41,7 +41,7 @@ impl FakeHetzner {
     pub(super) fn create_server(
         &mut self,
         context: &mut VendorContext<'_>,
-    ) -> HetznerResult<VendorAnswer> {
+    ) -> HetznerResult<VendorResponse> {
         let fields = HetznerFields::read(&context.request.body)?;
         let order = self.order(context, &fields)?;
         self.check_availability(context, &order)?;
@@ -54,7 +54,7 @@ impl FakeHetzner {
             "root_password": (!order.has_keys).then(|| self.password(&order.name)),
             "server": self.show_server(id),
         });
-        Ok(VendorAnswer::new(201, body))
+        Ok(VendorResponse::new(201, body))
     }
 
     fn order(
@@ -288,29 +288,4 @@ impl FakeHetzner {
         let bits = self.account.rng("server", name, "password").bits();
         format!("{bits:016x}")
     }
-}
-
-/// Whether a string or a number is the id or the name of an object.
-fn names(value: &Value, id: u64, name: &str) -> bool {
-    match value {
-        Value::String(text) => text == name || *text == id.to_string(),
-        other => other.as_u64() == Some(id),
-    }
-}
-
-/// The object that a field refers to by id or by name.
-pub(super) fn chosen<T>(
-    fields: &HetznerFields,
-    field: &str,
-    mut all: impl Iterator<Item = &'static T>,
-    of: impl Fn(&T) -> (u64, &str),
-) -> HetznerResult<&'static T> {
-    let Some(value) = fields.get(field) else {
-        return fields.wrong(field, "is missing");
-    };
-    let found = all.find(|one| {
-        let (id, name) = of(one);
-        names(value, id, name)
-    });
-    found.map_or_else(|| fields.wrong(field, "is not known"), Ok)
 }

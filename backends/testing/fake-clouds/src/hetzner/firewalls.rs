@@ -1,13 +1,12 @@
 //! Firewalls: their rules, and the servers to which they apply.
 
-use super::actions::HetznerEffect;
 use super::firewall_rules::rules;
-use super::labels::{self, LabelSelector};
+use super::labels::{self, HetznerSelector};
 use super::refusal::{HetznerFields, HetznerRefusal, HetznerResult};
 use super::route::no_such_method;
-use super::store::{FirewallScope, HetznerFirewall, HetznerServer};
+use super::store::{FirewallScope, HetznerEffect, HetznerFirewall, HetznerServer};
 use super::{FakeHetzner, VendorContext, listing};
-use crate::wire::VendorAnswer;
+use crate::wire::VendorResponse;
 use serde_json::{Value, json};
 
 /// Maximum number of firewalls per server (Hetzner docs, "Firewalls: limits").
@@ -18,7 +17,7 @@ impl FirewallScope {
         match self {
             Self::Server(id) => *id == server.base.id,
             Self::Selector(text) => {
-                let selector = LabelSelector::parse(text).expect("it was parsed when it was set");
+                let selector = HetznerSelector::parse(text).expect("it was parsed when it was set");
                 selector.matches(&server.base.labels)
             }
         }
@@ -39,22 +38,22 @@ impl FakeHetzner {
     pub(super) fn list_firewalls(
         &self,
         context: &VendorContext<'_>,
-    ) -> HetznerResult<VendorAnswer> {
+    ) -> HetznerResult<VendorResponse> {
         let all = self.store.firewalls.values();
         let all = all.map(|it| (it.base.listed, self.show_firewall(it)));
         let all = self.account.listed(context, "firewalls", all);
         listing::answer(context.request, "firewalls", &["name"], all)
     }
 
-    pub(super) fn get_firewall(&self, id: u64) -> HetznerResult<VendorAnswer> {
+    pub(super) fn get_firewall(&self, id: u64) -> HetznerResult<VendorResponse> {
         let shown = self.show_firewall(self.firewall(id)?);
-        Ok(VendorAnswer::new(200, json!({"firewall": shown})))
+        Ok(VendorResponse::new(200, json!({"firewall": shown})))
     }
 
     pub(super) fn create_firewall(
         &mut self,
         context: &mut VendorContext<'_>,
-    ) -> HetznerResult<VendorAnswer> {
+    ) -> HetznerResult<VendorResponse> {
         let fields = HetznerFields::read(&context.request.body)?;
         let name = fields.name(128)?;
         let rules = rules(&fields)?;
@@ -88,14 +87,14 @@ impl FakeHetzner {
             "actions": actions.collect::<Vec<_>>(),
             "firewall": self.show_firewall(self.firewall(id)?),
         });
-        Ok(VendorAnswer::new(201, body))
+        Ok(VendorResponse::new(201, body))
     }
 
     pub(super) fn update_firewall(
         &mut self,
         context: &VendorContext<'_>,
         id: u64,
-    ) -> HetznerResult<VendorAnswer> {
+    ) -> HetznerResult<VendorResponse> {
         let fields = HetznerFields::read(&context.request.body)?;
         let (name, labels) = Self::renamed(&fields, &self.firewall(id)?.base)?;
         let all = self.store.firewalls.values().map(|it| &it.base);
@@ -109,7 +108,7 @@ impl FakeHetzner {
         &mut self,
         context: &mut VendorContext<'_>,
         id: u64,
-    ) -> HetznerResult<VendorAnswer> {
+    ) -> HetznerResult<VendorResponse> {
         let firewall = self.firewall(id)?;
         if !firewall.applied.is_empty() {
             let why = format!("firewall with ID '{id}' is still in use");
@@ -118,8 +117,8 @@ impl FakeHetzner {
         let (name, shown) = (firewall.base.name.clone(), self.show_firewall(firewall));
         self.store.firewalls.remove(&id);
         self.account
-            .keep_listed(context, ("firewall", "firewalls"), &name, shown);
-        Ok(VendorAnswer::nothing())
+            .keep_listed(context, "firewall", "firewalls", &name, shown);
+        Ok(VendorResponse::nothing())
     }
 
     pub(super) fn act_on_firewall(
@@ -127,7 +126,7 @@ impl FakeHetzner {
         context: &mut VendorContext<'_>,
         id: u64,
         command: &str,
-    ) -> HetznerResult<VendorAnswer> {
+    ) -> HetznerResult<VendorResponse> {
         self.firewall(id)?;
         let fields = HetznerFields::read(&context.request.body)?;
         let actions = match command {
@@ -159,7 +158,7 @@ impl FakeHetzner {
         let actions = actions.into_iter();
         let actions = actions.map(|action| self.show_action(context.now, action));
         let body = json!({"actions": actions.collect::<Vec<_>>()});
-        Ok(VendorAnswer::new(201, body))
+        Ok(VendorResponse::new(201, body))
     }
 
     /// Reads the resources to which a firewall is applied, or from which it is removed.
@@ -189,7 +188,7 @@ impl FakeHetzner {
                 }
                 "label_selector" => {
                     let text = within("label_selector")?.text("selector")?.to_owned();
-                    LabelSelector::parse(&text)?;
+                    HetznerSelector::parse(&text)?;
                     Ok(FirewallScope::Selector(text))
                 }
                 _ => one.wrong("type", "must be server or label_selector"),

@@ -1,15 +1,13 @@
 //! Placement groups.
 
-use super::actions::HetznerEffect;
-use super::labels;
 use super::refusal::{HetznerFields, HetznerRefusal, HetznerResult};
-use super::store::{HetznerStatus, PlacementGroup};
-use super::{FakeHetzner, VendorContext, listing};
-use crate::wire::VendorAnswer;
+use super::store::{HetznerEffect, HetznerStatus, PlacementGroup};
+use super::{FakeHetzner, VendorContext, labels, listing};
+use crate::wire::VendorResponse;
 use serde_json::{Value, json};
 
 impl FakeHetzner {
-    pub(super) fn list_groups(&self, context: &VendorContext<'_>) -> HetznerResult<VendorAnswer> {
+    pub(super) fn list_groups(&self, context: &VendorContext<'_>) -> HetznerResult<VendorResponse> {
         let all = self.store.groups.values();
         let all = all.map(|it| (it.base.listed, self.show_group(it.base.id)));
         let all = self.account.listed(context, "placement_groups", all);
@@ -21,16 +19,16 @@ impl FakeHetzner {
         found.ok_or_else(|| HetznerRefusal::not_found("placement_group", id))
     }
 
-    pub(super) fn get_group(&self, id: u64) -> HetznerResult<VendorAnswer> {
+    pub(super) fn get_group(&self, id: u64) -> HetznerResult<VendorResponse> {
         self.group(id)?;
         let body = json!({"placement_group": self.show_group(id)});
-        Ok(VendorAnswer::new(200, body))
+        Ok(VendorResponse::new(200, body))
     }
 
     pub(super) fn create_group(
         &mut self,
         context: &mut VendorContext<'_>,
-    ) -> HetznerResult<VendorAnswer> {
+    ) -> HetznerResult<VendorResponse> {
         let fields = HetznerFields::read(&context.request.body)?;
         let name = fields.name(128)?;
         if fields.text("type")? != "spread" {
@@ -43,14 +41,14 @@ impl FakeHetzner {
         let id = base.id;
         self.store.groups.insert(id, PlacementGroup { base });
         let body = json!({"placement_group": self.show_group(id), "action": null});
-        Ok(VendorAnswer::new(201, body))
+        Ok(VendorResponse::new(201, body))
     }
 
     pub(super) fn update_group(
         &mut self,
         context: &VendorContext<'_>,
         id: u64,
-    ) -> HetznerResult<VendorAnswer> {
+    ) -> HetznerResult<VendorResponse> {
         let fields = HetznerFields::read(&context.request.body)?;
         let (name, labels) = Self::renamed(&fields, &self.group(id)?.base)?;
         let all = self.store.groups.values().map(|it| &it.base);
@@ -64,20 +62,16 @@ impl FakeHetzner {
         &mut self,
         context: &mut VendorContext<'_>,
         id: u64,
-    ) -> HetznerResult<VendorAnswer> {
+    ) -> HetznerResult<VendorResponse> {
         let name = self.group(id)?.base.name.clone();
         let shown = self.show_group(id);
         for server in self.store.servers.values_mut() {
             server.group = server.group.filter(|group| *group != id);
         }
         self.store.groups.remove(&id);
-        self.account.keep_listed(
-            context,
-            ("placement_group", "placement_groups"),
-            &name,
-            shown,
-        );
-        Ok(VendorAnswer::nothing())
+        self.account
+            .keep_listed(context, "placement_group", "placement_groups", &name, shown);
+        Ok(VendorResponse::nothing())
     }
 
     pub(super) fn join_group(

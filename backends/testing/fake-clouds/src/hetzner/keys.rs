@@ -4,11 +4,11 @@ use super::refusal::{HetznerFields, HetznerRefusal, HetznerResult};
 use super::store::HetznerKey;
 use super::{FakeHetzner, VendorContext, labels, listing};
 use crate::key_fingerprint::fingerprint;
-use crate::wire::VendorAnswer;
+use crate::wire::VendorResponse;
 use serde_json::{Value, json};
 
 impl FakeHetzner {
-    pub(super) fn list_keys(&self, context: &VendorContext<'_>) -> HetznerResult<VendorAnswer> {
+    pub(super) fn list_keys(&self, context: &VendorContext<'_>) -> HetznerResult<VendorResponse> {
         let all = self.store.keys.values();
         let all = all.map(|it| (it.base.listed, self.show_key(it)));
         let all = self.account.listed(context, "ssh_keys", all);
@@ -20,15 +20,15 @@ impl FakeHetzner {
         found.ok_or_else(|| HetznerRefusal::not_found("ssh_key", id))
     }
 
-    pub(super) fn get_key(&self, id: u64) -> HetznerResult<VendorAnswer> {
+    pub(super) fn get_key(&self, id: u64) -> HetznerResult<VendorResponse> {
         let shown = self.show_key(self.key(id)?);
-        Ok(VendorAnswer::new(200, json!({"ssh_key": shown})))
+        Ok(VendorResponse::new(200, json!({"ssh_key": shown})))
     }
 
     pub(super) fn create_key(
         &mut self,
         context: &mut VendorContext<'_>,
-    ) -> HetznerResult<VendorAnswer> {
+    ) -> HetznerResult<VendorResponse> {
         let fields = HetznerFields::read(&context.request.body)?;
         let name = fields.name(128)?;
         let line = fields.text("public_key")?.trim().to_owned();
@@ -54,14 +54,14 @@ impl FakeHetzner {
         };
         let shown = self.show_key(&key);
         self.store.keys.insert(key.base.id, key);
-        Ok(VendorAnswer::new(201, json!({"ssh_key": shown})))
+        Ok(VendorResponse::new(201, json!({"ssh_key": shown})))
     }
 
     pub(super) fn update_key(
         &mut self,
         context: &VendorContext<'_>,
         id: u64,
-    ) -> HetznerResult<VendorAnswer> {
+    ) -> HetznerResult<VendorResponse> {
         let fields = HetznerFields::read(&context.request.body)?;
         let (name, labels) = Self::renamed(&fields, &self.key(id)?.base)?;
         let all = self.store.keys.values().map(|it| &it.base);
@@ -75,13 +75,13 @@ impl FakeHetzner {
         &mut self,
         context: &mut VendorContext<'_>,
         id: u64,
-    ) -> HetznerResult<VendorAnswer> {
+    ) -> HetznerResult<VendorResponse> {
         let key = self.key(id)?;
         let (name, shown) = (key.base.name.clone(), self.show_key(key));
         self.store.keys.remove(&id);
         self.account
-            .keep_listed(context, ("ssh_key", "ssh_keys"), &name, shown);
-        Ok(VendorAnswer::nothing())
+            .keep_listed(context, "ssh_key", "ssh_keys", &name, shown);
+        Ok(VendorResponse::nothing())
     }
 
     fn show_key(&self, key: &HetznerKey) -> Value {

@@ -61,7 +61,7 @@ fn is_word(word: &str) -> bool {
 
 /// Conditions that must all be true.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) struct LabelSelector(Vec<LabelCondition>);
+pub(super) struct HetznerSelector(Vec<LabelCondition>);
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 enum LabelCondition {
@@ -72,7 +72,7 @@ enum LabelCondition {
     Missing(String),
 }
 
-impl LabelSelector {
+impl HetznerSelector {
     /// Reads `k==v`, `k=v`, `k!=v`, `k in (a,b)`, `k notin (a,b)`, `k`, `!k`, joined by commas.
     pub(super) fn parse(text: &str) -> HetznerResult<Self> {
         let wrong = || HetznerRefusal::invalid("label_selector", "is not a label selector");
@@ -177,7 +177,7 @@ mod tests {
             ("example.com/tier=web,env in (test),!missing", false),
         ];
         for (text, chosen) in cases {
-            let selector = LabelSelector::parse(text).unwrap_or_else(|_| panic!("{text}"));
+            let selector = HetznerSelector::parse(text).unwrap_or_else(|_| panic!("{text}"));
             assert_eq!(selector.matches(&labels), chosen, "{text}");
         }
         for text in [
@@ -190,7 +190,7 @@ mod tests {
             "a=b,,c",
             "env in (a",
         ] {
-            let read = LabelSelector::parse(text);
+            let read = HetznerSelector::parse(text);
             assert_eq!(read.is_err(), text != "env==", "{text:?}");
         }
     }

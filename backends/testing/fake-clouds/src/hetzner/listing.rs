@@ -1,9 +1,9 @@
 //! Lists with filters, sorting and pages (API reference, "Pagination" and "Sorting").
 
-use super::labels::{HetznerLabels, LabelSelector};
+use super::labels::{HetznerLabels, HetznerSelector};
 use super::refusal::{HetznerRefusal, HetznerResult};
 use crate::fields::RequestFieldError;
-use crate::wire::{VendorAnswer, VendorRequest};
+use crate::wire::{VendorRequest, VendorResponse};
 use serde_json::{Value, json};
 use std::cmp::Ordering;
 
@@ -17,7 +17,7 @@ pub(super) fn answer(
     key: &str,
     filters: &[&str],
     mut entities: Vec<Value>,
-) -> HetznerResult<VendorAnswer> {
+) -> HetznerResult<VendorResponse> {
     for name in filters {
         let wanted: Vec<&str> = request.parameters(name).collect();
         if !wanted.is_empty() {
@@ -25,7 +25,7 @@ pub(super) fn answer(
         }
     }
     if let Some(text) = request.parameter("label_selector") {
-        let selector = LabelSelector::parse(text)?;
+        let selector = HetznerSelector::parse(text)?;
         entities.retain(|entity| selector.matches(&labels(entity)));
     }
     let orders: Vec<&str> = request.parameters("sort").collect();
@@ -78,7 +78,7 @@ fn compare(a: &Value, b: &Value) -> Ordering {
     }
 }
 
-fn page(request: &VendorRequest, key: &str, entities: Vec<Value>) -> HetznerResult<VendorAnswer> {
+fn page(request: &VendorRequest, key: &str, entities: Vec<Value>) -> HetznerResult<VendorResponse> {
     let number = |name: &str, default: usize, most: usize| match request.parameter(name) {
         None => Ok(default),
         Some(text) => match text.parse() {
@@ -103,7 +103,7 @@ fn page(request: &VendorRequest, key: &str, entities: Vec<Value>) -> HetznerResu
         "last_page": last,
         "total_entries": total,
     }});
-    Ok(VendorAnswer::new(200, json!({key: shown, "meta": meta})))
+    Ok(VendorResponse::new(200, json!({key: shown, "meta": meta})))
 }
 
 #[cfg(test)]
@@ -111,7 +111,7 @@ mod tests {
     use super::*;
     use std::collections::BTreeMap;
 
-    fn ask(query: &[(&str, &str)]) -> HetznerResult<VendorAnswer> {
+    fn ask(query: &[(&str, &str)]) -> HetznerResult<VendorResponse> {
         let request = VendorRequest {
             method: "GET".to_owned(),
             path: "/servers".to_owned(),

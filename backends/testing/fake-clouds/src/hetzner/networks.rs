@@ -1,13 +1,11 @@
 //! Networks, subnets and routes.
 
-use super::actions::HetznerEffect;
 use super::catalog::is_zone;
-use super::labels;
 use super::refusal::{HetznerFields, HetznerRefusal, HetznerResult};
 use super::route::no_such_method;
-use super::store::{HetznerNetwork, HetznerSubnet};
-use super::{FakeHetzner, VendorContext, listing};
-use crate::wire::VendorAnswer;
+use super::store::{HetznerEffect, HetznerNetwork, HetznerSubnet};
+use super::{FakeHetzner, VendorContext, labels, listing};
+use crate::wire::VendorResponse;
 use ipnet::Ipv4Net;
 use serde_json::{Value, json};
 use std::net::Ipv4Addr;
@@ -102,22 +100,25 @@ impl FakeHetzner {
         found.ok_or_else(|| HetznerRefusal::not_found("network", id))
     }
 
-    pub(super) fn list_networks(&self, context: &VendorContext<'_>) -> HetznerResult<VendorAnswer> {
+    pub(super) fn list_networks(
+        &self,
+        context: &VendorContext<'_>,
+    ) -> HetznerResult<VendorResponse> {
         let all = self.store.networks.values();
         let all = all.map(|it| (it.base.listed, self.show_network(it)));
         let all = self.account.listed(context, "networks", all);
         listing::answer(context.request, "networks", &["name"], all)
     }
 
-    pub(super) fn get_network(&self, id: u64) -> HetznerResult<VendorAnswer> {
+    pub(super) fn get_network(&self, id: u64) -> HetznerResult<VendorResponse> {
         let shown = self.show_network(self.network(id)?);
-        Ok(VendorAnswer::new(200, json!({"network": shown})))
+        Ok(VendorResponse::new(200, json!({"network": shown})))
     }
 
     pub(super) fn create_network(
         &mut self,
         context: &mut VendorContext<'_>,
-    ) -> HetznerResult<VendorAnswer> {
+    ) -> HetznerResult<VendorResponse> {
         let fields = HetznerFields::read(&context.request.body)?;
         let name = fields.name(64)?;
         let block = network_block(&fields)?;
@@ -144,14 +145,14 @@ impl FakeHetzner {
         let id = network.base.id;
         let shown = self.show_network(&network);
         self.store.networks.insert(id, network);
-        Ok(VendorAnswer::new(201, json!({"network": shown})))
+        Ok(VendorResponse::new(201, json!({"network": shown})))
     }
 
     pub(super) fn update_network(
         &mut self,
         context: &VendorContext<'_>,
         id: u64,
-    ) -> HetznerResult<VendorAnswer> {
+    ) -> HetznerResult<VendorResponse> {
         let fields = HetznerFields::read(&context.request.body)?;
         let network = self.network(id)?;
         let (name, labels) = Self::renamed(&fields, &network.base)?;
@@ -169,7 +170,7 @@ impl FakeHetzner {
         &mut self,
         context: &mut VendorContext<'_>,
         id: u64,
-    ) -> HetznerResult<VendorAnswer> {
+    ) -> HetznerResult<VendorResponse> {
         let network = self.network(id)?;
         if network.base.protected {
             return Err(HetznerRefusal::protected("network"));
@@ -183,8 +184,8 @@ impl FakeHetzner {
         }
         self.store.networks.remove(&id);
         self.account
-            .keep_listed(context, ("network", "networks"), &name, shown);
-        Ok(VendorAnswer::nothing())
+            .keep_listed(context, "network", "networks", &name, shown);
+        Ok(VendorResponse::nothing())
     }
 
     pub(super) fn act_on_network(
@@ -192,7 +193,7 @@ impl FakeHetzner {
         context: &mut VendorContext<'_>,
         id: u64,
         command: &str,
-    ) -> HetznerResult<VendorAnswer> {
+    ) -> HetznerResult<VendorResponse> {
         self.network(id)?;
         if self.locked(("network", id)) {
             return Err(changing());

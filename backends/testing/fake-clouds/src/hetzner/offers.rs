@@ -3,7 +3,7 @@
 use super::catalog::{IMAGES, LOCATIONS, SERVER_TYPES};
 use super::refusal::{HetznerRefusal, HetznerResult};
 use super::{FakeHetzner, VendorContext, listing};
-use crate::wire::VendorAnswer;
+use crate::wire::VendorResponse;
 use serde_json::{Value, json};
 
 impl FakeHetzner {
@@ -25,7 +25,7 @@ impl FakeHetzner {
         &self,
         context: &VendorContext<'_>,
         plural: &str,
-    ) -> HetznerResult<VendorAnswer> {
+    ) -> HetznerResult<VendorResponse> {
         let filters = match plural {
             "images" => ["name", "architecture", "type", "status"].as_slice(),
             _ => &["name"],
@@ -39,11 +39,11 @@ impl FakeHetzner {
         context: &VendorContext<'_>,
         plural: &str,
         id: u64,
-    ) -> HetznerResult<VendorAnswer> {
+    ) -> HetznerResult<VendorResponse> {
         let one = plural.trim_end_matches('s');
         let mut all = self.offers(context, plural).into_iter();
         match all.find(|it| it["id"] == id) {
-            Some(found) => Ok(VendorAnswer::new(200, json!({one: found}))),
+            Some(found) => Ok(VendorResponse::new(200, json!({one: found}))),
             None => Err(HetznerRefusal::not_found(one, id)),
         }
     }

@@ -3,15 +3,13 @@
 //! IPv4 addresses come from the account's range, IPv6 addresses from the one for documentation
 //! (RFC 3849).
 
-use super::actions::HetznerEffect;
 use super::catalog::{HetznerLocation, LOCATIONS};
-use super::create::chosen;
-use super::labels;
+use super::reference::chosen;
 use super::refusal::{HetznerFields, HetznerRefusal, HetznerResult};
 use super::route::no_such_method;
-use super::store::{HetznerAddress, HetznerStatus, PrimaryIp};
-use super::{FakeHetzner, VendorContext, listing};
-use crate::wire::VendorAnswer;
+use super::store::{HetznerAddress, HetznerEffect, HetznerStatus, PrimaryIp};
+use super::{FakeHetzner, VendorContext, labels, listing};
+use crate::wire::VendorResponse;
 use serde_json::{Value, json};
 
 /// The address that a new server gets.
@@ -147,7 +145,10 @@ impl FakeHetzner {
         }
     }
 
-    pub(super) fn list_primary(&self, context: &VendorContext<'_>) -> HetznerResult<VendorAnswer> {
+    pub(super) fn list_primary(
+        &self,
+        context: &VendorContext<'_>,
+    ) -> HetznerResult<VendorResponse> {
         let all = self.store.primary_ips.values();
         let all = all.map(|it| (it.base.listed, self.show_primary(it)));
         let all = self.account.listed(context, "primary_ips", all);
@@ -159,15 +160,15 @@ impl FakeHetzner {
         found.ok_or_else(|| HetznerRefusal::not_found("primary_ip", id))
     }
 
-    pub(super) fn get_primary(&self, id: u64) -> HetznerResult<VendorAnswer> {
+    pub(super) fn get_primary(&self, id: u64) -> HetznerResult<VendorResponse> {
         let shown = self.show_primary(self.primary(id)?);
-        Ok(VendorAnswer::new(200, json!({"primary_ip": shown})))
+        Ok(VendorResponse::new(200, json!({"primary_ip": shown})))
     }
 
     pub(super) fn create_primary(
         &mut self,
         context: &mut VendorContext<'_>,
-    ) -> HetznerResult<VendorAnswer> {
+    ) -> HetznerResult<VendorResponse> {
         let fields = HetznerFields::read(&context.request.body)?;
         let name = fields.name(128)?;
         let v4 = match fields.text("type")? {
@@ -199,14 +200,14 @@ impl FakeHetzner {
         self.store.primary_ips.insert(id, made);
         let shown = self.show_primary(self.primary(id)?);
         let body = json!({"primary_ip": shown});
-        Ok(VendorAnswer::new(201, body))
+        Ok(VendorResponse::new(201, body))
     }
 
     pub(super) fn update_primary(
         &mut self,
         context: &VendorContext<'_>,
         id: u64,
-    ) -> HetznerResult<VendorAnswer> {
+    ) -> HetznerResult<VendorResponse> {
         let fields = HetznerFields::read(&context.request.body)?;
         let address = self.primary(id)?;
         let (name, labels) = Self::renamed(&fields, &address.base)?;
@@ -223,7 +224,7 @@ impl FakeHetzner {
         &mut self,
         context: &mut VendorContext<'_>,
         id: u64,
-    ) -> HetznerResult<VendorAnswer> {
+    ) -> HetznerResult<VendorResponse> {
         let address = self.primary(id)?;
         if address.base.protected {
             return Err(HetznerRefusal::protected("primary_ip"));
@@ -236,8 +237,8 @@ impl FakeHetzner {
         let (name, shown) = (address.base.name.clone(), self.show_primary(address));
         self.store.primary_ips.remove(&id);
         self.account
-            .keep_listed(context, ("primary_ip", "primary_ips"), &name, shown);
-        Ok(VendorAnswer::nothing())
+            .keep_listed(context, "primary_ip", "primary_ips", &name, shown);
+        Ok(VendorResponse::nothing())
     }
 
     pub(super) fn act_on_primary(
@@ -245,7 +246,7 @@ impl FakeHetzner {
         context: &mut VendorContext<'_>,
         id: u64,
         command: &str,
-    ) -> HetznerResult<VendorAnswer> {
+    ) -> HetznerResult<VendorResponse> {
         let address = self.primary(id)?;
         let Some(server) = address.server.filter(|_| command == "unassign") else {
             return Err(no_such_method());

@@ -3,7 +3,7 @@
 //! Codes and statuses are from the API reference, "Errors" and "Operation specific errors".
 
 use crate::fields::RequestFieldError;
-use crate::wire::VendorAnswer;
+use crate::wire::VendorResponse;
 use serde_json::{Value, json};
 
 #[derive(Debug, Clone, PartialEq)]
@@ -81,7 +81,7 @@ impl HetznerRefusal {
         Self::new(status, code.unwrap_or(known), "the request failed")
     }
 
-    pub(super) fn answer(self) -> VendorAnswer {
+    pub(super) fn answer(self) -> VendorResponse {
         let Self {
             status,
             code,
@@ -89,7 +89,7 @@ impl HetznerRefusal {
             details,
         } = self;
         let body = json!({"error": {"code": code, "message": message, "details": details}});
-        VendorAnswer::new(status, body)
+        VendorResponse::new(status, body)
     }
 }
 

@@ -2,7 +2,7 @@
 
 use super::refusal::{HetznerRefusal, HetznerResult};
 use super::{FakeHetzner, VendorContext};
-use crate::wire::VendorAnswer;
+use crate::wire::VendorResponse;
 
 /// Kinds of objects: the plural in paths, and the singular.
 const KINDS: [(&str, &str); 9] = [
@@ -24,7 +24,10 @@ pub(super) fn known(path: &str) -> bool {
 }
 
 impl FakeHetzner {
-    pub(super) fn route(&mut self, context: &mut VendorContext<'_>) -> HetznerResult<VendorAnswer> {
+    pub(super) fn route(
+        &mut self,
+        context: &mut VendorContext<'_>,
+    ) -> HetznerResult<VendorResponse> {
         let request = context.request;
         let parts: Vec<&str> = request.path.split('/').skip(1).collect();
         let kind = KINDS.iter().find(|(plural, _)| *plural == parts[0]);
@@ -69,7 +72,7 @@ impl FakeHetzner {
         context: &mut VendorContext<'_>,
         method: &str,
         plural: &str,
-    ) -> HetznerResult<VendorAnswer> {
+    ) -> HetznerResult<VendorResponse> {
         match (method, plural) {
             ("GET", "servers") => self.list_servers(context),
             ("POST", "servers") => self.create_server(context),
@@ -94,7 +97,7 @@ impl FakeHetzner {
         method: &str,
         plural: &str,
         id: u64,
-    ) -> HetznerResult<VendorAnswer> {
+    ) -> HetznerResult<VendorResponse> {
         match (method, plural) {
             ("GET", "servers") => self.get_server(id),
             ("PUT", "servers") => self.update_server(context, id),
@@ -125,7 +128,7 @@ impl FakeHetzner {
         plural: &str,
         id: u64,
         command: &str,
-    ) -> HetznerResult<VendorAnswer> {
+    ) -> HetznerResult<VendorResponse> {
         match plural {
             "servers" => self.act_on_server(context, id, command),
             "networks" => self.act_on_network(context, id, command),

@@ -1,12 +1,13 @@
 //! Servers after their creation.
 
-use super::actions::{HetznerEffect, HetznerEvent};
 use super::labels::{self, HetznerLabels};
 use super::refusal::{HetznerFields, HetznerRefusal, HetznerResult};
 use super::route::no_such_method;
-use super::store::{HetznerAddress, HetznerObject, HetznerServer, HetznerStatus};
+use super::store::{
+    HetznerAddress, HetznerEffect, HetznerEvent, HetznerObject, HetznerServer, HetznerStatus,
+};
 use super::{FakeHetzner, VendorContext, listing};
-use crate::wire::VendorAnswer;
+use crate::wire::VendorResponse;
 use quorate_manifest::time::{Span, Time};
 use quorate_model::random::mix;
 use serde_json::{Value, json};
@@ -78,24 +79,27 @@ impl FakeHetzner {
         found.ok_or_else(|| HetznerRefusal::not_found("server", id))
     }
 
-    pub(super) fn list_servers(&self, context: &VendorContext<'_>) -> HetznerResult<VendorAnswer> {
+    pub(super) fn list_servers(
+        &self,
+        context: &VendorContext<'_>,
+    ) -> HetznerResult<VendorResponse> {
         let all = self.store.servers.values();
         let all = all.map(|it| (it.base.listed, self.show_server(it.base.id)));
         let all = self.account.listed(context, "servers", all);
         listing::answer(context.request, "servers", &["name", "status"], all)
     }
 
-    pub(super) fn get_server(&self, id: u64) -> HetznerResult<VendorAnswer> {
+    pub(super) fn get_server(&self, id: u64) -> HetznerResult<VendorResponse> {
         self.server(id)?;
         let body = json!({"server": self.show_server(id)});
-        Ok(VendorAnswer::new(200, body))
+        Ok(VendorResponse::new(200, body))
     }
 
     pub(super) fn update_server(
         &mut self,
         context: &VendorContext<'_>,
         id: u64,
-    ) -> HetznerResult<VendorAnswer> {
+    ) -> HetznerResult<VendorResponse> {
         let fields = HetznerFields::read(&context.request.body)?;
         let (name, labels) = Self::renamed(&fields, &self.server(id)?.base)?;
         if !is_host_name(&name) {
@@ -116,7 +120,7 @@ impl FakeHetzner {
         &mut self,
         context: &mut VendorContext<'_>,
         id: u64,
-    ) -> HetznerResult<VendorAnswer> {
+    ) -> HetznerResult<VendorResponse> {
         let server = self.server(id)?;
         if server.base.protected {
             return Err(HetznerRefusal::protected("server"));
@@ -141,7 +145,7 @@ impl FakeHetzner {
             effect,
         );
         let body = json!({"action": self.show_action(context.now, action)});
-        Ok(VendorAnswer::new(200, body))
+        Ok(VendorResponse::new(200, body))
     }
 
     /// Removes a server at the end of its deletion, with everything that belongs only to it.
@@ -179,7 +183,7 @@ impl FakeHetzner {
         context: &mut VendorContext<'_>,
         id: u64,
         command: &str,
-    ) -> HetznerResult<VendorAnswer> {
+    ) -> HetznerResult<VendorResponse> {
         self.server(id)?;
         self.unlocked(id)?;
         let fields = HetznerFields::read(&context.request.body)?;

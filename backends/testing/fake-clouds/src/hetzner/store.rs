@@ -1,6 +1,5 @@
 //! All objects of a project.
 
-use super::actions::{HetznerAction, HetznerEvent};
 use super::catalog::{HetznerLocation, ServerImage, ServerType};
 use super::labels::HetznerLabels;
 use crate::FakeCloudObject;
@@ -10,6 +9,67 @@ use quorate_manifest::time::{Span, Time};
 use serde_json::Value;
 use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
+
+/// The object of an action: the vendor's word for its kind, and its id.
+pub(super) type ActionSubject = (&'static str, u64);
+
+#[derive(Debug, Clone)]
+pub(super) struct HetznerAction {
+    pub(super) id: u64,
+    pub(super) command: &'static str,
+    pub(super) begun: Time,
+    pub(super) end: Time,
+    /// It has ended.
+    pub(super) over: bool,
+    /// Code and message of a failure.
+    pub(super) error: Option<(&'static str, &'static str)>,
+    pub(super) on: Vec<ActionSubject>,
+    pub(super) effect: HetznerEffect,
+}
+
+/// What an action changes at its end.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum HetznerEffect {
+    Nothing,
+    /// The server's disk is ready; the server starts if `starts` is set.
+    Created {
+        server: u64,
+        starts: bool,
+    },
+    /// The creation failed.
+    Failed {
+        server: u64,
+    },
+    Power {
+        server: u64,
+        turn: u32,
+        to: HetznerStatus,
+    },
+    Attached {
+        server: u64,
+        network: u64,
+    },
+    Detached {
+        server: u64,
+        network: u64,
+    },
+    Filtered {
+        server: u64,
+        firewall: u64,
+    },
+    Deleted {
+        server: u64,
+    },
+}
+
+/// What happens at a certain time.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum HetznerEvent {
+    /// An action ends.
+    End(u64),
+    /// A guest has shut itself down.
+    Down { server: u64, turn: u32 },
+}
 
 /// The common part of all objects.
 #[derive(Debug, Clone)]

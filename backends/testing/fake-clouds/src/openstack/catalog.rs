@@ -1,9 +1,9 @@
 //! What the cloud offers: one region, flavors and images.
 
 use super::FakeOpenStack;
+use super::ids::uuid;
 use super::refusal::{OpenStackRefusal, OpenStackResult};
-use super::store::uuid;
-use crate::wire::{VendorAnswer, VendorRequest};
+use crate::wire::{VendorRequest, VendorResponse};
 use serde_json::{Value, json};
 
 pub(super) const REGION: &str = "RegionOne";
@@ -81,7 +81,7 @@ pub(super) fn has_image(id: &str) -> bool {
 
 impl FakeOpenStack {
     /// Only the number of instances has a limit, if the settings have one.
-    pub(super) fn show_limits(&self) -> VendorAnswer {
+    pub(super) fn show_limits(&self) -> VendorResponse {
         let servers = self.store.servers.values();
         let flavors: Vec<_> = servers.map(|server| server.flavor).collect();
         let sum = |size: fn(&OpenStackFlavor) -> u32| -> u32 {
@@ -96,7 +96,7 @@ impl FakeOpenStack {
             "totalRAMUsed": sum(|flavor| flavor.memory_mb),
         });
         let limits = json!({"rate": [], "absolute": absolute});
-        VendorAnswer::new(200, json!({ "limits": limits }))
+        VendorResponse::new(200, json!({ "limits": limits }))
     }
 
     pub(super) fn on_images(
@@ -104,19 +104,19 @@ impl FakeOpenStack {
         request: &VendorRequest,
         method: &str,
         parts: &[&str],
-    ) -> OpenStackResult<VendorAnswer> {
+    ) -> OpenStackResult<VendorResponse> {
         let mut all = IMAGES.iter().map(|(id, name)| image(*id, name));
         match (method, parts) {
             ("GET", ["images"]) => {
                 let name = request.parameter("name");
                 let named = all.filter(|image| name.is_none_or(|name| image["name"] == name));
                 let found: Vec<_> = named.collect();
-                Ok(VendorAnswer::new(200, json!({ "images": found })))
+                Ok(VendorResponse::new(200, json!({ "images": found })))
             }
             ("GET", ["images", id]) => {
                 let found = all.find(|image| image["id"] == *id);
                 let found = found.ok_or_else(|| OpenStackRefusal::not_found("Image", id))?;
-                Ok(VendorAnswer::new(200, found))
+                Ok(VendorResponse::new(200, found))
             }
             (_, _) => Err(OpenStackRefusal::of(404, "Not Found")),
         }

@@ -2,12 +2,12 @@
 
 use super::FakeOpenStack;
 use super::catalog::{FLAVORS, REGION, has_image};
+use super::ids::uuid;
 use super::refusal::{OpenStackFields, OpenStackRefusal, OpenStackResult};
-use super::servers::{OpenStackServer, OpenStackServerState};
-use super::store::uuid;
+use super::server_state::{OpenStackServer, OpenStackServerState};
 use crate::account::{MachineShortage, VendorContext};
 use crate::faults::VendorFaultTarget;
-use crate::wire::VendorAnswer;
+use crate::wire::VendorResponse;
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
 use quorate_manifest::time::{Span, Time};
@@ -85,7 +85,7 @@ impl FakeOpenStack {
     pub(super) fn create_server(
         &mut self,
         context: &mut VendorContext<'_>,
-    ) -> OpenStackResult<VendorAnswer> {
+    ) -> OpenStackResult<VendorResponse> {
         let fields = OpenStackFields::read(&context.request.body)?;
         let Some(given) = fields.get("server").cloned() else {
             return fields.wrong("server", "is missing");
@@ -132,7 +132,7 @@ impl FakeOpenStack {
         }
         self.store.servers.insert(server.id, server);
         let shown = json!({"id": id, "links": [], "adminPass": "adminPass", "security_groups": []});
-        Ok(VendorAnswer::new(202, json!({ "server": shown })))
+        Ok(VendorResponse::new(202, json!({ "server": shown })))
     }
 
     /// Checks a request. Everything that it names must exist.

@@ -2,10 +2,10 @@
 
 use super::FakeOpenStack;
 use super::catalog::REGION;
+use super::ids::uuid;
 use super::refusal::{OpenStackRefusal, OpenStackResult};
-use super::store::uuid;
 use crate::account::VendorContext;
-use crate::wire::{VendorAnswer, VendorRequest};
+use crate::wire::{VendorRequest, VendorResponse};
 use quorate_manifest::time::Span;
 use quorate_model::random::hash_name;
 use serde_json::{Value, json};
@@ -48,7 +48,7 @@ impl FakeOpenStack {
         context: &VendorContext<'_>,
         method: &str,
         parts: &[&str],
-    ) -> OpenStackResult<VendorAnswer> {
+    ) -> OpenStackResult<VendorResponse> {
         let host = context.request.headers.get("host");
         let catalogue = catalogue(host.map_or("localhost", String::as_str));
         match (method, parts) {
@@ -64,13 +64,13 @@ impl FakeOpenStack {
                     "project": {"id": uuid(1), "name": "quorate"},
                     "catalog": catalogue,
                 }});
-                let mut answer = VendorAnswer::new(201, shown);
+                let mut answer = VendorResponse::new(201, shown);
                 answer.headers.push(("x-subject-token", token));
                 Ok(answer)
             }
             ("GET", ["auth", "catalog"]) => {
                 let shown = json!({"catalog": catalogue, "links": {}});
-                Ok(VendorAnswer::new(200, shown))
+                Ok(VendorResponse::new(200, shown))
             }
             (_, _) => Err(OpenStackRefusal::of(404, "Not Found")),
         }

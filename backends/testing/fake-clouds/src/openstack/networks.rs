@@ -5,7 +5,7 @@ use super::groups::has_group;
 use super::refusal::{OpenStackRefusal, OpenStackResult};
 use super::routers::is_interface;
 use crate::account::VendorContext;
-use crate::wire::{VendorAnswer, VendorRequest};
+use crate::wire::{VendorRequest, VendorResponse};
 use ipnet::Ipv4Net;
 use serde_json::{Value, json};
 
@@ -106,7 +106,7 @@ impl FakeOpenStack {
         context: &mut VendorContext<'_>,
         method: &str,
         parts: &[&str],
-    ) -> OpenStackResult<VendorAnswer> {
+    ) -> OpenStackResult<VendorResponse> {
         let unknown = || OpenStackRefusal::of(404, "The resource could not be found.");
         let (collection, rest) = parts.split_first().ok_or_else(unknown)?;
         let mut known = KINDS.iter();
@@ -117,7 +117,7 @@ impl FakeOpenStack {
             ("GET", []) => {
                 let all = self.store.all(kind).map(|object| self.show(kind, object));
                 let found: Vec<_> = all.filter(|shown| matches(request, shown)).collect();
-                return Ok(VendorAnswer::new(200, json!({plural(kind): found})));
+                return Ok(VendorResponse::new(200, json!({plural(kind): found})));
             }
             ("POST", []) => {
                 let body = body(request)?;
@@ -132,16 +132,16 @@ impl FakeOpenStack {
             ("PUT", [id]) => (200, self.update(kind, &json!(id), &body(request)?[kind])?),
             ("DELETE", [id]) => {
                 self.delete(kind, &json!(id))?;
-                return Ok(VendorAnswer::nothing());
+                return Ok(VendorResponse::nothing());
             }
             ("PUT", [id, action]) if kind == "router" => {
                 let shown = self.change_interface(&json!(id), action, &body(request)?)?;
-                return Ok(VendorAnswer::new(200, shown));
+                return Ok(VendorResponse::new(200, shown));
             }
             (_, _) => return Err(unknown()),
         };
         let shown = self.show(kind, self.object(kind, &id)?);
-        Ok(VendorAnswer::new(status, json!({ kind: shown })))
+        Ok(VendorResponse::new(status, json!({ kind: shown })))
     }
 
     pub(super) fn object(&self, kind: &str, id: &Value) -> OpenStackResult<&Value> {
@@ -191,7 +191,7 @@ impl FakeOpenStack {
     }
 
     /// Creates rules of security groups, all or none.
-    fn create_rules(&mut self, all: &[Value]) -> OpenStackResult<VendorAnswer> {
+    fn create_rules(&mut self, all: &[Value]) -> OpenStackResult<VendorResponse> {
         let kind = RULE;
         let mut made: Vec<Value> = Vec::new();
         for given in all {
@@ -205,7 +205,7 @@ impl FakeOpenStack {
         }
         let rules = made.iter().filter_map(|id| self.store.get(kind, id));
         let rules: Vec<_> = rules.collect();
-        Ok(VendorAnswer::new(
+        Ok(VendorResponse::new(
             201,
             json!({"security_group_rules": rules}),
         ))

@@ -5,10 +5,11 @@
 
 use super::FakeOpenStack;
 use super::refusal::{OpenStackRefusal, OpenStackResult};
-use super::servers::{OpenStackServerState, accepted};
+use super::server_state::{OpenStackServerState, PowerTask};
+use super::servers::accepted;
 use crate::account::VendorContext;
-use crate::wire::VendorAnswer;
-use quorate_manifest::time::{Span, Time};
+use crate::wire::VendorResponse;
+use quorate_manifest::time::Span;
 use serde_json::Value;
 
 /// How long each of these tasks takes.
@@ -31,32 +32,13 @@ const ACTIONS: [(&str, &[&str], &str, &str); 11] = [
     ("reboot", RESTING, "rebooting_hard", "ACTIVE"),
 ];
 
-/// Work that changes the status of a server at its end.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) struct PowerTask {
-    pub(super) name: &'static str,
-    /// The status meanwhile.
-    pub(super) status: &'static str,
-    pub(super) until: Time,
-    then: &'static str,
-}
-
-impl PowerTask {
-    pub(super) fn result(&self) -> OpenStackServerState {
-        match self.then {
-            "ACTIVE" => OpenStackServerState::Active,
-            status => OpenStackServerState::Halted(status),
-        }
-    }
-}
-
 impl FakeOpenStack {
     /// `None` if the request has another action.
     pub(super) fn switch(
         &mut self,
         context: &mut VendorContext<'_>,
         id: &str,
-    ) -> OpenStackResult<Option<VendorAnswer>> {
+    ) -> OpenStackResult<Option<VendorResponse>> {
         let body: Value = serde_json::from_slice(&context.request.body).unwrap_or_default();
         let mut known = ACTIONS.into_iter();
         let Some((action, from, name, then)) = known.find(|it| body.get(it.0).is_some()) else {

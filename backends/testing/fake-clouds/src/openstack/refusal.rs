@@ -1,7 +1,7 @@
 //! The error answers of OpenStack's services: each has its own form.
 
 use crate::fields::RequestFieldError;
-use crate::wire::VendorAnswer;
+use crate::wire::VendorResponse;
 use serde_json::json;
 
 /// The services that the model has.
@@ -82,7 +82,7 @@ impl OpenStackRefusal {
         }
     }
 
-    pub(super) fn answer(self, service: OpenStackService) -> VendorAnswer {
+    pub(super) fn answer(self, service: OpenStackService) -> VendorResponse {
         let (status, message, fault) = (self.status, &self.message, self.fault());
         let body = match service {
             OpenStackService::Network => {
@@ -106,7 +106,7 @@ impl OpenStackRefusal {
                 json!({"error": {"code": status, "message": message, "title": title}})
             }
         };
-        VendorAnswer::new(status, body)
+        VendorResponse::new(status, body)
     }
 }
 

@@ -2,68 +2,20 @@
 
 use super::FakeOpenStack;
 use super::catalog::{FLAVORS, OpenStackFlavor};
-use super::power::PowerTask;
+use super::ids::{of_uuid, uuid};
 use super::refusal::{OpenStackFields, OpenStackRefusal, OpenStackResult};
-use super::store::{of_uuid, uuid};
+use super::server_state::{OpenStackServer, OpenStackServerState};
 use crate::account::VendorContext;
 use crate::key_fingerprint::fingerprint;
-use crate::wire::VendorAnswer;
+use crate::wire::VendorResponse;
 use quorate_manifest::time::{Span, Time};
 use serde_json::{Map, Value, json};
-use std::collections::BTreeMap;
-
-/// The states of a server that the model has.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) enum OpenStackServerState {
-    /// Being built until this time; then it runs, or has failed for this reason.
-    Building(Time, Option<String>),
-    Active,
-    /// It does not run, and has this status.
-    Halted(&'static str),
-    /// A task changes its status.
-    Switching(PowerTask),
-    /// Failed for this reason.
-    Failed(String),
-    /// Gone at this time.
-    Deleting(Time),
-}
-
-pub(super) struct OpenStackServer {
-    pub(super) id: u64,
-    pub(super) name: String,
-    pub(super) made: Time,
-    pub(super) flavor: &'static OpenStackFlavor,
-    pub(super) image: Value,
-    pub(super) metadata: BTreeMap<String, String>,
-    pub(super) user_data: Option<String>,
-    pub(super) key_name: Value,
-    pub(super) zone: Value,
-    pub(super) disks_gib: Vec<u64>,
-    /// The UUIDs of its ports.
-    pub(super) ports: Vec<Value>,
-    /// Those that Nova has created, and deletes with the server.
-    pub(super) own_ports: Vec<Value>,
-    pub(super) state: OpenStackServerState,
-}
-
-impl OpenStackServer {
-    /// Nova's word.
-    pub(super) fn status(&self) -> &'static str {
-        match self.state {
-            OpenStackServerState::Building(..) => "BUILD",
-            OpenStackServerState::Active | OpenStackServerState::Deleting(_) => "ACTIVE",
-            OpenStackServerState::Halted(status) => status,
-            OpenStackServerState::Switching(task) => task.status,
-            OpenStackServerState::Failed(_) => "ERROR",
-        }
-    }
-}
 
 /// An answer to a request whose work goes on.
-pub(super) fn accepted() -> VendorAnswer {
-    VendorAnswer {
+pub(super) fn accepted() -> VendorResponse {
+    VendorResponse {
         status: 202,
-        ..VendorAnswer::nothing()
+        ..VendorResponse::nothing()
     }
 }
 
@@ -112,18 +64,18 @@ impl FakeOpenStack {
         context: &mut VendorContext<'_>,
         method: &str,
         parts: &[&str],
-    ) -> OpenStackResult<VendorAnswer> {
+    ) -> OpenStackResult<VendorResponse> {
         match (method, parts) {
             ("GET", ["flavors", "detail"]) => {
                 let all: Vec<_> = FLAVORS.iter().map(OpenStackFlavor::shown).collect();
-                Ok(VendorAnswer::new(200, json!({ "flavors": all })))
+                Ok(VendorResponse::new(200, json!({ "flavors": all })))
             }
             ("GET", ["limits"]) => Ok(self.show_limits()),
             ("GET", ["servers", "detail"]) => Ok(self.list_servers(context)),
             ("POST", ["servers"]) => self.create_server(context),
             ("GET", ["servers", id]) => {
                 let shown = self.show_server(self.server(id)?);
-                Ok(VendorAnswer::new(200, json!({ "server": shown })))
+                Ok(VendorResponse::new(200, json!({ "server": shown })))
             }
             ("DELETE", ["servers", id]) => self.delete_server(context, id),
             ("POST", ["servers", id, "action"]) => {
@@ -133,7 +85,7 @@ impl FakeOpenStack {
             ("GET", ["os-keypairs"]) => {
                 let all = self.store.all("keypair");
                 let all: Vec<_> = all.map(|pair| json!({ "keypair": pair })).collect();
-                Ok(VendorAnswer::new(200, json!({ "keypairs": all })))
+                Ok(VendorResponse::new(200, json!({ "keypairs": all })))
             }
             ("POST", ["os-keypairs"]) => self.create_key_pair(context),
             ("DELETE", ["os-keypairs", name]) => {
@@ -143,7 +95,7 @@ impl FakeOpenStack {
                     return Err(OpenStackRefusal::not_found("Keypair", &name));
                 }
                 self.store.remove("keypair", |pair| pair["name"] == *name);
-                Ok(VendorAnswer::nothing())
+                Ok(VendorResponse::nothing())
             }
             (_, _) => Err(OpenStackRefusal::of(
                 404,
@@ -158,23 +110,23 @@ impl FakeOpenStack {
     }
 
     /// Nova takes the name as a pattern; a part of it is one.
-    fn list_servers(&self, context: &VendorContext<'_>) -> VendorAnswer {
+    fn list_servers(&self, context: &VendorContext<'_>) -> VendorResponse {
         let part = context.request.parameter("name").unwrap_or_default();
         let all = self.store.servers.values();
         let found = all.filter(|server| server.name.contains(part));
         let shown: Vec<_> = found.map(|server| self.show_server(server)).collect();
-        VendorAnswer::new(200, json!({ "servers": shown }))
+        VendorResponse::new(200, json!({ "servers": shown }))
     }
 
     fn delete_server(
         &mut self,
         context: &mut VendorContext<'_>,
         id: &str,
-    ) -> OpenStackResult<VendorAnswer> {
+    ) -> OpenStackResult<VendorResponse> {
         let server = self.server(id)?;
         let (id, failed) = (server.id, server.status() == "ERROR");
         if let OpenStackServerState::Deleting(_) = server.state {
-            return Ok(VendorAnswer::nothing());
+            return Ok(VendorResponse::nothing());
         }
         let mut rng = self.account.rng("server", &server.name, "delete");
         let slow = context.faults.slow_factor(context.now, context.target());
@@ -185,7 +137,7 @@ impl FakeOpenStack {
         } else if let Some(server) = self.store.servers.get_mut(&id) {
             server.state = OpenStackServerState::Deleting(context.now + Span(lasts as u64));
         }
-        Ok(VendorAnswer::nothing())
+        Ok(VendorResponse::nothing())
     }
 
     /// Adds a security group to all ports of a server, or removes it.
@@ -193,7 +145,7 @@ impl FakeOpenStack {
         &mut self,
         context: &VendorContext<'_>,
         id: &str,
-    ) -> OpenStackResult<VendorAnswer> {
+    ) -> OpenStackResult<VendorResponse> {
         let ports = self.server(id)?.ports.clone();
         let fields = OpenStackFields::read(&context.request.body)?;
         let (adds, group) = match (
@@ -221,7 +173,7 @@ impl FakeOpenStack {
         self.store.all("keypair").any(|pair| pair["name"] == name)
     }
 
-    fn create_key_pair(&mut self, context: &VendorContext<'_>) -> OpenStackResult<VendorAnswer> {
+    fn create_key_pair(&mut self, context: &VendorContext<'_>) -> OpenStackResult<VendorResponse> {
         let fields = OpenStackFields::read(&context.request.body)?;
         let Some(pair) = fields.object("keypair")? else {
             return fields.wrong("keypair", "is missing");
@@ -246,7 +198,7 @@ impl FakeOpenStack {
         });
         self.account.count("keypair", name);
         self.store.add("keypair", shown.clone());
-        Ok(VendorAnswer::new(201, json!({ "keypair": shown })))
+        Ok(VendorResponse::new(201, json!({ "keypair": shown })))
     }
 
     /// Addresses by network, as soon as the server has them.

@@ -1,6 +1,7 @@
 //! All objects of a project. Those of Neutron, and key pairs, are kept as the JSON that shows them.
 
-use super::servers::OpenStackServer;
+use super::ids::{of_uuid, uuid};
+use super::server_state::OpenStackServer;
 use crate::FakeCloudObject;
 use crate::machines::{PrivateAddress, SimulatedMachine};
 use ipnet::Ipv4Net;
@@ -17,17 +18,6 @@ pub(super) struct OpenStackStore {
     /// Each with its kind: `network`, `port`.
     objects: BTreeMap<u64, (&'static str, Value)>,
     pub(super) servers: BTreeMap<u64, OpenStackServer>,
-}
-
-/// The UUID for an id.
-pub(super) fn uuid(id: u64) -> String {
-    format!("05ac1e00-0000-4000-8000-{id:012x}")
-}
-
-/// The id in one of our UUIDs.
-pub(super) fn of_uuid(uuid: &str) -> Option<u64> {
-    let id = u64::from_str_radix(uuid.rsplit('-').next()?, 16).ok()?;
-    (self::uuid(id) == uuid).then_some(id)
 }
 
 impl OpenStackStore {

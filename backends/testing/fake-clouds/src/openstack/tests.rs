@@ -2,7 +2,7 @@
 
 use crate::faults::{VendorFault, VendorFaultVerb};
 use crate::test_account::VendorTestAccount;
-use crate::wire::{RequestFaults, VendorAnswer, VendorRequest};
+use crate::wire::{RequestFaults, VendorRequest, VendorResponse};
 use crate::{CloudVendor, FakeCloudSettings};
 use serde_json::{Value, json};
 
@@ -29,7 +29,7 @@ impl TestProject {
         project
     }
 
-    fn send(&mut self, method: &str, path: &str, body: &Value) -> VendorAnswer {
+    fn send(&mut self, method: &str, path: &str, body: &Value) -> VendorResponse {
         let (path, query) = path.split_once('?').unwrap_or((path, ""));
         let pairs = query.split('&').filter_map(|pair| pair.split_once('='));
         let mut headers = vec![("host".to_owned(), "cloud".to_owned())];

@@ -3,7 +3,7 @@
 use super::FakeCloudState;
 use crate::FakeCloudObject;
 use crate::faults::{self, VendorFaultId};
-use crate::wire::VendorAnswer;
+use crate::wire::VendorResponse;
 use serde_json::json;
 
 /// Carries out the requests to `/_quorate/`.
@@ -12,7 +12,7 @@ pub(super) fn control(
     method: &str,
     path: &str,
     body: &[u8],
-) -> VendorAnswer {
+) -> VendorResponse {
     let now = shared.clock.now();
     let mut world = shared.world();
     let one = path.strip_prefix("faults/").map(str::parse::<u32>);
@@ -22,30 +22,32 @@ pub(super) fn control(
                 .faults
                 .given()
                 .map(|(id, fault, hits)| json!({"id": id, "fault": fault, "hits": hits}));
-            VendorAnswer::new(200, json!({"faults": all.collect::<Vec<_>>()}))
+            VendorResponse::new(200, json!({"faults": all.collect::<Vec<_>>()}))
         }
         ("POST", "faults", _) => match faults::read(body) {
             Ok(given) => {
                 let faults = &mut world.faults;
                 let ids = given.into_iter().map(|fault| faults.begin(now, fault));
-                VendorAnswer::new(201, json!({"ids": ids.collect::<Vec<_>>()}))
+                VendorResponse::new(201, json!({"ids": ids.collect::<Vec<_>>()}))
             }
             Err(mistakes) => {
                 let messages = mistakes.iter().map(|mistake| {
                     let at = mistake.span;
                     format!("{}:{}: {}", at.line, at.column, mistake.finding.message)
                 });
-                VendorAnswer::new(422, json!({"mistakes": messages.collect::<Vec<_>>()}))
+                VendorResponse::new(422, json!({"mistakes": messages.collect::<Vec<_>>()}))
             }
         },
         ("DELETE", "faults", _) => {
             world.faults.clear();
-            VendorAnswer::nothing()
+            VendorResponse::nothing()
         }
         ("DELETE", _, Some(Ok(id))) if world.faults.end(VendorFaultId(id)) => {
-            VendorAnswer::nothing()
+            VendorResponse::nothing()
         }
-        ("GET", "requests", _) => VendorAnswer::new(200, json!({"requests": world.requests.len()})),
+        ("GET", "requests", _) => {
+            VendorResponse::new(200, json!({"requests": world.requests.len()}))
+        }
         ("GET", "things", _) => {
             let all = world.vendor.things(now).into_iter().map(|thing| {
                 let FakeCloudObject {
@@ -58,8 +60,8 @@ pub(super) fn control(
                 } = thing;
                 json!({"kind": kind, "id": id, "name": name, "labels": labels, "state": state})
             });
-            VendorAnswer::new(200, json!({"things": all.collect::<Vec<_>>()}))
+            VendorResponse::new(200, json!({"things": all.collect::<Vec<_>>()}))
         }
-        (_, _, _) => VendorAnswer::new(404, json!({"mistakes": ["unknown path"]})),
+        (_, _, _) => VendorResponse::new(404, json!({"mistakes": ["unknown path"]})),
     }
 }

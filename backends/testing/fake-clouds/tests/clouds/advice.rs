@@ -1,17 +1,19 @@
 //! Follows the advice in the messages of the cloud adapters. After each mistake in `advice.txt`, a user does what
 //! the message says, and must then get a machine at the fake cloud. Scripts stand in for the vendors' programs.
 
-use crate::fake_server::{FakeHttpServer, FakeReaction};
-use crate::host_key::HostKey;
-use crate::{PreflightProblem, ProviderAdapter, ProviderInstance, UserEnvironment};
+use quorate_adapter_contract::{PreflightProblem, ProviderAdapter, ProviderInstance};
 use quorate_fake_clouds::{CloudVendor, FakeCloud, FakeCloudSettings, serve};
 use quorate_manifest::manifest::Provider;
 use quorate_manifest::time::Span;
 use quorate_model::call::{AdapterId, Call, IdempotencyKey, Verb};
 use quorate_model::mesh::PeerTable;
 use quorate_model::resource::{Resource, ResourceSpec};
-use quorate_testing::write_program;
-use reqwest::{Client, Method};
+use quorate_providers::host_key::HostKey;
+use quorate_testing::fake_server::{FakeHttpServer, FakeReaction};
+use quorate_testing::{RSA_KEY, write_program};
+use quorate_vendor_http::UserEnvironment;
+use quorate_vendor_http::http::client_builder;
+use reqwest::Method;
 use serde_json::{Value, from_value, json};
 use std::collections::BTreeMap;
 use std::fs;
@@ -21,7 +23,6 @@ use tempfile::TempDir;
 use tokio::net::TcpListener;
 
 const TABLE: &str = include_str!("advice.txt");
-const RSA_KEY: &str = include_str!("../google/tests/key.pem");
 const TOKEN: &str = "hunter2";
 
 fn definitions() -> impl DoubleEndedIterator<Item = (&'static str, &'static str)> {
@@ -148,16 +149,16 @@ impl User {
         let provider =
             json!({"name": "p", "type": self.get("provider"), "endpoint": self.get("endpoint")});
         let provider: Provider = from_value(provider).unwrap();
-        let secret =
-            crate::credentials(&provider, self.get("credentials"), &user).map_err(message)?;
+        let secret = quorate_providers::credentials(&provider, self.get("credentials"), &user)
+            .map_err(message)?;
         // No row may fall back to the real vendor. At OpenStack the address is part of the login.
         let fallback = (self.vendor != CloudVendor::OpenStack).then(|| self.stranger.url());
-        let endpoint = crate::endpoint(provider.kind, &user).or(fallback);
+        let endpoint = quorate_providers::endpoint(provider.kind, &user).or(fallback);
         let uid = self.settings["uid"].parse().unwrap();
         let mut instance = ProviderInstance::new(&self.settings["cluster"], uid, provider, secret);
         instance.regions.extend(self.get("region"));
         instance.ssh_keys.push(HostKey::generate().public);
-        crate::open(instance, endpoint).map_err(message)
+        quorate_providers::open(instance, endpoint).map_err(message)
     }
 
     /// A network, a firewall, and the machines.
@@ -246,7 +247,8 @@ impl User {
 
     /// Sends a request as the vendor's own program does.
     async fn request(&self, method: Method, path: &str, body: &Value) -> Value {
-        let client = Client::builder().no_proxy().build().unwrap();
+        let endpoint = self.cloud.endpoint().parse().unwrap();
+        let client = client_builder(&endpoint).build().unwrap();
         let request = client.request(method, format!("{}{path}", self.cloud.endpoint()));
         let answer = request.bearer_auth(TOKEN).json(body).send().await.unwrap();
         self.cloud.skip(Span::from_secs(600));

@@ -1,11 +1,11 @@
 //! The simulated EC2.
 
 use crate::fixture::{self, VendorFixture, call};
+use quorate_adapter_contract::ProviderAdapter;
 use quorate_fake_clouds::{CloudVendor, FakeCloudSettings};
 use quorate_manifest::time::Span;
 use quorate_model::call::{ErrorClass, Reply, Verb};
 use quorate_model::resource::Kind;
-use quorate_providers::ProviderAdapter;
 use quorate_providers::aws::AwsApi;
 use std::marker::PhantomData;
 
@@ -131,6 +131,7 @@ async fn a_repeated_creation_finds_the_instance_of_its_client_token() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn machines_are_made_where_their_type_is_offered() {
-    let place = ("m7i.large", "eu-central-1c");
-    FIXTURE.machines_are_made_where_a_type_is(place).await;
+    FIXTURE
+        .machines_are_made_where_a_type_is("m7i.large", "eu-central-1c")
+        .await;
 }

@@ -4,14 +4,14 @@
 use crate::aws::FIXTURE;
 use crate::by_hand;
 use crate::fixture::{self, call};
+use quorate_adapter_contract::{ProviderAdapter, Secret};
 use quorate_manifest::manifest::Role;
 use quorate_manifest::time::Span;
 use quorate_model::call::{ErrorClass, MachineState, Reply, Verb};
 use quorate_model::drift::drift;
 use quorate_model::resource::{OpenPort, Resource, ResourceSpec, RolePorts};
 use quorate_providers::aws::AwsAdapter;
-use quorate_providers::xml::XmlElement;
-use quorate_providers::{ProviderAdapter, Secret};
+use quorate_vendor_http::xml::XmlElement;
 use reqwest::Url;
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};
@@ -283,13 +283,13 @@ async fn stop_and_start(ours: &AwsAdapter, address: SocketAddr, wait: impl Fn())
     }
 }
 
-/// `ci/contract/moto_aws.py` starts moto, and reads afterwards what was made and what is left.
+/// `ci/vendors/contract/moto_aws.py` starts moto, and reads afterwards what was made and what is left.
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs moto: run `ci/cloud-contract moto`"]
+#[ignore = "needs moto: run `ci/vendors/cloud-contract moto`"]
 async fn ec2_works_with_moto() {
     let given = ["QUORATE_MOTO", "QUORATE_MOTO_KEY"].map(std::env::var);
     let [Ok(endpoint), Ok(key)] = given else {
-        eprintln!("SKIPPED: needs moto, which `ci/cloud-contract moto` starts");
+        eprintln!("SKIPPED: needs moto, which `ci/vendors/cloud-contract moto` starts");
         return;
     };
     let parameter = "ami-amazon-linux-latest/amzn2-ami-hvm-x86_64-gp2";

@@ -1,11 +1,11 @@
 //! Azure's fake cloud.
 
 use crate::fixture::{self, VendorFixture, call};
+use quorate_adapter_contract::ProviderAdapter;
 use quorate_fake_clouds::{CloudVendor, FakeCloud};
 use quorate_manifest::time::Span;
 use quorate_model::call::{ErrorClass, Reply, Verb};
 use quorate_model::resource::{Kind, Resource, ResourceSpec};
-use quorate_providers::ProviderAdapter;
 use quorate_providers::azure::AzureApi;
 use reqwest::Method;
 use serde_json::{Value, json};
@@ -177,6 +177,7 @@ async fn preflight_counts_the_cores_of_new_machines() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn machines_are_made_where_their_type_is_offered() {
-    let place = ("Standard_E4s_v5", "3");
-    FIXTURE.machines_are_made_where_a_type_is(place).await;
+    FIXTURE
+        .machines_are_made_where_a_type_is("Standard_E4s_v5", "3")
+        .await;
 }

@@ -1,18 +1,25 @@
 //! Every request of the adapter, and every answer of the simulated Azure to it, against the models of the
 //! vendor's Python packages in `$QUORATE_SPECS/azure`. A proxy in front of the fake cloud records them.
 
-use super::*;
-use crate::fake_server::{FakeHttpServer, FakeReaction, ReceivedRequest, exchange};
-use crate::openapi::{read, specs_folder};
-use crate::{ProviderAdapter, Secret};
+use quorate_adapter_contract::{ProviderAdapter, ProviderInstance, Secret};
 use quorate_fake_clouds::{CloudVendor, FakeCloudSettings, serve};
+use quorate_manifest::manifest::Role;
 use quorate_manifest::time::Span;
-use quorate_model::call::{AdapterId, Call, ErrorClass, IdempotencyKey, MachineState, Verb};
+use quorate_model::call::{AdapterId, Call, ErrorClass, IdempotencyKey, Verb};
 use quorate_model::mesh::PeerTable;
-use quorate_model::resource::{CreationOptions, OpenPort, ResourceSpec, RolePorts};
-use serde_json::json;
+use quorate_model::resource::{
+    CreationOptions, OpenPort, Resource, ResourceId, ResourceSpec, RolePorts,
+};
+use quorate_providers::azure::{AzureAdapter, AzureApi};
+use quorate_providers::cloud::{ObjectFilter, VendorApi as _};
+use quorate_testing::fake_server::{FakeHttpServer, FakeReaction, ReceivedRequest, exchange};
+use quorate_testing::openapi::{read, specs_folder};
+use quorate_vendor_http::http::ApiRequest;
+use reqwest::Method;
+use serde_json::{Value, json};
+use std::collections::BTreeSet;
 use std::net::SocketAddr;
-use std::sync::Mutex;
+use std::sync::{Arc, Mutex};
 use tokio::net::TcpListener;
 use tokio::task::block_in_place;
 
@@ -179,7 +186,11 @@ async fn all_bodies() -> (Vec<RecordedBody>, Vec<RecordedBody>) {
         .search(&AzureApi::MACHINES, ObjectFilter::Ours)
         .await;
     let stop = format!("{}/deallocate", machines.unwrap()[0].id);
-    let stop = arm::change(adapter.api(), Method::POST, &stop, &Value::Null, &[]);
+    let query = [("api-version".to_owned(), "2026-04-01".to_owned())];
+    let stop = adapter.api().send(ApiRequest {
+        query: &query,
+        ..ApiRequest::change(Method::POST, &stop)
+    });
     stop.await.unwrap();
     for verb in [Verb::Start, Verb::Restart] {
         cloud.skip(Span::from_secs(600));
@@ -260,22 +271,4 @@ async fn azure_requests_and_answers_match_the_models() {
         let found = violations(&machine, &schema).unwrap();
         assert!(!found.is_empty(), "change {index} is not found");
     }
-}
-
-#[test]
-#[ignore = "needs the vendors' documents in QUORATE_SPECS"]
-fn a_recorded_machine_is_read() {
-    let Some(folder) = specs_folder("azure") else {
-        return;
-    };
-    let name = "_subscriptions_99999999_providers_Microsoft_Compute_virtualMachines.json";
-    let answer = read(&folder.join("recorded").join(name));
-    let machine = ApiObject::parse::<AzureApi>(answer["value"][0].clone()).unwrap();
-    let shows = AzureApi::machine(&machine).unwrap();
-    assert_eq!(shows.region.as_deref(), Some("eastus"));
-    assert_eq!(shows.machine_type.as_deref(), Some("Standard_A1"));
-    assert_eq!(shows.image.as_deref(), Some("OpenLogic:CentOS:7.3:latest"));
-    // An old word for it, from before there was a state of the power.
-    assert_eq!(shows.state, MachineState::Building);
-    assert!(answers::next_page(&answer).is_some());
 }

@@ -1,10 +1,10 @@
 //! How a person switches a machine off, by the requests of each vendor.
 
 use crate::fixture::TOKEN;
+use quorate_adapter_contract::conformance::SwitchOff;
+use quorate_adapter_contract::labels;
 use quorate_fake_clouds::{CloudVendor, FakeCloud};
 use quorate_model::call::ProviderResource;
-use quorate_providers::conformance::SwitchOff;
-use quorate_providers::labels;
 use reqwest::{Client, RequestBuilder};
 use serde_json::json;
 use std::net::SocketAddr;

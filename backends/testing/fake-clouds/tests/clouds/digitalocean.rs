@@ -1,11 +1,11 @@
 //! DigitalOcean's fake cloud.
 
 use crate::fixture::{self, VendorFixture, call};
+use quorate_adapter_contract::ProviderAdapter;
 use quorate_fake_clouds::{CloudVendor, FakeCloud};
 use quorate_manifest::time::Span;
 use quorate_model::call::{Reply, Verb};
 use quorate_model::resource::{FirewallRules, Kind};
-use quorate_providers::ProviderAdapter;
 use quorate_providers::digitalocean::DigitalOceanApi;
 use reqwest::Method;
 use serde_json::{Value, json};

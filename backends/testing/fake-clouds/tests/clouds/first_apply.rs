@@ -1,13 +1,14 @@
 //! What new accounts and bad days do to a first `apply`. A proxy in front of each fake cloud changes single answers
 //! to those that the vendor's documents or its users show.
 
-use crate::fake_server::{FakeHttpServer, FakeReaction, ReceivedRequest, forward};
-use crate::host_key::HostKey;
-use crate::{ProviderAdapter, ProviderInstance, Secret, open};
+use quorate_adapter_contract::{ProviderAdapter, ProviderInstance, Secret};
 use quorate_fake_clouds::{CloudVendor, FakeCloud, FakeCloudSettings, serve};
 use quorate_model::call::{AdapterId, Call, CallResult, IdempotencyKey, Verb};
 use quorate_model::mesh::PeerTable;
 use quorate_model::resource::Resource;
+use quorate_providers::host_key::HostKey;
+use quorate_providers::open;
+use quorate_testing::fake_server::{FakeHttpServer, FakeReaction, ReceivedRequest, forward};
 use serde_json::{Value, from_value, json};
 use std::sync::{Arc, Mutex};
 use tokio::net::TcpListener;

@@ -6,6 +6,8 @@ mod power;
 
 use crate::by_hand;
 use crate::retrying::RetryingAdapter;
+use quorate_adapter_contract::conformance::{ConformanceSample, conform_simulated};
+use quorate_adapter_contract::{Owner, ProviderAdapter, ProviderInstance, Secret};
 use quorate_fake_clouds::{
     CloudVendor, FakeCloud, FakeCloudSettings, VendorFault, VendorFaultVerb, serve,
 };
@@ -20,9 +22,7 @@ use quorate_model::resource::{
     FirewallRules, OpenPort, Resource, ResourceId, ResourceSpec, RolePorts,
 };
 use quorate_providers::cloud::{self, CloudAdapter};
-use quorate_providers::conformance::{ConformanceSample, conform_simulated};
-use quorate_providers::http::ApiTimeouts;
-use quorate_providers::{Owner, ProviderAdapter, ProviderInstance, Secret};
+use quorate_vendor_http::http::ApiTimeouts;
 use std::collections::{BTreeMap, BTreeSet};
 use std::marker::PhantomData;
 use std::sync::Arc;

@@ -68,6 +68,7 @@ async fn machines_made_at_once_are_in_one_network() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn machines_are_made_where_their_type_is_offered() {
-    let place = ("n2-standard-4", "europe-west3-c");
-    FIXTURE.machines_are_made_where_a_type_is(place).await;
+    FIXTURE
+        .machines_are_made_where_a_type_is("n2-standard-4", "europe-west3-c")
+        .await;
 }

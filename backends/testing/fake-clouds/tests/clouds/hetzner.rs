@@ -1,11 +1,11 @@
 //! Hetzner's fake cloud.
 
 use crate::fixture::{self, VendorFixture, call};
+use quorate_adapter_contract::ProviderAdapter;
 use quorate_fake_clouds::CloudVendor;
 use quorate_manifest::time::Span;
 use quorate_model::call::{MachineState, Reply, Verb};
 use quorate_model::resource::Kind;
-use quorate_providers::ProviderAdapter;
 use quorate_providers::hetzner::HetznerApi;
 use std::marker::PhantomData;
 use std::sync::Arc;

@@ -3,15 +3,22 @@
 //!
 //! Time in the fake clouds runs some hundred times faster.
 
+mod advice;
 mod aws;
 mod aws_contract;
 mod azure;
+mod azure_contract;
 mod by_hand;
 mod digitalocean;
+mod digitalocean_contract;
+mod first_apply;
 mod fixture;
 mod google;
+mod google_contract;
 mod hetzner;
 mod openstack;
+mod openstack_contract;
 mod pools;
 mod preflight;
 mod retrying;
+mod simulated_world;

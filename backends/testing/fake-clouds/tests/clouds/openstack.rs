@@ -1,13 +1,15 @@
 //! The fake OpenStack cloud.
 
 use crate::fixture::{self, VendorFixture, call};
+use quorate_adapter_contract::ProviderAdapter;
+use quorate_adapter_contract::conformance::conform;
 use quorate_fake_clouds::{CloudVendor, VendorFault};
 use quorate_manifest::time::Span;
 use quorate_model::call::{ErrorClass, Reply, Verb};
 use quorate_model::resource::Kind;
-use quorate_providers::conformance::conform;
+use quorate_providers::credentials;
 use quorate_providers::openstack::{OpenStackAdapter, OpenStackApi};
-use quorate_providers::{ProviderAdapter, UserEnvironment, credentials};
+use quorate_vendor_http::UserEnvironment;
 use serde_json::json;
 use std::marker::PhantomData;
 use std::time::Duration;
@@ -122,13 +124,13 @@ async fn a_deleted_network_takes_its_parts_along() {
     assert_eq!(cloud.things(), Vec::new());
 }
 
-/// The cloud that `ci/openstack` starts, with the account in `OS_*` variables.
+/// The cloud that `ci/vendors/openstack` starts, with the account in `OS_*` variables.
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs a real cloud: run ci/openstack"]
+#[ignore = "needs a real cloud: run ci/vendors/openstack"]
 async fn real_services_conform() {
     // Those variables alone may belong to a cloud that somebody uses.
     if std::env::var_os("QUORATE_OPENSTACK").is_none() {
-        eprintln!("SKIPPED: needs a real cloud, which ci/openstack starts");
+        eprintln!("SKIPPED: needs a real cloud, which ci/vendors/openstack starts");
         return;
     }
     let real = VendorFixture {

@@ -1,12 +1,12 @@
 //! How the machines of a pool are created: further types and zones, and disks.
 
 use crate::fixture::{self, VendorFixture, call, fault};
+use quorate_adapter_contract::ProviderAdapter;
 use quorate_fake_clouds::{FakeCloud, VendorFaultId, VendorFaultVerb};
 use quorate_manifest::time::Span;
 use quorate_model::call::{ErrorClass, Reply, Verb};
 use quorate_model::drift::drift;
 use quorate_model::resource::{CreationOptions, Resource, ResourceSpec};
-use quorate_providers::ProviderAdapter;
 use quorate_providers::cloud::{CloudAdapter, VendorApi};
 use std::sync::Arc;
 

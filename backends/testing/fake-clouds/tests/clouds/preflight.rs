@@ -1,10 +1,10 @@
 //! What vendors know before anything is created: regions and quotas.
 
 use crate::fixture::{self, VendorFixture, call};
+use quorate_adapter_contract::ProviderAdapter;
 use quorate_fake_clouds::FakeCloudSettings;
 use quorate_model::call::Verb;
 use quorate_model::resource::{Resource, ResourceSpec};
-use quorate_providers::ProviderAdapter;
 use quorate_providers::cloud::VendorApi;
 use std::sync::Arc;
 
@@ -57,9 +57,13 @@ impl<V: VendorApi> VendorFixture<V> {
         }
     }
 
-    /// The plan may choose a zone that does not offer the type, since the vendor alone knows. `place` is such
-    /// a type, and the third zone of the region.
-    pub(crate) async fn machines_are_made_where_a_type_is(&self, place: (&str, &str)) {
+    /// The plan may choose a zone that does not offer the type, since the vendor alone knows.
+    /// `third_zone` is the third zone of the region, and does not offer `scarce_type`.
+    pub(crate) async fn machines_are_made_where_a_type_is(
+        &self,
+        scarce_type: &str,
+        third_zone: &str,
+    ) {
         let cloud = fixture::cloud(self.fast(33)).await;
         let ours = self.adapter(&cloud, 1);
         for wanted in [self.network(), self.firewall(&[443])] {
@@ -71,7 +75,7 @@ impl<V: VendorApi> VendorFixture<V> {
                 zone, machine_type, ..
             } = &mut machine.spec
             {
-                (*machine_type, *zone) = (place.0.to_owned(), place.1.to_owned());
+                (*machine_type, *zone) = (scarce_type.to_owned(), third_zone.to_owned());
             }
             [Arc::new(machine)]
         };
@@ -85,7 +89,7 @@ impl<V: VendorApi> VendorFixture<V> {
         assert_eq!(problems.len(), 1, "{problems:?}");
         let what = &problems[0].what;
         assert!(
-            what.ends_with(&format!("in the zone {}", place.1)),
+            what.ends_with(&format!("in the zone {third_zone}")),
             "{what}"
         );
         let refused = ours.call(&call(Verb::Create, &named[0])).await;

@@ -3,12 +3,12 @@
 //!
 //! It waits in the time of the simulated cloud, whose clock it moves forward.
 
+use quorate_adapter_contract::{BoxFuture, Owner, PreflightProblem, ProviderAdapter};
 use quorate_fake_clouds::FakeCloud;
 use quorate_manifest::time::Span;
 use quorate_model::call::{ApiError, Call, CallResult, ErrorClass, Reply, Verb};
 use quorate_model::resource::Resource;
 use quorate_providers::cloud::{CloudAdapter, VendorApi};
-use quorate_providers::{BoxFuture, Owner, PreflightProblem, ProviderAdapter};
 use std::sync::Arc;
 
 /// Repeats calls after retryable errors. If a creation has an unknown outcome, it reads first.

@@ -1,13 +1,13 @@
 //! The hosts of a run, and how far they are from each other.
 
 use super::WireRun;
+use crate::WARM_UP;
 use crate::client::{self, WirePopulation};
 use crate::hosts::WireHosts;
 use crate::load_balancer::{self, HasBackend};
 use crate::log::WireLog;
 use crate::name_server;
 use crate::resolver::WireResolvers;
-use crate::run::WARM_UP;
 use hickory_proto::rr::Name;
 use quorate_chaos::run::client_systems;
 use quorate_chaos::scenario::Scenario;

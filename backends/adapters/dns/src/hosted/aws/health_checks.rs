@@ -1,8 +1,8 @@
 //! The request for a health check of Route 53.
 
 use super::NAMESPACE;
-use crate::check::{CheckProtocol, CheckTarget};
-use quorate_providers::xml::{XmlElement, element};
+use quorate_name_server::check::{CheckProtocol, CheckTarget};
+use quorate_vendor_http::xml::{XmlElement, element};
 
 pub(super) const PATH: &str = "/2013-04-01/healthcheck";
 

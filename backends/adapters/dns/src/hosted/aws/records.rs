@@ -2,8 +2,8 @@
 //! one record set here.
 
 use crate::hosted::{HostedRecordSet, quoted, unquoted};
-use quorate_providers::http::{from_text, or_empty};
-use quorate_providers::xml::{XmlElement, element};
+use quorate_vendor_http::http::{from_text, or_empty};
+use quorate_vendor_http::xml::{XmlElement, element};
 use serde::Deserialize;
 
 /// How the identifiers of our multivalue record sets begin. The id of the health check follows.
@@ -114,7 +114,7 @@ pub(super) fn plain_name(name: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use quorate_providers::http::typed;
+    use quorate_vendor_http::http::typed;
     use serde_json::json;
 
     #[test]

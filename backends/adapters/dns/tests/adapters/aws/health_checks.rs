@@ -3,11 +3,11 @@
 use super::simulated::{SimulatedZone, text};
 use super::{KEY, ZONE, adapter};
 use crate::{call, record};
-use quorate_dns::check::{CheckProtocol, HealthCheck};
+use quorate_adapter_contract::ProviderAdapter;
+use quorate_adapter_contract::conformance::{ConformanceSample, conform};
 use quorate_model::call::{ErrorClass, Verb};
 use quorate_model::resource::{Resource, ResourceSpec};
-use quorate_providers::ProviderAdapter;
-use quorate_providers::conformance::{ConformanceSample, conform};
+use quorate_name_server::check::{CheckProtocol, HealthCheck};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;

@@ -1,6 +1,7 @@
 //! From creation to deletion: what is requested, what stays ours, and that nothing is left.
 
 use super::*;
+use crate::hetzner::servers::group_name;
 
 #[tokio::test]
 async fn create_makes_a_server_with_network_firewall_group_and_key() {
@@ -258,4 +259,13 @@ async fn a_renamed_server_is_found_by_its_labels() {
     let deleted = adapter.call(&call(Verb::Delete, &machine(1))).await;
     assert_eq!(deleted, Ok(Reply::Done));
     assert_eq!(project.holds("servers"), 0);
+}
+
+#[test]
+fn group_name_puts_ten_machines_into_a_group() {
+    let group = |path: &str| group_name(&ResourceId::new(path));
+    assert_eq!(group("shop/htz-cp/1"), "shop-htz-cp-spread1");
+    assert_eq!(group("shop/htz-cp/10"), "shop-htz-cp-spread1");
+    assert_eq!(group("shop/htz-cp/11"), "shop-htz-cp-spread2");
+    assert_eq!(group("shop/htz-cp/0"), "shop-htz-cp-spread1");
 }

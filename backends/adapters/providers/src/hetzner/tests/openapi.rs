@@ -3,9 +3,9 @@
 
 use super::*;
 use crate::hetzner::offers::{ServerType, image_of};
-use crate::http::typed;
-use crate::openapi::{read, specs_folder, violations};
 use quorate_model::call::MachineState;
+use quorate_testing::openapi::{read, specs_folder, violations};
+use quorate_vendor_http::http::typed;
 
 /// The document, with later changes of the API applied.
 fn description(folder: &std::path::Path) -> Value {

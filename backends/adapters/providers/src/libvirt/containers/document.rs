@@ -2,9 +2,9 @@
 
 use super::{ContainerHost, ContainerOrder};
 use crate::libvirt::domain::{container_devices, container_system, gateway, mac};
-use crate::xml::{XmlElement, element};
 use ipnet::Ipv4Net;
 use quorate_model::random::hash_name;
+use quorate_vendor_http::xml::{XmlElement, element};
 use std::net::Ipv4Addr;
 use std::path::Path;
 

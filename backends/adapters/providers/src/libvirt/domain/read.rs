@@ -2,9 +2,9 @@
 
 use super::MachineSize;
 use crate::libvirt::metadata::{LibvirtMetadata, note};
-use crate::xml::XmlElement;
 use quorate_model::call::{MachineState, ProviderResource};
 use quorate_model::resource::{Kind, ResourceId};
+use quorate_vendor_http::xml::XmlElement;
 use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
 

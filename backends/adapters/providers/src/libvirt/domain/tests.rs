@@ -1,8 +1,8 @@
 use super::read::size_of;
 use super::*;
-use crate::Owner;
-use crate::labels::OwnershipLabels;
 use crate::libvirt::metadata::note;
+use quorate_adapter_contract::Owner;
+use quorate_adapter_contract::labels::OwnershipLabels;
 use quorate_model::call::{IdempotencyKey, MachineState};
 use quorate_model::resource::{Kind, ResourceId};
 

@@ -1,8 +1,8 @@
 //! The XML of packet filters, and the labels and ports that can be read from it.
 
-use crate::labels::{self, OwnershipLabels};
 use crate::libvirt::metadata::{LibvirtMetadata, note, uuid, uuid_text};
 use crate::libvirt::xml::{XmlElement, element};
+use quorate_adapter_contract::labels::{self, OwnershipLabels};
 use quorate_manifest::units::PortRange;
 use quorate_model::resource::{OpenPort, ResourceSpec};
 use std::collections::BTreeMap;
@@ -153,7 +153,7 @@ pub(super) fn record_network_document(record: &LibvirtMetadata) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::Owner;
+    use quorate_adapter_contract::Owner;
     use quorate_manifest::manifest::Role;
     use quorate_model::call::IdempotencyKey;
     use quorate_model::resource::{Kind, ResourceId, RolePorts};

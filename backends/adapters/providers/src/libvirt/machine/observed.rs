@@ -1,13 +1,13 @@
 //! A machine's domain as it is, and whether its creation has finished.
 
-use crate::labels;
 use crate::libvirt::domain::machine_resource;
 use crate::libvirt::metadata::{LibvirtMetadata, note};
 use crate::libvirt::session::{DomainPower, HypervisorSession, LibvirtObject};
 use crate::libvirt::{LibvirtAdapter, error_while, name_taken};
-use crate::xml::XmlElement;
+use quorate_adapter_contract::labels;
 use quorate_model::call::{ApiError, MachineState, ProviderResource};
 use quorate_model::resource::ResourceId;
+use quorate_vendor_http::xml::XmlElement;
 
 /// A domain of ours.
 pub(in crate::libvirt) struct LibvirtDomain {

@@ -1,10 +1,9 @@
 //! A user that an image does not have, as cloud-init creates one: an account without a password, and sudo.
 
 use super::{PasswdEntry, folder_inside, replace_file};
-use std::fs;
-use std::io;
 use std::os::unix::fs::chown;
 use std::path::{Path, PathBuf};
+use std::{fs, io};
 
 /// The first id of a person's account.
 const FIRST_ID: u32 = 1000;

@@ -3,20 +3,18 @@
 use super::daemon::FakeLibvirtDaemon;
 use super::real::{create, remove};
 use super::{KEY, LibvirtAdapter, ask, instance, machine, network};
-use crate::ProviderAdapter as _;
+use quorate_adapter_contract::ProviderAdapter as _;
 use quorate_model::call::Verb;
 use quorate_model::resource::Resource;
 use std::fs;
 use std::sync::Arc;
 
-const SMALL: (&str, &str) = ("1x1GiB", "");
-
 fn adapter(endpoint: &str) -> LibvirtAdapter {
     LibvirtAdapter::new(instance("shop", 1, endpoint))
 }
 
-fn region(cidr: &str, count: usize, kind: (&str, &str)) -> Vec<Arc<Resource>> {
-    let machines = (1..=count).map(|number| machine("shop", number, kind));
+fn region(cidr: &str, count: usize, size: &str, image: &str) -> Vec<Arc<Resource>> {
+    let machines = (1..=count).map(|number| machine("shop", number, size, image));
     [network("shop", cidr)]
         .into_iter()
         .chain(machines)
@@ -41,7 +39,7 @@ async fn apply(libvirt: &LibvirtAdapter, wanted: &[Arc<Resource>]) {
 #[tokio::test]
 async fn advice_leads_to_a_first_machine() {
     let daemon = FakeLibvirtDaemon::start();
-    let wanted = region("10.0.0.0/24", 1, ("2x4GiB", ""));
+    let wanted = region("10.0.0.0/24", 1, "2x4GiB", "");
     advises(&adapter("nonsense"), &wanted, "correct `endpoint`").await;
     let mut libvirt = adapter(&daemon.uri());
     let stopped = daemon.socket.with_extension("stopped");
@@ -51,12 +49,7 @@ async fn advice_leads_to_a_first_machine() {
     libvirt.instance.ssh_keys.clear();
     advises(&libvirt, &wanted, "add an SSH public key").await;
     libvirt.instance.ssh_keys.push(KEY.to_owned());
-    advises(
-        &libvirt,
-        &region("10.0.0.0/24", 1, ("cx22", "")),
-        "`2x4GiB`",
-    )
-    .await;
+    advises(&libvirt, &region("10.0.0.0/24", 1, "cx22", ""), "`2x4GiB`").await;
     apply(&libvirt, &wanted).await;
 }
 
@@ -105,7 +98,7 @@ async fn advice_avoids_the_networks_of_others() {
 async fn advice_makes_room_in_a_full_network() {
     let daemon = FakeLibvirtDaemon::start();
     let libvirt = adapter(&daemon.uri());
-    let [full, larger] = ["10.0.0.0/29", "10.0.0.0/28"].map(|cidr| region(cidr, 6, SMALL));
+    let [full, larger] = ["10.0.0.0/29", "10.0.0.0/28"].map(|cidr| region(cidr, 6, "1x1GiB", ""));
     apply(&libvirt, &full[..6]).await;
     let refused = ask(&libvirt, Verb::Create, &full[6]).await.unwrap_err();
     assert!(refused.detail.contains("use fewer machines"), "{refused}");
@@ -124,7 +117,7 @@ async fn advice_makes_room_in_a_full_network() {
 async fn advice_leads_to_a_pool_and_an_image() {
     let (daemon, folder) = (FakeLibvirtDaemon::start(), tempfile::tempdir().unwrap());
     let at = |uri: &str| adapter(&format!("{uri}socket={}", daemon.socket.display()));
-    let with = |image: &str| region("10.0.0.0/24", 1, ("1x1GiB", image));
+    let with = |image: &str| region("10.0.0.0/24", 1, "1x1GiB", image);
     let root = folder.path().to_str().unwrap();
     advises(
         &at("qemu:///system?"),

@@ -2,11 +2,11 @@
 
 use super::real::{cluster, create, free_network, libvirt_is_here, remove};
 use super::{LibvirtAdapter, ask, instance, list_of, machine, network, sample};
-use crate::ProviderAdapter as _;
-use crate::conformance::conform;
 use crate::libvirt::containers::{ContainerHost, ContainerInterface, ContainerOrder};
 use crate::libvirt::session::HypervisorSession;
 use crate::libvirt::uri::LibvirtUri;
+use quorate_adapter_contract::ProviderAdapter as _;
+use quorate_adapter_contract::conformance::conform;
 use quorate_model::call::{MachineState, Reply, Verb};
 use std::fs;
 use std::io::ErrorKind;
@@ -81,7 +81,7 @@ async fn containers_pass_the_conformance_suite() {
     let cluster = cluster("c");
     let [ours, theirs] = [1, 2].map(|uid| LibvirtAdapter::new(instance(&cluster, uid, &uri)));
     let cidr = format!("10.219.{}.0/24", free_network());
-    let sample = sample(&cluster, &cidr, (&image, &theirs));
+    let sample = sample(&cluster, &cidr, &image, &theirs);
     assert_eq!(conform(&ours, sample).await, Vec::<String>::new());
     let left = fs::read_dir(folder.path().join("roots")).unwrap().count();
     assert_eq!(left, 0, "no root file system is left");
@@ -98,7 +98,7 @@ async fn a_started_container_has_its_address_keys_and_tun_device() {
     let number = free_network();
     let net = network(&cluster, &format!("10.219.{number}.0/24"));
     let fw = super::firewall(&cluster, &[]);
-    let one = machine(&cluster, 1, ("1x128MiB", &image));
+    let one = machine(&cluster, 1, "1x128MiB", &image);
     create(&libvirt, &net).await;
     create(&libvirt, &fw).await;
     let observed = create(&libvirt, &one).await;
@@ -168,7 +168,7 @@ async fn leftovers_of_containers_are_listed_and_deleted() {
     let cluster = cluster("l");
     let libvirt = LibvirtAdapter::new(instance(&cluster, 1, &format!("{uri}&firewall=none")));
     let net = network(&cluster, &format!("10.219.{}.0/24", free_network()));
-    let one = machine(&cluster, 1, ("1x128MiB", &image));
+    let one = machine(&cluster, 1, "1x128MiB", &image);
     let machines = folder
         .path()
         .join(format!("roots/a.{cluster}-0000000000000001"));
@@ -230,7 +230,7 @@ async fn a_container_boots_again_with_its_files_and_its_address() {
     let libvirt = LibvirtAdapter::new(instance(&cluster, 1, &uri));
     let net = network(&cluster, &format!("10.219.{}.0/24", free_network()));
     let fw = super::firewall(&cluster, &[]);
-    let one = machine(&cluster, 1, ("1x128MiB", &image));
+    let one = machine(&cluster, 1, "1x128MiB", &image);
     create(&libvirt, &net).await;
     create(&libvirt, &fw).await;
     let before = create(&libvirt, &one).await;

@@ -3,8 +3,8 @@
 
 use super::daemon::{ConnectionCut, FakeLibvirtDaemon};
 use super::{LibvirtAdapter, ask, firewall, instance, list_of, machine, network, sample};
-use crate::ProviderAdapter as _;
-use crate::conformance::conform;
+use quorate_adapter_contract::ProviderAdapter as _;
+use quorate_adapter_contract::conformance::conform;
 use quorate_model::call::{ErrorClass, MachineState, ProviderResource, Reply, Verb};
 use quorate_model::resource::Resource;
 use std::sync::Arc;
@@ -14,7 +14,7 @@ fn all() -> [Arc<Resource>; 3] {
     [
         network("shop", "10.219.0.0/29"),
         firewall("shop", &[443]),
-        machine("shop", 1, ("2x1GiB", "")),
+        machine("shop", 1, "2x1GiB", ""),
     ]
 }
 
@@ -41,7 +41,7 @@ async fn the_daemon_in_memory_passes_the_conformance_suite() {
     let daemon = FakeLibvirtDaemon::start();
     let [ours, theirs] =
         [1, 2].map(|uid| LibvirtAdapter::new(instance("shop", uid, &daemon.uri())));
-    let broken = conform(&ours, sample("shop", "10.219.0.0/24", ("", &theirs))).await;
+    let broken = conform(&ours, sample("shop", "10.219.0.0/24", "", &theirs)).await;
     assert_eq!(broken, Vec::<String>::new());
     let state = daemon.state.lock().unwrap();
     assert!(state.domains.is_empty() && state.networks.is_empty());
@@ -195,7 +195,7 @@ async fn machines_created_at_once_get_different_addresses() {
         ask(&libvirt, Verb::Create, resource).await.unwrap();
     }
     // Some of these ids have the same hash in a small network.
-    let machines: Vec<_> = (0..4).map(|n| machine("shop", n, ("1x1GiB", ""))).collect();
+    let machines: Vec<_> = (0..4).map(|n| machine("shop", n, "1x1GiB", "")).collect();
     let [a, b, c, d] = [0, 1, 2, 3].map(|n| ask(&libvirt, Verb::Create, &machines[n]));
     let made = tokio::join!(a, b, c, d);
     let address = |made: Result<Reply, _>| match made {

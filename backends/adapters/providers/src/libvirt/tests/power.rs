@@ -2,7 +2,7 @@
 
 use super::daemon::{ConnectionCut, DaemonObject, FakeLibvirtDaemon};
 use super::{LibvirtAdapter, ask, firewall, instance, list_of, machine, network};
-use crate::ProviderAdapter as _;
+use quorate_adapter_contract::ProviderAdapter as _;
 use quorate_model::call::{ErrorClass, MachineState, Reply, Verb};
 use quorate_model::resource::Resource;
 use std::sync::Arc;
@@ -19,7 +19,7 @@ impl Host {
     async fn with(change: impl FnOnce(&mut DaemonObject)) -> Self {
         let daemon = FakeLibvirtDaemon::start();
         let libvirt = LibvirtAdapter::new(instance("shop", 1, &daemon.uri()));
-        let one = machine("shop", 1, ("1x1GiB", ""));
+        let one = machine("shop", 1, "1x1GiB", "");
         let region = [network("shop", "10.219.0.0/29"), firewall("shop", &[])];
         for resource in region.iter().chain([&one]) {
             ask(&libvirt, Verb::Create, resource).await.unwrap();

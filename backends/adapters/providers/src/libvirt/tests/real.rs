@@ -1,8 +1,8 @@
 //! The adapter against a real libvirt.
 
 use super::{LibvirtAdapter, ask, instance, machine, network, sample};
-use crate::ProviderAdapter as _;
-use crate::conformance::conform;
+use quorate_adapter_contract::ProviderAdapter as _;
+use quorate_adapter_contract::conformance::conform;
 use quorate_model::call::{ErrorClass, Reply, Verb};
 use quorate_model::resource::Resource;
 use std::fs;
@@ -52,7 +52,7 @@ async fn the_mock_of_libvirt_passes_the_conformance_suite() {
     let cluster = cluster("t");
     let [ours, theirs] =
         [1, 2].map(|uid| LibvirtAdapter::new(instance(&cluster, uid, "test:///default")));
-    let sample = sample(&cluster, "10.219.1.0/24", ("", &theirs));
+    let sample = sample(&cluster, "10.219.1.0/24", "", &theirs);
     assert_eq!(conform(&ours, sample).await, Vec::<String>::new());
 }
 
@@ -86,7 +86,7 @@ async fn create_reports_a_full_network() {
     create(&libvirt, &net).await;
     create(&libvirt, &fw).await;
     let machines: Vec<_> = (0..6)
-        .map(|n| machine(&cluster, n, ("1x128MiB", "")))
+        .map(|n| machine(&cluster, n, "1x128MiB", ""))
         .collect();
     let mut addresses = std::collections::BTreeSet::new();
     for one in &machines[..5] {
@@ -115,9 +115,9 @@ async fn preflight_names_each_problem() {
         lines.collect::<String>()
     };
     let net = network(&cluster, "192.168.122.0/25");
-    let one = |size: &str, image: &str| vec![machine(&cluster, 1, (size, image))];
+    let one = |size: &str, image: &str| vec![machine(&cluster, 1, size, image)];
     let small: Vec<_> = (0..7)
-        .map(|n| machine(&cluster, n, ("1x1GiB", "")))
+        .map(|n| machine(&cluster, n, "1x1GiB", ""))
         .chain([network(&cluster, "10.219.6.0/29")])
         .collect();
     let cases = [

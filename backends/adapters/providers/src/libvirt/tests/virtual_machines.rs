@@ -2,10 +2,10 @@
 
 use super::real::{cluster, create, free_network, libvirt_is_here, remove};
 use super::{LibvirtAdapter, instance, list_of, machine, network, sample};
-use crate::ProviderAdapter as _;
-use crate::conformance::conform;
 use crate::libvirt::session::HypervisorSession;
 use crate::libvirt::uri::LibvirtUri;
+use quorate_adapter_contract::ProviderAdapter as _;
+use quorate_adapter_contract::conformance::conform;
 use quorate_model::call::{MachineState, Reply};
 use std::fs;
 use std::os::unix::fs::PermissionsExt as _;
@@ -99,7 +99,7 @@ async fn virtual_machines_pass_the_conformance_suite() {
     let uri = format!("qemu:///system?forward=open&pool={}", pool.name);
     let [ours, theirs] = [1, 2].map(|uid| LibvirtAdapter::new(instance(&cluster, uid, &uri)));
     let cidr = format!("10.219.{}.0/24", free_network());
-    let sample = sample(&cluster, &cidr, ("empty.qcow2", &theirs));
+    let sample = sample(&cluster, &cidr, "empty.qcow2", &theirs);
     assert_eq!(conform(&ours, sample).await, Vec::<String>::new());
     let left = virsh(&["vol-list", &pool.name]);
     assert!(!left.contains(&cluster), "{left}");
@@ -119,7 +119,7 @@ async fn a_virtual_machine_gets_a_complete_seed() {
     let libvirt = LibvirtAdapter::new(instance(&cluster, 1, &uri));
     let net = network(&cluster, &format!("10.219.{}.0/24", free_network()));
     let fw = super::firewall(&cluster, &[]);
-    let one = machine(&cluster, 1, ("1x128MiB", "empty.qcow2"));
+    let one = machine(&cluster, 1, "1x128MiB", "empty.qcow2");
     create(&libvirt, &net).await;
     create(&libvirt, &fw).await;
     let observed = create(&libvirt, &one).await;

@@ -1,7 +1,7 @@
 //! Google Cloud: machine types from Compute Engine, and the prices of their parts from the catalog.
 
 use super::*;
-use crate::discovery::{Discovery, Exchange};
+use quorate_testing::discovery::{Discovery, Exchange};
 
 fn sku(description: &str, usage: &str, region: &str, nanos: u64) -> Value {
     let price = json!({"currencyCode": "USD", "units": (nanos / 1_000_000_000).to_string(),

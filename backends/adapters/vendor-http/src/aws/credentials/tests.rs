@@ -1,8 +1,8 @@
 //! Which login is chosen. Scripts stand in for the AWS CLI and for a `credential_process`.
 
 use super::*;
-use crate::Secret;
 use crate::aws::AwsKey;
+use quorate_adapter_contract::Secret;
 use quorate_testing::write_program;
 use std::fs;
 use tempfile::TempDir;
@@ -70,7 +70,7 @@ fn prod(home: &TempDir, shared: &str, config: &str, more: &[(&str, &str)]) -> Us
 }
 
 fn found(named: Option<&str>, user: &UserEnvironment) -> AwsAccess {
-    let text = find(named.map(str::to_owned), user).unwrap();
+    let text = credentials(named.map(str::to_owned), user).unwrap();
     serde_json::from_str(&text.unwrap()).unwrap()
 }
 
@@ -89,7 +89,7 @@ fn find_reads_profiles_and_exported_credentials() {
     assert_eq!(key_of(ci).session, Some(Secret::new("d")));
     let exported = r#"{"Version": 1, "AccessKeyId": "ASIA3", "SecretAccessKey": "e"}"#;
     assert_eq!(key_of(found(Some(exported), &user(&[]))).id, "ASIA3");
-    let missing = find(Some(FILE.to_owned()), &user(&[("AWS_PROFILE", "x")]));
+    let missing = credentials(Some(FILE.to_owned()), &user(&[("AWS_PROFILE", "x")]));
     assert!(missing.unwrap_err().what.contains("`x`"));
 }
 
@@ -106,7 +106,7 @@ fn find_reads_the_environment_without_named_credentials() {
     assert_eq!(home("cn-northwest-1"), "cn-north-1");
     let key = key_of(access);
     assert_eq!((key.id.as_str(), key.session), ("AKIA4", None));
-    assert_eq!(find(None, &user(&[])), Ok(None));
+    assert_eq!(credentials(None, &user(&[])), Ok(None));
 }
 
 #[test]
@@ -165,9 +165,9 @@ fn login_that_fails_never_falls_back_to_a_fixed_key() {
 #[test]
 fn half_a_key_is_refused() {
     let home = home();
-    let half = find(None, &prod(&home, SHARED_KEY, "", &KEY_VARIABLES[..1]));
+    let half = credentials(None, &prod(&home, SHARED_KEY, "", &KEY_VARIABLES[..1]));
     assert!(half.unwrap_err().what.contains("AWS_SECRET_ACCESS_KEY"));
-    let half = find(None, &prod(&home, "aws_access_key_id = a", CONFIG_KEY, &[]));
+    let half = credentials(None, &prod(&home, "aws_access_key_id = a", CONFIG_KEY, &[]));
     assert!(half.unwrap_err().what.contains("aws_secret_access_key"));
 }
 
@@ -179,9 +179,9 @@ fn named_credentials_are_a_fixed_key_and_run_no_command() {
     assert_eq!(key_of(found(Some(&other), &user)).id, "config");
     // The first is the user's own file, whose key only serves to assume the role.
     for settings in [SHARED_KEY, PROCESS] {
-        let problem = find(Some(format!("[prod]\n{settings}")), &user).unwrap_err();
+        let problem = credentials(Some(format!("[prod]\n{settings}")), &user).unwrap_err();
         assert_eq!(problem.fix, NAMED_FIX);
     }
-    let command = find(None, &user).unwrap().unwrap();
-    assert!(find(Some(command), &user).is_err());
+    let command = credentials(None, &user).unwrap().unwrap();
+    assert!(credentials(Some(command), &user).is_err());
 }

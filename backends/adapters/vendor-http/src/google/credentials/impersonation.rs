@@ -2,10 +2,10 @@
 //!
 //! Source: `generateAccessToken` of the IAM Service Account Credentials API.
 
-use super::credentials::Credentials;
-use super::tokens::{secret_client, token_client};
+use super::GoogleCredentials;
+use crate::google::tokens::{secret_client, token_client};
 use crate::http::{ApiBody, ApiRequest, ApiTimeouts, ExpiringToken, TokenSource};
-use crate::{BoxFuture, PreflightProblem, Secret};
+use quorate_adapter_contract::{BoxFuture, PreflightProblem, Secret};
 use quorate_model::call::{ApiError, ErrorClass};
 use reqwest::Method;
 use serde_json::{Value, json};
@@ -29,7 +29,7 @@ impl Impersonation {
     /// `source` gives tokens with the scope [`PLATFORM`].
     pub(super) fn new(
         source: Box<dyn TokenSource>,
-        credentials: &Credentials<'_>,
+        credentials: &GoogleCredentials<'_>,
         timeouts: ApiTimeouts,
     ) -> Result<Self, PreflightProblem> {
         let url = credentials.url(URL_FIELD)?;

@@ -3,10 +3,10 @@
 //!
 //! Sources: RFC 8693, and AIP-4117 (external account credentials).
 
-use super::credentials::Credentials;
-use super::tokens::{fetch, secret_client, token_client};
+use super::GoogleCredentials;
+use crate::google::tokens::{fetch, secret_client, token_client};
 use crate::http::{ApiRequest, ApiTimeouts, ExpiringToken, TokenSource};
-use crate::{BoxFuture, PreflightProblem, Secret};
+use quorate_adapter_contract::{BoxFuture, PreflightProblem, Secret};
 use quorate_model::call::{ApiError, ErrorClass};
 use serde::Deserialize;
 use serde_json::{Value, json};
@@ -40,7 +40,7 @@ pub(super) struct WorkloadIdentity {
 
 impl WorkloadIdentity {
     pub(super) fn new(
-        credentials: &Credentials<'_>,
+        credentials: &GoogleCredentials<'_>,
         scopes: &str,
         timeouts: ApiTimeouts,
     ) -> Result<Self, PreflightProblem> {

@@ -1,0 +1,18 @@
+//! Logins for Google Cloud, and the errors and pagination of its APIs.
+
+mod credentials;
+mod dialect;
+mod lists;
+mod tokens;
+
+pub use credentials::{GoogleAccount, account, account_with_scopes, credentials};
+pub use dialect::{DIALECT, failed_operation};
+pub use lists::{entries, list, pages};
+
+/// An endpoint without the version of Compute Engine or Cloud DNS: a provider has one for both.
+#[must_use]
+pub fn host(endpoint: &str) -> &str {
+    let host = endpoint.trim_end_matches('/');
+    host.trim_end_matches("/compute/v1")
+        .trim_end_matches("/dns/v1")
+}

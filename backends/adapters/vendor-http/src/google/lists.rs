@@ -1,0 +1,62 @@
+//! Reads paginated lists.
+
+use super::dialect::next_page;
+use crate::http::{ApiClient, FieldError, QueryPairs, typed_field};
+use quorate_model::call::{ApiError, ErrorClass};
+use serde::de::DeserializeOwned;
+use serde_json::Value;
+
+/// More pages than any list of one project has.
+const PAGES_MAX: usize = 1_000;
+
+/// Reads all pages of a list.
+///
+/// # Errors
+/// A request fails, or the list has no end.
+pub async fn pages(
+    api: &ApiClient,
+    path: &str,
+    query: &[(String, String)],
+) -> Result<Vec<Value>, ApiError> {
+    let mut pages = Vec::new();
+    let mut next = QueryPairs::new();
+    while pages.len() < PAGES_MAX {
+        let pairs = query.iter().chain(&next);
+        let pairs: Vec<_> = pairs.map(|(name, value)| (&**name, &**value)).collect();
+        let page = api.get(path, &pairs).await?;
+        let token = next_page(&page);
+        pages.push(page);
+        match token {
+            Some(token) => next = token,
+            None => return Ok(pages),
+        }
+    }
+    let detail = format!("Google Cloud: GET {path} returned too many pages");
+    Err(ApiError::new(ErrorClass::Invalid, detail))
+}
+
+/// Reads a list with all its pages: `field` of every page. Google leaves out the field of an empty list.
+///
+/// # Errors
+/// Every class except unknown; invalid if the list has no end or is unreadable.
+pub async fn list<T: DeserializeOwned>(
+    api: &ApiClient,
+    path: &str,
+    query: &[(String, String)],
+    field: &str,
+) -> Result<Vec<T>, ApiError> {
+    let mut all = Vec::new();
+    for page in pages(api, path, query).await? {
+        all.extend(entries(&page, field).map_err(|error| api.unreadable(path, error))?);
+    }
+    Ok(all)
+}
+
+/// Reads the entries in `field` of one page. A missing field is an empty list.
+///
+/// # Errors
+/// An entry cannot be read.
+pub fn entries<T: DeserializeOwned>(page: &Value, field: &str) -> Result<Vec<T>, FieldError> {
+    page.get(field)
+        .map_or(Ok(Vec::new()), |_| typed_field(page, field))
+}

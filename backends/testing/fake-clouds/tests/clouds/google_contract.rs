@@ -1,0 +1,221 @@
+//! Checks the whole life of a machine against Google's discovery document. A proxy in front of the fake cloud
+//! records requests and responses.
+
+use quorate_adapter_contract::{ProviderAdapter, ProviderInstance, Secret};
+use quorate_fake_clouds::{CloudVendor, FakeCloudSettings, serve};
+use quorate_manifest::manifest::Role;
+use quorate_manifest::time::Span;
+use quorate_model::call::{AdapterId, Call, ErrorClass, IdempotencyKey, Verb};
+use quorate_model::mesh::PeerTable;
+use quorate_model::resource::{
+    CreationOptions, OpenPort, Resource, ResourceId, ResourceSpec, RolePorts,
+};
+use quorate_providers::google::GoogleAdapter;
+use quorate_testing::discovery::{Discovery, Exchange};
+use quorate_testing::fake_server::{FakeHttpServer, FakeReaction, ReceivedRequest, forward};
+use reqwest::Method;
+use serde_json::{Value, json};
+use std::collections::BTreeSet;
+use std::sync::{Arc, Mutex};
+use tokio::net::TcpListener;
+use tokio::task::block_in_place;
+
+const KEY_LINE: &str =
+    "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIJ0s5MlqbdUTBRkqPdQq0xrRGTzZ6nqd4Pn7pMcsf4Xu me@home";
+
+fn instance(secret: &Value) -> ProviderInstance {
+    let provider = serde_json::from_value(json!({"name": "gcp", "type": "gcp"})).unwrap();
+    let secret = Secret::new(secret.to_string());
+    ProviderInstance {
+        ssh_keys: vec![KEY_LINE.to_owned()],
+        ..ProviderInstance::new("shop", 1, provider, Some(secret))
+    }
+}
+
+fn wanted(public_ports: &[u16], balancers: &[u16]) -> [Arc<Resource>; 3] {
+    let region = "europe-west3".to_owned();
+    let open = |port: &u16| OpenPort {
+        port: *port,
+        protocol: Default::default(),
+        from: Vec::new(),
+    };
+    let roles = RolePorts {
+        role: Role::LoadBalancer,
+        pools: vec!["lb".to_owned()],
+        ports: balancers.iter().map(open).collect(),
+    };
+    let specs = [
+        ResourceSpec::Network {
+            region: region.clone(),
+            cidr: "10.0.0.0/24".parse().unwrap(),
+        },
+        ResourceSpec::Firewall {
+            region: region.clone(),
+            mesh_port: 51_820,
+            public_ports: public_ports.iter().map(|port| (*port).into()).collect(),
+            ssh: OpenPort::ssh(),
+            roles: if balancers.is_empty() {
+                Vec::new()
+            } else {
+                vec![roles]
+            },
+        },
+        ResourceSpec::Machine {
+            zone: "europe-west3-b".to_owned(),
+            region,
+            machine_type: "e2-standard-2".to_owned(),
+            image: "ubuntu-2404-lts-amd64".to_owned(),
+            spot: true,
+            roles: vec![Role::ControlPlane],
+            existing: None,
+            creation: CreationOptions {
+                disks_gib: vec![20],
+                ..CreationOptions::default()
+            },
+        },
+    ];
+    let ids = [
+        "shop/network.gcp/europe-west3",
+        "shop/firewall.gcp/europe-west3",
+        "shop/lb/1",
+    ];
+    let mut ids = ids.into_iter();
+    specs.map(|spec| {
+        Arc::new(Resource {
+            id: ResourceId::new(ids.next().unwrap()),
+            provider: "gcp".to_owned(),
+            spec,
+        })
+    })
+}
+
+type Exchanges = Vec<(ReceivedRequest, u16, Value)>;
+
+/// All requests that the adapter can send, with their answers.
+async fn all_exchanges() -> Exchanges {
+    let listener = TcpListener::bind(("127.0.0.1", 0)).await.unwrap();
+    let settings = FakeCloudSettings {
+        speed: 300.0,
+        ..FakeCloudSettings::new(CloudVendor::Google)
+    };
+    let cloud = serve(listener, settings).await.unwrap();
+    let (to, log) = (cloud.address(), Arc::new(Mutex::new(Exchanges::new())));
+    let heard = Arc::clone(&log);
+    let proxy = FakeHttpServer::start(move |request| {
+        let answer = block_in_place(|| forward(request, to));
+        if let FakeReaction::Answer(status, _, body) = &answer {
+            let body = serde_json::from_str(body).unwrap_or_default();
+            heard.lock().unwrap().push((request.clone(), *status, body));
+        }
+        answer
+    })
+    .await;
+    let secret = json!({"type": "access_token", "token": "t", "project_id": "lab"});
+    let adapter = GoogleAdapter::new(instance(&secret), Some(proxy.url())).unwrap();
+    let ask = async |verb: Verb, resource: &Arc<Resource>| {
+        let call = Call {
+            adapter: AdapterId::Provider(Arc::from("gcp")),
+            verb,
+            target: resource.id.clone(),
+            kind: resource.spec.kind(),
+            resource: Some(Arc::clone(resource)),
+            key: IdempotencyKey(7),
+            addresses: Vec::new(),
+            peers: PeerTable::default(),
+            serial: None,
+        };
+        // The firewalls of single roles come first; then the call is repeated.
+        for _ in 0..5 {
+            match adapter.call(&call).await {
+                Err(error) if error.class == ErrorClass::Busy => cloud.skip(Span::from_secs(600)),
+                answer => return answer.unwrap_or_else(|e| panic!("{verb} {}: {e}", resource.id)),
+            }
+        }
+        panic!("{verb} {} is never done", resource.id);
+    };
+    let made = wanted(&[80], &[]);
+    assert_eq!(adapter.preflight(&made).await, []);
+    for resource in &made {
+        ask(Verb::Create, resource).await;
+        ask(Verb::Await, resource).await;
+    }
+    ask(Verb::Update, &wanted(&[443], &[6443])[1]).await;
+    let instance = "/zones/europe-west3-b/instances/shop-lb-1";
+    for way in ["stop", "suspend"] {
+        cloud.skip(Span::from_secs(600));
+        let path = format!("{instance}/{way}");
+        let stop = adapter.api().change(Method::POST, &path, None);
+        stop.await.unwrap();
+        ask(Verb::Start, &made[2]).await;
+    }
+    ask(Verb::Restart, &made[2]).await;
+    ask(Verb::List, &made[0]).await;
+    adapter.owners().await.unwrap();
+    for resource in made.iter().rev() {
+        ask(Verb::Delete, resource).await;
+        cloud.skip(Span::from_secs(600));
+    }
+    assert_eq!(cloud.things(), []);
+    std::mem::take(&mut *log.lock().unwrap())
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs the vendors' documents in QUORATE_SPECS"]
+async fn google_requests_and_answers_match_the_discovery_document() {
+    let Some(document) = Discovery::open("compute.v1.json.gz") else {
+        return;
+    };
+    let exchanges = all_exchanges().await;
+    let mut shapes = BTreeSet::new();
+    for (request, status, answer) in &exchanges {
+        let query: Vec<_> = request.query.keys().map(String::as_str).collect();
+        let path = request.path.strip_prefix("/v1/compute/v1/").unwrap();
+        let sent = Exchange {
+            method: &request.method,
+            path,
+            query: &query,
+            body: &request.body,
+        };
+        assert_eq!(document.request_mistakes(sent), Vec::<String>::new());
+        if *status == 200 {
+            let answered = Exchange {
+                body: answer,
+                ..sent
+            };
+            assert_eq!(document.answer_mistakes(answered), Vec::<String>::new());
+        }
+        let words = path.split('/').skip(2).filter(|word| !word.contains('-'));
+        shapes.insert(format!(
+            "{} {}",
+            request.method,
+            words.collect::<Vec<_>>().join("/")
+        ));
+    }
+    assert!(shapes.len() >= 25, "{shapes:#?}");
+    // The check finds mistakes.
+    let is_creation = |(it, ..): &&(ReceivedRequest, u16, Value)| {
+        it.method == "POST" && it.path.ends_with("/instances")
+    };
+    let (made, ..) = exchanges.iter().find(is_creation).unwrap();
+    let wrong: [&dyn Fn(&mut Value); 5] = [
+        &|body| body["bogus"] = json!(1),
+        &|body| body["status"] = json!("RUNNING"),
+        &|body| body["tags"] = json!(["word"]),
+        &|body| body["scheduling"]["provisioningModel"] = json!("CHEAP"),
+        &|body| drop(body.as_object_mut().unwrap().remove("name")),
+    ];
+    for (index, wrong) in wrong.into_iter().enumerate() {
+        let mut body = made.body.clone();
+        wrong(&mut body);
+        let sent = Exchange {
+            method: "POST",
+            path: "projects/lab/zones/europe-west3-b/instances",
+            query: &[],
+            body: &body,
+        };
+        assert!(
+            !document.request_mistakes(sent).is_empty(),
+            "change {index} is not found"
+        );
+    }
+}

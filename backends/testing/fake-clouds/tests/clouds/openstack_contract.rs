@@ -1,0 +1,168 @@
+//! Checks a request and the fake cloud's response against the samples of Nova's own tests. A proxy in front of the
+//! fake cloud records them.
+
+use quorate_adapter_contract::{ProviderAdapter, ProviderInstance, Secret};
+use quorate_fake_clouds::{CloudVendor, FakeCloudSettings, serve};
+use quorate_manifest::time::Span;
+use quorate_model::call::{AdapterId, Call, IdempotencyKey, Reply, Verb};
+use quorate_model::mesh::PeerTable;
+use quorate_model::resource::{OpenPort, Resource, ResourceId, ResourceSpec};
+use quorate_providers::cloud::{ObjectFilter, VendorApi as _};
+use quorate_providers::openstack::{OpenStackAdapter, OpenStackApi};
+use quorate_testing::fake_server::{FakeHttpServer, FakeReaction, ReceivedRequest, exchange};
+use quorate_testing::nova::sample;
+use quorate_testing::openapi::specs_folder;
+use serde_json::{Value, json};
+use std::net::SocketAddr;
+use std::sync::Arc;
+use tokio::net::TcpListener;
+use tokio::task::block_in_place;
+
+/// Forwards a request to the fake cloud, which answers with addresses of the proxy.
+fn forward(request: &ReceivedRequest, to: SocketAddr) -> FakeReaction {
+    let mut url = reqwest::Url::parse(&format!("http://{to}{}", request.path)).unwrap();
+    if !request.query.is_empty() {
+        url.query_pairs_mut().extend_pairs(&request.query);
+    }
+    let query = url
+        .query()
+        .map_or_else(String::new, |query| format!("?{query}"));
+    let header = |name: &str| request.headers.get(name).cloned().unwrap_or_default();
+    let text = format!(
+        "{} {}{query} HTTP/1.1\r\nhost: {}\r\nconnection: close\r\nx-auth-token: {}\r\n\
+         content-length: {}\r\n\r\n{}",
+        request.method,
+        request.path,
+        header("host"),
+        header("x-auth-token"),
+        request.text.len(),
+        request.text,
+    );
+    // The request for a token has none.
+    let text = text.replace("x-auth-token: \r\n", "");
+    let (status, head, body) = exchange(&text, to);
+    let token = head
+        .lines()
+        .find_map(|row| row.strip_prefix("x-subject-token: "));
+    let headers = token.map(|token| ("x-subject-token", token.to_owned()));
+    FakeReaction::Answer(status, headers.into_iter().collect(), body)
+}
+
+fn adapter(endpoint: String) -> OpenStackAdapter {
+    let account = json!({"username": "a", "password": "b", "project_name": "p"});
+    let provider = serde_json::from_value(json!({"name": "os", "type": "openstack"})).unwrap();
+    let secret = Secret::new(account.to_string());
+    let instance = ProviderInstance {
+        ssh_keys: vec![
+            "ssh-ed25519 \
+             AAAAC3NzaC1lZDI1NTE5AAAAIJ0s5MlqbdUTBRkqPdQq0xrRGTzZ6nqd4Pn7pMcsf4Xu me@home"
+                .to_owned(),
+        ],
+        ..ProviderInstance::new("shop", 1, provider, Some(secret))
+    };
+    OpenStackAdapter::new(instance, Some(endpoint)).unwrap()
+}
+
+fn wanted() -> [Resource; 3] {
+    let region = "RegionOne".to_owned();
+    let network = ResourceSpec::Network {
+        region: region.clone(),
+        cidr: "10.0.0.0/24".parse().unwrap(),
+    };
+    let firewall = ResourceSpec::Firewall {
+        region: region.clone(),
+        mesh_port: 51_820,
+        public_ports: Vec::new(),
+        ssh: OpenPort::ssh(),
+        roles: Vec::new(),
+    };
+    let machine = ResourceSpec::Machine {
+        zone: region.clone(),
+        region,
+        machine_type: "m1.small".to_owned(),
+        image: "debian-12".to_owned(),
+        spot: false,
+        roles: Vec::new(),
+        existing: None,
+        creation: Default::default(),
+    };
+    [
+        ("shop/network.os/RegionOne", network),
+        ("shop/firewall.os/RegionOne", firewall),
+        ("shop/cp/1", machine),
+    ]
+    .map(|(id, spec)| Resource {
+        id: ResourceId::new(id),
+        provider: "os".to_owned(),
+        spec,
+    })
+}
+
+/// What the adapter sends to Nova to create a server, and the server as the fake cloud shows it.
+async fn created_server() -> (Value, Value) {
+    let listener = TcpListener::bind(("127.0.0.1", 0)).await.unwrap();
+    let settings = FakeCloudSettings {
+        speed: 300.0,
+        ..FakeCloudSettings::new(CloudVendor::OpenStack)
+    };
+    let cloud = serve(listener, settings).await.unwrap();
+    let to = cloud.address();
+    let proxy = FakeHttpServer::start(move |request| block_in_place(|| forward(request, to))).await;
+    let adapter = adapter(format!("http://{}/identity/v3", proxy.address));
+    for resource in wanted() {
+        let call = Call {
+            adapter: AdapterId::Provider(Arc::from("os")),
+            verb: Verb::Create,
+            target: resource.id.clone(),
+            kind: resource.spec.kind(),
+            resource: Some(Arc::new(resource)),
+            key: IdempotencyKey(7),
+            addresses: Vec::new(),
+            peers: PeerTable::default(),
+            serial: None,
+        };
+        let answer = adapter.call(&call).await;
+        assert!(matches!(answer, Ok(Reply::Exists(_))), "{answer:?}");
+    }
+    cloud.skip(Span::from_secs(600));
+    let of = OpenStackApi::MACHINES;
+    let servers = adapter.search(&of, ObjectFilter::Ours).await.unwrap();
+    let requests = proxy.requests();
+    let mut posts = requests.iter().filter(|it| it.method == "POST");
+    let post = posts.find(|it| it.path == "/compute/v2.1/servers").unwrap();
+    assert_eq!(post.headers["openstack-api-version"], "compute 2.47");
+    (post.body["server"].clone(), servers[0].body.clone())
+}
+
+/// The fields of `ours` that `theirs` does not have.
+fn unknown_fields(ours: &Value, theirs: &[Value]) -> Vec<String> {
+    let names = ours.as_object().unwrap().keys();
+    let unknown = names.filter(|name| theirs.iter().all(|other| other.get(name).is_none()));
+    unknown.cloned().collect()
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs the vendors' documents in QUORATE_SPECS"]
+async fn servers_match_novas_samples() {
+    let Some(folder) = specs_folder("openstack") else {
+        return;
+    };
+    let (request, shown) = created_server().await;
+    let names = ["v2.47/server-create-req", "v2.42/server-create-req"];
+    let samples = names.map(|name| sample(&folder, name)["server"].clone());
+    // The sample of key pairs is in another folder of Nova's.
+    assert_eq!(unknown_fields(&request, &samples), ["key_name"]);
+    let mut wrong = request.clone();
+    wrong["user-data"] = json!("x");
+    assert_eq!(unknown_fields(&wrong, &samples).len(), 2);
+
+    let theirs = sample(&folder, "v2.47/server-get-resp")["server"].clone();
+    assert_eq!(
+        unknown_fields(&shown, std::slice::from_ref(&theirs)),
+        Vec::<String>::new()
+    );
+    assert_eq!(
+        unknown_fields(&shown["flavor"], std::slice::from_ref(&theirs["flavor"])),
+        Vec::<String>::new()
+    );
+}
