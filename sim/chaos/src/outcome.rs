@@ -321,3 +321,35 @@ pub struct SuccessSeries {
     /// Successes and failures of requests that ended in each bucket, from the start of the series.
     pub counts: Vec<(u32, u32)>,
 }
+
+/// A measured value for people: `18.2s`, `99.91%`, `3`.
+#[must_use]
+pub fn value_text(value: u64, unit: MeasureUnit) -> String {
+    match unit {
+        MeasureUnit::Ms => Span(value.saturating_mul(1_000_000)).to_string(),
+        // Rounded down: 99.9999 % is not 100 %.
+        MeasureUnit::Share => {
+            let hundredths = value / 100;
+            match (hundredths / 100, hundredths % 100) {
+                (whole, 0) => format!("{whole}%"),
+                (whole, part) => format!("{whole}.{part:02}%"),
+            }
+        }
+        MeasureUnit::Count => value.to_string(),
+        MeasureUnit::None => String::new(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn value_text_rounds_down() {
+        assert_eq!(value_text(18_240, MeasureUnit::Ms), "18.2s");
+        assert_eq!(value_text(1_000_000, MeasureUnit::Share), "100%");
+        assert_eq!(value_text(999_999, MeasureUnit::Share), "99.99%");
+        assert_eq!(value_text(995_000, MeasureUnit::Share), "99.50%");
+        assert_eq!(value_text(3, MeasureUnit::Count), "3");
+    }
+}

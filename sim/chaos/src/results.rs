@@ -1,6 +1,6 @@
-//! Reports of finished runs, for people and for programs.
+//! The results of finished runs, as text for people and for programs.
 //!
-//! All of them are text. Does not know who asked for a report, nor where it goes.
+//! Does not know who asked for the text, nor where it goes.
 
 mod failure_impact;
 mod failures;
@@ -42,10 +42,10 @@ pub use summary::summary;
 pub use tables::failure_cause;
 pub use timeline::{GOLDEN_LINES, timeline};
 
-use crate::outcome::{MeasureUnit, RunOutcome, Verdict};
+use crate::outcome::{RunOutcome, Verdict};
 use crate::shrink::{FailureKind, ShrunkFailure};
 use crate::suite::FailureDemand;
-use quorate_manifest::time::Span;
+use quorate_manifest::text::plain;
 
 /// All runs of one command.
 #[derive(Debug, Clone, PartialEq, Default)]
@@ -178,24 +178,6 @@ pub fn seeds_to_show(runs: &[RunOutcome]) -> Vec<u64> {
     seeds
 }
 
-/// A measured value for people: `18.2s`, `99.91%`, `3`.
-#[must_use]
-pub fn value_text(value: u64, unit: MeasureUnit) -> String {
-    match unit {
-        MeasureUnit::Ms => Span(value.saturating_mul(1_000_000)).to_string(),
-        // Rounded down: 99.9999 % is not 100 %.
-        MeasureUnit::Share => {
-            let hundredths = value / 100;
-            match (hundredths / 100, hundredths % 100) {
-                (whole, 0) => format!("{whole}%"),
-                (whole, part) => format!("{whole}.{part:02}%"),
-            }
-        }
-        MeasureUnit::Count => value.to_string(),
-        MeasureUnit::None => String::new(),
-    }
-}
-
 /// One word of a POSIX shell, quoted where needed.
 #[must_use]
 pub fn shell_word(text: &str) -> String {
@@ -208,18 +190,16 @@ pub fn shell_word(text: &str) -> String {
     }
 }
 
+/// Scenarios with a file of their own: those of standard suites share a table.
+fn own_scenarios(campaign: &ChaosCampaign) -> impl Iterator<Item = &ScenarioRuns> {
+    let all = campaign.suites.iter();
+    all.filter(|suite| suite.demand.is_none())
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn value_text_rounds_down() {
-        assert_eq!(value_text(18_240, MeasureUnit::Ms), "18.2s");
-        assert_eq!(value_text(1_000_000, MeasureUnit::Share), "100%");
-        assert_eq!(value_text(999_999, MeasureUnit::Share), "99.99%");
-        assert_eq!(value_text(995_000, MeasureUnit::Share), "99.50%");
-        assert_eq!(value_text(3, MeasureUnit::Count), "3");
-    }
+    use quorate_manifest::time::Span;
 
     #[test]
     fn replay_quotes_shell_words() {

@@ -14,6 +14,7 @@
 
 mod block;
 mod corpus;
+mod data_fit;
 mod databases;
 mod faults;
 mod mistakes;
@@ -140,7 +141,7 @@ impl SwarmWorld {
         if aims_at_procedures(number) {
             next.extend(procedures::next_manifests(&topology.manifest));
         }
-        next.retain(|_, next| storage::can_follow(&topology.manifest, next));
+        next.retain(|_, next| data_fit::can_follow(&topology.manifest, next));
         Ok(Self {
             number,
             path: path.to_owned(),

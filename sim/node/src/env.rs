@@ -1,6 +1,6 @@
 //! What a node needs of the rest of the world, and what it reports to it.
 
-use crate::api::ClusterObjects;
+use crate::config_maps::ClusterObjects;
 use quorate_manifest::time::{Span, Time};
 use quorate_node::{ApiRoute, Component};
 
@@ -27,7 +27,7 @@ pub trait NodeEnv {
     /// Whether a write to the API would succeed on this way.
     fn reaches_api(&self, route: ApiRoute) -> bool;
     /// What the node is in etcd.
-    fn membership(&self) -> Membership;
+    fn membership(&self) -> NodeMembership;
     /// Whether all members of etcd are healthy.
     fn are_members_healthy(&self) -> bool;
     /// Whether the cluster takes the node for ready; none if it does not know it.
@@ -40,7 +40,7 @@ pub trait NodeEnv {
 
 /// What a node is in etcd.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Membership {
+pub enum NodeMembership {
     /// No member.
     Outside,
     /// A member without a vote.

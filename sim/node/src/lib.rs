@@ -4,20 +4,12 @@
 //! Processes read their files when they start, so a missing restart shows. Must not know any procedure, nor what etcd
 //! and the API server do: it asks its [`NodeEnv`].
 
-mod api;
+mod config_maps;
 mod env;
-mod job;
-mod kubeadm;
 mod node;
-mod pki;
 mod procedure;
-mod processes;
-mod report;
-mod steps;
 
-pub use api::{ClusterObjects, ConfigMap};
-pub use env::{Membership, NodeEffect, NodeEnv, PodEnd};
-pub use node::SimNode;
-pub use pki::authorities_pem;
-pub use procedure::{Progress, Request, Response, SimProcedure, Work};
-pub use report::NodeTrust;
+pub use config_maps::{ClusterObjects, StoredConfigMap};
+pub use env::{NodeEffect, NodeEnv, NodeMembership, PodEnd};
+pub use node::{NodeTrust, PendingChange, SimNode, authorities_pem};
+pub use procedure::{ProcedureProgress, Request, Response, SimProcedure, Work};

@@ -1,37 +1,62 @@
 //! The state of a node, and the order in which things happen on it.
+//!
+//! Each child module adds one part of the node, such as kubeadm or the static pods.
+
+mod api;
+mod job;
+mod kubeadm;
+mod kubeadm_job;
+mod pki;
+mod processes;
+mod status;
+mod steps;
+
+pub use pki::authorities_pem;
+pub use status::NodeTrust;
 
 use crate::env::{NodeEffect, NodeEnv};
-use crate::job::{Job, Outcome, Phase};
-use crate::processes::Processes;
+use job::{Job, Phase, PhaseOutcome};
+use processes::NodeProcesses;
 use quorate_manifest::time::Time;
 use quorate_model::resource::ProxyBackend;
 use quorate_node::{FileChange, NodeAnswer, NodeFiles, NodeResult, NodeStep, paths};
 use std::collections::BTreeMap;
 
-/// It exists while programs run with files that updates have replaced.
-pub(crate) const REBOOT_REQUIRED: &str = "/run/reboot-required";
+/// This file exists while programs run with files that updates have replaced.
+const REBOOT_REQUIRED: &str = "/run/reboot-required";
 
 /// A machine that Quorate has prepared. All of it is plain data.
 #[derive(Debug, Clone)]
 pub struct SimNode {
     pub(crate) name: String,
     files: NodeFiles,
+    /// The number of changes to `files`.
     changes: u64,
-    pub(crate) processes: Processes,
-    pub(crate) jobs: Vec<Job>,
-    pub(crate) failsafes: BTreeMap<&'static str, Failsafe>,
-    pub(crate) is_aside: bool,
-    pub(crate) boots: u32,
-    /// Numbers certificates and keys.
-    pub(crate) serial: u32,
+    processes: NodeProcesses,
+    /// The steps and failsafes that are running.
+    jobs: Vec<Job>,
+    /// The failsafes that have not started yet, by name.
+    failsafes: BTreeMap<&'static str, Failsafe>,
+    /// Whether proxies and load balancers send no requests to this node's API server.
+    is_aside: bool,
+    boots: u32,
+    /// The last serial number of a certificate or key.
+    serial: u32,
 }
 
-/// See [`NodeStep::Failsafe`].
+/// A change that a node is about to make. Faults can interrupt a procedure at this point.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct PendingChange {
+    /// Whether the change happens even if Quorate dies, because kubeadm or a failsafe makes it.
+    pub is_detached: bool,
+}
+
+/// Steps that the node runs at `due` if the file `condition` still exists. See [`NodeStep::Failsafe`].
 #[derive(Debug, Clone)]
-pub(crate) struct Failsafe {
-    pub(crate) due: Time,
-    pub(crate) condition: String,
-    pub(crate) steps: Vec<NodeStep>,
+struct Failsafe {
+    due: Time,
+    condition: String,
+    steps: Vec<NodeStep>,
 }
 
 impl SimNode {
@@ -42,7 +67,7 @@ impl SimNode {
             name,
             files: NodeFiles::default(),
             changes: 0,
-            processes: Processes::default(),
+            processes: NodeProcesses::default(),
             jobs: Vec::new(),
             failsafes: BTreeMap::new(),
             is_aside: false,
@@ -60,7 +85,7 @@ impl SimNode {
         }
     }
 
-    /// Gives its proxy these API servers.
+    /// Sets the backends of the node's API proxy.
     pub fn set_proxy(&mut self, servers: &[ProxyBackend]) {
         let line = |it: &ProxyBackend| format!("    server {} {}:6443\n", it.machine, it.address);
         let lines: String = servers.iter().map(line).collect();
@@ -68,18 +93,18 @@ impl SimNode {
         self.put(paths::PROXY_SOCKET, "");
     }
 
-    /// Lets it ask for a reboot, as after an update of its kernel.
+    /// Marks the node as needing a reboot, as a kernel update does.
     pub fn require_reboot(&mut self) {
         self.put(REBOOT_REQUIRED, "");
     }
 
-    /// Its files.
+    /// The node's file system, in the form in which procedures read it.
     #[must_use]
     pub fn files(&self) -> &NodeFiles {
         &self.files
     }
 
-    /// The number of their changes so far.
+    /// The number of file changes so far, by which a caller can tell that the files have changed.
     #[must_use]
     pub fn changes(&self) -> u64 {
         self.changes
@@ -112,14 +137,15 @@ impl SimNode {
         self.processes.has_new_keys |= path == paths::KEYS;
     }
 
-    /// Begins a step, whose answer [`Self::advance`] gives with this id. `locks`: it waits for a kubeadm that runs.
-    pub fn begin(&mut self, now: Time, (id, locks): (u64, bool), step: NodeStep) {
-        let mut phases = Vec::from_iter(locks.then_some(Phase::Lock));
+    /// Begins a step. [`Self::advance`] returns its result with this `id`. With `waits_for_lock`, the step waits until
+    /// a running kubeadm has ended.
+    pub fn begin(&mut self, now: Time, id: u64, waits_for_lock: bool, step: NodeStep) {
+        let mut phases = Vec::from_iter(waits_for_lock.then_some(Phase::Lock));
         self.plan(step, &mut phases);
         self.jobs.push(Job::new(Some(id), now, phases));
     }
 
-    /// When the next thing happens by itself.
+    /// The time at which [`Self::advance`] next has work to do.
     #[must_use]
     pub fn due(&self) -> Option<Time> {
         let jobs = self.jobs.iter().map(|job| job.due);
@@ -127,15 +153,16 @@ impl SimNode {
         jobs.chain(failsafes).chain(self.processes.due()).min()
     }
 
-    /// Whether the next [`Self::advance`] is for a change, and if so, whether that happens without Quorate, too.
+    /// The change that the next [`Self::advance`] makes, if it makes one.
     #[must_use]
-    pub fn next_change(&self, now: Time) -> Option<bool> {
+    pub fn next_change(&self, now: Time) -> Option<PendingChange> {
         let job = self.jobs.iter().find(|job| job.due <= now)?;
         let is_next = self.processes.due().is_none_or(|at| at > now);
-        (is_next && job.phases.front()?.is_change()).then_some(job.is_detached)
+        let is_detached = job.is_detached;
+        (is_next && job.phases.front()?.is_change()).then_some(PendingChange { is_detached })
     }
 
-    /// Does one thing that is due. Returns the answer to a step, if that ends with it.
+    /// Does the next piece of work that is due. If that ends a step, returns its id and its result.
     pub fn advance(&mut self, env: &mut dyn NodeEnv) -> Option<(u64, NodeResult<NodeAnswer>)> {
         let now = env.now();
         if self.processes.due().is_some_and(|at| at <= now) {
@@ -151,18 +178,18 @@ impl SimNode {
             return Some((job.id?, Ok(job.answer)));
         };
         match self.perform(env, &mut job, phase) {
-            Outcome::Next(after) => (job.due, job.since) = (now + after, now + after),
-            Outcome::Again(phase, after) => {
+            PhaseOutcome::Next(after) => (job.due, job.since) = (now + after, now + after),
+            PhaseOutcome::Again(phase, after) => {
                 job.phases.push_front(phase);
                 job.due = now + after;
             }
-            Outcome::Failed(why) => {
+            PhaseOutcome::Failed(why) => {
                 job.phases.clear();
                 job.answer.has_failed = true;
                 job.answer.output.clone_from(&why);
                 job.answer.errors = why;
             }
-            Outcome::Refused(error) => return Some((job.id?, Err(error))),
+            PhaseOutcome::Refused(error) => return Some((job.id?, Err(error))),
         }
         self.jobs.insert(at, job);
         None
@@ -179,7 +206,7 @@ impl SimNode {
         self.jobs.push(Job::new(None, now, phases));
     }
 
-    /// Quorate is gone, and its steps end wherever they are. kubeadm runs to its end. Returns the ids of the steps.
+    /// Aborts the steps of a Quorate process that has died, and returns their ids. kubeadm runs to completion.
     pub fn drop_callers(&mut self) -> Vec<u64> {
         let ids = self.jobs.iter().filter_map(|job| job.id).collect();
         self.jobs.retain(|job| job.is_detached || job.id.is_none());
@@ -187,7 +214,7 @@ impl SimNode {
         ids
     }
 
-    /// All its processes end. Returns the ids of the steps that get no answer.
+    /// Ends all processes, and returns the ids of the steps that get no response.
     pub fn power_off(&mut self, env: &mut dyn NodeEnv) -> Vec<u64> {
         self.apply(&FileChange::Remove("/run".to_owned()));
         if self.files.exists(paths::PROXY_CONFIG) {
@@ -200,7 +227,7 @@ impl SimNode {
         self.jobs.drain(..).filter_map(|job| job.id).collect()
     }
 
-    pub(crate) fn set_aside(&mut self, env: &mut dyn NodeEnv, is_aside: bool) {
+    fn set_aside(&mut self, env: &mut dyn NodeEnv, is_aside: bool) {
         if std::mem::replace(&mut self.is_aside, is_aside) != is_aside {
             env.changed(NodeEffect::Aside(is_aside));
         }

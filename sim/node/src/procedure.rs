@@ -73,7 +73,7 @@ pub enum Response {
 
 /// What comes after an answer.
 #[derive(Debug)]
-pub enum Progress {
+pub enum ProcedureProgress {
     /// Another request.
     Asks(Request),
     /// The end.
@@ -117,7 +117,7 @@ impl fmt::Debug for SimProcedure {
 impl SimProcedure {
     /// Begins on this date.
     #[must_use]
-    pub fn begin(manifest: Arc<Manifest>, work: Work, date: Time) -> (Self, Progress) {
+    pub fn begin(manifest: Arc<Manifest>, work: Work, date: Time) -> (Self, ProcedureProgress) {
         let mut procedure = Self {
             manifest,
             work: Arc::new(work),
@@ -131,7 +131,7 @@ impl SimProcedure {
     }
 
     /// Takes the answer to its last request.
-    pub fn answer(&mut self, date: Time, answer: NodeResult<Response>) -> Progress {
+    pub fn answer(&mut self, date: Time, answer: NodeResult<Response>) -> ProcedureProgress {
         let running = self
             .running
             .get_mut()
@@ -143,7 +143,7 @@ impl SimProcedure {
         progress
     }
 
-    fn replay(&self) -> (Running, Progress) {
+    fn replay(&self) -> (Running, ProcedureProgress) {
         let line = Line::default();
         line.lock().date = self.begun;
         let cluster = SimCluster {
@@ -162,20 +162,22 @@ impl SimProcedure {
 }
 
 impl Running {
-    fn answer(&mut self, date: Time, answer: NodeResult<Response>) -> Progress {
+    fn answer(&mut self, date: Time, answer: NodeResult<Response>) -> ProcedureProgress {
         let mut exchange = self.line.lock();
         (exchange.date, exchange.answer) = (date, Some(answer));
         drop(exchange);
         self.poll()
     }
 
-    fn poll(&mut self) -> Progress {
+    fn poll(&mut self) -> ProcedureProgress {
         let mut context = Context::from_waker(Waker::noop());
         match self.future.as_mut().poll(&mut context) {
-            Poll::Ready(result) => Progress::Ends(result),
+            Poll::Ready(result) => ProcedureProgress::Ends(result),
             Poll::Pending => {
                 let request = self.line.lock().request.take();
-                Progress::Asks(request.expect("a procedure waits for nothing but its driver"))
+                ProcedureProgress::Asks(
+                    request.expect("a procedure waits for nothing but its driver"),
+                )
             }
         }
     }

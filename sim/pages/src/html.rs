@@ -12,6 +12,7 @@ mod matrix;
 mod player;
 mod success;
 mod table;
+mod text;
 
 use crate::opening::PageOpening;
 use crate::page::{Page, PageBlock, PageSection, Tone};
@@ -131,8 +132,8 @@ fn glance(page: &Page) -> Markup {
 
 fn lead(section: &PageSection) -> Markup {
     match section.tone {
-        Tone::Plain => table::linked(&section.lead),
-        tone => table::toned(&section.lead, tone),
+        Tone::Plain => text::linked(&section.lead),
+        tone => text::toned(&section.lead, tone),
     }
 }
 
@@ -154,9 +155,9 @@ fn section(section: &PageSection) -> Markup {
 fn block(block: &PageBlock) -> Markup {
     match block {
         PageBlock::Heading(text) => html! { h3 { (plain(text)) } },
-        PageBlock::Text(text) => html! { p { (table::linked(text)) } },
+        PageBlock::Text(text) => html! { p { (text::linked(text)) } },
         PageBlock::Caution(text) => html! {
-            p.caution { strong { "Caution: " } (table::linked(text)) }
+            p.caution { strong { "Caution: " } (text::linked(text)) }
         },
         PageBlock::Code(text) => html! { pre tabindex="0" { code { (plain_lines(text)) } } },
         PageBlock::Table(one) => table::table(one, &format!("table-{}", one.id)),
@@ -177,7 +178,7 @@ fn made_of(page: &Page) -> Markup {
             dl {
                 dt { "quorate" } dd { (plain(&page.version)) }
                 @for (name, what) in &page.made_of {
-                    dt { (plain(name)) } dd { (table::linked(what)) }
+                    dt { (plain(name)) } dd { (text::linked(what)) }
                 }
             }
         }

@@ -6,6 +6,7 @@
 mod chart;
 mod chart_data;
 mod html;
+pub mod junit;
 mod markdown;
 mod number;
 mod opening;
@@ -22,7 +23,7 @@ pub use opening::{
     FirstStep, ItemLook, ItemShape, PageAnswer, PageOpening, PictureItem, PictureRun, PictureSlot,
 };
 pub use page::{
-    ChartBar, ChartColour, ChartDrawing, ChartLevel, ChartRow, ChartTimeline, ChartTrack, MapPlace,
+    ChartBar, ChartColor, ChartDrawing, ChartLevel, ChartRow, ChartTimeline, ChartTrack, MapPlace,
     Page, PageBlock, PageChart, PageSection, PageTable, TableCell, TableColumn, Tone,
 };
 #[cfg(feature = "csv")]

@@ -7,7 +7,7 @@ mod table;
 
 pub(crate) use chart::PARTS_MAX;
 pub use chart::{
-    ChartBar, ChartColour, ChartDrawing, ChartLevel, ChartRow, ChartTimeline, ChartTrack, MapPlace,
+    ChartBar, ChartColor, ChartDrawing, ChartLevel, ChartRow, ChartTimeline, ChartTrack, MapPlace,
     PageChart,
 };
 pub use table::{PageTable, TableCell, TableColumn};

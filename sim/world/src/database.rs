@@ -83,7 +83,7 @@ enum MissingData {
 }
 
 #[derive(Debug, Clone, Copy)]
-struct DatabaseCopy {
+struct DatabaseReplica {
     missing: MissingData,
     /// When it will have fetched that.
     whole_at: Option<Time>,
@@ -113,7 +113,7 @@ pub struct DatabaseHistory {
 #[derive(Debug, Clone)]
 pub struct SimDatabase {
     settings: DatabaseSettings,
-    copies: Vec<DatabaseCopy>,
+    copies: Vec<DatabaseReplica>,
     primary: Option<usize>,
     /// Since when the primary is without its lock.
     lost_since: Option<Time>,
@@ -239,7 +239,7 @@ impl SimDatabase {
             let settings = self.settings;
             let source = is_connected(at) && is_connected(primary);
             let takes = |bytes| transfer(primary, at, bytes);
-            self.copies[at].follow(now, &settings, (is_connected(at), source), takes);
+            self.copies[at].follow(now, &settings, is_connected(at), source, takes);
         }
         self.note_whole(now, wanted);
         failover
@@ -307,14 +307,14 @@ impl SimDatabase {
     }
 }
 
-fn copy(missing: MissingData) -> DatabaseCopy {
-    DatabaseCopy {
+fn copy(missing: MissingData) -> DatabaseReplica {
+    DatabaseReplica {
         missing,
         whole_at: None,
     }
 }
 
-impl DatabaseCopy {
+impl DatabaseReplica {
     /// When it lacks nothing; `None` while it fetches nothing.
     fn whole_by(&self, now: Time) -> Option<Time> {
         match self.missing {
@@ -328,7 +328,8 @@ impl DatabaseCopy {
         &mut self,
         now: Time,
         settings: &DatabaseSettings,
-        (connected, source): (bool, bool),
+        connected: bool,
+        source: bool,
         takes: impl Fn(u64) -> Span,
     ) {
         let bytes = match self.missing {

@@ -39,8 +39,8 @@ pub trait FailoverEnv {
 /// An agent has decided something new.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum FailoverNote {
-    /// All detours of a machine, each as receiver and hub.
-    Detours(EndpointId, Vec<(EndpointId, EndpointId)>),
+    /// All relays of a machine, each as receiver and hub.
+    Relays(EndpointId, Vec<(EndpointId, EndpointId)>),
     /// A machine ends its connections to another one.
     Gone(EndpointId, EndpointId),
 }
@@ -60,7 +60,7 @@ struct SimAgent {
     /// Answers on their way to it, with their arrival and their sender.
     answers: Vec<(Time, Ipv4Addr, Answer)>,
     /// What it had decided at the last tick.
-    detours: Vec<(EndpointId, EndpointId)>,
+    relays: Vec<(EndpointId, EndpointId)>,
     lost: Vec<(EndpointId, MachineState)>,
 }
 
@@ -85,7 +85,7 @@ impl SimFailover {
             agent: FailoverAgent::new(settings.clone()),
             peers: BTreeMap::new(),
             answers: Vec::new(),
-            detours: Vec::new(),
+            relays: Vec::new(),
             lost: Vec::new(),
         });
         own.agent.set_settings(settings);
@@ -238,7 +238,7 @@ impl SimAgent {
     /// Returns whether anything is new.
     fn note_decisions(&mut self, machine: EndpointId, notes: &mut Vec<FailoverNote>) -> bool {
         let (agent, peers) = (&self.agent, &self.peers);
-        let detours: Vec<_> = agent
+        let relays: Vec<_> = agent
             .detours()
             .map(|(to, hub)| (peers[&to], peers[&hub]))
             .collect();
@@ -246,15 +246,15 @@ impl SimAgent {
             .lost()
             .map(|it| (peers[&it], agent.state_of(it)))
             .collect();
-        if detours != self.detours {
-            notes.push(FailoverNote::Detours(machine, detours.clone()));
+        if relays != self.relays {
+            notes.push(FailoverNote::Relays(machine, relays.clone()));
         }
         let gone = lost
             .iter()
             .filter(|it| it.1 == MachineState::Gone && !self.lost.contains(it));
         notes.extend(gone.map(|it| FailoverNote::Gone(machine, it.0)));
-        let is_new = detours != self.detours || lost != self.lost;
-        (self.detours, self.lost) = (detours, lost);
+        let is_new = relays != self.relays || lost != self.lost;
+        (self.relays, self.lost) = (relays, lost);
         is_new
     }
 }

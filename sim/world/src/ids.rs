@@ -41,7 +41,7 @@ id! {
 
 id! {
     /// A role of a load balancer: one of the ports that it forwards.
-    RoleId
+    ListenerId
 }
 
 id! {

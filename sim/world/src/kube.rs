@@ -15,9 +15,11 @@ mod election;
 mod endpoints;
 mod env;
 mod failover;
+mod ids;
 mod kubelet;
 mod lifecycle;
 mod node;
+mod node_spec;
 mod pod;
 mod pod_status;
 mod pods_view;
@@ -36,22 +38,20 @@ mod tests;
 pub use admission::WebhookRefusal;
 pub use claims::{ClaimStatus, VolumeClass};
 pub use container::RunningContainer;
-pub use drain::DrainOutcome;
-pub use election::ElectedComponent;
-pub use env::{ApiCaller, KubeEnv, KubeEvent, KubeNote};
-pub use lifecycle::ZoneState;
-pub use node::{NodeSpec, NodeStatus};
-pub use pod::PodId;
+pub use env::{ApiCaller, DrainOutcome, ElectedComponent, KubeEnv, KubeEvent, KubeNote, ZoneState};
+pub use ids::{PodId, WorkloadId};
+pub use node::KubeNodeStatus;
+pub use node_spec::KubeNodeSpec;
 pub use pod_status::{PodProgress, PodStatus};
 pub use settings::KubeSettings;
-pub use workload::{WorkloadCounts, WorkloadId, WorkloadSpec};
+pub use workload::{WorkloadCounts, WorkloadSpec};
 
 use crate::ids::EndpointId;
 use drain::RunningDrain;
 use election::LeaderLease;
 use endpoints::EndpointTable;
 use lifecycle::EvictionZone;
-use node::NodeState;
+use node::KubeNodeState;
 use pod::PodState;
 use quorate_manifest::time::Span;
 use quorate_model::random::Seed;
@@ -75,7 +75,7 @@ struct PendingWork {
 pub struct SimKube {
     settings: KubeSettings,
     seed: Seed,
-    nodes: Vec<Option<NodeState>>,
+    nodes: Vec<Option<KubeNodeState>>,
     scheduler: Cluster,
     /// The machine of each of the scheduler's nodes.
     machines: Vec<EndpointId>,
@@ -206,24 +206,24 @@ impl SimKube {
         g.after(monitor, KubeEvent::Monitor);
     }
 
-    fn node(&self, machine: EndpointId) -> Option<&NodeState> {
+    fn node(&self, machine: EndpointId) -> Option<&KubeNodeState> {
         self.nodes.get(usize::from(machine))?.as_ref()
     }
 
     /// The caller may change its ports or containers, so this counts for [`Self::take_port_change`].
-    fn node_mut(&mut self, machine: EndpointId) -> Option<&mut NodeState> {
+    fn node_mut(&mut self, machine: EndpointId) -> Option<&mut KubeNodeState> {
         self.has_port_change = true;
         self.node_status_mut(machine)
     }
 
     /// For the frequent changes of its lease and its conditions only.
-    fn node_status_mut(&mut self, machine: EndpointId) -> Option<&mut NodeState> {
+    fn node_status_mut(&mut self, machine: EndpointId) -> Option<&mut KubeNodeState> {
         self.nodes.get_mut(usize::from(machine))?.as_mut()
     }
 
     /// Machines that have a Node object.
     fn node_numbers(&self) -> Vec<EndpointId> {
-        let present = |(machine, node): (usize, &Option<NodeState>)| {
+        let present = |(machine, node): (usize, &Option<KubeNodeState>)| {
             node.as_ref()
                 .filter(|node| !node.removed)
                 .map(|_| EndpointId::at(machine))

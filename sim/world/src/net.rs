@@ -4,12 +4,12 @@
 //! Its state at the time of sending decides about a packet. Must not know what packets carry, nor
 //! whether a process listens at the other end.
 
-mod detours;
 mod faults;
 mod flow;
 mod hubs;
 mod mesh;
 mod paths;
+mod relays;
 
 pub use faults::{LinkEffect, NetFaultId};
 pub use flow::FlowLimits;
@@ -117,10 +117,10 @@ pub struct SimNet {
     reopened: Vec<FaultyLinks>,
     /// Then the last of these handshakes is over.
     handshakes_until: Time,
-    hubs: hubs::NetHubs,
+    hubs: hubs::NatRelays,
     /// The hub of each detour, by sender and receiver.
-    detours: BTreeMap<(EndpointId, EndpointId), EndpointId>,
-    /// Counts the changes of faults, hubs and detours, from 1.
+    relays: BTreeMap<(EndpointId, EndpointId), EndpointId>,
+    /// Counts the changes of faults, hubs and relays, from 1.
     version: u64,
     /// See [`Self::take_change`].
     has_changed: bool,
@@ -141,8 +141,8 @@ impl SimNet {
             faults: NetFaults::default(),
             reopened: Vec::new(),
             handshakes_until: Time::ZERO,
-            hubs: hubs::NetHubs::default(),
-            detours: BTreeMap::new(),
+            hubs: hubs::NatRelays::default(),
+            relays: BTreeMap::new(),
             version: 1,
             has_changed: false,
         }
@@ -154,7 +154,7 @@ impl SimNet {
         self.has_changed = true;
     }
 
-    /// Whether faults, hubs or detours may have changed since the last call.
+    /// Whether faults, hubs or relays may have changed since the last call.
     #[inline]
     pub(crate) fn take_change(&mut self) -> bool {
         std::mem::take(&mut self.has_changed)
@@ -270,8 +270,8 @@ impl SimNet {
 
     #[inline(never)]
     fn routed_delay(&mut self, now: Time, from: EndpointId, to: EndpointId) -> Option<Span> {
-        if self.is_detoured(from, to) {
-            let hub = self.open_detour(now, from, to)?;
+        if self.is_relayed(from, to) {
+            let hub = self.open_relay(now, from, to)?;
             return Some(self.direct_delay(now, from, hub)? + self.direct_delay(now, hub, to)?);
         }
         match self.hub_between(from, to) {
@@ -315,14 +315,14 @@ impl SimNet {
     #[must_use]
     #[inline(always)]
     pub fn is_stalled(&self, now: Time, from: EndpointId, to: EndpointId) -> bool {
-        let is_calm = self.faults.is_empty() && !self.has_detours();
+        let is_calm = self.faults.is_empty() && !self.has_relays();
         !is_calm && self.plain_link(to, from).is_none() && self.lacks_acks(now, from, to)
     }
 
     #[inline(never)]
     fn lacks_acks(&self, now: Time, from: EndpointId, to: EndpointId) -> bool {
-        if self.is_detoured(from, to) {
-            return self.open_detour(now, to, from).is_none();
+        if self.is_relayed(from, to) {
+            return self.open_relay(now, to, from).is_none();
         }
         let (from, to) = (usize::from(to), usize::from(from));
         if !self.faults.cut(from, to) {
@@ -343,7 +343,7 @@ impl SimNet {
     #[must_use]
     #[inline(always)]
     pub fn is_open_both_ways(&self, now: Time, a: EndpointId, b: EndpointId) -> bool {
-        let is_calm = !self.is_disturbed(now) && !self.has_detours() && !self.has_hubs();
+        let is_calm = !self.is_disturbed(now) && !self.has_relays() && !self.has_hubs();
         is_calm || self.has_open_routes(now, a, b)
     }
 
@@ -354,8 +354,8 @@ impl SimNet {
 
     #[inline(never)]
     fn has_open_route(&self, now: Time, from: EndpointId, to: EndpointId) -> bool {
-        if self.is_detoured(from, to) {
-            return self.open_detour(now, from, to).is_some();
+        if self.is_relayed(from, to) {
+            return self.open_relay(now, from, to).is_some();
         }
         match self.hub_between(from, to) {
             Some(hub) => self.is_open_through(now, [from, hub, to]),
@@ -372,7 +372,7 @@ impl SimNet {
     #[must_use]
     pub fn are_cut_apart(&self, a: EndpointId, b: EndpointId) -> bool {
         let (a, b) = (usize::from(a), usize::from(b));
-        !self.has_detours() && (self.faults.cut(a, b) || self.faults.cut(b, a))
+        !self.has_relays() && (self.faults.cut(a, b) || self.faults.cut(b, a))
     }
 
     /// The round trip between two endpoints in this run, without jitter and faults.

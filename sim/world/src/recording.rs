@@ -55,7 +55,7 @@ pub enum ClusterFact {
     /// So many pods of one kind.
     Pods(RecordedPod, u32),
     /// So many copies of one kind.
-    Copies(RecordedCopy, u32),
+    Copies(RecordedReplica, u32),
     /// A DNS name at one provider.
     Name {
         /// The name.
@@ -131,7 +131,7 @@ pub struct RecordedPod {
 
 /// All that tells copies of volumes apart.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
-pub struct RecordedCopy {
+pub struct RecordedReplica {
     /// The workload whose data it has, or the part of Ceph.
     pub owner: String,
     /// Its machine.

@@ -107,7 +107,8 @@ impl SimServing {
     pub fn serve<G: ServingEnv>(
         &mut self,
         env: &mut G,
-        (request, pick): (u64, u64),
+        request: u64,
+        pick: u64,
         from: EndpointId,
         workload: u16,
     ) {

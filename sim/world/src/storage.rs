@@ -33,7 +33,7 @@ use quorate_manifest::manifest::{DataSet, Domain, StorageEngine};
 use quorate_manifest::time::Span;
 use replicas::ReplicaSet;
 use std::collections::BTreeMap;
-use volumes::{Backing, ClaimTemplate, SimVolume};
+use volumes::{Backing, SimVolume, VolumeTemplate};
 
 /// How often the model has to observe the world.
 pub const INTERVAL: Span = Span::from_secs(2);
@@ -56,7 +56,7 @@ pub struct StoragePool {
 pub struct SimStorage {
     pool: Option<StoragePool>,
     nodes: StorageNodes,
-    templates: BTreeMap<u16, ClaimTemplate>,
+    templates: BTreeMap<u16, VolumeTemplate>,
     volumes: BTreeMap<VolumeId, SimVolume>,
     ceph: SimCeph,
     is_active: bool,
@@ -90,7 +90,7 @@ impl SimStorage {
 
     /// The pods of a workload claim volumes from now on: of the replicated storage if that is installed.
     pub fn add_workload(&mut self, number: u16, name: &str, data: DataSet) {
-        let template = ClaimTemplate {
+        let template = VolumeTemplate {
             workload: name.to_owned(),
             data,
             engine: self.pool.map(|pool| pool.engine),
@@ -128,7 +128,7 @@ impl SimStorage {
         let mut notes = Vec::new();
         self.nodes.observe(env);
         for set in all_sets(&self.volumes, &self.ceph) {
-            self.nodes.count_in(set);
+            set.count_usage(&mut self.nodes);
         }
         for claimed in uses {
             if !self.volumes.contains_key(&claimed.id) {

@@ -10,20 +10,22 @@
 //! ```
 
 mod ahead;
-mod answers;
 mod backend;
 mod checks;
 pub mod clients;
 pub mod connect;
 pub mod dns;
+mod dns_records;
+mod draws;
 pub mod env;
 mod flow;
 pub mod forward;
 mod journey;
 mod load_balancer;
-mod names;
 mod populations;
+mod port_forward;
 pub mod resolver;
+mod responses;
 pub mod retry;
 pub mod stats;
 #[cfg(test)]
@@ -42,11 +44,11 @@ pub use resolver::ResolverSettings;
 pub use retry::RetrySettings;
 pub use stats::{ClientOutage, FailedRequest, RequestError, RequestStats, SecondCounts};
 
-use crate::ids::{EndpointId, RoleId};
-use clients::PopulationState;
+use crate::ids::{EndpointId, ListenerId};
 use dns::SimDns;
 use journey::RequestJourney;
 use load_balancer::LoadBalancerSet;
+use populations::PopulationState;
 use quorate_manifest::time::{Span, Time};
 use quorate_model::random::Seed;
 use resolver::ResolverGroups;
@@ -118,7 +120,7 @@ impl SimTraffic {
         &mut self,
         env: &mut impl TrafficEnv,
         load_balancer: EndpointId,
-        role: RoleId,
+        role: ListenerId,
         settings: ForwardSettings,
     ) {
         let load_balancers = &mut self.front_end.load_balancers;
@@ -136,7 +138,7 @@ impl SimTraffic {
         &mut self,
         env: &mut impl TrafficEnv,
         load_balancer: EndpointId,
-        role: RoleId,
+        role: ListenerId,
         machines: &[EndpointId],
     ) {
         let load_balancers = &mut self.front_end.load_balancers;
@@ -158,7 +160,7 @@ impl SimTraffic {
 
     /// Whether a load balancer considers a backend of the role as up.
     #[must_use]
-    pub fn has_live_backend(&self, load_balancer: EndpointId, role: RoleId) -> bool {
+    pub fn has_live_backend(&self, load_balancer: EndpointId, role: ListenerId) -> bool {
         self.front_end.load_balancers.has_live(load_balancer, role)
     }
 

@@ -10,12 +10,10 @@
 //! (what each fault does). Must not know phases or expectations of a scenario.
 
 mod api_servers;
-mod authorities;
-mod calendar;
-mod certificates;
 mod clients;
 mod cluster;
 mod databases;
+mod dns_records;
 mod driver;
 mod env;
 mod event_number;
@@ -24,24 +22,21 @@ mod facts;
 mod faults;
 mod figures;
 mod interruptions;
+mod listeners;
 mod load_balancers;
-mod machine_faults;
-mod maintenance;
-mod mesh;
 mod monitor;
 mod name_servers;
-mod names;
 mod nodes;
 mod obstacles;
 mod outages;
 mod outside;
-mod processes;
+mod populations;
 mod reads;
-mod roles;
 mod routes;
 mod serving;
 mod shared;
 mod tally;
+mod unrest;
 mod view;
 mod volumes;
 mod writes;
@@ -61,23 +56,23 @@ use crate::serving::SimServing;
 use crate::storage::SimStorage;
 use crate::timeline::TimelineNote;
 use crate::traffic::SimTraffic;
-use clients::Populations;
 use cluster::SimCluster;
 use databases::WorldDatabases;
+use dns_records::DnsRecords;
 use driver::SimDriver;
 use env::WorldEtcdEnv;
 use event_number::event_number;
 use events::{ModelEffect, WorldEvent};
 use faults::NetFaults;
-use load_balancers::LoadBalancers;
-use name_servers::NameServers;
-use names::DnsNames;
+use listeners::Listeners;
+use load_balancers::SimLoadBalancers;
+use name_servers::SimNameServers;
 use nodes::SimNodes;
-use outages::Outages;
+use outages::ProviderOutages;
+use populations::Populations;
 use quorate_manifest::manifest::Manifest;
 use quorate_manifest::time::{Span, Time};
 use reads::ApiReads;
-use roles::Roles;
 use shared::SharedState;
 use std::sync::Arc;
 use tally::EventTally;
@@ -99,14 +94,14 @@ pub struct SimWorld {
     manifest: Arc<Manifest>,
     cluster: SimCluster,
     nodes: SimNodes,
-    load_balancers: LoadBalancers,
-    roles: Roles,
+    load_balancers: SimLoadBalancers,
+    roles: Listeners,
     populations: Populations,
-    names: DnsNames,
-    name_servers: NameServers,
+    names: DnsRecords,
+    name_servers: SimNameServers,
     reads: ApiReads,
     writes: ApiWrites,
-    outages: Outages,
+    outages: ProviderOutages,
     net_faults: NetFaults,
 
     storage: SimStorage,
@@ -365,7 +360,7 @@ impl SimWorld {
                     endpoint,
                     workload,
                     connection,
-                } => self.serve((request, connection), endpoint, workload),
+                } => self.serve(request, connection, endpoint, workload),
                 ModelEffect::Served { request, ok } => self.answer(request, ok),
                 ModelEffect::Drained { endpoint, outcome } => {
                     self.with_cluster(|cluster, env| cluster.drained(env, endpoint, outcome))

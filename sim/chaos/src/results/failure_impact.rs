@@ -131,7 +131,7 @@ fn hit_clients(of: &str, runs: &[RunOutcome]) -> HitClients {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::report::sample;
+    use crate::results::sample;
     use crate::suite::FailureDemand;
     use quorate_manifest::time::Span;
 

@@ -3,9 +3,9 @@
 use super::failure_impact::{FailureImpact, HitClients};
 use super::headline::of_failures;
 use super::tables::cause_lines;
-use super::{ChaosCampaign, ScenarioRuns, plain, value_text};
-use crate::outcome::{MeasureUnit, RunOutcome, Verdict};
-use quorate_manifest::text::count_text;
+use super::{ChaosCampaign, ScenarioRuns};
+use crate::outcome::{MeasureUnit, RunOutcome, Verdict, value_text};
+use quorate_manifest::text::{count_text, plain};
 use quorate_manifest::time::Span;
 use quorate_pages::terminal::{Width, table, wrapped};
 use quorate_pages::{PageBlock, PageSection, PageTable, TableCell, TableColumn, Tone};

@@ -1,9 +1,8 @@
 //! The verdict of a campaign in one line, with which every report for people begins.
 
-use super::summary::own_scenarios;
-use super::{ChaosCampaign, FailureImpact, ScenarioRuns, plain};
+use super::{ChaosCampaign, FailureImpact, ScenarioRuns, own_scenarios};
 use crate::outcome::{RunOutcome, Verdict};
-use quorate_manifest::text::count_text;
+use quorate_manifest::text::{count_text, plain};
 use std::collections::BTreeSet;
 
 /// The verdict in whole sentences. Those about what failed come first.
@@ -118,7 +117,7 @@ fn of_scenarios(all: &[&ScenarioRuns]) -> Option<String> {
 mod tests {
     use super::*;
     use crate::outcome::Verdict::{FailSlo, Invalid, Pass};
-    use crate::report::sample;
+    use crate::results::sample;
 
     #[test]
     fn invalid_run_is_neither_survived_nor_failed() {

@@ -141,7 +141,7 @@ pub(super) fn fingerprint(suite: &ScenarioRuns) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::report::sample;
+    use crate::results::sample;
     use serde_json::Value;
 
     fn parsed(campaign: &ChaosCampaign) -> Value {

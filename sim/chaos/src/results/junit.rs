@@ -1,33 +1,18 @@
 //! JUnit XML, for the test views of CI systems: a suite is a scenario, a case is a seed and an
 //! expectation.
-//!
-//! There is no standard; this follows what Jenkins and GitLab read. `time` is left out: runs take
-//! simulated time, which these views would add up as real time.
 
 use super::json::fingerprint;
-use super::{CampaignGate, ChaosCampaign, ScenarioRuns, plain, unknown};
+use super::{CampaignGate, ChaosCampaign, ScenarioRuns, unknown};
 use crate::outcome::{ExpectationOutcome, MeasureUnit, RunOutcome, Verdict};
 use crate::run::check;
-use quick_xml::Writer;
-use quick_xml::events::{BytesDecl, BytesText, Event};
-use std::io;
-
-/// The result of a case, as JUnit names it.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum JunitResult {
-    Passed,
-    Skipped,
-    Failed,
-    /// The run itself is invalid.
-    Broken,
-}
+use quorate_pages::junit::{JunitCase, JunitLayout, JunitResult, JunitSuite, junit_xml};
 
 fn junit_result(verdict: Verdict) -> JunitResult {
     match verdict {
         Verdict::Pass | Verdict::UnavailableByDesign => JunitResult::Passed,
         Verdict::Skipped => JunitResult::Skipped,
         Verdict::FailSlo | Verdict::FailLiveness | Verdict::FailSafety => JunitResult::Failed,
-        Verdict::Invalid | Verdict::Nondeterministic => JunitResult::Broken,
+        Verdict::Invalid | Verdict::Nondeterministic => JunitResult::Error,
     }
 }
 
@@ -38,21 +23,22 @@ pub fn junit(campaign: &ChaosCampaign) -> String {
 }
 
 /// The same for a gate: what it accepts is skipped, and unknown input that it refuses is an error.
-///
-/// # Panics
-/// Never: writing to memory does not fail, and what is written is UTF-8.
 #[must_use]
 pub fn gated_junit(campaign: &ChaosCampaign, gate: &CampaignGate) -> String {
-    let mut writer = Writer::new_with_indent(Vec::new(), b' ', 2);
-    report(
-        &mut writer,
-        gate.decisive(campaign),
-        &uncovered(campaign, gate),
-    )
-    .expect("writing to memory does not fail");
-    let mut text = String::from_utf8(writer.into_inner()).expect("only text was written");
-    text.push('\n');
-    text
+    let decisive = gate.decisive(campaign);
+    let scenarios = decisive.suites.iter();
+    let mut suites: Vec<_> = scenarios
+        .map(|it| scenario_suite(&decisive.version, it))
+        .collect();
+    let uncovered = uncovered(campaign, gate);
+    if !uncovered.is_empty() {
+        let cases = uncovered.iter().map(|it| junit_case("unknown", it, ""));
+        suites.push(JunitSuite {
+            name: "unknown".to_owned(),
+            cases: cases.collect(),
+        });
+    }
+    junit_xml(&suites, JunitLayout::LinePerElement)
 }
 
 /// The cases of a run. A bad verdict without an expectation of its own gets a case, and so does a
@@ -66,7 +52,7 @@ fn cases(run: &RunOutcome) -> Vec<ExpectationOutcome> {
             detail => format!("{} ({detail})", cause.text),
         };
     }
-    let told = cases.iter().any(|held| held.verdict == run.verdict);
+    let told = cases.iter().any(|case| case.verdict == run.verdict);
     if cases.is_empty() || (!told && !run.verdict.is_acceptable()) {
         cases.push(ExpectationOutcome {
             name: "the run as a whole".to_owned(),
@@ -111,166 +97,57 @@ fn uncovered(campaign: &ChaosCampaign, gate: &CampaignGate) -> Vec<ExpectationOu
     inputs.chain(omitted).collect()
 }
 
-type XmlWriter = Writer<Vec<u8>>;
-
-fn uncovered_suite(out: &mut XmlWriter, cases: &[ExpectationOutcome]) -> io::Result<()> {
-    if cases.is_empty() {
-        return Ok(());
+fn scenario_suite(version: &str, scenario: &ScenarioRuns) -> JunitSuite {
+    let mut all = Vec::new();
+    for run in &scenario.runs {
+        let replay = scenario.replay(run.seed);
+        all.extend(cases(run).iter().map(|outcome| JunitCase {
+            name: format!("seed {}: {}", run.seed, outcome.name),
+            properties: vec![
+                ("seed", run.seed.to_string()),
+                ("version", version.to_owned()),
+                ("manifest", fingerprint(scenario)),
+                ("trace_hash", run.trace_hash.clone()),
+            ],
+            ..junit_case(&scenario.scenario, outcome, &replay)
+        }));
     }
-    let counts = counts(cases);
-    out.create_element("testsuite")
-        .with_attribute(("name", "unknown"))
-        .with_attributes(counts.iter().map(|(name, count)| (*name, count.as_str())))
-        .write_inner_content(|out| {
-            for case in cases {
-                let element = if case.verdict.is_acceptable() {
-                    "skipped"
-                } else {
-                    "error"
-                };
-                out.create_element("testcase")
-                    .with_attribute(("classname", "unknown"))
-                    .with_attribute(("name", plain(&case.name).as_str()))
-                    .write_inner_content(|out| failure_element(out, element, case, ""))?;
-            }
-            Ok(())
-        })?;
-    Ok(())
-}
-
-fn report(
-    out: &mut XmlWriter,
-    campaign: &ChaosCampaign,
-    uncovered: &[ExpectationOutcome],
-) -> io::Result<()> {
-    out.write_event(Event::Decl(BytesDecl::new("1.0", Some("UTF-8"), None)))?;
-    let all: Vec<ExpectationOutcome> = campaign
-        .suites
-        .iter()
-        .flat_map(|suite| suite.runs.iter().flat_map(cases))
-        .chain(uncovered.iter().cloned())
-        .collect();
-    let counts = counts(&all);
-    out.create_element("testsuites")
-        .with_attribute(("name", "quorate chaos"))
-        .with_attributes(counts.iter().map(|(name, count)| (*name, count.as_str())))
-        .write_inner_content(|out| {
-            campaign
-                .suites
-                .iter()
-                .try_for_each(|one| suite(out, &campaign.version, one))?;
-            uncovered_suite(out, uncovered)
-        })?;
-    Ok(())
-}
-
-fn counts(cases: &[ExpectationOutcome]) -> [(&'static str, String); 4] {
-    let count = |wanted: JunitResult| {
-        let like = cases
-            .iter()
-            .filter(|held| junit_result(held.verdict) == wanted);
-        like.count().to_string()
-    };
-    [
-        ("tests", cases.len().to_string()),
-        ("failures", count(JunitResult::Failed)),
-        ("errors", count(JunitResult::Broken)),
-        ("skipped", count(JunitResult::Skipped)),
-    ]
-}
-
-fn suite(out: &mut XmlWriter, version: &str, suite: &ScenarioRuns) -> io::Result<()> {
-    let all: Vec<ExpectationOutcome> = suite.runs.iter().flat_map(cases).collect();
-    let counts = counts(&all);
-    out.create_element("testsuite")
-        .with_attribute(("name", plain(&suite.scenario).as_str()))
-        .with_attributes(counts.iter().map(|(name, count)| (*name, count.as_str())))
-        .write_inner_content(|out| {
-            for run in &suite.runs {
-                for held in cases(run) {
-                    case(out, version, suite, run, &held)?;
-                }
-            }
-            Ok(())
-        })?;
-    Ok(())
-}
-
-fn case(
-    out: &mut XmlWriter,
-    version: &str,
-    suite: &ScenarioRuns,
-    run: &RunOutcome,
-    held: &ExpectationOutcome,
-) -> io::Result<()> {
-    let seed = run.seed.to_string();
-    let name = format!("seed {seed}: {}", plain(&held.name));
-    let properties = [
-        ("seed", seed),
-        ("version", plain(version)),
-        ("manifest", fingerprint(suite)),
-        ("trace_hash", plain(&run.trace_hash)),
-    ];
-    out.create_element("testcase")
-        .with_attribute(("classname", plain(&suite.scenario).as_str()))
-        .with_attribute(("name", name.as_str()))
-        .write_inner_content(|out| {
-            out.create_element("properties")
-                .write_inner_content(|out| {
-                    for (name, value) in &properties {
-                        out.create_element("property")
-                            .with_attribute(("name", *name))
-                            .with_attribute(("value", value.as_str()))
-                            .write_empty()?;
-                    }
-                    Ok(())
-                })?;
-            let element = match junit_result(held.verdict) {
-                JunitResult::Passed => return detail(out, held),
-                JunitResult::Skipped => "skipped",
-                JunitResult::Failed => "failure",
-                JunitResult::Broken => "error",
-            };
-            failure_element(out, element, held, &suite.replay(run.seed))
-        })?;
-    Ok(())
-}
-
-/// What was measured, also for passed cases.
-fn detail(out: &mut XmlWriter, held: &ExpectationOutcome) -> io::Result<()> {
-    if !held.detail.is_empty() {
-        let text = plain(&held.detail);
-        out.create_element("system-out")
-            .write_text_content(BytesText::new(&text))?;
+    JunitSuite {
+        name: scenario.scenario.clone(),
+        cases: all,
     }
-    Ok(())
 }
 
-/// The text ends with the command that shows the run again.
-fn failure_element(
-    out: &mut XmlWriter,
-    element: &str,
-    held: &ExpectationOutcome,
-    replay: &str,
-) -> io::Result<()> {
-    let message = match held.detail.as_str() {
-        "" => held.verdict.to_string(),
-        detail => format!("{}: {}", held.verdict, plain(detail)),
+/// A case that passed shows what was measured. Any other case ends with the command that replays its run.
+fn junit_case(class: &str, outcome: &ExpectationOutcome, replay: &str) -> JunitCase {
+    let result = junit_result(outcome.verdict);
+    let message = match outcome.detail.as_str() {
+        "" => outcome.verdict.to_string(),
+        detail => format!("{}: {detail}", outcome.verdict),
     };
-    let text = format!("{message}\n{replay}");
-    let verdict = held.verdict.to_string();
-    out.create_element(element)
-        .with_attribute(("type", verdict.as_str()))
-        .with_attribute(("message", message.as_str()))
-        .write_text_content(BytesText::new(&text))?;
-    Ok(())
+    let lines = match result {
+        JunitResult::Passed if outcome.detail.is_empty() => Vec::new(),
+        JunitResult::Passed => vec![outcome.detail.clone()],
+        _ => vec![message.clone(), replay.to_owned()],
+    };
+    JunitCase {
+        class: class.to_owned(),
+        name: outcome.name.clone(),
+        properties: Vec::new(),
+        result,
+        kind: Some(outcome.verdict.to_string()),
+        message,
+        lines,
+    }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::report::sample;
+    use crate::results::sample;
+    use quick_xml::events::Event;
     use quick_xml::{Reader, XmlVersion};
+    use quorate_manifest::text::plain;
 
     #[test]
     fn a_case_is_a_seed_and_an_expectation() {

@@ -10,7 +10,7 @@ use serde::Deserialize;
 use std::collections::BTreeSet;
 
 #[derive(Deserialize)]
-struct ReportFile {
+struct ResultsFile {
     version: String,
     shard: Option<CampaignShard>,
     runs: Vec<RunEntry>,
@@ -96,7 +96,7 @@ pub enum UnfitShards {
 /// # Errors
 /// Why the text is no such report.
 pub fn read_report(text: &str) -> Result<ChaosCampaign, InvalidReport> {
-    let report: ReportFile = serde_json::from_str(text).map_err(InvalidReport::Form)?;
+    let report: ResultsFile = serde_json::from_str(text).map_err(InvalidReport::Form)?;
     let summed = report.summary.scenarios.iter();
     let summed: Vec<usize> = summed.map(|entry| entry.runs).collect();
     let suites = report.summary.scenarios.into_iter().map(|entry| {
@@ -207,7 +207,7 @@ fn join(known: &mut ScenarioRuns, other: ScenarioRuns) -> Result<(), UnfitShards
 mod tests {
     use super::*;
     use crate::outcome::Verdict;
-    use crate::report::{json, sample, summary};
+    use crate::results::{json, sample, summary};
     use crate::shrink::{FailureKind, ShrunkFile};
     use quorate_pages::terminal::Width;
 

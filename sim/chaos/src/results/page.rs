@@ -151,7 +151,7 @@ fn parameters(run: &RunOutcome, id: &str) -> PageTable {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::report::sample;
+    use crate::results::sample;
 
     #[test]
     fn page_of_a_campaign() {

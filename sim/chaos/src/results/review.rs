@@ -5,9 +5,9 @@ use super::failures::suite_results;
 use super::page::made_of;
 use super::problems::{CampaignProblem, problems};
 use super::search::never_happened;
-use super::summary::{own_scenarios, verdicts};
+use super::summary::verdicts;
 use super::tables::{failure_cause, verdict_cell};
-use super::{CampaignGate, ChaosCampaign, ScenarioStatistics};
+use super::{CampaignGate, ChaosCampaign, ScenarioStatistics, own_scenarios};
 use quorate_pages::{PageBlock, PageSection, PageTable, TableCell, TableColumn, Tone};
 use std::collections::BTreeMap;
 
@@ -153,7 +153,7 @@ fn scenarios(campaign: &ChaosCampaign) -> Option<PageSection> {
 mod tests {
     use super::*;
     use crate::outcome::Verdict;
-    use crate::report::sample;
+    use crate::results::sample;
     use crate::suite::FailureDemand;
     use quorate_manifest::time::Span;
     use quorate_pages::markdown_comment;

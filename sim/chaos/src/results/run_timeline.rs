@@ -1,10 +1,9 @@
 //! A run over time as a chart: phases, faults, etcd's leader and voters, and clients.
 
-use super::value_text;
-use crate::outcome::{MeasureUnit, RunSeries, SuccessSeries, TimelineBar};
+use crate::outcome::{MeasureUnit, RunSeries, SuccessSeries, TimelineBar, value_text};
 use quorate_manifest::quorum::quorum;
 use quorate_manifest::time::Time;
-use quorate_pages::{ChartBar, ChartColour, ChartLevel, ChartRow, ChartTimeline, ChartTrack};
+use quorate_pages::{ChartBar, ChartColor, ChartLevel, ChartRow, ChartTimeline, ChartTrack};
 
 /// Faults with a row of their own; the others share one.
 const FAULT_ROWS: usize = 10;
@@ -19,7 +18,7 @@ pub(super) fn run_timeline(series: &RunSeries) -> ChartTimeline {
     let end = seconds(series.span.1);
     let mut rows = Vec::new();
     if !series.phases.is_empty() {
-        rows.push(bars("phase", &series.phases, ChartColour::Neutral));
+        rows.push(bars("phase", &series.phases, ChartColor::Neutral));
     }
     rows.extend(faults(&series.faults));
     rows.extend(leader(&series.leader, end));
@@ -51,14 +50,14 @@ fn row(name: &str, note: String, track: ChartTrack) -> ChartRow {
     }
 }
 
-fn bars(name: &str, all: &[TimelineBar], colour: ChartColour) -> ChartRow {
+fn bars(name: &str, all: &[TimelineBar], color: ChartColor) -> ChartRow {
     let bar = |bar: &TimelineBar| ChartBar {
         span: (seconds(bar.from), seconds(bar.to)),
         label: bar.label.clone(),
-        colour,
+        color,
     };
-    let note = match (colour, all.len()) {
-        (ChartColour::Bad, times @ 2..) => format!("{times} times"),
+    let note = match (color, all.len()) {
+        (ChartColor::Bad, times @ 2..) => format!("{times} times"),
         _ => String::new(),
     };
     row(name, note, ChartTrack::Bars(all.iter().map(bar).collect()))
@@ -79,7 +78,7 @@ fn faults(all: &[TimelineBar]) -> Vec<ChartRow> {
         }
     }
     let rows = rows.iter();
-    rows.map(|(name, all)| bars(name, all, ChartColour::Bad))
+    rows.map(|(name, all)| bars(name, all, ChartColor::Bad))
         .collect()
 }
 
@@ -93,9 +92,9 @@ fn leader(changes: &[(Time, Option<String>)], end: f64) -> Option<ChartRow> {
         .chain([end]);
     let mut bars = Vec::new();
     for ((from, leader), to) in changes.iter().zip(ends) {
-        let colour = leader.as_deref().map_or(ChartColour::Missing, |name| {
+        let color = leader.as_deref().map_or(ChartColor::Missing, |name| {
             let known = names.iter().position(|known| *known == name);
-            ChartColour::Series(known.unwrap_or_else(|| {
+            ChartColor::Series(known.unwrap_or_else(|| {
                 names.push(name);
                 names.len() - 1
             }))
@@ -103,7 +102,7 @@ fn leader(changes: &[(Time, Option<String>)], end: f64) -> Option<ChartRow> {
         bars.push(ChartBar {
             span: (seconds(*from), to),
             label: leader.clone().unwrap_or_else(|| "no leader".to_owned()),
-            colour,
+            color,
         });
     }
     Some(row("etcd leader", String::new(), ChartTrack::Bars(bars)))
@@ -184,8 +183,8 @@ mod tests {
         else {
             panic!("there are leaders");
         };
-        let colours: Vec<ChartColour> = bars.iter().map(|bar| bar.colour).collect();
-        use ChartColour::{Missing, Series};
+        let colours: Vec<ChartColor> = bars.iter().map(|bar| bar.color).collect();
+        use ChartColor::{Missing, Series};
         assert_eq!(colours, [Series(0), Series(1), Series(0), Missing]);
         assert_eq!(bars[3].span, (3.0, 4.0));
     }

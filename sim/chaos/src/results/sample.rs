@@ -3,7 +3,7 @@
 use super::{ChaosCampaign, ScenarioRuns};
 use crate::outcome::{
     ClientRecovery, ExpectationOutcome, MeasureUnit, RunOutcome, RunSeries, SuccessSeries,
-    TimelineBar, Verdict,
+    TimelineBar, Verdict, value_text,
 };
 use quorate_manifest::time::{Span, Time};
 use quorate_world::timeline::{TimelineNote, TimelineTrack};
@@ -40,7 +40,7 @@ pub(super) fn held(
     unit: MeasureUnit,
 ) -> ExpectationOutcome {
     let detail = value
-        .map(|value| super::value_text(value, unit))
+        .map(|value| value_text(value, unit))
         .unwrap_or_default();
     ExpectationOutcome {
         name: name.to_owned(),

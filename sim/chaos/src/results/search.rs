@@ -1,9 +1,9 @@
 //! The result of a search, and failures that were cut down.
 
-use super::{ChaosCampaign, ScenarioRuns, failure_cause, plain, shell_word};
+use super::{ChaosCampaign, ScenarioRuns, failure_cause, shell_word};
 use crate::outcome::RunOutcome;
 use crate::shrink::{FailureKind, ShrunkFailure};
-use quorate_manifest::text::count_text;
+use quorate_manifest::text::{count_text, plain};
 use quorate_pages::PageBlock;
 use quorate_world::sometimes::Sometimes;
 use std::collections::BTreeSet;
@@ -114,7 +114,7 @@ pub(super) fn command(failure: &ShrunkFailure) -> Option<String> {
 mod tests {
     use super::*;
     use crate::outcome::Verdict;
-    use crate::report::{sample, summary};
+    use crate::results::{sample, summary};
     use crate::shrink::ShrunkFile;
     use quorate_pages::terminal::Width;
 

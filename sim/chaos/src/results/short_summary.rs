@@ -102,7 +102,7 @@ fn skipped(suite: &ScenarioRuns) -> Vec<ListEntry> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::report::sample;
+    use crate::results::sample;
 
     fn text_of(campaign: &ChaosCampaign) -> String {
         short_summary(campaign, "Use --full.", Width::Columns(100))

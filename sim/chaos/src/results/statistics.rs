@@ -235,7 +235,7 @@ fn recoveries(runs: &[RunOutcome]) -> Vec<RecoveryStatistics> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::report::sample;
+    use crate::results::sample;
 
     #[test]
     fn distribution_ranks_shares_from_the_top() {

@@ -4,8 +4,8 @@ use super::failures::suite_results;
 use super::headline::headline;
 use super::statistics::ScenarioStatistics;
 use super::tables::{self, cause_lines, failure_cause};
-use super::{ChaosCampaign, ScenarioRuns, plain, search, unknown};
-use quorate_manifest::text::count_text;
+use super::{ChaosCampaign, ScenarioRuns, own_scenarios, search, unknown};
+use quorate_manifest::text::{count_text, plain};
 use quorate_pages::PageTable;
 use quorate_pages::terminal::{Width, table};
 use std::fmt::Write as _;
@@ -33,12 +33,6 @@ pub fn summary(campaign: &ChaosCampaign, width: Width) -> String {
     }
     search::write_shrunk(&mut out, campaign);
     out
-}
-
-/// Scenarios with a file of their own: those of standard suites share a table.
-pub(super) fn own_scenarios(campaign: &ChaosCampaign) -> impl Iterator<Item = &ScenarioRuns> {
-    let all = campaign.suites.iter();
-    all.filter(|suite| suite.demand.is_none())
 }
 
 /// `3 runs: 2 pass, 1 fail (liveness)`.
@@ -99,8 +93,8 @@ fn failures(out: &mut String, suite: &ScenarioRuns, statistics: &ScenarioStatist
 mod tests {
     use super::*;
     use crate::outcome::Verdict;
-    use crate::report::predicted_times::{PredictedTime, PredictionAgreement, TimeDistribution};
-    use crate::report::sample;
+    use crate::results::predicted_times::{PredictedTime, PredictionAgreement, TimeDistribution};
+    use crate::results::sample;
 
     #[test]
     fn summary_of_a_campaign() {

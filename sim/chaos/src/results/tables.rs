@@ -1,9 +1,9 @@
 //! The tables of a campaign, the same on its page and in a terminal.
 
+use super::ScenarioRuns;
 use super::predicted_times::{PredictedTime, PredictionAgreement};
 use super::statistics::{ExpectationStatistics, RecoveryStatistics, ValueDistribution};
-use super::{ScenarioRuns, value_text};
-use crate::outcome::{ExpectationOutcome, MeasureUnit, RunOutcome, Verdict};
+use crate::outcome::{ExpectationOutcome, MeasureUnit, RunOutcome, Verdict, value_text};
 use quorate_pages::{PageTable, TableCell, TableColumn, Tone};
 
 /// A verdict, with its tone.

@@ -4,8 +4,8 @@ mod compact;
 
 pub(super) use compact::lines;
 
-use super::{plain, value_text};
-use crate::outcome::{MeasureUnit, RunOutcome};
+use crate::outcome::{MeasureUnit, RunOutcome, value_text};
+use quorate_manifest::text::plain;
 use quorate_world::timeline::long_span;
 use quorate_world::world::MEASURED;
 use std::fmt::Write as _;
@@ -62,7 +62,7 @@ pub fn timeline(run: &RunOutcome, lines: usize) -> String {
 mod tests {
     use super::*;
     use crate::outcome::Verdict;
-    use crate::report::sample;
+    use crate::results::sample;
 
     #[test]
     fn short_run_is_printed_whole() {

@@ -10,8 +10,7 @@ mod repair;
 
 use super::evidence::RunEvidence;
 use super::share::{ShareResult, judge_share};
-use crate::outcome::{ExpectationOutcome, MeasureUnit, RunOutcome, Verdict};
-use crate::report::value_text;
+use crate::outcome::{ExpectationOutcome, MeasureUnit, RunOutcome, Verdict, value_text};
 use crate::scenario::{Expectation, ExpectedAmount, Scenario, ScenarioMeasure};
 use measured_value::MeasuredValue;
 use quorate_manifest::units::{Duration, Percent};

@@ -56,7 +56,7 @@ pub(super) struct ModelRun<'a> {
     parameters: Vec<(String, String)>,
     quiet: QuietTime,
     watch: watch::ClusterWatch,
-    recorder: Option<recorder::RunRecorder>,
+    recorder: Option<recorder::SimRunRecorder>,
 }
 
 impl<'a> ModelRun<'a> {
@@ -82,7 +82,7 @@ impl<'a> ModelRun<'a> {
     /// Plays the scenario from its first phase on.
     pub(super) fn run(mut self) -> RunOutcome {
         if self.prepared.is_recorded {
-            self.recorder = Some(recorder::RunRecorder::of(&self.world, &self.manifest));
+            self.recorder = Some(recorder::SimRunRecorder::of(&self.world, &self.manifest));
         }
         if !self.is_ready {
             return self.conclude();

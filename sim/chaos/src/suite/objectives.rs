@@ -4,9 +4,6 @@ use quorate_manifest::manifest::{Domain, Resilience};
 use quorate_manifest::time::Span;
 use quorate_manifest::units::Percent;
 
-/// Without an objective: Kubernetes gives up a lost node's pods after some six minutes.
-const USUAL_RTO: Span = Span::from_secs(600);
-
 /// A run does not last longer for an objective of days.
 const LONGEST_RTO: Span = Span::from_secs(3_600);
 
@@ -31,7 +28,7 @@ impl Objectives {
             survive: resilience.survive.unwrap_or(Domain::Node),
             rto: resilience
                 .rto
-                .map_or(USUAL_RTO, |rto| rto.0.min(LONGEST_RTO)),
+                .map_or(Resilience::DEFAULT_RTO, |rto| rto.0.min(LONGEST_RTO)),
             availability: availability.min(HIGHEST_SHARE),
         }
     }

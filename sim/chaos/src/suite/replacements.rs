@@ -23,19 +23,17 @@ pub(super) fn failures(cluster: &Cluster) -> Vec<Failure> {
     };
     let mut failures = vec![
         failure(
-            (cluster, &control_planes),
-            (
-                "control-planes-replaced",
-                "all control plane nodes replaced".to_owned(),
-            ),
+            cluster,
+            &control_planes,
+            "control-planes-replaced",
+            "all control plane nodes replaced".to_owned(),
             replace(&control_planes),
         ),
         failure(
-            (cluster, &workers),
-            (
-                "workers-replaced",
-                format!("all worker nodes replaced{moves}"),
-            ),
+            cluster,
+            &workers,
+            "workers-replaced",
+            format!("all worker nodes replaced{moves}"),
             replace(&workers),
         ),
     ];
@@ -50,11 +48,10 @@ pub(super) fn failures(cluster: &Cluster) -> Vec<Failure> {
         providers.filter(|it| at(it).iter().all(|pool| is_found_by_name(cluster, pool)));
     failures.extend(providers.max_by_key(|it| at(it).len()).map(|provider| {
         failure(
-            (cluster, &at(provider)),
-            (
-                "provider-left",
-                format!("all machines at {provider} moved to a second account"),
-            ),
+            cluster,
+            &at(provider),
+            "provider-left",
+            format!("all machines at {provider} moved to a second account"),
             json!({"at": "5s", "leave": provider}),
         )
     }));
@@ -77,8 +74,10 @@ fn is_found_by_name(cluster: &Cluster, pool: &NodePool) -> bool {
 
 /// None without pools, and if their data cannot move.
 fn failure(
-    (cluster, pools): (&Cluster, &[&NodePool]),
-    (name, title): (&str, String),
+    cluster: &Cluster,
+    pools: &[&NodePool],
+    name: &str,
+    title: String,
     change: Value,
 ) -> Option<Failure> {
     let machines: u64 = pools.iter().map(|pool| pool.node_range().0).sum();

@@ -38,13 +38,15 @@ pub(super) fn failures(topology: &Topology) -> Vec<Failure> {
         .filter(|it| has_spare_member || it.roles == [Role::Worker]);
     let mut failures: Vec<Failure> = losable.map(|pool| lost_disk(pool)).collect();
     failures.extend(all_at_once(
-        ("workers-stopped", "all on-demand worker VMs stopped"),
+        "workers-stopped",
+        "all on-demand worker VMs stopped",
         FailureCourse::Survived,
         "node.stop",
         &steady,
     ));
     failures.extend(all_at_once(
-        ("spot-workers", "all spot worker nodes reclaimed"),
+        "spot-workers",
+        "all spot worker nodes reclaimed",
         FailureCourse::Kept,
         "node.destroy",
         &spot,
@@ -63,7 +65,8 @@ fn lost_disk(pool: &NodePool) -> Failure {
 }
 
 fn all_at_once(
-    (name, title): (&str, &str),
+    name: &str,
+    title: &str,
     course: FailureCourse,
     verb: &str,
     pools: &[&NodePool],

@@ -1,6 +1,7 @@
 //! Worlds with a database on local volumes, whose replicas move while workers fail.
 
 use super::SwarmWorld;
+use super::data_fit::fewest_workers;
 use super::routines::{OLD, Routine};
 use super::storage::{self, MOVING, created_pools};
 use crate::run::can_be_simulated;
@@ -25,7 +26,7 @@ pub(super) fn with_local_database(manifest: &Manifest, world: u64) -> Manifest {
     {
         workload.data = None;
     }
-    let workers = storage::fewest_workers(manifest);
+    let workers = fewest_workers(manifest);
     if !spec.workloads.iter().any(can_move_replicas) {
         let lag = ["0s", "2s"][rng.below(2) as usize];
         // A spread constraint would let two replicas meet on a node during a fault, and only a person can part them.

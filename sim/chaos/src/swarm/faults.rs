@@ -1,9 +1,11 @@
 //! Random faults. A run has only some kinds of them: all kinds at once would hide what each of them does
 //! (Groce et al., "Swarm Testing", ISSTA 2012).
 
-use super::mistakes::{broken_login, command, credentials, wrong_manifest};
-use super::storage::{lost_worker, sick_worker, silent_workers};
+mod operator;
+mod workers;
+
 use super::{SwarmWorld, aims_at_storage, has_operator, is_changing};
+use operator::{broken_login, command, credentials, wrong_manifest};
 use quorate_manifest::manifest::{ProviderKind, Role};
 use quorate_manifest::time::Span;
 use quorate_manifest::units::{Duration, Percent};
@@ -11,6 +13,7 @@ use quorate_model::random::SeededRng;
 use quorate_model::topology::Node;
 use quorate_world::fault::Fault;
 use serde_json::{Value, json};
+use workers::{lost_worker, sick_worker, silent_workers};
 
 /// Draws a fault without its times; none if the cluster has nothing that it could hit.
 type FaultKind = fn(&mut FaultDraws<'_>) -> Option<Value>;

@@ -1,13 +1,14 @@
 //! The faults and changes of one run, and their variations.
 
+use super::data_fit::{can_shrink, has_data};
 use super::faults::FaultDraws;
 use super::operations::operation;
-use super::rest::{broken_member, broken_rest, with_api_for_replacements};
+use super::rest::{HEALED, broken_member, broken_rest, with_api_for_replacements};
 use super::routines::routine;
-use super::storage::{self, MOVING, can_shrink, has_data};
+use super::storage::MOVING;
 use super::{
     SwarmWorld, aims_at_procedures, aims_at_storage, databases, has_moments, has_operator,
-    is_changing, moments, moves_databases, procedures,
+    is_changing, moments, moves_databases, procedures, storage,
 };
 use crate::run::validate;
 use crate::scenario::{Scenario, ScenarioChange};
@@ -19,9 +20,6 @@ use quorate_manifest::units::Duration;
 use quorate_model::random::{Seed, SeededRng};
 use quorate_world::fault::{Fault, FaultCondition, retain_places};
 use serde_json::{Value, json};
-
-/// The phase in which everything works again.
-pub(super) const HEALED: &str = "healed";
 
 /// A machine that is silent for so long is replaced. Less than usual: a run need not wait for it.
 const PATIENCE: &str = "3m";

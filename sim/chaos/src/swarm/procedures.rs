@@ -4,7 +4,7 @@
 use super::SwarmWorld;
 use super::faults::FaultDraws;
 use super::moments::optional;
-use super::routines::Routine;
+use super::routines::{ENCRYPTION, Routine};
 use crate::run::can_be_simulated;
 use quorate_manifest::manifest::Manifest;
 use quorate_manifest::time::Span;
@@ -12,9 +12,6 @@ use quorate_model::random::SeededRng;
 use quorate_world::fault::Fault;
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
-
-/// It cannot be taken back in one step.
-pub(super) const ENCRYPTION: &str = "encrypted Secrets";
 
 /// Operations make between ten and some hundred changes, so a step is drawn below one of these.
 const STEPS: [u64; 4] = [12, 40, 120, 360];

@@ -12,6 +12,9 @@ use quorate_model::topology::Node;
 use quorate_world::fault::{Fault, FaultVerb, ProviderPlane};
 use serde_json::json;
 
+/// The phase in which everything works again.
+pub(super) const HEALED: &str = "healed";
+
 /// It breaks before the orchestrator has given up anything else. Otherwise the members that it removed
 /// and those that are lost for good could be a majority together.
 const BROKEN_WITHIN: Span = Span::from_secs(120);
@@ -58,7 +61,7 @@ pub(super) fn broken_rest(world: &SwarmWorld, rng: &mut SeededRng) -> Vec<Fault>
     }
     let way = ways[rng.below(ways.len() as u64) as usize];
     let fault = json!({
-        "do": way, "where": target, "at": at, "lastsUntil": super::plan::HEALED, "optional": true,
+        "do": way, "where": target, "at": at, "lastsUntil": HEALED, "optional": true,
     });
     vec![serde_json::from_value(fault).expect("a valid fault")]
 }
@@ -99,7 +102,7 @@ pub(super) fn broken_member(
     fault["at"] = json!(Duration(Span::from_secs(
         rng.below(BROKEN_WITHIN.as_secs())
     )));
-    fault["lastsUntil"] = json!(super::plan::HEALED);
+    fault["lastsUntil"] = json!(HEALED);
     fault["optional"] = json!(true);
     Some(serde_json::from_value(fault).expect("a valid fault"))
 }

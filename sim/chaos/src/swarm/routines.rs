@@ -3,7 +3,6 @@
 
 use super::SwarmWorld;
 use super::operations::next_versions;
-use super::procedures::ENCRYPTION;
 use crate::run::can_be_simulated;
 use crate::scenario::ScenarioChange;
 use quorate_manifest::manifest::{Manifest, Role};
@@ -20,6 +19,9 @@ const NEW_AUTHORITIES: &str = "new certificate authorities";
 const LAST_HOST_LEAVES: &str = "a list without its last host";
 /// The others get the numbers of those before them, so the orchestrator has to refuse it.
 pub(super) const FIRST_HOST_LEAVES: &str = "a list without its first host";
+
+/// It cannot be taken back in one step.
+pub(super) const ENCRYPTION: &str = "encrypted Secrets";
 
 /// Authorities are replaced from this time on, if they were issued ten minutes before it. A cluster is
 /// initialised in its first five minutes.

@@ -1,7 +1,7 @@
 //! Small variations of a manifest: a defect may need five members, another release or more nodes at once.
 
+use super::data_fit::{has_room_for_copies, keeps_replicas_apart, with_small_volumes};
 use super::is_changing;
-use super::storage::{has_room_for_copies, keeps_replicas_apart, with_small_volumes};
 use crate::run::can_be_simulated;
 use quorate_manifest::manifest::{Manifest, NodePool, Role, major_minor};
 use quorate_model::etcd_version::EtcdVersion;

@@ -1,6 +1,6 @@
 //! A seed gives the same run of a scenario twice in one process.
 //!
-//! `ci/determinism` compares all scenarios in two processes. Must not know what a scenario expects.
+//! `ci/checks/determinism` compares all scenarios in two processes. Must not know what a scenario expects.
 
 use quorate_chaos::outcome::RunOutcome;
 use quorate_chaos::run::PreparedScenario;

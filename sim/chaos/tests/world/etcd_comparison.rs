@@ -200,7 +200,7 @@ fn leader_loss_of_a_real_etcd() {
 #[test]
 fn writes_of_a_real_etcd_on_slow_disks() {
     for known in &SLOW_DISKS {
-        let ours = writes_on(known, (1, 400));
+        let ours = writes_on(known, 1, 400);
         let what = |at: &str| format!("{} ms, all: {}, {at}", known.sync_ms, known.all);
         let sides = [("leader", ours.at_leader), ("follower", ours.at_follower)];
         for ((at, sorted), theirs) in sides.into_iter().zip(known.median_ms) {

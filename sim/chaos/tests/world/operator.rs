@@ -7,7 +7,7 @@ use quorate_chaos::scenario::Scenario;
 use quorate_manifest::{document, manifest};
 use std::collections::BTreeMap;
 
-const CLUSTER: &str = include_str!("../../../../ci/operator-mistakes.yaml");
+const CLUSTER: &str = include_str!("../../../../ci/searches/operator-mistakes.yaml");
 
 /// The timeline of a run with these faults, which has to pass.
 fn timeline(faults: &str) -> String {

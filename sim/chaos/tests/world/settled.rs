@@ -1,6 +1,6 @@
 //! Runs begin after the autoscaler has settled, and the suite is derived from that cluster.
 
-use crate::objects::cluster;
+use crate::imported_workloads::cluster;
 use crate::passing::passing_runs;
 use quorate_chaos::suite::suite;
 use quorate_manifest::manifest::Manifest;

@@ -1,88 +1,10 @@
-//! The objects of the cluster that procedures read and write, and the requests of a node for them.
+//! The requests that a node sends to the API server.
 
+use super::SimNode;
+use super::processes::time_text;
 use crate::env::NodeEnv;
-use crate::node::SimNode;
-use crate::processes::time_text;
 use quorate_node::{ApiObject, ApiRequest, ApiRoute, Component, paths, sha256};
 use serde_json::{Value, json};
-use std::collections::BTreeMap;
-
-/// A ConfigMap.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct ConfigMap {
-    /// Its annotations.
-    pub annotations: BTreeMap<String, String>,
-    /// Its data.
-    pub data: BTreeMap<String, String>,
-}
-
-/// What kubeadm and Quorate keep in a cluster.
-#[derive(Debug, Clone, Default)]
-pub struct ClusterObjects {
-    /// By name.
-    pub maps: BTreeMap<String, ConfigMap>,
-    /// The release of its add-ons, which an upgrade changes last.
-    pub addons: String,
-    /// The certificates and keys that control planes share, by their paths.
-    pub(crate) shared: BTreeMap<String, String>,
-    /// What the pods of kube-proxy have read.
-    kube_proxy: BTreeMap<String, String>,
-}
-
-impl ClusterObjects {
-    /// Empty if it is missing.
-    #[must_use]
-    pub fn value(&self, map: &str, key: &str) -> &str {
-        let value = self.maps.get(map).and_then(|it| it.data.get(key));
-        value.map_or("", String::as_str)
-    }
-
-    /// Sets a value in a ConfigMap, which is made if it is missing.
-    pub fn set(&mut self, map: &str, key: &str, value: impl Into<String>) {
-        let data = &mut self.maps.entry(map.to_owned()).or_default().data;
-        data.insert(key.to_owned(), value.into());
-    }
-
-    /// kubeadm's configuration.
-    #[must_use]
-    pub fn config(&self) -> Value {
-        let text = self.value("kubeadm-config", "ClusterConfiguration");
-        serde_json::from_str(text).unwrap_or_default()
-    }
-
-    /// Whether the pods of kube-proxy have not read their ConfigMap as it is.
-    #[must_use]
-    pub fn is_kube_proxy_outdated(&self) -> bool {
-        let map = self.maps.get("kube-proxy");
-        map.is_some_and(|it| it.data != self.kube_proxy)
-    }
-
-    /// None if the object is missing. Changes of other objects than ConfigMaps have no effect here.
-    fn write(&mut self, request: &ApiRequest) -> Option<()> {
-        match request {
-            ApiRequest::Patch(object, patch) if object.resource == "configmaps" => {
-                let map = self.maps.get_mut(&object.name)?;
-                merge(&mut map.annotations, &patch["metadata"]["annotations"]);
-                merge(&mut map.data, &patch["data"]);
-            }
-            ApiRequest::Delete(object) => drop(self.maps.remove(&object.name)?),
-            ApiRequest::RestartKubeProxy => {
-                self.kube_proxy = self.maps.get("kube-proxy")?.data.clone();
-            }
-            _ => {}
-        }
-        Some(())
-    }
-}
-
-fn merge(into: &mut BTreeMap<String, String>, patch: &Value) {
-    for (key, value) in patch.as_object().into_iter().flatten() {
-        match value.as_str() {
-            Some(text) => into.insert(key.clone(), text.to_owned()),
-            None => into.remove(key),
-        };
-    }
-}
 
 impl SimNode {
     pub(crate) fn reaches_api(&self, env: &dyn NodeEnv, route: ApiRoute) -> bool {

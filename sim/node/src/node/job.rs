@@ -1,8 +1,8 @@
 //! A step while it is carried out: a list of phases, between any two of which the machine can lose its power.
 
-use crate::env::{Membership, NodeEffect, NodeEnv};
-use crate::kubeadm::{KubeadmJob, KubeadmPhase};
-use crate::node::SimNode;
+use super::SimNode;
+use super::kubeadm_job::{KubeadmJob, KubeadmPhase};
+use crate::env::{NodeEffect, NodeEnv, NodeMembership};
 use quorate_manifest::time::{Span, Time};
 use quorate_model::call::{ApiError, ErrorClass};
 use quorate_node::{ApiRequest, ApiRoute, Component, FileChange, NodeAnswer, NodeStep, SystemStep};
@@ -13,7 +13,7 @@ use std::sync::Arc;
 const POLL: Span = Span::from_secs(1);
 
 /// How long a step waits for the lock, as over ssh.
-const LOCK_PATIENCE: Span = Span::from_secs(60);
+const LOCK_TIMEOUT: Span = Span::from_secs(60);
 
 #[derive(Debug, Clone)]
 pub(crate) struct Job {
@@ -74,7 +74,7 @@ pub(crate) enum Awaited {
     Voter,
 }
 
-pub(crate) enum Outcome {
+pub(crate) enum PhaseOutcome {
     /// The next phase follows after this time.
     Next(Span),
     /// The same one does.
@@ -85,7 +85,7 @@ pub(crate) enum Outcome {
     Refused(ApiError),
 }
 
-impl Outcome {
+impl PhaseOutcome {
     pub(crate) const DONE: Self = Self::Next(Span::ZERO);
 }
 
@@ -124,33 +124,35 @@ impl SimNode {
         env: &mut dyn NodeEnv,
         job: &mut Job,
         phase: Phase,
-    ) -> Outcome {
+    ) -> PhaseOutcome {
         let waited = env.now().since(job.since);
         let is_locked = self.jobs.iter().any(|other| other.is_detached);
         match phase {
-            Phase::Lock if is_locked && waited >= LOCK_PATIENCE => {
+            Phase::Lock if is_locked && waited >= LOCK_TIMEOUT => {
                 let why = "kubeadm is still running on this machine";
-                return Outcome::Refused(ApiError::new(ErrorClass::Busy, why));
+                return PhaseOutcome::Refused(ApiError::new(ErrorClass::Busy, why));
             }
-            Phase::Lock | Phase::Failsafe(_) if is_locked => return Outcome::Again(phase, POLL),
+            Phase::Lock | Phase::Failsafe(_) if is_locked => {
+                return PhaseOutcome::Again(phase, POLL);
+            }
             Phase::Lock => {}
             Phase::Failsafe(condition) if !self.files().exists(&condition) => job.phases.clear(),
             Phase::Detach | Phase::Failsafe(_) => job.is_detached = true,
-            Phase::Pause(span) => return Outcome::Next(span),
-            Phase::Work(usual) => return Outcome::Next(env.duration(usual)),
+            Phase::Pause(span) => return PhaseOutcome::Next(span),
+            Phase::Work(usual) => return PhaseOutcome::Next(env.duration(usual)),
             Phase::Await(awaited, seconds) => match self.lacks(env, awaited) {
                 None => {}
                 Some(why) if waited >= Span::from_secs(seconds) => {
-                    return Outcome::Failed(format!("error: {why}"));
+                    return PhaseOutcome::Failed(format!("error: {why}"));
                 }
-                Some(_) => return Outcome::Again(phase, POLL),
+                Some(_) => return PhaseOutcome::Again(phase, POLL),
             },
             Phase::File(change) => return self.change_file(job, change),
             Phase::Effect(effect) => env.changed(effect),
             Phase::Step(step) => return self.take_step(env, job, step),
-            Phase::Kubeadm(run, phase) => return self.run_phase(env, job, (&run, phase)),
+            Phase::Kubeadm(run, phase) => return self.run_phase(env, job, &run, phase),
         }
-        Outcome::DONE
+        PhaseOutcome::DONE
     }
 
     /// Why the wait goes on.
@@ -164,11 +166,11 @@ impl SimNode {
             Awaited::NodeReady => (env.node_is_ready() == Some(true), "the node is not ready"),
             Awaited::HealthyMembers => (env.are_members_healthy(), "etcd cluster is not healthy"),
             Awaited::Learner => (
-                env.membership() != Membership::Outside,
+                env.membership() != NodeMembership::Outside,
                 "etcd does not add the learner",
             ),
             Awaited::Voter => (
-                env.membership() == Membership::Voter,
+                env.membership() == NodeMembership::Voter,
                 "etcd does not promote the learner",
             ),
         };
@@ -181,7 +183,7 @@ impl SimNode {
     }
 
     /// A change that a real machine would refuse ends the step.
-    fn change_file(&mut self, job: &mut Job, change: FileChange) -> Outcome {
+    fn change_file(&mut self, job: &mut Job, change: FileChange) -> PhaseOutcome {
         let files = self.files();
         let problem = match &change {
             FileChange::Copy(from, _)
@@ -205,13 +207,13 @@ impl SimNode {
                     let removal = FileChange::Remove(format!("{from}/{name}"));
                     job.phases.push_front(Phase::File(removal));
                 }
-                return Outcome::DONE;
+                return PhaseOutcome::DONE;
             }
             _ => {
                 self.apply(&change);
-                return Outcome::DONE;
+                return PhaseOutcome::DONE;
             }
         };
-        Outcome::Refused(ApiError::new(ErrorClass::Retryable, problem))
+        PhaseOutcome::Refused(ApiError::new(ErrorClass::Retryable, problem))
     }
 }

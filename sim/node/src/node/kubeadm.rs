@@ -7,57 +7,12 @@ mod pods;
 
 pub(crate) use pods::images;
 
+use super::job::{Awaited, Phase};
+use super::kubeadm_job::{KubeadmJob, KubeadmPhase};
 use crate::env::NodeEffect;
-use crate::job::{Awaited, Phase};
 use quorate_manifest::time::Span;
 use quorate_node::{ApiRoute, Component, KubeadmCommand, KubeadmRun};
-use serde_json::Value;
 use std::sync::Arc;
-
-/// One run of kubeadm.
-#[derive(Debug)]
-pub(crate) struct KubeadmJob {
-    run: KubeadmRun,
-    documents: Vec<Value>,
-}
-
-impl KubeadmJob {
-    /// The document of a kind in its configuration.
-    fn document(&self, kind: &str) -> &Value {
-        let found = self.documents.iter().find(|it| it["kind"] == kind);
-        found.unwrap_or(&Value::Null)
-    }
-
-    fn joins_control_plane(&self) -> bool {
-        !self.document("JoinConfiguration")["controlPlane"].is_null()
-    }
-}
-
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum KubeadmPhase {
-    /// All of a command that does not change the node.
-    Print,
-    /// Refuses a machine with what is left of an earlier run.
-    Preflight,
-    /// Makes the authorities, or takes those of the cluster.
-    Authorities,
-    Certificates,
-    WritePod(Component),
-    /// Writes the pod of the new release, and renews what it reads.
-    UpgradePod(Component),
-    KubeletConfig,
-    StartKubelet,
-    UploadConfig,
-    UploadKubeletConfig,
-    ClusterInfo,
-    Addons,
-    KubeProxy,
-    RenderPods,
-    MakeCertificate(&'static str),
-    RenewServerCertificate,
-    RenewKubeconfigs,
-    Reset,
-}
 
 /// Adds the phases of a run.
 pub(crate) fn plan(mut run: KubeadmRun, all: &mut Vec<Phase>) {

@@ -1,6 +1,6 @@
 //! Certificates as texts that say who has signed them: `SUBJECT by AUTHORITY #NUMBER`. An authority is one word.
 
-use crate::node::SimNode;
+use super::SimNode;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use quorate_node::paths;

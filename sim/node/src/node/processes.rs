@@ -1,11 +1,18 @@
 //! The kubelet and the static pods: when they start and end, and what they have read at their start.
 
-use crate::env::{Membership, NodeEffect, NodeEnv, PodEnd};
-use crate::node::SimNode;
-use crate::steps::{DATABASE, LOG, RESTORED};
+use super::SimNode;
+use crate::env::{NodeEffect, NodeEnv, NodeMembership, PodEnd};
 use quorate_manifest::time::{Span, Time};
 use quorate_node::{Component, StaticPod, paths};
 use std::collections::BTreeMap;
+
+/// The files of a member's data, below its folder.
+pub(crate) const DATABASE: &str = "snap/db";
+
+pub(crate) const LOG: &str = "wal/0";
+
+/// The first word of data that etcd's tool has made.
+pub(crate) const RESTORED: &str = "restored";
 
 /// Until the kubelet has noticed a file, and from its own start to its first report.
 const NOTICE: Span = Span::from_secs(1);
@@ -24,7 +31,7 @@ const BACK_OFF: Span = Span::from_secs(5);
 const KEYS_READ: Span = Span::from_secs(30);
 
 #[derive(Debug, Clone, Default)]
-pub(crate) struct Processes {
+pub(crate) struct NodeProcesses {
     kubelet: Option<Kubelet>,
     /// The kubelet has not started because of its settings, or kubeadm has stopped it.
     pub(crate) is_kubelet_down: bool,
@@ -46,7 +53,7 @@ pub(crate) struct Processes {
     opened_data: String,
 }
 
-impl Processes {
+impl NodeProcesses {
     pub(crate) fn due(&self) -> Option<Time> {
         let is_new = self.has_new_manifests || self.has_new_keys;
         is_new.then_some(Time::ZERO).or(self.sync_at)
@@ -262,7 +269,7 @@ impl SimNode {
         if at <= now {
             let pod = StaticPod::parse(&manifest)?;
             if self.can_start(env, component, &pod) && !env.refuses(&manifest) {
-                self.start_pod(env, component, (manifest, pod));
+                self.start_pod(env, component, manifest, pod);
                 return None;
             }
             at = now
@@ -282,7 +289,7 @@ impl SimNode {
         let mut files = files.iter().filter_map(|it| pod.flag(it));
         let signer = pod.flag(SIGNER).map(|it| self.read(it));
         // A learner serves no API server.
-        let serves = || self.has_key_of_certificate() && env.membership() == Membership::Voter;
+        let serves = || self.has_key_of_certificate() && env.membership() == NodeMembership::Voter;
         files.all(|it| self.files().exists(it))
             && signer.is_none_or(|it| it.matches("BEGIN").count() == 1)
             && (component != Component::ApiServer || serves())
@@ -292,7 +299,8 @@ impl SimNode {
         &mut self,
         env: &mut dyn NodeEnv,
         component: Component,
-        (manifest, pod): (String, StaticPod),
+        manifest: String,
+        pod: StaticPod,
     ) {
         match component {
             Component::Etcd => self.open_data(env, &pod),

@@ -1,7 +1,7 @@
 //! What a probe of the machine finds.
 
-use crate::node::{REBOOT_REQUIRED, SimNode};
-use crate::pki::{authority_names, signer};
+use super::pki::{authority_names, signer};
+use super::{REBOOT_REQUIRED, SimNode};
 use quorate_model::call::AuthorityStage;
 use quorate_model::resource::{Kind, NodeSettings};
 use quorate_node::paths;

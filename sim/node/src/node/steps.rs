@@ -1,22 +1,14 @@
 //! What each step does on a node, apart from kubeadm and requests to the API.
 
+use super::job::{Awaited, Job, Phase, PhaseOutcome};
+use super::processes::{DATABASE, LOG, RESTORED, time_text};
+use super::{Failsafe, REBOOT_REQUIRED, SimNode, kubeadm};
 use crate::env::{NodeEffect, NodeEnv};
-use crate::job::{Awaited, Job, Outcome, Phase};
-use crate::kubeadm;
-use crate::node::{Failsafe, REBOOT_REQUIRED, SimNode};
-use crate::processes::time_text;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use quorate_manifest::time::Span;
 use quorate_model::random::{hash_name, mix};
 use quorate_node::{ApiRequest, Component, EtcdStep, FileChange, NodeStep, SystemStep, paths};
-
-/// The files of a member's data, below its folder.
-pub(crate) const DATABASE: &str = "snap/db";
-pub(crate) const LOG: &str = "wal/0";
-
-/// The first word of data that etcd's tool has made.
-pub(crate) const RESTORED: &str = "restored";
 
 /// An upload of a snapshot, and a run of etcd's tool. With these the API answers about a minute after the beginning
 /// of a restore, which is the most that the lab's times leave for that.
@@ -49,7 +41,7 @@ impl SimNode {
         env: &mut dyn NodeEnv,
         job: &mut Job,
         step: NodeStep,
-    ) -> Outcome {
+    ) -> PhaseOutcome {
         let require = |holds: bool| holds.then(String::new).ok_or_else(|| "no".to_owned());
         let result = match step {
             NodeStep::Read { texts, names, .. } => {
@@ -70,9 +62,9 @@ impl SimNode {
         };
         match result {
             Ok(output) => job.answer.output = output,
-            Err(errors) => return Outcome::Failed(errors),
+            Err(errors) => return PhaseOutcome::Failed(errors),
         }
-        Outcome::DONE
+        PhaseOutcome::DONE
     }
 
     /// Takes a step that cannot fail, and returns its output.

@@ -163,12 +163,12 @@ impl Machine {
             return Ok(answer);
         }
         let locks = matches!(step, NodeStep::Read { lock: Some(_), .. });
-        self.node.begin(self.cluster.now, (0, locks), step.clone());
+        self.node.begin(self.cluster.now, 0, locks, step.clone());
         loop {
             let due = self.due().expect("the step is under way");
             self.cluster.now = self.cluster.now.max(due);
-            if let Some(is_detached) = self.next_change(self.cluster.now) {
-                self.proceed(is_detached)?;
+            if let Some(change) = self.next_change(self.cluster.now) {
+                self.proceed(change.is_detached)?;
             }
             if let Some((_, answer)) = self.node.advance(&mut self.cluster) {
                 return Ok(answer.expect("a real machine would refuse this step"));

@@ -87,7 +87,8 @@ pub(crate) fn init(machine: &mut Machine, manifest: &Manifest) -> NodeResult<Vec
     let files = [server_files(manifest), vec![ServerFile::defaults()]].concat();
     Ok(run(quorate_node::init(
         node(machine, manifest),
-        (&place(), &values),
+        &place(),
+        &values,
         &files,
         0xabc,
     ))?
@@ -165,7 +166,8 @@ pub(crate) fn invited(
 ) -> (Machine, JoinCredentials) {
     let invitation = quorate_node::invite(
         node(first, manifest),
-        ("shop-cp-2", role),
+        "shop-cp-2",
+        role,
         "sha256:7".to_owned(),
     );
     let credentials = run(invitation).unwrap().value;

@@ -2,7 +2,7 @@
 
 use quorate_manifest::time::{Span, Time};
 use quorate_node::{ApiRequest, ApiRoute, Component, KubeadmCommand, NodeStep, paths};
-use quorate_node_model::{ClusterObjects, Membership, NodeEffect, NodeEnv, PodEnd, SimNode};
+use quorate_node_model::{ClusterObjects, NodeEffect, NodeEnv, NodeMembership, PodEnd, SimNode};
 use std::collections::BTreeMap;
 use std::ops::{Deref, DerefMut};
 
@@ -36,7 +36,7 @@ pub(crate) struct Surroundings {
     pub(crate) reboots: bool,
     /// When the node's pods have started.
     pub(crate) started: BTreeMap<Component, Time>,
-    membership: Membership,
+    membership: NodeMembership,
 }
 
 impl Default for Surroundings {
@@ -58,7 +58,7 @@ impl Default for Surroundings {
             is_aside: false,
             reboots: false,
             started: BTreeMap::new(),
-            membership: Membership::Outside,
+            membership: NodeMembership::Outside,
         }
     }
 }
@@ -194,7 +194,7 @@ impl NodeEnv for Surroundings {
         serves || route != ApiRoute::Local && self.has_other_servers
     }
 
-    fn membership(&self) -> Membership {
+    fn membership(&self) -> NodeMembership {
         self.membership
     }
 
@@ -213,7 +213,8 @@ impl NodeEnv for Surroundings {
     fn changed(&mut self, effect: NodeEffect) {
         match effect {
             NodeEffect::FoundsCluster { .. } => {
-                (self.objects, self.membership) = (ClusterObjects::default(), Membership::Voter);
+                (self.objects, self.membership) =
+                    (ClusterObjects::default(), NodeMembership::Voter);
             }
             NodeEffect::PodStarts(component) => drop(self.started.insert(component, self.now)),
             NodeEffect::PodEnds(component, end) => self.pod_ends(component, end),
@@ -224,10 +225,12 @@ impl NodeEnv for Surroundings {
                 self.actions.push(action.to_owned());
             }
             NodeEffect::IssuesCertificates => self.has_expired = false,
-            NodeEffect::AddsLearner => self.membership = Membership::Learner,
-            NodeEffect::PromotesLearner if self.etcd_runs() => self.membership = Membership::Voter,
+            NodeEffect::AddsLearner => self.membership = NodeMembership::Learner,
+            NodeEffect::PromotesLearner if self.etcd_runs() => {
+                self.membership = NodeMembership::Voter
+            }
             // Quorate has removed the learner before.
-            NodeEffect::Resets => self.membership = Membership::Outside,
+            NodeEffect::Resets => self.membership = NodeMembership::Outside,
             NodeEffect::Reboots => self.reboots = true,
             NodeEffect::PromotesLearner
             | NodeEffect::OpensRestoredData

@@ -75,7 +75,7 @@ pub(super) fn picture((x, y): (&str, &str), points: &[NamedPoint]) -> Option<Pic
         (vertical(&up, y, LEFT, right_of(MARGIN)))
         (horizontal(&across, x, (TOP, BOTTOM), true))
         @for ((point, name), place) in points.iter().zip(&names).zip(&places) {
-            (named((name.as_str(), point.3), *place, &mut taken))
+            (named(name.as_str(), point.3, *place, &mut taken))
         }
     };
     Some(Picture {
@@ -84,11 +84,7 @@ pub(super) fn picture((x, y): (&str, &str), points: &[NamedPoint]) -> Option<Pic
     })
 }
 
-fn named(
-    (name, highlighted): (&str, bool),
-    (x, y): (f64, f64),
-    taken: &mut Vec<LabelBox>,
-) -> Markup {
+fn named(name: &str, highlighted: bool, (x, y): (f64, f64), taken: &mut Vec<LabelBox>) -> Markup {
     let within = LabelBox {
         left: LEFT,
         right: right_of(0.0),

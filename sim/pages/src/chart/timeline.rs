@@ -5,7 +5,7 @@
 
 use super::axis::ChartAxis;
 use super::{Picture, px, shade, short_names, text_width};
-use crate::page::{ChartBar, ChartColour, ChartLevel, ChartRow, ChartTimeline, ChartTrack};
+use crate::page::{ChartBar, ChartColor, ChartLevel, ChartRow, ChartTimeline, ChartTrack};
 use maud::{Markup, html};
 use quorate_manifest::text::plain;
 
@@ -101,11 +101,11 @@ impl RowArea<'_> {
         let (left, right) = (self.axis.at(bar.span.0), self.axis.at(bar.span.1));
         // A fault of an instant is seen too.
         let width = (right - left).max(2.5);
-        let (class, text) = match bar.colour {
-            ChartColour::Neutral => ("neutral".to_owned(), Some("neutral".to_owned())),
-            ChartColour::Bad => ("bad".to_owned(), None),
-            ChartColour::Missing => ("missing".to_owned(), None),
-            ChartColour::Series(at) => {
+        let (class, text) = match bar.color {
+            ChartColor::Neutral => ("neutral".to_owned(), Some("neutral".to_owned())),
+            ChartColor::Bad => ("bad".to_owned(), None),
+            ChartColor::Missing => ("missing".to_owned(), None),
+            ChartColor::Series(at) => {
                 let shade = shade(at);
                 (format!("fill {shade}"), Some(format!("on-fill {shade}")))
             }
@@ -117,7 +117,7 @@ impl RowArea<'_> {
         html! {
             rect class=(class) x=(px(left)) y=(px(self.top)) width=(px(width)) height=(px(BAR))
                 rx="2" { title { (label) ", from " (from) " to " (to) } }
-            @if bar.colour == ChartColour::Missing {
+            @if bar.color == ChartColor::Missing {
                 line.stripes x1=(px(left)) x2=(px(left + width)) y1=(px(middle)) y2=(px(middle)) {}
             }
             @if let Some(text) = text {
@@ -247,7 +247,7 @@ mod tests {
         let bar = |to| ChartBar {
             span: (0.0, to),
             label: "htz-cp/1".to_owned(),
-            colour: ChartColour::Series(0),
+            color: ChartColor::Series(0),
         };
         let drawn = |to| drawn("leader", ChartTrack::Bars(vec![bar(to)]));
         assert!(drawn(900.0).contains(">htz-cp/1</text>"));

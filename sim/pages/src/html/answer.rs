@@ -1,6 +1,6 @@
 //! The first screen of a page with an opening: large figures, objectives, and what to do first.
 
-use super::table::{tone_class, toned};
+use super::text::{tone_class, toned};
 use crate::opening::{PageAnswer, PageOpening};
 use crate::page::Tone;
 use maud::{Markup, html};

@@ -1,6 +1,6 @@
 //! A table of long texts, to be read at a glance: a sign and a word in each cell, and a row's texts on demand.
 
-use super::table::{linked, toned};
+use super::text::{linked, toned};
 use crate::page::{PageTable, TableCell, Tone};
 use maud::{Markup, html};
 use quorate_manifest::text::plain;

@@ -5,7 +5,7 @@
 use super::answer::with_code;
 use super::cluster::ClusterPicture;
 use super::success::{share_text, steps_text, strip};
-use super::table::toned;
+use super::text::toned;
 use crate::opening::{PageOpening, PictureRun, PictureSlot};
 use maud::{Markup, html};
 use quorate_manifest::text::plain;

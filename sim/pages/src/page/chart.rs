@@ -110,12 +110,12 @@ pub struct ChartBar {
     /// Its name, inside the bar where that fits.
     pub label: String,
     /// How it is told from others.
-    pub colour: ChartColour,
+    pub color: ChartColor,
 }
 
 /// What the colour of a bar says.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum ChartColour {
+pub enum ChartColor {
     /// Neither good nor bad.
     Neutral,
     /// Something fails.

@@ -1,6 +1,6 @@
 //! Dates of rows, and their age. Knows no clock: today is an argument.
 //!
-//! The few lines of calendar are our own: a date library reads the clock, which `ci/purity` bans here.
+//! The few lines of calendar are our own: a date library reads the clock, which `ci/checks/purity` bans here.
 
 use super::DataDate;
 

@@ -4,7 +4,7 @@ use super::items::{items, line};
 use crate::failures::duration_text;
 use crate::unknowns;
 use quorate_chaos::outcome::{RunOutcome, Verdict};
-use quorate_chaos::report::{FailureImpact, ScenarioRuns, failure_cause};
+use quorate_chaos::results::{FailureImpact, ScenarioRuns, failure_cause};
 use quorate_manifest::manifest::Manifest;
 use quorate_manifest::text::count_text;
 use quorate_manifest::time::{Span, Time};

@@ -4,7 +4,7 @@
 use crate::design::Design;
 use quorate_manifest::manifest::{Domain, Role, Spread, Storage, WhenUnsatisfiable, Workload};
 use quorate_model::scheduling::{pod_template, spreads, topology_node};
-use quorate_placement::{self, Cluster, NodeState, ResourceList, TemplateId};
+use quorate_placement::{self as placement, Cluster, NodeState, ResourceList, TemplateId};
 use std::collections::BTreeMap;
 use std::num::NonZeroUsize;
 use std::sync::Arc;

@@ -1,7 +1,7 @@
 //! The opening of a web page: recordings, the picture that is made of them, and the answers.
 
 use crate::suite_runs::{failures, prepared, shop, single, web};
-use quorate_chaos::report::ScenarioRuns;
+use quorate_chaos::results::ScenarioRuns;
 use quorate_manifest::manifest::Manifest;
 use quorate_pages::{ItemLook, PageOpening, PictureRun, PictureSlot, Tone};
 use quorate_planning::data::{DataDate, PlanningData};

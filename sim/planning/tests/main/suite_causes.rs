@@ -2,7 +2,7 @@
 
 use crate::suite_runs::{assert_cause, played, shop, single, web};
 use quorate_chaos::outcome::RunOutcome;
-use quorate_chaos::report::{
+use quorate_chaos::results::{
     ChaosCampaign, ScenarioRuns, json, junit, page, review_blocks, summary,
 };
 use quorate_chaos::run::PreparedScenario;

@@ -7,8 +7,8 @@
 mod disk;
 mod env;
 mod lifecycle;
+mod notes;
 mod process;
-mod reports;
 mod requests;
 mod streams;
 #[cfg(test)]

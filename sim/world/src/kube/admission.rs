@@ -1,22 +1,11 @@
 //! Admission webhooks that fail closed: while one is down, controllers cannot create its pods, and
 //! retry with a growing delay.
 
-use super::workload::{WorkloadCounts, WorkloadId};
+use super::ids::WorkloadId;
+use super::workload::RefusedAttempt;
 use super::{KubeEnv, KubeEvent, SimKube};
 use quorate_manifest::manifest::WorkloadWebhook;
-use quorate_manifest::time::Time;
 use quorate_rules::retry_delay;
-
-/// The last attempt of a controller whose pods are refused.
-#[derive(Debug, Clone, Copy)]
-pub(super) struct RefusedAttempt {
-    /// The index of the webhook among those of the workload.
-    webhook: usize,
-    earlier_failures: u32,
-    retry: Time,
-    /// The counts and the number of all pods. A change of its pods wakes a controller early.
-    pods: (WorkloadCounts, usize),
-}
 
 /// Why the new pods of a workload are refused.
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -1,8 +1,8 @@
 //! The disruption controller and the eviction API: counts the pods of PodDisruptionBudgets.
 
 use super::SimKube;
-use super::pod::{PodId, PodPhase};
-use super::workload::WorkloadId;
+use super::ids::{PodId, WorkloadId};
+use super::pod::PodPhase;
 use crate::ids::EndpointId;
 use quorate_manifest::manifest::WorkloadBudget;
 use quorate_model::call::{BlockingBudget, BudgetCause};

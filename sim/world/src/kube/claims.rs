@@ -2,8 +2,8 @@
 //!
 //! Must not know why a volume takes none.
 
-use super::pod::{PodId, PodPhase};
-use super::workload::WorkloadId;
+use super::ids::{PodId, WorkloadId};
+use super::pod::PodPhase;
 use super::{KubeEnv, SimKube};
 use crate::ids::EndpointId;
 use quorate_placement::{Node, NodeSelector, NodeSelectorTerm, Operator, Requirement};

@@ -1,7 +1,7 @@
 //! Containers: how a kubelet starts and stops those of its pods, and which really run.
 
-use super::pod::{PodId, PodPhase};
-use super::workload::WorkloadId;
+use super::ids::{PodId, WorkloadId};
+use super::pod::PodPhase;
 use super::{KubeEnv, KubeEvent, SimKube};
 use crate::ids::EndpointId;
 use quorate_manifest::quorum::quorum;

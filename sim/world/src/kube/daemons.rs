@@ -2,8 +2,7 @@
 //! template puts one pod on each of them.
 
 use super::SimKube;
-use super::pod::PodId;
-use super::workload::WorkloadId;
+use super::ids::{PodId, WorkloadId};
 use crate::ids::EndpointId;
 use quorate_rules::DrainedPod;
 use std::collections::BTreeSet;

@@ -4,21 +4,12 @@
 //! answer counts as gone once it is evicted, as in Cluster API. The budget of a workload allows one
 //! missing pod by default. Must not know what happens to the machine.
 
-use super::election::ElectedComponent;
-use super::pod::PodId;
+use super::env::{DrainOutcome, ElectedComponent};
+use super::ids::PodId;
 use super::{ApiCaller, KubeEnv, KubeEvent, SimKube};
 use crate::ids::EndpointId;
 use quorate_manifest::time::Time;
 use quorate_placement::Taint;
-
-/// How a drain ended.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum DrainOutcome {
-    /// No pod is left there, or the node is gone.
-    Done,
-    /// Budgets did not allow all evictions in time, or the node was uncordoned.
-    Stuck,
-}
 
 #[derive(Debug, Clone)]
 pub(super) struct RunningDrain {

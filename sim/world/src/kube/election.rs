@@ -4,19 +4,11 @@
 //! so during a long outage it keeps exiting and its back-off grows: the API is back long before the
 //! control loops are. Must not know etcd's own election.
 
+use super::env::ElectedComponent;
 use super::lifecycle::EvictionTaint;
 use super::{ApiCaller, KubeEnv, KubeEvent, KubeNote, KubeSettings, SimKube};
 use crate::ids::EndpointId;
 use quorate_manifest::time::{Span, Time};
-
-/// A component that elects a leader among the control planes.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub enum ElectedComponent {
-    /// kube-controller-manager: node lifecycle, replicas, endpoints, volumes, budgets.
-    ControllerManager,
-    /// kube-scheduler.
-    Scheduler,
-}
 
 const COMPONENTS: [ElectedComponent; 2] = [
     ElectedComponent::ControllerManager,
@@ -117,7 +109,7 @@ impl SimKube {
             }
             let can = g.api_writable(ApiCaller::ControlPlane(machine));
             let (instance, lease) = (&mut node.instances[at], &mut self.leases[at]);
-            if retry_lease(instance, lease, (machine, now, can), &self.settings) {
+            if retry_lease(instance, lease, machine, now, can, &self.settings) {
                 let backoff = instance.exit(now, &self.settings);
                 g.note(KubeNote::Exited {
                     component,
@@ -201,7 +193,9 @@ impl SimKube {
 fn retry_lease(
     instance: &mut ComponentInstance,
     lease: &mut LeaderLease,
-    (machine, now, can): (EndpointId, Time, bool),
+    machine: EndpointId,
+    now: Time,
+    can: bool,
     settings: &KubeSettings,
 ) -> bool {
     if let InstanceState::Down(until) = instance.state

@@ -6,9 +6,9 @@
 //! list. A machine that has not joined yet, or has just booted, has no open NodePort
 //! ([`SimKube::opens_node_ports`]).
 
-use super::election::ElectedComponent;
-use super::pod::{PodId, PodState};
-use super::workload::WorkloadId;
+use super::env::ElectedComponent;
+use super::ids::{PodId, WorkloadId};
+use super::pod::PodState;
 use super::{KubeEnv, SimKube};
 use crate::ids::EndpointId;
 use std::sync::Arc;

@@ -1,6 +1,6 @@
 //! What the control loops need of the rest of the world, and what they report to it.
 
-use super::{DrainOutcome, ElectedComponent, PodId, WorkloadId, ZoneState};
+use super::{PodId, WorkloadId};
 use crate::ids::EndpointId;
 use quorate_manifest::time::{Span, Time};
 
@@ -188,4 +188,36 @@ pub enum KubeNote {
         /// Time until its next start.
         backoff: Span,
     },
+}
+
+/// How a drain ended.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum DrainOutcome {
+    /// No pod is left there, or the node is gone.
+    Done,
+    /// Budgets did not allow all evictions in time, or the node was uncordoned.
+    Stuck,
+}
+
+/// A component that elects a leader among the control planes.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum ElectedComponent {
+    /// kube-controller-manager: node lifecycle, replicas, endpoints, volumes, budgets.
+    ControllerManager,
+    /// kube-scheduler.
+    Scheduler,
+}
+
+/// The state of a zone, from the share of its nodes that are not ready.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum ZoneState {
+    /// Not checked yet.
+    Initial,
+    /// Most nodes are ready: evicts at the usual rate.
+    Normal,
+    /// At least 55 % and three nodes are not ready: evicts slowly, or not at all if the zone is
+    /// small.
+    Partial,
+    /// No node is ready: evicts at the usual rate, unless all zones are in this state.
+    Full,
 }

@@ -1,7 +1,7 @@
 //! What the failover agents of control planes write to the API.
 
 use super::endpoints::EndpointTable;
-use super::pod::PodId;
+use super::ids::PodId;
 use super::{ApiCaller, KubeEnv, KubeEvent, SimKube};
 use crate::ids::EndpointId;
 use quorate_failover::{MachineState, SeenNode, ServiceEndpoint, nodes_to_evict, pods_to_withdraw};

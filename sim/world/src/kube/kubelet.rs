@@ -1,8 +1,9 @@
 //! A kubelet: its lease, and what it does when it reaches the API again.
 
 use super::election::ComponentInstance;
-use super::node::NodeState;
-use super::pod::{PodId, PodPhase};
+use super::ids::PodId;
+use super::node::KubeNodeState;
+use super::pod::PodPhase;
 use super::{ApiCaller, KubeEnv, KubeEvent, KubeNote, SimKube};
 use crate::ids::EndpointId;
 use quorate_manifest::time::{Span, Time};
@@ -48,7 +49,7 @@ impl SimKube {
 
     /// kubelet renews its lease, and carries out changes that have waited for the API.
     pub(super) fn on_lease<G: KubeEnv>(&mut self, g: &mut G, machine: EndpointId, epoch: u32) {
-        let current = |node: &&mut NodeState| node.epoch == epoch && !node.removed;
+        let current = |node: &&mut KubeNodeState| node.epoch == epoch && !node.removed;
         let base = self.settings.lease;
         let spread = Span(base.0 / 1_000 * self.settings.lease_jitter_permille);
         let Some(node) = self.node_status_mut(machine).filter(current) else {

@@ -6,29 +6,14 @@
 //! a completely lost zone does, and if all zones are lost no pod is evicted. Must not know why a
 //! kubelet is silent.
 
-use super::election::ElectedComponent;
-use super::node::NodeSpec;
-use super::pod::PodId;
-use super::workload::WorkloadId;
+use super::env::{ElectedComponent, ZoneState};
+use super::ids::{PodId, WorkloadId};
+use super::node_spec::KubeNodeSpec;
 use super::{KubeEnv, KubeEvent, KubeNote, KubeSettings, SimKube};
 use crate::ids::EndpointId;
 use quorate_manifest::time::{Span, Time};
 use quorate_rules::{ZoneDisruption, ZoneHealth, all_zones_down};
 use std::collections::VecDeque;
-
-/// The state of a zone, from the share of its nodes that are not ready.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum ZoneState {
-    /// Not checked yet.
-    Initial,
-    /// Most nodes are ready: evicts at the usual rate.
-    Normal,
-    /// At least 55 % and three nodes are not ready: evicts slowly, or not at all if the zone is
-    /// small.
-    Partial,
-    /// No node is ready: evicts at the usual rate, unless all zones are in this state.
-    Full,
-}
 
 /// The NoExecute taint of a node that is not ready.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -78,7 +63,7 @@ impl EvictionZone {
 }
 
 impl SimKube {
-    pub(super) fn zone_of(&mut self, spec: &NodeSpec, now: Time) -> u16 {
+    pub(super) fn zone_of(&mut self, spec: &KubeNodeSpec, now: Time) -> u16 {
         let same = |z: &EvictionZone| z.region == spec.region && z.zone == spec.zone;
         let known = self.zones.iter().position(same);
         known.unwrap_or_else(|| {

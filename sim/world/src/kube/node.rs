@@ -4,35 +4,19 @@
 
 use super::election::ComponentInstance;
 use super::endpoints::EndpointTable;
+use super::ids::PodId;
 use super::lifecycle::EvictionTaint as Evicting;
-use super::pod::PodId;
 use super::{KubeEnv, KubeEvent, SimKube};
 use crate::ids::EndpointId;
 use quorate_manifest::time::{Span, Time};
 use quorate_model::random::SeededRng;
-use quorate_placement::{Node, NodeId, ResourceList, TaintEffect};
+use quorate_placement::{NodeId, ResourceList};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-/// The properties of a node.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct NodeSpec {
-    /// What the scheduler knows of it.
-    pub node: Node,
-    /// The provider's name in the manifest.
-    pub provider: String,
-    /// Its region.
-    pub region: String,
-    /// Its zone. Nodes of equal region and zone, whatever their
-    /// provider, are one zone for the node-lifecycle controller, as in Kubernetes.
-    pub zone: String,
-    /// Runs an API server, kube-controller-manager and kube-scheduler.
-    pub control_plane: bool,
-}
-
 /// A node as the API shows it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct NodeStatus {
+pub struct KubeNodeStatus {
     /// The machine.
     pub machine: EndpointId,
     /// Condition Ready is true.
@@ -48,7 +32,7 @@ pub struct NodeStatus {
 }
 
 #[derive(Debug, Clone)]
-pub(super) struct NodeState {
+pub(super) struct KubeNodeState {
     /// Its number for the scheduler.
     pub(super) id: NodeId,
     pub(super) control_plane: bool,
@@ -121,7 +105,7 @@ impl SimKube {
 
     /// All nodes as the API shows them, in order of machine.
     #[must_use]
-    pub fn views(&self) -> Vec<NodeStatus> {
+    pub fn views(&self) -> Vec<KubeNodeStatus> {
         let machines = (0..self.nodes.len()).map(EndpointId::at);
         machines
             .filter_map(|machine| self.status(machine))
@@ -130,11 +114,11 @@ impl SimKube {
 
     /// The node of a machine as the API shows it.
     #[must_use]
-    pub fn status(&self, machine: EndpointId) -> Option<NodeStatus> {
+    pub fn status(&self, machine: EndpointId) -> Option<KubeNodeStatus> {
         let node = self.node(machine).filter(|node| !node.removed)?;
         let pods = self.scheduler.pods_on(node.id).iter();
         let pods = pods.filter(|it| self.leaves_in_drain(PodId(it.pod.id as u32)));
-        Some(NodeStatus {
+        Some(KubeNodeStatus {
             machine,
             ready: node.ready,
             schedulable: !node.cordoned,
@@ -167,16 +151,7 @@ impl SimKube {
     }
 }
 
-impl NodeSpec {
-    /// Whether it runs pods that tolerate no taint.
-    #[must_use]
-    pub fn takes_pods(&self) -> bool {
-        let mut taints = self.node.taints.iter();
-        taints.all(|taint| taint.effect == TaintEffect::PreferNoSchedule)
-    }
-}
-
-impl NodeState {
+impl KubeNodeState {
     /// Whether the lifecycle controller has not tainted it.
     pub(super) fn untainted(&self) -> bool {
         match self.taint {

@@ -2,15 +2,11 @@
 //!
 //! Must not know which controller creates, moves or deletes a pod.
 
-use super::workload::WorkloadId;
+use super::ids::{PodId, WorkloadId};
 use super::{KubeEnv, SimKube};
 use crate::ids::EndpointId;
 use quorate_manifest::time::Time;
 use quorate_placement::TemplateId;
-
-/// The number of a pod, in order of creation from 1.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub struct PodId(pub u32);
 
 /// The state of a pod's container.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -1,7 +1,7 @@
 //! Single pods, for whoever watches them or kills one.
 
-use super::pod::{PodId, PodPhase};
-use super::workload::WorkloadId;
+use super::ids::{PodId, WorkloadId};
+use super::pod::PodPhase;
 use super::{KubeEnv, SimKube};
 use crate::ids::EndpointId;
 

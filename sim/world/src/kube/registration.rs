@@ -2,11 +2,12 @@
 
 use super::election::ComponentInstance;
 use super::lifecycle::EvictionTaint as Evicting;
-use super::node::{NodeSpec, NodeState};
+use super::node::KubeNodeState;
+use super::node_spec::KubeNodeSpec;
 use super::{KubeEnv, KubeEvent, SimKube};
 use crate::ids::EndpointId;
 use quorate_manifest::time::{Span, Time};
-use quorate_placement::{self, NodeId};
+use quorate_placement::{NodeId, NodeState};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
@@ -14,7 +15,7 @@ impl SimKube {
     /// Registers a node: it becomes Ready about 7 s later if it can renew its lease. A machine with
     /// a Node object joins again: the node gets the new spec, and is no longer cordoned or out of
     /// service.
-    pub fn add_node<G: KubeEnv>(&mut self, g: &mut G, machine: EndpointId, spec: &NodeSpec) {
+    pub fn add_node<G: KubeEnv>(&mut self, g: &mut G, machine: EndpointId, spec: &KubeNodeSpec) {
         let at = usize::from(machine);
         if self.nodes.len() <= at {
             self.nodes.resize_with(at + 1, || None);
@@ -55,12 +56,12 @@ impl SimKube {
     fn fresh(
         &self,
         machine: EndpointId,
-        spec: &NodeSpec,
+        spec: &KubeNodeSpec,
         id: NodeId,
         zone: u16,
         now: Time,
-    ) -> NodeState {
-        NodeState {
+    ) -> KubeNodeState {
+        KubeNodeState {
             id,
             control_plane: spec.control_plane,
             zone,
@@ -97,7 +98,7 @@ impl SimKube {
         let (id, epoch, zone) = (node.id, node.epoch, node.zone);
         node.taint = Evicting::None;
         node.taint_epoch += 1;
-        self.scheduler.set_state(id, placement::NodeState::Deleted);
+        self.scheduler.set_state(id, NodeState::Deleted);
         self.close_host_ports(machine);
         self.leave_queue(zone, machine);
         let mut stream = self
@@ -111,7 +112,7 @@ impl SimKube {
 }
 
 /// A node that joins again. Its pods stay bound, because the API identifies nodes by name.
-fn rejoined_node(mut node: NodeState, spec: &NodeSpec, zone: u16) -> NodeState {
+fn rejoined_node(mut node: KubeNodeState, spec: &KubeNodeSpec, zone: u16) -> KubeNodeState {
     node.control_plane = spec.control_plane;
     node.zone = zone;
     node.epoch += 1;

@@ -2,9 +2,9 @@
 //!
 //! Must not know which nodes new pods get.
 
-use super::election::ElectedComponent;
-use super::pod::{PodId, PodPhase};
-use super::workload::WorkloadId;
+use super::env::ElectedComponent;
+use super::ids::{PodId, WorkloadId};
+use super::pod::PodPhase;
 use super::{KubeEnv, KubeEvent, SimKube};
 use crate::ids::EndpointId;
 use std::cmp::Reverse;

@@ -3,7 +3,7 @@
 //! `quorate_placement` chooses nodes and victims. Running pods are never moved: after an outage they
 //! stay on their new nodes.
 
-use super::pod::PodId;
+use super::ids::PodId;
 use super::{KubeEnv, KubeNote, SimKube};
 use crate::ids::EndpointId;
 use quorate_failover::LOST_TAINT;
@@ -189,7 +189,7 @@ impl SimKube {
     }
 }
 
-impl super::node::NodeState {
+impl super::node::KubeNodeState {
     fn show_to(&self, scheduler: &mut Cluster) {
         let state = match (self.removed, self.ready && self.untainted()) {
             (true, _) => NodeState::Deleted,

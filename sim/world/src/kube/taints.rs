@@ -3,8 +3,8 @@
 //!
 //! Follows `pkg/controller/tainteviction` of Kubernetes. The taints of nodes that are not ready are in `lifecycle`.
 
-use super::election::ElectedComponent;
-use super::pod::PodId;
+use super::env::ElectedComponent;
+use super::ids::PodId;
 use super::{KubeEnv, KubeEvent, SimKube};
 use crate::ids::EndpointId;
 use quorate_manifest::time::Span;

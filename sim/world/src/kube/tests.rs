@@ -3,8 +3,8 @@
 
 mod claims;
 mod controllers;
+mod imported_workloads;
 mod lifecycle;
-mod objects;
 mod placement;
 mod random_faults;
 mod taints;
@@ -106,7 +106,7 @@ fn spec_with(name: &str, replicas: u32, mut fields: Value) -> WorkloadSpec {
 }
 
 /// A node with four cores, whose provider and region are named as its zone.
-fn node_spec(machine: EndpointId, place: &str, control_plane: bool) -> NodeSpec {
+fn node_spec(machine: EndpointId, place: &str, control_plane: bool) -> KubeNodeSpec {
     let (name, zone) = (format!("{:05}", machine.0), format!("{place}-1"));
     let labels = [
         (label::HOSTNAME, name.as_str()),
@@ -115,7 +115,7 @@ fn node_spec(machine: EndpointId, place: &str, control_plane: bool) -> NodeSpec 
         (PROVIDER, place),
     ];
     let taint = control_plane.then(|| Taint::new(label::CONTROL_PLANE, TaintEffect::NoSchedule));
-    NodeSpec {
+    KubeNodeSpec {
         node: Node {
             labels: labels.map(|it| (it.0.to_owned(), it.1.to_owned())).into(),
             name,

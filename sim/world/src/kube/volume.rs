@@ -3,15 +3,15 @@
 //!
 //! Must not know their data or replicas.
 
-use super::election::ElectedComponent;
-use super::pod::{PodId, PodPhase, PodState};
-use super::workload::{WorkloadId, WorkloadState};
+use super::env::ElectedComponent;
+use super::ids::{PodId, WorkloadId};
+use super::pod::{PodPhase, PodState};
 use super::{KubeEnv, KubeEvent, KubeNote, SimKube};
 use crate::ids::EndpointId;
 use quorate_manifest::time::Span;
 
 #[derive(Debug, Clone, Default)]
-pub(super) struct PodVolume {
+pub(super) struct ClaimedVolume {
     /// The pod that uses it.
     pub(super) claimed: Option<PodId>,
     pub(super) attached: Option<EndpointId>,
@@ -33,21 +33,8 @@ impl PodState {
     }
 }
 
-impl WorkloadState {
-    /// Claims the first free volume, or creates one.
-    pub(super) fn claim_volume(&mut self, pod: PodId) -> u32 {
-        let free = self.volumes.iter().position(|v| v.claimed.is_none());
-        let slot = free.unwrap_or_else(|| {
-            self.volumes.push(PodVolume::default());
-            self.volumes.len() - 1
-        });
-        self.volumes[slot].claimed = Some(pod);
-        slot as u32
-    }
-}
-
 impl SimKube {
-    fn volume_mut(&mut self, workload: WorkloadId, slot: u32) -> &mut PodVolume {
+    fn volume_mut(&mut self, workload: WorkloadId, slot: u32) -> &mut ClaimedVolume {
         &mut self.workload_mut(workload).volumes[slot as usize]
     }
 

@@ -1,8 +1,7 @@
 //! Workloads: how many pods they should have, and how many they have.
 
-use super::admission::RefusedAttempt;
-use super::pod::PodId;
-use super::volume::PodVolume;
+use super::ids::{PodId, WorkloadId};
+use super::volume::ClaimedVolume;
 use super::{KubeEnv, SimKube, VolumeClass};
 use crate::ids::EndpointId;
 use quorate_manifest::manifest::{
@@ -12,10 +11,6 @@ use quorate_manifest::time::{Span, Time};
 use quorate_model::scheduling::pod_template;
 use quorate_placement::{PodTemplate, Requirement, TemplateId};
 use std::collections::{BTreeMap, BTreeSet};
-
-/// The number of a workload, in order of deployment from 0.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub struct WorkloadId(pub u16);
 
 /// A workload: a Deployment, StatefulSet or DaemonSet, with its PodDisruptionBudgets.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -99,6 +94,17 @@ pub struct WorkloadCounts {
     pub unready: u32,
 }
 
+/// The last attempt of a controller whose pods are refused.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct RefusedAttempt {
+    /// The index of the webhook among those of the workload.
+    pub(super) webhook: usize,
+    pub(super) earlier_failures: u32,
+    pub(super) retry: Time,
+    /// The counts and the number of all pods. A change of its pods wakes a controller early.
+    pub(super) pods: (WorkloadCounts, usize),
+}
+
 #[derive(Debug, Clone)]
 pub(super) struct WorkloadState {
     pub(super) spec: WorkloadSpec,
@@ -111,7 +117,7 @@ pub(super) struct WorkloadState {
     pub(super) noted_counts: WorkloadCounts,
     pub(super) series: Vec<(Time, WorkloadCounts)>,
     pub(super) pods: BTreeSet<PodId>,
-    pub(super) volumes: Vec<PodVolume>,
+    pub(super) volumes: Vec<ClaimedVolume>,
     /// The budgets of its object, or the generated one, which follows its replicas.
     pub(super) budgets: Vec<WorkloadBudget>,
     pub(super) refused: Option<RefusedAttempt>,
@@ -122,6 +128,17 @@ impl WorkloadState {
         self.spec.replicas = replicas;
         self.counts.desired = replicas;
         self.budgets = self.spec.current_budgets();
+    }
+
+    /// Claims the first free volume, or creates one.
+    pub(super) fn claim_volume(&mut self, pod: PodId) -> u32 {
+        let free = self.volumes.iter().position(|v| v.claimed.is_none());
+        let slot = free.unwrap_or_else(|| {
+            self.volumes.push(ClaimedVolume::default());
+            self.volumes.len() - 1
+        });
+        self.volumes[slot].claimed = Some(pod);
+        slot as u32
     }
 }
 
@@ -193,13 +210,13 @@ impl SimKube {
     /// Whether a container of the workload really runs there; the API may say otherwise.
     #[inline(always)]
     pub fn serves<G: KubeEnv>(&self, g: &G, workload: WorkloadId, machine: EndpointId) -> bool {
-        let up = |node: &super::node::NodeState| node.running[usize::from(workload.0)] > 0;
+        let up = |node: &super::node::KubeNodeState| node.running[usize::from(workload.0)] > 0;
         self.node(machine).is_some_and(up) && g.machine_runs(machine)
     }
 
     /// How many containers of the workload really run.
     pub fn running<G: KubeEnv>(&self, g: &G, workload: WorkloadId) -> u32 {
-        let alive = |(machine, node): (usize, &Option<super::node::NodeState>)| {
+        let alive = |(machine, node): (usize, &Option<super::node::KubeNodeState>)| {
             let node = node
                 .as_ref()
                 .filter(|_| g.machine_runs(EndpointId::at(machine)))?;

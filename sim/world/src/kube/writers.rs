@@ -1,7 +1,6 @@
 //! Which machines have a volume mounted, whatever the API says; and how the orchestrator takes it from one.
 
-use super::pod::PodId;
-use super::workload::WorkloadId;
+use super::ids::{PodId, WorkloadId};
 use super::{KubeEnv, KubeNote, SimKube, VolumeClass};
 use crate::ids::EndpointId;
 

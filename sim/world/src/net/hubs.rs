@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// The hubs of all such pairs.
 #[derive(Debug, Clone, Default)]
-pub(super) struct NetHubs {
+pub(super) struct NatRelays {
     /// By sender and receiver.
     between: BTreeMap<(EndpointId, EndpointId), EndpointId>,
     /// Endpoints that pass nothing on.

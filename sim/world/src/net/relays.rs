@@ -1,4 +1,4 @@
-//! Detours of the failover agents, and their pings. As in WireGuard, a packet passes only if its receiver expects
+//! Relays of the failover agents, and their pings. As in WireGuard, a packet passes only if its receiver expects
 //! it from the same hub.
 
 use super::SimNet;
@@ -10,58 +10,53 @@ type Way = ([EndpointId; 3], usize);
 
 impl SimNet {
     /// Sets the hubs through which an endpoint sends, each after the receiver.
-    pub fn set_detours(
+    pub fn set_relays(
         &mut self,
         from: EndpointId,
         hubs: impl IntoIterator<Item = (EndpointId, EndpointId)>,
     ) {
         self.change();
-        self.detours.retain(|(sender, _), _| *sender != from);
-        self.detours
+        self.relays.retain(|(sender, _), _| *sender != from);
+        self.relays
             .extend(hubs.into_iter().map(|(to, hub)| ((from, to), hub)));
     }
 
     /// Whether any endpoint has one.
     #[must_use]
     #[inline]
-    pub fn has_detours(&self) -> bool {
-        !self.detours.is_empty()
+    pub fn has_relays(&self) -> bool {
+        !self.relays.is_empty()
     }
 
     /// Whether one of the two has a detour to the other.
     #[inline]
-    pub(super) fn is_detoured(&self, a: EndpointId, b: EndpointId) -> bool {
-        self.has_detours()
+    pub(super) fn is_relayed(&self, a: EndpointId, b: EndpointId) -> bool {
+        self.has_relays()
             && [(a, b), (b, a)]
                 .iter()
-                .any(|it| self.detours.contains_key(it))
+                .any(|it| self.relays.contains_key(it))
     }
 
     /// The hub of two endpoints with a detour, if packets pass through it in this direction.
-    pub(super) fn open_detour(
+    pub(super) fn open_relay(
         &self,
         now: Time,
         from: EndpointId,
         to: EndpointId,
     ) -> Option<EndpointId> {
-        let hub_of = |a, b| {
-            self.detours
-                .get(&(a, b))
-                .copied()
-                .or(self.hub_between(a, b))
-        };
+        let hub_of = |a, b| self.relays.get(&(a, b)).copied().or(self.hub_between(a, b));
         let hub = hub_of(from, to).filter(|hub| hub_of(to, from) == Some(*hub))?;
-        let is_open = |a, b| !self.is_detoured(a, b) && self.is_directly_open(now, a, b);
+        let is_open = |a, b| !self.is_relayed(a, b) && self.is_directly_open(now, a, b);
         (self.forwards(hub) && is_open(from, hub) && is_open(hub, to)).then_some(hub)
     }
 
     fn way(&self, now: Time, (from, to): (EndpointId, EndpointId), direct: bool) -> Option<Way> {
         let hub = if direct {
             // Each end has the address for such pings only during its own detour.
-            self.detours.get(&(from, to))?;
+            self.relays.get(&(from, to))?;
             self.is_directly_open(now, from, to).then_some(None)?
-        } else if self.is_detoured(from, to) {
-            Some(self.open_detour(now, from, to)?)
+        } else if self.is_relayed(from, to) {
+            Some(self.open_relay(now, from, to)?)
         } else {
             self.is_open(now, from, to)
                 .then(|| self.hub_between(from, to))?

@@ -94,7 +94,7 @@ impl ServingFixture {
     fn ask(&mut self, requests: std::ops::Range<u64>) {
         for request in requests {
             self.serving
-                .serve(&mut self.env, (request, mix(request)), EndpointId(9), WEB);
+                .serve(&mut self.env, request, mix(request), EndpointId(9), WEB);
         }
     }
 

@@ -9,7 +9,7 @@ use super::nodes::StorageNodes;
 use super::replicas::ReplicaSet;
 use super::{SimStorage, StorageEnv, StorageNote, VolumeUse};
 use crate::ids::EndpointId;
-use operator::Operator;
+use operator::RookOperator;
 use quorate_manifest::manifest::StorageEngine;
 use quorate_manifest::time::{Span, Time};
 use quorate_model::call::StorageDetails;
@@ -27,7 +27,7 @@ const GROUPS: u64 = 128;
 #[derive(Debug, Clone, Default)]
 pub(super) struct SimCeph {
     pub(super) monitors: Monitors,
-    operator: Operator,
+    operator: RookOperator,
     /// The placement groups. There are none before the first volume.
     pub(super) groups: Vec<ReplicaSet>,
     /// The size of all volumes.
@@ -167,7 +167,7 @@ impl SimStorage {
         if !self.ceph.monitors.members.is_empty() {
             self.takes_orders()?;
         }
-        self.ceph.operator = Operator::default();
+        self.ceph.operator = RookOperator::default();
         Ok(())
     }
 

@@ -1,7 +1,7 @@
 //! Longhorn: an engine on the node of the pod writes to all replicas, and one of them is enough.
 
 use super::nodes::StorageNodes;
-use super::replicas::{Replica, ReplicaSet};
+use super::replicas::{ReplicaSet, VolumeReplica};
 use super::{StorageEnv, StorageNote, VolumeUse};
 use crate::ids::EndpointId;
 use quorate_manifest::time::Span;
@@ -28,7 +28,7 @@ pub(super) fn repair(
     // What an engine sees that is cut off counts for nothing.
     let recorder = writer.filter(|writer| env.reaches_api(*writer));
     set.notice(now, |at| is_reached(at, recorder));
-    let is_source = |good: &Replica| env.reaches_api(nodes[good.node].spec.machine);
+    let is_source = |good: &VolumeReplica| env.reaches_api(nodes[good.node].spec.machine);
     if set.is_settled(nodes) || !set.good().any(is_source) {
         return None;
     }

@@ -2,7 +2,6 @@
 //!
 //! A machine that comes back under its old name with an empty disk is another entry.
 
-use super::replicas::ReplicaSet;
 use super::{INTERVAL, NodeCondition, SimStorage, StorageEnv};
 use crate::ids::EndpointId;
 use quorate_manifest::manifest::{Domain, StorageEngine};
@@ -148,13 +147,6 @@ impl StorageNodes {
             node.condition = env.node(node.spec.machine);
             node.used = 0;
             node.bandwidth = COPY_RATE * INTERVAL.as_secs();
-        }
-    }
-
-    /// Counts the room that copies take.
-    pub(super) fn count_in(&mut self, set: &ReplicaSet) {
-        for node in set.nodes() {
-            self.all[node].used += set.bytes;
         }
     }
 

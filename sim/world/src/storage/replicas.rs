@@ -18,7 +18,7 @@ const GIVEN_UP_AFTER: Span = Span::from_secs(600);
 pub const COMPARED: u64 = 100;
 
 #[derive(Debug, Clone, Copy)]
-pub(super) struct Replica {
+pub(super) struct VolumeReplica {
     /// The index of its node.
     pub(super) node: usize,
     /// The bytes that it lacks; 0: it has every acknowledged write.
@@ -27,7 +27,7 @@ pub(super) struct Replica {
     pub(super) away_since: Option<Time>,
 }
 
-impl Replica {
+impl VolumeReplica {
     /// Whether the storage reaches it, and it has every acknowledged write.
     pub(super) fn is_good(&self) -> bool {
         self.lacks == 0 && self.away_since.is_none()
@@ -46,7 +46,7 @@ pub(super) struct ReplicaSet {
     /// The size of one copy.
     pub(super) bytes: u64,
     pub(super) wanted: u32,
-    pub(super) replicas: Vec<Replica>,
+    pub(super) replicas: Vec<VolumeReplica>,
     /// When a fault last took a copy with every write.
     pub(super) struck_at: Option<Time>,
     /// It lacks a copy for which there is no node.
@@ -85,7 +85,14 @@ impl ReplicaSet {
         self.replicas.iter().map(|replica| replica.node)
     }
 
-    pub(super) fn good(&self) -> impl Iterator<Item = &Replica> {
+    /// Adds the size of each replica to the used space of its node.
+    pub(super) fn count_usage(&self, nodes: &mut StorageNodes) {
+        for node in self.nodes() {
+            nodes[node].used += self.bytes;
+        }
+    }
+
+    pub(super) fn good(&self) -> impl Iterator<Item = &VolumeReplica> {
         self.replicas.iter().filter(|replica| replica.is_good())
     }
 
@@ -130,7 +137,7 @@ impl ReplicaSet {
         near: Option<EndpointId>,
     ) {
         loop {
-            let stays = |replica: &&Replica| {
+            let stays = |replica: &&VolumeReplica| {
                 nodes[replica.node].evacuated_since.is_none()
                     && !replica.is_away_for(now, GIVEN_UP_AFTER)
             };
@@ -145,7 +152,7 @@ impl ReplicaSet {
                 return;
             };
             nodes[node].used += self.bytes;
-            self.replicas.push(Replica {
+            self.replicas.push(VolumeReplica {
                 node,
                 lacks: self.bytes.max(1),
                 away_since: None,
@@ -155,7 +162,7 @@ impl ReplicaSet {
 
     /// Whether it has its copies, all of them good and on nodes that stay: then nothing is to be done.
     pub(super) fn is_settled(&self, nodes: &StorageNodes) -> bool {
-        let stays = |it: &Replica| it.is_good() && nodes[it.node].evacuated_since.is_none();
+        let stays = |it: &VolumeReplica| it.is_good() && nodes[it.node].evacuated_since.is_none();
         self.replicas.len() == self.wanted as usize && self.replicas.iter().all(stays)
     }
 
@@ -195,7 +202,7 @@ impl ReplicaSet {
             let node = &nodes[replica.node];
             node.evacuated_since.is_none() && domains.insert(node.domain)
         });
-        let kept: Vec<Replica> = staying.take(self.wanted as usize).copied().collect();
+        let kept: Vec<VolumeReplica> = staying.take(self.wanted as usize).copied().collect();
         if kept.len() == self.wanted as usize {
             self.replicas = kept;
         }

@@ -1,20 +1,24 @@
 //! Single volumes: when they are made, where their data are, and whether they take writes.
 
 use super::replicas::ReplicaSet;
-use super::{INTERVAL, SimStorage, StorageEnv, StorageNote, VolumeUse, ceph, local, longhorn};
+use super::{
+    INTERVAL, SimStorage, StorageEnv, StorageNote, VolumeId, VolumeUse, ceph, local, longhorn,
+};
+use crate::ids::EndpointId;
 use quorate_manifest::manifest::{DataSet, StorageEngine};
 use quorate_manifest::time::{Span, Time};
+use quorate_model::resource::ResourceId;
 
 /// What each pod of a workload claims.
 #[derive(Debug, Clone)]
-pub(super) struct ClaimTemplate {
+pub(super) struct VolumeTemplate {
     pub(super) workload: String,
     pub(super) data: DataSet,
     /// What keeps the volumes; `None`: the node of the pod.
     pub(super) engine: Option<StorageEngine>,
 }
 
-impl ClaimTemplate {
+impl VolumeTemplate {
     /// Bytes that a pod writes in one interval.
     pub(super) fn written(&self) -> u64 {
         // Rates are in thousandths per second.
@@ -121,5 +125,33 @@ impl SimStorage {
         if std::mem::replace(&mut volume.is_writable, is_writable) != is_writable {
             notes.push(StorageNote::Writable(claimed.id, is_writable));
         }
+    }
+
+    /// The name of the machine to which a volume is bound, if it is a local one.
+    #[must_use]
+    pub fn local_machine(&self, id: VolumeId) -> Option<&ResourceId> {
+        let Backing::Local(set) = &self.volumes.get(&id)?.backing else {
+            return None;
+        };
+        set.nodes().next().map(|at| &self.nodes[at].spec.id)
+    }
+
+    /// Whether a volume was provisioned. It may have lost its data since.
+    #[must_use]
+    pub fn exists(&self, id: VolumeId) -> bool {
+        self.volumes.contains_key(&id)
+    }
+
+    /// Whether a machine could take a new local volume of the same size as this one.
+    #[must_use]
+    pub fn has_room(&self, like: VolumeId, machine: EndpointId) -> bool {
+        let bytes = self.templates[&like.workload].data.size.0;
+        let node = self.nodes.on(machine);
+        node.is_some_and(|at| self.nodes[at].has_room(bytes))
+    }
+
+    /// The claim of a local volume is deleted, and its data with it. The next pod gets an empty one.
+    pub fn delete_local(&mut self, id: VolumeId) {
+        self.volumes.remove(&id);
     }
 }

@@ -5,7 +5,7 @@
 //! draws. Only the round robin of load balancers goes on from where it is.
 
 use super::SimTraffic;
-use crate::traffic::clients::ArrivalDraws;
+use super::draws::ArrivalDraws;
 use crate::traffic::env::{TrafficEnv, TrafficEvent, UnclearPart};
 use crate::traffic::journey::RequestJourney;
 use crate::traffic::stats::{CALM, RequestStats, ServiceChange};
@@ -118,7 +118,7 @@ impl SimTraffic {
             let draw = clients.next_request(resolvers);
             let times = (at, at + clients.settings.request_timeout);
             let mut journey = RequestJourney::new(population, &draw, times, None);
-            match journey.take_clear_way((&clients.settings, limit), &mut self.front_end, env) {
+            match journey.take_clear_way(&clients.settings, limit, &mut self.front_end, env) {
                 Ok(at) => clients.ahead.all.push(RequestAhead {
                     journey,
                     answered_at: Some(at),

@@ -292,7 +292,7 @@ impl BackendList {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::ids::RoleId;
+    use crate::ids::ListenerId;
     use quorate_manifest::manifest::{BackendCheck, LbKind};
 
     /// A list with one backend, and the reference for its checks.
@@ -301,7 +301,7 @@ mod tests {
         let (slot, serial) = backends.set(&[7].map(EndpointId))[0];
         let at = BackendRef {
             load_balancer: EndpointId(0),
-            role: RoleId(0),
+            role: ListenerId(0),
             slot,
             serial,
             with_etcd: false,

@@ -1,18 +1,14 @@
-//! Populations of clients: their settings, when their requests begin, and their timeouts.
+//! The settings of a population of clients: when its requests begin, and their timeouts.
 //!
 //! Arrivals are open-loop: a slow cluster does not get fewer requests. Must not know what happens
 //! to a request on its way (`journey`). All random draws of a request are made when it begins, so
 //! that a fault does not change the draws of other requests.
 
-use crate::ids::{EndpointId, RecordId, RoleId};
-use crate::traffic::ahead::RequestsAhead;
+use crate::ids::{EndpointId, ListenerId, RecordId};
 use crate::traffic::connect::{ClientOs, HappyEyeballs};
-use crate::traffic::env::{RequestId, RequestKind, TrafficEnv, TrafficEvent};
+use crate::traffic::env::RequestKind;
 use crate::traffic::retry::RetrySettings;
-use crate::traffic::stats::RequestStats;
-use quorate_manifest::time::{Span, Time};
-use quorate_model::random::{Seed, SeededRng, below, mix};
-use std::collections::VecDeque;
+use quorate_manifest::time::Span;
 
 /// How the requests of a population are distributed over time.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -42,7 +38,7 @@ pub struct PopulationSettings {
     /// The target of their requests.
     pub target: ClientTarget,
     /// The load balancer's role that takes their connections.
-    pub role: RoleId,
+    pub role: ListenerId,
     /// The kind of their requests.
     pub kind: RequestKind,
     /// The mean interval between two requests of the whole population.
@@ -78,7 +74,7 @@ impl Default for PopulationSettings {
             site: 0,
             resolvers: 0,
             target: ClientTarget::Name(RecordId(0)),
-            role: RoleId(0),
+            role: ListenerId(0),
             kind: RequestKind::Ingress,
             interval: Span::from_ms(20),
             arrivals: Arrivals::Poisson,
@@ -120,143 +116,4 @@ pub(crate) struct KeptConnection {
     pub(crate) backend: EndpointId,
     /// One of its machines has lost its state: a request gets no answer, then a reset.
     pub(crate) is_lost: bool,
-}
-
-/// A population, its results and its open connections.
-#[derive(Debug, Clone)]
-pub(crate) struct PopulationState {
-    pub(crate) settings: PopulationSettings,
-    pub(crate) stats: RequestStats,
-    pub(crate) connections: Vec<Option<KeptConnection>>,
-    /// Counts starts and stops: arrivals of earlier ones are void; odd while clients send requests. It grows by
-    /// two when requests are taken back.
-    pub(crate) start: u16,
-    /// Requests in order of their deadlines; some have ended already.
-    pub(crate) pending: VecDeque<(RequestId, Time)>,
-    /// When they are checked next.
-    pub(crate) deadline_at: Option<Time>,
-    pub(crate) ahead: RequestsAhead,
-    pub(crate) draws: ArrivalDraws,
-    weight: u64,
-}
-
-/// What decides about the requests that are still to come.
-#[derive(Debug, Clone)]
-pub(crate) struct ArrivalDraws {
-    gaps: SeededRng,
-    request_seeds: SeededRng,
-}
-
-/// The random draws of a request.
-pub(crate) struct RequestDraw {
-    pub(crate) seed: u64,
-    pub(crate) os: ClientOs,
-    pub(crate) resolver: u16,
-    pub(crate) connection: Option<u16>,
-}
-
-/// The `n`-th random bits of the request with this seed.
-#[inline(always)]
-pub(crate) fn bits(seed: u64, n: u64) -> u64 {
-    mix(seed.wrapping_add(n.wrapping_mul(0x9E37_79B9_7F4A_7C15)))
-}
-
-/// Its `n`-th draw below `limit`.
-pub(crate) fn draw(seed: u64, n: u64, limit: u64) -> u64 {
-    below(bits(seed, n), limit)
-}
-
-/// The draws of a request by purpose. The halves of its seed choose its system and its resolver.
-pub(crate) const POD: u64 = 0;
-/// This and the next one give its times on a clear way.
-pub(crate) const TIMES: u64 = 1;
-const KEEP_ALIVE: u64 = 3;
-const CONNECTION: u64 = 4;
-/// Further draws order the addresses: one for each position.
-pub(crate) const ORDER: u64 = 5;
-
-const MILLIONTHS: u64 = 1_000_000;
-
-impl PopulationState {
-    pub(crate) fn new(seed: Seed, number: u16, settings: PopulationSettings) -> Self {
-        let weight = settings.os_mix.iter().map(|(_, w)| u64::from(*w)).sum();
-        assert!(weight > 0, "a population of clients without a system");
-        assert!(
-            settings.interval > Span::ZERO,
-            "requests without a gap between them"
-        );
-        Self {
-            stats: RequestStats::default(),
-            connections: vec![None; usize::from(settings.connections)],
-            start: 0,
-            pending: VecDeque::new(),
-            deadline_at: None,
-            ahead: RequestsAhead::default(),
-            draws: ArrivalDraws {
-                gaps: seed.stream_of(u64::from(number), "traffic-arrivals"),
-                request_seeds: seed.stream_of(u64::from(number), "traffic-requests"),
-            },
-            weight,
-            settings,
-        }
-    }
-
-    pub(crate) fn is_running(&self) -> bool {
-        self.start % 2 == 1
-    }
-
-    /// An attempt has begun: its deadline ends it if nothing else does.
-    pub(crate) fn await_deadline<G: TrafficEnv>(
-        &mut self,
-        env: &mut G,
-        population: u16,
-        (request, deadline): (RequestId, Time),
-    ) {
-        match self.pending.back() {
-            // It began ahead of the clock.
-            Some((_, last)) if *last > deadline => {
-                let place = self.pending.partition_point(|(_, it)| *it <= deadline);
-                self.pending.insert(place, (request, deadline));
-            }
-            _ => self.pending.push_back((request, deadline)),
-        }
-        if self.deadline_at.is_none_or(|at| deadline < at) {
-            self.deadline_at = Some(deadline);
-            env.after(
-                deadline.since(env.now()),
-                TrafficEvent::Deadline { population },
-            );
-        }
-    }
-
-    #[inline(always)]
-    pub(crate) fn next_gap(&mut self) -> Span {
-        match self.settings.arrivals {
-            Arrivals::Poisson => self.draws.gaps.exponential(self.settings.interval),
-            Arrivals::Regular => self.settings.interval,
-        }
-    }
-
-    #[inline(always)]
-    pub(crate) fn next_request(&mut self, resolvers: u16) -> RequestDraw {
-        let rng = self.draws.request_seeds.bits();
-        let mut ticket = below(rng, self.weight);
-        let mut os = self.settings.os_mix[0].0;
-        for &(candidate, weight) in &self.settings.os_mix {
-            os = candidate;
-            if ticket < u64::from(weight) {
-                break;
-            }
-            ticket -= u64::from(weight);
-        }
-        let lines = self.connections.len() as u64;
-        let kept = || (self.settings.keep_alive * MILLIONTHS as f64) as u64;
-        let keeps = lines > 0 && draw(rng, KEEP_ALIVE, MILLIONTHS) < kept();
-        RequestDraw {
-            seed: rng,
-            os,
-            resolver: below(rng << 32, u64::from(resolvers)) as u16,
-            connection: keeps.then(|| draw(rng, CONNECTION, lines) as u16),
-        }
-    }
 }

@@ -12,7 +12,7 @@ mod successors;
 
 pub use addresses::{AddressList, MAX_ADDRESSES};
 
-use crate::ids::{EndpointId, RecordId, RoleId};
+use crate::ids::{EndpointId, ListenerId, RecordId};
 use crate::traffic::env::{AddressRef, TrafficEnv, TrafficEvent, TrafficNote};
 use health::schedule_first_check;
 use planes::{ALL_UP, DnsPlanes};
@@ -29,7 +29,7 @@ pub enum DnsProbe {
     /// Whether the load balancer has a backend of this role that is up.
     LiveBackend {
         /// The role.
-        role: RoleId,
+        role: ListenerId,
     },
 }
 

@@ -1,10 +1,10 @@
 //! Names: record sets, their name servers, and the resolvers of clients.
 
 use super::SimTraffic;
+use super::dns::RecordSettings;
+use super::env::TrafficEnv;
+use super::resolver::ResolverSettings;
 use crate::ids::{EndpointId, RecordId};
-use crate::traffic::dns::RecordSettings;
-use crate::traffic::env::TrafficEnv;
-use crate::traffic::resolver::ResolverSettings;
 
 impl SimTraffic {
     /// Adds a group of resolvers with cold caches; returns its number, from 0.

@@ -3,7 +3,7 @@
 //! Must not know the other models. The environment decides about network paths, processes and
 //! service times; traffic decides how clients react.
 
-use crate::ids::{EndpointId, RecordId, RoleId};
+use crate::ids::{EndpointId, ListenerId, RecordId};
 use crate::traffic::stats::RequestError;
 use quorate_manifest::time::{Span, Time};
 
@@ -200,7 +200,7 @@ pub struct BackendRef {
     /// The load balancer's machine.
     pub load_balancer: EndpointId,
     /// The forwarded role.
-    pub role: RoleId,
+    pub role: ListenerId,
     /// The index in the configuration.
     pub slot: u16,
     /// Counts the backends that have had this index.
@@ -247,7 +247,7 @@ pub enum TrafficNote {
         /// The load balancer's machine.
         load_balancer: EndpointId,
         /// The forwarded role.
-        role: RoleId,
+        role: ListenerId,
         /// The backend's machine.
         machine: EndpointId,
     },
@@ -256,7 +256,7 @@ pub enum TrafficNote {
         /// The load balancer's machine.
         load_balancer: EndpointId,
         /// The forwarded role.
-        role: RoleId,
+        role: ListenerId,
         /// The backend's machine.
         machine: EndpointId,
     },
@@ -265,7 +265,7 @@ pub enum TrafficNote {
         /// The load balancer's machine.
         load_balancer: EndpointId,
         /// The forwarded role.
-        role: RoleId,
+        role: ListenerId,
     },
     /// Requests of a population begin to fail.
     PopulationFails {
@@ -317,11 +317,11 @@ pub trait TrafficEnv {
     }
 
     /// The same for the connection of a health check of this role.
-    fn accepts_check(&self, _role: RoleId, _machine: EndpointId) -> bool {
+    fn accepts_check(&self, _role: ListenerId, _machine: EndpointId) -> bool {
         true
     }
     /// Whether that does not depend on the pod that the check meets.
-    fn accepts_every_check(&self, _role: RoleId, _machine: EndpointId) -> bool {
+    fn accepts_every_check(&self, _role: ListenerId, _machine: EndpointId) -> bool {
         true
     }
 

@@ -4,7 +4,7 @@
 //! (`retry`).
 
 use super::SimTraffic;
-use crate::ids::{EndpointId, RoleId};
+use crate::ids::{EndpointId, ListenerId};
 use crate::traffic::env::{
     BackendRef, PathEnd, PathState, RequestId, TrafficEnv, TrafficEvent, TrafficNote,
 };
@@ -46,7 +46,7 @@ impl SimTraffic {
             .map_or(0, |it| it.id.generation.wrapping_add(1));
         journey.id = RequestId { slot, generation };
         let clients = &mut self.populations[usize::from(journey.population)];
-        clients.await_deadline(env, journey.population, (journey.id, journey.deadline));
+        clients.await_deadline(env, journey.population, journey.id, journey.deadline);
         match before {
             Some(before) => *before = journey,
             None => self.journeys.push(journey),
@@ -167,7 +167,7 @@ impl SimTraffic {
             .load_balancers
             .forward(at.load_balancer, at.role);
         if forward.is_some_and(|forward| forward.settings.shutdown_sessions) {
-            self.end_connections(env, (at.load_balancer, machine), Some(at.role));
+            self.end_connections(env, at.load_balancer, machine, Some(at.role));
         }
     }
 
@@ -175,11 +175,12 @@ impl SimTraffic {
     pub fn end_connections<G: TrafficEnv>(
         &mut self,
         env: &mut G,
-        (load_balancer, machine): (EndpointId, EndpointId),
-        role: Option<RoleId>,
+        load_balancer: EndpointId,
+        machine: EndpointId,
+        role: Option<ListenerId>,
     ) {
         self.watch_answers(env);
-        let has_role = |own: RoleId| role.is_none_or(|role| role == own);
+        let has_role = |own: ListenerId| role.is_none_or(|role| role == own);
         for clients in &mut self.populations {
             if !has_role(clients.settings.role) {
                 continue;

@@ -1,10 +1,7 @@
-//! A role that a load balancer forwards, as HAProxy does in TCP mode: its settings, and the choice
-//! of a backend.
+//! The settings of a listener that a load balancer forwards, as HAProxy does in TCP mode.
 //!
 //! Must not know timers or the network: `checks` runs the checks, `journey` the connections.
 
-use crate::ids::EndpointId;
-use crate::traffic::backend::BackendList;
 use crate::traffic::env::{HealthProbe, MachineService};
 use quorate_manifest::manifest::{BackendCheck, LbKind};
 use quorate_manifest::time::Span;
@@ -88,85 +85,12 @@ impl ForwardSettings {
     /// The checks that find backends with a working etcd, if those are preferred. In reality each
     /// node checks its own API server and load balancers ask the node at the same interval; here
     /// that is one check.
-    fn checking_etcd(&self) -> Option<Self> {
+    pub(super) fn checking_etcd(&self) -> Option<Self> {
         self.prefer_with_etcd.then_some(Self {
             probe: HealthProbe::Ready,
             shutdown_sessions: false,
             prefer_with_etcd: false,
             ..*self
         })
-    }
-}
-
-/// A forwarded role.
-#[derive(Debug, Clone)]
-pub(crate) struct PortForward {
-    pub(crate) settings: ForwardSettings,
-    /// The backends.
-    backends: BackendList,
-    /// The same backends with checks that include etcd: a section of its own in HAProxy's
-    /// configuration.
-    with_etcd: Option<BackendList>,
-}
-
-impl PortForward {
-    pub(super) fn new(settings: ForwardSettings) -> Self {
-        Self {
-            settings,
-            backends: BackendList::new(settings),
-            with_etcd: settings.checking_etcd().map(BackendList::new),
-        }
-    }
-
-    /// The next backend; not `avoid` if there is another.
-    pub(crate) fn pick(&mut self, avoid: Option<EndpointId>) -> Option<EndpointId> {
-        self.preferred().pick(avoid)
-    }
-
-    /// The list from which new connections get their backend.
-    #[inline(always)]
-    pub(super) fn preferred(&mut self) -> &mut BackendList {
-        match &mut self.with_etcd {
-            Some(whole) if whole.is_partly_up() => whole,
-            _ => &mut self.backends,
-        }
-    }
-
-    /// Whether another backend than this is up.
-    pub(crate) fn has_other(&self, machine: EndpointId) -> bool {
-        self.backends.has_other(machine)
-    }
-
-    pub(crate) fn is_empty(&self) -> bool {
-        self.backends.is_empty()
-    }
-
-    /// The list that a check belongs to: backends with etcd, or all.
-    pub(super) fn watched(&mut self, whole: bool) -> Option<&mut BackendList> {
-        if whole {
-            self.with_etcd.as_mut()
-        } else {
-            Some(&mut self.backends)
-        }
-    }
-
-    /// Both lists; `true` marks the one with checks that include etcd.
-    pub(super) fn lists(&self) -> impl Iterator<Item = (bool, &BackendList)> {
-        std::iter::once((false, &self.backends)).chain(self.with_etcd.iter().map(|it| (true, it)))
-    }
-
-    /// Both lists, mutable.
-    pub(super) fn lists_mut(&mut self) -> impl Iterator<Item = (bool, &mut BackendList)> {
-        std::iter::once((false, &mut self.backends))
-            .chain(self.with_etcd.iter_mut().map(|it| (true, it)))
-    }
-
-    /// The process reloads with these settings.
-    pub(super) fn reload(&mut self, settings: ForwardSettings) {
-        self.settings = settings;
-        self.backends.reload(settings);
-        if let (Some(whole), Some(settings)) = (&mut self.with_etcd, settings.checking_etcd()) {
-            whole.reload(settings);
-        }
     }
 }

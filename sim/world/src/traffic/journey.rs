@@ -8,9 +8,10 @@ mod clear_way;
 mod connecting;
 mod exchange;
 
+use super::draws::RequestDraw;
 use crate::ids::EndpointId;
 use crate::traffic::FrontEnd;
-use crate::traffic::clients::{KeptConnection, PopulationSettings, RequestDraw};
+use crate::traffic::clients::{KeptConnection, PopulationSettings};
 use crate::traffic::connect::ClientOs;
 use crate::traffic::env::{RequestId, TrafficEnv};
 use crate::traffic::resolver::AnswerId;

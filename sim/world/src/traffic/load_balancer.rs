@@ -2,10 +2,11 @@
 //!
 //! Must not know timers or the network; `forward` has the behaviour of one role.
 
-use crate::ids::{EndpointId, RoleId};
+use super::port_forward::PortForward;
+use crate::ids::{EndpointId, ListenerId};
 use crate::traffic::backend::BackendList;
 use crate::traffic::env::BackendRef;
-use crate::traffic::forward::{ForwardSettings, PortForward};
+use crate::traffic::forward::ForwardSettings;
 
 /// All load balancers, by machine.
 #[derive(Debug, Clone, Default)]
@@ -19,7 +20,7 @@ impl LoadBalancerSet {
     pub(crate) fn forward(
         &mut self,
         machine: EndpointId,
-        role: RoleId,
+        role: ListenerId,
     ) -> Option<&mut PortForward> {
         let roles = self.machines.get_mut(usize::from(machine))?;
         roles.get_mut(usize::from(role))?.as_mut()
@@ -32,7 +33,7 @@ impl LoadBalancerSet {
     }
 
     /// Whether a role has a backend that is up.
-    pub(crate) fn has_live(&self, machine: EndpointId, role: RoleId) -> bool {
+    pub(crate) fn has_live(&self, machine: EndpointId, role: ListenerId) -> bool {
         let forward = self
             .machines
             .get(usize::from(machine))
@@ -44,7 +45,7 @@ impl LoadBalancerSet {
     pub(crate) fn set_forward(
         &mut self,
         machine: EndpointId,
-        role: RoleId,
+        role: ListenerId,
         settings: ForwardSettings,
     ) {
         assert!(
@@ -73,7 +74,7 @@ impl LoadBalancerSet {
     pub(crate) fn set_backends(
         &mut self,
         load_balancer: EndpointId,
-        role: RoleId,
+        role: ListenerId,
         machines: &[EndpointId],
     ) -> Vec<BackendRef> {
         self.has_changed = true;
@@ -124,7 +125,7 @@ impl LoadBalancerSet {
                 for (whole, backends) in forward.iter().flat_map(PortForward::lists) {
                     found.extend(backends.resting().map(|(slot, serial)| BackendRef {
                         load_balancer: EndpointId::at(load_balancer),
-                        role: RoleId::at(role),
+                        role: ListenerId::at(role),
                         slot,
                         serial,
                         with_etcd: whole,

@@ -1,9 +1,119 @@
 //! Populations of clients: when they send requests, and their results.
 
 use super::SimTraffic;
-use crate::traffic::clients::{PopulationSettings, PopulationState};
-use crate::traffic::env::{TrafficEnv, TrafficEvent};
+use crate::traffic::ahead::RequestsAhead;
+use crate::traffic::clients::{Arrivals, KeptConnection, PopulationSettings};
+use crate::traffic::draws::{ArrivalDraws, CONNECTION, KEEP_ALIVE, RequestDraw, draw};
+use crate::traffic::env::{RequestId, TrafficEnv, TrafficEvent};
 use crate::traffic::stats::RequestStats;
+use quorate_manifest::time::{Span, Time};
+use quorate_model::random::{Seed, below};
+use std::collections::VecDeque;
+
+/// A population, its results and its open connections.
+#[derive(Debug, Clone)]
+pub(crate) struct PopulationState {
+    pub(crate) settings: PopulationSettings,
+    pub(crate) stats: RequestStats,
+    pub(crate) connections: Vec<Option<KeptConnection>>,
+    /// Counts starts and stops: arrivals of earlier ones are void; odd while clients send requests. It grows by
+    /// two when requests are taken back.
+    pub(crate) start: u16,
+    /// Requests in order of their deadlines; some have ended already.
+    pub(crate) pending: VecDeque<(RequestId, Time)>,
+    /// When they are checked next.
+    pub(crate) deadline_at: Option<Time>,
+    pub(crate) ahead: RequestsAhead,
+    pub(crate) draws: ArrivalDraws,
+    weight: u64,
+}
+
+const MILLIONTHS: u64 = 1_000_000;
+
+impl PopulationState {
+    pub(crate) fn new(seed: Seed, number: u16, settings: PopulationSettings) -> Self {
+        let weight = settings.os_mix.iter().map(|(_, w)| u64::from(*w)).sum();
+        assert!(weight > 0, "a population of clients without a system");
+        assert!(
+            settings.interval > Span::ZERO,
+            "requests without a gap between them"
+        );
+        Self {
+            stats: RequestStats::default(),
+            connections: vec![None; usize::from(settings.connections)],
+            start: 0,
+            pending: VecDeque::new(),
+            deadline_at: None,
+            ahead: RequestsAhead::default(),
+            draws: ArrivalDraws {
+                gaps: seed.stream_of(u64::from(number), "traffic-arrivals"),
+                request_seeds: seed.stream_of(u64::from(number), "traffic-requests"),
+            },
+            weight,
+            settings,
+        }
+    }
+
+    pub(crate) fn is_running(&self) -> bool {
+        self.start % 2 == 1
+    }
+
+    /// An attempt has begun: its deadline ends it if nothing else does.
+    pub(crate) fn await_deadline<G: TrafficEnv>(
+        &mut self,
+        env: &mut G,
+        population: u16,
+        request: RequestId,
+        deadline: Time,
+    ) {
+        match self.pending.back() {
+            // It began ahead of the clock.
+            Some((_, last)) if *last > deadline => {
+                let place = self.pending.partition_point(|(_, it)| *it <= deadline);
+                self.pending.insert(place, (request, deadline));
+            }
+            _ => self.pending.push_back((request, deadline)),
+        }
+        if self.deadline_at.is_none_or(|at| deadline < at) {
+            self.deadline_at = Some(deadline);
+            env.after(
+                deadline.since(env.now()),
+                TrafficEvent::Deadline { population },
+            );
+        }
+    }
+
+    #[inline(always)]
+    pub(crate) fn next_gap(&mut self) -> Span {
+        match self.settings.arrivals {
+            Arrivals::Poisson => self.draws.gaps.exponential(self.settings.interval),
+            Arrivals::Regular => self.settings.interval,
+        }
+    }
+
+    #[inline(always)]
+    pub(crate) fn next_request(&mut self, resolvers: u16) -> RequestDraw {
+        let rng = self.draws.request_seeds.bits();
+        let mut ticket = below(rng, self.weight);
+        let mut os = self.settings.os_mix[0].0;
+        for &(candidate, weight) in &self.settings.os_mix {
+            os = candidate;
+            if ticket < u64::from(weight) {
+                break;
+            }
+            ticket -= u64::from(weight);
+        }
+        let lines = self.connections.len() as u64;
+        let kept = || (self.settings.keep_alive * MILLIONTHS as f64) as u64;
+        let keeps = lines > 0 && draw(rng, KEEP_ALIVE, MILLIONTHS) < kept();
+        RequestDraw {
+            seed: rng,
+            os,
+            resolver: below(rng << 32, u64::from(resolvers)) as u16,
+            connection: keeps.then(|| draw(rng, CONNECTION, lines) as u16),
+        }
+    }
+}
 
 impl SimTraffic {
     /// Adds clients that send no requests yet; returns their number, from 0.

@@ -3,8 +3,8 @@
 //! Whatever could stop one calls [`SimTraffic::watch_answers`] first.
 
 use super::SimTraffic;
-use crate::traffic::env::{RequestId, TrafficEnv, TrafficEvent};
-use crate::traffic::stats::ServiceChange;
+use super::env::{RequestId, TrafficEnv, TrafficEvent};
+use super::stats::ServiceChange;
 use quorate_manifest::time::{Span, Time};
 
 impl SimTraffic {

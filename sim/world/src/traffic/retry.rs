@@ -6,7 +6,7 @@
 //! that (Google API extensions, `RetrySettings.BackoffJitter`).
 
 use super::SimTraffic;
-use crate::traffic::clients::draw;
+use super::draws::draw;
 use crate::traffic::env::{RequestId, TrafficEnv, TrafficEvent};
 use quorate_manifest::time::Span;
 
@@ -78,7 +78,7 @@ impl SimTraffic {
         let clients = &mut self.populations[usize::from(population)];
         let deadline = env.now() + clients.settings.request_timeout;
         journey.begin_again(deadline);
-        clients.await_deadline(env, population, (request, deadline));
+        clients.await_deadline(env, population, request, deadline);
         self.advance(env, request.slot);
     }
 }

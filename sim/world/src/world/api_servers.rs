@@ -167,7 +167,7 @@ pub(super) fn is_near(shared: &SharedState, from: EndpointId, to: EndpointId) ->
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::world::mesh::tests::built;
+    use crate::world::shared::mesh::tests::built;
     use quorate_manifest::time::Span;
     use quorate_model::resource::ResourceId;
     use std::sync::Arc;

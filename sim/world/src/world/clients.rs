@@ -1,8 +1,7 @@
 //! Clients of the cluster: where they are, and how they find its load balancers.
 
 use super::view::WorldView;
-use crate::ids::{EndpointId, RecordId, RoleId};
-use crate::kube::WorkloadId;
+use crate::ids::{EndpointId, RecordId};
 use crate::traffic::ClientTarget;
 use quorate_manifest::manifest::{Dns, LoadBalancer, Place};
 use quorate_manifest::time::Span;
@@ -59,28 +58,6 @@ impl WorldView<'_> {
         let pool = load_balancer.pools.first()?;
         let first = format!("{}/{pool}/1", self.manifest.metadata.name);
         self.shared.find(&ResourceId::new(first))
-    }
-}
-
-/// The role that each population uses, and the workload that it asks for.
-#[derive(Debug, Clone, Default)]
-pub(super) struct Populations(Vec<(RoleId, Option<WorkloadId>)>);
-
-impl Populations {
-    pub(super) fn add(&mut self, role: RoleId, workload: Option<WorkloadId>) {
-        self.0.push((role, workload));
-    }
-
-    pub(super) fn count(&self) -> u16 {
-        self.0.len() as u16
-    }
-
-    pub(super) fn role(&self, population: u16) -> RoleId {
-        self.0[usize::from(population)].0
-    }
-
-    pub(super) fn workload(&self, population: u16) -> Option<WorkloadId> {
-        self.0.get(usize::from(population))?.1
     }
 }
 

@@ -19,8 +19,7 @@ pub(super) use members::{add_learner, promote_learner};
 pub use restore::EtcdRestore;
 
 use super::api_servers::api_answers;
-use super::driver::DriverTimer;
-use super::events::{ModelEffect, WorldEvent};
+use super::events::{DriverTimer, ModelEffect, WorldEvent};
 use super::shared::ORCHESTRATOR;
 use super::view::WorldView;
 use crate::ids::EndpointId;

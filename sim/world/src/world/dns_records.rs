@@ -3,7 +3,7 @@
 //! Clients follow when the manifest gives a load balancer another name, or its name to another
 //! provider. A name at several providers is answered by each of them.
 
-use super::roles::Roles;
+use super::listeners::Listeners;
 use crate::ids::RecordId;
 use crate::traffic::{DnsProbe, RecordSettings};
 use quorate_manifest::manifest::{Dns, LbKind, Manifest};
@@ -14,14 +14,14 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// The record sets that exist.
 #[derive(Debug, Clone, Default)]
-pub(super) struct DnsNames {
+pub(super) struct DnsRecords {
     /// Their numbers in the traffic model.
     records: BTreeMap<ResourceId, RecordId>,
     /// Those whose addresses only the orchestrator checks.
     checked_by_orchestrator: BTreeSet<RecordId>,
 }
 
-impl DnsNames {
+impl DnsRecords {
     pub(super) fn number(&self, id: &ResourceId) -> Option<RecordId> {
         self.records.get(id).copied()
     }
@@ -85,7 +85,7 @@ impl DnsNames {
 /// The settings of a record set at the DNS provider with this number.
 pub(super) fn record_settings(
     manifest: &Manifest,
-    roles: &mut Roles,
+    roles: &mut Listeners,
     resource: &Resource,
     provider: u16,
 ) -> RecordSettings {
@@ -105,7 +105,7 @@ pub(super) fn record_settings(
 
 /// The health check of a record set: whether the load balancer has a live backend of its first
 /// role. A provider's own check of an ingress only connects.
-fn probe_of(manifest: &Manifest, roles: &mut Roles, record: &ResourceId) -> DnsProbe {
+fn probe_of(manifest: &Manifest, roles: &mut Listeners, record: &ResourceId) -> DnsProbe {
     let spec = &manifest.spec;
     let name = record.as_str().rsplit('/').next().unwrap_or_default();
     let leads = |dns: &&Dns| dns.full_names().any(|known| known == name);
@@ -127,7 +127,7 @@ fn probe_of(manifest: &Manifest, roles: &mut Roles, record: &ResourceId) -> DnsP
 mod tests {
     use super::*;
     use crate::world::SimWorld;
-    use crate::world::mesh::tests::new_world;
+    use crate::world::shared::mesh::tests::new_world;
     use quorate_reconcile::engine::Mode;
     use std::sync::Arc;
 

@@ -13,9 +13,9 @@ mod waits;
 pub use waits::OrchestratorWait;
 
 pub(super) use notices::unsound_text;
-pub(super) use operator::{Command, Mistake, SimOperator, without_pools};
+pub(super) use operator::{Mistake, OperatorCommand, SimOperator, without_pools};
 
-use super::events::WorldEvent;
+use super::events::{DriverTimer, WorldEvent};
 use super::shared::SharedState;
 use crate::timeline::TimelineTrack;
 use quorate_manifest::manifest::Manifest;
@@ -30,42 +30,6 @@ use std::sync::Arc;
 
 /// A synced write of the journal on an ordinary SSD.
 const FSYNC: Span = Span::from_ms(2);
-
-/// A timer of the driver.
-#[derive(Debug, Clone, Copy)]
-pub(crate) enum DriverTimer {
-    /// The engine asked to be woken.
-    Wake(u32),
-    /// The entries before a call are durable: it starts.
-    Launch(u32, CallId),
-    /// The deadline of a call.
-    Deadline(u32, CallId),
-    /// The orchestrator starts or restarts.
-    Start(u32),
-    /// A call to the cluster's adapter enters its next stage.
-    Work(u64),
-    /// A snapshot of etcd may be due.
-    Snapshot,
-    /// A restore of etcd asks whether the API answers.
-    Restore,
-    /// A process that was asked to stop is killed.
-    Handover(u32),
-}
-
-impl DriverTimer {
-    pub(crate) fn number(self) -> u64 {
-        match self {
-            Self::Wake(start) => 1 << 52 ^ u64::from(start),
-            Self::Launch(start, call) => 2 << 52 ^ u64::from(start) << 32 ^ call.0,
-            Self::Deadline(start, call) => 3 << 52 ^ u64::from(start) << 32 ^ call.0,
-            Self::Start(start) => 4 << 52 ^ u64::from(start),
-            Self::Work(number) => 5 << 52 ^ number,
-            Self::Snapshot => 6 << 52,
-            Self::Restore => 7 << 52,
-            Self::Handover(start) => 8 << 52 ^ u64::from(start),
-        }
-    }
-}
 
 /// The point at which the orchestrator dies.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -296,8 +260,8 @@ impl SimDriver {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::world::mesh::tests::new_world;
     use crate::world::monitor::Invariant;
+    use crate::world::shared::mesh::tests::new_world;
 
     #[test]
     fn engine_without_progress_ends_with_a_violation() {

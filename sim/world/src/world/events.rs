@@ -1,6 +1,5 @@
 //! Events in the queue, and effects of one model on the others.
 
-use super::driver::DriverTimer;
 use crate::cloud::{self, CloudEvent};
 use crate::etcd::{EtcdEvent, EtcdNote};
 use crate::fault::FaultProcess;
@@ -54,6 +53,42 @@ pub(crate) enum WorldEvent {
     WritePassedOn(RequestId, EndpointId),
     /// etcd's database on a slow disk has handled a write, which is answered now.
     WriteAnswered(RequestId),
+}
+
+/// A timer of the driver.
+#[derive(Debug, Clone, Copy)]
+pub(crate) enum DriverTimer {
+    /// The engine asked to be woken.
+    Wake(u32),
+    /// The entries before a call are durable: it starts.
+    Launch(u32, CallId),
+    /// The deadline of a call.
+    Deadline(u32, CallId),
+    /// The orchestrator starts or restarts.
+    Start(u32),
+    /// A call to the cluster's adapter enters its next stage.
+    Work(u64),
+    /// A snapshot of etcd may be due.
+    Snapshot,
+    /// A restore of etcd asks whether the API answers.
+    Restore,
+    /// A process that was asked to stop is killed.
+    Handover(u32),
+}
+
+impl DriverTimer {
+    pub(crate) fn number(self) -> u64 {
+        match self {
+            Self::Wake(start) => 1 << 52 ^ u64::from(start),
+            Self::Launch(start, call) => 2 << 52 ^ u64::from(start) << 32 ^ call.0,
+            Self::Deadline(start, call) => 3 << 52 ^ u64::from(start) << 32 ^ call.0,
+            Self::Start(start) => 4 << 52 ^ u64::from(start),
+            Self::Work(number) => 5 << 52 ^ number,
+            Self::Snapshot => 6 << 52,
+            Self::Restore => 7 << 52,
+            Self::Handover(start) => 8 << 52 ^ u64::from(start),
+        }
+    }
 }
 
 /// An effect of one model on the others. Each write to the API has two, so the large answers are boxed.

@@ -8,7 +8,7 @@ use crate::ids::EndpointId;
 use crate::kube::{PodId, PodProgress};
 use crate::obstacle::{Obstacle, ObstacleKind};
 use crate::recording::{
-    ClusterFact, MachineState, MemberState, RecordedCopy, RecordedMachine, RecordedPod,
+    ClusterFact, MachineState, MemberState, RecordedMachine, RecordedPod, RecordedReplica,
 };
 use quorate_manifest::manifest::{Workload, WorkloadNeed};
 use quorate_model::call::{VolumeSystem, VolumeView};
@@ -145,13 +145,13 @@ impl WorldView<'_> {
         if !self.storage.is_active() {
             return Vec::new();
         }
-        let mut counts: BTreeMap<RecordedCopy, u32> = BTreeMap::new();
+        let mut counts: BTreeMap<RecordedReplica, u32> = BTreeMap::new();
         for volume in &self.data_view().volumes {
             for copy in &volume.copies {
                 let Some(machine) = self.shared.find(&copy.machine) else {
                     continue;
                 };
-                let recorded = RecordedCopy {
+                let recorded = RecordedReplica {
                     owner: owner(volume).to_owned(),
                     machine,
                     state: (!lost.contains(&machine)).then_some(copy.state),

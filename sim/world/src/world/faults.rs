@@ -14,11 +14,11 @@ mod targets;
 
 pub(super) use sides::NetFaults;
 
-use super::driver::{Command, Mistake};
+use super::driver::{Mistake, OperatorCommand};
 use super::interruptions::Interruption;
-use super::machine_faults::MachineFault;
 use super::name_servers::{DnsOutage, StoppedNameServers};
 use super::shared::label;
+use super::shared::machine_faults::MachineFault;
 use super::view::WorldView;
 use crate::cloud::{CloudFault, FaultScope};
 use crate::fault::{Fault, FaultProcess, FaultTarget, FaultVerb};
@@ -46,7 +46,7 @@ pub(super) enum FaultStep {
     CrashOrchestrator,
     Interrupt(Interruption),
     Mistake(Mistake),
-    Command(Command),
+    Command(OperatorCommand),
 }
 
 /// The steps of a fault, and what the timeline says of it.

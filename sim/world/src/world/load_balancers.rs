@@ -3,9 +3,9 @@
 //! A configuration names machines. Their endpoints in the network are known once they have booted,
 //! and a replaced machine has another one.
 
-use super::roles::Roles;
+use super::listeners::Listeners;
 use super::shared::SharedState;
-use crate::ids::{EndpointId, RoleId};
+use crate::ids::{EndpointId, ListenerId};
 use crate::traffic::ForwardSettings;
 use quorate_manifest::manifest::LbKind;
 use quorate_model::resource::{ForwardedPort, Resource, ResourceSpec};
@@ -26,7 +26,7 @@ struct ConfiguredLoadBalancer {
 /// What the traffic model has to know of one role on one machine.
 pub(super) struct ForwardChange {
     pub(super) endpoint: EndpointId,
-    pub(super) role: RoleId,
+    pub(super) role: ListenerId,
     /// `None`: they stay.
     pub(super) settings: Option<ForwardSettings>,
     pub(super) backends: Vec<EndpointId>,
@@ -34,14 +34,14 @@ pub(super) struct ForwardChange {
 
 /// All load balancers, by endpoint.
 #[derive(Debug, Clone, Default)]
-pub(super) struct LoadBalancers(BTreeMap<EndpointId, ConfiguredLoadBalancer>);
+pub(super) struct SimLoadBalancers(BTreeMap<EndpointId, ConfiguredLoadBalancer>);
 
-impl LoadBalancers {
+impl SimLoadBalancers {
     /// Configures the load balancer on a machine.
     pub(super) fn configure(
         &mut self,
         shared: &SharedState,
-        roles: &mut Roles,
+        roles: &mut Listeners,
         endpoint: EndpointId,
         resource: &Arc<Resource>,
     ) -> Vec<ForwardChange> {
@@ -86,7 +86,11 @@ impl LoadBalancers {
     }
 
     /// Finds the endpoints of new backends, because a node has joined.
-    pub(super) fn refresh(&mut self, shared: &SharedState, roles: &Roles) -> Vec<ForwardChange> {
+    pub(super) fn refresh(
+        &mut self,
+        shared: &SharedState,
+        roles: &Listeners,
+    ) -> Vec<ForwardChange> {
         let mut changes = Vec::new();
         for (&endpoint, balancer) in &mut self.0 {
             let machine = shared.machine(endpoint);

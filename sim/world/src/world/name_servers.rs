@@ -50,7 +50,7 @@ pub(super) struct NameServerState {
 
 /// All DNS providers.
 #[derive(Debug, Clone, Default)]
-pub(super) struct NameServers {
+pub(super) struct SimNameServers {
     numbers: BTreeMap<String, u16>,
     /// Outages that have not ended.
     outages: Vec<DnsOutage>,
@@ -58,7 +58,7 @@ pub(super) struct NameServers {
     stopped: Vec<StoppedNameServers>,
 }
 
-impl NameServers {
+impl SimNameServers {
     /// Adds a provider, unless it is known.
     pub(super) fn add(&mut self, shared: &mut SharedState, name: &str) {
         if !self.numbers.contains_key(name) {

@@ -4,11 +4,11 @@
 //! what other models ask all the time.
 
 use super::api_servers::{api_answers_locally, proxy_reaches_api};
-use super::authorities::NodeAuthorities;
 use super::events::{ModelEffect, WorldEvent};
 use super::interruptions::Interruptions;
-use super::maintenance::SimMaintenance;
-use super::processes::TRY_AGAIN;
+use super::shared::authorities::NodeAuthorities;
+use super::shared::maintenance::SimMaintenance;
+use super::shared::processes::TRY_AGAIN;
 use super::shared::{ProcessState, SharedState};
 use crate::etcd::{MemberId, SimEtcd};
 use crate::fault::FaultProcess;
@@ -19,7 +19,7 @@ use quorate_model::call::{CertificateAge, MachineReport};
 use quorate_model::random::SeededRng;
 use quorate_model::resource::Kind;
 use quorate_node::{ApiRoute, Component, node_name};
-use quorate_node_model::{ClusterObjects, Membership, NodeEffect, NodeEnv, SimNode};
+use quorate_node_model::{ClusterObjects, NodeEffect, NodeEnv, NodeMembership, SimNode};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
@@ -97,8 +97,8 @@ impl SimNodes {
         let result = what(node, env);
         let runs = env.around.shared.runs(endpoint);
         while runs && node.due().is_some_and(|at| at <= now) {
-            let change = node.next_change(now);
-            if let Some(reboots) = change.and_then(|it| self.interruptions.before_change(it)) {
+            let is_detached = node.next_change(now).map(|it| it.is_detached);
+            if let Some(reboots) = is_detached.and_then(|it| self.interruptions.before_change(it)) {
                 let interrupted = ModelEffect::Interrupted { endpoint, reboots };
                 env.around.shared.outbox.push_back(interrupted);
                 break;
@@ -240,11 +240,11 @@ impl NodeEnv for WorldNodeEnv<'_> {
         }
     }
 
-    fn membership(&self) -> Membership {
+    fn membership(&self) -> NodeMembership {
         match self.member().map(|(etcd, member)| (etcd.config(), member)) {
-            Some((config, member)) if config.voters.contains(member) => Membership::Voter,
-            Some((config, member)) if config.learners.contains(member) => Membership::Learner,
-            Some(_) | None => Membership::Outside,
+            Some((config, member)) if config.voters.contains(member) => NodeMembership::Voter,
+            Some((config, member)) if config.learners.contains(member) => NodeMembership::Learner,
+            Some(_) | None => NodeMembership::Outside,
         }
     }
 

@@ -14,9 +14,9 @@ pub(super) enum OrchestratorLoss {
 
 /// The outages that have not ended.
 #[derive(Debug, Clone, Default)]
-pub(super) struct Outages(Vec<OutageArea>);
+pub(super) struct ProviderOutages(Vec<OutageArea>);
 
-impl Outages {
+impl ProviderOutages {
     /// The machines of an area are cut off from now on.
     pub(super) fn begin(
         &mut self,

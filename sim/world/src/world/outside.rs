@@ -8,7 +8,7 @@ use super::monitor::WorldMonitor;
 use super::shared::{ORCHESTRATOR, ProcessState};
 use super::view::WorldView;
 use crate::fault::FaultProcess;
-use crate::ids::{EndpointId, RoleId};
+use crate::ids::{EndpointId, ListenerId};
 use quorate_manifest::manifest::{LbKind, LoadBalancer};
 
 impl WorldView<'_> {
@@ -69,7 +69,7 @@ impl WorldView<'_> {
 
     /// Whether a load balancer takes a connection from outside, and leads it to an API server that
     /// answers writes.
-    fn forwards_writes(&self, entry: EndpointId, role: RoleId) -> bool {
+    fn forwards_writes(&self, entry: EndpointId, role: ListenerId) -> bool {
         let process = self.shared.process_state(entry, FaultProcess::Haproxy);
         self.shared.reaches(ORCHESTRATOR, entry)
             && process == ProcessState::Running

@@ -138,7 +138,7 @@ mod tests {
     use crate::traffic::{PopulationSettings, RequestKind};
     use crate::world::ClientSite;
     use crate::world::SimWorld;
-    use crate::world::mesh::tests::built;
+    use crate::world::shared::mesh::tests::built;
 
     fn read(world: &SimWorld, endpoint: EndpointId) -> Option<Span> {
         read_time(world.etcd.as_ref(), &world.shared, endpoint)

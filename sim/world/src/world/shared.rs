@@ -3,14 +3,15 @@
 //! Models do not call each other: their effects on others go into [`SharedState::outbox`], which
 //! the world delivers between two events.
 
-use super::authorities::{AUTHORITY_LIFE, NodeAuthorities};
-use super::calendar::Calendar;
-use super::certificates::{CERTIFICATE_LIFE, SimCertificates};
+pub(super) mod authorities;
+mod calendar;
+mod certificates;
+pub(super) mod machine_faults;
+pub(super) mod maintenance;
+pub(super) mod mesh;
+pub(super) mod processes;
+
 use super::events::{ModelEffect, WorldEvent};
-use super::machine_faults::MachineFaults;
-use super::maintenance::SimMaintenance;
-use super::mesh::MeshEnd;
-use super::processes::Processes;
 use crate::etcd::MemberId;
 use crate::fault::FaultProcess;
 use crate::ids::EndpointId;
@@ -18,6 +19,13 @@ use crate::kernel::draws::{service_time, write_time};
 use crate::kernel::{HashChain, SimQueue};
 use crate::net::{EndpointPlace, NetEndpoint, NetFaultId, SimNet};
 use crate::timeline::{TimelineNote, TimelineTrack};
+use authorities::{AUTHORITY_LIFE, NodeAuthorities};
+use calendar::Calendar;
+use certificates::{CERTIFICATE_LIFE, SimCertificates};
+use machine_faults::MachineFaults;
+use maintenance::SimMaintenance;
+use mesh::MeshEnd;
+use processes::MachineProcesses;
 use quorate_failover::AgentSettings;
 use quorate_manifest::manifest::{Distance, Maintenance, Manifest};
 use quorate_manifest::time::{Span, Time};
@@ -78,12 +86,12 @@ pub(crate) struct SimMachine {
     /// Counts boots: timers of earlier ones are void.
     pub(crate) boot: u32,
     /// The states of its processes.
-    pub(crate) processes: Processes,
+    pub(crate) processes: MachineProcesses,
 }
 
 /// Whether a machine is on, and whether its processes run.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum MachinePower {
+pub(crate) enum MachineRunState {
     Off,
     Paused,
     Running,
@@ -100,7 +108,7 @@ pub(crate) struct SharedState {
     /// Machines by endpoint; `None` for endpoints that are no machines.
     pub(crate) machines: Vec<Option<SimMachine>>,
     /// By endpoint; off for one that is no machine. Apart from the machines, because every packet asks for it.
-    power: Vec<MachinePower>,
+    power: Vec<MachineRunState>,
     /// Machines with the pod of an API server.
     pub(super) api_servers: BTreeSet<EndpointId>,
     /// The endpoint of the current machine of each id.
@@ -157,7 +165,7 @@ impl SharedState {
             chain,
             net,
             machines: vec![None],
-            power: vec![MachinePower::Off],
+            power: vec![MachineRunState::Off],
             api_servers: BTreeSet::new(),
             by_machine: BTreeMap::new(),
             sites: Vec::new(),
@@ -238,7 +246,7 @@ impl SharedState {
     /// Adds an endpoint that is not a machine.
     pub(crate) fn add_endpoint(&mut self, endpoint: NetEndpoint) -> EndpointId {
         self.machines.push(None);
-        self.power.push(MachinePower::Off);
+        self.power.push(MachineRunState::Off);
         let number = self.net.add(endpoint);
         assert_eq!(
             usize::from(number) + 1,
@@ -265,7 +273,7 @@ impl SharedState {
             behind_nat,
         };
         let number = self.net.add_under_faults(endpoint, |fault| sides[&fault]);
-        self.power.push(MachinePower::Running);
+        self.power.push(MachineRunState::Running);
         self.machines.push(Some(SimMachine {
             id: machine.clone(),
             label: label(machine),
@@ -284,7 +292,7 @@ impl SharedState {
             authorities: None,
             maintenance: SimMaintenance::default(),
             boot: 0,
-            processes: Processes::default(),
+            processes: MachineProcesses::default(),
         }));
         assert_eq!(
             usize::from(number) + 1,
@@ -320,13 +328,13 @@ impl SharedState {
     /// Whether it is a machine whose processes run.
     #[inline]
     pub(crate) fn runs(&self, endpoint: EndpointId) -> bool {
-        self.power.get(usize::from(endpoint)) == Some(&MachinePower::Running)
+        self.power.get(usize::from(endpoint)) == Some(&MachineRunState::Running)
     }
 
     /// Whether it is a machine that is on. It may be paused.
     pub(crate) fn is_alive(&self, endpoint: EndpointId) -> bool {
         let power = self.power.get(usize::from(endpoint));
-        power.is_some_and(|power| *power != MachinePower::Off)
+        power.is_some_and(|power| *power != MachineRunState::Off)
     }
 
     /// The machine, if it is on.
@@ -334,7 +342,7 @@ impl SharedState {
         self.machine(endpoint).filter(|_| self.is_alive(endpoint))
     }
 
-    pub(super) fn set_power(&mut self, endpoint: EndpointId, power: MachinePower) {
+    pub(super) fn set_power(&mut self, endpoint: EndpointId, power: MachineRunState) {
         self.power[usize::from(endpoint)] = power;
     }
 

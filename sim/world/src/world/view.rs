@@ -1,19 +1,19 @@
 //! The true state of the world, for everything that only asks: figures, facts, obstacles, the targets of
 //! faults, and invariants.
 
-use super::clients::Populations;
 use super::databases::WorldDatabases;
-use super::load_balancers::LoadBalancers;
-use super::name_servers::NameServers;
-use super::names::DnsNames;
+use super::dns_records::DnsRecords;
+use super::listeners::Listeners;
+use super::load_balancers::SimLoadBalancers;
+use super::name_servers::SimNameServers;
 use super::nodes::SimNodes;
-use super::outages::Outages;
-use super::roles::Roles;
+use super::outages::ProviderOutages;
+use super::populations::Populations;
 use super::shared::SharedState;
 use crate::cloud::SimCloud;
 use crate::etcd::SimEtcd;
 use crate::ids::EndpointId;
-use crate::kube::{NodeSpec, SimKube};
+use crate::kube::{KubeNodeSpec, SimKube};
 use crate::net::EndpointPlace;
 use crate::storage::SimStorage;
 use crate::traffic::SimTraffic;
@@ -34,12 +34,12 @@ pub(super) struct WorldView<'a> {
     pub(super) traffic: &'a SimTraffic,
     pub(super) storage: &'a SimStorage,
     pub(super) databases: &'a WorldDatabases,
-    pub(super) roles: &'a Roles,
+    pub(super) roles: &'a Listeners,
     pub(super) populations: &'a Populations,
-    pub(super) load_balancers: &'a LoadBalancers,
-    pub(super) names: &'a DnsNames,
-    pub(super) name_servers: &'a NameServers,
-    pub(super) outages: &'a Outages,
+    pub(super) load_balancers: &'a SimLoadBalancers,
+    pub(super) names: &'a DnsRecords,
+    pub(super) name_servers: &'a SimNameServers,
+    pub(super) outages: &'a ProviderOutages,
 }
 
 impl WorldView<'_> {
@@ -75,7 +75,7 @@ impl WorldView<'_> {
         machine: &ResourceId,
         taints: Vec<Taint>,
         control_plane: bool,
-    ) -> NodeSpec {
+    ) -> KubeNodeSpec {
         let (place, _) = self.place_of(machine);
         let machine_type = match self.machine_spec(machine) {
             Some(ResourceSpec::Machine { machine_type, .. }) => Some(machine_type),
@@ -97,7 +97,7 @@ impl WorldView<'_> {
             taints,
             ..known.cloned().unwrap_or_default()
         };
-        NodeSpec {
+        KubeNodeSpec {
             node: pool_node(self.manifest, &pool, &site),
             provider: place.provider,
             region: place.region,

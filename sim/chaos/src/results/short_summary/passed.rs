@@ -1,7 +1,7 @@
 //! What is fine in a campaign, and the longest time for which clients noticed it.
 
-use crate::outcome::{MeasureUnit, Verdict};
-use crate::report::{ChaosCampaign, FailureImpact, ScenarioRuns, ScenarioStatistics, value_text};
+use crate::outcome::{MeasureUnit, Verdict, value_text};
+use crate::results::{ChaosCampaign, FailureImpact, ScenarioRuns, ScenarioStatistics};
 use quorate_manifest::text::count_text;
 
 /// A line for standard suites and one for scenarios, each followed by its slowest recovery.

@@ -15,7 +15,7 @@ use quorate_world::timeline::{TimelineNote, TimelineTrack};
 use std::collections::BTreeMap;
 
 /// Notes in at most `limit` lines; only the phases themselves may need more.
-pub(in crate::report) fn lines(notes: &[TimelineNote], limit: usize) -> Vec<String> {
+pub(in crate::results) fn lines(notes: &[TimelineNote], limit: usize) -> Vec<String> {
     compact(notes, limit)
         .iter()
         .map(TimelineLine::text)
@@ -198,7 +198,7 @@ fn shorten<'a>(lines: &[TimelineLine<'a>], kinds: usize) -> Vec<TimelineLine<'a>
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::report::sample::note;
+    use crate::results::sample::note;
 
     /// A phase in which the leader changes every minute: each time a fault, an election and two
     /// failed requests.

@@ -133,8 +133,9 @@ impl StartedWorld {
             let site = self.world.add_site(&site);
             let kind = kind_of(clients, &settings.manifest);
             let population = population(clients, site, kind);
-            let way = (&*clients.through, clients.workload.as_deref());
-            match self.world.add_users(&clients.name, way, population) {
+            let (name, through) = (&clients.name, &clients.through);
+            let workload = clients.workload.as_deref();
+            match self.world.add_users(name, through, workload, population) {
                 Some(number) => self.world.start_population(number),
                 None => self
                     .invalid

@@ -12,7 +12,7 @@ use quorate_world::world::SimWorld;
 use std::collections::BTreeMap;
 
 /// A recording that is not finished.
-pub(super) struct RunRecorder {
+pub(super) struct SimRunRecorder {
     zero: Time,
     last_old_pod: Option<PodId>,
     /// The facts of the last look, as the world gave them.
@@ -22,7 +22,7 @@ pub(super) struct RunRecorder {
     recording: RunRecording,
 }
 
-impl RunRecorder {
+impl SimRunRecorder {
     /// Begins with the world as it is.
     pub(super) fn of(world: &SimWorld, manifest: &Manifest) -> Self {
         let mut recorder = Self {

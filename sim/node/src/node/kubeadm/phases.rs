@@ -1,12 +1,12 @@
 //! What each phase of kubeadm leaves on the machine and in the cluster.
 
 use super::pods::{PodPlace, images, pod};
-use super::{KubeadmJob, KubeadmPhase};
-use crate::api::ClusterObjects;
+use crate::config_maps::ClusterObjects;
 use crate::env::{NodeEffect, NodeEnv};
-use crate::job::{Job, Outcome, Phase};
 use crate::node::SimNode;
-use crate::pki::{AUTHORITIES, kubeconfig};
+use crate::node::job::{Job, Phase, PhaseOutcome};
+use crate::node::kubeadm_job::{KubeadmJob, KubeadmPhase};
+use crate::node::pki::{AUTHORITIES, kubeconfig};
 use quorate_node::{Component, FileChange, KubeadmCommand, Kubeconfig, StaticPod, paths};
 use serde_json::{Value, json};
 
@@ -97,15 +97,16 @@ impl SimNode {
         &mut self,
         env: &mut dyn NodeEnv,
         job: &mut Job,
-        (kubeadm, phase): (&KubeadmJob, KubeadmPhase),
-    ) -> Outcome {
+        kubeadm: &KubeadmJob,
+        phase: KubeadmPhase,
+    ) -> PhaseOutcome {
         match phase {
             KubeadmPhase::Print => job.answer.output = self.print(env, kubeadm),
             KubeadmPhase::Preflight => {
                 let traces = [paths::KUBELET_CONF, paths::ETCD_MEMBER].into_iter();
                 let mut traces = traces.filter(|_| !kubeadm.skips("preflight"));
                 if let Some(path) = traces.find(|it| self.files().exists(it)) {
-                    return Outcome::Failed(format!(
+                    return PhaseOutcome::Failed(format!(
                         "[ERROR FileAvailable]: {path} already exists"
                     ));
                 }
@@ -144,7 +145,7 @@ impl SimNode {
             | KubeadmPhase::Addons
             | KubeadmPhase::KubeProxy => kubeadm.upload(env.objects_mut(), phase),
         }
-        Outcome::DONE
+        PhaseOutcome::DONE
     }
 
     fn print(&mut self, env: &mut dyn NodeEnv, kubeadm: &KubeadmJob) -> String {

@@ -1,7 +1,7 @@
 //! Charts of the sample.
 
 use quorate_pages::{
-    ChartBar, ChartColour, ChartDrawing, ChartLevel, ChartRow, ChartTimeline, ChartTrack, MapPlace,
+    ChartBar, ChartColor, ChartDrawing, ChartLevel, ChartRow, ChartTimeline, ChartTrack, MapPlace,
     PageBlock, PageChart,
 };
 
@@ -239,17 +239,17 @@ fn row(name: &str, note: &str, track: ChartTrack) -> ChartRow {
     }
 }
 
-fn bar(label: &str, from: u32, to: u32, colour: ChartColour) -> ChartBar {
+fn bar(label: &str, from: u32, to: u32, color: ChartColor) -> ChartBar {
     ChartBar {
         span: (f64::from(from), f64::from(to)),
         label: label.to_owned(),
-        colour,
+        color,
     }
 }
 
 /// Ten minutes with the outage of a provider.
 pub(super) fn timeline() -> PageBlock {
-    use ChartColour::{Bad, Missing, Neutral, Series};
+    use ChartColor::{Bad, Missing, Neutral, Series};
     let phases = vec![
         bar("steady", 0, 60, Neutral),
         bar("outage", 60, 600, Neutral),

@@ -17,7 +17,7 @@ pub(crate) fn opening(text: Text) -> PageOpening {
         tone,
         details: vec![text("A sentence that belongs to it.")],
     };
-    let mut calm = run(text, "etcd's leader killed", ("holds", Tone::Good));
+    let mut calm = run(text, "etcd's leader killed", "holds", Tone::Good);
     calm.items.retain(|(_, seconds)| seconds.start == 0);
     calm.items
         .iter_mut()
@@ -39,7 +39,7 @@ pub(crate) fn opening(text: Text) -> PageOpening {
         }],
         about_steps: text("Advice tests changes."),
         runs: vec![
-            run(text, "node w-aws lost", ("does not hold", Tone::Bad)),
+            run(text, "node w-aws lost", "does not hold", Tone::Bad),
             calm,
         ],
         about_runs: text("One run of each."),
@@ -47,7 +47,7 @@ pub(crate) fn opening(text: Text) -> PageOpening {
     }
 }
 
-fn run(text: Text, title: &str, (verdict, tone): (&str, Tone)) -> PictureRun {
+fn run(text: Text, title: &str, verdict: &str, tone: Tone) -> PictureRun {
     let share = |second| match second {
         0 => None,
         1..40 => Some(0),

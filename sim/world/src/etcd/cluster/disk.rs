@@ -210,7 +210,7 @@ impl SimEtcd {
                 self.applied_config(env, member, before);
             }
             if by == member {
-                self.answer(env, member, (payload, index), before);
+                self.answer(env, member, payload, index, before);
             }
         }
         self.observe(env, member);

@@ -1,7 +1,7 @@
 //! The life of a member's process: start, stop, crash, pause.
 
+use super::notes::ReportedStatus;
 use super::process::{MemberRunState, NEVER, PROBE_EVERY};
-use super::reports::ReportedStatus;
 use super::{EtcdEnv, EtcdEvent, EtcdNote, SimEtcd};
 use crate::etcd::member_id::MemberId;
 use crate::etcd::raft::{DurableState, RaftRole};

@@ -1,7 +1,6 @@
 //! A member's process: its state, its ticks, and the messages that reach it.
 
-use super::reports::ReportedStatus;
-use super::requests::PendingProposal;
+use super::notes::ReportedStatus;
 use super::{EtcdEnv, EtcdEvent, MemberLife, SimEtcd};
 use crate::etcd::log::{EntryPayload, GENESIS, LogIndex};
 use crate::etcd::member_id::{MemberId, MemberSet};
@@ -22,6 +21,15 @@ pub(super) enum MemberRunState {
     Off,
     On,
     Paused { since: Time },
+}
+
+/// A proposal that its member has not applied yet.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct PendingProposal {
+    pub(super) payload: EntryPayload,
+    /// The caller's number of a change; a write is known by its own number.
+    pub(super) token: Option<u64>,
+    pub(super) deadline: Time,
 }
 
 /// A member's process and its disk.

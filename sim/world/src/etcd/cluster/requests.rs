@@ -3,28 +3,19 @@
 //! Each request has one result. The caller passes the [`MembershipRules`] of the etcd version; this
 //! file only checks what needs raft's own state.
 
-mod answers;
 mod membership;
+mod responses;
 
 pub use membership::{
     MembershipError, MembershipRequest, MembershipResult, MembershipRules, MembershipView,
 };
 
-use super::process::MemberRunState;
+use super::process::{MemberRunState, PendingProposal};
 use super::{EtcdEnv, EtcdNote, SimEtcd};
 use crate::etcd::log::{EntryPayload, WriteId};
 use crate::etcd::member_id::{ConfigChange, MemberId};
 use crate::etcd::raft::RaftRole;
 use quorate_manifest::time::Time;
-
-/// A proposal that its member has not applied yet.
-#[derive(Debug, Clone, Copy)]
-pub(super) struct PendingProposal {
-    payload: EntryPayload,
-    /// The caller's number of a change; a write is known by its own number.
-    token: Option<u64>,
-    pub(super) deadline: Time,
-}
 
 impl SimEtcd {
     /// Proposes a write at a member. The result is an [`EtcdNote::Completed`], at the latest after
@@ -51,7 +42,8 @@ impl SimEtcd {
     pub fn request<G: EtcdEnv>(
         &mut self,
         env: &mut G,
-        (at, token): (MemberId, u64),
+        at: MemberId,
+        token: u64,
         request: MembershipRequest,
         rules: &impl MembershipRules,
     ) {

@@ -239,14 +239,16 @@ fn a_member_is_replaced_by_way_of_a_learner() {
     let change = |change| MembershipRequest::Change(change);
     etcd.request(
         &mut flat,
-        (leader, 1),
+        leader,
+        1,
         change(ConfigChange::Promote(new)),
         &always,
     );
     assert_eq!(outcome(&flat, 1), Some(Err(MembershipError::NotFound)));
     etcd.request(
         &mut flat,
-        (leader, 2),
+        leader,
+        2,
         change(ConfigChange::AddLearner(new)),
         &always,
     );
@@ -254,7 +256,8 @@ fn a_member_is_replaced_by_way_of_a_learner() {
     assert_eq!(outcome(&flat, 2), Some(Ok(())));
     etcd.request(
         &mut flat,
-        (leader, 3),
+        leader,
+        3,
         change(ConfigChange::Promote(new)),
         &always,
     );
@@ -267,7 +270,8 @@ fn a_member_is_replaced_by_way_of_a_learner() {
     assert!(etcd.status(new).healthy && etcd.config().learners.contains(new));
     etcd.request(
         &mut flat,
-        (leader, 4),
+        leader,
+        4,
         change(ConfigChange::Promote(new)),
         &always,
     );
@@ -281,7 +285,8 @@ fn a_member_is_replaced_by_way_of_a_learner() {
     assert!(young.target_linked && !young.connected.contains(new) && young.started.contains(new));
     etcd.request(
         &mut flat,
-        (leader, 5),
+        leader,
+        5,
         change(ConfigChange::Remove(leader)),
         &always,
     );
@@ -300,7 +305,7 @@ fn last_member_that_is_killed_after_a_removal_leads_again() {
     let (mut etcd, mut flat, leader) = elected(V3_5, 2, 6);
     let other = etcd.config().voters.without(leader).next().expect("two");
     let removal = MembershipRequest::Change(ConfigChange::Remove(other));
-    etcd.request(&mut flat, (leader, 1), removal, &always);
+    etcd.request(&mut flat, leader, 1, removal, &always);
     flat.run(&mut etcd, secs(20));
     assert_eq!(outcome(&flat, 1), Some(Ok(())));
     etcd.crash(&mut flat, leader);
@@ -318,7 +323,7 @@ fn membership_change_follows_the_given_rules() {
         Err(MembershipError::Unhealthy)
     };
     let request = MembershipRequest::Change(ConfigChange::AddVoter(new));
-    etcd.request(&mut flat, (leader, 1), request, &unhealthy);
+    etcd.request(&mut flat, leader, 1, request, &unhealthy);
     flat.run(&mut etcd, secs(12));
     assert_eq!(outcome(&flat, 1), Some(Err(MembershipError::Unhealthy)));
     assert_eq!(etcd.config().voters.len(), 3);
@@ -333,14 +338,16 @@ fn move_leader_causes_no_leaderless_time() {
         .expect("there are three");
     etcd.request(
         &mut flat,
-        (target, 1),
+        target,
+        1,
         MembershipRequest::MoveLeader(target),
         &always,
     );
     assert_eq!(outcome(&flat, 1), Some(Err(MembershipError::NotLeader)));
     etcd.request(
         &mut flat,
-        (leader, 2),
+        leader,
+        2,
         MembershipRequest::MoveLeader(target),
         &always,
     );

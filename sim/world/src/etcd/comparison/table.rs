@@ -57,7 +57,7 @@ pub fn election_table(seed: u64, trials: usize) -> Vec<ComparisonRow> {
     for known in COMPUTED {
         let one_way = Span::from_us(known.rtt_ms * 500);
         let network = (one_way, Span::from_ms(1));
-        let losses = losses_of(known.members, (false, false), network, (seed, trials));
+        let losses = losses_of(known.members, (false, false), network, seed, trials);
         let detection = SampleSummary::of(&losses.detection);
         let leaderless = SampleSummary::of(&losses.leaderless_at_once);
         let pairs = [
@@ -78,7 +78,7 @@ pub fn election_table(seed: u64, trials: usize) -> Vec<ComparisonRow> {
     let lab = (Span::from_us(500), Span::from_ms(5));
     for known in MODELLED {
         let rules = (known.lease, known.pre_vote);
-        let losses = losses_of(known.members, rules, lab, (seed, trials));
+        let losses = losses_of(known.members, rules, lab, seed, trials);
         let leader = SampleSummary::of(&losses.leader);
         let pairs = [
             ("leader p50, s", known.leader_s[0], leader.p50 / 1e3),
@@ -105,7 +105,7 @@ pub fn election_table(seed: u64, trials: usize) -> Vec<ComparisonRow> {
         add(&mut rows, MODEL, &setting, &pairs);
     }
     for known in MEASURED {
-        let losses = losses_of(known.members, (true, false), lab, (seed, trials));
+        let losses = losses_of(known.members, (true, false), lab, seed, trials);
         let leader = SampleSummary::of(&losses.leader);
         let least = losses.leader.first().map_or(0.0, |took| took / 1e3);
         let mut pairs = vec![
@@ -128,7 +128,7 @@ pub fn election_table(seed: u64, trials: usize) -> Vec<ComparisonRow> {
 pub fn slow_disk_table(seed: u64, writes: u64) -> Vec<ComparisonRow> {
     let mut rows = Vec::new();
     for known in SLOW_DISKS {
-        let ours = writes_on(&known, (seed, writes));
+        let ours = writes_on(&known, seed, writes);
         let [leader, follower] = known.median_ms;
         let pairs = [
             (
@@ -156,7 +156,7 @@ pub fn slow_disk_table(seed: u64, writes: u64) -> Vec<ComparisonRow> {
 
 /// The same writes in the model.
 #[must_use]
-pub fn writes_on(known: &MeasuredSlowDisk, (seed, writes): (u64, u64)) -> SlowDiskWrites {
+pub fn writes_on(known: &MeasuredSlowDisk, seed: u64, writes: u64) -> SlowDiskWrites {
     let setting = SlowDiskSetting {
         options: EtcdOptions::of(EtcdRelease::new(4, 23)),
         sync: Span::from_ms(known.sync_ms),
@@ -170,7 +170,8 @@ fn losses_of(
     members: usize,
     (lease, pre_vote): (bool, bool),
     (one_way, fsync): (Span, Span),
-    (seed, trials): (u64, usize),
+    seed: u64,
+    trials: usize,
 ) -> LeaderLosses {
     let options = EtcdOptions {
         pre_vote,

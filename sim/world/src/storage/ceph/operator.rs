@@ -15,7 +15,7 @@ const FEWEST_ASKED: usize = 3;
 
 /// One process of the operator.
 #[derive(Debug, Clone, Default)]
-pub(super) struct Operator {
+pub(super) struct RookOperator {
     /// The number of OSDs at the start of the last reconciliation; none before the first.
     osds: Option<usize>,
     /// The nodes whose OSDs the current reconciliation has not updated yet.
@@ -24,7 +24,7 @@ pub(super) struct Operator {
     seen: BTreeSet<ResourceId>,
 }
 
-impl Operator {
+impl RookOperator {
     pub(super) fn observe(&mut self, nodes: &mut StorageNodes, groups: &[ReplicaSet]) {
         let count = osds(nodes).count();
         let is_refused = |osd: &usize| count >= FEWEST_ASKED && !ok_to_stop(*osd, nodes, groups);

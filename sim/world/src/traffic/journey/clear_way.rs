@@ -7,9 +7,10 @@ use super::connecting::{addresses, races};
 use super::{JourneyStage, RequestJourney, half};
 use crate::ids::EndpointId;
 use crate::traffic::FrontEnd;
-use crate::traffic::clients::{ClientTarget, PopulationSettings, TIMES, bits};
+use crate::traffic::clients::{ClientTarget, PopulationSettings};
+use crate::traffic::draws::{TIMES, bits};
 use crate::traffic::env::{MachineService, RequestWay, TrafficEnv, UnclearPart};
-use crate::traffic::forward::PortForward;
+use crate::traffic::port_forward::PortForward;
 use crate::traffic::resolver::AnswerId;
 use quorate_manifest::time::{Span, Time};
 
@@ -19,7 +20,8 @@ impl RequestJourney {
     #[inline(always)]
     pub(crate) fn take_clear_way<G: TrafficEnv>(
         &mut self,
-        (settings, limit): (&PopulationSettings, Span),
+        settings: &PopulationSettings,
+        limit: Span,
         front_end: &mut FrontEnd,
         env: &G,
     ) -> Result<Time, UnclearPart> {
@@ -30,7 +32,7 @@ impl RequestJourney {
         let limit = limit.min(forward.settings.connect_timeout);
         let backends = forward.preferred();
         let backend = backends.next().ok_or(UnclearPart::Front)?;
-        let answered_at = self.go_through((settings, limit), backend, env)?;
+        let answered_at = self.go_through(settings, limit, backend, env)?;
         backends.take_turn();
         self.env_version = version;
         Ok(answered_at)
@@ -79,7 +81,8 @@ impl RequestJourney {
     #[inline(always)]
     fn go_through<G: TrafficEnv>(
         &mut self,
-        (settings, limit): (&PopulationSettings, Span),
+        settings: &PopulationSettings,
+        limit: Span,
         backend: EndpointId,
         env: &G,
     ) -> Result<Time, UnclearPart> {
@@ -114,7 +117,7 @@ impl RequestJourney {
         let limit = settings
             .shortest_timeout()
             .min(forward.settings.connect_timeout);
-        let answered_at = again.go_through((settings, limit), self.backend, env).ok();
+        let answered_at = again.go_through(settings, limit, self.backend, env).ok();
         answered_at.filter(|_| forward.preferred().is_up(self.backend))
     }
 }

@@ -3,8 +3,9 @@
 use super::{JourneyStage, JourneyStep, PATH_POLL, RequestJourney, half};
 use crate::ids::{EndpointId, RecordId};
 use crate::traffic::FrontEnd;
-use crate::traffic::clients::{ClientTarget, ORDER, PopulationSettings, draw};
+use crate::traffic::clients::{ClientTarget, PopulationSettings};
 use crate::traffic::connect::HappyEyeballs;
+use crate::traffic::draws::{ORDER, draw};
 use crate::traffic::env::{MachineService, PathEnd, TrafficEnv};
 use crate::traffic::resolver::{AnswerId, LookupResult};
 use crate::traffic::stats::RequestError;

@@ -5,8 +5,9 @@
 
 use super::{JourneyStage, JourneyStep, PATH_POLL, RequestJourney, half};
 use crate::traffic::FrontEnd;
-use crate::traffic::clients::{POD, PopulationSettings, bits};
+use crate::traffic::clients::PopulationSettings;
 use crate::traffic::connect::ClientOs;
+use crate::traffic::draws::{POD, bits};
 use crate::traffic::env::{
     MachineService, PathEnd, RequestKind, ServeResult, ServedRequest, TrafficEnv,
 };

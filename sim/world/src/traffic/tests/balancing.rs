@@ -2,7 +2,7 @@
 //! cluster.
 
 use super::fixture::*;
-use crate::ids::{EndpointId, RoleId};
+use crate::ids::{EndpointId, ListenerId};
 use crate::traffic::*;
 use quorate_manifest::time::{Span, Time};
 use quorate_model::random::Seed;
@@ -128,7 +128,7 @@ fn without_a_leader_only_checks_that_leave_etcd_out_keep_their_backends() {
         });
         lab.run(secs(10));
         assert_eq!(
-            !lab.traffic.has_live_backend(EndpointId(1), RoleId(0)),
+            !lab.traffic.has_live_backend(EndpointId(1), ListenerId(0)),
             empty,
             "{probe:?}"
         );
@@ -144,7 +144,7 @@ fn without_a_leader_only_checks_that_leave_etcd_out_keep_their_backends() {
             "{probe:?}"
         );
         lab.run(secs(30));
-        assert!(lab.traffic.has_live_backend(EndpointId(1), RoleId(0)));
+        assert!(lab.traffic.has_live_backend(EndpointId(1), ListenerId(0)));
     }
 }
 
@@ -213,7 +213,7 @@ fn a_backend_that_leaves_the_configuration_loses_no_request() {
     for load_balancer in BALANCERS {
         let rest = &[11, 13, 14].map(EndpointId);
         lab.traffic
-            .set_backends(&mut lab.env, load_balancer, RoleId(0), rest);
+            .set_backends(&mut lab.env, load_balancer, ListenerId(0), rest);
     }
     let removed = lab.env.served_by.len();
     lab.run(secs(5));
@@ -275,16 +275,16 @@ fn restarted_load_balancer_holds_its_backends_for_up_until_a_check() {
         lab.env.unready.insert(machine);
     }
     lab.run(secs(5));
-    assert!(!lab.traffic.has_live_backend(EndpointId(1), RoleId(0)));
+    assert!(!lab.traffic.has_live_backend(EndpointId(1), ListenerId(0)));
     lab.power_off(EndpointId(1));
     lab.run(secs(2));
     assert!(
-        lab.traffic.has_live_backend(EndpointId(1), RoleId(0)),
+        lab.traffic.has_live_backend(EndpointId(1), ListenerId(0)),
         "its memory is gone"
     );
     lab.power_on(EndpointId(1));
     lab.run(secs(2));
-    assert!(!lab.traffic.has_live_backend(EndpointId(1), RoleId(0)));
+    assert!(!lab.traffic.has_live_backend(EndpointId(1), ListenerId(0)));
 }
 
 #[test]
@@ -314,9 +314,9 @@ fn changed_checks_find_what_the_same_checks_find_from_the_start() {
             lab.traffic.set_polling(&mut lab.env, false);
             lab.run(secs(30));
             lab.traffic
-                .set_forward(&mut lab.env, EndpointId(1), RoleId(0), hasty);
+                .set_forward(&mut lab.env, EndpointId(1), ListenerId(0), hasty);
             lab.run(secs(5));
-            let up = lab.traffic.has_live_backend(EndpointId(1), RoleId(0));
+            let up = lab.traffic.has_live_backend(EndpointId(1), ListenerId(0));
             assert_eq!(up, stays_up, "from {first:?} to {hasty:?}");
         }
     }

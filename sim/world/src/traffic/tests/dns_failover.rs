@@ -1,7 +1,7 @@
 //! DNS failover, resolver caches and provider outages.
 
 use super::fixture::*;
-use crate::ids::{EndpointId, RecordId, RoleId};
+use crate::ids::{EndpointId, ListenerId, RecordId};
 use crate::traffic::*;
 use quorate_manifest::manifest::{BackendCheck, LbKind};
 use quorate_manifest::time::{Span, Time};
@@ -105,7 +105,12 @@ fn dns_failover_of_one_resolver_takes_about_a_minute() {
 fn live_backend_probe_detects_failed_backends() {
     for (probe, leaves) in [
         (DnsProbe::Handshake, 0),
-        (DnsProbe::LiveBackend { role: RoleId(0) }, 1),
+        (
+            DnsProbe::LiveBackend {
+                role: ListenerId(0),
+            },
+            1,
+        ),
     ] {
         let mut lab = TrafficFixture::new(
             2,
@@ -132,7 +137,7 @@ fn live_backend_probe_detects_failed_backends() {
             )
         });
         assert_eq!(left.len(), leaves, "{probe:?}");
-        assert!(!lab.traffic.has_live_backend(EndpointId(1), RoleId(0)));
+        assert!(!lab.traffic.has_live_backend(EndpointId(1), ListenerId(0)));
     }
 }
 

@@ -1,6 +1,6 @@
 //! A small environment for the tests: machines, paths, and an etcd that can lose its leader.
 
-use crate::ids::{EndpointId, RoleId};
+use crate::ids::{EndpointId, ListenerId};
 use crate::kernel::SimQueue;
 use crate::traffic::*;
 use quorate_manifest::time::{Span, Time};
@@ -152,7 +152,9 @@ pub(super) fn record(ttl_secs: u64) -> RecordSettings {
         provider: 0,
         ttl: secs(ttl_secs),
         check: Some(quorate_manifest::manifest::DnsCheck::default()),
-        probe: DnsProbe::LiveBackend { role: RoleId(0) },
+        probe: DnsProbe::LiveBackend {
+            role: ListenerId(0),
+        },
         publish_delay: Span::ZERO,
         dual_stack: false,
     }
@@ -175,9 +177,9 @@ impl TrafficFixture {
         };
         for load_balancer in BALANCERS {
             lab.traffic
-                .set_forward(&mut lab.env, load_balancer, RoleId(0), forward);
+                .set_forward(&mut lab.env, load_balancer, ListenerId(0), forward);
             lab.traffic
-                .set_backends(&mut lab.env, load_balancer, RoleId(0), &BACKENDS);
+                .set_backends(&mut lab.env, load_balancer, ListenerId(0), &BACKENDS);
         }
         lab.traffic.add_record(&mut lab.env, record, &BALANCERS);
         lab.traffic.add_resolvers(resolvers());

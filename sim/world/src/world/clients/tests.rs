@@ -5,7 +5,7 @@ use crate::fault::Fault;
 use crate::traffic::stats::CALM;
 use crate::traffic::{PopulationSettings, RequestError, RequestStats};
 use crate::world::SimWorld;
-use crate::world::mesh::tests::built;
+use crate::world::shared::mesh::tests::built;
 use quorate_manifest::manifest::Manifest;
 use quorate_manifest::time::Span;
 use quorate_model::random::Seed;

@@ -12,7 +12,6 @@ use quorate_manifest::manifest::Taint;
 use quorate_model::call::{Call, CallResult};
 use quorate_model::resource::{Resource, ResourceId};
 use quorate_node::NodeStep;
-use quorate_placement;
 use quorate_reconcile::engine::Mode;
 use std::sync::Arc;
 
@@ -38,13 +37,13 @@ pub(in crate::world) trait ClusterEnv {
     /// Replaces the cluster of etcd.
     fn set_etcd(&mut self, etcd: Option<SimEtcd>);
     /// Begins a step on a node: see `SimNode::begin`.
-    fn begin_step(&mut self, endpoint: EndpointId, call: (u64, bool), step: NodeStep);
+    fn begin_step(&mut self, endpoint: EndpointId, call: u64, locks: bool, step: NodeStep);
     /// Gives a node these taints, and ends its drain. `is_worker`: the storage may use it.
     fn label_node(&mut self, endpoint: EndpointId, taints: Vec<Taint>, is_worker: bool);
     /// Deletes a node.
     fn remove_node(&mut self, endpoint: EndpointId);
     /// Begins the drain of a node. With `taints`, the pods that tolerate them stay.
-    fn drain(&mut self, endpoint: EndpointId, taints: Option<Vec<placement::Taint>>);
+    fn drain(&mut self, endpoint: EndpointId, taints: Option<Vec<quorate_placement::Taint>>);
     /// Lets a node take pods again.
     fn uncordon(&mut self, endpoint: EndpointId);
     /// Notes that a machine has a resource, if its node has the mark of that.

@@ -14,7 +14,8 @@ use quorate_model::resource::Kind;
 pub(in crate::world) fn found_cluster(
     env: &mut impl ClusterEnv,
     endpoint: EndpointId,
-    (heartbeat_ms, election_ms): (u32, u32),
+    heartbeat_ms: u32,
+    election_ms: u32,
 ) {
     if env.world().etcd_data_exists() {
         return env.observer().second_cluster_starts(endpoint);

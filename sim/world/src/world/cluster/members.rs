@@ -124,7 +124,7 @@ impl SimCluster {
         if let MembershipRequest::Change(ConfigChange::Remove(_)) = request {
             self.take_snapshot(env);
         }
-        send(env, (at, number), request);
+        send(env, at, number, request);
     }
 
     pub(in crate::world) fn etcd_answered(
@@ -154,13 +154,13 @@ impl SimCluster {
 }
 
 /// Sends a request to a member, with the token of its answer.
-fn send(env: &mut impl ClusterEnv, to: (MemberId, u64), request: MembershipRequest) {
+fn send(env: &mut impl ClusterEnv, to: MemberId, token: u64, request: MembershipRequest) {
     let rules = EngineRules {
         version: etcd_version(env.world().manifest),
         machines: env.world().machines_by_member(),
     };
     let check = |change: ConfigChange, view: &MembershipView| rules.check(change, view);
-    env.with_etcd(|etcd, env| etcd.request(env, to, request, &check));
+    env.with_etcd(|etcd, env| etcd.request(env, to, token, request, &check));
 }
 
 /// kubeadm on a machine asks for a learner there. It begins by asking every voter, through the mesh.
@@ -176,7 +176,7 @@ pub(in crate::world) fn add_learner(env: &mut impl ClusterEnv, endpoint: Endpoin
     if let Some(member) = earlier.or_else(|| env.with_etcd(|etcd, _| etcd.provision())?) {
         env.shared_mut().place_member(member, endpoint);
         let request = MembershipRequest::Change(ConfigChange::AddLearner(member));
-        send(env, (via, KUBEADM), request);
+        send(env, via, KUBEADM, request);
     }
 }
 
@@ -187,7 +187,7 @@ pub(in crate::world) fn promote_learner(env: &mut impl ClusterEnv, endpoint: End
     let learner = world.shared.member_at(endpoint).filter(runs);
     if let Some((member, via)) = learner.zip(world.voter_near(endpoint)) {
         let request = MembershipRequest::Change(ConfigChange::Promote(member));
-        send(env, (via, KUBEADM), request);
+        send(env, via, KUBEADM, request);
     }
 }
 

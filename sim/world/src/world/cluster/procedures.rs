@@ -11,7 +11,7 @@ use quorate_manifest::time::Span;
 use quorate_model::call::{ApiError, Call, CallResult, ErrorClass};
 use quorate_model::resource::{Kind, ResourceId};
 use quorate_node::{ClusterStep, NodeAnswer, NodeResult, NodeStep};
-use quorate_node_model::{Progress, Request, Response, SimProcedure, Work};
+use quorate_node_model::{ProcedureProgress, Request, Response, SimProcedure, Work};
 use std::sync::Arc;
 
 /// A step or a request on a machine, beside two round trips: a shell, and often kubectl.
@@ -83,10 +83,15 @@ impl SimCluster {
         }
     }
 
-    fn take_progress(&mut self, env: &mut impl ClusterEnv, number: u64, progress: Progress) {
+    fn take_progress(
+        &mut self,
+        env: &mut impl ClusterEnv,
+        number: u64,
+        progress: ProcedureProgress,
+    ) {
         match progress {
-            Progress::Asks(request) => self.take_request(env, number, request),
-            Progress::Ends(outcome) => {
+            ProcedureProgress::Asks(request) => self.take_request(env, number, request),
+            ProcedureProgress::Ends(outcome) => {
                 self.calls.work.remove(&number);
                 match self.calls.open.contains_key(&number) {
                     true => self.reply(env, number, outcome),
@@ -105,7 +110,8 @@ impl SimCluster {
     fn respond(
         &mut self,
         env: &mut impl ClusterEnv,
-        (number, delay): (u64, Span),
+        number: u64,
+        delay: Span,
         answer: NodeResult<Response>,
     ) {
         self.set_state(number, WorkState::Answered(answer));
@@ -121,7 +127,7 @@ impl SimCluster {
     ) {
         let work = self.calls.work.get(&number);
         if work.is_some_and(|it| matches!(it.state, WorkState::InCluster)) {
-            self.respond(env, (number, STEP), outcome.map(|_| Response::Done));
+            self.respond(env, number, STEP, outcome.map(|_| Response::Done));
         }
     }
 
@@ -149,7 +155,7 @@ impl SimCluster {
             .entry(number)
             .and_modify(|it| it.turn = None);
         if let Request::Step(ClusterStep::Pause(span)) = request {
-            return self.respond(env, (number, span), Ok(Response::Done));
+            return self.respond(env, number, span, Ok(Response::Done));
         }
         let call = Arc::clone(&self.calls.open[&number].call);
         let answer = match request {
@@ -157,13 +163,13 @@ impl SimCluster {
                 Ok(Response::Done)
             }
             Request::NewestAuthorities => newest_authorities(env, &call),
-            request => match self.ask_cluster(env, (number, &call), request) {
+            request => match self.ask_cluster(env, number, &call, request) {
                 Some(answer) => answer,
                 None => return,
             },
         };
         let delay = if answer.is_ok() { STEP } else { CONNECT };
-        self.respond(env, (number, delay), answer);
+        self.respond(env, number, delay, answer);
     }
 
     fn send_step(
@@ -183,15 +189,15 @@ impl SimCluster {
         };
         if let NodeStep::Pause(span) = step {
             let answer = Response::Node(NodeAnswer::default());
-            return self.respond(env, (number, span), Ok(answer));
+            return self.respond(env, number, span, Ok(answer));
         }
         let reached = endpoint.filter(|at| env.shared().orchestrator_reaches(*at));
         let Some(endpoint) = reached.filter(|at| env.world().nodes.get(*at).is_some()) else {
-            return self.respond(env, (number, CONNECT), Err(no_ssh(&machine)));
+            return self.respond(env, number, CONNECT, Err(no_ssh(&machine)));
         };
         let writes = matches!(step, NodeStep::Change(_));
         self.set_state(number, WorkState::OnNode(endpoint, writes));
-        env.begin_step(endpoint, (number, locks), step);
+        env.begin_step(endpoint, number, locks, step);
     }
 
     /// A node has answered a step, or has lost its power.
@@ -212,17 +218,18 @@ impl SimCluster {
         if !env.shared().orchestrator_reaches(endpoint) {
             let why = format!("the connection to {} broke", env.shared().label(endpoint));
             let broken = ApiError::new(ErrorClass::Unknown, why);
-            return self.respond(env, (number, BROKEN), Err(broken));
+            return self.respond(env, number, BROKEN, Err(broken));
         }
         let delay = STEP + env.shared().net.base_rtt(ORCHESTRATOR, endpoint).times(2);
-        self.respond(env, (number, delay), answer.map(Response::Node));
+        self.respond(env, number, delay, answer.map(Response::Node));
     }
 
     /// A request that needs the API. None: the answer comes later.
     fn ask_cluster(
         &mut self,
         env: &mut impl ClusterEnv,
-        (number, call): (u64, &Call),
+        number: u64,
+        call: &Call,
         request: Request,
     ) -> Option<NodeResult<Response>> {
         let machine = call.target.machine();

@@ -4,8 +4,7 @@
 
 use super::{ClusterEnv, SimCluster};
 use crate::etcd::SimEtcd;
-use crate::world::driver::DriverTimer;
-use crate::world::events::WorldEvent;
+use crate::world::events::{DriverTimer, WorldEvent};
 use crate::world::view::WorldView;
 use quorate_manifest::time::{Span, Time};
 

@@ -106,7 +106,7 @@ impl WorldView<'_> {
 mod tests {
     use crate::fault::FaultProcess;
     use crate::world::SimWorld;
-    use crate::world::mesh::tests::built;
+    use crate::world::shared::mesh::tests::built;
     use quorate_manifest::time::Span;
 
     #[test]

@@ -1,8 +1,8 @@
 //! Orders of the orchestrator, and its starts, stops and crashes.
 
-use super::{CrashPoint, DriverTimer, SimDriver, SimOperator};
+use super::{CrashPoint, SimDriver, SimOperator};
 use crate::timeline::TimelineTrack;
-use crate::world::events::WorldEvent;
+use crate::world::events::{DriverTimer, WorldEvent};
 use crate::world::shared::SharedState;
 use quorate_manifest::manifest::Manifest;
 use quorate_manifest::time::Span;

@@ -23,7 +23,7 @@ pub(crate) enum Mistake {
 
 /// `quorate apply` with the manifest that the person means.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Command {
+pub(crate) enum OperatorCommand {
     /// With the cluster's state.
     Apply,
     /// With a copy of the state from before an earlier plan, which this random number chooses.
@@ -46,7 +46,7 @@ enum Process {
         file: SavedFile,
         is_paused: bool,
     },
-    Command(Command),
+    Command(OperatorCommand),
 }
 
 /// The person and their processes.
@@ -57,7 +57,7 @@ pub(crate) struct SimOperator {
     pub(super) meant: Arc<Manifest>,
     mistakes: Vec<Mistake>,
     /// The command that waits for the state.
-    command: Option<Command>,
+    command: Option<OperatorCommand>,
     /// The process that has the state, and its start.
     running: Option<(Process, Time)>,
     /// The running command has got a Ctrl-C.
@@ -114,7 +114,7 @@ impl SimOperator {
     }
 
     /// Starts a command. The lock refuses it while another one runs.
-    pub(crate) fn ask(&mut self, command: Command) {
+    pub(crate) fn ask(&mut self, command: OperatorCommand) {
         if !self.runs_command() {
             self.command.get_or_insert(command);
         }
@@ -190,10 +190,10 @@ impl SimOperator {
         let (file, acceptance, text) = match &process {
             Process::Service(file, _) => (file, Acceptance::OncePlanStarts, "quorate run starts"),
             Process::Standby { file, .. } => (file, Acceptance::Never, "a standby takes over"),
-            Process::Command(Command::Apply) => {
+            Process::Command(OperatorCommand::Apply) => {
                 (&meant, Acceptance::Accepted, "quorate apply starts")
             }
-            Process::Command(Command::ApplyOldState(_)) => {
+            Process::Command(OperatorCommand::ApplyOldState(_)) => {
                 let text = "quorate apply starts with an outdated state";
                 (&meant, Acceptance::Never, text)
             }
@@ -216,7 +216,7 @@ impl SimOperator {
             }
             Process::Command(command) => {
                 task.mode = Mode::Apply;
-                if let Command::ApplyOldState(drawn) = command {
+                if let OperatorCommand::ApplyOldState(drawn) = command {
                     let copy = old_copy(journal, drawn).to_vec();
                     let length = copy.len();
                     self.own_journal = Some((std::mem::replace(journal, copy), length));

@@ -1,7 +1,7 @@
 //! The pod to which kube-proxy leads a connection, and whether it answers there.
 
 use super::WorldTrafficEnv;
-use crate::ids::{EndpointId, RoleId};
+use crate::ids::{EndpointId, ListenerId};
 use crate::kernel::draws::one_of;
 use crate::kube::WorkloadId;
 use crate::traffic::ServedRequest;
@@ -21,7 +21,7 @@ impl WorldTrafficEnv<'_> {
     }
 
     /// Whether packets reach the pod that a health check of this role meets now.
-    pub(super) fn reaches_some_pod(&self, role: RoleId, node: EndpointId) -> bool {
+    pub(super) fn reaches_some_pod(&self, role: ListenerId, node: EndpointId) -> bool {
         let now = self.shared.now().0;
         let workload = self.roles.workload(role);
         self.reaches_pod(workload, node, mix(now ^ u64::from(node)))
@@ -48,7 +48,7 @@ impl WorldTrafficEnv<'_> {
     }
 
     /// Whether packets reach every pod that a health check of this role can meet.
-    pub(super) fn reaches_all_pods(&self, role: RoleId, node: EndpointId) -> bool {
+    pub(super) fn reaches_all_pods(&self, role: ListenerId, node: EndpointId) -> bool {
         let workload = self.roles.workload(role);
         let pods = workload.map_or(&[][..], |workload| self.kube.endpoints(node, workload));
         pods.chunk_by(EndpointId::eq)

@@ -3,7 +3,7 @@
 use super::KubeReadEnv;
 use crate::etcd::SimEtcd;
 use crate::fault::FaultProcess;
-use crate::ids::{EndpointId, RecordId, RoleId};
+use crate::ids::{EndpointId, ListenerId, RecordId};
 use crate::kernel::draws::service_time;
 use crate::kube::SimKube;
 use crate::serving::SimServing;
@@ -11,11 +11,11 @@ use crate::traffic::{
     self, HealthProbe, HealthResponse, MachineService, PathEnd, PathState, RequestKind, RequestWay,
     ServeResult, ServedRequest, TrafficEvent, TrafficNote, UnclearPart, WayTimes,
 };
-use crate::world::clients::Populations;
+use crate::world::dns_records::DnsRecords;
 use crate::world::events::{ModelEffect, WorldEvent};
-use crate::world::names::DnsNames;
+use crate::world::listeners::Listeners;
+use crate::world::populations::Populations;
 use crate::world::reads::{is_ready, read_time};
-use crate::world::roles::Roles;
 use crate::world::shared::{ProcessState, SharedState};
 use quorate_manifest::time::{Span, Time};
 
@@ -31,9 +31,9 @@ pub(in crate::world) struct WorldTrafficEnv<'a> {
     pub(in crate::world) etcd: Option<&'a SimEtcd>,
     pub(in crate::world) kube: &'a SimKube,
     pub(in crate::world) serving: &'a SimServing,
-    pub(in crate::world) roles: &'a Roles,
+    pub(in crate::world) roles: &'a Listeners,
     pub(in crate::world) populations: &'a Populations,
-    pub(in crate::world) names: &'a DnsNames,
+    pub(in crate::world) names: &'a DnsRecords,
 }
 
 impl WorldTrafficEnv<'_> {
@@ -177,11 +177,11 @@ impl traffic::TrafficEnv for WorldTrafficEnv<'_> {
         request.kind != RequestKind::Ingress || self.reaches_chosen_pod(request, endpoint)
     }
 
-    fn accepts_check(&self, role: RoleId, endpoint: EndpointId) -> bool {
+    fn accepts_check(&self, role: ListenerId, endpoint: EndpointId) -> bool {
         self.reaches_some_pod(role, endpoint)
     }
 
-    fn accepts_every_check(&self, role: RoleId, endpoint: EndpointId) -> bool {
+    fn accepts_every_check(&self, role: ListenerId, endpoint: EndpointId) -> bool {
         self.reaches_all_pods(role, endpoint)
     }
 

@@ -3,7 +3,7 @@
 
 use super::{FaultPlan, FaultStep};
 use crate::fault::{Fault, FaultProcess, FaultVerb};
-use crate::world::machine_faults::MachineFault;
+use crate::world::shared::machine_faults::MachineFault;
 use crate::world::view::WorldView;
 use quorate_model::random::SeededRng;
 use quorate_model::resource::ResourceId;

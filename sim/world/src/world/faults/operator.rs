@@ -2,7 +2,7 @@
 
 use super::{FaultPlan, FaultStep};
 use crate::fault::{Fault, FaultVerb};
-use crate::world::driver::{Command, Mistake, without_pools};
+use crate::world::driver::{Mistake, OperatorCommand, without_pools};
 use crate::world::view::WorldView;
 use quorate_manifest::diagnostic::Severity;
 use quorate_manifest::manifest::Resilience;
@@ -25,10 +25,10 @@ impl WorldView<'_> {
             FaultVerb::Interrupt => (FaultStep::Mistake(Mistake::Interrupt), "Ctrl-C".to_owned()),
             FaultVerb::Apply => {
                 let text = "quorate apply requests the state lock";
-                (FaultStep::Command(Command::Apply), text.to_owned())
+                (FaultStep::Command(OperatorCommand::Apply), text.to_owned())
             }
             FaultVerb::OldState => {
-                let command = Command::ApplyOldState(rng.below(u64::MAX));
+                let command = OperatorCommand::ApplyOldState(rng.below(u64::MAX));
                 let text = "quorate apply gets an old copy of the state";
                 (FaultStep::Command(command), text.to_owned())
             }

@@ -105,7 +105,7 @@ pub(super) fn is_inside(target: &FaultTarget, endpoint: &NetEndpoint) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use crate::world::mesh::tests::built;
+    use crate::world::shared::mesh::tests::built;
     use quorate_model::random::Seed;
     use quorate_model::resource::ResourceId;
     use serde_json::{Value, json};

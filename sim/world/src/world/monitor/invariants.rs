@@ -2,7 +2,7 @@
 //!
 //! Must not influence the world, and shares no rule with the planner, its check or the guards.
 
-mod copies;
+mod data;
 mod deletions;
 mod members;
 mod nodes;

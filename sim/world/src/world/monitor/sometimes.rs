@@ -85,7 +85,7 @@ pub(super) fn is_membership(verb: Verb) -> bool {
 mod tests {
     use super::*;
     use crate::world::SimWorld;
-    use crate::world::mesh::tests::new_world;
+    use crate::world::shared::mesh::tests::new_world;
     use quorate_manifest::time::{Span, Time};
     use quorate_reconcile::engine::Mode;
 

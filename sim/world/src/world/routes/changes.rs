@@ -7,8 +7,8 @@ use crate::storage::DiskLoss;
 use crate::timeline::TimelineTrack;
 use crate::world::SimWorld;
 use crate::world::events::WorldEvent;
-use crate::world::processes::TRY_AGAIN;
-use crate::world::shared::{MachinePower, label};
+use crate::world::shared::processes::TRY_AGAIN;
+use crate::world::shared::{MachineRunState, label};
 use quorate_failover::AgentSettings;
 use quorate_model::resource::{Kind, Resource, ResourceId, ResourceSpec};
 use quorate_node_model::SimNode;
@@ -61,7 +61,7 @@ impl SimWorld {
             None => self.new_machine(machine),
         };
         self.monitor.note_machine_up(machine, address);
-        self.shared.set_power(endpoint, MachinePower::Running);
+        self.shared.set_power(endpoint, MachineRunState::Running);
         let state = self.shared.machine_mut(endpoint);
         state.processes.forget();
         state.boot += 1;
@@ -116,7 +116,7 @@ impl SimWorld {
                 false => etcd.stop(env, member),
             });
         }
-        self.shared.set_power(endpoint, MachinePower::Off);
+        self.shared.set_power(endpoint, MachineRunState::Off);
         let state = self.shared.machine_mut(endpoint);
         state.boot += 1;
         state.has_etcd_pod = false;
@@ -132,9 +132,9 @@ impl SimWorld {
             return;
         };
         let power = match (self.shared.is_alive(endpoint), on) {
-            (false, _) => MachinePower::Off,
-            (true, true) => MachinePower::Paused,
-            (true, false) => MachinePower::Running,
+            (false, _) => MachineRunState::Off,
+            (true, true) => MachineRunState::Paused,
+            (true, false) => MachineRunState::Running,
         };
         self.shared.set_power(endpoint, power);
         let runs = self.shared.runs(endpoint);
@@ -233,8 +233,8 @@ impl SimWorld {
     }
 
     fn mesh_changed(&mut self, machine: &ResourceId, endpoint: EndpointId) {
-        self.shared
-            .set_mesh(machine, endpoint, self.cloud.mesh(machine));
+        let (key, peers) = self.cloud.mesh(machine);
+        self.shared.set_mesh(machine, endpoint, key, peers);
         self.configure_failover(endpoint);
     }
 }

@@ -43,14 +43,15 @@ impl SimWorld {
         through: &str,
         settings: PopulationSettings,
     ) -> Option<u16> {
-        self.add_users(name, (through, None), settings)
+        self.add_users(name, through, None, settings)
     }
 
     /// The same for clients that ask for one of the workloads behind the role. By default that is the last.
     pub fn add_users(
         &mut self,
         name: &str,
-        (through, workload): (&str, Option<&str>),
+        through: &str,
+        workload: Option<&str>,
         mut settings: PopulationSettings,
     ) -> Option<u16> {
         settings.role = self

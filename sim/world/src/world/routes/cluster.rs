@@ -5,9 +5,9 @@ use crate::ids::EndpointId;
 use crate::storage::StoragePool;
 use crate::world::SimWorld;
 use crate::world::cluster::{ClusterEnv, EtcdRestore, SimCluster};
-use crate::world::driver::{DriverTimer, SimDriver};
+use crate::world::driver::SimDriver;
 use crate::world::env::WorldEtcdEnv;
-use crate::world::events::WorldEvent;
+use crate::world::events::{DriverTimer, WorldEvent};
 use crate::world::monitor::{Observer, WorldMonitor};
 use crate::world::shared::SharedState;
 use crate::world::view::WorldView;
@@ -16,7 +16,6 @@ use quorate_manifest::time::Span;
 use quorate_model::call::{Call, CallResult};
 use quorate_model::resource::{Kind, Resource, ResourceId};
 use quorate_node::NodeStep;
-use quorate_placement;
 use quorate_reconcile::engine::Mode;
 use std::sync::Arc;
 
@@ -79,8 +78,10 @@ impl ClusterEnv for SimWorld {
         self.etcd = etcd;
     }
 
-    fn begin_step(&mut self, endpoint: EndpointId, call: (u64, bool), step: NodeStep) {
-        self.with_node(endpoint, |node, env| node.begin(env.now(), call, step));
+    fn begin_step(&mut self, endpoint: EndpointId, call: u64, locks: bool, step: NodeStep) {
+        self.with_node(endpoint, |node, env| {
+            node.begin(env.now(), call, locks, step)
+        });
     }
 
     fn label_node(&mut self, endpoint: EndpointId, taints: Vec<Taint>, is_worker: bool) {
@@ -92,7 +93,7 @@ impl ClusterEnv for SimWorld {
         self.with_kube(|kube, env| kube.remove_node(env, endpoint));
     }
 
-    fn drain(&mut self, endpoint: EndpointId, taints: Option<Vec<placement::Taint>>) {
+    fn drain(&mut self, endpoint: EndpointId, taints: Option<Vec<quorate_placement::Taint>>) {
         self.with_kube(|kube, env| kube.drain_for(env, endpoint, taints));
     }
 

@@ -4,8 +4,8 @@
 use crate::ids::EndpointId;
 use crate::traffic::RequestId;
 use crate::world::SimWorld;
+use crate::world::dns_records::record_settings;
 use crate::world::load_balancers::ForwardChange;
-use crate::world::names::record_settings;
 use quorate_model::resource::{Resource, ResourceId};
 use std::net::Ipv4Addr;
 use std::sync::Arc;

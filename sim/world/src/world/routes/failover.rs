@@ -41,7 +41,7 @@ impl SimWorld {
             }
             None => {
                 self.failover.stop(endpoint);
-                self.shared.net.set_detours(endpoint, []);
+                self.shared.net.set_relays(endpoint, []);
             }
         }
         let mut avoided = BTreeSet::new();
@@ -80,10 +80,10 @@ impl SimWorld {
         }
         for note in notes {
             match note {
-                FailoverNote::Detours(machine, detours) => self.set_detours(machine, detours),
+                FailoverNote::Relays(machine, relays) => self.set_relays(machine, relays),
                 FailoverNote::Gone(machine, backend) => {
                     self.with_traffic(|traffic, env| {
-                        traffic.end_connections(env, (machine, backend), None)
+                        traffic.end_connections(env, machine, backend, None)
                     });
                 }
             }
@@ -121,10 +121,10 @@ impl SimWorld {
         }
     }
 
-    fn set_detours(&mut self, machine: EndpointId, detours: Vec<(EndpointId, EndpointId)>) {
-        let had_some = self.shared.net.has_detours();
-        self.shared.net.set_detours(machine, detours);
-        if self.shared.net.has_detours() != had_some {
+    fn set_relays(&mut self, machine: EndpointId, relays: Vec<(EndpointId, EndpointId)>) {
+        let had_some = self.shared.net.has_relays();
+        self.shared.net.set_relays(machine, relays);
+        if self.shared.net.has_relays() != had_some {
             let text = match had_some {
                 true => "the mesh no longer relays traffic",
                 false => "the mesh relays traffic around failed links",

@@ -37,7 +37,7 @@ impl SimWorld {
             NodeEffect::FoundsCluster {
                 heartbeat_ms,
                 election_ms,
-            } => found_cluster(self, endpoint, (heartbeat_ms, election_ms)),
+            } => found_cluster(self, endpoint, heartbeat_ms, election_ms),
             NodeEffect::OpensRestoredData => {
                 self.with_cluster(|cluster, env| cluster.start_restored(env, endpoint));
             }

@@ -2,7 +2,7 @@
 //! effects on other models.
 
 use crate::etcd::EtcdNote;
-use crate::ids::{EndpointId, RecordId, RoleId};
+use crate::ids::{EndpointId, ListenerId, RecordId};
 use crate::kube::KubeNote;
 use crate::storage::VolumeId;
 use crate::timeline::{TimelineNote, TimelineTrack};
@@ -90,7 +90,7 @@ impl SimWorld {
 
     pub(in crate::world) fn on_traffic(&mut self, note: TrafficNote) {
         let label = |machine: EndpointId| self.shared.label(machine).to_owned();
-        let role = |role: RoleId| self.roles.name(role);
+        let role = |role: ListenerId| self.roles.name(role);
         let record = |record: RecordId| self.names.name(record);
         let (track, text) = match note {
             TrafficNote::AddressLeft { record: r, machine } => (

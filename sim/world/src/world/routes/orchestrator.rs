@@ -3,7 +3,8 @@
 use crate::timeline::TimelineTrack;
 use crate::world::SimWorld;
 use crate::world::cluster::SimCluster;
-use crate::world::driver::{CrashPoint, DriverTimer};
+use crate::world::driver::CrashPoint;
+use crate::world::events::DriverTimer;
 use crate::world::monitor::Invariant;
 use quorate_manifest::manifest::Manifest;
 use quorate_model::call::{AdapterId, ApiError, CallId, CallResult, ErrorClass, Verb};

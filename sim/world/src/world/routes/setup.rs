@@ -5,19 +5,19 @@ use crate::cloud::{SimAccount, SimCloud};
 use crate::kube::{KubeSettings, SimKube};
 use crate::traffic::SimTraffic;
 use crate::world::SimWorld;
-use crate::world::clients::Populations;
 use crate::world::cluster::SimCluster;
 use crate::world::databases::WorldDatabases;
+use crate::world::dns_records::DnsRecords;
 use crate::world::driver::SimDriver;
 use crate::world::faults::NetFaults;
-use crate::world::load_balancers::LoadBalancers;
+use crate::world::listeners::Listeners;
+use crate::world::load_balancers::SimLoadBalancers;
 use crate::world::monitor::WorldMonitor;
-use crate::world::name_servers::NameServers;
-use crate::world::names::DnsNames;
+use crate::world::name_servers::SimNameServers;
 use crate::world::nodes::SimNodes;
-use crate::world::outages::Outages;
+use crate::world::outages::ProviderOutages;
+use crate::world::populations::Populations;
 use crate::world::reads::ApiReads;
-use crate::world::roles::Roles;
 use crate::world::shared::{SharedState, distant_endpoint};
 use crate::world::tally::EventTally;
 use crate::world::writes::ApiWrites;
@@ -72,14 +72,14 @@ impl SimWorld {
             manifest: Arc::clone(manifest),
             cluster: SimCluster::default(),
             nodes: SimNodes::default(),
-            load_balancers: LoadBalancers::default(),
-            roles: Roles::default(),
+            load_balancers: SimLoadBalancers::default(),
+            roles: Listeners::default(),
             populations: Populations::default(),
-            names: DnsNames::default(),
-            name_servers: NameServers::default(),
+            names: DnsRecords::default(),
+            name_servers: SimNameServers::default(),
             reads: ApiReads::default(),
             writes: ApiWrites::default(),
-            outages: Outages::default(),
+            outages: ProviderOutages::default(),
             net_faults: NetFaults::default(),
 
             storage: crate::storage::SimStorage::default(),

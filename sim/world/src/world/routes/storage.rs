@@ -1,7 +1,7 @@
 //! The storage in the world: its nodes and claims, the orchestrator's calls to it, and its effects on pods.
 
 use crate::ids::EndpointId;
-use crate::kube::{NodeSpec, WorkloadId};
+use crate::kube::{KubeNodeSpec, WorkloadId};
 use crate::sometimes::Sometimes;
 use crate::storage::{
     DiskLoss, INTERVAL, LostData, SimStorage, StorageNodeSpec, StorageNote, VolumeUse,
@@ -28,7 +28,7 @@ impl SimWorld {
         &mut self,
         id: &ResourceId,
         machine: EndpointId,
-        node: &NodeSpec,
+        node: &KubeNodeSpec,
     ) {
         let cluster = &self.manifest.spec;
         let mut pools = cluster.node_pools.iter();

@@ -48,13 +48,14 @@ impl SimWorld {
     /// A request has reached a node that leads to the workload.
     pub(in crate::world) fn serve(
         &mut self,
-        (request, connection): (RequestId, u64),
+        request: RequestId,
+        connection: u64,
         endpoint: EndpointId,
         workload: WorkloadId,
     ) {
         let number = u64::from(request.slot) << 32 | u64::from(request.generation);
         self.with_serving(|serving, env| {
-            serving.serve(env, (number, connection), endpoint, workload.0)
+            serving.serve(env, number, connection, endpoint, workload.0)
         });
     }
 }

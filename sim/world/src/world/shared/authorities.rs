@@ -2,18 +2,18 @@
 //!
 //! When they end, so does every certificate that they have signed: no new connection of its owner succeeds.
 
-use super::shared::SharedState;
+use super::SharedState;
 use crate::ids::EndpointId;
 use quorate_manifest::time::{Span, Time};
 use quorate_model::call::{AuthorityReport, AuthorityStage, CertificateReport};
 use quorate_node_model::NodeTrust;
 
 /// kubeadm's default (`CACertificateValidityPeriod`).
-pub(super) const AUTHORITY_LIFE: Span = Span::from_secs(3_650 * 86_400);
+pub(crate) const AUTHORITY_LIFE: Span = Span::from_secs(3_650 * 86_400);
 
 /// The authorities that a node has, by the dates on which they were issued.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) struct NodeAuthorities {
+pub(crate) struct NodeAuthorities {
     /// The first and the last one that it trusts.
     trusted: [Time; 2],
     /// The one that has signed its own certificate.
@@ -24,7 +24,7 @@ pub(super) struct NodeAuthorities {
 }
 
 impl NodeAuthorities {
-    pub(super) fn of(found: &NodeTrust<'_>) -> Option<Self> {
+    pub(crate) fn of(found: &NodeTrust<'_>) -> Option<Self> {
         let date = |name: &str| name.parse().ok().map(Time);
         Some(Self {
             trusted: [date(found.trusted.first()?)?, date(found.trusted.last()?)?],
@@ -36,7 +36,7 @@ impl NodeAuthorities {
     }
 
     /// When the newest ones were issued.
-    pub(super) fn newest(self) -> Time {
+    pub(crate) fn newest(self) -> Time {
         self.next.unwrap_or(self.trusted[0])
     }
 
@@ -47,13 +47,13 @@ impl NodeAuthorities {
 
 impl SharedState {
     /// When all certificates of a node end with the authorities that have signed them.
-    pub(super) fn authority_end(&self, endpoint: EndpointId) -> Option<Time> {
+    pub(crate) fn authority_end(&self, endpoint: EndpointId) -> Option<Time> {
         let authorities = self.machine(endpoint)?.authorities?;
         Some(authorities.signer + self.authority_life)
     }
 
     /// What a node reports about its authorities.
-    pub(super) fn authority_report(&self, endpoint: EndpointId) -> Option<AuthorityReport> {
+    pub(crate) fn authority_report(&self, endpoint: EndpointId) -> Option<AuthorityReport> {
         let known = self.machine(endpoint)?.authorities?;
         let seconds = |at: Time| at.since(Time::ZERO).as_secs();
         let (now_s, first) = (seconds(self.date()), known.trusted[0]);
@@ -64,7 +64,7 @@ impl SharedState {
     }
 
     /// Names a node that has lost the trust of this one. Workers have no connections among themselves.
-    pub(super) fn distrust(&self, endpoint: EndpointId) -> Option<String> {
+    pub(crate) fn distrust(&self, endpoint: EndpointId) -> Option<String> {
         let node = |endpoint: EndpointId| {
             let machine = self.living_machine(endpoint)?;
             Some((machine.authorities?, &machine.label))

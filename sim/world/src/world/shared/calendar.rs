@@ -5,9 +5,7 @@
 //! then each minute is like the one before. What has a date follows the calendar: certificates, the
 //! maintenance window, and the age of snapshots. Must not know what a scenario plans.
 
-use super::monitor::WorldMonitor;
-use super::shared::SharedState;
-use super::view::WorldView;
+use super::SharedState;
 use crate::timeline::long_span;
 use quorate_manifest::time::{Span, Time};
 use quorate_model::random::hash_name;
@@ -19,7 +17,7 @@ const DAY_S: u64 = 86_400;
 
 /// How far the calendar is ahead of the clock.
 #[derive(Debug, Clone, Default)]
-pub(super) struct Calendar {
+pub(crate) struct Calendar {
     /// Since when, on the clock, it is so far ahead.
     ahead: Vec<(Time, Span)>,
     /// Skipped since the last line of the timeline.
@@ -28,7 +26,7 @@ pub(super) struct Calendar {
 
 impl Calendar {
     /// The date of an instant on the clock.
-    pub(super) fn date_of(&self, at: Time) -> Time {
+    pub(crate) fn date_of(&self, at: Time) -> Time {
         let mut skips = self.ahead.iter().rev();
         let ahead = skips.find(|(since, _)| *since <= at);
         ahead.map_or(at, |(_, ahead)| at + *ahead)
@@ -41,7 +39,7 @@ impl Calendar {
     }
 
     /// Says which day it is, once after time was skipped.
-    pub(super) fn take_note(&mut self, now: Time) -> Option<String> {
+    pub(crate) fn take_note(&mut self, now: Time) -> Option<String> {
         let skipped = std::mem::take(&mut self.unnoted);
         if skipped == Span::ZERO {
             return None;
@@ -57,13 +55,13 @@ impl Calendar {
 
 impl SharedState {
     /// The time on the calendar.
-    pub(super) fn date(&self) -> Time {
+    pub(crate) fn date(&self) -> Time {
         self.calendar.date_of(self.now())
     }
 
     /// How much time may be skipped at once: a day, and no date on which something happens by itself. Such
     /// dates are the end of a certificate or its authority, and the opening of the maintenance window.
-    pub(super) fn skippable(&self) -> Span {
+    pub(crate) fn skippable(&self) -> Span {
         let date = self.date();
         let endpoints = self.by_machine.values().copied();
         let authorities = endpoints.clone();
@@ -78,41 +76,10 @@ impl SharedState {
     }
 
     /// Lets the calendar advance while the clock stands still.
-    pub(super) fn skip_time(&mut self, span: Span) {
+    pub(crate) fn skip_time(&mut self, span: Span) {
         assert!(span <= self.skippable(), "{span} pass over a date");
         self.chain.add(hash_name("skip"), span.0);
         self.calendar.skip(self.now(), span);
-    }
-}
-
-impl WorldView<'_> {
-    /// What keeps the world from rest: something is broken, or under way. None: all that goes on is
-    /// periodic, but for the orchestrator's work and requests of clients.
-    pub(super) fn unrest(&self, monitor: &WorldMonitor) -> Option<&'static str> {
-        let members = monitor.quorum().last();
-        let leader = monitor.leader().last();
-        let mut workloads = self.manifest.spec.workloads.iter();
-        let lacks_pods = |name: &str| {
-            let counts = self.kube.workload(name).map(|id| self.kube.counts(id));
-            counts.is_some_and(|counts| counts.ready < counts.desired)
-        };
-        if members.is_some_and(|(_, voters, healthy)| healthy < voters) {
-            Some("an etcd member is not healthy")
-        } else if leader.is_some_and(|(_, leader)| leader.is_none()) {
-            Some("etcd has no leader")
-        } else if !self.kube.all_ready() {
-            Some("a node is not ready")
-        } else if workloads.any(|workload| lacks_pods(&workload.name)) {
-            Some("a workload lacks pods")
-        } else if !self.databases.are_whole() {
-            Some("a database is repairing its replicas")
-        } else if self.storage.bytes_to_copy() > 0 {
-            Some("the storage is copying data")
-        } else if self.shared.maintains() {
-            Some("a machine is waiting for its reboot, and the maintenance window is open")
-        } else {
-            None
-        }
     }
 }
 

@@ -13,21 +13,21 @@
 //! and a real HAProxy 2.6 keeps a server with an expired certificate then. Kubelets and controllers
 //! hold one connection each, here until the API server restarts.
 
-use super::shared::SharedState;
+use super::SharedState;
 use crate::fault::FaultProcess;
 use crate::ids::EndpointId;
 use quorate_manifest::time::{Span, Time};
 use quorate_model::call::CertificateReport;
 
 /// kubeadm's default (`CertificateValidityPeriod`).
-pub(super) const CERTIFICATE_LIFE: Span = Span::from_secs(365 * 86_400);
+pub(crate) const CERTIFICATE_LIFE: Span = Span::from_secs(365 * 86_400);
 
 /// The processes with a certificate that kubeadm issues.
 const ISSUED: [FaultProcess; 2] = [FaultProcess::Etcd, FaultProcess::KubeApiserver];
 
 /// The certificates on one machine. Their times are dates: see `calendar`.
 #[derive(Debug, Clone, Default)]
-pub(super) struct SimCertificates {
+pub(crate) struct SimCertificates {
     /// When kubeadm issued those of the control plane.
     issued: Option<Time>,
     /// When the certificates of processes end. A kubelet's is here only if a fault has ended it.
@@ -47,7 +47,7 @@ impl SimCertificates {
     }
 
     /// Ends the certificate of a process now, if it has one.
-    pub(super) fn expire(&mut self, process: FaultProcess, now: Time) {
+    pub(crate) fn expire(&mut self, process: FaultProcess, now: Time) {
         if self.issued.is_some() || process == FaultProcess::Kubelet {
             let end = self.ends[process as usize].get_or_insert(now);
             *end = now.min(*end);
@@ -55,7 +55,7 @@ impl SimCertificates {
     }
 
     /// Renews the certificate of a process.
-    pub(super) fn renew(&mut self, process: FaultProcess, now: Time, life: Span) {
+    pub(crate) fn renew(&mut self, process: FaultProcess, now: Time, life: Span) {
         if process == FaultProcess::Kubelet {
             self.ends[process as usize] = None;
         } else if let Some(end) = &mut self.ends[process as usize] {
@@ -64,7 +64,7 @@ impl SimCertificates {
     }
 
     /// When the next one ends after a date.
-    pub(super) fn next_end(&self, date: Time) -> Option<Time> {
+    pub(crate) fn next_end(&self, date: Time) -> Option<Time> {
         let ends = self.ends.into_iter().flatten().chain(self.controllers_end);
         ends.filter(|end| *end > date).min()
     }
@@ -105,13 +105,13 @@ impl SharedState {
     }
 
     /// Whether kubelets and controllers have a connection to the machine's API server.
-    pub(super) fn keeps_clients(&self, endpoint: EndpointId) -> bool {
+    pub(crate) fn keeps_clients(&self, endpoint: EndpointId) -> bool {
         let ended = self.ended_since(endpoint, FaultProcess::KubeApiserver);
         ended.is_none_or(|since| !self.api_started_after(endpoint, since))
     }
 
     /// Whether the machine's API server has a connection to the etcd member beside it.
-    pub(super) fn keeps_etcd(&self, endpoint: EndpointId) -> bool {
+    pub(crate) fn keeps_etcd(&self, endpoint: EndpointId) -> bool {
         let Some(since) = self.ended_since(endpoint, FaultProcess::Etcd) else {
             return true;
         };
@@ -126,7 +126,7 @@ impl SharedState {
     }
 
     /// Whether API servers accept the controllers and the scheduler of this control plane.
-    pub(super) fn accepts_controllers(&self, endpoint: EndpointId) -> bool {
+    pub(crate) fn accepts_controllers(&self, endpoint: EndpointId) -> bool {
         let machine = self.machine(endpoint);
         let end = machine.and_then(|machine| machine.certificates.controllers_end);
         let mut ends = end.into_iter().chain(self.authority_end(endpoint));
@@ -134,12 +134,12 @@ impl SharedState {
     }
 
     /// What a control plane reports about its certificates.
-    pub(super) fn certificates(&self, endpoint: EndpointId) -> Option<CertificateReport> {
+    pub(crate) fn certificates(&self, endpoint: EndpointId) -> Option<CertificateReport> {
         self.machine(endpoint)?.certificates.report(self.date())
     }
 
     /// kubeadm issues all certificates of a control plane.
-    pub(super) fn issue_certificates(&mut self, endpoint: EndpointId) {
+    pub(crate) fn issue_certificates(&mut self, endpoint: EndpointId) {
         let (now, life) = (self.date(), self.certificate_life);
         let machine = self.machine_mut(endpoint);
         machine.certificates.issue(now, life);

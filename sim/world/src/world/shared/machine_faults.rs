@@ -8,7 +8,7 @@ mod disk;
 mod pods;
 mod processor;
 
-use super::shared::SharedState;
+use super::SharedState;
 use crate::cloud::SshFault;
 use crate::fault::FaultProcess;
 use crate::ids::EndpointId;
@@ -18,12 +18,12 @@ use std::collections::BTreeMap;
 
 /// What a fault does to a machine.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum MachineFault {
+pub(crate) enum MachineFault {
     /// Synced writes take so many times as long.
     SlowDisk(u32),
     /// Everything that it computes takes so many times as long.
     SlowProcessor(u32),
-    /// The certificate of a process has expired: `world::certificates` has what follows.
+    /// The certificate of a process has expired: `certificates` has what follows.
     ExpiredCertificate(FaultProcess),
     /// Its pods and those of other machines do not reach each other.
     PodsCutOff,
@@ -54,7 +54,7 @@ impl FaultyMachine {
 pub(crate) struct MachineFaults(BTreeMap<EndpointId, FaultyMachine>);
 
 impl MachineFaults {
-    pub(super) fn is_empty(&self) -> bool {
+    pub(crate) fn is_empty(&self) -> bool {
         self.0.is_empty()
     }
 
@@ -66,7 +66,7 @@ impl MachineFaults {
 
 impl SharedState {
     /// Begins a fault of a machine.
-    pub(super) fn set_machine_fault(&mut self, endpoint: EndpointId, fault: MachineFault) {
+    pub(crate) fn set_machine_fault(&mut self, endpoint: EndpointId, fault: MachineFault) {
         let now = self.date();
         let machine = self.machine_faults.0.entry(endpoint).or_default();
         machine.on.push(fault);
@@ -77,7 +77,7 @@ impl SharedState {
     }
 
     /// Ends a fault of a machine. Another one of its kind may still be on.
-    pub(super) fn clear_machine_fault(&mut self, endpoint: EndpointId, fault: MachineFault) {
+    pub(crate) fn clear_machine_fault(&mut self, endpoint: EndpointId, fault: MachineFault) {
         let (now, life) = (self.date(), self.certificate_life);
         let faults = &mut self.machine_faults.0;
         let machine = faults.get_mut(&endpoint).expect("its fault is on");
@@ -96,7 +96,7 @@ impl SharedState {
     }
 
     /// Whether the answers to checks of backends change from one instant to the next.
-    pub(super) fn has_unsteady_checks(&self) -> bool {
+    pub(crate) fn has_unsteady_checks(&self) -> bool {
         let mut all = self.machine_faults.0.values().flat_map(|it| &it.on);
         all.any(|fault| {
             use MachineFault::{PodsCutOff, SlowDisk, SlowProcessor};
@@ -105,7 +105,7 @@ impl SharedState {
     }
 
     /// What keeps the orchestrator from logging in to a machine that it reaches.
-    pub(super) fn ssh_fault(&self, endpoint: EndpointId) -> Option<SshFault> {
+    pub(crate) fn ssh_fault(&self, endpoint: EndpointId) -> Option<SshFault> {
         let has = |fault| self.machine_faults.has(endpoint, fault);
         let down = has(MachineFault::SshDown).then_some(SshFault::Down);
         down.or_else(|| has(MachineFault::LoginRefused).then_some(SshFault::RefusesKey))

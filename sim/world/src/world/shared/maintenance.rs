@@ -1,7 +1,7 @@
 //! Machines that ask for a reboot, and the manifest's maintenance window. Simulated weeks begin with a Thursday, as
 //! Unix time.
 
-use super::shared::SharedState;
+use super::SharedState;
 use crate::ids::EndpointId;
 use quorate_manifest::time::Time;
 use quorate_model::call::MaintenanceReport;
@@ -9,15 +9,15 @@ use quorate_node_model::SimNode;
 
 /// What the operating system of a machine waits for.
 #[derive(Debug, Clone, Copy, Default)]
-pub(super) struct SimMaintenance {
+pub(crate) struct SimMaintenance {
     /// It asks for a reboot.
-    pub(super) is_due: bool,
+    pub(crate) is_due: bool,
     /// Its maintenance has begun, and not ended.
     has_begun: bool,
 }
 
 impl SimMaintenance {
-    pub(super) fn of(node: &SimNode) -> Self {
+    pub(crate) fn of(node: &SimNode) -> Self {
         Self {
             is_due: node.asks_for_reboot(),
             has_begun: node.is_in_maintenance(),
@@ -27,13 +27,13 @@ impl SimMaintenance {
 
 impl SharedState {
     /// When the maintenance window opens; none without a window, or while it is open.
-    pub(super) fn maintenance_opens(&self) -> Option<u64> {
+    pub(crate) fn maintenance_opens(&self) -> Option<u64> {
         let window = &self.maintenance.as_ref()?.window;
         window.opens_s(self.date().since(Time::ZERO).as_secs())
     }
 
     /// Whether the maintenance of a machine is under way, or could begin now.
-    pub(super) fn maintains(&self) -> bool {
+    pub(crate) fn maintains(&self) -> bool {
         let is_open = self.maintenance.is_some() && self.maintenance_opens().is_none();
         let machines = self.by_machine.values();
         let mut machines = machines.filter_map(|endpoint| self.living_machine(*endpoint));
@@ -44,7 +44,7 @@ impl SharedState {
     }
 
     /// What a machine reports about its maintenance.
-    pub(super) fn maintenance_report(&self, endpoint: EndpointId) -> Option<MaintenanceReport> {
+    pub(crate) fn maintenance_report(&self, endpoint: EndpointId) -> Option<MaintenanceReport> {
         let SimMaintenance { is_due, has_begun } = self.machine(endpoint)?.maintenance;
         ((is_due || has_begun) && self.maintenance.is_some()).then(|| MaintenanceReport {
             reboot: is_due,

@@ -2,7 +2,7 @@
 //!
 //! Must not know whether the network carries packets between them.
 
-use super::shared::{SharedState, SimMachine};
+use super::{SharedState, SimMachine};
 use crate::ids::EndpointId;
 use quorate_model::mesh::{MeshKey, MeshTunnel, PeerTable, tunnels};
 use quorate_model::resource::ResourceId;
@@ -30,7 +30,7 @@ impl MeshEnd {
 
 impl SharedState {
     /// The other machines in the links of one: address, endpoint, and whether a tunnel ends there.
-    pub(super) fn peers_of(&self, endpoint: EndpointId) -> Vec<(Ipv4Addr, EndpointId, bool)> {
+    pub(crate) fn peers_of(&self, endpoint: EndpointId) -> Vec<(Ipv4Addr, EndpointId, bool)> {
         let machine = self.machine(endpoint).expect("only machines have links");
         let table = &machine.mesh.peers;
         let others = table.values().filter(|peer| peer.machine != machine.id);
@@ -53,11 +53,12 @@ impl SharedState {
     }
 
     /// The key or the peers of a machine have changed.
-    pub(super) fn set_mesh(
+    pub(crate) fn set_mesh(
         &mut self,
         machine: &ResourceId,
         endpoint: EndpointId,
-        (key, peers): (Option<MeshKey>, PeerTable),
+        key: Option<MeshKey>,
+        peers: PeerTable,
     ) {
         let own = peers.get(machine).map(|peer| peer.key);
         if peers.get(machine).is_some_and(|peer| peer.dial_out) {
@@ -89,7 +90,7 @@ impl SharedState {
 
     /// Pairs of these machines of which one does not know the other's key, in order. Most machines
     /// have the same table of peers, so each table is compared once.
-    pub(super) fn pairs_without_tunnel(
+    pub(crate) fn pairs_without_tunnel(
         &self,
         endpoints: &[EndpointId],
     ) -> Vec<(EndpointId, EndpointId)> {
@@ -114,7 +115,7 @@ impl SharedState {
 }
 
 #[cfg(test)]
-pub(super) mod tests {
+pub(crate) mod tests {
     use super::*;
     use crate::world::SimWorld;
     use crate::world::WorldSettings;
@@ -125,7 +126,7 @@ pub(super) mod tests {
     use quorate_reconcile::engine::Mode;
     use std::sync::Arc;
 
-    const THREE_CLOUDS: &str = include_str!("../../../../scenarios/manifests/three-clouds.yaml");
+    const THREE_CLOUDS: &str = include_str!("../../../../../scenarios/manifests/three-clouds.yaml");
 
     /// A world in which nothing has happened yet.
     pub(in crate::world) fn new_world(seed: u64, mode: Mode) -> SimWorld {

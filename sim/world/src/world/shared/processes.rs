@@ -4,10 +4,10 @@
 //! The etcd model runs etcd's process; this file decides when it restarts. Must not know how a
 //! fault picks its targets.
 
-use super::events::WorldEvent;
-use super::shared::{ProcessState, SharedState, SimMachine};
+use super::{ProcessState, SharedState, SimMachine};
 use crate::fault::FaultProcess;
 use crate::ids::EndpointId;
+use crate::world::events::WorldEvent;
 use quorate_manifest::time::{Span, Time};
 use std::collections::BTreeMap;
 
@@ -44,17 +44,17 @@ const BACK_OFF_MAX: Span = Span::from_secs(300);
 const LOOK_AGAIN: Span = Span::from_secs(15);
 
 /// What cannot start now is tried again after this time.
-pub(super) const TRY_AGAIN: Span = Span::from_secs(1);
+pub(crate) const TRY_AGAIN: Span = Span::from_secs(1);
 
 /// The states of the processes on one machine, and how often its containers died.
 #[derive(Debug, Clone, Default)]
-pub(crate) struct Processes {
+pub(crate) struct MachineProcesses {
     /// By [`FaultProcess`].
     states: [ProcessState; FaultProcess::COUNT],
     deaths: BTreeMap<FaultProcess, (u32, Time)>,
 }
 
-impl Processes {
+impl MachineProcesses {
     /// The state of a process; without a fault it runs.
     pub(crate) fn state(&self, process: FaultProcess) -> ProcessState {
         self.states[process as usize]
@@ -84,7 +84,7 @@ impl Processes {
 
 impl SharedState {
     /// From power-on to the first static pod.
-    pub(super) fn start_delay(&self, endpoint: EndpointId, boot: u32) -> Span {
+    pub(crate) fn start_delay(&self, endpoint: EndpointId, boot: u32) -> Span {
         let entity = u64::from(endpoint) << 32 | u64::from(boot);
         let mut rng = self.seed.stream_of(entity, "boot");
         let start = rng.between(ETCD_START.0, ETCD_START.1);
@@ -92,14 +92,14 @@ impl SharedState {
     }
 
     /// The API server of a machine starts, and serves after a while.
-    pub(super) fn start_api_server(&mut self, endpoint: EndpointId, boot: u32) {
+    pub(crate) fn start_api_server(&mut self, endpoint: EndpointId, boot: u32) {
         let start = API_START + self.extra_work(endpoint, API_START);
         self.set_api_from(endpoint, Some(self.now() + start));
         self.after(start, WorldEvent::ApiUp(endpoint, boot));
     }
 
     /// Marks a process as dead. False if there is none, or if it is dead already.
-    pub(super) fn kill_process(&mut self, endpoint: EndpointId, process: FaultProcess) -> bool {
+    pub(crate) fn kill_process(&mut self, endpoint: EndpointId, process: FaultProcess) -> bool {
         let lives = self
             .state_if_present(endpoint, process)
             .is_some_and(|state| state != ProcessState::Dead);
@@ -112,7 +112,7 @@ impl SharedState {
     }
 
     /// The supervisor of a dead process will restart it.
-    pub(super) fn schedule_respawn(&mut self, endpoint: EndpointId, process: FaultProcess) {
+    pub(crate) fn schedule_respawn(&mut self, endpoint: EndpointId, process: FaultProcess) {
         let wait = match process {
             FaultProcess::Etcd | FaultProcess::KubeApiserver => {
                 self.container_restart_time(endpoint, process)
@@ -136,7 +136,7 @@ impl SharedState {
     }
 
     /// Marks a process as frozen. False if there is none, or if it does not run.
-    pub(super) fn freeze(&mut self, endpoint: EndpointId, process: FaultProcess) -> bool {
+    pub(crate) fn freeze(&mut self, endpoint: EndpointId, process: FaultProcess) -> bool {
         let runs = self.state_if_present(endpoint, process) == Some(ProcessState::Running);
         if runs {
             self.machine_mut(endpoint)
@@ -147,7 +147,7 @@ impl SharedState {
     }
 
     /// Marks a frozen process as running. False if it died or its machine was off meanwhile.
-    pub(super) fn thaw(&mut self, endpoint: EndpointId, process: FaultProcess) -> bool {
+    pub(crate) fn thaw(&mut self, endpoint: EndpointId, process: FaultProcess) -> bool {
         let processes = &mut self.machine_mut(endpoint).processes;
         let is_frozen = processes.state(process) == ProcessState::Frozen;
         if is_frozen {
@@ -157,7 +157,7 @@ impl SharedState {
     }
 
     /// systemd or kubelet restarts a process. False if there is nothing to restart, or not yet.
-    pub(super) fn respawn(
+    pub(crate) fn respawn(
         &mut self,
         endpoint: EndpointId,
         process: FaultProcess,
@@ -189,7 +189,7 @@ impl SharedState {
     }
 
     /// The time that killed name servers need to restart.
-    pub(super) fn name_server_restart_time(&self) -> Span {
+    pub(crate) fn name_server_restart_time(&self) -> Span {
         self.between(EndpointId(0), NAME_SERVER_RESTART)
     }
 
@@ -229,7 +229,7 @@ fn has_process(machine: &SimMachine, process: FaultProcess) -> bool {
 mod tests {
     use super::*;
     use crate::world::SimWorld;
-    use crate::world::mesh::tests::built;
+    use crate::world::shared::mesh::tests::built;
 
     #[test]
     fn dead_process_restarts_only_after_the_pause_of_its_machine() {
@@ -253,7 +253,7 @@ mod tests {
 
     #[test]
     fn back_off_grows_with_each_death_of_a_container() {
-        let mut processes = Processes::default();
+        let mut processes = MachineProcesses::default();
         let mut at = Time::ZERO + Span::from_secs(1_000);
         let mut seen = Vec::new();
         for _ in 0..8 {
@@ -275,7 +275,7 @@ mod tests {
 
     #[test]
     fn forget_resets_the_back_off() {
-        let mut processes = Processes::default();
+        let mut processes = MachineProcesses::default();
         processes.set(FaultProcess::Kubelet, ProcessState::Dead);
         processes.back_off(FaultProcess::Etcd, Time::ZERO);
         assert_eq!(processes.state(FaultProcess::Kubelet), ProcessState::Dead);

@@ -1,6 +1,7 @@
 //! How requests end: answered, timed out, or abandoned.
 
-use super::{MembershipError, PendingProposal};
+use super::MembershipError;
+use crate::etcd::cluster::process::PendingProposal;
 use crate::etcd::cluster::{EtcdEnv, EtcdNote, SimEtcd};
 use crate::etcd::log::{EntryPayload, LogIndex};
 use crate::etcd::member_id::{MemberConfig, MemberId};
@@ -11,7 +12,8 @@ impl SimEtcd {
         &mut self,
         env: &mut G,
         at: MemberId,
-        (payload, index): (EntryPayload, LogIndex),
+        payload: EntryPayload,
+        index: LogIndex,
         before: MemberConfig,
     ) {
         let process = &mut self.processes[at.index()];

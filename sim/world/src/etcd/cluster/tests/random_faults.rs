@@ -39,7 +39,7 @@ fn run_with_random_faults(
             _ => None,
         };
         if let (Some(request), Some(leader)) = (request, etcd.leader()) {
-            etcd.request(&mut flat, (leader, write), request, &always);
+            etcd.request(&mut flat, leader, write, request, &always);
         }
         let _: MembershipResult = etcd.propose(&mut flat, other, write);
         let next = flat.now() + Span::from_ms(draws.below(600));

@@ -104,7 +104,7 @@ mod tests {
     use super::*;
     use crate::storage::DiskLoss::{self, Fault, Ordered};
     use crate::world::SimWorld;
-    use crate::world::mesh::tests::built;
+    use crate::world::shared::mesh::tests::built;
     use std::sync::Arc;
 
     /// The machines with the copies of `default/data-orders-0` go, so many seconds apart.

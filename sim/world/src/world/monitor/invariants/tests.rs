@@ -2,7 +2,7 @@
 
 use crate::etcd::{ConfigChange, MemberId};
 use crate::world::SimWorld;
-use crate::world::mesh::tests::{built, new_world};
+use crate::world::shared::mesh::tests::{built, new_world};
 use quorate_manifest::manifest::{Manifest, NodePool};
 use quorate_manifest::time::Span;
 use quorate_model::call::Verb;

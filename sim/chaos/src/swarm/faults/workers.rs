@@ -1,0 +1,34 @@
+//! Random faults of worker nodes.
+
+use super::FaultDraws;
+use crate::swarm::storage::created_pools;
+use serde_json::{Value, json};
+
+/// Workers are off, hang or are cut off: one, most or all of them, also those that an operation adds.
+pub(super) fn silent_workers(draws: &mut FaultDraws<'_>) -> Option<Value> {
+    let verbs = [
+        "node.kill",
+        "node.stop",
+        "node.pause",
+        "node.reboot",
+        "net.partition",
+    ];
+    let verb = draws.pick(&verbs)?;
+    let pick = draws.pick(&["one", "one", "one", "majority", "all"])?;
+    Some(json!({"do": verb, "where": {"role": "worker", "pick": pick}}))
+}
+
+/// A worker is lost with its disks.
+pub(super) fn lost_worker(draws: &mut FaultDraws<'_>) -> Option<Value> {
+    let pool = draws.pick(&created_pools(draws.world.manifest()))?;
+    Some(json!({"do": "node.destroy", "where": {"pool": pool.name, "pick": "one"}}))
+}
+
+/// A worker runs, and a part of it does not work: Kubernetes and the storage see different things.
+pub(super) fn sick_worker(draws: &mut FaultDraws<'_>) -> Option<Value> {
+    let target = json!({"role": "worker", "pick": "one"});
+    Some(match draws.rng.chance(0.5) {
+        true => json!({"do": "pods.partition", "where": target}),
+        false => json!({"do": "process.pause", "process": "kubelet", "where": target}),
+    })
+}

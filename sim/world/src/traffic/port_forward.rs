@@ -1,0 +1,78 @@
+//! A listener of a running load balancer, which chooses a backend for each connection.
+
+use super::backend::BackendList;
+use super::forward::ForwardSettings;
+use crate::ids::EndpointId;
+
+/// A forwarded role.
+#[derive(Debug, Clone)]
+pub(crate) struct PortForward {
+    pub(crate) settings: ForwardSettings,
+    /// The backends.
+    backends: BackendList,
+    /// The same backends with checks that include etcd: a section of its own in HAProxy's
+    /// configuration.
+    with_etcd: Option<BackendList>,
+}
+
+impl PortForward {
+    pub(super) fn new(settings: ForwardSettings) -> Self {
+        Self {
+            settings,
+            backends: BackendList::new(settings),
+            with_etcd: settings.checking_etcd().map(BackendList::new),
+        }
+    }
+
+    /// The next backend; not `avoid` if there is another.
+    pub(crate) fn pick(&mut self, avoid: Option<EndpointId>) -> Option<EndpointId> {
+        self.preferred().pick(avoid)
+    }
+
+    /// The list from which new connections get their backend.
+    #[inline(always)]
+    pub(super) fn preferred(&mut self) -> &mut BackendList {
+        match &mut self.with_etcd {
+            Some(whole) if whole.is_partly_up() => whole,
+            _ => &mut self.backends,
+        }
+    }
+
+    /// Whether another backend than this is up.
+    pub(crate) fn has_other(&self, machine: EndpointId) -> bool {
+        self.backends.has_other(machine)
+    }
+
+    pub(crate) fn is_empty(&self) -> bool {
+        self.backends.is_empty()
+    }
+
+    /// The list that a check belongs to: backends with etcd, or all.
+    pub(super) fn watched(&mut self, whole: bool) -> Option<&mut BackendList> {
+        if whole {
+            self.with_etcd.as_mut()
+        } else {
+            Some(&mut self.backends)
+        }
+    }
+
+    /// Both lists; `true` marks the one with checks that include etcd.
+    pub(super) fn lists(&self) -> impl Iterator<Item = (bool, &BackendList)> {
+        std::iter::once((false, &self.backends)).chain(self.with_etcd.iter().map(|it| (true, it)))
+    }
+
+    /// Both lists, mutable.
+    pub(super) fn lists_mut(&mut self) -> impl Iterator<Item = (bool, &mut BackendList)> {
+        std::iter::once((false, &mut self.backends))
+            .chain(self.with_etcd.iter_mut().map(|it| (true, it)))
+    }
+
+    /// The process reloads with these settings.
+    pub(super) fn reload(&mut self, settings: ForwardSettings) {
+        self.settings = settings;
+        self.backends.reload(settings);
+        if let (Some(whole), Some(settings)) = (&mut self.with_etcd, settings.checking_etcd()) {
+            whole.reload(settings);
+        }
+    }
+}
