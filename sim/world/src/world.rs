@@ -4,7 +4,7 @@
 //! Each model owns its state. Only this file and `routes` have the whole world, and they pass things on.
 //!
 //! Reading order: this file (the loop), `events` (what it handles), `shared` (state that all models
-//! use), `calendar` (dates, and skipped time), `env` (what each model needs of the others), `view` (what
+//! use), `shared::calendar` (dates, and skipped time), `env` (what each model needs of the others), `view` (what
 //! questions read), `routes` (effects of one model on the others), `nodes` (files and static pods), `cluster`
 //! (procedures and etcd for the orchestrator), `driver` (the driver of the engine), `monitor` (measurements and invariants), `faults`
 //! (what each fault does). Must not know phases or expectations of a scenario.

@@ -1,6 +1,6 @@
 //! Load balancers with the roles that they forward.
 //!
-//! Must not know timers or the network; `forward` has the behaviour of one role.
+//! Must not know timers or the network; `port_forward` has the behavior of one listener.
 
 use super::port_forward::PortForward;
 use crate::ids::{EndpointId, ListenerId};
