@@ -9,7 +9,7 @@ pub(crate) use jobs::{bar, jobs};
 
 use crate::scenario_world::{RunnableScenario, ScenarioRunner};
 use quorate_chaos::outcome::{RunOutcome, RunSeries, Verdict};
-use quorate_chaos::report::{ScenarioRuns, seeds_to_show};
+use quorate_chaos::results::{ScenarioRuns, seeds_to_show};
 use schedule::{RunPlace, RunSchedule};
 use std::sync::Mutex;
 

@@ -27,7 +27,7 @@ use crate::swarm;
 use crate::terminal;
 use output::CampaignReports;
 use quorate_chaos::outcome::RunOutcome;
-use quorate_chaos::report::ChaosCampaign;
+use quorate_chaos::results::ChaosCampaign;
 use quorate_manifest::text::plain;
 
 /// Runs scenarios, and reports which expectations held.

@@ -5,7 +5,7 @@ use crate::args::ExamplesArgs;
 use crate::exit::Exit;
 use crate::new_files::write_new;
 use crate::terminal;
-use quorate_chaos::report::shell_word;
+use quorate_chaos::results::shell_word;
 use quorate_pages::PageTable;
 use std::path::{Path, PathBuf};
 

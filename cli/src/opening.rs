@@ -6,7 +6,7 @@ use crate::campaign::{jobs, processors};
 use crate::data;
 use crate::scenario_world::RunnableScenario;
 use quorate_chaos::outcome::RunOutcome;
-use quorate_chaos::report::{ChaosCampaign, ScenarioRuns};
+use quorate_chaos::results::{ChaosCampaign, ScenarioRuns};
 use quorate_chaos::run::PreparedScenario;
 use quorate_manifest::manifest::Manifest;
 use quorate_pages::{ChartDrawing, Page, PageBlock, html, html_with_opening};

@@ -6,7 +6,7 @@ use crate::exit::Exit;
 use crate::input::measured_data::MeasuredData;
 use crate::input::{self, CheckedInput, ManifestPurpose};
 use crate::terminal;
-use quorate_chaos::report::shell_word;
+use quorate_chaos::results::shell_word;
 use quorate_manifest::diagnostic::Severity;
 use quorate_manifest::manifest::Manifest;
 use std::path::Path;

@@ -9,7 +9,7 @@ use crate::prepare::{ChaosFiles, measured_data, prepare, refuse};
 use crate::swarm::read_manifest;
 use crate::terminal;
 use quorate_chaos::outcome::RunOutcome;
-use quorate_chaos::report::timeline;
+use quorate_chaos::results::timeline;
 use quorate_chaos::swarm::SwarmSeed;
 use std::path::Path;
 

@@ -8,7 +8,7 @@ use crate::scenario_world::RunnableScenario;
 use crate::terminal;
 use indicatif::ProgressBar;
 use quorate_chaos::outcome::RunOutcome;
-use quorate_chaos::report::ChaosCampaign;
+use quorate_chaos::results::ChaosCampaign;
 use quorate_chaos::shrink::{
     FailingRun, FailureKind, MOST_SHRUNK, ShrunkFailure, shrink as shrink_run,
 };

@@ -15,7 +15,7 @@ use crate::prepare::measured_data;
 use crate::scenario_world::fingerprint;
 use crate::shrink::shrink_all;
 use quorate_chaos::outcome::RunOutcome;
-use quorate_chaos::report::{ScenarioRuns, seeds_to_show};
+use quorate_chaos::results::{ScenarioRuns, seeds_to_show};
 use quorate_chaos::run::{PreparedScenario, StartedWorld};
 use quorate_chaos::shrink::FailingRun;
 use quorate_chaos::swarm::{RUNS_PER_BLOCK, SwarmBlock, SwarmCorpus, SwarmSeed, SwarmWorld};

@@ -1,7 +1,7 @@
 //! Commands that messages suggest, quoted so that they can be pasted into a POSIX shell.
 
 use super::{ClusterArgs, LiveArgs};
-use quorate_chaos::report::shell_word;
+use quorate_chaos::results::shell_word;
 use std::path::Path;
 
 impl ClusterArgs {

@@ -1,7 +1,7 @@
 //! Arguments of `quorate chaos` that search for failures, or spread runs over several machines.
 
 use clap::Args;
-use quorate_chaos::report::CampaignShard;
+use quorate_chaos::results::CampaignShard;
 use std::path::PathBuf;
 
 // An option that requires another one is ignored beside what that one excludes, unless it excludes the same.

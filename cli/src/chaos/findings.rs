@@ -1,7 +1,7 @@
 //! The problems of a failed run, under names that stay the same from one commit to the next.
 
 use quorate_chaos::outcome::{ExpectationOutcome, MeasureUnit, RunOutcome, Verdict};
-use quorate_chaos::report::ScenarioRuns;
+use quorate_chaos::results::ScenarioRuns;
 use quorate_chaos::shrink::without_bound;
 use quorate_impact::{GateFinding, Harm};
 use quorate_manifest::units::Percent;

@@ -5,7 +5,7 @@ use crate::args::ChaosArgs;
 use crate::exit::Exit;
 use crate::gate::Gate;
 use quorate_chaos::outcome::{RunCause, RunOutcome, Verdict};
-use quorate_chaos::report::{CampaignGate, ChaosCampaign};
+use quorate_chaos::results::{CampaignGate, ChaosCampaign};
 use quorate_impact::{Comparison, GateFinding, Harm, NOT_UNDERSTOOD};
 use quorate_manifest::text::count_text;
 use std::collections::BTreeSet;

@@ -5,7 +5,7 @@ use crate::input::{self, ChaosInput, CheckedInput, TextError};
 use crate::prepare::measured_data;
 use crate::scenario_world::fingerprint;
 use crate::terminal;
-use quorate_chaos::report::{ChaosCampaign, InvalidReport, UnfitShards, merge, read_report};
+use quorate_chaos::results::{ChaosCampaign, InvalidReport, UnfitShards, merge, read_report};
 use quorate_manifest::diagnostic::{Finding, Path as Place};
 use std::path::{Path, PathBuf};
 

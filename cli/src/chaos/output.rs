@@ -7,7 +7,7 @@ use crate::exit::Exit;
 use crate::printing::unwritable;
 use crate::review::Review;
 use crate::terminal;
-use quorate_chaos::report::{ChaosCampaign, gated_summary, json, junit, page, summary};
+use quorate_chaos::results::{ChaosCampaign, gated_summary, json, junit, page, summary};
 use quorate_manifest::text::plain;
 use quorate_pages::{Page, PageBlock, PageSection};
 use std::fs::File;

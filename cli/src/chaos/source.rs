@@ -2,7 +2,7 @@
 
 use crate::scenario_world::RunnableScenario;
 use crate::swarm::SearchedManifest;
-use quorate_chaos::report::ChaosCampaign;
+use quorate_chaos::results::ChaosCampaign;
 use quorate_chaos::swarm::SwarmCorpus;
 #[cfg(feature = "reports")]
 use quorate_manifest::manifest::Manifest;

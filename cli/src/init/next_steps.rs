@@ -5,7 +5,7 @@ use super::answers::each_once;
 use super::design::{ASSUMED_HOST_PRICE, ASSUMED_LIBVIRT_PRICE, StarterCluster};
 use super::places::credentials;
 use crate::args::{DEFAULT_MANIFEST, InitArgs};
-use quorate_chaos::report::shell_word;
+use quorate_chaos::results::shell_word;
 use quorate_manifest::manifest::ProviderKind;
 use quorate_pages::terminal::wrapped;
 use std::path::Path;

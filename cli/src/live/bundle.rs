@@ -3,7 +3,7 @@
 use crate::args::BundleArgs;
 use crate::exit::Exit;
 use crate::live::status::Status;
-use crate::live::{STDERR, fail, private_file, read_context};
+use crate::live::{STDERR, exit_of, fail, private_file, read_context};
 use crate::{calendar, terminal};
 use quorate_manifest::text::{count_text, plain};
 use quorate_operations::KnownMachines;
@@ -12,7 +12,7 @@ use quorate_state::unix_ms;
 
 /// Writes the archive.
 pub(super) fn run(args: &BundleArgs) -> Exit {
-    write(args).err().unwrap_or(Exit::Fine)
+    exit_of(write(args))
 }
 
 fn write(args: &BundleArgs) -> Result<(), Exit> {

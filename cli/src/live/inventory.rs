@@ -5,7 +5,7 @@ use crate::exit::Exit;
 use crate::live::{context_at, fail};
 use crate::read_manifest::read_manifest_of;
 use crate::terminal;
-use quorate_chaos::report::shell_word;
+use quorate_chaos::results::shell_word;
 use quorate_hosts::{SshIdentity, SshLogin};
 use quorate_manifest::manifest::Manifest;
 use quorate_manifest::text::plain;

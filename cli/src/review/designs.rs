@@ -8,7 +8,7 @@ use crate::exit::Exit;
 use crate::input;
 use crate::input::measured_data::MeasuredData;
 use crate::{data, diagnostics, prepare, suite, terminal};
-use quorate_chaos::report::{ChaosCampaign, EarlierResult, ScenarioRuns, unknown_blocks};
+use quorate_chaos::results::{ChaosCampaign, EarlierResult, ScenarioRuns, unknown_blocks};
 use quorate_manifest::manifest::Manifest;
 use quorate_manifest::text::plain;
 use quorate_pages::{PageBlock, markdown_comment};

@@ -4,7 +4,7 @@ use super::sarif::SarifResult;
 use crate::chaos::JudgedCampaign;
 use crate::input::{CheckedInput, include};
 use quorate_chaos::outcome::RunOutcome;
-use quorate_chaos::report::{ChaosCampaign, ScenarioRuns, failure_cause};
+use quorate_chaos::results::{ChaosCampaign, ScenarioRuns, failure_cause};
 use quorate_chaos::run::expectation_of;
 use quorate_chaos::scenario::Scenario;
 use quorate_chaos::shrink::FailureKind;

@@ -2,7 +2,7 @@
 
 use crate::chaos::JudgedCampaign;
 use crate::exit::Exit;
-use quorate_chaos::report::{EarlierResult, review_blocks, unknown_blocks};
+use quorate_chaos::results::{EarlierResult, review_blocks, unknown_blocks};
 use quorate_pages::PageBlock;
 use std::collections::BTreeMap;
 

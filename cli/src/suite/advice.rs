@@ -10,7 +10,7 @@ use crate::exit::Exit;
 use crate::input::CheckedInput;
 use crate::scenario_world::RunnableScenario;
 use quorate_chaos::outcome::{RunOutcome, Verdict};
-use quorate_chaos::report::{ChaosCampaign, ScenarioRuns};
+use quorate_chaos::results::{ChaosCampaign, ScenarioRuns};
 use quorate_manifest::manifest::Manifest;
 use quorate_manifest::text::count_text;
 use quorate_manifest::text::plain;

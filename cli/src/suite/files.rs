@@ -8,7 +8,7 @@ use crate::input::measured_data::MeasuredData;
 use crate::input::{self, ChaosInput, CheckedInput};
 use crate::new_files::write_new;
 use crate::terminal;
-use quorate_chaos::report::shell_word;
+use quorate_chaos::results::shell_word;
 use quorate_manifest::text::count_text;
 use std::fmt::Display;
 use std::fs;

@@ -2,7 +2,7 @@
 
 use crate::campaign::{ScenarioSeeds, run_all, without_notes};
 use quorate_chaos::outcome::RunOutcome;
-use quorate_chaos::report::ScenarioRuns;
+use quorate_chaos::results::ScenarioRuns;
 use quorate_chaos::run::PreparedScenario;
 use quorate_manifest::manifest::Manifest;
 use quorate_planning::advice::SuiteTrial;

@@ -8,8 +8,11 @@ pub mod adopt;
 pub mod apply;
 pub mod backup;
 pub mod bundle;
+#[cfg(test)]
+mod cluster_tests;
 mod context;
 mod error;
+mod existing;
 pub mod forget;
 mod former_manifests;
 mod known_machines;
@@ -32,6 +35,7 @@ pub mod world;
 
 pub use context::ClusterContext;
 pub use error::OperationError;
+pub use existing::read_objects;
 pub use former_manifests::{LastManifestError, last_manifest};
 pub use known_machines::KnownMachines;
 pub use messages::{Messages, size};

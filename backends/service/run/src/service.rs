@@ -62,7 +62,7 @@ pub(crate) fn reload(
 }
 
 /// Reconciles a cluster for as long as it has the state.
-pub(crate) struct Service<'a> {
+pub(crate) struct ActiveService<'a> {
     pub(crate) settings: &'a ServiceSettings,
     pub(crate) manifest: Arc<Manifest>,
     pub(crate) store: StateStore,
@@ -79,7 +79,7 @@ enum DriverEnd {
     Exit(ServiceEnd),
 }
 
-impl Service<'_> {
+impl ActiveService<'_> {
     pub(crate) async fn keep(&mut self) -> ServiceEnd {
         let mut carried_out = None;
         loop {

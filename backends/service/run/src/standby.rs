@@ -6,7 +6,7 @@
 
 use crate::metrics::{ServiceMetrics, StateAccess};
 use crate::requests::{ServiceRequest, watch_requests};
-use crate::service::{Service, is_of_bucket, reload};
+use crate::service::{ActiveService, is_of_bucket, reload};
 use crate::settings::{ServiceEnd, ServiceSettings};
 use crate::{installed, web};
 use quorate_bucket::{BucketUrl, ObjectError};
@@ -106,7 +106,7 @@ struct Standby<'a> {
 impl Standby<'_> {
     /// Keeps the cluster until the bucket is lost. Any other end is that of the process.
     async fn work(self, store: StateStore) -> Result<Self, ServiceEnd> {
-        let mut service = Service {
+        let mut service = ActiveService {
             settings: self.settings,
             manifest: self.manifest,
             store,

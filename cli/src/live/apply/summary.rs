@@ -6,7 +6,7 @@ use crate::exit::Exit;
 use crate::live::STDERR;
 use crate::terminal;
 use quorate_bucket::BucketUrl;
-use quorate_chaos::report::shell_word;
+use quorate_chaos::results::shell_word;
 use quorate_driver::{DriveError, RunResult};
 use quorate_manifest::text::plain;
 use quorate_model::call::{ApiError, ErrorClass};

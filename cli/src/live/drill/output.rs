@@ -6,8 +6,8 @@ use crate::exit::Exit;
 use crate::input::ScenarioInput;
 use crate::{scenario_world, terminal};
 use quorate_chaos::outcome::{RunOutcome, RunSeries};
-use quorate_chaos::report::predicted_times::{PredictedTime, predicted_times};
-use quorate_chaos::report::{
+use quorate_chaos::results::predicted_times::{PredictedTime, predicted_times};
+use quorate_chaos::results::{
     ChaosCampaign, ScenarioRuns, json, junit, page, seeds_to_show, summary,
 };
 use quorate_chaos::run::PreparedScenario;

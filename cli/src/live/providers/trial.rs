@@ -7,7 +7,7 @@ use crate::exit::Exit;
 use crate::live::apply::{self, ask};
 use crate::live::{fail, read_context, refuse, result_of};
 use crate::terminal;
-use quorate_chaos::report::shell_word;
+use quorate_chaos::results::shell_word;
 use quorate_manifest::manifest::Manifest;
 use quorate_manifest::text::{count_text, plain};
 use quorate_operations::trial::{self, ProviderTrial, TrialSteps};

@@ -1,0 +1,106 @@
+//! Reads the objects of any cluster that kubectl would find.
+
+use crate::messages::Messages;
+use quorate_cluster::{ClusterListing, KubeconfigSearch, ListingError};
+use quorate_kubernetes::{Kind, Objects, Unknown, UnknownReason};
+use std::collections::BTreeSet;
+
+/// It has the maximum size of each node group. Most clusters do not have it.
+const AUTOSCALER_STATUS: &str =
+    "/api/v1/namespaces/kube-system/configmaps/cluster-autoscaler-status";
+
+/// Why the objects of a cluster were not read.
+#[derive(Debug, thiserror::Error)]
+pub enum ObjectsError {
+    #[error(transparent)]
+    Open(#[from] ListingError),
+    #[error("{} cannot be listed: {source}", .kind.resource())]
+    List { kind: Kind, source: ListingError },
+    #[error(
+        "pods cannot be listed: {0}; use `--namespace` to name the namespaces that you can read"
+    )]
+    PodsDenied(ListingError),
+    #[error("the status of the Cluster Autoscaler cannot be read: {0}")]
+    AutoscalerStatus(ListingError),
+}
+
+/// Adds the objects of a cluster to `objects`, and also returns the name of its context. Without
+/// `namespaces`, it reads all of them. The caller has to validate their names.
+pub async fn read_objects(
+    search: &KubeconfigSearch,
+    context: Option<&str>,
+    namespaces: &[String],
+    mut objects: Objects,
+    messages: Messages,
+) -> Result<(String, Objects), ObjectsError> {
+    let mut cluster = ClusterListing::open(search, context).await?;
+    let distinct: BTreeSet<&String> = namespaces.iter().collect();
+    for kind in Kind::ALL.iter().chain(Kind::CUSTOM).copied() {
+        if Kind::ALL.contains(&kind) || objects.serves(kind) {
+            for path in paths(kind, &distinct) {
+                list(&mut cluster, kind, &path, &mut objects, messages).await?;
+            }
+        }
+    }
+    let mut take = |mut object: &[u8]| objects.read(&mut object);
+    match cluster.list(AUTOSCALER_STATUS, &mut take).await {
+        Ok(()) | Err(ListingError::NotFound(_)) => {}
+        // A dump does not have it either.
+        Err(ListingError::Denied(_)) => objects.note(Unknown {
+            changes_verdict: false,
+            ..Unknown::new(
+                UnknownReason::DeniedList,
+                "the ConfigMap cluster-autoscaler-status",
+                "",
+            )
+        }),
+        Err(why) => return Err(ObjectsError::AutoscalerStatus(why)),
+    }
+    let is_empty = |name: &&String| objects.pods.keys().all(|pod| pod.namespace != **name);
+    for name in namespaces.iter().filter(is_empty) {
+        messages.line(&format!(
+            "warning: there are no pods in the namespace `{name}`"
+        ));
+    }
+    objects.limit_to_namespaces(namespaces);
+    Ok((cluster.context().to_owned(), objects))
+}
+
+async fn list(
+    cluster: &mut ClusterListing,
+    kind: Kind,
+    path: &str,
+    objects: &mut Objects,
+    messages: Messages,
+) -> Result<(), ObjectsError> {
+    let mut take = |mut page: &[u8]| objects.read(&mut page);
+    let Err(source) = cluster.list(path, &mut take).await else {
+        objects.kinds.insert(kind);
+        return Ok(());
+    };
+    match (&source, kind) {
+        (ListingError::Denied(_), Kind::Pod) => Err(ObjectsError::PodsDenied(source)),
+        (ListingError::Failed(_), _) | (_, Kind::Node | Kind::Pod) => {
+            Err(ObjectsError::List { kind, source })
+        }
+        // Projects share API groups: a cluster with Argo CD need not have Argo Rollouts.
+        (ListingError::NotFound(_), _) if Kind::CUSTOM.contains(&kind) => Ok(()),
+        _ => {
+            let why = ObjectsError::List { kind, source };
+            messages.line(&format!("warning: {why}"));
+            objects.deny(kind);
+            Ok(())
+        }
+    }
+}
+
+fn paths(kind: Kind, namespaces: &BTreeSet<&String>) -> Vec<String> {
+    let path = kind.path();
+    match path.rsplit_once('/') {
+        Some((root, resource)) if kind.is_namespaced() && !namespaces.is_empty() => namespaces
+            .iter()
+            .map(|name| format!("{root}/namespaces/{name}/{resource}"))
+            .collect(),
+        _ => vec![path],
+    }
+}
