@@ -9,7 +9,7 @@ use crate::world::view::WorldView;
 use quorate_manifest::time::{Span, Time};
 
 /// How long `quorate run` waits after a snapshot that failed (`RETRY_AFTER` in
-/// `cli/src/live/run/snapshots.rs`).
+/// `backends/service/run/src/snapshots.rs`).
 const RETRY_AFTER: Span = Span::from_secs(300);
 
 /// A join needs no new snapshot if there is one of this age (`JOIN_SNAPSHOT_AGE` in
