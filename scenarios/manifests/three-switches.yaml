@@ -1,4 +1,4 @@
-# Three providers that are three networks of one libvirt daemon: the lab's cluster, as ci/lab-cluster
+# Three providers that are three networks of one libvirt daemon: the lab's cluster, as ci/lab/lanes/cluster
 # builds it. Each has a control plane node and a load balancer, and two have worker nodes. DNS is built in.
 apiVersion: quorate.dev/v1
 kind: Cluster
